@@ -151,6 +151,7 @@ mod tests {
             epoch: 1,
             owner: None,
             reason: proto::session::EndReason::ClientLeft,
+            reconnect_ms: 0,
         };
         let rendered = rendered(event);
         let text = std::str::from_utf8(&rendered.text).unwrap();

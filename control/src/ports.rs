@@ -80,7 +80,7 @@ impl Announcer for Ports {
     }
 
     async fn stream_ended(&self, stream: &StreamId, epoch: u64, owner: Option<UserId>, reason: EndReason) {
-        let ended = Event::StreamEnded { stream: stream.clone(), epoch, owner, reason };
+        let ended = Event::StreamEnded { stream: stream.clone(), epoch, owner, reason, reconnect_ms: 0 };
         self.cache.write("placement", vec![cache::unplace(stream, epoch), event(&ended)]).await;
     }
 }

@@ -250,7 +250,13 @@ impl Hooks {
             Own::Ends(client, over) => {
                 state.bound.release(&client);
                 let (owner, reason) = (None, EndReason::ClientLeft);
-                let ended = over.map(|at| Event::StreamEnded { stream: at.stream, epoch: at.epoch, owner, reason });
+                let ended = over.map(|at| Event::StreamEnded {
+                    stream: at.stream,
+                    epoch: at.epoch,
+                    owner,
+                    reason,
+                    reconnect_ms: 0,
+                });
                 (client, ended)
             }
         };

@@ -15,6 +15,7 @@ mod account;
 mod api_keys;
 mod cluster;
 mod diagnostics;
+mod encoders;
 mod health;
 mod outputs;
 mod quotas;
@@ -35,6 +36,7 @@ pub use cluster::{
     UpdateNode,
 };
 pub use diagnostics::{Diagnostics, RestreamCounts, SealCounts, WebhookCounts};
+pub use encoders::{EncoderRole, Reconnecting, Standby, StandbyStatus};
 pub use health::{
     AudioTrack, BroadcastEnd, HealthReport, HealthStatus, HealthWarning, LiveMedia, Severity, StreamHealth, VideoTrack,
 };

@@ -37,6 +37,9 @@ pub enum Event {
         epoch: u64,
         owner: Option<UserId>,
         reason: EndReason,
+        /// How long playlists, restreams and the recording wait for an encoder. The event is repeated with 0 if that wait is cancelled.
+        #[serde(default)]
+        reconnect_ms: u32,
     },
     /// A session was told of for the first time.
     SessionOpened { session: Session, owner: Option<UserId> },
@@ -48,7 +51,7 @@ pub enum Event {
         /// Its own expiry, unix seconds: the revocation may be forgotten then.
         expires_at: u64,
     },
-    /// A stream's visibility, keys or existence changed: cached answers about it are void.
+    /// A stream's visibility, keys, encoders or existence changed: cached answers about it are void.
     StreamChanged { stream: StreamId, owner: Option<UserId>, deleted: bool },
     /// A stream key, by its SHA-256 in hexadecimal, was revoked or rotated away: cached answers about it are void.
     KeyRevoked { hash: String },

@@ -1,8 +1,10 @@
 //! What edges ask of control-api under `/internal/v1`, with a bearer made from the cluster secret.
 
+mod publishers;
 mod recordings;
 
 pub use crate::session::Credential;
+pub use publishers::*;
 pub use recordings::*;
 
 use crate::{
@@ -43,6 +45,9 @@ pub struct ReserveRequest {
     /// The client asked to end a present publisher of the same credential or owner (`takeover=1`).
     #[serde(default)]
     pub takeover: bool,
+    /// The encoder connected with `backup=1`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub backup: bool,
     /// The publisher's own session before this one, by its URL: if the stream is that one's, it makes way at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<SessionId>,

@@ -124,6 +124,7 @@ impl Cluster {
             credential: Credential::Open,
             client: None,
             takeover: false,
+            backup: false,
             replaces: None,
             srt: None,
         };

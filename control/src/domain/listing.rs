@@ -111,9 +111,11 @@ mod tests {
             since: at,
             media: None,
             health: None,
+            stalled: false,
         };
         Stream {
             ended: None,
+            reconnecting: None,
             record: false,
             id: StreamId::parse(id).unwrap(),
             title: title.to_owned(),

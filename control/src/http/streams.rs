@@ -221,6 +221,8 @@ pub async fn ingest(owner: Owner, req: HttpRequest, config: Data<Config>) -> web
         rtmp_stream_key: format!("{id}?token={{key}}"),
         // `#` would begin a fragment: URLs of SRT are read by URL parsers.
         srt: format!("{}?streamid=%23!::r=live/{id},m=publish,token={{key}}", bases.srt),
+        whip_backup: format!("{}/rtc/v1/whip/{id}?backup=1", bases.edge),
+        rtmp_server_backup: format!("{}/live?backup=1", bases.rtmp),
     })
 }
 

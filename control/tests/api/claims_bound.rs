@@ -111,6 +111,7 @@ fn ask(stream: &StreamId) -> ReserveRequest {
         credential: Credential::Open,
         client: None,
         takeover: false,
+        backup: false,
         replaces: None,
         srt: None,
     }

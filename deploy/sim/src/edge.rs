@@ -215,6 +215,7 @@ pub(crate) async fn publish(
         credential: credential.clone(),
         client: None,
         takeover,
+        backup: false,
         replaces: None,
         srt: None,
     };

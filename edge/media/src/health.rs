@@ -85,7 +85,10 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
         Some(Severity::Info) | None => HealthStatus::Good,
     };
     let (video, audio) = (video_track(inspector), audio_track(inspector));
-    Some((StreamHealth { status, video, audio, stalls: stalls.count, warnings }, live_media(inspector)))
+    Some((
+        StreamHealth { status, video, audio, stalls: stalls.count, warnings, ..StreamHealth::default() },
+        live_media(inspector),
+    ))
 }
 
 fn live_media(inspector: &Inspector) -> LiveMedia {

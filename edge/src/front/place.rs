@@ -131,6 +131,7 @@ impl Front {
             credential: credential.clone(),
             client: Some(wanted.client),
             takeover: wanted.takeover,
+            backup: false,
             replaces: wanted.replaces,
             srt: wanted.srt,
         };

@@ -138,7 +138,8 @@ async fn events_reach_readers_and_end_a_stream() {
     let stream = world.streams.get_or_start(&cam()).unwrap();
     world.streams.event(&Event::StreamLive { placement: placement(3), owner: None, moved: false });
     until("readers see it", || stream.peek() == Some(Seen::Live(Arc::new(placement(3))))).await;
-    let ended = Event::StreamEnded { stream: cam(), epoch: 3, owner: None, reason: EndReason::ClientLeft };
+    let ended =
+        Event::StreamEnded { stream: cam(), epoch: 3, owner: None, reason: EndReason::ClientLeft, reconnect_ms: 0 };
     world.streams.event(&ended);
     until("readers see its end", || stream.peek() == Some(Seen::Absent)).await;
 }

@@ -93,6 +93,6 @@ async fn a_lease_ends_with_the_token_that_let_it_in_and_that_of_an_srt_publisher
     assert!(ends(&viewer).await);
     assert!(!lease.kept.ended.is_cancelled());
     let (epoch, reason) = (1, EndReason::NodeLost);
-    world.truth.tell(&Event::StreamEnded { stream: private, epoch, owner: None, reason });
+    world.truth.tell(&Event::StreamEnded { stream: private, epoch, owner: None, reason, reconnect_ms: 0 });
     assert!(ends(&lease).await);
 }

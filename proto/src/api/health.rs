@@ -1,5 +1,6 @@
 //! Stream health: what the encoder sends, and what to change (docs/health.md).
 
+use super::{EncoderRole, Standby};
 use crate::{SessionId, session::EndReason};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -18,6 +19,12 @@ pub struct StreamHealth {
     pub stalls: u32,
     /// The most severe first.
     pub warnings: Vec<HealthWarning>,
+    /// The encoder that viewers see; present while the stream is live.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub active_encoder: Option<EncoderRole>,
+    /// Present while a second encoder is connected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standby: Option<Standby>,
 }
 
 crate::labels! {

@@ -1,6 +1,6 @@
 //! Streams, their keys, tokens, addresses and history.
 
-use super::{BroadcastEnd, HealthStatus, LiveMedia};
+use super::{BroadcastEnd, HealthStatus, LiveMedia, Reconnecting};
 use crate::{
     ids::{BroadcastId, NodeId, SessionId, StreamId, TokenId, UserId},
     session::{EndReason, Protocol, Role},
@@ -100,6 +100,9 @@ pub struct Stream {
     /// Present while somebody publishes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Live>,
+    /// Present instead of `live` while the broadcast waits for a lost encoder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reconnecting: Option<Reconnecting>,
     /// How the last broadcast ended; present for 5 minutes after it, while the stream is offline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<BroadcastEnd>,
@@ -129,6 +132,9 @@ pub struct Live {
     /// The `status` of the stream's health once it has been inspected; for those who see `node`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<HealthStatus>,
+    /// The encoder is connected, but has sent no media for a second or more.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stalled: bool,
 }
 
 /// Answer of `POST /v1/streams`: the only time its key is shown.
@@ -289,6 +295,14 @@ pub struct Ingest {
     pub rtmp_stream_key: String,
     /// SRT with its stream id.
     pub srt: String,
+    /// WHIP for a backup encoder.
+    #[serde(default)]
+    #[schema(required)]
+    pub whip_backup: String,
+    /// RTMP server for a backup encoder; the stream key field is the same.
+    #[serde(default)]
+    #[schema(required)]
+    pub rtmp_server_backup: String,
 }
 
 /// `GET /v1/streams/{id}/playback`: where to watch. A private stream wants `?token=` or a Bearer besides.
@@ -323,7 +337,7 @@ pub struct Embed {
     pub height: u32,
 }
 
-/// One publish from start to end.
+/// A stream from going live to its end, including reconnects and changes of encoder.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Broadcast {
     /// Id.
@@ -338,7 +352,7 @@ pub struct Broadcast {
     pub epoch: u64,
     /// How the media arrived.
     pub protocol: Protocol,
-    /// The session that published it: what a WHIP publisher got as `X-Keystone-Session`.
+    /// The session that published it last: what a WHIP publisher got as `X-Keystone-Session`.
     pub session: SessionId,
     /// When it began.
     #[serde(with = "time::serde::rfc3339")]

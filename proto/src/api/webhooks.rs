@@ -16,6 +16,9 @@ pub enum EventType {
     /// A live stream was inspected, or its warnings changed.
     #[serde(rename = "stream.health")]
     StreamHealth,
+    /// A broadcast switched between its primary and backup encoder.
+    #[serde(rename = "stream.encoder_changed")]
+    StreamEncoderChanged,
     /// A viewer came.
     #[serde(rename = "session.started")]
     SessionStarted,
@@ -41,10 +44,11 @@ pub enum EventType {
 
 impl EventType {
     /// Those that a webhook can ask for.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::StreamLive,
         Self::StreamEnded,
         Self::StreamHealth,
+        Self::StreamEncoderChanged,
         Self::SessionStarted,
         Self::SessionEnded,
         Self::RecordingReady,
@@ -55,7 +59,7 @@ impl EventType {
 
     /// Whether a webhook gets it only by naming it.
     pub const fn is_opt_in(self) -> bool {
-        matches!(self, Self::SessionStarted | Self::SessionEnded | Self::StreamHealth)
+        matches!(self, Self::SessionStarted | Self::SessionEnded | Self::StreamHealth | Self::StreamEncoderChanged)
     }
 
     pub const fn as_str(self) -> &'static str {
@@ -63,6 +67,7 @@ impl EventType {
             Self::StreamLive => "stream.live",
             Self::StreamEnded => "stream.ended",
             Self::StreamHealth => "stream.health",
+            Self::StreamEncoderChanged => "stream.encoder_changed",
             Self::SessionStarted => "session.started",
             Self::SessionEnded => "session.ended",
             Self::RecordingReady => "recording.ready",
@@ -104,7 +109,7 @@ pub struct CreateWebhook {
     /// Where to send events: `https://` or `http://`, at most 2000 characters.
     #[schema(max_length = 2000)]
     pub url: String,
-    /// The types of events to send; all but `stream.health` and those of sessions when absent.
+    /// The types of events to send; all but `stream.health`, `stream.encoder_changed` and those of sessions when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events: Option<Vec<EventType>>,
 }

@@ -40,15 +40,17 @@ pub(super) const SELECT: &str =
 
 pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
     let live = match column::<Option<u64>>(row, "epoch")? {
-        Some(epoch) => {
-            Some(read!(row, Live { epoch: epoch, viewers: 0, node, protocol, session, since, media, health })?)
-        }
+        Some(epoch) => Some(read!(
+            row,
+            Live { epoch: epoch, viewers: 0, stalled: false, node, protocol, session, since, media, health }
+        )?),
         None => None,
     };
     let stream = read!(
         row,
         Stream {
             live: live,
+            reconnecting: None,
             ended,
             id,
             title,

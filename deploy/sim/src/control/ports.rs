@@ -183,7 +183,9 @@ impl Announcer for Ports {
         let me = Proc::C(self.c);
         self.sim.w().note(|| format!("control {}: {stream} ended, epoch {epoch} ({reason:?})", self.c));
         if self.redis(|redis, _| redis.unplace(stream, epoch)).await.is_ok() {
-            self.sim.tell(me, Event::StreamEnded { stream: stream.clone(), epoch, owner, reason }).await;
+            self.sim
+                .tell(me, Event::StreamEnded { stream: stream.clone(), epoch, owner, reason, reconnect_ms: 0 })
+                .await;
         }
     }
 }

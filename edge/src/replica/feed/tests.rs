@@ -109,7 +109,14 @@ async fn everything_is_read_at_start_kept_fresh_by_events_and_read_again_after_a
     kv.one(Cmd::publish(keys::EVENTS, "{\"event\":\"of_the_future\"}")).await.unwrap();
     kv.one(Cmd::del(&keys::placement(&stream))).await.unwrap();
     tell(Event::TokenRevoked { jti, expires_at: u64::MAX }).await;
-    tell(Event::StreamEnded { stream: stream.clone(), epoch: 1, owner: None, reason: EndReason::ClientLeft }).await;
+    tell(Event::StreamEnded {
+        stream: stream.clone(),
+        epoch: 1,
+        owner: None,
+        reason: EndReason::ClientLeft,
+        reconnect_ms: 0,
+    })
+    .await;
     tell(Event::SessionClosed { id: gone, stream: stream.clone(), owner: None, reason: EndReason::Kicked }).await;
     until("the news is taken", || replica.closed(&gone)).await;
     assert!(replica.revoked(&jti) && replica.placements(|all| all.get(&stream).is_none()));

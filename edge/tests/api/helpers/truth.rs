@@ -143,7 +143,13 @@ impl Truth {
         self.redis(&["DEL", &keys::placement(stream)]);
         if let Some(claim) = claim {
             let reason = EndReason::NodeLost;
-            self.tell(&Event::StreamEnded { stream: stream.clone(), epoch: claim.epoch, owner: None, reason });
+            self.tell(&Event::StreamEnded {
+                stream: stream.clone(),
+                epoch: claim.epoch,
+                owner: None,
+                reason,
+                reconnect_ms: 0,
+            });
         }
     }
 
@@ -189,7 +195,7 @@ impl Truth {
     pub(crate) fn ended(&self, stream: &str, epoch: u64) {
         let stream = StreamId::parse(stream).unwrap();
         self.redis(&["DEL", &keys::placement(&stream)]);
-        self.tell(&Event::StreamEnded { stream, epoch, owner: None, reason: EndReason::ClientLeft });
+        self.tell(&Event::StreamEnded { stream, epoch, owner: None, reason: EndReason::ClientLeft, reconnect_ms: 0 });
     }
 
     /// From now on every hook is refused.
@@ -393,7 +399,13 @@ impl Truth {
         let reason = EndReason::ClientLeft;
         if let Some(claim) = claim {
             self.redis(&["DEL", &keys::placement(&stream)]);
-            self.tell(&Event::StreamEnded { stream: stream.clone(), epoch: claim.epoch, owner: None, reason });
+            self.tell(&Event::StreamEnded {
+                stream: stream.clone(),
+                epoch: claim.epoch,
+                owner: None,
+                reason,
+                reconnect_ms: 0,
+            });
         }
         self.tell(&Event::SessionClosed { id: session, stream, owner: None, reason });
     }

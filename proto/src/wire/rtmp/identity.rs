@@ -17,6 +17,8 @@ pub const URL_LEN_MAX: usize = 8 * 1024;
 pub const CREDENTIAL_PARAMS: [&str; 2] = ["token", "key"];
 /// The query parameter that ends a present publisher of the same owner, with the value `1`.
 pub const TAKEOVER_PARAM: &str = "takeover";
+/// The query parameter that marks a backup encoder, with the value `1`.
+pub const BACKUP_PARAM: &str = "backup";
 
 /// What a client asks for.
 #[derive(Clone, PartialEq, Eq)]
@@ -26,6 +28,8 @@ pub struct Identity {
     pub credential: Option<String>,
     /// `takeover=1`.
     pub takeover: bool,
+    /// `backup=1`.
+    pub backup: bool,
 }
 
 crate::debug_fields!(Identity { stream });
@@ -60,18 +64,19 @@ impl Identity {
         let (app, stream) = if stream.is_empty() { app.rsplit_once('/').unwrap_or((app, "")) } else { (app, stream) };
         let (app, stream) = (app.trim_matches('/'), pasted::trim(stream));
         let takeover = param(query, TAKEOVER_PARAM) == Some("1");
+        let backup = param(query, BACKUP_PARAM).is_some_and(|value| value.trim_end_matches('/') == "1");
         let credential = CREDENTIAL_PARAMS.iter().find_map(|name| param(query, name)).map(str::to_owned);
         if credential.is_none()
             && let Some(id) = StreamKey::stream_of(stream)
             && (app.is_empty() || app == APP || app.split_once('/') == Some((APP, id.as_str())))
         {
-            return Ok(Self { stream: id, credential: Some(stream.to_owned()), takeover });
+            return Ok(Self { stream: id, credential: Some(stream.to_owned()), takeover, backup });
         }
         if app != APP {
             return Err(IdentityError::App);
         }
         let stream = StreamId::parse(stream).map_err(|_| IdentityError::Name)?;
-        Ok(Self { stream, credential, takeover })
+        Ok(Self { stream, credential, takeover, backup })
     }
 }
 
@@ -133,6 +138,23 @@ mod tests {
         assert_eq!(of("rtmp://h/live?vhost=v.example/s", "s"), found("s", None));
         assert_eq!(Identity::of("", "live", "s").unwrap().stream.as_str(), "s");
         assert_eq!(of("rtmp://h/live", "s?takeover=1"), Ok(("s".to_owned(), None, true)));
+    }
+
+    #[test]
+    fn backup_is_read_from_the_server_url_or_the_key() {
+        let key = StreamKey::make(&StreamId::parse("cam").unwrap(), [7; 16], b"check");
+        for (server, name, backup) in [
+            ("rtmp://h/live?backup=1", "KEY", true),
+            ("rtmp://h/live?backup=1", "cam?token=KEY", true),
+            ("rtmp://h/live?backup=1/", "KEY", true),
+            ("rtmp://h/live", "KEY?backup=1", true),
+            ("rtmp://h/live", "cam?token=KEY&backup=1", true),
+            ("rtmp://h/live?backup=0", "KEY", false),
+            ("rtmp://h/live", "KEY", false),
+        ] {
+            let read = Identity::of(server, "live", &name.replace("KEY", key.expose())).unwrap();
+            assert_eq!((read.backup, read.credential.as_deref()), (backup, Some(key.expose())), "{server} {name}");
+        }
     }
 
     #[test]
