@@ -9,6 +9,7 @@ pub mod codec;
 pub mod format;
 pub mod health;
 mod inspect;
+pub mod source;
 mod timeline;
 mod track;
 
