@@ -100,6 +100,9 @@ pub struct RecordingWork {
 pub struct WorkDetails {
     /// When the recording began, in Unix milliseconds.
     pub started_ms: u64,
+    /// When the recording was stopped, in Unix milliseconds. Absent while it runs, and if a quota or a full disk stopped it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped_ms: Option<u64>,
     /// Increases when segments reach the store late.
     pub revision: u64,
     /// Uploads are pending, so it must not be completed or deleted yet.

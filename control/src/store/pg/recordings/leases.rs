@@ -47,6 +47,7 @@ const LEASE: &str = "WITH unassigned AS (
 )
 SELECT r.id, r.stream_id AS stream, r.turn, r.revision, r.stopped_at IS NOT NULL AS stopped, r.deleted_at IS NOT NULL AS deleted,
     (extract(epoch FROM r.started_at) * 1000)::int8 AS started_ms,
+    CASE WHEN r.problem IS NULL THEN (extract(epoch FROM r.stopped_at) * 1000)::int8 END AS stopped_ms,
     EXISTS (SELECT 1 FROM recording_batches b WHERE b.recording_id = r.id AND NOT b.closed AND CASE
         WHEN r.deleted_at IS NULL THEN b.backlog > 0 AND b.reported_at + $8 * interval '1 second' > now()
         ELSE b.reported_at + $5 * interval '1 second' > now() END) AS hold,
@@ -54,8 +55,8 @@ SELECT r.id, r.stream_id AS stream, r.turn, r.revision, r.stopped_at IS NOT NULL
     (extract(epoch FROM p.since) * 1000)::int8 AS since_ms, (extract(epoch FROM p.ended_at) * 1000)::int8 AS ended_ms
 FROM leased r LEFT JOIN recording_publishes p ON p.recording_id = r.id
     AND NOT EXISTS (SELECT 1 FROM recording_batches b WHERE b.recording_id = r.id AND b.captured_epoch >= p.epoch)
-    -- After a later broadcast, the node's segments are that one's.
-    AND NOT EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = r.stream_id AND started_at >= p.ended_at AND ended_at IS NOT NULL)";
+    -- After a later publish, the node's segments are that one's.
+    AND NOT EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = r.stream_id AND epoch > p.epoch AND ended_at IS NOT NULL)";
 
 /// Renews the edge's leases, and gives it work that has none.
 pub async fn lease(db: &impl Db, edge: &EdgeId, room: Room) -> StoreResult<Vec<RecordingWork>> {
@@ -80,7 +81,7 @@ fn details(row: &Row) -> StoreResult<WorkDetails> {
         Some(ended_ms) => Some(EndedPublish { placement: placement(row)?, ended_ms }),
         None => None,
     };
-    read!(row, WorkDetails { ended: ended, started_ms, revision, hold })
+    read!(row, WorkDetails { ended: ended, started_ms, stopped_ms, revision, hold })
 }
 
 fn placement(row: &Row) -> StoreResult<Placement> {
