@@ -60,13 +60,11 @@ impl fmt::Display for Reason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::State(state) => write!(f, "is {}", state.as_str()),
-            Self::Excluded => f.write_str("has just been tried"),
-            Self::Unfit => f.write_str(
-                "has no SRT port for this publisher: with a passphrase for encrypted ones, without for others",
-            ),
+            Self::Excluded => f.write_str("was already tried"),
+            Self::Unfit => f.write_str("has no SRT port for this publisher: the encryption settings do not match"),
             Self::Full { resource, used, limit } => write!(f, "is full: {used} of {limit} {}", resource.as_str()),
             Self::OtherZone => f.write_str("is in another zone"),
-            Self::Bound { streams, bound } => write!(f, "has {streams} of the {bound} streams that are its share"),
+            Self::Bound { streams, bound } => write!(f, "is at its load bound ({streams}/{bound} streams)"),
         }
     }
 }
@@ -88,13 +86,13 @@ pub enum Refusal {
     #[error("no media node is up")]
     NoneUp,
     /// Nodes are up, and full.
-    #[error("every media node that is up is full")]
+    #[error("all available media nodes are full")]
     AllFull,
     /// Nodes are up, and none can take what is to be published.
-    #[error("no media node that is up can take this publisher")]
+    #[error("no available media node supports this publisher")]
     AllUnfit,
     /// Nodes are up, and all were tried.
-    #[error("every media node that is up has just been tried")]
+    #[error("all available media nodes were already tried")]
     AllTried,
 }
 

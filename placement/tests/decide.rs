@@ -84,8 +84,7 @@ fn every_node_passed_over_is_explained() {
     assert_eq!(decision.passed_over, expected);
     assert_eq!((decision.chosen(), decision.bound), (Some(&order[5]), Some(9)));
     let words: Vec<String> = decision.passed_over.iter().map(|passed| passed.reason.to_string()).collect();
-    let texts =
-        ["is down", "is draining", "is joining", "has just been tried", "has 10 of the 9 streams that are its share"];
+    let texts = ["is down", "is draining", "is joining", "was already tried", "is at its load bound (10/9 streams)"];
     assert_eq!(words, texts);
 }
 

@@ -180,6 +180,6 @@ async fn rtc(at: &str) -> Result<&'static str, String> {
     let transaction = kit::random::bytes();
     match datagram(at, &stun_hello(&transaction), SILENCE).await? {
         Some(answer) => stun_answers(&answer, &transaction).map(|()| ""),
-        None => Ok("the port is not closed; more cannot be told, because SRS answers STUN only to its own sessions"),
+        None => Ok("UDP port not verified: SRS answers STUN only for its own sessions"),
     }
 }

@@ -121,7 +121,7 @@ async fn closed_and_silent_ports_keep_a_node_out_until_they_answer() {
     });
     let page = joined(control, &admin).await;
     assert_eq!(page["state"], "up");
-    assert!(of(&page, "rtc").1.contains("more cannot be told"), "{page}");
+    assert!(of(&page, "rtc").1.contains("not verified"), "{page}");
     drop((web, rtc));
     serve.abort();
     answer.abort();

@@ -107,23 +107,23 @@ fn node(at: usize, judged: &Judged, home: Option<&NodeId>, known: &Known<'_>) ->
 /// One sentence for people.
 fn words(route: &Route) -> String {
     let Some(choice) = &route.choice else {
-        let why = route.refusal.as_deref().unwrap_or("no node would take it");
+        let why = route.refusal.as_deref().unwrap_or("no node is available");
         return match &route.placement {
-            Some(at) => format!("is on {} and stays there; published anew now, it would be refused: {why}", at.node),
+            Some(at) => format!("is on {} and stays there; a new broadcast would be refused: {why}", at.node),
             None => format!("would be refused: {why}"),
         };
     };
     let place = route.nodes.iter().find(|node| node.chosen).map_or(1, |node| node.order);
     let passed = match place {
-        1 => "the ring's first".to_owned(),
-        2 => "the ring's second; the one before was passed over".to_owned(),
-        more => format!("number {more} of the ring; the {} before were passed over", more.saturating_sub(1)),
+        1 => "the preferred node".to_owned(),
+        2 => "the second choice (1 node skipped)".to_owned(),
+        more => format!("choice {more} ({} nodes skipped)", more.saturating_sub(1)),
     };
     match &route.placement {
         None => format!("would go to {choice}, {passed}"),
         Some(at) if at.node == *choice => format!("is on {choice}, {passed}"),
         Some(at) => format!(
-            "is on {} and stays there: live streams never move for balance; published anew now, it would go to {choice}, {passed}",
+            "is on {} and stays there: live streams are not rebalanced; a new broadcast would go to {choice}, {passed}",
             at.node
         ),
     }

@@ -51,7 +51,7 @@ proto::labels! {
 struct Fault(&'static [(u32, u32)], &'static str);
 
 const FAULTS: [Fault; 4] = [
-    Fault(&[], "WHIP takes the stream's name before it asks, and a refused WHIP can go live until it is kicked"),
+    Fault(&[], "SRS can accept a rejected WHIP publisher; Keystone disconnects it, so no action is needed"),
     Fault(&[(7, 121)], "WHIP and WHEP failures close the connection without an answer (#4502, fixed in 7.0.121)"),
     Fault(
         &[(7, 127), (8, 5)],
