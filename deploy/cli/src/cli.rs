@@ -1,5 +1,6 @@
 //! The command line.
 
+mod ids;
 mod recordings;
 mod users;
 mod webhooks;
@@ -62,18 +63,20 @@ pub enum Command {
         #[command(subcommand)]
         command: WebhooksCommand,
     },
-    /// Show a live stream's codecs, frame rate and keyframe interval, with warnings and how to fix them.
+    /// Show a live stream's codecs, frame rate, keyframe interval and backup encoder, with warnings and how to fix them.
     Health {
         #[command(flatten)]
         api: ApiArgs,
-        /// The stream's id.
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
         stream: String,
     },
     /// Explain which node a stream is on, or would be placed on.
     Route {
         #[command(flatten)]
         api: ApiArgs,
-        /// The stream's id. It doesn't have to be live.
+        /// The stream's id or watch URL. It doesn't have to be live.
+        #[arg(value_parser = ids::stream)]
         stream: String,
     },
     /// Disconnect a session.
@@ -81,6 +84,7 @@ pub enum Command {
         #[command(flatten)]
         api: ApiArgs,
         /// The session's id, as shown by `keystone status`.
+        #[arg(value_parser = ids::id)]
         session: String,
     },
     /// Check the cluster for problems and show how to fix them.
@@ -156,6 +160,7 @@ pub enum NodesCommand {
     /// Show the details of a node.
     Show {
         /// The node's id.
+        #[arg(value_parser = ids::id)]
         node: String,
     },
     /// Add a node and print its secret. The secret is shown only once.
@@ -163,6 +168,7 @@ pub enum NodesCommand {
     /// Stop placing new streams on a node. Its current streams stay.
     Cordon {
         /// The node's id.
+        #[arg(value_parser = ids::id)]
         node: String,
         /// Proceed even if no other node accepts streams.
         #[arg(long)]
@@ -171,6 +177,7 @@ pub enum NodesCommand {
     /// Move a node's streams to other nodes, and disconnect the remaining sessions at the deadline.
     Drain {
         /// The node's id.
+        #[arg(value_parser = ids::id)]
         node: String,
         /// Time until the remaining sessions are disconnected, e.g. `90s` or `30m` [default: set by control-api].
         #[arg(long, value_name = "TIME", value_parser = seconds)]
@@ -185,11 +192,13 @@ pub enum NodesCommand {
     /// Let a cordoned or drained node accept streams again.
     Undrain {
         /// The node's id.
+        #[arg(value_parser = ids::id)]
         node: String,
     },
     /// Remove a node from the cluster.
     Remove {
         /// The node's id.
+        #[arg(value_parser = ids::id)]
         node: String,
         /// Remove it even if it has streams; they are disconnected.
         #[arg(long)]
@@ -198,6 +207,7 @@ pub enum NodesCommand {
     /// Create a new secret for a node and print it. The old one stays valid for the overlap period.
     RotateSecret {
         /// The node's id.
+        #[arg(value_parser = ids::id)]
         node: String,
         /// How long the old secret works, e.g. `60m` [default: set by control-api].
         #[arg(long, value_name = "TIME", value_parser = seconds)]
@@ -209,6 +219,7 @@ pub enum NodesCommand {
 #[derive(Debug, Default, Args)]
 pub struct AddNode {
     /// The node's id: `server_id` in its srs.conf.
+    #[arg(value_parser = ids::id)]
     pub node: String,
     /// Address of the HTTP API. Without it, the node's heartbeat provides the addresses.
     #[arg(long, value_name = "HOST:PORT")]

@@ -136,7 +136,7 @@ pub async fn webhooks(api: ApiArgs, command: WebhooksCommand, config: Config) ->
 /// `keystone health STREAM`.
 pub async fn health(api: ApiArgs, stream: &str, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
-    let report = client.get(&format!("/v1/streams/{stream}/health")).await?;
+    let report = health::fetch(&mut client, stream).await?;
     Shown::lines(health::lines(stream, &report), report).print(api.json);
     Ok(ExitCode::SUCCESS)
 }

@@ -1,5 +1,6 @@
 //! `keystone recordings`.
 
+use super::ids;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 
@@ -8,17 +9,20 @@ use std::path::PathBuf;
 pub enum RecordingsCommand {
     /// List the recordings of a stream, newest first.
     List {
-        /// The stream's id.
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
         stream: String,
     },
     /// Record a live stream from now on.
     Start {
-        /// The stream's id.
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
         stream: String,
     },
     /// Stop recording a stream. It stays live.
     Stop {
-        /// The stream's id.
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
         stream: String,
     },
     /// Download a recording as MP4. If it is still running, the file ends at the present moment.
@@ -28,7 +32,7 @@ pub enum RecordingsCommand {
         /// Where to save it [default: STREAM-RECORDING.mp4]. An existing file is replaced.
         file: Option<PathBuf>,
     },
-    /// Let everybody who may play the stream play a private recording.
+    /// Give a private recording the same visibility as its stream.
     Publish {
         #[command(flatten)]
         recording: RecordingArgs,
@@ -48,8 +52,10 @@ pub enum RecordingsCommand {
 /// Which recording.
 #[derive(Debug, Args)]
 pub struct RecordingArgs {
-    /// The stream's id.
+    /// The stream's id or watch URL.
+    #[arg(value_parser = ids::stream)]
     pub stream: String,
     /// The recording's id, as shown by `keystone recordings list`.
+    #[arg(value_parser = ids::id)]
     pub recording: String,
 }

@@ -1,5 +1,6 @@
 //! `keystone webhooks`.
 
+use super::ids;
 use clap::Subcommand;
 use proto::api::EventType;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
@@ -20,21 +21,25 @@ pub enum WebhooksCommand {
     /// Delete a webhook. Its pending events are discarded.
     Delete {
         /// The webhook's id.
+        #[arg(value_parser = ids::id)]
         webhook: String,
     },
     /// Send a test event.
     Test {
         /// The webhook's id.
+        #[arg(value_parser = ids::id)]
         webhook: String,
     },
     /// List deliveries and their results, newest first.
     Deliveries {
         /// The webhook's id.
+        #[arg(value_parser = ids::id)]
         webhook: String,
     },
     /// Resend past events, for example after an outage of the receiver. Events are kept for 30 days by default.
     Replay {
         /// The webhook's id.
+        #[arg(value_parser = ids::id)]
         webhook: String,
         /// Events since this date (UTC) or time, such as `2026-01-01` or `2026-01-01T18:00:00Z`.
         #[arg(long, value_name = "TIME", value_parser = time)]

@@ -47,7 +47,7 @@ pub(super) async fn gather(args: &Doctor, config: &Config) -> anyhow::Result<Fac
 async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     let mut client = match ApiClient::open(&args.api, config).await {
         Ok(client) => client,
-        Err(ClientError::NoCluster) => return,
+        Err(ClientError::NoCluster | ClientError::NoToken) => return,
         Err(error) => {
             facts.nodes = Some(Err(error.to_string()));
             facts.services = Some(Err(error.to_string()));

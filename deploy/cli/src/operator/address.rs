@@ -3,7 +3,7 @@
 use super::client::{ClientError, explain};
 use local::api::{Api, ApiError};
 use reqwest::Method;
-use url::Url;
+use url::{Host, Url};
 
 /// Leading path segments that are tried as the cluster's prefix.
 const PREFIX_SEGMENTS_MAX: usize = 3;
@@ -14,6 +14,9 @@ pub(crate) async fn find_api(address: &str) -> Result<String, ClientError> {
     for base in candidates(address)? {
         match Api::new(&base).value(Method::GET, "/v1/site", None).await {
             Ok(site) if site["name"].is_string() => return Ok(base),
+            Err(ApiError::Transport { why, .. }) if base.starts_with("https") && !address.contains("://") => {
+                return Err(ClientError::HttpsAssumed { base, why });
+            }
             Err(error @ ApiError::Transport { .. }) => return Err(explain(&base, error)),
             Err(error @ ApiError::Status { status, .. }) if status.is_server_error() || status == 429 => {
                 server_error.get_or_insert(explain(&base, error));
@@ -28,7 +31,8 @@ pub(crate) async fn find_api(address: &str) -> Result<String, ClientError> {
 /// Possible bases on the address's origin: the path as given, then `/api` under each of its prefixes.
 fn candidates(address: &str) -> Result<Vec<String>, ClientError> {
     let address = trim(address);
-    let full = if address.contains("://") { address.to_owned() } else { format!("https://{address}") };
+    let full =
+        if address.contains("://") { address.to_owned() } else { format!("{}://{address}", default_scheme(address)) };
     let usable = |url: &Url| matches!(url.scheme(), "http" | "https") && url.username().is_empty();
     let url = Url::parse(&full).ok().filter(usable).ok_or(ClientError::Address)?;
     let path = url.path().trim_end_matches('/').trim_end_matches("/v1");
@@ -37,6 +41,17 @@ fn candidates(address: &str) -> Result<Vec<String>, ClientError> {
     let others = prefixes.map(|prefix| format!("{prefix}/api")).filter(|other| other != path);
     let origin = url.origin().ascii_serialization();
     Ok(std::iter::once(path.to_owned()).chain(others).map(|path| format!("{origin}{path}")).collect())
+}
+
+/// HTTP for loopback, as `keystone up` serves it. Credentials go to other hosts unencrypted only if the user writes `http://`.
+fn default_scheme(address: &str) -> &'static str {
+    let is_loopback = match Url::parse(&format!("http://{address}")).ok().as_ref().and_then(Url::host) {
+        Some(Host::Domain(name)) => name == "localhost",
+        Some(Host::Ipv4(ip)) => ip.is_loopback(),
+        Some(Host::Ipv6(ip)) => ip.is_loopback(),
+        None => false,
+    };
+    if is_loopback { "http" } else { "https" }
 }
 
 /// The token in `KEYSTONE_TOKEN`, without surrounding whitespace or a `Bearer` prefix.
@@ -92,6 +107,14 @@ mod tests {
     async fn distinguishes_a_wrong_address_from_an_outage() {
         assert!(matches!(find_api(&proxy("/elsewhere", 200)).await, Err(ClientError::NoApi { .. })));
         assert!(find_api(&proxy("/api", 502)).await.unwrap_err().to_string().starts_with("502"));
+    }
+
+    #[tokio::test]
+    async fn only_loopback_defaults_to_http() {
+        let origin = proxy("/api", 200);
+        assert_eq!(find_api(origin.trim_start_matches("http://")).await.unwrap(), format!("{origin}/api"));
+        assert_eq!(["localhost:8880/api", "[::1]"].map(default_scheme), ["http"; 2]);
+        assert_eq!(["localhost.example", "192.0.2.1:8880"].map(default_scheme), ["https"; 2]);
     }
 
     #[test]

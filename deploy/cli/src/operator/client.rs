@@ -47,6 +47,12 @@ pub enum ClientError {
         "KEYSTONE_TOKEN is set and KEYSTONE_API is not: set it to the cluster's address, such as https://media.example"
     )]
     NoAddress,
+    #[error("KEYSTONE_API is set and KEYSTONE_TOKEN is not: set it to an API key, or run `keystone login URL`")]
+    NoToken,
+    #[error(
+        "cannot connect to {base} ({why}): check the address, and start it with http:// if the cluster has no HTTPS"
+    )]
+    HttpsAssumed { base: String, why: String },
     /// The file is there and cannot be used.
     #[error("{} can't be used: {why}", file.display())]
     File { file: PathBuf, why: String },
@@ -226,6 +232,7 @@ fn sign_in_of(args: &ApiArgs, config: &Config) -> Result<Again, ClientError> {
         (Some(_), Some(profile)) => Err(ClientError::Ambiguous { folder, api: profile.api }),
         (Some(admin), None) => Ok(Again::Admin(admin)),
         (None, Some(profile)) => Ok(Again::Profile(profile)),
+        (None, None) if config.api.is_some() => Err(ClientError::NoToken),
         (None, None) => Err(ClientError::NoCluster),
     }
 }

@@ -1,23 +1,45 @@
 //! `keystone health STREAM`: what the encoder sends, and what to change.
 
-use super::read::{number, text};
+use super::{
+    client::{ApiClient, ClientError},
+    read::{number, text},
+};
 use serde_json::Value;
 
-/// Formats the response of `GET /v1/streams/{id}/health`.
-pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
-    let status = text(health, &["/status"]);
-    match status.as_str() {
-        "offline" => return vec![format!("{stream}: offline")],
-        "pending" => return vec![format!("{stream}: pending (live, but not analyzed yet)")],
-        _ => {}
+/// The response of `GET /v1/streams/{id}/health`, plus the stream's `reconnecting` field while its broadcast waits for an encoder.
+pub(crate) async fn fetch(client: &mut ApiClient, stream: &str) -> Result<Value, ClientError> {
+    let mut health = client.get(&format!("/v1/streams/{stream}/health")).await?;
+    if health["status"] == "offline"
+        && let Some(window) = client.get(&format!("/v1/streams/{stream}")).await?.get("reconnecting")
+    {
+        health["reconnecting"] = window.clone();
     }
-    let mut lines = vec![
-        format!("{stream}: {status}"),
-        String::new(),
-        format!("video   {}", track(&health["video"])),
-        format!("audio   {}", track(&health["audio"])),
-        format!("stalls  {}", text(health, &["/stalls"])),
-    ];
+    Ok(health)
+}
+
+/// Formats the result of [`fetch`].
+pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
+    let mut lines = match status(health).as_str() {
+        "offline" => vec![format!("{stream}: offline")],
+        "pending" => vec![format!("{stream}: pending (live, but not analyzed yet)")],
+        "reconnecting" => {
+            let until = text(health, &["/reconnecting/until"]);
+            vec![format!("{stream}: reconnecting (the broadcast waits for an encoder until {until})")]
+        }
+        status => vec![
+            format!("{stream}: {status}"),
+            String::new(),
+            format!("video   {}", track(&health["video"])),
+            format!("audio   {}", track(&health["audio"])),
+            format!("stalls  {}", text(health, &["/stalls"])),
+        ],
+    };
+    lines.extend(health["active_encoder"].as_str().map(|encoder| format!("encoder {encoder}")));
+    if let Some(standby) = health.get("standby") {
+        let [encoder, state, protocol, session] =
+            ["/encoder", "/state", "/protocol", "/session"].map(|field| text(standby, &[field]));
+        lines.push(format!("standby {encoder}, {state}, {protocol}, session {session}"));
+    }
     for warning in warnings(health) {
         let [severity, code, message, remedy] =
             ["/severity", "/code", "/message", "/remedy"].map(|field| text(warning, &[field]));
@@ -26,11 +48,17 @@ pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
     lines
 }
 
-/// The status and warning codes, for a table cell.
+/// The status, warning codes and backup state, for a table cell.
 pub(crate) fn summary(health: &Value) -> String {
-    let status = text(health, &["/status"]);
-    let codes: Vec<_> = warnings(health).map(|warning| text(warning, &["/code"])).collect();
-    if codes.is_empty() { status } else { format!("{status} ({})", codes.join(", ")) }
+    let status = status(health);
+    let mut notes: Vec<_> = warnings(health).map(|warning| text(warning, &["/code"])).collect();
+    notes.extend((health["active_encoder"] == "backup").then(|| "on backup".to_owned()));
+    notes.extend(health["standby"]["state"].as_str().map(|state| format!("standby {state}")));
+    if notes.is_empty() { status } else { format!("{status} ({})", notes.join(", ")) }
+}
+
+fn status(health: &Value) -> String {
+    if health["reconnecting"].is_object() { "reconnecting".to_owned() } else { text(health, &["/status"]) }
 }
 
 pub(crate) fn needs_attention(health: &Value) -> bool {
@@ -83,6 +111,14 @@ warning b_frames: The video has B-frames.
   -> Set bf=0.";
         assert_eq!(lines("cam1", &health).join("\n"), expected);
         assert_eq!(summary(&health), "warning (b_frames)");
+    }
+
+    #[test]
+    fn shows_the_active_and_the_standby_encoder() {
+        let health = json!({ "status": "good", "active_encoder": "backup",
+            "standby": { "encoder": "primary", "state": "silent", "protocol": "rtmp", "session": "s1" } });
+        assert_eq!(lines("cam1", &health)[5..], ["encoder backup", "standby primary, silent, rtmp, session s1"]);
+        assert_eq!(summary(&health), "good (on backup, standby silent)");
     }
 
     #[test]

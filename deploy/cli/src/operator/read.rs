@@ -51,12 +51,13 @@ pub(crate) fn span(ms: u64) -> String {
     }
 }
 
-/// A number of bytes, such as `12 MB`.
+/// A number of bytes, such as `12 MB`, rounded as in the web UI.
 pub(crate) fn size(bytes: u64) -> String {
+    let rounded = |unit: u64| bytes.saturating_add(unit / 2) / unit;
     match bytes {
-        0..1_000_000 => format!("{} kB", bytes / 1_000),
-        1_000_000..1_000_000_000 => format!("{} MB", bytes / 1_000_000),
-        _ => format!("{}.{:02} GB", bytes / 1_000_000_000, bytes % 1_000_000_000 / 10_000_000),
+        0..999_500 => format!("{} kB", rounded(1_000)),
+        999_500..1_000_000_000 => format!("{} MB", rounded(1_000_000)),
+        _ => format!("{}.{} GB", rounded(100_000_000) / 10, rounded(100_000_000) % 10),
     }
 }
 
@@ -89,6 +90,6 @@ mod tests {
 
     #[test]
     fn sizes_have_the_unit_that_keeps_them_short() {
-        assert_eq!([999_999, 12_900_000, 3_050_000_000].map(size), ["999 kB", "12 MB", "3.05 GB"]);
+        assert_eq!([999_000, 999_999, 12_900_000, 3_060_000_000].map(size), ["999 kB", "1 MB", "13 MB", "3.1 GB"]);
     }
 }

@@ -29,7 +29,7 @@ pub(crate) async fn list(client: &mut ApiClient, stream: &str) -> Result<Shown, 
 }
 
 fn table(recordings: &[Value], now_ms: u64) -> Table {
-    let mut table = Table::new(&["recording", "state", "started", "length", "size", "gaps", "title"]);
+    let mut table = Table::new(&["recording", "state", "started", "length", "storage", "gaps", "title"]);
     for recording in recordings {
         let of = |field| text(recording, &[field]);
         // The API has 0 until the recording is complete.
@@ -65,7 +65,7 @@ pub(crate) async fn set_private(
     private: bool,
 ) -> Result<Shown, ClientError> {
     let updated = client.patch(&path(recording), &json!({ "private": private })).await?;
-    let result = if private { "private" } else { "published: whoever may play the stream can play it" };
+    let result = if private { "private" } else { "published: it has the same visibility as its stream" };
     Ok(Shown::line(format!("Recording {} is {result}.", recording.recording), updated))
 }
 
@@ -79,7 +79,7 @@ pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<Shown, 
     let newest = client.get(&format!("/v1/streams/{stream}/recordings")).await?;
     let id = running(&newest["items"]).ok_or_else(|| ClientError::Refused {
         code: "recording-not-found".to_owned(),
-        detail: format!("{stream} is not being recorded; `keystone recordings list {stream}` shows what there is"),
+        detail: format!("{stream} is not being recorded; `keystone recordings list {stream}` shows its recordings"),
         status: StatusCode::NOT_FOUND,
     })?;
     let stopped = client.post(&format!("/v1/streams/{stream}/recordings/{id}:stop"), &json!({})).await?;
@@ -126,8 +126,8 @@ mod tests {
                 "bytes": 2_500_000, "gaps": 0}),
         ];
         let lines = table(&recordings, 10_000).lines();
-        assert_eq!(lines[1], "r2         recording  2 s ago       -     -     -  Show");
-        assert_eq!(lines[2], "r1         ready      9 s ago     5 s  2 MB     0  Show");
+        assert_eq!(lines[1], "r2         recording  2 s ago       -        -     -  Show");
+        assert_eq!(lines[2], "r1         ready      9 s ago     5 s     3 MB     0  Show");
         assert_eq!(
             state(&json!({"state": "ready", "private": true, "problem": "disk_full"})),
             "ready, private, disk_full"

@@ -27,7 +27,7 @@ pub(crate) struct Seen {
     sessions: Part,
     /// There are more sessions than were read.
     more: bool,
-    /// Health by stream id, for the first [`STREAMS_SHOWN`] live streams.
+    /// Health by stream id, for the first [`STREAMS_SHOWN`] streams.
     health: BTreeMap<String, Value>,
 }
 
@@ -116,8 +116,8 @@ impl Seen {
 
 async fn stream_health(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, Value> {
     let mut reports = BTreeMap::new();
-    for (id, _) in streams(sessions).into_iter().filter(|(_, stream)| stream.publishers > 0).take(STREAMS_SHOWN) {
-        match client.get(&format!("/v1/streams/{id}/health")).await {
+    for id in streams(sessions).into_keys().take(STREAMS_SHOWN) {
+        match health::fetch(client, &id).await {
             Ok(report) => drop(reports.insert(id, report)),
             Err(ClientError::Refused { code, .. }) if code == "stream-not-found" => {}
             // An outage, a missing scope or an older control-api: the other requests would fail too.
