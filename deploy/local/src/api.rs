@@ -34,7 +34,7 @@ pub enum ApiError {
         body: String,
     },
     /// The body is not what the API promises.
-    #[error("{url}: the answer is not understood: {why}")]
+    #[error("{url}: unexpected response: {why}")]
     Body { url: String, why: String },
 }
 

@@ -80,7 +80,7 @@ impl ClusterArgs {
 fn port_base(text: &str) -> Result<PortBase, String> {
     match text {
         "free" => Ok(PortBase::Free),
-        number => number.parse().map(PortBase::Shift).map_err(|_| "a number, or free".to_owned()),
+        number => number.parse().map(PortBase::Shift).map_err(|_| "expected a number or `free`".to_owned()),
     }
 }
 
@@ -90,11 +90,10 @@ pub fn seconds(text: &str) -> Result<Duration, String> {
         Some(digits) => (digits, 60),
         None => (text.strip_suffix('s').unwrap_or(text), 1),
     };
-    let count: u64 =
-        digits.parse().map_err(|_| "a number of seconds, such as 30s, or of minutes, such as 2m".to_owned())?;
+    let count: u64 = digits.parse().map_err(|_| "expected a duration such as 30s or 2m".to_owned())?;
     match count.checked_mul(unit) {
         Some(seconds @ 1..=86_400) => Ok(Duration::from_secs(seconds)),
-        Some(_) | None => Err("between 1s and 1440m".to_owned()),
+        Some(_) | None => Err("must be between 1s and 1440m".to_owned()),
     }
 }
 

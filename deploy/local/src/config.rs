@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that children get from us, besides all SSO settings; the rest of our environment stays here.
-const PASSED_ON: [&str; 15] = [
+const PASSED_ON: [&str; 16] = [
     "PATH",
     "HOME",
     "LANG",
@@ -25,6 +25,7 @@ const PASSED_ON: [&str; 15] = [
     "SRS_LOG_LEVEL",
     "TOKEN_ISSUERS",
     "RECORDINGS_MIN_FREE_MB",
+    "RECONNECT_WINDOW_SECONDS",
 ];
 
 /// What `keystone doctor` compares a cluster with (docs/config.md).

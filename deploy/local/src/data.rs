@@ -19,10 +19,10 @@ const CONTENT: [&str; 3] = ["pg", "redis", "secrets.json"];
 /// Why a folder cannot be used. Each text says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
-    #[error("{} is in use by process {pid}: end that one (Ctrl-C in its terminal, or `kill {pid}`), or use another folder with --data", dir.display())]
+    #[error("{} is in use by process {pid}: stop it (Ctrl-C in its terminal, or `kill {pid}`), or use another folder with --data", dir.display())]
     InUse { dir: PathBuf, pid: String },
     /// The folder is somebody else's.
-    #[error("{} belongs to user id {owner} and we are {us}: run as that user, or remove it (`sudo rm -rf {}`)", path.display(), path.display())]
+    #[error("{} belongs to user id {owner}, not to the current user ({us}): run as that user, or remove it (`sudo rm -rf {}`)", path.display(), path.display())]
     Foreign { path: PathBuf, owner: u32, us: u32 },
     /// Made by a program with another layout.
     #[error("{} was made by another version of keystone (layout {found}, this one reads {LAYOUT}): move it away and start again", dir.display())]
@@ -36,7 +36,7 @@ pub enum DataError {
     #[error(transparent)]
     Template(#[from] TemplateError),
     /// The file system says no.
-    #[error("{}: {source}: make it readable and writable for us, or remove it", path.display())]
+    #[error("{}: {source}: make it readable and writable for the current user, or remove it", path.display())]
     Io { path: PathBuf, source: std::io::Error },
 }
 

@@ -108,7 +108,7 @@ pub enum ClusterError {
     #[error(transparent)]
     Api(#[from] crate::api::ApiError),
     /// `--host` is an address that cannot be a base of URLs.
-    #[error("--host {0} is not possible: give an address of this machine, not 0.0.0.0")]
+    #[error("--host {0} is not usable: specify an address of this machine, not 0.0.0.0")]
     Host(IpAddr),
     /// Media nodes run and control-api does not count them as up.
     #[error("media nodes did not report to control-api within {within:?} ({states}); see {}", logs.display())]
@@ -119,7 +119,7 @@ pub enum ClusterError {
         logs: PathBuf,
     },
     /// The caller gave up while it was starting.
-    #[error("ended before it was up")]
+    #[error("interrupted during startup")]
     Cancelled,
 }
 
@@ -287,7 +287,7 @@ fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortE
             if let Some(port) = first_taken(&wanted(ports)) {
                 return Err(PortError::Taken { port: port.number, what: port.what.clone(), other: other()? });
             }
-            match ports.reserve() {
+            match Reservation::of(&wanted(ports)) {
                 Some(reservation) => Ok((ports, Some(reservation))),
                 None => Err(PortError::Reserved { shift, other: other()? }),
             }

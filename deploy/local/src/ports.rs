@@ -44,13 +44,13 @@ impl Default for Shape {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PortError {
     /// A count is outside its range.
-    #[error("--{flag} {got} is not possible: 1 to {limit}")]
+    #[error("--{flag} {got} is out of range: expected 1 to {limit}")]
     Count { flag: &'static str, got: u16, limit: u16 },
     /// The shift is too large.
-    #[error("--port-base {0} is not possible: 0 to {SHIFT_MAX}")]
+    #[error("--port-base {0} is out of range: expected 0 to {SHIFT_MAX}")]
     Shift(u16),
     #[error(
-        "port {port} ({what}) is taken: end what listens there (`ss -lnp sport = :{port}`), or run with another --port-base, for example --port-base {other}"
+        "port {port} ({what}) is taken: stop the process that uses it (`ss -lnp sport = :{port}`), or run with another --port-base, for example --port-base {other}"
     )]
     Taken {
         /// The port and its transport.
@@ -60,7 +60,9 @@ pub enum PortError {
         other: u16,
     },
     /// Another cluster has the shift and may not have bound all of its ports yet.
-    #[error("another cluster has --port-base {shift}: end it, or run with another, for example --port-base {other}")]
+    #[error(
+        "another cluster uses ports of --port-base {shift}: stop it, or choose another offset, for example --port-base {other}"
+    )]
     Reserved {
         shift: u16,
         /// A shift that is free right now.
@@ -91,11 +93,22 @@ pub struct Ports {
     shift: u16,
 }
 
-/// A shift that no other cluster gets while this lives: between the choice of ports and their last bind lie seconds.
+/// Keeps other clusters off a set of ports, also before they are bound and while a child restarts.
 #[derive(Debug)]
 pub struct Reservation {
-    /// A name without a file: it ends with its process, and is of one network namespace as ports are.
-    _name: UnixListener,
+    /// Abstract sockets: like ports, they belong to one network namespace and are released when the process exits.
+    _locks: Vec<UnixListener>,
+}
+
+impl Reservation {
+    /// `None` if another cluster has reserved one of the ports. Different shifts can overlap, so each port has its own lock.
+    pub fn of(ports: &[Port]) -> Option<Self> {
+        let lock = |port: &Port| {
+            let name = format!("keystone-port-{:?}-{}", port.transport, port.number);
+            UnixListener::bind_addr(&SocketAddr::from_abstract_name(name).ok()?).ok()
+        };
+        Some(Self { _locks: ports.iter().map(lock).collect::<Option<_>>()? })
+    }
 }
 
 impl Ports {
@@ -107,12 +120,6 @@ impl Ports {
     /// What `--port-base` was.
     pub fn shift(self) -> u16 {
         self.shift
-    }
-
-    /// Keeps other clusters off; `None` when another has the shift.
-    pub fn reserve(self) -> Option<Reservation> {
-        let name = SocketAddr::from_abstract_name(format!("keystone-ports-{}", self.shift)).ok()?;
-        Some(Reservation { _name: UnixListener::bind_addr(&name).ok()? })
     }
 
     /// Caddy, the one address for browsers and tools.
@@ -252,8 +259,9 @@ pub fn free_shift(step: u16, ports_of: impl Fn(Ports) -> Vec<Port>) -> Result<(P
     (1..=SHIFT_MAX / step.max(1))
         .map(|n| Ports { shift: n * step })
         .find_map(|ports| {
-            let reservation = ports.reserve()?;
-            first_taken(&ports_of(ports)).is_none().then_some((ports, reservation))
+            let wanted = ports_of(ports);
+            let reservation = Reservation::of(&wanted)?;
+            first_taken(&wanted).is_none().then_some((ports, reservation))
         })
         .ok_or(PortError::NoneFree)
 }
@@ -332,12 +340,14 @@ mod tests {
     fn a_free_shift_steps_over_a_taken_one() {
         let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let taken = socket.local_addr().unwrap().port();
-        // Of steps that no cluster makes.
-        let ports_of = |p: Ports| vec![tcp(if p.shift() == 7 { taken } else { 0 }, "x")];
+        // Below the ephemeral range and above all node ports. Shifts 14 and 21 overlap.
+        let ports_of = |p: Ports| {
+            vec![tcp(if p.shift() == 7 { taken } else { 30_000 + p.shift() }, "x"), tcp(30_007 + p.shift(), "y")]
+        };
         let (ports, reservation) = free_shift(7, ports_of).unwrap();
         assert_eq!(ports.shift(), 14);
         let (other, _) = free_shift(7, ports_of).unwrap();
-        assert_eq!(other.shift(), 21, "one that is reserved is another's");
+        assert_eq!(other.shift(), 28, "reserved ports are skipped even while nothing listens on them");
         drop(reservation);
         assert_eq!(free_shift(7, ports_of).unwrap().0.shift(), 14);
     }

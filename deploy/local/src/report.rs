@@ -32,6 +32,7 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     rows.push(("WHIP, WHEP".into(), format!("{origin}/rtc/v1/whip/STREAM   {origin}/rtc/v1/whep/STREAM")));
     let rtmp = std::net::SocketAddr::new(plan.options.host, ports.edge_rtmp(0));
     rows.push(("RTMP".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY")));
+    rows.push(("RTMP backup".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY&backup=1")));
     for i in 0..shape.controls {
         rows.push((format!("control-{i}"), format!("http://127.0.0.1:{}", ports.control(i))));
     }

@@ -53,7 +53,7 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
         if names.iter().any(|name| name.starts_with("grafana")) {
             say::out(&format!("grafana: http://127.0.0.1:{}/dashboards", ports.grafana()));
         } else {
-            say::out("grafana: not installed (Debian has no package of it); deploy/grafana/*.json are to be imported");
+            say::out("Grafana is not installed. Import deploy/grafana/*.json into your own.");
         }
     }
     if !args.public {
