@@ -14,7 +14,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {"job": "control-api", "instance": "c0", "severity": "warning"}
-            exp_annotations: {"summary": "A control-api does not answer its scrape.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneControlDown.html"}
+            exp_annotations: {"summary": "A control-api cannot be scraped.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneControlDown.html"}
   - name: KeystoneEdgeDown
     interval: 15s
     input_series:
@@ -27,7 +27,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {"job": "edge-gateway", "instance": "e0", "severity": "warning"}
-            exp_annotations: {"summary": "An edge-gateway does not answer its scrape.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneEdgeDown.html"}
+            exp_annotations: {"summary": "An edge-gateway cannot be scraped.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneEdgeDown.html"}
   - name: KeystoneNodeUnreachable
     interval: 15s
     input_series:
@@ -51,7 +51,7 @@ tests:
         eval_time: 70m
         exp_alerts:
           - exp_labels: {"severity": "info"}
-            exp_annotations: {"summary": "Processes of several versions run side by side.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneBuildsDiffer.html"}
+            exp_annotations: {"summary": "Services are running different versions.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneBuildsDiffer.html"}
   - name: KeystoneNodeDown
     interval: 15s
     input_series:
@@ -75,7 +75,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {"severity": "critical"}
-            exp_annotations: {"summary": "No media node takes streams.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneNoNodes.html"}
+            exp_annotations: {"summary": "No media node accepts streams.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneNoNodes.html"}
   - name: KeystoneHeartbeatsLate
     interval: 15s
     input_series:
@@ -86,7 +86,7 @@ tests:
         eval_time: 2m
         exp_alerts:
           - exp_labels: {"severity": "warning"}
-            exp_annotations: {"summary": "A node that counts as up has not sent a heartbeat for some time.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneHeartbeatsLate.html"}
+            exp_annotations: {"summary": "Heartbeats from a running media node are late.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneHeartbeatsLate.html"}
   - name: KeystoneNodeFlapping
     interval: 15s
     input_series:
@@ -97,7 +97,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {"severity": "warning"}
-            exp_annotations: {"summary": "Media nodes go down again and again.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneNodeFlapping.html"}
+            exp_annotations: {"summary": "Media nodes are failing repeatedly.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneNodeFlapping.html"}
   - name: KeystonePlacementUneven
     interval: 15s
     input_series:
@@ -110,7 +110,7 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: {"severity": "info"}
-            exp_annotations: {"summary": "One node carries more than two and a half times the mean of live streams.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystonePlacementUneven.html"}
+            exp_annotations: {"summary": "One node has more than 2.5 times the average number of live streams.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystonePlacementUneven.html"}
   - name: KeystoneMembershipBehind
     interval: 15s
     input_series:
@@ -125,7 +125,7 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {"severity": "warning"}
-            exp_annotations: {"summary": "An edge or a control-api holds an old membership.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneMembershipBehind.html"}
+            exp_annotations: {"summary": "An edge or a control-api has an outdated node list.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneMembershipBehind.html"}
   - name: KeystoneRedisUnavailable
     interval: 15s
     input_series:
@@ -173,14 +173,14 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: {"exported_job": "kicks", "job": "control-api", "instance": "c0", "severity": "warning"}
-            exp_annotations: {"summary": "A background job of a control-api has not ended well for 5 minutes, or the hourly one for two and a half hours.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
+            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
       - alertname: KeystoneJobStuck
         eval_time: 155m
         exp_alerts:
           - exp_labels: {"exported_job": "kicks", "job": "control-api", "instance": "c0", "severity": "warning"}
-            exp_annotations: {"summary": "A background job of a control-api has not ended well for 5 minutes, or the hourly one for two and a half hours.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
+            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
           - exp_labels: {"exported_job": "prune", "job": "control-api", "instance": "c0", "severity": "warning"}
-            exp_annotations: {"summary": "A background job of a control-api has not ended well for 5 minutes, or the hourly one for two and a half hours.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
+            exp_annotations: {"summary": "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours).", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html"}
   - name: KeystoneErrors
     interval: 15s
     input_series:
@@ -223,7 +223,7 @@ tests:
         eval_time: 14m
         exp_alerts:
           - exp_labels: {"severity": "warning"}
-            exp_annotations: {"summary": "Hooks of media nodes take more than 250 ms at the 99th percentile.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneHooksSlow.html"}
+            exp_annotations: {"summary": "Media node hooks take more than 250 ms at the 99th percentile.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneHooksSlow.html"}
   - name: KeystoneHooksRefused
     interval: 15s
     input_series:
@@ -236,7 +236,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {"severity": "info"}
-            exp_annotations: {"summary": "Control-api refuses hooks all the time.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneHooksRefused.html"}
+            exp_annotations: {"summary": "Many media node hooks are being rejected.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneHooksRefused.html"}
   - name: KeystoneUnauthenticatedHooks
     interval: 15s
     input_series:
@@ -247,7 +247,7 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {"severity": "warning"}
-            exp_annotations: {"summary": "Somebody without a node's secret calls hooks.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneUnauthenticatedHooks.html"}
+            exp_annotations: {"summary": "Hooks are arriving without a valid node secret.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneUnauthenticatedHooks.html"}
   - name: KeystoneSignInsRefused
     interval: 15s
     input_series:
@@ -269,7 +269,7 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {"severity": "info"}
-            exp_annotations: {"summary": "Edges decide with less than the full knowledge.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneDegraded.html"}
+            exp_annotations: {"summary": "Edges are running in degraded mode.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneDegraded.html"}
   - name: KeystoneSessionsLost
     interval: 15s
     input_series:
@@ -280,7 +280,7 @@ tests:
         eval_time: 3m
         exp_alerts:
           - exp_labels: {"severity": "info"}
-            exp_annotations: {"summary": "Sessions ended because their node or their stream's home was lost.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneSessionsLost.html"}
+            exp_annotations: {"summary": "Sessions ended because a node failed or a stream moved.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneSessionsLost.html"}
   - name: KeystoneKicksGivenUp
     interval: 15s
     input_series:
@@ -291,7 +291,7 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {"severity": "warning"}
-            exp_annotations: {"summary": "A pending kick was given up.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneKicksGivenUp.html"}
+            exp_annotations: {"summary": "A client could not be disconnected from its node.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneKicksGivenUp.html"}
   - name: KeystoneGossipLag
     interval: 15s
     input_series:
@@ -306,7 +306,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {"severity": "warning"}
-            exp_annotations: {"summary": "Changes of sessions reach other control nodes late.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneGossipLag.html"}
+            exp_annotations: {"summary": "Session replication between control-apis is lagging.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneGossipLag.html"}
   - name: KeystoneGossipDiverged
     interval: 15s
     input_series:
@@ -317,7 +317,7 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: {"severity": "critical"}
-            exp_annotations: {"summary": "Control nodes hold different tables without a reason.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneGossipDiverged.html"}
+            exp_annotations: {"summary": "Session tables have diverged between control-apis.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneGossipDiverged.html"}
   - name: KeystoneDescriptors
     interval: 15s
     input_series:

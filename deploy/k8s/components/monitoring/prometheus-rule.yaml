@@ -14,7 +14,7 @@ spec:
           for: 30s
           labels: { severity: warning }
           annotations:
-            summary: "A control-api does not answer its scrape."
+            summary: "A control-api cannot be scraped."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneControlDown.html
         - alert: KeystoneEdgeDown
           expr: >-
@@ -22,7 +22,7 @@ spec:
           for: 30s
           labels: { severity: warning }
           annotations:
-            summary: "An edge-gateway does not answer its scrape."
+            summary: "An edge-gateway cannot be scraped."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneEdgeDown.html
         - alert: KeystoneNodeUnreachable
           expr: >-
@@ -38,7 +38,7 @@ spec:
           for: 1h
           labels: { severity: info }
           annotations:
-            summary: "Processes of several versions run side by side."
+            summary: "Services are running different versions."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneBuildsDiffer.html
     - name: keystone-nodes
       rules:
@@ -56,7 +56,7 @@ spec:
           for: 15s
           labels: { severity: critical }
           annotations:
-            summary: "No media node takes streams."
+            summary: "No media node accepts streams."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneNoNodes.html
         - alert: KeystoneHeartbeatsLate
           expr: >-
@@ -64,14 +64,14 @@ spec:
           for: 10s
           labels: { severity: warning }
           annotations:
-            summary: "A node that counts as up has not sent a heartbeat for some time."
+            summary: "Heartbeats from a running media node are late."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneHeartbeatsLate.html
         - alert: KeystoneNodeFlapping
           expr: >-
             sum(increase(keystone_control_node_verdicts_total{to="down"}[15m])) > 3
           labels: { severity: warning }
           annotations:
-            summary: "Media nodes go down again and again."
+            summary: "Media nodes are failing repeatedly."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneNodeFlapping.html
         - alert: KeystonePlacementUneven
           expr: >-
@@ -79,7 +79,7 @@ spec:
           for: 10m
           labels: { severity: info }
           annotations:
-            summary: "One node carries more than two and a half times the mean of live streams."
+            summary: "One node has more than 2.5 times the average number of live streams."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystonePlacementUneven.html
         - alert: KeystoneMembershipBehind
           expr: >-
@@ -87,7 +87,7 @@ spec:
           for: 1m
           labels: { severity: warning }
           annotations:
-            summary: "An edge or a control-api holds an old membership."
+            summary: "An edge or a control-api has an outdated node list."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneMembershipBehind.html
     - name: keystone-stores
       rules:
@@ -120,7 +120,7 @@ spec:
           for: 1m
           labels: { severity: warning }
           annotations:
-            summary: "A background job of a control-api has not ended well for 5 minutes, or the hourly one for two and a half hours."
+            summary: "A control-api background job has not succeeded for 5 minutes (the hourly job for 2.5 hours)."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneJobStuck.html
     - name: keystone-requests
       rules:
@@ -146,7 +146,7 @@ spec:
           for: 5m
           labels: { severity: warning }
           annotations:
-            summary: "Hooks of media nodes take more than 250 ms at the 99th percentile."
+            summary: "Media node hooks take more than 250 ms at the 99th percentile."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneHooksSlow.html
         - alert: KeystoneHooksRefused
           expr: >-
@@ -154,14 +154,14 @@ spec:
           for: 2m
           labels: { severity: info }
           annotations:
-            summary: "Control-api refuses hooks all the time."
+            summary: "Many media node hooks are being rejected."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneHooksRefused.html
         - alert: KeystoneUnauthenticatedHooks
           expr: >-
             sum(increase(keystone_control_unauthenticated_hooks_total[5m])) > 0 or sum(increase(keystone_edge_hooks_total{outcome="unauthenticated"}[5m])) > 0
           labels: { severity: warning }
           annotations:
-            summary: "Somebody without a node's secret calls hooks."
+            summary: "Hooks are arriving without a valid node secret."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneUnauthenticatedHooks.html
         - alert: KeystoneSignInsRefused
           expr: >-
@@ -177,21 +177,21 @@ spec:
             sum(increase(keystone_edge_degraded_total[2m])) > 0
           labels: { severity: info }
           annotations:
-            summary: "Edges decide with less than the full knowledge."
+            summary: "Edges are running in degraded mode."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneDegraded.html
         - alert: KeystoneSessionsLost
           expr: >-
             sum(increase(keystone_edge_sessions_lost_total[5m])) > 0
           labels: { severity: info }
           annotations:
-            summary: "Sessions ended because their node or their stream's home was lost."
+            summary: "Sessions ended because a node failed or a stream moved."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneSessionsLost.html
         - alert: KeystoneKicksGivenUp
           expr: >-
             sum(increase(keystone_control_kicks_total{result="given_up"}[30m])) > 0
           labels: { severity: warning }
           annotations:
-            summary: "A pending kick was given up."
+            summary: "A client could not be disconnected from its node."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneKicksGivenUp.html
         - alert: KeystoneGossipLag
           expr: >-
@@ -199,14 +199,14 @@ spec:
           for: 2m
           labels: { severity: warning }
           annotations:
-            summary: "Changes of sessions reach other control nodes late."
+            summary: "Session replication between control-apis is lagging."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneGossipLag.html
         - alert: KeystoneGossipDiverged
           expr: >-
             sum(increase(keystone_control_gossip_diverged_total[15m])) > 0
           labels: { severity: critical }
           annotations:
-            summary: "Control nodes hold different tables without a reason."
+            summary: "Session tables have diverged between control-apis."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneGossipDiverged.html
     - name: keystone-machines
       rules:
