@@ -148,8 +148,9 @@ matrix: build web ## Play real encoders' output on every protocol, with SRS, and
 hostile: build ## Test a local edge under floods and malformed input and write docs/hostile.md (HOSTILE_ARGS="--only stun")
 	@exec $(TRIALS) hostile $(if $(HOSTILE_ARGS),$(HOSTILE_ARGS),--write docs/hostile.md)
 
-bench: setup ## Run the benchmarks (see bench/README.md)
-	@bench/run.sh
+BENCH_ARGS ?=
+bench: setup ## Run the benchmarks (BENCH_ARGS=startup; see bench/README.md)
+	@bench/run.sh $(BENCH_ARGS)
 
 SEEDS ?= 1000
 FROM ?= 0
