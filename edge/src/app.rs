@@ -1,29 +1,30 @@
-//! Wires the parts together and runs them: build binds, run serves until told to stop.
+//! Wires the parts together and runs them.
 
 use crate::{
     admit::Admission,
+    broker::Broker,
+    cluster::Cluster,
     config::{AuthMode, Config},
     control::Control,
-    front::{Front, MOVES_AT_ONCE, adopt},
     health,
     hls::Hls,
     hooks::{Courier, Hooks},
-    http,
+    http::{self, Services},
     metrics::Metrics,
     nodes::{
         Keeper, Nodes,
         watch::{self, Watch},
     },
     outputs,
-    pulls::Pulls,
     recordings::Recordings,
     replica::{Replica, feed::Feed},
     reports,
     rtmp_server::{Bound, Rtmp},
+    signaling::Signaling,
     srs::SrsClient,
     srt,
-    stream::{Lookup, Registry},
-    viewers::Viewers,
+    stream::{Directory, Lookup, Streams},
+    upstream::Upstream,
     webrtc::{Gateway, Inboxes, WebrtcMetrics},
 };
 use actix_web::{HttpServer, dev::Server, web};
@@ -31,28 +32,28 @@ use anyhow::Context as _;
 use kit::{kv::Redis, shutdown::Tasks};
 use proto::EdgeId;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-/// Seconds that requests in flight get to end.
-const DRAIN_SECONDS: u64 = 10;
-/// How long flows whose client has hung up get to end before the threads they run on do.
-const FLOWS_END_WITHIN: Duration = Duration::from_secs(5);
-/// How long background tasks get to end after the last request.
-const TASKS_END_WITHIN: Duration = Duration::from_secs(3);
+/// How long shutdown waits for requests in flight, for [`Cluster::tasks`], and for background tasks.
+const REQUESTS_TIMEOUT_SECONDS: u64 = 10;
+const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(5);
+const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3);
 /// Characters of the random part of an edge id.
 const EDGE_ID_LETTERS: usize = 8;
-/// Threads for stream actors at most: they carry no media.
-const ARBITERS_MAX: usize = 4;
+/// The limit on threads for stream actors, which also run the RTMP pulls.
+const ARBITERS_MAX: usize = 16;
 
 /// A bound edge, not yet serving.
 pub struct App {
     server: Server,
-    /// Where HTTP, RTMP and SRT are listened for, also when a port was 0.
+    /// The bound addresses of HTTP, RTMP, SRT and WebRTC.
     pub address: SocketAddr,
     pub rtmp: Bound,
     pub srt: Option<srt::Listener>,
-    pub front: Arc<Front>,
+    pub webrtc: Vec<SocketAddr>,
+    pub broker: Arc<Broker>,
+    drain: Duration,
     tasks: Tasks,
 }
 
@@ -66,10 +67,11 @@ impl App {
         if config.auth == AuthMode::Open {
             tracing::warn!("EDGE_AUTH=open: anybody publishes and plays any stream here");
         }
-        let (front, background) = Background::wire(config).await?;
-        let (data, listen) = (web::Data::from(front.clone()), front.config.listen);
+        let (services, background) = Background::wire(Arc::new(config)).await?;
+        let Services { config, broker, .. } = &**services;
+        let (data, listen) = (services.clone(), config.listen);
         let server = HttpServer::new(move || actix_web::App::new().app_data(data.clone()).configure(http::configure))
-            .shutdown_timeout(DRAIN_SECONDS)
+            .shutdown_timeout(REQUESTS_TIMEOUT_SECONDS)
             // A FIN is all that is heard of a browser tab that was closed, or through Caddy, while its session is being opened. It drops the
             // handler, so that a publisher nobody waits for does not hold its stream's name; a client that only closes its half looks the same.
             .h1_allow_half_closed(false)
@@ -77,42 +79,51 @@ impl App {
             .bind(listen)
             .with_context(|| format!("cannot listen on {listen}"))?;
         let address = server.addrs().first().copied().context("a bound server has an address")?;
-        let listener = Rtmp::bind(&front.config.media).await?;
-        let rtmp = listener.bound;
-        let start = |at| srt::Listener::start(at, &front).with_context(|| format!("cannot listen for SRT on {at}"));
-        let srt = front.config.media.srt.map(start).transpose()?;
-        let tasks = background.run(&front, address, listener).await;
-        Ok(Self { server: server.run(), address, rtmp, srt, front, tasks })
+        let listener = Rtmp::bind(&config.media).await?;
+        let (rtmp, webrtc) = (listener.bound, broker.upstream.gateway.addresses.clone());
+        let start = |at| srt::Listener::start(at, broker).with_context(|| format!("cannot listen for SRT on {at}"));
+        let srt = config.media.srt.map(start).transpose()?;
+        let tasks = background.run(&services, address, listener).await;
+        Ok(Self {
+            server: server.run(),
+            address,
+            rtmp,
+            srt,
+            webrtc,
+            broker: broker.clone(),
+            drain: config.drain,
+            tasks,
+        })
     }
 
     /// Serves until `shutdown` is cancelled. Then it is not ready and takes no more sessions, so that load balancers turn to other edges, which
     /// serve its sessions as well; after `EDGE_DRAIN_SECONDS` it lets requests in flight end and is gone. Media ends with the process: clients are told
     /// that, and come back through another edge.
     pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
-        tracing::info!(edge = %self.front.edge, address = %self.address, "edge-gateway serves on {}", self.address);
-        let handle = self.server.handle();
-        let (front, srt) = (self.front.clone(), self.srt);
+        let Self { server, address, srt, broker, drain, tasks, .. } = self;
+        let (cluster, handle) = (broker.cluster.clone(), server.handle());
+        tracing::info!(edge = %cluster.edge, %address, "edge-gateway serves on {address}");
         actix_web::rt::spawn(async move {
             shutdown.cancelled().await;
-            let seconds = front.config.drain.as_secs();
+            let seconds = drain.as_secs();
             tracing::info!(seconds, "this edge is about to end: it is not ready and takes no more sessions");
-            front.leaving.cancel();
-            tokio::time::sleep(front.config.drain).await;
-            // New connections wait; flows run on the server's threads, so they end before those do.
+            cluster.draining.cancel();
+            tokio::time::sleep(drain).await;
+            // The server only pauses for now, because `cluster.tasks` run on its threads.
             handle.pause().await;
             if let Some(srt) = srt {
                 srt.stop().await;
             }
-            front.flows.close();
-            if tokio::time::timeout(FLOWS_END_WITHIN, front.flows.wait()).await.is_err() {
-                tracing::warn!(left = front.flows.len(), "some sessions were still being opened at the end");
+            cluster.tasks.close();
+            if tokio::time::timeout(CLEAN_UP_TIMEOUT, cluster.tasks.wait()).await.is_err() {
+                tracing::warn!(left = cluster.tasks.len(), "some sessions were still being opened at the end");
             }
             handle.stop(true).await;
         });
-        let served = self.server.await;
-        self.front.webrtc.stop().await;
-        self.tasks.stop(TASKS_END_WITHIN).await;
-        self.front.streams.stop();
+        let served = server.await;
+        broker.upstream.gateway.stop().await;
+        tasks.stop(BACKGROUND_TIMEOUT).await;
+        broker.streams.stop();
         served.context("the HTTP server failed")
     }
 }
@@ -126,7 +137,7 @@ struct Background {
 
 impl Background {
     /// Makes all parts.
-    async fn wire(config: Config) -> anyhow::Result<(Arc<Front>, Self)> {
+    async fn wire(config: Arc<Config>) -> anyhow::Result<(web::Data<Services>, Self)> {
         let edge =
             EdgeId::parse(&format!("edge-{}", kit::random::letters(EDGE_ID_LETTERS))).context("letters make an id")?;
         let metrics = Metrics::default();
@@ -136,81 +147,67 @@ impl Background {
         let srs = SrsClient::new(metrics.clone())?;
         let (nodes, signs) = Nodes::new(&config.upstreams, config.zone.as_deref());
         let lookup = Lookup { kv: kv.clone(), replica: replica.clone(), control: control.clone() };
-        let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
-        let streams = Arc::new(Registry::new(threads, lookup.clone(), metrics.clone()));
+        let directory = Arc::new(Directory::new(replica.clone()));
         let admission = Admission::new(&config, kv.clone(), replica.clone(), control.clone(), metrics.clone());
         let keeper = Keeper {
             nodes: nodes.clone(),
-            streams: streams.clone(),
+            streams: directory.clone(),
             replica: replica.clone(),
             metrics: metrics.clone(),
         };
         let (hooks, courier) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
-        let viewers = Arc::new(Viewers::default());
-        let hls = Hls::new(edge.clone(), admission.clone(), keeper.clone(), lookup, viewers.clone(), &config)?;
-        let hls = Arc::new(hls);
+        let hls = Arc::new(Hls::new(edge.clone(), admission.clone(), keeper.clone(), lookup.clone(), &config)?);
         let open = |to: &_| Recordings::new(to, config.ffmpeg.clone(), hls.clone(), metrics.clone()).map(Arc::new);
         let recordings = config.recordings.as_ref().map(open).transpose()?;
         let webrtc_metrics = WebrtcMetrics::start(&metrics.book);
-        let (webrtc, inboxes) = Gateway::start(&config.media, replica.clone(), webrtc_metrics).with_context(|| {
+        let (gateway, inboxes) = Gateway::start(&config.media, replica.clone(), webrtc_metrics).with_context(|| {
             let at = config.media.webrtc;
             format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
         })?;
-        tracing::info!(addresses = ?webrtc.addresses, candidates = ?webrtc.hosts, "WebRTC ends at this edge");
+        tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
-        let front = Arc::new(Front {
-            config,
-            edge,
-            metrics,
-            kv,
-            replica,
-            nodes,
-            keeper,
-            streams,
-            admission,
-            control,
-            srs,
-            hooks,
-            hls,
-            recordings,
-            webrtc,
-            viewers,
-            silences: tokio::sync::Mutex::default(),
-            moves: Arc::new(Semaphore::new(MOVES_AT_ONCE)),
-            players: Pulls::default(),
-            leaving: CancellationToken::new(),
-            flows: TaskTracker::new(),
-        });
-        Ok((front, Self { courier, signs, inboxes }))
+        let (draining, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, metrics, draining, tasks });
+        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway));
+        let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
+        let streams = Arc::new(Streams::new(threads, directory, upstream.clone(), lookup));
+        let broker = Arc::new(Broker { cluster: cluster.clone(), admission, streams, upstream });
+        let signaling = Signaling { broker: broker.clone() };
+        let services = Services { config, cluster, broker, signaling, hls, recordings, hooks };
+        Ok((web::Data::new(services), Self { courier, signs, inboxes }))
     }
 
     /// Reads what Redis knows, and starts the tasks.
-    async fn run(self, front: &Arc<Front>, address: SocketAddr, listener: Rtmp) -> Tasks {
-        let Front { kv, replica, keeper, metrics, srs, control, .. } = &**front;
+    async fn run(self, services: &Services, address: SocketAddr, listener: Rtmp) -> Tasks {
+        let Services { config, cluster, broker, signaling, recordings, .. } = services;
+        let Cluster { edge, kv, replica, metrics, control, .. } = &**cluster;
+        let Upstream { keeper, srs, gateway, prober, .. } = &*broker.upstream;
+        let Inboxes { unknown, connected, silent } = self.inboxes;
         let mut tasks = Tasks::default();
         let stop = tasks.token();
         let mut feed = Feed::new(kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());
         // Whoever serves knows what there is, if Redis does.
         feed.first().await;
         tasks.spawn("replica", feed.run(stop.clone()));
-        tasks.spawn("token issuers", front.admission.issuers.clone().run(kv.clone(), stop.clone()));
+        tasks.spawn("token issuers", broker.admission.issuers.clone().run(kv.clone(), stop.clone()));
         tasks.spawn("hooks", self.courier.run(stop.clone()));
         tasks.spawn("nodes", watch::poll(keeper.clone(), srs.clone(), stop.clone()));
         let watch = Watch::new(keeper.clone(), srs.clone(), control.clone(), self.signs);
         tasks.spawn("node watch", watch.run(stop.clone()));
+        tasks.spawn("node liveness", prober.clone().run(silent, stop.clone()));
         tasks.spawn(
             "stream health",
-            health::run(replica.leases.clone(), control.clone(), metrics.media.clone(), stop.clone()),
+            health::run(replica.sessions.clone(), control.clone(), metrics.media.clone(), stop.clone()),
         );
-        tasks.spawn("traffic", reports::traffic(front.clone(), stop.clone()));
-        tasks.spawn("viewers", reports::viewers(front.clone(), stop.clone()));
-        tasks.spawn("webrtc sessions", adopt(front.clone(), self.inboxes, stop.clone()));
-        if let Some(recordings) = &front.recordings {
-            tasks.spawn("recordings", recordings.clone().run(front.edge.clone(), control.clone(), stop.clone()));
+        tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.clone(), stop.clone()));
+        tasks.spawn("viewers", reports::viewers(cluster.clone(), stop.clone()));
+        tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, connected, stop.clone()));
+        if let Some(recordings) = recordings {
+            tasks.spawn("recordings", recordings.clone().run(edge.clone(), control.clone(), stop.clone()));
         }
-        tasks.spawn("outputs", outputs::run(front.clone(), stop.clone()));
-        tasks.spawn("registration", reports::registration(front.clone(), address, stop.clone()));
-        tasks.spawn("rtmp", listener.run(front.clone(), stop));
+        tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.streams.clone(), stop.clone()));
+        tasks.spawn("registration", reports::registration(cluster.clone(), config.clone(), address, stop.clone()));
+        tasks.spawn("rtmp", listener.run(broker.clone(), config.clone(), stop));
         tasks
     }
 }

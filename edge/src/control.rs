@@ -16,7 +16,8 @@ use proto::{
     internal::{
         EndedSession, InventoryEntry, InventoryRequest, OutputWork, OutputsRequest, RecordingAccess,
         RecordingAccessRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest, Reservation, ReserveRequest,
-        RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, StreamAnswer, VerifyKeyRequest,
+        RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport, StandbyAnswer, StandbyRequest,
+        StreamAnswer, VerifyKeyRequest,
     },
     journal::JournalRequest,
     node::NodeReport,
@@ -153,6 +154,17 @@ impl Control {
     /// Tells why a publisher's session is about to end.
     pub async fn ending(&self, ended: &EndedSession) -> Result<(), ControlError> {
         self.tell("/internal/v1/sessions:ending", ended, LOOKUP_MAX).await
+    }
+
+    /// Reports that a publisher has stopped or resumed sending media.
+    pub async fn silence(&self, report: &SilenceReport) -> Result<(), ControlError> {
+        // An older control-api lacks the route, and has no use for the report.
+        found::<serde_json::Value>(self.post("/internal/v1/publishers:silence", report, LOOKUP_MAX).await).map(drop)
+    }
+
+    /// Takes or renews a stream's standby lease.
+    pub async fn standby(&self, request: &StandbyRequest) -> Result<StandbyAnswer, ControlError> {
+        self.post("/internal/v1/publishers:standby", request, RESERVE_MAX).await?.ok_or(ControlError::Unavailable)
     }
 
     /// Tells what became of recordings, and asks for those to work on.

@@ -2,8 +2,8 @@
 
 use crate::{
     control::Control,
-    leases::Leases,
     metrics::{MediaMetrics, gauge},
+    sessions::{Session, Sessions},
 };
 use media::health::Code;
 use proto::{SessionId, api::HealthReport};
@@ -17,14 +17,15 @@ const ASSESS_INTERVAL: Duration = Duration::from_millis(500);
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reports the health of this edge's publishers until `stop`.
-pub(crate) async fn run(leases: Leases, control: Control, metrics: MediaMetrics, stop: CancellationToken) {
+pub(crate) async fn run(sessions: Sessions, control: Control, metrics: MediaMetrics, stop: CancellationToken) {
     let forever = async {
         let mut ticks = interval(ASSESS_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut previous, mut refreshed) = (HashMap::new(), Instant::now());
         loop {
             ticks.tick().await;
-            let reports = leases.health();
+            let reports: Vec<_> =
+                sessions.filter(Session::is_publisher).iter().filter_map(|session| session.health()).collect();
             update_metrics(&metrics, &previous, &reports);
             let refresh = refreshed.elapsed() >= REFRESH_INTERVAL;
             if refresh {

@@ -27,11 +27,10 @@ use crate::{
     admit::{self, Admission, Admitted, Standing},
     config::Config,
     error::{ApiError, Fault},
-    leases::draw_session,
     metrics::gauge,
     nodes::Keeper,
+    sessions::{Session, Sessions, new_session_id},
     stream::Lookup,
-    viewers::{Viewer, Viewers},
 };
 use access::{Lookups, Media, Pass};
 use bytes::Bytes;
@@ -68,7 +67,7 @@ pub(crate) struct Hls {
     admission: Admission,
     keeper: Keeper,
     lookup: Lookup,
-    viewers: Arc<Viewers>,
+    sessions: Sessions,
     origin: Origin,
     cache: Cache,
     lookups: Lookups,
@@ -94,18 +93,18 @@ impl Hls {
         admission: Admission,
         keeper: Keeper,
         lookup: Lookup,
-        viewers: Arc<Viewers>,
         config: &Config,
     ) -> reqwest::Result<Self> {
         let origin = Origin::new(keeper.metrics.clone())?;
         let (cache, thumbnails) = (Cache::new(config.hls_cache_bytes), Thumbnails::new(config.ffmpeg.clone()));
-        Ok(Self { edge, admission, keeper, lookup, viewers, origin, cache, lookups: Lookups::default(), thumbnails })
+        let sessions = keeper.replica.sessions.clone();
+        Ok(Self { edge, admission, keeper, lookup, sessions, origin, cache, lookups: Lookups::default(), thumbnails })
     }
 
     /// Writes down how many watch, and what cached segments take.
     pub(crate) fn count(&self) {
         let metrics = &self.keeper.metrics.hls;
-        metrics.viewers.set(gauge(self.viewers.hls()));
+        metrics.viewers.set(gauge(self.sessions.hls_count()));
         metrics.cache_bytes.set(i64::try_from(self.cache.bytes()).unwrap_or(i64::MAX));
     }
 
@@ -125,10 +124,10 @@ impl Hls {
         };
         let (viewer, token) = self.live_viewer(stream, ask).await?.ok_or(ApiError::SessionNotFound)?;
         let listing = self.listing(stream).await?;
-        viewer.seen(self.viewers.now_ms(), listing.target);
+        viewer.polling.seen(self.sessions.now_ms(), listing.target);
         let body = if token { listing.for_viewer(value) } else { listing.public.clone() };
         if !head {
-            viewer.kept.traffic.sent(u64::try_from(body.len()).unwrap_or(0));
+            viewer.traffic.sent(u64::try_from(body.len()).unwrap_or(0));
         }
         let fresh = Duration::from_secs((listing.target.as_secs() / 2).max(1));
         Ok(Playlist::Media { body, etag: listing.etag.clone(), fresh })
@@ -146,7 +145,7 @@ impl Hls {
         name: &SegmentName,
         value: Option<&str>,
         client: IpAddr,
-    ) -> Result<(Arc<Cached>, Option<Arc<Viewer>>), ApiError> {
+    ) -> Result<(Arc<Cached>, Option<Arc<Session>>), ApiError> {
         let ask = Ask { credential: None, viewer: value.map(str::to_owned), client };
         let viewer = self.live_viewer(&name.stream, &ask).await?.map(|(viewer, _)| viewer);
         Ok((self.file(name).await?, viewer))
@@ -154,7 +153,7 @@ impl Hls {
 
     /// The first playlist: admits, makes sure that there is something to play, opens the session.
     async fn first(self: &Arc<Self>, stream: &StreamId, ask: &Ask, head: bool) -> Result<Playlist, ApiError> {
-        let session = draw_session();
+        let session = new_session_id();
         let admitted = self.admission.play(ask.right_to(stream, session), false).await?;
         let made = match self.listing(stream).await {
             Ok(listing) => self.open(stream, session, &admitted, ask.client, &listing, head),
@@ -218,7 +217,7 @@ impl Hls {
         let value = self.mint(stream, session, admitted)?;
         if !head {
             let record = record(stream, session, admitted.credential.clone(), client, listing);
-            self.hold(record, true)?.seen(self.viewers.now_ms(), listing.target);
+            self.hold(record, true)?.polling.seen(self.sessions.now_ms(), listing.target);
         }
         Ok(value)
     }
@@ -239,14 +238,8 @@ impl Hls {
         Ok(value.seal(&secrets.keyring.current, stream))
     }
 
-    fn hold(&self, record: EdgeSession, mine: bool) -> Result<Arc<Viewer>, ApiError> {
-        let session = record.id;
-        let kept = self.keeper.replica.leases.add(session, Role::Play, Protocol::Hls);
-        let held = self.viewers.hold(record, mine, kept);
-        if held.is_none() {
-            self.keeper.replica.leases.remove(&session);
-        }
-        held.ok_or(ApiError::EdgeFull)
+    fn hold(&self, record: EdgeSession, mine: bool) -> Result<Arc<Session>, ApiError> {
+        self.sessions.insert_hls(record, mine).ok_or(ApiError::EdgeFull)
     }
 
     /// Authorizes a request for live media. For a viewer value, returns its session and whether a token stands behind it.
@@ -254,23 +247,23 @@ impl Hls {
         self: &Arc<Self>,
         stream: &StreamId,
         ask: &Ask,
-    ) -> Result<Option<(Arc<Viewer>, bool)>, ApiError> {
+    ) -> Result<Option<(Arc<Session>, bool)>, ApiError> {
         let pass = self.authorize(stream, Media::Live, ask).await?;
         self.release(&pass).await;
         let Pass::Value(value) = pass else { return Ok(None) };
-        let (now_ms, changes) = (self.viewers.now_ms(), self.keeper.replica.changes());
-        let known = self.viewers.get(&value.session).filter(|known| !known.kept.ended.is_cancelled());
+        let (now_ms, changes) = (self.sessions.now_ms(), self.keeper.replica.changes());
+        let known = self.sessions.get(&value.session).filter(|known| !known.ended.is_cancelled());
         if let Some(known) = &known
-            && known.checked_at.load(Ordering::Relaxed) == changes
-            && now_ms.saturating_sub(known.checked_ms.load(Ordering::Relaxed)) < millis(BELIEVED)
+            && known.polling.checked_at.load(Ordering::Relaxed) == changes
+            && now_ms.saturating_sub(known.polling.checked_ms.load(Ordering::Relaxed)) < millis(BELIEVED)
         {
-            known.seen_ms.store(now_ms, Ordering::Relaxed);
+            known.polling.seen_ms.store(now_ms, Ordering::Relaxed);
             return Ok(Some((known.clone(), value.token.is_some())));
         }
         let viewer = self.look(stream, &value, ask.client, known).await?;
-        viewer.checked_ms.store(now_ms, Ordering::Relaxed);
-        viewer.checked_at.store(changes, Ordering::Relaxed);
-        viewer.seen_ms.store(now_ms, Ordering::Relaxed);
+        viewer.polling.checked_ms.store(now_ms, Ordering::Relaxed);
+        viewer.polling.checked_at.store(changes, Ordering::Relaxed);
+        viewer.polling.seen_ms.store(now_ms, Ordering::Relaxed);
         Ok(Some((viewer, value.token.is_some())))
     }
 
@@ -280,8 +273,8 @@ impl Hls {
         stream: &StreamId,
         value: &viewer::Viewer,
         client: IpAddr,
-        known: Option<Arc<Viewer>>,
-    ) -> Result<Arc<Viewer>, ApiError> {
+        known: Option<Arc<Session>>,
+    ) -> Result<Arc<Session>, ApiError> {
         let standing = self.admission.standing(stream, value).await?;
         let now = kit::clock::unix();
         let mine = match standing {
@@ -303,7 +296,6 @@ impl Hls {
         }
         let listing = self.listing(stream).await?;
         let credential = value.token.map_or(Credential::Open, |jti| Credential::Token { jti });
-        self.viewers.drop_held(&value.session);
         if mine {
             self.keeper.replica.learn_opened(&value.session);
         }

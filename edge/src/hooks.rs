@@ -255,7 +255,8 @@ impl Hooks {
                     epoch: at.epoch,
                     owner,
                     reason,
-                    reconnect_ms: 0,
+                    reconnect_ms: u32::try_from(proto::internal::RECONNECT_WINDOW_DEFAULT.as_millis())
+                        .unwrap_or(u32::MAX),
                 });
                 (client, ended)
             }
@@ -276,8 +277,7 @@ impl Hooks {
 
     /// Tells this edge, and through the courier the others.
     fn tell(&self, event: &Event) {
-        self.keeper.replica.change_placements(|all| all.event(event));
-        self.keeper.streams.event(event);
+        self.keeper.apply(event);
         if self.events.try_send(event.clone()).is_err() {
             tracing::debug!("an event of a stream was not published: the queue is full");
         }

@@ -1,6 +1,6 @@
-//! The HTTP front: every route in one table, and what every answer carries (CORS, edge and request ids, a count).
+//! The HTTP server: every route in one table, and what every answer carries (CORS, edge and request ids, a count).
 //!
-//! Handlers read a request, ask [`Front`] once, and answer. Signalling paths stand twice, with and without `/rtc`, for proxies that strip it.
+//! Handlers read a request, make one call to [`Services`], and answer. Signalling paths stand twice, with and without `/rtc`, for proxies that strip it.
 
 mod file;
 mod health;
@@ -10,7 +10,16 @@ mod recordings;
 mod request;
 mod signalling;
 
-use crate::{config::CorsOrigins, error::ApiError, front::Front};
+use crate::{
+    broker::Broker,
+    cluster::Cluster,
+    config::{Config, CorsOrigins},
+    error::ApiError,
+    hls::Hls,
+    hooks::Hooks,
+    recordings::Recordings,
+    signaling::Signaling,
+};
 use actix_web::{
     Error, FromRequest, Handler, HttpRequest, HttpResponse, Resource, Responder, Route,
     body::MessageBody,
@@ -25,6 +34,7 @@ use actix_web::{
 use proto::session::Role;
 use std::{
     future::{Ready, ready},
+    sync::Arc,
     time::Instant,
 };
 use tracing::Instrument as _;
@@ -36,8 +46,19 @@ const FOLDERS: [&str; 2] = ["/live", "/hls"];
 /// The prefixes under which signalling is reached.
 const PREFIXES: [&str; 2] = ["/rtc/v1", "/v1"];
 
-/// Adds the routes. The app data holds [`Front`].
-pub fn configure(config: &mut ServiceConfig) {
+/// What the handlers call.
+pub(crate) struct Services {
+    pub(crate) config: Arc<Config>,
+    pub(crate) cluster: Arc<Cluster>,
+    pub(crate) broker: Arc<Broker>,
+    pub(crate) signaling: Signaling,
+    pub(crate) hls: Arc<Hls>,
+    pub(crate) recordings: Option<Arc<Recordings>>,
+    pub(crate) hooks: Arc<Hooks>,
+}
+
+/// Adds the routes. The app data holds [`Services`].
+pub(crate) fn configure(config: &mut ServiceConfig) {
     config.service(web::scope("").wrap(from_fn(dress)).configure(table).default_service(to(nothing_here)));
 }
 
@@ -101,11 +122,11 @@ fn media_routes(config: &mut ServiceConfig) {
 }
 
 /// `POST` by a handler that is told which role its path has.
-fn post<F>(role: Role, handler: fn(Role, HttpRequest, web::Payload, web::Data<Front>) -> F) -> Route
+fn post<F>(role: Role, handler: fn(Role, HttpRequest, web::Payload, web::Data<Services>) -> F) -> Route
 where
     F: Future<Output: Responder + 'static> + 'static,
 {
-    web::post().to(move |req, body, front| handler(role, req, body, front))
+    web::post().to(move |req, body, services| handler(role, req, body, services))
 }
 
 /// `GET` and `HEAD` by one handler.
@@ -147,8 +168,8 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 /// they hold handles and tokens.
 async fn dress(req: ServiceRequest, next: Next<impl MessageBody>) -> Result<ServiceResponse<impl MessageBody>, Error> {
     let started = Instant::now();
-    let front = req.app_data::<web::Data<Front>>().cloned();
-    let front = front.ok_or_else(|| actix_web::error::ErrorInternalServerError("no front in the app data"))?;
+    let services = req.app_data::<web::Data<Services>>().cloned();
+    let services = services.ok_or_else(|| actix_web::error::ErrorInternalServerError("no services in the app data"))?;
     let id = uuid::Uuid::now_v7().to_string();
     let method = req.method().clone();
     let origin = req.headers().get(header::ORIGIN).cloned();
@@ -162,16 +183,16 @@ async fn dress(req: ServiceRequest, next: Next<impl MessageBody>) -> Result<Serv
     );
     let mut answer = next.call(req).instrument(span.clone()).await?;
     let headers = answer.headers_mut();
-    cors(headers, &front.config.cors, origin.as_ref(), method == Method::OPTIONS);
-    headers.insert(EDGE, text(front.edge.as_str()));
+    cors(headers, &services.config.cors, origin.as_ref(), method == Method::OPTIONS);
+    headers.insert(EDGE, text(services.cluster.edge.as_str()));
     headers.insert(REQUEST_ID, text(&id));
-    if front.leaving.is_cancelled() {
+    if services.cluster.draining.is_cancelled() {
         // A client that keeps its connection would come back here.
         answer.response_mut().head_mut().set_connection_type(ConnectionType::Close);
     }
     let route = answer.request().match_name().unwrap_or("other");
     let status = answer.status().as_u16();
-    front.metrics.http_answered(route, method_label(&method), status, started.elapsed().as_secs_f64());
+    services.cluster.metrics.http_answered(route, method_label(&method), status, started.elapsed().as_secs_f64());
     span.in_scope(|| tracing::debug!(http.route = route, http.status = status, "answered {status}"));
     Ok(answer)
 }

@@ -1,34 +1,35 @@
 //! edge-gateway: the address publishers and viewers reach.
 //!
-//! `http` turns requests into calls of [`Front`]; `Front` admits (`admit`), places (`nodes`, `stream`), reserves at control-api (`control`)
-//! and opens the session at its media node (`srs`). `replica` holds what the edge keeps of Redis, so that it goes on while Redis is unavailable.
+//! Listeners (`http`, `rtmp_server`, `srt`) ask the [`broker`] for a session. Each stream's actor (`stream`) owns its [`sessions`] and its
+//! connections to media nodes (`upstream`). `replica` is the edge's copy of Redis, with which it continues during an outage.
 //! Only [`app`] knows which parts are wired together, only [`config`] reads the environment.
 
 pub mod admit;
 pub mod app;
+pub mod broker;
+pub mod cluster;
 pub mod config;
 pub mod control;
 pub mod error;
-pub mod front;
 mod health;
 mod hls;
 pub mod hooks;
-pub mod http;
-pub mod leases;
+mod http;
 pub mod metrics;
 pub mod nodes;
 mod outputs;
-mod pulls;
 mod recordings;
 pub mod replica;
 mod reports;
 mod rtmp;
 pub mod rtmp_server;
+pub mod sessions;
+mod signaling;
 pub mod srs;
 pub mod srt;
-pub mod stream;
-mod viewers;
+mod stream;
+mod upstream;
 pub mod webrtc;
 mod workers;
 
-pub use crate::{app::App, config::Config, error::ApiError, front::Front, recordings::check_recordings};
+pub use crate::{app::App, config::Config, error::ApiError, recordings::check_recordings};

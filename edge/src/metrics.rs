@@ -136,12 +136,6 @@ impl Metrics {
         self.edge.upstream_latency.with_label_values(&[role.as_str()]).observe(took.as_secs_f64());
     }
 
-    /// A stream's sessions changed in number: all, and those that publish.
-    pub fn sessions_changed(&self, before: (usize, usize), now: (usize, usize)) {
-        self.edge.sessions.add(gauge(now.0).saturating_sub(gauge(before.0)));
-        self.edge.publishers.add(gauge(now.1).saturating_sub(gauge(before.1)));
-    }
-
     /// HTTP requests answered since the start.
     pub fn answered(&self) -> u64 {
         self.answered.load(Ordering::Relaxed)

@@ -14,7 +14,6 @@ use crate::{
     metrics::Metrics,
     replica::{Replica, feed::Listener},
     srs::SrsError,
-    stream::Registry,
 };
 use placement::{Load, Policy, Refusal, Zone, decide};
 use proto::{
@@ -151,16 +150,33 @@ impl Nodes {
     }
 }
 
+/// The stream actors, as the receivers of changes in the cluster.
+pub trait StreamEvents: std::fmt::Debug + Send + Sync {
+    fn event(&self, event: &Event);
+    /// Events have stopped arriving, or arrive again.
+    fn healthy(&self, healthy: bool);
+    /// A node has restarted as another instance, or is down.
+    fn node_changed(&self, node: &NodeId, service: Option<&ServiceId>);
+    /// A node does not respond to this edge.
+    fn node_doubted(&self, node: &NodeId);
+}
+
 /// Carries what changed about the nodes to those who act on it: streams and their sessions, the replica, the watch.
 #[derive(Debug, Clone)]
 pub struct Keeper {
     pub nodes: Nodes,
-    pub streams: Arc<Registry>,
+    pub streams: Arc<dyn StreamEvents>,
     pub replica: Replica,
     pub metrics: Metrics,
 }
 
 impl Keeper {
+    /// Applies a stream event that originates at this edge.
+    pub(crate) fn apply(&self, event: &Event) {
+        self.replica.change_placements(|all| all.event(event));
+        self.streams.event(event);
+    }
+
     /// A node answered this edge: a new run ends everything on the one before.
     pub fn record_answer(&self, answer: &NodeAnswer) {
         if answer.came_up || answer.before.is_some() {
@@ -207,6 +223,7 @@ impl Keeper {
     fn ended(&self, node: &NodeId, service: Option<&ServiceId>) {
         let streams = self.replica.change_placements(|all| all.node_changed(node, service));
         self.streams.node_changed(node, service);
+        self.nodes.changed.send_replace(());
         self.metrics.nodes.lost.inc();
         tracing::warn!(node = %node, streams, "what a media node carried is gone");
     }

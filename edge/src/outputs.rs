@@ -4,7 +4,7 @@ mod progress;
 mod rtmp;
 mod srt;
 
-use crate::{front::Front, metrics::gauge, workers::Workers};
+use crate::{cluster::Cluster, config::Config, metrics::gauge, stream::Streams, workers::Workers};
 use kit::net::Networks;
 use progress::Progress;
 use proto::{
@@ -65,11 +65,15 @@ enum OutputError {
     Stopped { code: String },
     #[error("no media was sent for {} s; check that the stream plays", progress::STALL_TIMEOUT.as_secs())]
     Stalled,
+    #[error("the edge is overloaded")]
+    Overloaded,
 }
 
 /// What all outputs share.
 struct Shared {
-    front: Arc<Front>,
+    config: Arc<Config>,
+    cluster: Arc<Cluster>,
+    streams: Arc<Streams>,
     tls: Arc<ClientConfig>,
     reports: Mutex<HashMap<Uuid, OutputReport>>,
 }
@@ -86,7 +90,7 @@ impl Shared {
         loop {
             tokio::time::sleep(PROGRESS_INTERVAL).await;
             let bytes = sent.swap(0, Ordering::Relaxed);
-            self.front.metrics.outputs.bytes.inc_by(bytes);
+            self.cluster.metrics.outputs.bytes.inc_by(bytes);
             match progress.update(started.elapsed(), bytes) {
                 Some((state, kbps)) => self.report(id, state, kbps, None),
                 None => return OutputError::Stalled,
@@ -96,7 +100,7 @@ impl Shared {
 }
 
 /// Sends this edge's outputs until `stop`.
-pub(crate) async fn run(front: Arc<Front>, stop: CancellationToken) {
+pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, streams: Arc<Streams>, stop: CancellationToken) {
     let tls = match kit::tls::client_config(None) {
         Ok(tls) => Arc::new(tls),
         Err(error) => {
@@ -104,7 +108,7 @@ pub(crate) async fn run(front: Arc<Front>, stop: CancellationToken) {
             return;
         }
     };
-    let shared = Arc::new(Shared { front, tls, reports: Mutex::default() });
+    let shared = Arc::new(Shared { config, cluster, streams, tls, reports: Mutex::default() });
     let mut workers = Workers::default();
     let forever = async {
         let mut ticks = tokio::time::interval(Duration::from_secs(WORK_EVERY_SECONDS));
@@ -123,20 +127,20 @@ pub(crate) async fn run(front: Arc<Front>, stop: CancellationToken) {
 async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>) {
     let held = u64::try_from(workers.len()).unwrap_or(u64::MAX);
     let reports = std::mem::take(&mut *shared.reports.lock().unwrap_or_else(PoisonError::into_inner));
-    let front = &shared.front;
+    let cluster = &shared.cluster;
     let request = OutputsRequest {
-        edge: front.edge.clone(),
+        edge: cluster.edge.clone(),
         room: OUTPUTS_MAX.saturating_sub(held).min(TAKEN_AT_ONCE),
         reports: reports.into_values().collect(),
     };
-    match front.control.outputs(&request).await {
+    match cluster.control.outputs(&request).await {
         Ok(work) => {
             let start = |_: &_, work| send_on(shared.clone(), work);
             workers.adopt(work.into_iter().map(|item| (item.id, item)), start);
         }
         Err(error) => tracing::debug!(%error, "no control-api says where streams are to be sent; going on"),
     }
-    front.metrics.outputs.running.set(gauge(workers.len()));
+    cluster.metrics.outputs.running.set(gauge(workers.len()));
 }
 
 /// Sends one output, again and again, until it is no more this edge's.
@@ -152,7 +156,7 @@ async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
             Ok(false) => return,
             Err(error) => error,
         };
-        shared.front.metrics.outputs.failures.inc();
+        shared.cluster.metrics.outputs.failures.inc();
         tracing::info!(stream.id = %item.stream, output = %item.id, %error, "a stream cannot be sent to another platform: {error}");
         shared.report(item.id, OutputState::Failed, 0, Some(error.to_string()));
         pause = if began.elapsed() > LASTED { AGAIN.0 } else { (pause * 2).min(AGAIN.1) };

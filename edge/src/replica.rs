@@ -8,7 +8,7 @@ mod placements;
 
 pub use placements::Placements;
 
-use crate::leases::Leases;
+use crate::sessions::Sessions;
 use data_encoding::BASE64URL_NOPAD;
 use kit::token::MediaKeys;
 use proto::{
@@ -69,7 +69,7 @@ pub struct Replica {
     visibility: moka::sync::Cache<StreamId, Visibility>,
     changes: Arc<AtomicU64>,
     /// Sessions whose media passes this edge.
-    pub leases: Leases,
+    pub sessions: Sessions,
 }
 
 impl Replica {
@@ -88,7 +88,7 @@ impl Replica {
             closed,
             visibility,
             changes: Arc::default(),
-            leases: Leases::default(),
+            sessions: Sessions::default(),
         }
     }
 
@@ -219,13 +219,13 @@ impl Replica {
         if !self.closed.contains_key(&session) {
             self.closed.insert(session, None);
         }
-        self.leases.end(&session);
+        self.sessions.end(&session);
     }
 
     /// The same, with the reason that was told.
     pub fn learn_ended(&self, session: SessionId, reason: EndReason) {
         self.closed.insert(session, Some(reason));
-        self.leases.end(&session);
+        self.sessions.end(&session);
     }
 
     /// Takes back that a session ended: an edge opened it anew.

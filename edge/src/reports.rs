@@ -1,21 +1,19 @@
 //! What this edge tells the rest of the cluster, again and again: that it is here, what its sessions carry, and which viewers only it knows.
 
-use crate::{front::Front, viewers::Viewer};
+mod viewers;
+
+pub(crate) use viewers::viewers;
+
+use crate::{cluster::Cluster, config::Config, webrtc::Gateway};
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     SessionId,
     fleet::{EdgeInfo, EdgeLoad, EdgeState},
-    internal::{SESSIONS_ALIVE_SECONDS, SESSIONS_BATCH_MAX, SessionsAnswer, SessionsRequest},
     keys,
-    session::{EndReason, Role},
+    session::Role,
     traffic::Sample,
 };
-use std::{
-    collections::{HashMap, HashSet},
-    net::SocketAddr,
-    sync::{Arc, atomic::Ordering},
-    time::Duration,
-};
+use std::{collections::HashMap, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
@@ -30,18 +28,6 @@ const COUNT_EVERY: Duration = Duration::from_secs(5);
 const FIELDS_MAX: usize = 250;
 const COMMANDS_MAX: usize = 20;
 
-/// Between two looks at which viewers are to be told of, and for silent ones.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
-const SWEEP_EVERY: Duration = Duration::from_secs(1);
-/// After a call that failed.
-const AGAIN: Duration = Duration::from_secs(1);
-/// How long it is known that another edge served a session.
-const SHOWN_FOR: Duration = Duration::from_secs(12);
-/// Keys asked for in one round trip.
-const KEYS_MAX: usize = 500;
-/// Batches told in one turn.
-const BATCHES_MAX: usize = 64;
-
 fn ticks(every: Duration) -> Interval {
     let mut ticks = interval(every);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -49,216 +35,111 @@ fn ticks(every: Duration) -> Interval {
 }
 
 /// Signs this edge, which listens there, into `ks:edges` until `stop`, then signs it off.
-pub(crate) async fn registration(front: Arc<Front>, listen: SocketAddr, stop: CancellationToken) {
-    if let Err(error) = forget_the_dead(&front.kv).await {
+pub(crate) async fn registration(
+    cluster: Arc<Cluster>,
+    config: Arc<Config>,
+    listen: SocketAddr,
+    stop: CancellationToken,
+) {
+    if let Err(error) = forget_the_dead(&cluster.kv).await {
         tracing::debug!(%error, "entries of edges that are long gone stay in Redis");
     }
     let (mut ticks, mut leaving_reported) = (ticks(SIGN_EVERY), false);
-    let mut counted = (Instant::now(), front.metrics.answered());
+    let mut counted = (Instant::now(), cluster.metrics.answered());
     loop {
         tokio::select! {
             () = stop.cancelled() => break,
-            () = front.leaving.cancelled(), if !leaving_reported => leaving_reported = true,
+            () = cluster.draining.cancelled(), if !leaving_reported => leaving_reported = true,
             _ = ticks.tick() => {}
         }
-        let (before, now) = (counted, (Instant::now(), front.metrics.answered()));
+        let (before, now) = (counted, (Instant::now(), cluster.metrics.answered()));
         counted = now;
-        front.sign(listen, rate(now.1.saturating_sub(before.1), now.0.saturating_duration_since(before.0))).await;
+        sign(
+            &cluster,
+            &config,
+            listen,
+            rate(now.1.saturating_sub(before.1), now.0.saturating_duration_since(before.0)),
+        )
+        .await;
     }
-    if let Err(error) = front.kv.one(Cmd::hdel(keys::EDGES, front.edge.as_str())).await {
+    if let Err(error) = cluster.kv.one(Cmd::hdel(keys::EDGES, cluster.edge.as_str())).await {
         tracing::debug!(%error, "this edge's entry stays in Redis until it is stale");
     }
 }
 
 /// Tells Redis what each session that passes here carries and how that arrives, as far as it changed, until `stop`; then nothing of this edge is left.
-pub(crate) async fn traffic(front: Arc<Front>, stop: CancellationToken) {
+pub(crate) async fn traffic(cluster: Arc<Cluster>, gateway: Arc<Gateway>, stop: CancellationToken) {
     let forever = async {
         let (mut ticks, mut last) = (ticks(COUNT_EVERY), HashMap::new());
         loop {
             ticks.tick().await;
             let (mut now, now_ms) = (Vec::new(), kit::clock::unix_ms());
-            for (id, kept) in front.replica.leases.all() {
-                let sample = kept.traffic.sample(now_ms);
-                if kept.role == Role::Play {
-                    front.webrtc.metrics().viewer(sample.quality);
+            for session in cluster.replica.sessions.filter(|_| true) {
+                let sample = session.traffic.sample(now_ms);
+                if session.role == Role::Play {
+                    gateway.metrics().viewer(sample.quality);
                 }
-                now.push((id, sample));
+                now.push((session.id(), sample));
             }
             let mut next = last.clone();
             // What could not be written is a change the next time too.
-            if front.write(&changes(&mut next, &now)).await {
+            if write(&cluster, &changes(&mut next, &now)).await {
                 last = next;
             }
         }
     };
     stop.run_until_cancelled(forever).await;
-    if let Err(error) = front.kv.one(Cmd::del(&keys::traffic(&front.edge))).await {
+    if let Err(error) = cluster.kv.one(Cmd::del(&keys::traffic(&cluster.edge))).await {
         tracing::debug!(%error, "what sessions carried here stays in Redis until it runs out");
     }
 }
 
-/// Tells control-api of this edge's viewers until `stop`, and ends those of HLS who do not ask for anything any more. None is ended with this edge: others
-/// take them up when they come.
-pub(crate) async fn viewers(front: Arc<Front>, stop: CancellationToken) {
-    let forever = async {
-        let alive_every = Duration::from_secs(SESSIONS_ALIVE_SECONDS);
-        let (mut ticks, mut sweep_at, mut alive_at) = (ticks(LOOK_EVERY), Instant::now(), Instant::now() + alive_every);
-        loop {
-            ticks.tick().await;
-            if !front.tell_viewers().await {
-                tokio::time::sleep(AGAIN).await;
-            }
-            let now = Instant::now();
-            if now >= sweep_at {
-                sweep_at = now + SWEEP_EVERY;
-                front.sweep_viewers().await;
-            }
-            if now >= alive_at {
-                alive_at = now + alive_every;
-                front.name_viewers().await;
-            }
+async fn sign(cluster: &Cluster, config: &Config, listen: SocketAddr, requests_per_second: u64) {
+    let [sessions, publishers] = <[usize; 2]>::from(cluster.replica.sessions.counts()).map(|count| count as u64);
+    let load = EdgeLoad { requests_per_second, publishers, viewers: sessions.saturating_sub(publishers) };
+    let info = EdgeInfo {
+        id: cluster.edge.clone(),
+        listen: listen.to_string(),
+        url: config.advertised(listen),
+        version: kit::VERSION.to_owned(),
+        sessions,
+        load,
+        state: if cluster.draining.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
+        seen_at_ms: kit::clock::unix_ms(),
+    };
+    let json = match serde_json::to_vec(&info) {
+        Ok(json) => json,
+        Err(error) => {
+            tracing::error!(%error, "an edge's entry cannot be written as JSON");
+            return;
         }
     };
-    stop.run_until_cancelled(forever).await;
-    front.tell_viewers().await;
+    if let Err(error) = cluster.kv.one(Cmd::hset(keys::EDGES, cluster.edge.as_str(), json)).await {
+        tracing::debug!(%error, "this edge could not be registered in Redis");
+    }
 }
 
-impl Front {
-    async fn sign(&self, listen: SocketAddr, requests_per_second: u64) {
-        let of = |gauge: &kit::metrics::IntGauge| u64::try_from(gauge.get()).unwrap_or(0);
-        let (sessions, publishers) = (of(&self.metrics.edge.sessions), of(&self.metrics.edge.publishers));
-        let load = EdgeLoad { requests_per_second, publishers, viewers: sessions.saturating_sub(publishers) };
-        let info = EdgeInfo {
-            id: self.edge.clone(),
-            listen: listen.to_string(),
-            url: self.config.advertised(listen),
-            version: kit::VERSION.to_owned(),
-            sessions,
-            load,
-            state: if self.leaving.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
-            seen_at_ms: kit::clock::unix_ms(),
-        };
-        let json = match serde_json::to_vec(&info) {
-            Ok(json) => json,
-            Err(error) => {
-                tracing::error!(%error, "an edge's entry cannot be written as JSON");
-                return;
-            }
-        };
-        if let Err(error) = self.kv.one(Cmd::hset(keys::EDGES, self.edge.as_str(), json)).await {
-            tracing::debug!(%error, "this edge could not be registered in Redis");
+async fn write(cluster: &Cluster, changes: &Changes) -> bool {
+    let key = keys::traffic(&cluster.edge);
+    let mut commands: Vec<Cmd> = Vec::new();
+    for part in changes.written.chunks(FIELDS_MAX) {
+        let add = |command: Cmd, (id, sample): &(SessionId, Sample)| command.arg(id.to_string()).arg(sample.encode());
+        commands.push(part.iter().fold(Cmd::on("HSET", &key), add));
+    }
+    for part in changes.gone.chunks(FIELDS_MAX) {
+        commands.push(part.iter().fold(Cmd::on("HDEL", &key), |command, id| command.arg(id.to_string())));
+    }
+    if commands.is_empty() {
+        return true;
+    }
+    commands.push(Cmd::expire(&key, Duration::from_secs(keys::TRAFFIC_TTL_SECONDS)));
+    for part in commands.chunks(COMMANDS_MAX) {
+        if let Err(error) = cluster.kv.run(part.to_vec()).await {
+            tracing::debug!(%error, "traffic of sessions could not be reported");
+            return false;
         }
     }
-
-    async fn write(&self, changes: &Changes) -> bool {
-        let key = keys::traffic(&self.edge);
-        let mut commands: Vec<Cmd> = Vec::new();
-        for part in changes.written.chunks(FIELDS_MAX) {
-            let add =
-                |command: Cmd, (id, sample): &(SessionId, Sample)| command.arg(id.to_string()).arg(sample.encode());
-            commands.push(part.iter().fold(Cmd::on("HSET", &key), add));
-        }
-        for part in changes.gone.chunks(FIELDS_MAX) {
-            commands.push(part.iter().fold(Cmd::on("HDEL", &key), |command, id| command.arg(id.to_string())));
-        }
-        if commands.is_empty() {
-            return true;
-        }
-        commands.push(Cmd::expire(&key, Duration::from_secs(keys::TRAFFIC_TTL_SECONDS)));
-        for part in commands.chunks(COMMANDS_MAX) {
-            if let Err(error) = self.kv.run(part.to_vec()).await {
-                tracing::debug!(%error, "traffic of sessions could not be reported");
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Tells what began and ended; false when no control-api took it.
-    async fn tell_viewers(&self) -> bool {
-        for _ in 0..BATCHES_MAX {
-            let batch = self.viewers.take();
-            if batch.opened.is_empty() && batch.closed.is_empty() {
-                return true;
-            }
-            let (opened, closed) = (batch.opened.clone(), batch.closed.clone());
-            let request = SessionsRequest { edge: self.edge.clone(), opened, closed, alive: Vec::new() };
-            match self.control.sessions(&request).await {
-                Ok(answer) => {
-                    self.viewers.mark_reported(&batch.opened, &answer.elsewhere.iter().copied().collect());
-                    self.learn_viewers(&answer);
-                }
-                Err(error) => {
-                    tracing::debug!(%error, "viewers could not be reported yet");
-                    self.viewers.put_back(batch);
-                    return false;
-                }
-            }
-        }
-        true
-    }
-
-    fn learn_viewers(&self, answer: &SessionsAnswer) {
-        for ended in &answer.ended {
-            self.replica.learn_ended(ended.id, ended.reason);
-        }
-        self.viewers.unknown(&answer.unknown);
-    }
-
-    /// Names all own sessions, so that both sides find out what got lost.
-    async fn name_viewers(&self) {
-        for part in self.viewers.mine().chunks(SESSIONS_BATCH_MAX) {
-            let (opened, closed, alive) = (Vec::new(), Vec::new(), part.to_vec());
-            let request = SessionsRequest { edge: self.edge.clone(), opened, closed, alive };
-            match self.control.sessions(&request).await {
-                Ok(answer) => self.learn_viewers(&answer),
-                Err(error) => {
-                    tracing::debug!(%error, "viewers could not be confirmed");
-                    return;
-                }
-            }
-        }
-    }
-
-    /// Ends sessions that are silent here and everywhere else.
-    async fn sweep_viewers(&self) {
-        let now_ms = self.viewers.now_ms();
-        let shown: Vec<Cmd> = self
-            .viewers
-            .to_show(now_ms)
-            .iter()
-            .map(|session| Cmd::set(&keys::hls_seen(session), "1", Some(SHOWN_FOR)))
-            .collect();
-        for part in shown.chunks(KEYS_MAX) {
-            if let Err(error) = self.kv.run(part.to_vec()).await {
-                tracing::debug!(%error, "Redis did not take the list of sessions that this edge serves for others");
-            }
-        }
-        let silent = self.viewers.silent(now_ms);
-        let elsewhere = self.served_elsewhere(&silent).await;
-        for viewer in silent {
-            let session = viewer.record.id;
-            if elsewhere.contains(&session) && !viewer.kept.ended.is_cancelled() {
-                viewer.seen_ms.store(now_ms, Ordering::Relaxed);
-                continue;
-            }
-            self.viewers.end(&session, EndReason::ClientLeft);
-            self.replica.leases.remove(&session);
-        }
-    }
-
-    /// Own sessions that another edge has served lately. While Redis is unavailable this edge's own sight is all there is.
-    async fn served_elsewhere(&self, silent: &[Arc<Viewer>]) -> HashSet<SessionId> {
-        let own: Vec<SessionId> =
-            silent.iter().filter(|viewer| viewer.is_mine()).map(|viewer| viewer.record.id).collect();
-        let mut found = HashSet::new();
-        for part in own.chunks(KEYS_MAX) {
-            let asked = part.iter().map(|session| Cmd::get(&keys::hls_seen(session))).collect();
-            let Ok(replies) = self.kv.run(asked).await else { break };
-            found.extend(part.iter().zip(replies).filter(|(_, reply)| !reply.is_nil()).map(|(session, _)| *session));
-        }
-        found
-    }
+    true
 }
 
 /// Requests a second, rounded; 0 when too little time has passed to say.

@@ -13,7 +13,7 @@ mod tag;
 
 pub(crate) use gop::{GopCache, Reader, Writer};
 pub(crate) use intake::Intake;
-pub(crate) use node::{Opened, Request, noise, open, take};
+pub(crate) use node::{Opened, Request, noise, open};
 pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
 pub(crate) use rebase::Rebaser;
 pub(crate) use tag::Tag;

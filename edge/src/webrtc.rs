@@ -28,16 +28,15 @@ pub(crate) use thread::nodes::{NodeLink, Run};
 
 use crate::{
     config::MediaSettings,
-    leases::Lease,
-    pulls::{Pull, Pulls},
     replica::{Replica, Secrets},
+    sessions::{Lease, Session},
     srs::Accepted,
 };
 use dtls::Certificate;
 use handshake::{Handshakes, Terms};
 use proto::{
     SessionId, StreamId, ice,
-    internal::Credential,
+    internal::EdgeSession,
     session::Role,
     wire::{
         sdp::{Answer, AnswerError, AnswerOptions, Format, Host, NodeAnswer, NodeOffer, Offer, Over},
@@ -48,7 +47,7 @@ use registry::{Command, Expected, Media, Registry};
 use std::{
     hash::{BuildHasher as _, RandomState},
     io,
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     sync::{Arc, Mutex, PoisonError},
     thread::JoinHandle,
 };
@@ -69,9 +68,20 @@ const WAITING_MAX: usize = 1_024;
 #[derive(Debug)]
 pub(crate) struct Inboxes {
     /// Sessions whose answer another edge gave.
-    pub(crate) adopt: mpsc::Receiver<SessionId>,
+    pub(crate) unknown: mpsc::Receiver<SessionId>,
+    /// Sessions that have completed DTLS.
+    pub(crate) connected: mpsc::Receiver<SessionId>,
     /// Media nodes that have sent nothing for a while, though they were asked.
     pub(crate) silent: mpsc::Receiver<Run>,
+}
+
+/// What an expected client will do.
+pub(crate) enum Direction {
+    Play(FeedId),
+    /// `lost` is cancelled when the connection to its first node is.
+    Publish {
+        lost: CancellationToken,
+    },
 }
 
 /// Everything of WebRTC at this edge.
@@ -80,7 +90,6 @@ pub struct Gateway {
     certificate: Arc<Certificate>,
     /// The certificate as [`Description`]s have it.
     encoded: (String, String),
-    pulls: Pulls<FeedId>,
     /// The candidates in answers.
     pub hosts: Vec<Host>,
     pub addresses: Vec<SocketAddr>,
@@ -102,9 +111,10 @@ impl Gateway {
         let (public, addresses) = socket::bind(settings.webrtc, settings.webrtc_tcp, count)?;
         let certificate = Certificate::generate().map_err(io::Error::other)?;
         let encoded = description::encode(&certificate.to_der().map_err(io::Error::other)?);
-        let (adopt, adoptions) = mpsc::channel(WAITING_MAX);
+        let (adopt, unknown) = mpsc::channel(WAITING_MAX);
+        let (secured, connected) = mpsc::channel(WAITING_MAX);
         let (silent, silent_nodes) = mpsc::channel(WAITING_MAX);
-        let registry = Arc::new(Registry::new(replica, metrics, adopt));
+        let registry = Arc::new(Registry::new(replica, metrics, adopt, secured));
         let (polls, wakers): (Vec<_>, Vec<_>) =
             (0..count).map(|_| Thread::poll()).collect::<io::Result<Vec<_>>>()?.into_iter().unzip();
         let inboxes = registry.open(wakers);
@@ -119,13 +129,12 @@ impl Gateway {
             registry,
             certificate: Arc::new(certificate),
             encoded,
-            pulls: Pulls::default(),
             hosts: hosts(settings, &addresses),
             addresses,
             threads: Mutex::new(threads),
             hasher: RandomState::new(),
         };
-        Ok((Arc::new(gateway), Inboxes { adopt: adoptions, silent: silent_nodes }))
+        Ok((Arc::new(gateway), Inboxes { unknown, connected, silent: silent_nodes }))
     }
 
     pub(crate) fn metrics(&self) -> &WebrtcMetrics {
@@ -134,7 +143,7 @@ impl Gateway {
 
     /// Streams taken from media nodes now.
     pub fn pulls(&self) -> usize {
-        self.pulls.len()
+        usize::try_from(self.registry.metrics.streams.get()).unwrap_or_default()
     }
 
     /// Answers an offer for a session. The second part is all that another edge needs to go on with it.
@@ -163,16 +172,17 @@ impl Gateway {
     pub(crate) fn describe(
         &self,
         handle: String,
-        (client, credential, asked_ms): (IpAddr, Credential, u64),
+        record: &EdgeSession,
         offer: &Offer,
         (answer, sources): (&Answer, [u32; 2]),
         upload: Option<&NodeLink>,
     ) -> Description {
         Description {
             handle,
-            client,
-            credential,
-            asked_ms,
+            client: record.client,
+            credential: record.credential.clone(),
+            asked_ms: record.opened_ms,
+            backup: false,
             fingerprints: offer.fingerprints().to_vec(),
             active: answer.active,
             certificate: self.encoded.clone(),
@@ -182,51 +192,45 @@ impl Gateway {
         }
     }
 
-    /// A client is about to come. `None`: nothing is to be taken from a node for it; else the caller does that. `upload` is where a publisher's stream
-    /// goes, and is cancelled when that is lost.
+    /// Accepts ICE checks for a session. `adopted`: another edge has answered its offer.
     pub(crate) fn expect(
         &self,
         lease: Lease,
         secrets: &Secrets,
         description: Description,
-        foreign: bool,
-        (run, lost): (Run, CancellationToken),
-    ) -> Option<Arc<Pull<FeedId>>> {
-        let certificate = if foreign { Arc::new(description.certificate()?) } else { self.certificate.clone() };
-        let ufrag = ice::ufrag(&lease.session);
+        adopted: bool,
+        direction: Direction,
+    ) {
+        let certificate =
+            if adopted { description.certificate().map(Arc::new) } else { Some(self.certificate.clone()) };
+        let Some(certificate) = certificate else { return };
         let Description { fingerprints, active, formats, sources, upload, .. } = description;
-        let (media, pull) = match upload {
-            Some(to) => {
-                let upload = Box::new(NodeLink { run, lost, to, certificate: certificate.clone() });
-                (Media::Publish { formats, upload }, None)
+        let EdgeSession { id, node, service, .. } = &lease.session.record;
+        let media = match direction {
+            Direction::Publish { lost } => {
+                let (run, certificate) = ((node.clone(), service.clone()), certificate.clone());
+                Media::Publish { formats, upload: upload.map(|to| Box::new(NodeLink { run, lost, to, certificate })) }
             }
-            None => {
-                let (watching, new) = self.pulls.watch(&lease.stream, || self.feed(&lease.stream));
-                self.registry.metrics.streams.set(crate::metrics::gauge(self.pulls.len()));
-                let pull = new.then(|| watching.0.clone());
-                let [sound, pictures] = sources;
+            Direction::Play(feed) => {
                 let with = |format: Option<Format>, source| format.map(|format| (format.payload_type, source));
-                let [audio, video] = formats;
-                let formats = [with(audio, sound), with(video, pictures)];
-                (Media::Play { feed: watching.0.feed, formats, watching }, pull)
+                let ([audio, video], [audio_ssrc, video_ssrc]) = (formats, sources);
+                Media::Play { feed, formats: [with(audio, audio_ssrc), with(video, video_ssrc)] }
             }
         };
-        if foreign {
-            self.registry.metrics.adopted.inc();
-        }
-        let key = IntegrityKey::new(&ice::password(&secrets.keyring.current, &ufrag));
+        self.registry.metrics.adopted.inc_by(adopted.into());
+        let key = IntegrityKey::new(&ice::password(&secrets.keyring.current, &ice::ufrag(id)));
         self.registry.expect(Expected { lease, key, terms: Terms { certificate, active, fingerprints }, media });
-        pull
     }
 
-    /// Which thread a stream's source is read by, and its name there.
-    fn feed(&self, stream: &StreamId) -> FeedId {
+    /// Assigns a stream's pull to a thread, until [`Self::close_feed`].
+    pub(crate) fn open_feed(&self, stream: &StreamId) -> FeedId {
+        self.registry.metrics.streams.inc();
         let hash = usize::try_from(self.hasher.hash_one(stream) & u64::from(u32::MAX)).unwrap_or_default();
         FeedId { thread: hash % self.registry.threads(), number: self.registry.number() }
     }
 
-    /// Ends a session at once, if it is held here.
-    pub(crate) fn cut(&self, session: &SessionId) {
+    /// Closes a session's connection at once.
+    pub(crate) fn cut(&self, session: &Session) {
         self.registry.cut(session);
     }
 
@@ -254,22 +258,17 @@ impl Gateway {
     }
 
     /// Takes a stream from a node, in place of where it came from before.
-    pub(crate) fn pull(&self, pull: &Pull<FeedId>, link: NodeLink) {
-        self.registry.tell(pull.feed.thread, Command::Pull(pull.feed, Box::new(link)));
+    pub(crate) fn pull(&self, feed: FeedId, link: NodeLink) {
+        self.registry.tell(feed.thread, Command::Pull(feed, Box::new(link)));
     }
 
-    /// Ends a stream that nobody watches any more. False: somebody does again.
-    pub(crate) fn end_pull(&self, stream: &StreamId, pull: &Pull<FeedId>) -> bool {
-        let ends = self.pulls.end(stream);
-        if ends {
-            self.registry.tell(pull.feed.thread, Command::EndFeed(pull.feed));
-            self.registry.metrics.streams.set(crate::metrics::gauge(self.pulls.len()));
-        }
-        ends
+    pub(crate) fn close_feed(&self, feed: FeedId) {
+        self.registry.tell(feed.thread, Command::EndFeed(feed));
+        self.registry.metrics.streams.dec();
     }
 
     /// Sends a publisher's stream to another node.
-    pub(crate) fn upload(&self, session: &SessionId, link: NodeLink) {
+    pub(crate) fn upload(&self, session: &Session, link: NodeLink) {
         self.registry.upload(session, link);
     }
 

@@ -12,7 +12,7 @@ use crate::{
     admit::Admitted,
     control::ControlError,
     error::{ApiError, Fault, ScopeFault},
-    leases::draw_session,
+    sessions::new_session_id,
 };
 use moka::sync::Cache;
 use proto::{
@@ -81,7 +81,7 @@ impl Hls {
         let pass = match (&ask.viewer, &ask.credential) {
             (Some(text), _) => Pass::Value(self.check_value(stream, text, ask.client).await?),
             (None, Some(_)) => {
-                let session = draw_session();
+                let session = new_session_id();
                 Pass::Admitted(session, Box::new(self.admission.play(ask.right_to(stream, session), false).await?))
             }
             (None, None) => self.check_stream(stream, None, ask.client).await.map(|()| Pass::Anonymous)?,

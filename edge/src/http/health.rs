@@ -1,9 +1,20 @@
 //! `/healthz`, `/readyz`, `/metrics`, and what an SRS says of itself.
 
-use super::{HttpResult, request};
-use crate::{config::AuthMode, error::ApiError, front::Front};
+use super::{HttpResult, Services, request};
+use crate::{cluster::Cluster, config::AuthMode, error::ApiError, metrics::gauge, nodes::NodeTable};
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
 use proto::srs::api::{Head, Versions};
+use std::time::Duration;
+
+const VERSIONS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// An entry of `/readyz`.
+#[derive(Debug, serde::Serialize)]
+struct Dependency {
+    name: &'static str,
+    ready: bool,
+    detail: String,
+}
 
 /// 200 while the process runs. It asks nobody, so a dependency's failure never gets an edge restarted.
 pub(super) async fn live() -> HttpResponse {
@@ -14,8 +25,8 @@ pub(super) async fn live() -> HttpResponse {
 ///
 /// `?only=edge,secrets` judges by these alone and names the others all the same: an orchestrator that took every edge out of its balancer
 /// because Redis is unavailable would end what goes on without it.
-pub(super) async fn ready(req: HttpRequest, front: web::Data<Front>) -> HttpResult {
-    let known = front.readiness();
+pub(super) async fn ready(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let known = readiness(&services);
     let only = req.query_string().split('&').find_map(|pair| pair.strip_prefix("only="));
     let only: Option<Vec<&str>> = only.map(|names| names.split(',').collect());
     if let Some(name) = only.iter().flatten().find(|name| !known.iter().any(|dependency| dependency.name == **name)) {
@@ -29,27 +40,62 @@ pub(super) async fn ready(req: HttpRequest, front: web::Data<Front>) -> HttpResu
 }
 
 /// Everything counted, in Prometheus's text format. To strangers it does not exist: the edge's port is public.
-pub(super) async fn metrics(req: HttpRequest, front: web::Data<Front>) -> HttpResult {
-    if request::inside(&req, &front, &front.config.metrics_from)?.is_none() {
+pub(super) async fn metrics(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    if request::inside(&req, &services, &services.config.metrics_from)?.is_none() {
         return Err(ApiError::RouteNotFound);
     }
-    front.hls.count();
-    Ok(HttpResponse::Ok().content_type("text/plain; version=0.0.4; charset=utf-8").body(front.metrics.book.text()))
+    services.hls.count();
+    let (sessions, publishers) = services.cluster.replica.sessions.counts();
+    services.cluster.metrics.edge.sessions.set(gauge(sessions));
+    services.cluster.metrics.edge.publishers.set(gauge(publishers));
+    Ok(HttpResponse::Ok()
+        .content_type("text/plain; version=0.0.4; charset=utf-8")
+        .body(services.cluster.metrics.book.text()))
 }
 
 /// `GET /api/v1/versions`, SRS's own, for clients and test suites that ask an SRS what it is before they begin: the version of a node that answers, under
 /// this edge's name; 503 while none does. Only with `EDGE_AUTH=open`, which is when an edge stands in for an SRS; otherwise there is no such path.
-pub(super) async fn versions(front: web::Data<Front>) -> HttpResult {
-    if front.config.auth != AuthMode::Open {
+pub(super) async fn versions(services: web::Data<Services>) -> HttpResult {
+    if services.config.auth != AuthMode::Open {
         return Err(ApiError::RouteNotFound);
     }
-    let Versions { data, .. } = front.node_versions().await?;
-    let answer = Versions { head: srs_head(&front), data };
+    let Versions { data, .. } = node_versions(&services).await?;
+    let answer = Versions { head: srs_head(&services), data };
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(answer))
 }
 
 /// What every answer of an SRS begins with.
-pub(super) fn srs_head(front: &Front) -> Head {
-    let edge = front.edge.to_string();
+pub(super) fn srs_head(services: &Services) -> Head {
+    let edge = services.cluster.edge.to_string();
     Head { code: 0, server: edge.clone(), service: edge, pid: std::process::id().to_string() }
+}
+
+async fn node_versions(services: &Services) -> Result<Versions, ApiError> {
+    for node in services.cluster.nodes.look(NodeTable::in_use) {
+        if let Ok(versions) = services.broker.upstream.srs.versions(&node.api, VERSIONS_TIMEOUT).await {
+            return Ok(versions);
+        }
+    }
+    Err(ApiError::NodeUnavailable)
+}
+
+/// The last known state of every dependency.
+fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
+    let Cluster { kv, replica, nodes, draining, .. } = &**cluster;
+    let (up, all) = nodes.look(NodeTable::counts);
+    let controls = if config.controls.is_empty() { replica.controls().len() } else { config.controls.len() };
+    let entry = |name, ready, good: &str, bad: &str| Dependency {
+        name,
+        ready,
+        detail: if ready { good } else { bad }.to_owned(),
+    };
+    let (known, answer) = (format!("{controls} known"), format!("{up} of {all} answer"));
+    let none = "none: neither control-api enrolled one nor SRS_UPSTREAM names one";
+    vec![
+        entry("edge", !draining.is_cancelled(), "takes sessions", "is about to end"),
+        entry("redis", kv.connected(), "connected", "not connected"),
+        entry("secrets", replica.secrets().is_some(), "known", "neither EDGE_SECRET nor Redis gave them yet"),
+        entry("control-api", controls > 0, &known, &known),
+        entry("nodes", up > 0, &answer, if all > 0 { &answer } else { none }),
+    ]
 }

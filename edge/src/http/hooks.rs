@@ -2,10 +2,9 @@
 //!
 //! Whoever does not call from an address of `EDGE_HOOKS_FROM` finds no such path.
 
-use super::{HttpResult, request};
+use super::{HttpResult, Services, request};
 use crate::{
     error::ApiError,
-    front::Front,
     hooks::{Answer, Shown},
 };
 use actix_web::{
@@ -25,12 +24,12 @@ pub(super) async fn srs(
     req: HttpRequest,
     path: web::Path<(String, String)>,
     payload: web::Payload,
-    front: web::Data<Front>,
+    services: web::Data<Services>,
 ) -> HttpResult {
-    let (from, shown) = (source(&req, &front, "unread")?, shown(path.into_inner())?);
-    front.hooks.limit("unread", false, from)?;
+    let (from, shown) = (source(&req, &services, "unread")?, shown(path.into_inner())?);
+    services.hooks.limit("unread", false, from)?;
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
-    front.hooks.hook(from, &shown, body.into()).await.map(as_it_is)
+    services.hooks.hook(from, &shown, body.into()).await.map(as_it_is)
 }
 
 /// A node's sign of life.
@@ -38,34 +37,34 @@ pub(super) async fn heartbeat(
     req: HttpRequest,
     path: web::Path<(String, String)>,
     payload: web::Payload,
-    front: web::Data<Front>,
+    services: web::Data<Services>,
 ) -> HttpResult {
-    let (from, shown) = (source(&req, &front, "heartbeat")?, shown(path.into_inner())?);
-    front.hooks.limit("heartbeat", true, from)?;
+    let (from, shown) = (source(&req, &services, "heartbeat")?, shown(path.into_inner())?);
+    services.hooks.limit("heartbeat", true, from)?;
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
-    front.hooks.beat("heartbeat", from, Some(shown), None, body.into()).await.map(as_it_is)
+    services.hooks.beat("heartbeat", from, Some(shown), None, body.into()).await.map(as_it_is)
 }
 
 /// The same, as SRS 8 sends it: its secret is a Bearer.
-pub(super) async fn register(req: HttpRequest, payload: web::Payload, front: web::Data<Front>) -> HttpResult {
-    let from = source(&req, &front, "register")?;
-    front.hooks.limit("register", true, from)?;
+pub(super) async fn register(req: HttpRequest, payload: web::Payload, services: web::Data<Services>) -> HttpResult {
+    let from = source(&req, &services, "register")?;
+    services.hooks.limit("register", true, from)?;
     let bearer = req.headers().get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
     let bearer = bearer.map(SecretString::from);
     let body = request::body(&req, payload, BODY_BYTES_MAX).await?;
-    front.hooks.beat("register", from, None, bearer, body.into()).await.map(as_it_is)
+    services.hooks.beat("register", from, None, bearer, body.into()).await.map(as_it_is)
 }
 
 /// Any other method: 405, and again nothing at all for strangers.
-pub(super) async fn refuse(req: HttpRequest, front: web::Data<Front>) -> HttpResult {
-    source(&req, &front, "unread")?;
+pub(super) async fn refuse(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    source(&req, &services, "unread")?;
     Err(ApiError::MethodNotAllowed { allow: "POST" })
 }
 
 /// Whose hook it is.
-fn source(req: &HttpRequest, front: &Front, kind: &str) -> Result<IpAddr, ApiError> {
-    request::inside(req, front, &front.config.hooks_from)?.ok_or_else(|| {
-        front.hooks.count(kind, "unauthenticated");
+fn source(req: &HttpRequest, services: &Services, kind: &str) -> Result<IpAddr, ApiError> {
+    request::inside(req, services, &services.config.hooks_from)?.ok_or_else(|| {
+        services.hooks.count(kind, "unauthenticated");
         ApiError::RouteNotFound
     })
 }

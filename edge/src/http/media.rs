@@ -1,13 +1,16 @@
 //! What players fetch under `/live` and, the same, under `/hls`: playlists and segments (docs/hls.md), endless FLV, pictures.
 
 use super::{
+    Services,
     file::{self, Refused},
     request,
 };
 use crate::{
+    broker::SessionRequest,
     error::ApiError,
-    front::{Front, Lease, SessionRequest, Watched},
     hls::{Ask, KEPT_FOR, Playlist},
+    sessions::Lease,
+    stream::Watched,
 };
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -45,18 +48,18 @@ fn stream(req: &HttpRequest, extension: &str) -> Result<StreamId, ApiError> {
 }
 
 /// What lets a viewer in: a token, or the value that its first playlist gave it (`?v=`).
-pub(super) fn ask(req: &HttpRequest, front: &Front) -> Result<Ask, ApiError> {
+pub(super) fn ask(req: &HttpRequest, services: &Services) -> Result<Ask, ApiError> {
     let viewer = request::value(req.query_string(), viewer::PARAM);
-    Ok(Ask { credential: request::credential(req)?, viewer, client: request::client(req, front)? })
+    Ok(Ask { credential: request::credential(req)?, viewer, client: request::client(req, services)? })
 }
 
 /// `{stream}.m3u8`: without a viewer's value the playlist that names the viewer's own, which takes a token for a private stream.
-pub(super) async fn playlist(req: HttpRequest, front: web::Data<Front>) -> Result<HttpResponse, Refused> {
-    let (stream, ask) = (stream(&req, "m3u8")?, ask(&req, &front)?);
-    if front.leaving.is_cancelled() && ask.viewer.is_none() {
+pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
+    let (stream, ask) = (stream(&req, "m3u8")?, ask(&req, &services)?);
+    if services.cluster.draining.is_cancelled() && ask.viewer.is_none() {
         return Err(ApiError::Leaving.into());
     }
-    match front.hls.playlist(&stream, &ask, req.method() == Method::HEAD).await? {
+    match services.hls.playlist(&stream, &ask, req.method() == Method::HEAD).await? {
         Playlist::Master(text) => {
             let mut answer = HttpResponse::Ok();
             answer.insert_header((header::CONTENT_TYPE, PLAYLIST)).insert_header((header::CACHE_CONTROL, "no-store"));
@@ -69,26 +72,26 @@ pub(super) async fn playlist(req: HttpRequest, front: web::Data<Front>) -> Resul
 }
 
 /// A segment, which a playlist named.
-pub(super) async fn segment(req: HttpRequest, front: web::Data<Front>) -> Result<HttpResponse, Refused> {
+pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
     let name = SegmentName::parse(request::last(&req)).ok_or(ApiError::SegmentNotFound)?;
-    let (viewer, client) = (request::value(req.query_string(), viewer::PARAM), request::client(&req, &front)?);
-    let (cached, viewer) = front.hls.segment(&name, viewer.as_deref(), client).await?;
+    let (viewer, client) = (request::value(req.query_string(), viewer::PARAM), request::client(&req, &services)?);
+    let (cached, viewer) = services.hls.segment(&name, viewer.as_deref(), client).await?;
     let scope = if viewer.is_some() { "private" } else { "public" };
     let cache = format!("{scope}, max-age={SEGMENT_SECONDS}, immutable");
     let (answer, sent) = file::answer(&req, cached.body.clone(), &cached.etag, cached.kind.content_type(), cache);
     match viewer {
-        Some(viewer) => viewer.kept.traffic.sent(sent),
-        None if sent > 0 => front.viewers.credit(&name.stream, client, sent),
+        Some(viewer) => viewer.traffic.sent(sent),
+        None if sent > 0 => services.cluster.replica.sessions.credit(&name.stream, client, sent),
         None => {}
     }
     Ok(answer)
 }
 
 /// `{stream}.jpg`: a JPEG of the live stream, at most 10 s old; 404 `thumbnail-absent` or `thumbnails-off` where there is none.
-pub(super) async fn thumbnail(req: HttpRequest, front: web::Data<Front>) -> Result<HttpResponse, Refused> {
+pub(super) async fn thumbnail(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
     let stream = stream(&req, "jpg").map_err(|_| ApiError::ThumbnailAbsent)?;
-    let ask = ask(&req, &front)?;
-    let jpeg = front.hls.thumbnail(&stream, &ask).await?;
+    let ask = ask(&req, &services)?;
+    let jpeg = services.hls.thumbnail(&stream, &ask).await?;
     let scope = if ask.credential.is_some() || ask.viewer.is_some() { "private" } else { "public" };
     let cache = format!("{scope}, max-age={}", KEPT_FOR.as_secs());
     Ok(file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", cache).0)
@@ -96,16 +99,16 @@ pub(super) async fn thumbnail(req: HttpRequest, front: web::Data<Front>) -> Resu
 
 /// `{stream}.flv`: HTTP-FLV without an end, from the newest keyframe on. A client is answered when there is media. One that falls behind goes on at a later
 /// keyframe, and is cut when it has not taken anything for a while.
-pub(super) async fn flv(req: HttpRequest, front: web::Data<Front>) -> Result<HttpResponse, Refused> {
-    let (stream, ask) = (stream(&req, "flv")?, ask(&req, &front)?);
+pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
+    let (stream, ask) = (stream(&req, "flv")?, ask(&req, &services)?);
     let mut answer = HttpResponse::Ok();
     answer.insert_header((header::CONTENT_TYPE, FLV)).insert_header((header::CACHE_CONTROL, "no-store"));
     if req.method() == Method::HEAD {
-        front.hls.may_watch(&stream, &ask).await?;
+        services.hls.may_watch(&stream, &ask).await?;
         return Ok(answer.no_chunking(0).finish());
     }
     let wanted = SessionRequest::new(Role::Play, Protocol::HttpFlv, stream, ask.credential, ask.client);
-    let (lease, watched) = front.grant(wanted).await?.watch().await;
+    let (lease, watched) = services.broker.grant(wanted).await?.watch().await?;
     if tokio::time::timeout(FIRST_WITHIN, watched.media.ready()).await.is_err() {
         return Err(ApiError::MediaLate.into());
     }
@@ -121,7 +124,7 @@ async fn pump(lease: Lease, mut watched: Watched, give: mpsc::Sender<Bytes>) {
         let Some(piece) = next.take().or_else(|| watched.media.flv()) else {
             tokio::select! {
                 biased;
-                () = lease.kept.ended.cancelled() => return,
+                () = lease.session.ended.cancelled() => return,
                 () = give.closed() => return,
                 () = watched.media.ready() => {}
                 () = tokio::time::sleep(KEEPALIVE_INTERVAL) => next = watched.media.flv_keepalive(),
@@ -131,14 +134,14 @@ async fn pump(lease: Lease, mut watched: Watched, give: mpsc::Sender<Bytes>) {
         let size = u64::try_from(piece.len()).unwrap_or(0);
         let given = tokio::select! {
             biased;
-            () = lease.kept.ended.cancelled() => return,
+            () = lease.session.ended.cancelled() => return,
             given = tokio::time::timeout(SLOW_MAX, give.send(piece)) => given,
         };
         match given {
-            Ok(Ok(())) => lease.kept.traffic.sent(size),
+            Ok(Ok(())) => lease.session.traffic.sent(size),
             Ok(Err(_)) => return,
             Err(_) => {
-                tracing::info!(session.id = %lease.session, stream.id = %lease.stream, "a viewer that reads too slowly is cut");
+                tracing::info!(session.id = %lease.session.id(), stream.id = %lease.session.record.stream, "a viewer that reads too slowly is cut");
                 return;
             }
         }

@@ -1,7 +1,7 @@
 //! Recordings under `/live/{stream}/`: playlist, segments, pictures, and all of it as one MP4.
 
-use super::{file, media, request};
-use crate::{error::ApiError, front::Front, recordings::Recordings};
+use super::{Services, file, media, request};
+use crate::{error::ApiError, recordings::Recordings};
 use actix_web::{
     HttpRequest, HttpResponse,
     http::{Method, header},
@@ -25,13 +25,15 @@ struct Admitted {
 }
 
 /// Admits the client to the recording in the path. An edge without a store has none.
-async fn admit(req: &HttpRequest, front: &Front) -> Result<Admitted, ApiError> {
-    let recordings = front.recordings.clone().ok_or(ApiError::RecordingNotFound)?;
+async fn admit(req: &HttpRequest, services: &Services) -> Result<Admitted, ApiError> {
+    let recordings = services.recordings.clone().ok_or(ApiError::RecordingNotFound)?;
     let part = |name| req.match_info().query(name);
     let stream = StreamId::parse(part("stream")).map_err(|_| ApiError::RecordingNotFound)?;
     let id = RecordingId::parse(part("recording")).map_err(|_| ApiError::RecordingNotFound)?;
-    let value =
-        front.hls.authorize_recording(&stream, id, &media::ask(req, front)?, req.method() == Method::HEAD).await?;
+    let value = services
+        .hls
+        .authorize_recording(&stream, id, &media::ask(req, services)?, req.method() == Method::HEAD)
+        .await?;
     Ok(Admitted { recordings, stream, id, value })
 }
 
@@ -43,8 +45,8 @@ impl Admitted {
 }
 
 /// `{recording}.m3u8`, which grows while the stream is recorded.
-pub(super) async fn playlist(req: HttpRequest, front: web::Data<Front>) -> HttpResult {
-    let Admitted { recordings, stream, id, value } = admit(&req, &front).await?;
+pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let Admitted { recordings, stream, id, value } = admit(&req, &services).await?;
     let text = recordings.playlist(&stream, id, value.as_deref()).await?;
     let mut answer = HttpResponse::Ok();
     answer.insert_header((header::CONTENT_TYPE, media::PLAYLIST)).insert_header((header::CACHE_CONTROL, "no-store"));
@@ -52,8 +54,8 @@ pub(super) async fn playlist(req: HttpRequest, front: web::Data<Front>) -> HttpR
 }
 
 /// `{recording}/{segment}.ts`.
-pub(super) async fn segment(req: HttpRequest, front: web::Data<Front>) -> HttpResult {
-    let admitted = admit(&req, &front).await?;
+pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let admitted = admit(&req, &services).await?;
     let name = request::last(&req);
     let body = admitted.recordings.segment(&admitted.stream, admitted.id, name).await?;
     let etag = format!("\"{}-{name}\"", admitted.id);
@@ -61,8 +63,8 @@ pub(super) async fn segment(req: HttpRequest, front: web::Data<Front>) -> HttpRe
 }
 
 /// `{recording}.jpg?at={seconds}`: a picture of that second, or of the first.
-pub(super) async fn picture(req: HttpRequest, front: web::Data<Front>) -> HttpResult {
-    let admitted = admit(&req, &front).await?;
+pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let admitted = admit(&req, &services).await?;
     let at = request::value(req.query_string(), "at").map_or(Ok(0), |text| text.parse::<u32>());
     let at = at.map_err(|_| ApiError::BadRequest("`at` must be a whole number of seconds, such as 90".to_owned()))?;
     let picture = admitted.recordings.picture(&admitted.stream, admitted.id, at.into()).await?;
@@ -70,8 +72,8 @@ pub(super) async fn picture(req: HttpRequest, front: web::Data<Front>) -> HttpRe
 }
 
 /// `{recording}.mp4`: a download of what there is now.
-pub(super) async fn mp4(req: HttpRequest, front: web::Data<Front>) -> HttpResult {
-    let Admitted { recordings, stream, id, .. } = admit(&req, &front).await?;
+pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let Admitted { recordings, stream, id, .. } = admit(&req, &services).await?;
     let mut answer = HttpResponse::Ok();
     answer.insert_header((header::CONTENT_TYPE, "video/mp4")).insert_header((header::CACHE_CONTROL, "no-store"));
     answer.insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-{id}.mp4\"")));
@@ -79,5 +81,5 @@ pub(super) async fn mp4(req: HttpRequest, front: web::Data<Front>) -> HttpResult
         recordings.playlist(&stream, id, None).await?;
         return Ok(answer.no_chunking(0).finish());
     }
-    Ok(answer.streaming(recordings.mp4(&stream, id, request::client(&req, &front)?).await?))
+    Ok(answer.streaming(recordings.mp4(&stream, id, request::client(&req, &services)?).await?))
 }

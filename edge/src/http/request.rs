@@ -1,6 +1,7 @@
 //! What handlers read out of a request.
 
-use crate::{error::ApiError, front::Front};
+use super::Services;
+use crate::error::ApiError;
 use actix_web::{HttpRequest, http::header, web};
 use futures_util::StreamExt as _;
 use kit::net::Networks;
@@ -54,26 +55,26 @@ pub(super) fn require_type(req: &HttpRequest, wanted: &'static str) -> Result<()
 }
 
 /// The client's address, by a trusted proxy's word where there is one.
-pub(super) fn client(req: &HttpRequest, front: &Front) -> Result<IpAddr, ApiError> {
+pub(super) fn client(req: &HttpRequest, services: &Services) -> Result<IpAddr, ApiError> {
     let peer = peer(req).ok_or(ApiError::Internal)?;
     let lines: Vec<&str> = req.headers().get_all(header::X_FORWARDED_FOR).filter_map(|v| v.to_str().ok()).collect();
-    Ok(front.config.trusted_proxies.client(peer, lines.into_iter()))
+    Ok(services.config.trusted_proxies.client(peer, lines.into_iter()))
 }
 
 /// The client's address, if it is among `networks`. Nobody inside sends `X-Forwarded-For`, so a request that has it came through a proxy, which must be one that is
 /// trusted.
-pub(super) fn inside(req: &HttpRequest, front: &Front, networks: &Networks) -> Result<Option<IpAddr>, ApiError> {
+pub(super) fn inside(req: &HttpRequest, services: &Services, networks: &Networks) -> Result<Option<IpAddr>, ApiError> {
     let proxied = req.headers().contains_key(header::X_FORWARDED_FOR) || req.headers().contains_key(header::FORWARDED);
-    let by_trusted = peer(req).is_some_and(|peer| front.config.trusted_proxies.contains(peer));
-    let from = client(req, front)?;
+    let by_trusted = peer(req).is_some_and(|peer| services.config.trusted_proxies.contains(peer));
+    let from = client(req, services)?;
     Ok(Some(from).filter(|from| networks.contains(*from) && (!proxied || by_trusted)))
 }
 
 /// The origin (`scheme://host[:port]`) that a client used, without a slash at the end; forwarded values only by a trusted proxy's word. `None` when the
 /// request names no usable host.
-pub(super) fn origin(req: &HttpRequest, front: &Front) -> Option<String> {
+pub(super) fn origin(req: &HttpRequest, services: &Services) -> Option<String> {
     let text = |name: header::HeaderName| req.headers().get(name).and_then(|value| value.to_str().ok());
-    let trusted = peer(req).is_some_and(|peer| front.config.trusted_proxies.contains(peer));
+    let trusted = peer(req).is_some_and(|peer| services.config.trusted_proxies.contains(peer));
     let forwarded = |name| if trusted { text(name) } else { None };
     let host = text(header::HOST).or_else(|| req.uri().authority().map(|authority| authority.as_str()));
     origin_of(host, forwarded(header::X_FORWARDED_PROTO), forwarded(header::X_FORWARDED_HOST))

@@ -1,6 +1,7 @@
 //! WHIP (RFC 9725), WHEP (draft-ietf-wish-whep-04), their session URLs, and both of SRS's own forms of them.
 //!
-//! `/rtc/v1/whip/{stream}` and `/rtc/v1/whep/{stream}`: `?token=` stands for a Bearer, `?takeover=1` ends an own publisher that is still there.
+//! `/rtc/v1/whip/{stream}` and `/rtc/v1/whep/{stream}`: `?token=` stands for a Bearer, `?takeover=1` ends an own publisher that is still there,
+//! and `?backup=1` marks a backup encoder.
 //!
 //! `/rtc/v1/whip/?app=live&stream=…`, `/rtc/v1/whep/?…`, `/rtc/v1/whip-play/?…`: the same as clients written for SRS speak it. Of the query only `app`,
 //! `stream` and `token` mean something; what SRS would let a client set beside them (ICE credentials, candidates, encryption, vhost, codec, JSONP) is
@@ -11,13 +12,14 @@
 //! ends it. Of the request only `sdp` and `streamurl` are read: `clientip` would let a client choose its address.
 
 use super::{
-    HttpResult,
+    HttpResult, Services,
     health::srs_head,
     request::{self, FRAGMENT, SDP, SrsQuery, StreamUrl},
 };
 use crate::{
+    broker::SessionRequest,
     error::ApiError,
-    front::{Front, Opened, SessionRequest, etag},
+    signaling::{Opened, etag},
 };
 use actix_web::{HttpRequest, HttpResponse, ResponseError as _, http::header, web};
 use proto::{
@@ -28,7 +30,6 @@ use proto::{
     wire::sdp::{BODY_BYTES_MAX, FRAGMENT_BYTES_MAX, TrickleFragment},
 };
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 
 /// The session's id as control-api lists it, so that a publisher knows its own broadcasts among a stream's.
 const SESSION: header::HeaderName = header::HeaderName::from_static("x-keystone-session");
@@ -37,10 +38,16 @@ const SESSION: header::HeaderName = header::HeaderName::from_static("x-keystone-
 const REPLACES: header::HeaderName = header::HeaderName::from_static("x-keystone-replaces");
 
 /// WHIP or WHEP. 201 with answer, `Location` and `ETag`; 409 with `Retry-After` while nobody publishes what is to be played; problems: docs/errors.md.
-pub(super) async fn post(role: Role, req: HttpRequest, body: web::Payload, front: web::Data<Front>) -> HttpResult {
+pub(super) async fn post(
+    role: Role,
+    req: HttpRequest,
+    body: web::Payload,
+    services: web::Data<Services>,
+) -> HttpResult {
     let (stream, token) = (request::stream(&req)?, request::value(req.query_string(), "token"));
-    let wanted = wanted(&req, &front, role, stream, token)?;
-    open(&req, body, &front, SessionRequest { takeover: request::flag(&req, "takeover"), ..wanted }).await
+    let wanted = wanted(&req, &services, role, stream, token)?;
+    let (takeover, backup) = (request::flag(&req, "takeover"), request::flag(&req, "backup"));
+    open(&req, body, &services, SessionRequest { takeover, backup, ..wanted }).await
 }
 
 /// 204 for every name that a stream can have; nobody is asked whether it exists.
@@ -56,25 +63,26 @@ pub(super) async fn is_whep(req: HttpRequest) -> HttpResult {
 /// What a POST asks for, whichever URL it came by; `token` is the one in that, which a Bearer stands above.
 fn wanted(
     req: &HttpRequest,
-    front: &Front,
+    services: &Services,
     role: Role,
     stream: StreamId,
     token: Option<String>,
 ) -> Result<SessionRequest, ApiError> {
     let credential = request::bearer(req)?.or(token);
-    Ok(SessionRequest::new(role, Protocol::Webrtc, stream, credential, request::client(req, front)?))
+    Ok(SessionRequest::new(role, Protocol::Webrtc, stream, credential, request::client(req, services)?))
 }
 
 /// Opens a session for the offer in the body and answers 201.
-async fn open(req: &HttpRequest, body: web::Payload, front: &Arc<Front>, wanted: SessionRequest) -> HttpResult {
+async fn open(req: &HttpRequest, body: web::Payload, services: &Services, wanted: SessionRequest) -> HttpResult {
     request::require_type(req, SDP)?;
     let offer = request::body(req, body, BODY_BYTES_MAX).await?;
     let before = req.headers().get(REPLACES).and_then(|url| url.to_str().ok()?.rsplit('/').next());
-    let replaces = before.and_then(|handle| front.replaced(&wanted, handle));
-    let Opened { handle, answer, session, .. } = front.open(SessionRequest { replaces, ..wanted }, offer).await?;
+    let replaces = before.and_then(|handle| services.signaling.replaced(&wanted, handle));
+    let Opened { handle, answer, session, .. } =
+        services.signaling.open(SessionRequest { replaces, ..wanted }, offer).await?;
     let mut created = HttpResponse::Created();
     created.insert_header((header::CONTENT_TYPE, SDP));
-    created.insert_header((header::LOCATION, session_url(req, front, &handle)));
+    created.insert_header((header::LOCATION, session_url(req, services, &handle)));
     created.insert_header((header::ETAG, etag(&session)));
     created.insert_header((header::CACHE_CONTROL, "no-store"));
     created.insert_header((SESSION, session.to_string()));
@@ -84,16 +92,21 @@ async fn open(req: &HttpRequest, body: web::Payload, front: &Arc<Front>, wanted:
 
 /// Where the session is from now on: absolute and without a query, because clients resolve anything else in different ways.
 /// A request that names no host (HTTP/1.0) hears the address it was accepted at.
-fn session_url(req: &HttpRequest, front: &Front, handle: &str) -> String {
-    let origin = match &front.config.base_url {
+fn session_url(req: &HttpRequest, services: &Services, handle: &str) -> String {
+    let origin = match &services.config.base_url {
         Some(base) => base.origin().ascii_serialization(),
-        None => request::origin(req, front).unwrap_or_else(|| format!("http://{}", req.app_config().local_addr())),
+        None => request::origin(req, services).unwrap_or_else(|| format!("http://{}", req.app_config().local_addr())),
     };
     format!("{origin}/rtc/v1/sessions/{handle}")
 }
 
 /// SRS's own form of both. 201 like [`post`]; problem `bad-request` for a query that SRS could read otherwise.
-pub(super) async fn srs_post(role: Role, req: HttpRequest, body: web::Payload, front: web::Data<Front>) -> HttpResult {
+pub(super) async fn srs_post(
+    role: Role,
+    req: HttpRequest,
+    body: web::Payload,
+    services: web::Data<Services>,
+) -> HttpResult {
     let query = SrsQuery::parse(req.query_string())?;
     // SRS turns a publish URL into a player's by `action=play`; here the path alone decides.
     if query.action.is_some_and(|action| action != role.as_str()) {
@@ -101,20 +114,20 @@ pub(super) async fn srs_post(role: Role, req: HttpRequest, body: web::Payload, f
     }
     let name = query.stream.filter(|name| !name.is_empty());
     let name = name.ok_or_else(|| ApiError::BadRequest("`stream` is missing".to_owned()))?;
-    open(&req, body, &front, srs_wanted(&req, &front, role, (query.app.unwrap_or(APP), name), &query)?).await
+    open(&req, body, &services, srs_wanted(&req, &services, role, (query.app.unwrap_or(APP), name), &query)?).await
 }
 
 /// The same for an application and a raw name; a stream that cannot exist is not found.
 fn srs_wanted(
     req: &HttpRequest,
-    front: &Front,
+    services: &Services,
     role: Role,
     (app, name): (&str, &str),
     query: &SrsQuery<'_>,
 ) -> Result<SessionRequest, ApiError> {
     let stream = StreamId::parse(name).ok().filter(|_| app == APP).ok_or(ApiError::StreamNotFound)?;
     let token = query.token.filter(|token| !token.is_empty()).map(str::to_owned);
-    wanted(req, front, role, stream, token)
+    wanted(req, services, role, stream, token)
 }
 
 #[derive(Deserialize)]
@@ -140,12 +153,12 @@ pub(super) async fn srs_call(
     role: Role,
     req: HttpRequest,
     body: web::Payload,
-    front: web::Data<Front>,
+    services: web::Data<Services>,
 ) -> HttpResponse {
-    srs_answer(&front, srs_json(&req, body, &front, role).await)
+    srs_answer(&services, srs_json(&req, body, &services, role).await)
 }
 
-async fn srs_json(req: &HttpRequest, body: web::Payload, front: &Arc<Front>, role: Role) -> Result<Opened, ApiError> {
+async fn srs_json(req: &HttpRequest, body: web::Payload, services: &Services, role: Role) -> Result<Opened, ApiError> {
     let body = request::body(req, body, BODY_BYTES_MAX).await?;
     // The parser's own words would repeat what the client sent.
     let SrsBody { sdp, streamurl } = serde_json::from_slice(&body)
@@ -153,14 +166,14 @@ async fn srs_json(req: &HttpRequest, body: web::Payload, front: &Arc<Front>, rol
     let url = StreamUrl::parse(&streamurl).ok_or_else(|| {
         ApiError::BadRequest("`streamurl` must be like webrtc://host/live/stream?token=..".to_owned())
     })?;
-    let wanted = srs_wanted(req, front, role, (url.app, url.stream), &SrsQuery::parse(url.query)?)?;
-    front.open(wanted, sdp.into_bytes()).await
+    let wanted = srs_wanted(req, services, role, (url.app, url.stream), &SrsQuery::parse(url.query)?)?;
+    services.signaling.open(wanted, sdp.into_bytes()).await
 }
 
-fn srs_answer(front: &Front, opened: Result<Opened, ApiError>) -> HttpResponse {
+fn srs_answer(services: &Services, opened: Result<Opened, ApiError>) -> HttpResponse {
     let mut response = HttpResponse::Ok();
     response.insert_header((header::CACHE_CONTROL, "no-store"));
-    let head = srs_head(front);
+    let head = srs_head(services);
     let answer = match opened {
         Ok(Opened { handle, answer, .. }) => {
             SrsAnswer { head, sdp: Some(answer), sessionid: Some(handle), error: None }
@@ -177,8 +190,8 @@ fn srs_answer(front: &Front, opened: Result<Opened, ApiError>) -> HttpResponse {
 }
 
 /// A session's URL, whose last part is the capability; a Bearer sent along is checked all the same. 204 while the session is there.
-pub(super) async fn session(req: HttpRequest, path: web::Path<String>, front: web::Data<Front>) -> HttpResult {
-    front.session(&path, request::bearer(&req)?.as_deref()).await?;
+pub(super) async fn session(req: HttpRequest, path: web::Path<String>, services: web::Data<Services>) -> HttpResult {
+    services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -187,10 +200,10 @@ pub(super) async fn patch(
     req: HttpRequest,
     path: web::Path<String>,
     body: web::Payload,
-    front: web::Data<Front>,
+    services: web::Data<Services>,
 ) -> HttpResult {
-    front.admission.limit("patch", request::client(&req, &front)?).await?;
-    let handle = front.session(&path, request::bearer(&req)?.as_deref()).await?;
+    services.broker.admission.limit("patch", request::client(&req, &services)?).await?;
+    let handle = services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
     request::require_type(&req, FRAGMENT)?;
     let body = request::body(&req, body, FRAGMENT_BYTES_MAX).await?;
     let fragment = TrickleFragment::parse(&body).map_err(|why| ApiError::Fragment(why.to_string()))?;
@@ -203,14 +216,15 @@ pub(super) async fn patch(
 }
 
 /// Ends the session: 200, whatever `If-Match` says (RFC 9725 section 4.3.1). 404 when it is gone.
-pub(super) async fn delete(req: HttpRequest, path: web::Path<String>, front: web::Data<Front>) -> HttpResult {
-    front.admission.limit("delete", request::client(&req, &front)?).await?;
+pub(super) async fn delete(req: HttpRequest, path: web::Path<String>, services: web::Data<Services>) -> HttpResult {
+    services.broker.admission.limit("delete", request::client(&req, &services)?).await?;
     let stalled_ms = match request::value(req.query_string(), "stalled_ms") {
         Some(text) => {
             Some(text.parse().map_err(|_| ApiError::BadRequest("`stalled_ms` must be whole milliseconds".to_owned()))?)
         }
         None => None,
     };
-    front.close(&path, request::bearer(&req)?.as_deref(), stalled_ms).await?;
+    let handle = services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
+    services.signaling.delete(&handle, stalled_ms).await?;
     Ok(HttpResponse::Ok().finish())
 }

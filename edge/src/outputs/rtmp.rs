@@ -99,13 +99,12 @@ pub(super) async fn send(
     item: &OutputWork,
     work: &mut watch::Receiver<OutputWork>,
 ) -> Result<bool, OutputError> {
-    let front = &shared.front;
     let (mut peer, stream) = tokio::select! {
-        opened = open(&item.url, &item.stream_key, &front.config.output_networks, &shared.tls) => opened?,
+        opened = open(&item.url, &item.stream_key, &shared.config.output_networks, &shared.tls) => opened?,
         changed = work.changed() => return Ok(changed.is_ok()),
     };
     tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
-    let mut watched = front.watch_media(&item.stream);
+    let mut watched = shared.streams.watch(&item.stream).await.map_err(|_| OutputError::Overloaded)?;
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item.id, &sent));
     loop {

@@ -1,7 +1,7 @@
 //! Sending by SRT: ffmpeg makes MPEG-TS of the media as it is, and connects to the server.
 
 use super::{END_WITHIN, OutputError, PROGRESS_INTERVAL, Shared, addresses};
-use crate::{config::Ffmpeg, front::Watched};
+use crate::{config::Ffmpeg, stream::Watched};
 use proto::internal::OutputWork;
 use std::{
     convert::Infallible,
@@ -23,7 +23,7 @@ pub(super) async fn send(
     item: &OutputWork,
     work: &mut watch::Receiver<OutputWork>,
 ) -> Result<bool, OutputError> {
-    let mut watched = shared.front.watch_media(&item.stream);
+    let mut watched = shared.streams.watch(&item.stream).await.map_err(|_| OutputError::Overloaded)?;
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item.id, &sent));
     let mut child = tokio::select! {
@@ -49,7 +49,7 @@ pub(super) async fn send(
 }
 
 async fn open(shared: &Shared, item: &OutputWork, watched: &Watched) -> Result<Child, OutputError> {
-    let (config, url) = (&shared.front.config, Url::parse(&item.url).map_err(|_| OutputError::Address)?);
+    let (config, url) = (&shared.config, Url::parse(&item.url).map_err(|_| OutputError::Address)?);
     let (Some(host), Some(port)) = (url.host_str(), url.port()) else { return Err(OutputError::Address) };
     let found = addresses(host.trim_matches(['[', ']']), port, &config.output_networks).await?;
     let at = *found.first().ok_or(OutputError::Address)?;

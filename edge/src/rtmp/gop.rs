@@ -244,9 +244,10 @@ impl Writer {
     }
 
     /// What another media node is sent first: from a keyframe on that the one before has passed on, which was last alive at `time` of the stream.
-    pub(crate) fn resume(&self, time: u32) -> Vec<Tag> {
+    /// Without a previous node, that is the newest GOP.
+    pub(crate) fn resume(&self, time: Option<u32>) -> Vec<Tag> {
         let mut starts = self.groups.iter().filter(|group| group.is_start).map(|group| &group.first);
-        let passed_on = starts.clone().rfind(|start| age(time, start.tag.time) >= PASSED_ON_MS);
+        let passed_on = starts.clone().rfind(|start| time.is_none_or(|time| age(time, start.tag.time) >= PASSED_ON_MS));
         let Some(start) = passed_on.or_else(|| starts.next()) else { return self.headers().cloned().collect() };
         let after = std::iter::successors(start.next.get(), |entry| entry.next.get()).map(|entry| entry.tag.clone());
         self.start(&start.tag).into_iter().chain(after).collect()

@@ -5,7 +5,6 @@ use crate::{nodes::NodeAddress, srs::SrsError};
 use proto::{
     StreamId,
     session::Role,
-    srs::PULL_ADDRESS,
     ticket,
     wire::rtmp::{
         chunk::Message,
@@ -171,15 +170,4 @@ async fn ask(mut socket: TcpStream, plan: Plan) -> Result<(Peer<TcpStream>, Opti
 /// What fills a handshake. Nothing rests on it; the specification wants it hard to guess.
 pub(crate) fn noise() -> [u8; NOISE_LEN] {
     kit::random::bytes()
-}
-
-/// How long a node may take to accept.
-const ACCEPT_WITHIN: Duration = Duration::from_secs(3);
-
-/// Asks a node for a stream, to take it from there.
-pub(crate) async fn take(node: &NodeAddress, stream: &StreamId, ticket: &str) -> Result<Opened, SrsError> {
-    // By the page it names control-api tells it from players that come to the node themselves.
-    let client = Connect { page_url: PULL_ADDRESS.to_owned(), ..Connect::default() };
-    let deadline = Instant::now() + ACCEPT_WITHIN;
-    open(Request { node, role: Role::Play, stream, ticket, client, deadline }).await
 }

@@ -9,9 +9,11 @@ use super::{
     socket::{self, Socket, close},
 };
 use crate::{
-    front::{Front, Lease, Watched},
+    broker::Broker,
     metrics::{Ended, Refused},
     rtmp::{self, Event, Parts, Peer},
+    sessions::Lease,
+    stream::Watched,
 };
 use kit::permits::Permit;
 use pending::{Granted, PendingClient, Stream};
@@ -23,7 +25,6 @@ use proto::{
         session::{self, After, Server, ServerProgress},
     },
 };
-use publish::Publishing;
 use std::{
     net::{IpAddr, TcpStream},
     pin::pin,
@@ -35,7 +36,7 @@ use tokio_util::sync::CancellationToken;
 
 /// A connection that was accepted.
 pub(super) struct Accepted {
-    pub(super) front: Arc<Front>,
+    pub(super) broker: Arc<Broker>,
     pub(super) stream: TcpStream,
     pub(super) permit: Permit,
     pub(super) peer: IpAddr,
@@ -46,7 +47,7 @@ pub(super) struct Accepted {
 
 /// Serves a connection to its end, or until `stop`.
 pub(super) async fn run(accepted: Accepted, stop: CancellationToken) {
-    let metrics = accepted.front.metrics.rtmp.clone();
+    let metrics = accepted.broker.cluster.metrics.rtmp.clone();
     let open = metrics.opened(accepted.tls.is_some());
     let how = run_inner(accepted, &stop).await;
     tracing::debug!(how = how.as_str(), "an RTMP connection is over");
@@ -55,7 +56,7 @@ pub(super) async fn run(accepted: Accepted, stop: CancellationToken) {
 }
 
 async fn run_inner(accepted: Accepted, stop: &CancellationToken) -> Ended {
-    let Accepted { front, stream, permit, peer, proxy, tls } = accepted;
+    let Accepted { broker, stream, permit, peer, proxy, tls } = accepted;
     let greeted = async {
         let mut stream = tokio::net::TcpStream::from_std(stream).map_err(|_| Refused::Socket)?;
         socket::prepare_client(&stream).map_err(|_| Refused::Socket)?;
@@ -74,16 +75,16 @@ async fn run_inner(accepted: Accepted, stop: &CancellationToken) -> Ended {
         greeted = timeout(HANDSHAKE_WITHIN, greeted) => greeted.unwrap_or(Err(Refused::Slow)),
     };
     match greeted {
-        Ok((socket, client, permit)) => streams(&front, socket, client, permit, stop).await,
+        Ok((socket, client, permit)) => streams(&broker, socket, client, permit, stop).await,
         Err(why) => {
-            front.metrics.rtmp.refused(why);
+            broker.cluster.metrics.rtmp.refused(why);
             Ended::Refused
         }
     }
 }
 
 fn broken(lease: &Lease, error: &ChunkError) -> Ended {
-    tracing::info!(session.id = %lease.session, %error, "an RTMP stream cannot be followed: {error}");
+    tracing::info!(session.id = %lease.session.id(), %error, "an RTMP stream cannot be followed: {error}");
     Ended::Protocol
 }
 
@@ -103,7 +104,7 @@ const fn description(how: Ended) -> Option<&'static str> {
 
 /// One stream after the other, as long as the client begins another.
 async fn streams(
-    front: &Arc<Front>,
+    broker: &Arc<Broker>,
     socket: Socket,
     client: IpAddr,
     mut permit: Permit,
@@ -119,19 +120,19 @@ async fn streams(
         let ask = match progress {
             Ok(ServerProgress::Ask(ask)) => ask,
             Ok(ServerProgress::More) => return Ended::Client,
-            Err(why) => return pending.reject(front, &server, why).await,
+            Err(why) => return pending.reject(broker, &server, why).await,
         };
         permit.request_received();
         let granted = tokio::select! {
             () = stop.cancelled() => return Ended::Stopping,
-            granted = pending.grant(front, &server, &ask, client) => granted,
+            granted = pending.grant(broker, &server, &ask, client) => granted,
         };
         let error = match granted {
             Granted::Gone => return Ended::Client,
             Granted::Refused(error) => error,
             Granted::Open(stream) => {
                 let Ok(peer) = pending.into_peer(&mut server, ask.role) else { return Ended::Protocol };
-                match carry(front, &mut server, peer.with_metrics(&front.metrics.rtmp), stream, stop).await {
+                match carry(broker, &mut server, peer.with_metrics(&broker.cluster.metrics.rtmp), stream, stop).await {
                     Ok(next) => pending = next,
                     Err(how) => return how,
                 }
@@ -139,7 +140,7 @@ async fn streams(
             }
         };
         tracing::info!(stream.id = %ask.identity.stream, role = ask.role.as_str(), code = error.row().code, "an RTMP client was refused");
-        front.metrics.rtmp.refused(Refused::Admission);
+        broker.cluster.metrics.rtmp.refused(Refused::Admission);
         let mut words = Vec::new();
         server.refuse(refusal::code(ask.role, &error), &refusal::description(&error), &mut words);
         close(pending.into_socket(), &words).await;
@@ -149,23 +150,18 @@ async fn streams(
 
 /// Carries a stream to its end, and tells the client of that. It may begin another if it has ended this one itself.
 async fn carry(
-    front: &Front,
+    broker: &Broker,
     server: &mut Server,
     mut client: Peer<Socket>,
     stream: Stream,
     stop: &CancellationToken,
 ) -> Result<PendingClient, Ended> {
     let role = if matches!(stream, Stream::Publish(_)) { Role::Publish } else { Role::Play };
-    let metrics = &front.metrics.rtmp;
+    let metrics = &broker.cluster.metrics.rtmp;
     let open = metrics.stream(role);
-    let (how, mut client) = match stream {
-        Stream::Publish(accepted) => {
-            let (lease, publisher, opened) = *accepted;
-            let mut publishing = Publishing::new(client, lease, publisher, server.connect(), opened, &front.metrics);
-            let how = publishing.run(stop).await;
-            (how, publishing.end(front, how).await)
-        }
-        Stream::Play(lease, mut watched) => (play(&mut client, &lease, &mut watched, stop).await, client),
+    let how = match stream {
+        Stream::Publish(publishing) => Box::pin(publishing.run(&broker.upstream, &mut client, stop)).await,
+        Stream::Play(lease, mut watched) => play(&mut client, &lease, &mut watched, stop).await,
     };
     drop(open);
     if let Some(description) = description(how) {
@@ -200,14 +196,14 @@ fn command(client: &mut Peer<Socket>, message: &Message, role: Role) -> Result<A
 
 /// Sends a player its stream until something ends that.
 async fn play(client: &mut Peer<Socket>, lease: &Lease, watched: &mut Watched, stop: &CancellationToken) -> Ended {
-    let (mut ended, mut stopping, mut paused) = (pin!(lease.kept.ended.cancelled()), pin!(stop.cancelled()), false);
+    let (mut ended, mut stopping, mut paused) = (pin!(lease.session.ended.cancelled()), pin!(stop.cancelled()), false);
     let media = &mut watched.media;
     loop {
         while !paused
             && client.has_room()
             && let Some(tag) = media.next()
         {
-            lease.kept.traffic.sent(tag.payload.len().try_into().unwrap_or(0));
+            lease.session.traffic.sent(tag.payload.len().try_into().unwrap_or(0));
             client.send_tag(&tag);
         }
         let event = tokio::select! {

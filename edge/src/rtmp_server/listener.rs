@@ -4,7 +4,11 @@ use super::{
     CONNECTIONS_MAX, PER_ADDRESS_MAX,
     conn::{self, Accepted},
 };
-use crate::{config::MediaSettings, front::Front, metrics::Refused};
+use crate::{
+    broker::Broker,
+    config::{Config, MediaSettings},
+    metrics::Refused,
+};
 use anyhow::Context as _;
 use kit::permits::{Full, Permits};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
@@ -66,7 +70,7 @@ impl Rtmp {
     }
 
     /// Accepts until `stop` is cancelled; connections end then.
-    pub async fn run(self, front: Arc<Front>, stop: CancellationToken) {
+    pub async fn run(self, broker: Arc<Broker>, config: Arc<Config>, stop: CancellationToken) {
         let count = std::thread::available_parallelism().map_or(1, usize::from);
         let mut threads = Threads::start(count, &stop);
         let permits = Permits::new(CONNECTIONS_MAX, PER_ADDRESS_MAX);
@@ -85,18 +89,18 @@ impl Rtmp {
                     continue;
                 }
             };
-            let proxy = front.config.trusted_proxies.contains(peer);
+            let proxy = config.trusted_proxies.contains(peer);
             let permit = match permits.acquire((!proxy).then_some(peer)) {
                 Ok(permit) => permit,
                 Err(full) => {
                     // Nothing can be said before a handshake, and a handshake is what there is no room for.
-                    front.metrics.rtmp.refused(Refused::of(full));
+                    broker.cluster.metrics.rtmp.refused(Refused::of(full));
                     continue;
                 }
             };
             match stream.into_std() {
                 Ok(stream) => {
-                    threads.give(Accepted { front: front.clone(), stream, permit, peer, proxy, tls: acceptor })
+                    threads.give(Accepted { broker: broker.clone(), stream, permit, peer, proxy, tls: acceptor })
                 }
                 Err(error) => tracing::warn!(%error, "an RTMP connection could not be handed to its thread"),
             }

@@ -5,7 +5,7 @@ use super::{
     listener::Shard,
     socket::{Socket, Train},
 };
-use crate::front::Lease;
+use crate::sessions::Lease;
 use proto::wire::srt::{
     Packet,
     session::{Input, Output, Session},
@@ -145,14 +145,17 @@ impl Caller {
             Side::Caller => {
                 self.to_node(shard, bytes, stride, count);
                 if let Some(lease) = &*lease {
-                    lease.kept.traffic.received(length);
+                    lease.session.traffic.received(length);
+                    if bytes.chunks(stride).any(is_data) {
+                        lease.session.activity.media_received();
+                    }
                 }
             }
             Side::Node => {
                 let sent = shard.socket.send(self.from, self.local, bytes, stride);
                 shard.metrics.to_caller.passed(count, sent.lost);
                 if let Some(lease) = &*lease {
-                    lease.kept.traffic.sent(length);
+                    lease.session.traffic.sent(length);
                 }
             }
         }
@@ -192,4 +195,9 @@ impl Caller {
             }
         }
     }
+}
+
+/// Control packets, such as keepalives, have the first bit set.
+fn is_data(packet: &[u8]) -> bool {
+    packet.first().is_some_and(|first| first & 0x80 == 0)
 }

@@ -7,9 +7,10 @@ use super::{
     socket::Socket,
 };
 use crate::{
+    broker::{Grant, SessionRequest},
     error::ApiError,
-    front::{Grant, Lease, SessionRequest},
     nodes,
+    sessions::Lease,
     srs::SrsError,
 };
 use proto::{
@@ -44,10 +45,10 @@ pub(super) async fn run(shard: &Rc<Shard>, caller: &Rc<Caller>, request: StreamR
     let wanted = SessionRequest::new(role, Protocol::Srt, stream, credential, caller.from.ip().to_canonical());
     let wanted = SessionRequest { takeover, srt: Some(port), ..wanted };
     let mut conn = Conn { shard, caller, port, grant: None, ended: None, stopping: false };
-    let has = |port| shard.front.nodes.look(|table| table.has_srt_port(port));
+    let has = |port| shard.broker.cluster.nodes.look(|table| table.has_srt_port(port));
     if has(port) {
-        let front = shard.front.clone();
-        let granted = shard.main.spawn(async move { front.grant(wanted).await }).await;
+        let broker = shard.broker.clone();
+        let granted = shard.main.spawn(async move { broker.grant(wanted).await }).await;
         conn.decided(granted.unwrap_or(Err(ApiError::Internal))).await;
     } else {
         // Where there are nodes for the other kind, a passphrase is what the caller got wrong.
@@ -174,10 +175,10 @@ impl Conn<'_> {
             // Others know why.
             Ended::Cut | Ended::NodeEnded | Ended::NodeSilent | Ended::NodeGone => return,
         };
-        let publishes = |lease: &Lease| (lease.kept.role == Role::Publish).then_some(lease.session);
+        let publishes = |lease: &Lease| lease.session.is_publisher().then(|| lease.session.id());
         let Some(session) = self.caller.lease.borrow().as_ref().and_then(publishes) else { return };
-        let front = self.shard.front.clone();
-        if self.shard.main.spawn(async move { front.ending(session, reason).await }).await.is_err() {
+        let broker = self.shard.broker.clone();
+        if self.shard.main.spawn(async move { broker.cluster.announce_end(session, reason).await }).await.is_err() {
             tracing::error!(session.id = %session, "telling why a broadcast ends has failed");
         }
     }
@@ -190,7 +191,7 @@ impl Conn<'_> {
         };
         match self.prepare(&grant).await {
             Ok(upstream) => {
-                let stream_id = canonical(&grant.wanted.stream, grant.wanted.role, &grant.ticket());
+                let stream_id = canonical(&grant.request.stream, grant.request.role, &grant.target.ticket);
                 self.caller.set_upstream(Some(upstream));
                 self.grant = Some(grant);
                 self.step(Input::Dial(&stream_id));
@@ -205,7 +206,7 @@ impl Conn<'_> {
 
     /// A socket towards the node, or the reason why there is none.
     async fn prepare(&self, grant: &Grant) -> Result<Upstream, u32> {
-        if grant.wanted.role == Role::Play && grant.placed.at.protocol != Protocol::Srt {
+        if grant.request.role == Role::Play && grant.published_by() != Some(Protocol::Srt) {
             return Err(reject::NOT_SUPPORTED_MEDIA);
         }
         let node = grant.node();
@@ -242,11 +243,11 @@ impl Conn<'_> {
             return self.step(Input::End);
         }
         let Some(grant) = self.grant.take() else { return };
-        let Ok(lease) = self.shard.main.spawn(async move { grant.opened().await }).await else {
+        let Ok(Ok(lease)) = self.shard.main.spawn(grant.relay()).await else {
             return self.step(Input::End);
         };
         self.shard.metrics.shaken("opened");
-        self.ended = Some(lease.kept.ended.clone());
+        self.ended = Some(lease.session.ended.clone());
         self.caller.lease.replace(Some(lease));
         self.step(Input::Accept);
     }

@@ -7,7 +7,7 @@ use super::{
     drops::{DropMetrics, DropReason},
     socket::{Room, Socket, Train},
 };
-use crate::{front::Front, metrics::SrtMetrics, replica::Secrets};
+use crate::{broker::Broker, metrics::SrtMetrics, replica::Secrets};
 use kit::{
     permits::{Most, Permits},
     rate::{ClientRates, Rate},
@@ -45,22 +45,22 @@ pub struct Listener {
 
 impl Listener {
     /// Binds the port and starts the threads. Admission runs on the runtime that calls this.
-    pub fn start(at: SocketAddr, front: &Arc<Front>) -> io::Result<Self> {
+    pub fn start(at: SocketAddr, broker: &Arc<Broker>) -> io::Result<Self> {
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
         let (sockets, address) = bind(at, threads)?;
         let most = |open| Most { open, pending: open };
         let permits = Permits::new(most(CALLERS_MAX), most(CALLERS_PER_ADDRESS_MAX));
         let (stop, main) = (CancellationToken::new(), Handle::current());
         let mut started = Self { address, threads: Vec::with_capacity(threads), stop: stop.clone().drop_guard() };
-        let drops = DropMetrics::start(&front.metrics.book);
+        let drops = DropMetrics::start(&broker.cluster.metrics.book);
         for socket in sockets {
             let drops = drops.clone();
-            let (front, main, permits, stop) = (front.clone(), main.clone(), permits.clone(), stop.clone());
+            let (broker, main, permits, stop) = (broker.clone(), main.clone(), permits.clone(), stop.clone());
             let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build()?;
             let work = move || {
                 runtime.block_on(async {
                     match Socket::new(socket) {
-                        Ok(socket) => Rc::new(Shard::new(front, main, socket, permits, drops, stop)).run().await,
+                        Ok(socket) => Rc::new(Shard::new(broker, main, socket, permits, drops, stop)).run().await,
                         Err(error) => tracing::error!(%error, "an SRT socket cannot be used"),
                     }
                 });
@@ -118,7 +118,7 @@ const COUNTERS: usize = 8_192;
 const VERSION_MIN: u32 = 5;
 
 pub(super) struct Shard {
-    pub(super) front: Arc<Front>,
+    pub(super) broker: Arc<Broker>,
     /// Where admission runs: what it opens lives longer than this thread.
     pub(super) main: Handle,
     pub(super) socket: Socket,
@@ -139,7 +139,7 @@ pub(super) struct Shard {
 
 impl Shard {
     pub(super) fn new(
-        front: Arc<Front>,
+        broker: Arc<Broker>,
         main: Handle,
         socket: Socket,
         permits: Permits,
@@ -147,9 +147,9 @@ impl Shard {
         stop: CancellationToken,
     ) -> Self {
         Self {
-            metrics: front.metrics.srt.clone(),
+            metrics: broker.cluster.metrics.srt.clone(),
             drops,
-            front,
+            broker,
             main,
             socket,
             stop,
@@ -310,7 +310,7 @@ impl Shard {
 
     /// The keys of cookies; derived anew when the cluster's secret is another one.
     fn keys(&self) -> Option<Rc<CookieKeys>> {
-        let secrets = self.front.replica.secrets()?;
+        let secrets = self.broker.cluster.replica.secrets()?;
         let mut known = self.keys.borrow_mut();
         if let Some((of, keys)) = &*known
             && Arc::ptr_eq(of, &secrets)

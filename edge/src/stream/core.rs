@@ -1,348 +1,127 @@
-//! Rules of one stream at one edge. No sockets, no clock, no tasks: time, events and answers are inputs.
+//! What one edge believes about a stream's placement, and for how long. Times are durations since the actor started.
 
-mod terms;
+use proto::{NodeId, ServiceId, SessionId, fleet::Placement, internal::EdgeSession};
+use std::{sync::Arc, time::Duration};
 
-pub use terms::{Answer, AskId, Input, Mono, NewSession, Output};
-
-use proto::{NodeId, ServiceId, SessionId, TokenId, fleet::Placement, session::Role};
-use std::{
-    collections::{BTreeSet, HashMap, VecDeque},
-    sync::Arc,
-    time::Duration,
-};
-
-/// A stream with no session and no question for this long ends its actor.
-pub const IDLE: Duration = Duration::from_secs(30);
-/// How long a placement is believed while events arrive.
-pub const FRESH_WITH_EVENTS: Duration = Duration::from_secs(30);
-/// How long a placement is believed while events are missed, and how long "nobody publishes" is believed at all.
-pub const FRESH_WITHOUT_EVENTS: Duration = Duration::from_secs(1);
-/// A publisher's attempt that has not ended after this long is forgotten: its reservation has run out.
-pub const ATTEMPT: Duration = Duration::from_secs(proto::internal::RESERVATION_SECONDS);
-/// A session is asked about when it was not confirmed for this long: the event of its end may be missed.
-pub const CONFIRM_EVERY: Duration = Duration::from_secs(60);
-/// When nobody could say, ask again after this long.
-const CONFIRM_AGAIN: Duration = Duration::from_secs(5);
-/// Sessions asked about in one go.
-pub const CONFIRM_BATCH: usize = 256;
-/// Questions waiting for one look-up at most; more are told to come back.
-pub const WAITING_MAX: usize = 4_096;
-/// Sessions of one stream at one edge at most.
-pub const SESSIONS_MAX: usize = 100_000;
+/// How long a placement is valid while cluster events arrive.
+const PLACEMENT_TTL: Duration = Duration::from_secs(30);
+/// The same without events, and for the absence of a publisher.
+const SHORT_TTL: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq)]
-enum Where {
-    Unknown,
-    Live { at: Arc<Placement>, checked: Mono },
-    Absent { checked: Mono },
+pub(super) enum Seen {
+    Live(Arc<Placement>),
+    Absent,
 }
 
-#[derive(Debug, Clone, Copy)]
-struct Attempt {
-    session: SessionId,
-    until: Mono,
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum Update {
+    Live(Arc<Placement>),
+    /// The publisher of this epoch has gone. `left_node`: the stream will not return to the same node.
+    Ended {
+        epoch: u64,
+        left_node: bool,
+    },
+    /// This edge has ended a publisher's session.
+    PublisherLeft(SessionId),
+    /// A node has restarted as another instance, or is down.
+    Node {
+        node: NodeId,
+        service: Option<ServiceId>,
+    },
+    /// A node does not respond to this edge.
+    NodeUnreachable(NodeId),
+    EventBus {
+        healthy: bool,
+    },
 }
 
-#[derive(Debug, Clone)]
-struct Held {
-    /// Seconds since the actor's start, from which on it counts as unconfirmed.
-    due: u32,
-    role: Role,
-    /// Shared by all sessions that were opened under one placement; `None`: it goes on wherever the stream is.
-    at: Option<Arc<Placement>>,
-    pass: Option<TokenId>,
+impl Update {
+    /// Whether a session that is relayed to one node can no longer get the stream there.
+    pub(super) fn strands(&self, session: &EdgeSession) -> bool {
+        match self {
+            Self::Live(at) => session.epoch < at.epoch && (session.node != at.node || session.service != at.service),
+            Self::Ended { epoch, left_node } => *left_node && session.epoch <= *epoch,
+            Self::Node { node, service } => session.node == *node && Some(&session.service) != service.as_ref(),
+            Self::PublisherLeft(_) | Self::NodeUnreachable(_) | Self::EventBus { .. } => false,
+        }
+    }
 }
 
-/// State of one stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Lookup {
+    Idle,
+    Running,
+    /// The stream went live while the lookup was running, so its result may be older than that.
+    Outdated,
+}
+
 #[derive(Debug)]
-pub struct StreamCore {
-    place: Where,
+pub(super) struct PlacementCache {
+    /// The entry, and when it was made.
+    entry: Option<(Seen, Duration)>,
     events_healthy: bool,
-    looking: bool,
-    changed_while_looking: bool,
-    waiting: VecDeque<AskId>,
-    attempt: Option<Attempt>,
-    sessions: HashMap<SessionId, Held>,
-    confirming: bool,
-    confirm_at: Mono,
-    interest: Mono,
+    lookup: Lookup,
 }
 
-impl StreamCore {
-    /// A stream nobody asked about yet.
-    pub fn new(now: Mono, events_healthy: bool) -> Self {
-        Self {
-            place: Where::Unknown,
-            events_healthy,
-            looking: false,
-            changed_while_looking: false,
-            waiting: VecDeque::new(),
-            attempt: None,
-            sessions: HashMap::new(),
-            confirming: false,
-            confirm_at: now + CONFIRM_EVERY,
-            interest: now,
+impl PlacementCache {
+    pub(super) const fn new(events_healthy: bool) -> Self {
+        Self { entry: None, events_healthy, lookup: Lookup::Idle }
+    }
+
+    /// The entry and its expiry. An expired entry is still used if a lookup fails.
+    pub(super) fn get(&self) -> Option<(Seen, Duration)> {
+        let (seen, at) = self.entry.clone()?;
+        let ttl = if self.events_healthy && seen != Seen::Absent { PLACEMENT_TTL } else { SHORT_TTL };
+        Some((seen, at + ttl))
+    }
+
+    pub(super) const fn placement(&self) -> Option<&Arc<Placement>> {
+        match &self.entry {
+            Some((Seen::Live(placement), _)) => Some(placement),
+            Some((Seen::Absent, _)) | None => None,
         }
     }
 
-    /// Applies one input and returns everything to do about it.
-    pub fn handle(&mut self, now: Mono, input: Input) -> Vec<Output> {
-        let mut out = Vec::new();
-        let (place, held) = (self.place.clone(), self.sessions.len());
-        self.apply(now, input, &mut out);
-        if self.attempt.is_some_and(|attempt| now >= attempt.until) {
-            self.attempt = None;
-        }
-        self.confirm(now, &mut out);
-        if self.place != place {
-            out.push(self.show());
-        }
-        if self.sessions.len() != held {
-            out.push(Output::Sessions(self.sessions.len()));
-        }
-        if self.idle_at().is_some_and(|at| now >= at) {
-            out.push(Output::End);
-        } else {
-            out.push(Output::Wait(self.deadline(now)));
-        }
-        out
-    }
-
-    fn apply(&mut self, now: Mono, input: Input, out: &mut Vec<Output>) {
-        match input {
-            Input::Timeout => {}
-            Input::Live(placement) => self.live(now, placement, out),
-            Input::Ended { epoch, viewers_too } => self.ended(now, epoch, viewers_too, out),
-            Input::Looked(answer) => self.looked(now, answer, out),
-            Input::Node { node, service } => self.node(&node, service.as_ref(), out),
-            Input::Doubt(node) => {
-                if matches!(&self.place, Where::Live { at, .. } if at.node == node) {
-                    self.place = Where::Unknown;
+    pub(super) fn update(&mut self, now: Duration, update: &Update) {
+        let current = self.placement().cloned();
+        let (applies, seen) = match update {
+            Update::Live(placement) => {
+                if self.lookup == Lookup::Running {
+                    self.lookup = Lookup::Outdated;
                 }
+                (current.is_none_or(|at| at.epoch <= placement.epoch), Some(Seen::Live(placement.clone())))
             }
-            Input::Revoked(jti) => self.revoked(jti, out),
-            Input::EventBus { healthy } => self.event_bus(now, healthy, out),
-            Input::Ask(ask) => self.ask(now, ask, out),
-            Input::Attempt(ask, session) => self.try_publish(now, ask, session, out),
-            Input::AttemptOver(session) => {
-                if self.attempt.is_some_and(|attempt| attempt.session == session) {
-                    self.attempt = None;
-                }
+            Update::Ended { epoch, .. } => (current.is_some_and(|at| at.epoch <= *epoch), Some(Seen::Absent)),
+            Update::PublisherLeft(session) => (current.is_some_and(|at| at.session == *session), Some(Seen::Absent)),
+            Update::Node { node, service } => {
+                (current.is_some_and(|at| at.node == *node && Some(&at.service) != service.as_ref()), None)
             }
-            Input::AskSession(ask, session) => {
-                let confirmed = self.sessions.get(&session).is_some_and(|held| !due(held, now));
-                out.push(Output::Answer(ask, Answer::Session(confirmed)));
-            }
-            Input::Opened(session) => self.opened(now, session, out),
-            Input::Closed(session) => self.close(now, session),
-            Input::Confirmed { alive, gone } => {
-                self.confirming = false;
-                let answered = !alive.is_empty() || !gone.is_empty();
-                self.confirm_at = if answered { now } else { now + CONFIRM_AGAIN };
-                for session in alive {
-                    if let Some(held) = self.sessions.get_mut(&session) {
-                        held.due = seconds(now + CONFIRM_EVERY);
-                    }
-                }
-                gone.into_iter().for_each(|session| self.close(now, session));
-            }
-        }
-    }
-
-    fn live(&mut self, now: Mono, placement: Arc<Placement>, out: &mut Vec<Output>) {
-        self.changed_while_looking = self.looking;
-        if let Where::Live { at, .. } = &self.place
-            && at.epoch > placement.epoch
-        {
-            return;
-        }
-        let answers = self.waiting.drain(..).map(|ask| Output::Answer(ask, Answer::Live(placement.clone())));
-        out.extend(answers);
-        self.lose(|at| at.epoch < placement.epoch && !same_run(at, &placement), out);
-        self.place = Where::Live { at: placement, checked: now };
-    }
-
-    fn ended(&mut self, now: Mono, epoch: u64, viewers_too: bool, out: &mut Vec<Output>) {
-        if matches!(&self.place, Where::Live { at, .. } if at.epoch <= epoch) {
-            self.place = Where::Absent { checked: now };
-        }
-        if viewers_too {
-            self.lose(|at| at.epoch <= epoch, out);
-        }
-    }
-
-    /// Forgets sessions that are gone with their place, and says so.
-    fn lose(&mut self, gone: impl Fn(&Placement) -> bool, out: &mut Vec<Output>) {
-        let lost = self.sessions.iter().filter(|(_, held)| held.at.as_deref().is_some_and(&gone));
-        let lost: Vec<SessionId> = lost.map(|(session, _)| *session).collect();
-        for session in &lost {
-            self.sessions.remove(session);
-        }
-        if !lost.is_empty() {
-            out.push(Output::Lost(lost));
-        }
-    }
-
-    fn event_bus(&mut self, now: Mono, healthy: bool, out: &mut Vec<Output>) {
-        // What was told in between is not known: ask again, for the stream and for its sessions.
-        if healthy && !self.events_healthy {
-            self.place = Where::Unknown;
-            self.confirm_at = now;
-            self.sessions.values_mut().for_each(|held| held.due = 0);
-        }
-        self.events_healthy = healthy;
-        out.push(self.show());
-    }
-
-    fn opened(&mut self, now: Mono, session: NewSession, out: &mut Vec<Output>) {
-        self.interest = now;
-        let NewSession { id, role, at, pass } = session;
-        let left = |home: &Placement| at.as_ref().is_some_and(|at| at.epoch < home.epoch && !same_run(at, home));
-        let moved = matches!(&self.place, Where::Live { at: home, .. } if left(home));
-        if moved {
-            out.push(Output::Lost(vec![id]));
-        } else if self.sessions.len() < SESSIONS_MAX {
-            self.sessions.insert(id, Held { due: seconds(now + CONFIRM_EVERY), role, at, pass });
-        }
-    }
-
-    fn revoked(&mut self, jti: TokenId, out: &mut Vec<Output>) {
-        let let_in = self.sessions.iter().filter(|(_, held)| held.pass == Some(jti));
-        let expelled: Vec<SessionId> = let_in.map(|(id, _)| *id).collect();
-        self.sessions.retain(|_, held| held.pass != Some(jti));
-        if !expelled.is_empty() {
-            out.push(Output::Expel(expelled));
-        }
-    }
-
-    /// Tokens whose revocation would end sessions here.
-    pub fn passes(&self) -> BTreeSet<TokenId> {
-        self.sessions.values().filter_map(|held| held.pass).collect()
-    }
-
-    pub fn publishers(&self) -> usize {
-        self.sessions.values().filter(|held| held.role == Role::Publish).count()
-    }
-
-    fn looked(&mut self, now: Mono, answer: Result<Option<Arc<Placement>>, ()>, out: &mut Vec<Output>) {
-        let changed = std::mem::take(&mut self.changed_while_looking);
-        self.looking = false;
-        match answer {
-            Ok(Some(placement)) => self.live(now, placement, out),
-            // An event that came during the look-up is younger than its answer.
-            Ok(None) if !changed => self.place = Where::Absent { checked: now },
-            Ok(None) | Err(()) => {}
-        }
-        self.changed_while_looking = false;
-        let answer = match &self.place {
-            Where::Live { at, .. } => Answer::Live(at.clone()),
-            Where::Absent { .. } => Answer::Absent,
-            Where::Unknown => Answer::Unknown,
+            Update::NodeUnreachable(node) => (current.is_some_and(|at| at.node == *node), None),
+            // Events were missed in between.
+            Update::EventBus { healthy } => (!std::mem::replace(&mut self.events_healthy, *healthy) && *healthy, None),
         };
-        out.extend(self.waiting.drain(..).map(|ask| Output::Answer(ask, answer.clone())));
-    }
-
-    fn node(&mut self, node: &NodeId, service: Option<&ServiceId>, out: &mut Vec<Output>) {
-        let gone = |at: &Placement| at.node == *node && Some(&at.service) != service;
-        if matches!(&self.place, Where::Live { at, .. } if gone(at)) {
-            self.place = Where::Unknown;
-        }
-        self.lose(gone, out);
-    }
-
-    fn ask(&mut self, now: Mono, ask: AskId, out: &mut Vec<Output>) {
-        self.interest = now;
-        if now < self.fresh_until() {
-            match &self.place {
-                Where::Live { at, .. } => return out.push(Output::Answer(ask, Answer::Live(at.clone()))),
-                Where::Absent { .. } => return out.push(Output::Answer(ask, Answer::Absent)),
-                Where::Unknown => {}
-            }
-        }
-        if self.waiting.len() >= WAITING_MAX {
-            return out.push(Output::Answer(ask, Answer::Busy));
-        }
-        self.waiting.push_back(ask);
-        if !self.looking {
-            self.looking = true;
-            self.changed_while_looking = false;
-            out.push(Output::Lookup);
+        if applies {
+            self.entry = seen.map(|seen| (seen, now));
         }
     }
 
-    fn try_publish(&mut self, now: Mono, ask: AskId, session: SessionId, out: &mut Vec<Output>) {
-        self.interest = now;
-        let taken = self.attempt.is_some_and(|attempt| now < attempt.until && attempt.session != session);
-        if !taken {
-            self.attempt = Some(Attempt { session, until: now + ATTEMPT });
+    /// False if a lookup is running already.
+    pub(super) fn start_lookup(&mut self) -> bool {
+        let starts = self.lookup == Lookup::Idle;
+        if starts {
+            self.lookup = Lookup::Running;
         }
-        out.push(Output::Answer(ask, if taken { Answer::Busy } else { Answer::Go }));
+        starts
     }
 
-    fn close(&mut self, now: Mono, session: SessionId) {
-        let held = self.sessions.remove(&session);
-        let publishes = matches!(&self.place, Where::Live { at, .. } if at.session == session);
-        if publishes && held.is_some_and(|held| held.role == Role::Publish) {
-            self.place = Where::Absent { checked: now };
-        }
-    }
-
-    fn confirm(&mut self, now: Mono, out: &mut Vec<Output>) {
-        if self.confirming || now < self.confirm_at {
-            return;
-        }
-        let late = self.sessions.iter().filter(|(_, held)| due(held, now)).map(|(id, _)| *id);
-        let late: Vec<SessionId> = late.take(CONFIRM_BATCH).collect();
-        if late.is_empty() {
-            self.confirm_at = now + CONFIRM_EVERY;
-        } else {
-            self.confirming = true;
-            out.push(Output::Confirm(late));
+    /// `absent`: the lookup found no publisher. A placement that it found is an [`Update::Live`].
+    pub(super) fn finish_lookup(&mut self, now: Duration, absent: bool) {
+        if std::mem::replace(&mut self.lookup, Lookup::Idle) == Lookup::Running && absent {
+            self.entry = Some((Seen::Absent, now));
         }
     }
-
-    fn fresh_until(&self) -> Mono {
-        match &self.place {
-            Where::Unknown => Mono::ZERO,
-            Where::Live { checked, .. } => {
-                *checked + if self.events_healthy { FRESH_WITH_EVENTS } else { FRESH_WITHOUT_EVENTS }
-            }
-            Where::Absent { checked } => *checked + FRESH_WITHOUT_EVENTS,
-        }
-    }
-
-    fn show(&self) -> Output {
-        match &self.place {
-            Where::Live { at, .. } => Output::Show(Some(at.clone()), self.fresh_until()),
-            Where::Unknown | Where::Absent { .. } => Output::Show(None, self.fresh_until()),
-        }
-    }
-
-    /// When the actor may end, if nothing more happens.
-    fn idle_at(&self) -> Option<Mono> {
-        let quiet = self.sessions.is_empty() && self.waiting.is_empty() && self.attempt.is_none() && !self.looking;
-        quiet.then(|| self.interest + IDLE)
-    }
-
-    fn deadline(&self, now: Mono) -> Mono {
-        let attempt = self.attempt.map(|attempt| attempt.until);
-        let confirm = (!self.sessions.is_empty() && !self.confirming).then_some(self.confirm_at);
-        [self.idle_at(), attempt, confirm].into_iter().flatten().min().unwrap_or(now + IDLE)
-    }
-}
-
-fn same_run(one: &Placement, other: &Placement) -> bool {
-    one.node == other.node && one.service == other.service
-}
-
-/// Whether a session went unconfirmed for too long.
-fn due(held: &Held, now: Mono) -> bool {
-    u64::from(held.due) <= now.as_secs()
-}
-
-fn seconds(now: Mono) -> u32 {
-    u32::try_from(now.as_secs()).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

@@ -1,13 +1,23 @@
 //! Actor, queue and registry together, with a Redis made of a map.
 
-use super::*;
-use crate::{control::Control, metrics::Metrics, replica::Replica};
+use super::{core::tests::placement, *};
+use crate::{
+    cluster::Cluster,
+    config::MediaSettings,
+    control::Control,
+    metrics::Metrics,
+    nodes::{Keeper, Nodes, StreamEvents as _},
+    replica::Replica,
+    sessions::tests::record,
+    srs::SrsClient,
+    webrtc::{Gateway, WebrtcMetrics},
+};
 use futures_util::{FutureExt as _, future::BoxFuture};
 use kit::kv::{Cmd, Kv, KvError, KvStore, PubSubMessage, Reply};
 use proto::{
-    EdgeId, NodeId, ServiceId, SessionId, StreamId,
+    EdgeId, TokenId,
     event::Event,
-    fleet::Placement,
+    internal::{Credential, EdgeSession},
     keys,
     session::{EndReason, Protocol, Role},
 };
@@ -55,52 +65,54 @@ impl KvStore for MapStore {
 }
 
 struct World {
-    streams: Arc<Registry>,
+    streams: Streams,
     replica: Replica,
     gets: Arc<AtomicUsize>,
     gate: Arc<tokio::sync::Semaphore>,
-    metrics: Metrics,
-}
-
-fn placement(epoch: u64) -> Placement {
-    Placement {
-        stream: cam(),
-        node: NodeId::parse("n1").unwrap(),
-        service: ServiceId::parse("run1").unwrap(),
-        epoch,
-        session: session(99),
-        protocol: Protocol::Webrtc,
-        since_ms: 0,
-    }
 }
 
 fn cam() -> StreamId {
     StreamId::parse("cam").unwrap()
 }
 
-fn session(n: u8) -> SessionId {
-    SessionId::from_bytes([n; 16])
-}
-
-fn viewer(n: u8) -> core::NewSession {
-    core::NewSession { id: session(n), role: Role::Play, at: Some(Arc::new(placement(1))), pass: None }
-}
-
-fn world(live: bool) -> World {
-    let gets = Arc::new(AtomicUsize::new(0));
-    let gate = Arc::new(tokio::sync::Semaphore::new(1));
-    let mut values = HashMap::new();
-    if live {
-        values.insert(keys::placement(&cam()), serde_json::to_string(&placement(1)).unwrap());
+impl World {
+    fn new(redis: &[(String, String)]) -> Self {
+        let (gets, gate) = (Arc::new(AtomicUsize::new(0)), Arc::new(tokio::sync::Semaphore::new(1)));
+        let values = Mutex::new(redis.iter().cloned().collect());
+        let kv = Kv::new(MapStore { values, gets: gets.clone(), gate: gate.clone() });
+        let (edge, metrics, replica) = (EdgeId::parse("e").unwrap(), Metrics::default(), Replica::new(None));
+        replica.set_events_healthy(true);
+        let control = Control::new(&[], replica.clone(), edge.clone(), metrics.clone()).unwrap();
+        let lookup = Lookup { kv: kv.clone(), replica: replica.clone(), control: control.clone() };
+        let (nodes, directory) = (Nodes::new(&[], None).0, Arc::new(Directory::new(replica.clone())));
+        let keeper = Keeper {
+            nodes: nodes.clone(),
+            streams: directory.clone(),
+            replica: replica.clone(),
+            metrics: metrics.clone(),
+        };
+        let webrtc = ([127, 0, 0, 1], 0).into();
+        let settings =
+            MediaSettings { webrtc, webrtc_public: Vec::new(), webrtc_tcp: false, rtmp: None, rtmps: None, srt: None };
+        let (gateway, _) = Gateway::start(&settings, replica.clone(), WebrtcMetrics::start(&metrics.book)).unwrap();
+        let (srs, (draining, tasks)) = (SrsClient::new(metrics.clone()).unwrap(), Default::default());
+        let cluster =
+            Arc::new(Cluster { edge, kv, control, replica: replica.clone(), nodes, metrics, draining, tasks });
+        let streams = Streams::new(2, directory, Arc::new(Upstream::new(cluster, keeper, srs, gateway)), lookup);
+        Self { streams, replica, gets, gate }
     }
-    let kv = Kv::new(MapStore { values: Mutex::new(values), gets: gets.clone(), gate: gate.clone() });
-    let metrics = Metrics::default();
-    let replica = Replica::new(None);
-    let control = Control::new(&[], replica.clone(), EdgeId::parse("e").unwrap(), metrics.clone()).unwrap();
-    let lookup = Lookup { kv, replica: replica.clone(), control };
-    let streams = Arc::new(Registry::new(2, lookup, metrics.clone()));
-    streams.healthy(true);
-    World { streams, replica, gets, gate, metrics }
+
+    async fn viewer(&self, record: EdgeSession) -> Arc<Session> {
+        let session = self.replica.sessions.insert(Session::new(record, Role::Play));
+        self.streams.attach(&session).await.unwrap();
+        session
+    }
+
+    /// Which of these sessions the actor has ended, once it has handled all earlier commands.
+    async fn ended<const N: usize>(&self, sessions: &[Arc<Session>; N]) -> [bool; N] {
+        self.streams.attach(&sessions[0]).await.unwrap();
+        sessions.each_ref().map(|session| session.ended.is_cancelled() && self.replica.closed(&session.id()))
+    }
 }
 
 /// Waits for a condition that another thread brings about.
@@ -114,95 +126,85 @@ async fn until(what: &str, holds: impl Fn() -> bool) {
 }
 
 #[actix_web::test]
-async fn a_hundred_viewers_at_once_cost_one_look_up() {
-    let world = world(true);
-    let stream = world.streams.get_or_start(&cam()).unwrap();
-    let held = world.gate.clone().acquire_owned().await.unwrap();
-    let ask = |_| {
-        let stream = stream.clone();
-        async move { stream.place().await }
-    };
-    let asks = actix_web::rt::spawn(futures_util::future::join_all((0..100).map(ask)));
-    until("the look-up is under way", || world.gate.available_permits() == 0).await;
+async fn concurrent_viewers_share_one_lookup() {
+    let (stream, live) = (cam(), placement("n1", 1));
+    let world = World::new(&[(keys::placement(&stream), serde_json::to_string(&*live).unwrap())]);
+    let held = world.gate.acquire().await.unwrap();
+    let mut requests: Vec<_> = (0..100).map(|_| Box::pin(world.streams.locate(&stream, None))).collect();
+    assert!(requests.iter_mut().all(|request| request.now_or_never().is_none()));
     drop(held);
-    for answer in asks.await.unwrap() {
-        assert_eq!(answer, Ok(Some(Seen::Live(Arc::new(placement(1))))));
+    for request in requests {
+        assert_eq!(request.await.unwrap(), Some(live.clone()));
     }
     assert_eq!(world.gets.load(Ordering::SeqCst), 1);
-    assert_eq!(stream.peek(), Some(Seen::Live(Arc::new(placement(1)))), "and the next ones cost no message");
+    assert!(world.streams.is_cached(&stream));
 }
 
 #[actix_web::test]
-async fn events_reach_readers_and_end_a_stream() {
-    let world = world(false);
-    let stream = world.streams.get_or_start(&cam()).unwrap();
-    world.streams.event(&Event::StreamLive { placement: placement(3), owner: None, moved: false });
-    until("readers see it", || stream.peek() == Some(Seen::Live(Arc::new(placement(3))))).await;
-    let ended =
-        Event::StreamEnded { stream: cam(), epoch: 3, owner: None, reason: EndReason::ClientLeft, reconnect_ms: 0 };
-    world.streams.event(&ended);
-    until("readers see its end", || stream.peek() == Some(Seen::Absent)).await;
+async fn events_update_the_snapshot() {
+    let World { streams, .. } = World::new(&[]);
+    let (actor, live) = (streams.actor(&cam()).unwrap(), placement("n1", 3));
+    streams.directory.event(&Event::StreamLive { placement: (*live).clone(), owner: None, moved: false });
+    until("it is live", || actor.peek() == Some(Seen::Live(live.clone()))).await;
+    let reason = EndReason::ClientLeft;
+    streams.directory.event(&Event::StreamEnded { stream: cam(), epoch: 3, owner: None, reason, reconnect_ms: 0 });
+    until("it has ended", || actor.peek() == Some(Seen::Absent)).await;
 }
 
 #[actix_web::test]
-async fn a_turn_is_given_back_when_it_or_its_caller_is_dropped() {
-    let world = world(false);
-    let stream = world.streams.get_or_start(&cam()).unwrap();
-    let turn = stream.publish_turn(session(1)).await.unwrap().unwrap();
-    assert!(stream.publish_turn(session(2)).await.unwrap().is_none(), "one at a time");
+async fn one_publisher_has_the_turn() {
+    let World { streams, .. } = World::new(&[]);
+    let turn = streams.publish_turn(&cam()).unwrap();
+    assert!(matches!(streams.publish_turn(&cam()), Err(ApiError::StreamBusy { .. })));
     drop(turn);
-    // Asks, and goes away before it hears the answer.
-    assert!(stream.publish_turn(session(3)).now_or_never().is_none());
-    assert!(stream.publish_turn(session(4)).await.unwrap().is_some());
+    assert!(streams.publish_turn(&cam()).is_ok());
 }
 
 #[actix_web::test]
-async fn sessions_are_held_until_their_end_is_reported() {
-    let world = world(false);
-    let stream = world.streams.get_or_start(&cam()).unwrap();
-    stream.opened(viewer(1)).await;
-    assert_eq!(stream.confirmed(session(1)).await, Ok(true));
-    assert_eq!((world.metrics.edge.sessions.get(), stream.confirmed(session(2)).await), (1, Ok(false)));
-    let closed = Event::SessionClosed { id: session(1), stream: cam(), owner: None, reason: EndReason::Kicked };
-    world.streams.event(&closed);
-    assert_eq!(stream.confirmed(session(1)).await, Ok(false));
-    assert_eq!(world.metrics.edge.sessions.get(), 0);
+async fn failover_ends_only_relayed_sessions_including_those_still_opening() {
+    let world = World::new(&[]);
+    let viewers = [world.viewer(record(1, Protocol::Webrtc)).await, world.viewer(record(2, Protocol::Srt)).await];
+    assert_eq!(world.ended(&viewers).await, [false, false]);
+    world.streams.directory.node_changed(&"n1".parse().unwrap(), None);
+    world.streams.directory.update(&cam(), Update::Live(placement("n2", 2)));
+    assert_eq!(world.ended(&viewers).await, [false, true]);
+    assert!(world.viewer(record(3, Protocol::Srt)).await.ended.is_cancelled());
 }
 
 #[actix_web::test]
-async fn sessions_of_a_lost_node_have_ended_for_everybody_here() {
-    let world = world(false);
-    let stream = world.streams.get_or_start(&cam()).unwrap();
-    stream.opened(viewer(1)).await;
-    assert_eq!(stream.confirmed(session(1)).await, Ok(true));
-    world.streams.node_changed(&placement(1).node, None);
-    until("its URL is 404", || world.replica.closed(&session(1))).await;
-    assert_eq!((stream.confirmed(session(1)).await, world.metrics.edge.sessions.get()), (Ok(false), 0));
+async fn revocations_end_their_sessions_even_if_the_event_was_missed() {
+    let (world, token) = (World::new(&[]), |number| TokenId::from_bytes([number; 16]));
+    let viewer = |number| {
+        world.viewer(EdgeSession {
+            credential: Credential::Token { jti: token(number) },
+            ..record(number, Protocol::Rtmp)
+        })
+    };
+    let viewers = [viewer(1).await, viewer(2).await, viewer(3).await];
+    world.replica.learn_revoked(token(3), u64::MAX);
+    world.streams.directory.event(&Event::TokenRevoked { jti: token(2), expires_at: u64::MAX });
+    assert_eq!(world.ended(&viewers).await, [false, true, false]);
+    world.streams.directory.healthy(true);
+    assert_eq!(world.ended(&viewers).await, [false, true, true]);
 }
 
 #[actix_web::test]
-async fn a_full_queue_refuses_requests_and_invalidates_what_readers_see() {
-    let (stream, shared, receiver) = StreamHandle::new(cam());
-    shared.show(Some(Arc::new(placement(1))), Duration::from_secs(60));
-    assert!(stream.peek().is_some());
-    for _ in 0..actor::QUEUE_CAPACITY {
-        stream.clone().tell(core::Input::Timeout);
-    }
-    assert!(stream.peek().is_some(), "the bound is that of the door, over all clones");
-    stream.tell(core::Input::Ended { epoch: 1, viewers_too: false });
-    assert_eq!(stream.peek(), None, "lost news must not leave readers with the old");
-    assert_eq!(stream.place().await, Err(StreamError::Busy));
-    drop(receiver);
-    assert!(stream.ended());
-    assert_eq!(stream.place().await, Err(StreamError::Gone));
+async fn full_mailbox_clears_the_snapshot() {
+    let (actor, mailbox) = StreamHandle::new();
+    *mailbox.snapshot.write() = Some((Seen::Absent, std::time::Instant::now() + Duration::from_secs(600)));
+    (0..handle::MAILBOX_CAPACITY).for_each(|_| actor.clone().tell(Command::EncodersChanged));
+    assert!(actor.peek().is_some());
+    actor.tell(Command::Update(Update::Live(placement("n1", 1))));
+    assert_eq!(actor.peek(), None);
+    drop(mailbox);
+    assert_eq!(actor.request(Command::Locate).await, Err(StreamError::Stopped));
 }
 
 #[actix_web::test]
-async fn an_ended_actor_is_replaced() {
-    let world = world(true);
-    let first = world.streams.get_or_start(&cam()).unwrap();
-    assert!(first.place().await.is_ok());
-    world.streams.stop();
-    until("the actor is gone with its arbiter", || first.ended()).await;
-    assert!(world.streams.get(&cam()).is_none());
+async fn stopped_actor_leaves_the_directory() {
+    let World { streams, .. } = World::new(&[]);
+    assert!(matches!(streams.locate(&cam(), None).await, Err(ApiError::StreamNotLive)));
+    assert!(streams.directory.get(&cam()).is_some());
+    streams.stop();
+    until("the actor has stopped", || streams.directory.get(&cam()).is_none()).await;
 }

@@ -21,6 +21,9 @@ pub(crate) struct Description {
     /// Unix milliseconds of its POST. An edge of an older version does not tell.
     #[serde(default = "kit::clock::unix_ms")]
     pub(crate) asked_ms: u64,
+    /// The publisher connected with `backup=1`.
+    #[serde(default)]
+    pub(crate) backup: bool,
     pub(super) fingerprints: Vec<String>,
     /// The edge opens the handshake.
     pub(super) active: bool,

@@ -1,4 +1,4 @@
-//! What the threads share: which sessions there are, and whose they are.
+//! What the threads share: their inboxes, and the lookup of the thread that has a session.
 
 use super::{
     core::{Burst, Check, Drop, Mono, Path},
@@ -7,9 +7,13 @@ use super::{
     srtp::{Open, Seal},
     thread::{nodes::NodeLink, tcp::Outbox},
 };
-use crate::{leases::Lease, pulls::Watching, replica::Replica};
+use crate::{
+    replica::Replica,
+    sessions::{Lease, Session},
+};
 use kit::rate::Rate;
 use mio::Waker;
+use parking_lot::{Mutex, MutexGuard};
 use proto::{
     SessionId,
     ice::PasswordKey,
@@ -19,7 +23,7 @@ use proto::{
 use std::{
     collections::HashMap,
     sync::{
-        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
         mpsc::{Receiver, SyncSender, sync_channel},
     },
@@ -29,8 +33,6 @@ use tokio::sync::mpsc;
 
 /// Commands that wait for one thread at most.
 const COMMANDS_MAX: usize = 16_384;
-/// Sessions at most, those whose client has not come included.
-const SESSIONS_MAX: usize = 200_000;
 /// How long a client may take from its answer to its first check.
 const ARRIVE_WITHIN: Duration = Duration::from_secs(35);
 /// How long another edge's session is looked for before it may be asked for again.
@@ -48,9 +50,9 @@ pub(crate) struct FeedId {
 /// What a client does, and what that takes.
 pub(super) enum Media {
     /// It watches: which stream, and each medium's payload type and source.
-    Play { feed: FeedId, formats: [Option<(u8, u32)>; 2], watching: Watching<FeedId> },
-    /// It publishes: what it sends, and where that goes.
-    Publish { formats: [Option<Format>; 2], upload: Box<NodeLink> },
+    Play { feed: FeedId, formats: [Option<(u8, u32)>; 2] },
+    /// It publishes: what it sends, and where that goes unless it is a standby.
+    Publish { formats: [Option<Format>; 2], upload: Option<Box<NodeLink>> },
 }
 
 /// A session whose client has its answer.
@@ -61,12 +63,25 @@ pub(super) struct Expected {
     pub(super) media: Media,
 }
 
+/// The [`Session::transport`] of a WebRTC session.
 #[expect(clippy::large_enum_variant, reason = "most are held, and a box would be looked up for each check")]
 enum Slot {
-    Expected(Box<Expected>, Mono),
+    Expected(Box<Expected>),
     Held(Owner, IntegrityKey),
-    /// Another edge gave the answer; it is being asked for since then.
-    Sought(Mono),
+    Closed,
+}
+
+impl Slot {
+    fn of(session: &Session) -> Option<MutexGuard<'_, Self>> {
+        Some(session.transport.get()?.downcast_ref::<Mutex<Self>>()?.lock())
+    }
+
+    /// Takes the lease of a session whose client has not connected.
+    fn withdraw(session: &Session) -> Option<Lease> {
+        let mut slot = Self::of(session).filter(|slot| matches!(**slot, Self::Expected(_)))?;
+        let Self::Expected(expected) = std::mem::replace(&mut *slot, Self::Closed) else { return None };
+        Some(expected.lease)
+    }
 }
 
 /// What a thread is told.
@@ -111,7 +126,10 @@ struct Inbox {
 
 pub(super) struct Registry {
     started: Instant,
-    slots: Mutex<HashMap<SessionId, Slot>>,
+    /// When each expected client must have connected.
+    deadlines: Mutex<Vec<(Arc<Session>, Mono)>>,
+    /// When the lookup of each unknown session started.
+    lookups: Mutex<HashMap<SessionId, Mono>>,
     /// See [`UNKNOWN_CHECKS`].
     unknown_free_at: Mutex<u64>,
     passwords: Mutex<Vec<(ClusterSecret, PasswordKey)>>,
@@ -119,6 +137,7 @@ pub(super) struct Registry {
     pub(super) metrics: WebrtcMetrics,
     inboxes: OnceLock<Vec<Inbox>>,
     adopt: mpsc::Sender<SessionId>,
+    connected: mpsc::Sender<SessionId>,
     next: AtomicU64,
     stopping: AtomicBool,
 }
@@ -126,16 +145,23 @@ pub(super) struct Registry {
 proto::debug_fields!(Registry { metrics });
 
 impl Registry {
-    pub(super) fn new(replica: Replica, metrics: WebrtcMetrics, adopt: mpsc::Sender<SessionId>) -> Self {
+    pub(super) fn new(
+        replica: Replica,
+        metrics: WebrtcMetrics,
+        adopt: mpsc::Sender<SessionId>,
+        connected: mpsc::Sender<SessionId>,
+    ) -> Self {
         Self {
             started: Instant::now(),
-            slots: Mutex::default(),
+            deadlines: Mutex::default(),
+            lookups: Mutex::default(),
             unknown_free_at: Mutex::default(),
             passwords: Mutex::default(),
             replica,
             metrics,
             inboxes: OnceLock::new(),
             adopt,
+            connected,
             next: AtomicU64::new(1),
             stopping: AtomicBool::new(false),
         }
@@ -183,112 +209,84 @@ impl Registry {
         }
     }
 
-    fn slots(&self) -> MutexGuard<'_, HashMap<SessionId, Slot>> {
-        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// A client was told to come. One too many is given back.
     pub(super) fn expect(&self, expected: Expected) {
-        let (session, until) = (expected.lease.session, self.now() + ARRIVE_WITHIN);
-        let mut slots = self.slots();
-        let refused = if slots.len() < SESSIONS_MAX {
-            slots.insert(session, Slot::Expected(Box::new(expected), until))
-        } else {
-            Some(Slot::Expected(Box::new(expected), until))
-        };
-        // What a lease's end does asks for the slots again: none is dropped while they are held.
-        drop(slots);
-        drop(refused);
+        let session = expected.lease.session.clone();
+        session.transport.get_or_init(|| Box::new(Mutex::new(Slot::Expected(Box::new(expected)))));
+        self.deadlines.lock().push((session, self.now() + ARRIVE_WITHIN));
     }
 
-    /// Ends a session here, at once.
-    pub(super) fn cut(&self, session: &SessionId) {
-        let slot = self.slots().remove(session);
+    /// A client has completed DTLS. A viewer counts from now on.
+    pub(super) fn connected(&self, session: &Session) {
+        if !session.is_publisher() {
+            self.replica.sessions.report_start(session);
+        }
+        if self.connected.try_send(session.id()).is_err() {
+            self.metrics.overloads.inc();
+        }
+    }
+
+    pub(super) fn cut(&self, session: &Session) {
+        let slot = Slot::of(session).map(|mut slot| std::mem::replace(&mut *slot, Slot::Closed));
         if let Some(Slot::Held(owner, _)) = slot {
             self.tell(owner.thread, Command::End(owner.number));
         }
     }
 
     /// A publisher's stream goes to another node.
-    pub(super) fn upload(&self, session: &SessionId, link: NodeLink) {
-        let mut slots = self.slots();
-        match slots.get_mut(session) {
-            Some(Slot::Held(owner, _)) => {
-                let owner = *owner;
-                drop(slots);
-                self.tell(owner.thread, Command::Upload(owner.number, Box::new(link)));
-            }
-            Some(Slot::Expected(expected, _)) => {
+    pub(super) fn upload(&self, session: &Session, link: NodeLink) {
+        match Slot::of(session).as_deref_mut() {
+            Some(Slot::Held(owner, _)) => self.tell(owner.thread, Command::Upload(owner.number, Box::new(link))),
+            Some(Slot::Expected(expected)) => {
                 if let Media::Publish { upload, .. } = &mut expected.media {
-                    **upload = link;
+                    *upload = Some(Box::new(link));
                 }
             }
-            Some(Slot::Sought(_)) | None => {}
+            Some(Slot::Closed) | None => {}
         }
     }
 
-    /// Its connection is over.
-    pub(super) fn forget(&self, session: &SessionId, owner: Owner) {
-        let mut slots = self.slots();
-        if matches!(slots.get(session), Some(Slot::Held(held, _)) if *held == owner) {
-            slots.remove(session);
-        }
-    }
-
-    /// Drops sessions whose client never came, or that ended before it did.
+    /// Drops sessions that have timed out or ended before their client connected.
     pub(super) fn sweep(&self) {
         let now = self.now();
-        let mut gone = Vec::new();
-        self.slots().retain(|session, slot| {
-            let stays = match slot {
-                Slot::Held(..) => true,
-                Slot::Sought(since) => now.saturating_sub(*since) < SEEK_EVERY,
-                Slot::Expected(expected, until) => now < *until && !expected.lease.kept.ended.is_cancelled(),
-            };
-            if !stays && let Slot::Expected(..) = slot {
-                gone.push((*session, std::mem::replace(slot, Slot::Sought(now))));
-            }
-            stays
-        });
-        for (session, slot) in gone {
-            tracing::debug!(session.id = %session, "a client that had its answer did not come");
-            if let Slot::Expected(expected, _) = slot {
-                let Expected { lease, .. } = *expected;
-                if lease.kept.ended.is_cancelled() { drop(lease) } else { lease.detach() }
+        self.lookups.lock().retain(|_, since| now.saturating_sub(*since) < SEEK_EVERY);
+        let is_done = |(session, deadline): &mut (Arc<Session>, Mono)| {
+            now >= *deadline
+                || session.ended.is_cancelled()
+                || !matches!(Slot::of(session).as_deref(), Some(Slot::Expected(_)))
+        };
+        let done: Vec<_> = self.deadlines.lock().extract_if(.., is_done).collect();
+        for lease in done.iter().filter_map(|(session, _)| Slot::withdraw(session)) {
+            tracing::debug!(session.id = %lease.session.id(), "a WebRTC client did not connect to this edge");
+            if !lease.session.ended.is_cancelled() {
+                lease.detach();
             }
         }
     }
 
     /// Whose check it is, if its signature holds.
     pub(super) fn find(&self, now: Mono, check: &Check<'_>, thread: usize) -> Result<Found, Drop> {
-        {
-            let mut slots = self.slots();
-            match slots.get(&check.session) {
-                Some(Slot::Held(owner, key)) => {
-                    let (owner, key) = (*owner, key.clone());
-                    drop(slots);
-                    return check.message.verify(&key).map(|()| Found::Held(owner)).map_err(|_| Drop::Integrity);
-                }
-                Some(Slot::Expected(expected, _)) => {
-                    check.message.verify(&expected.key).map_err(|_| Drop::Integrity)?;
-                    let owner = Owner { thread, number: self.number() };
-                    let held = Slot::Held(owner, expected.key.clone());
-                    return match slots.insert(check.session, held) {
-                        Some(Slot::Expected(expected, _)) => Ok(Found::New(expected, owner)),
-                        Some(Slot::Held(..) | Slot::Sought(_)) | None => Err(Drop::Over),
-                    };
-                }
-                Some(Slot::Sought(since)) if now.saturating_sub(*since) < SEEK_EVERY => return Err(Drop::Unknown),
-                Some(Slot::Sought(_)) | None => {}
-            }
-        }
-        self.seek(now, check)
+        let Some(session) = self.replica.sessions.get(&check.session) else { return self.seek(now, check) };
+        let mut slot = Slot::of(&session).ok_or(Drop::Unknown)?;
+        let verify = |key| check.message.verify(key).map_err(|_| Drop::Integrity);
+        let key = match &*slot {
+            Slot::Held(owner, key) => return verify(key).map(|()| Found::Held(*owner)),
+            Slot::Expected(expected) => verify(&expected.key).map(|()| expected.key.clone())?,
+            Slot::Closed => return Err(Drop::Over),
+        };
+        let owner = Owner { thread, number: self.number() };
+        let Slot::Expected(expected) = std::mem::replace(&mut *slot, Slot::Held(owner, key)) else {
+            return Err(Drop::Over);
+        };
+        Ok(Found::New(expected, owner))
     }
 
     /// Another edge may have given the answer: what it said is looked for, and the client's next check finds it.
     fn seek(&self, now: Mono, check: &Check<'_>) -> Result<Found, Drop> {
+        if self.lookups.lock().get(&check.session).is_some_and(|since| now.saturating_sub(*since) < SEEK_EVERY) {
+            return Err(Drop::Unknown);
+        }
         {
-            let mut free_at = self.unknown_free_at.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut free_at = self.unknown_free_at.lock();
             let now_us = u64::try_from(now.as_micros()).unwrap_or(u64::MAX);
             *free_at = UNKNOWN_CHECKS.take(*free_at, now_us).map_err(|_| Drop::Full)?;
         }
@@ -297,7 +295,7 @@ impl Registry {
             return Err(Drop::Over);
         }
         if self.adopt.try_send(check.session).is_ok() {
-            self.slots().insert(check.session, Slot::Sought(now));
+            self.lookups.lock().insert(check.session, now);
         }
         Err(Drop::Unknown)
     }
@@ -305,7 +303,7 @@ impl Registry {
     /// Whether a check is signed with the password that its ufrag has in this cluster.
     fn verify(&self, check: &Check<'_>) -> Result<(), Drop> {
         let secrets = self.replica.secrets().ok_or(Drop::Integrity)?;
-        let mut passwords = self.passwords.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut passwords = self.passwords.lock();
         if !passwords.iter().map(|(secret, _)| secret).eq(secrets.keyring.all()) {
             *passwords = secrets.keyring.all().map(|secret| (secret.clone(), PasswordKey::of(secret))).collect();
         }
@@ -318,12 +316,8 @@ impl Registry {
     /// Tells the threads to end, and gives back what nobody came for.
     pub(super) fn stop(&self) {
         self.stopping.store(true, Ordering::Release);
-        let left = std::mem::take(&mut *self.slots());
-        for slot in left.into_values() {
-            if let Slot::Expected(expected, _) = slot {
-                expected.lease.detach();
-            }
-        }
+        let expected = std::mem::take(&mut *self.deadlines.lock());
+        expected.iter().filter_map(|(session, _)| Slot::withdraw(session)).for_each(Lease::detach);
         for inbox in self.inboxes.get().into_iter().flatten() {
             if let Err(error) = inbox.waker.wake() {
                 tracing::debug!(%error, "a thread is not woken; it ends by itself");

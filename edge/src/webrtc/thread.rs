@@ -20,6 +20,7 @@ use super::{
 use clients::{End, Peer};
 use mio::{Events, Interest, Poll, Token, Waker, unix::SourceFd};
 use nodes::{NodeRun, Run};
+use proto::session::EndReason;
 use std::{
     collections::{HashMap, HashSet, VecDeque},
     io,
@@ -296,7 +297,7 @@ impl Thread {
             End::Client(client) => {
                 client.paths.silent_for(now) >= IDLE
                     || client.doubted.is_some_and(|until| now >= until)
-                    || client.lease.kept.ended.is_cancelled()
+                    || client.lease.session.ended.is_cancelled()
             }
             End::Node(_) => false,
         };
@@ -323,17 +324,19 @@ impl Thread {
         }
         match peer.end {
             End::Client(mut client) => {
-                client.lease.left = peer.keys.is_some() && client.paths.silent_for(now) < IDLE;
+                if peer.keys.is_some() && client.paths.silent_for(now) < IDLE {
+                    client.lease.end_reason = EndReason::ClientLeft;
+                }
                 if let (Some(way), Some(alert)) = (&peer.way, &client.close_alert) {
                     way.send(alert, alert.len());
                 }
-                let session = client.lease.session;
-                self.registry.forget(&session, owner);
-                self.registry.metrics.of(client.lease.kept.role).dec();
+                let session = client.lease.session.id();
+                self.registry.metrics.of(client.lease.session.role).dec();
                 tracing::debug!(session.id = %session, "a WebRTC connection is over");
-                if let Some(upload) = peer.partner {
-                    // A publisher's stream is nobody else's.
+                if client.lease.session.is_publisher() {
                     self.feeds.remove(&peer.feed);
+                }
+                if let Some(upload) = peer.partner {
                     self.close(upload);
                 }
             }

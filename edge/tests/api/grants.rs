@@ -1,7 +1,7 @@
 //! What protocols other than WebRTC hold between a client's word and its node's: grants, and the leases they become.
 
 use super::helpers::{World, until};
-use edge::{ApiError, front::SessionRequest, srs::SrsError};
+use edge::{ApiError, broker::SessionRequest, srs::SrsError};
 use proto::{
     StreamId, TokenId,
     event::Event,
@@ -22,38 +22,38 @@ fn publish(world: &World) -> SessionRequest {
     wanted(Role::Publish, &cam(), Some(world.token("cam", Role::Publish)))
 }
 
-async fn ends(lease: &edge::front::Lease) -> bool {
-    tokio::time::timeout(Duration::from_secs(2), lease.kept.ended.cancelled()).await.is_ok()
+async fn ends(lease: &edge::sessions::Lease) -> bool {
+    tokio::time::timeout(Duration::from_secs(2), lease.session.ended.cancelled()).await.is_ok()
 }
 
 #[actix_web::test]
 async fn a_publisher_s_grant_holds_the_stream_until_it_is_dropped() {
     let world = World::start().await;
-    let front = world.front(0);
-    let grant = front.grant(publish(&world)).await.unwrap();
+    let broker = world.broker(0);
+    let grant = broker.grant(publish(&world)).await.unwrap();
     assert!(world.truth.claimed(&cam()));
-    assert!(matches!(front.grant(publish(&world)).await, Err(ApiError::StreamBusy { .. })));
+    assert!(matches!(broker.grant(publish(&world)).await, Err(ApiError::StreamBusy { .. })));
     assert_eq!(grant.node().at.rtmp.as_deref(), Some("127.0.0.1:1935"));
     drop(grant);
     until("its reservation is released", || async { !world.truth.claimed(&cam()) }).await;
-    assert!(front.grant(publish(&world)).await.is_ok());
+    assert!(broker.grant(publish(&world)).await.is_ok());
 }
 
 #[actix_web::test]
 async fn credentials_decide_as_they_do_for_webrtc() {
     let world = World::start().await;
-    let front = world.front(0);
-    let refused = |credential| front.grant(wanted(Role::Publish, &cam(), credential));
+    let broker = world.broker(0);
+    let refused = |credential| broker.grant(wanted(Role::Publish, &cam(), credential));
     assert!(matches!(refused(None).await, Err(ApiError::TokenMissing)));
     assert!(matches!(refused(Some("sk_cam_x".into())).await, Err(ApiError::TokenInvalid(_))));
-    assert!(front.grant(wanted(Role::Publish, &cam(), Some(world.stream_key("cam")))).await.is_ok());
-    assert!(matches!(front.grant(wanted(Role::Play, &cam(), None)).await, Err(ApiError::StreamNotLive)));
+    assert!(broker.grant(wanted(Role::Publish, &cam(), Some(world.stream_key("cam")))).await.is_ok());
+    assert!(matches!(broker.grant(wanted(Role::Play, &cam(), None)).await, Err(ApiError::StreamNotLive)));
 }
 
 #[actix_web::test]
 async fn a_node_that_refuses_is_followed_by_the_next() {
     let world = World::with(2, &[]).await;
-    let grant = world.front(0).grant(publish(&world)).await.unwrap();
+    let grant = world.broker(0).grant(publish(&world)).await.unwrap();
     let first = grant.node().id.clone();
     let grant = grant.failed(SrsError::NotListening).await.unwrap();
     assert_ne!(grant.node().id, first);
@@ -64,34 +64,34 @@ async fn a_node_that_refuses_is_followed_by_the_next() {
 #[actix_web::test]
 async fn a_lease_ends_with_the_event_and_the_session_with_the_lease() {
     let world = World::start().await;
-    let front = world.front(0);
-    let lease = front.grant(publish(&world)).await.unwrap().opened().await;
-    let viewer = front.grant(wanted(Role::Play, &cam(), None)).await.unwrap().opened().await;
+    let broker = world.broker(0);
+    let lease = broker.grant(publish(&world)).await.unwrap().relay().await.unwrap();
+    let viewer = broker.grant(wanted(Role::Play, &cam(), None)).await.unwrap().relay().await.unwrap();
     until("both are counted", || async { world.metric("keystone_edge_sessions").await == Some(2) }).await;
-    let (id, stream) = (viewer.session, cam());
+    let (id, stream) = (viewer.session.id(), cam());
     world.truth.tell(&Event::SessionClosed { id, stream, owner: None, reason: EndReason::Kicked });
     assert!(ends(&viewer).await, "a kick ends it");
-    assert!(!lease.kept.ended.is_cancelled());
+    assert!(!lease.session.ended.is_cancelled());
     drop(viewer);
     drop(lease);
     until("none is left", || async { world.metric("keystone_edge_sessions").await == Some(0) }).await;
-    assert!(matches!(front.grant(wanted(Role::Play, &cam(), None)).await, Err(ApiError::StreamNotLive)));
+    assert!(matches!(broker.grant(wanted(Role::Play, &cam(), None)).await, Err(ApiError::StreamNotLive)));
 }
 
 #[actix_web::test]
 async fn a_lease_ends_with_the_token_that_let_it_in_and_that_of_an_srt_publisher_with_its_node() {
     let world = World::start().await;
-    let front = world.front(0);
+    let broker = world.broker(0);
     let private = world.truth.add_stream("private", Visibility::Private);
     let key = Some(world.stream_key("private"));
     let publisher = SessionRequest { protocol: Protocol::Srt, ..wanted(Role::Publish, &private, key) };
-    let lease = front.grant(publisher).await.unwrap().opened().await;
+    let lease = broker.grant(publisher).await.unwrap().relay().await.unwrap();
     let jti = TokenId::from_bytes([5; 16]);
     let token = world.token_with("private", Role::Play, |claims| claims.jti = jti);
-    let viewer = front.grant(wanted(Role::Play, &private, Some(token))).await.unwrap().opened().await;
+    let viewer = broker.grant(wanted(Role::Play, &private, Some(token))).await.unwrap().relay().await.unwrap();
     world.truth.tell(&Event::TokenRevoked { jti, expires_at: kit::clock::unix() + 60 });
     assert!(ends(&viewer).await);
-    assert!(!lease.kept.ended.is_cancelled());
+    assert!(!lease.session.ended.is_cancelled());
     let (epoch, reason) = (1, EndReason::NodeLost);
     world.truth.tell(&Event::StreamEnded { stream: private, epoch, owner: None, reason, reconnect_ms: 0 });
     assert!(ends(&lease).await);

@@ -21,6 +21,7 @@ mod issuer_keys;
 mod media;
 mod outputs;
 mod program;
+mod publishers;
 mod quota;
 mod recordings;
 mod rtmp;

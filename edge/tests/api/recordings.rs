@@ -53,7 +53,8 @@ impl World {
         world.truth.backdate_publishes(6_000);
         world.truth.live_on(world.node(), "cam", 1);
         let cam = "cam".parse().unwrap();
-        until("it is live", || async { world.front(0).replica.placements(|all| all.get(&cam).is_some()) }).await;
+        until("it is live", || async { world.broker(0).cluster.replica.placements(|all| all.get(&cam).is_some()) })
+            .await;
         world
     }
 

@@ -107,7 +107,7 @@ async fn another_edge_goes_on_with_a_session_whose_answer_this_one_gave() {
     let mut world = World::start().await;
     let other = world.add_edge().await;
     let (publisher, viewer) = (world.publish().await, world.play().await);
-    let to = world.front(other).webrtc.addresses[0];
+    let to = world.webrtc[other];
     for opened in [publisher, viewer] {
         let client = Client { to, ..Client::of(&opened).await };
         until("it was found, and answers", || async {

@@ -105,13 +105,13 @@ fn sound_alone_begins_anywhere_and_a_long_group_is_not_kept() {
 fn another_node_is_sent_what_the_last_one_may_not_have_passed_on() {
     let mut writer = Writer::default();
     push(&mut writer, 0, PICTURE_HEADER);
-    assert_eq!(writer.resume(0).len(), 1, "only headers are there");
+    assert_eq!(writer.resume(Some(0)).len(), 1, "only headers are there");
     seconds(&mut writer, 0, 3);
     push(&mut writer, 3000, KEY);
-    let sent = writer.resume(3000);
+    let sent = writer.resume(Some(3000));
     assert_eq!((sent[0].time, sent.len()), (2000, 1 + 20 + 1), "from the keyframe a second ago");
-    assert_eq!(writer.resume(2900)[0].time, 1000);
-    assert_eq!(writer.resume(0)[0].time, 0, "all that is there");
+    assert_eq!(writer.resume(Some(2900))[0].time, 1000);
+    assert_eq!(writer.resume(Some(0))[0].time, 0, "all that is there");
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Prepares a publisher's messages for the media node: inspects them, drops what the node cannot read, and rebases timestamps.
 
 use crate::{
-    leases::Kept,
     metrics::{DropReason, MediaMetrics},
     rtmp::{Rebaser, Tag},
+    sessions::Session,
 };
 use media::format::flv::{self, Packet};
 use proto::wire::rtmp::{
@@ -14,14 +14,14 @@ use proto::wire::rtmp::{
 use std::sync::Arc;
 
 pub(super) struct Ingest {
-    session: Arc<Kept>,
+    session: Arc<Session>,
     metrics: MediaMetrics,
     filter: Publisher,
     rebaser: Rebaser,
 }
 
 impl Ingest {
-    pub(super) fn new(session: Arc<Kept>, metrics: MediaMetrics) -> Self {
+    pub(super) fn new(session: Arc<Session>, metrics: MediaMetrics) -> Self {
         Self { session, metrics, filter: Publisher::default(), rebaser: Rebaser::new() }
     }
 
@@ -49,6 +49,7 @@ impl Ingest {
             kind::AUDIO | kind::VIDEO => {
                 let packet = Packet::parse(tag.kind, &tag.payload);
                 if let Some(packet) = packet {
+                    self.session.activity.media_received();
                     self.session.probe.flv(tag.time, packet);
                 }
                 let unsupported = packet.is_some_and(|packet| !packet.codec.is_supported());

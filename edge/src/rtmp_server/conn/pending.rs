@@ -1,15 +1,18 @@
 //! From a client's first byte to what it wants, and from there to a node that has accepted it.
 
+use super::publish::Publishing;
 use crate::{
+    broker::{Broker, SessionRequest},
     error::ApiError,
-    front::{Front, Lease, Publisher, SessionRequest, Watched},
     metrics::{Ended, Refused},
-    rtmp::{self, COMMANDS_READ_LEN, MEDIA_READ_LEN, Opened, Peer, Request},
+    rtmp::{COMMANDS_READ_LEN, MEDIA_READ_LEN, Peer},
     rtmp_server::{
         COMMAND_WITHIN, EARLY_BYTES_MAX, HANDSHAKE_WITHIN,
         refusal::REJECTED,
         socket::{Socket, close},
     },
+    sessions::Lease,
+    stream::Watched,
 };
 use proto::{
     session::{Protocol, Role},
@@ -34,8 +37,7 @@ pub(super) enum Granted {
 
 /// A stream that a client has got.
 pub(super) enum Stream {
-    /// A node has accepted it.
-    Publish(Box<(Lease, Publisher, Opened)>),
+    Publish(Box<Publishing>),
     Play(Lease, Box<Watched>),
 }
 
@@ -119,33 +121,17 @@ impl PendingClient {
     }
 
     /// Has the request granted, and opened at a node. The client may send a little meanwhile, and may go.
-    pub(super) async fn grant(&mut self, front: &Arc<Front>, server: &Server, ask: &Ask, client: IpAddr) -> Granted {
+    pub(super) async fn grant(&mut self, broker: &Arc<Broker>, server: &Server, ask: &Ask, client: IpAddr) -> Granted {
         let (role, stream, credential) = (ask.role, ask.identity.stream.clone(), ask.identity.credential.clone());
         let wanted = SessionRequest::new(role, Protocol::Rtmp, stream, credential, client);
-        let wanted = SessionRequest { takeover: ask.identity.takeover, ..wanted };
+        let wanted = SessionRequest { takeover: ask.identity.takeover, backup: ask.identity.backup, ..wanted };
         // In a box: it is large, and every stream would carry it along.
         let opening = Box::pin(async {
-            let mut grant = front.grant(wanted).await?;
-            if role == Role::Play {
-                let (lease, watched) = grant.watch().await;
-                return Ok(Stream::Play(lease, Box::new(watched)));
-            }
-            loop {
-                let ticket = grant.ticket();
-                let request = Request {
-                    node: grant.node(),
-                    role,
-                    stream: &ask.identity.stream,
-                    ticket: &ticket,
-                    client: server.connect(),
-                    deadline: grant.deadline,
-                };
-                match rtmp::open(request).await {
-                    Ok(opened) => {
-                        let publisher = grant.publisher();
-                        return Ok(Stream::Publish(Box::new((grant.opened().await, publisher, opened))));
-                    }
-                    Err(error) => grant = grant.failed(error).await?,
+            let grant = broker.grant(wanted).await?;
+            match role {
+                Role::Play => grant.watch().await.map(|(lease, watched)| Stream::Play(lease, Box::new(watched))),
+                Role::Publish => {
+                    Publishing::open(&broker.upstream, grant, server.connect()).await.map(Box::new).map(Stream::Publish)
                 }
             }
         });
@@ -166,9 +152,9 @@ impl PendingClient {
     }
 
     /// Tells a client that it is not heard to the end.
-    pub(super) async fn reject(self, front: &Front, server: &Server, (reason, why): (Refused, String)) -> Ended {
+    pub(super) async fn reject(self, broker: &Broker, server: &Server, (reason, why): (Refused, String)) -> Ended {
         tracing::debug!(why, "an RTMP client was disconnected before its request was complete");
-        front.metrics.rtmp.refused(reason);
+        broker.cluster.metrics.rtmp.refused(reason);
         let mut words = Vec::new();
         // Before the handshake is over nothing can be said that it would understand.
         if server.greeted() {

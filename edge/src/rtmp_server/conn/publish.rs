@@ -1,12 +1,17 @@
-//! A publisher whose stream a media node has accepted: what it sends is read, and sent there; to another node when that one is gone.
+//! Forwards a publisher's media to its node. The stream's actor decides which node that is, and whether there is one yet.
 
 use super::{broken, command, ingest::Ingest};
 use crate::{
-    front::{Found, Front, Lease, Publisher},
-    metrics::{Ended, Metrics},
-    rtmp::{self, Event, Opened, Parts, Peer, Request, Writer},
+    broker::Grant,
+    error::ApiError,
+    metrics::Ended,
+    rtmp::{Event, Opened, Parts, Peer, Writer},
     rtmp_server::socket::Socket,
+    sessions::Lease,
+    upstream::{Reconnect, RtmpPush, Uplink, Upstream},
 };
+use futures_util::future::{Fuse, FusedFuture as _, FutureExt as _};
+use media::source::Instance;
 use proto::{
     session::{EndReason, Role},
     wire::rtmp::{
@@ -17,199 +22,197 @@ use proto::{
 use std::{pin::pin, time::Duration};
 use tokio::{
     io::AsyncWriteExt as _,
-    net::TcpStream,
-    time::{Instant, MissedTickBehavior, interval},
+    sync::mpsc,
+    time::{Instant, MissedTickBehavior, interval, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long a node may take to accept a stream that comes from another.
-const ACCEPT_WITHIN: Duration = Duration::from_secs(2);
+/// Pings go out with the media, or at half this rate without any.
+const PING_INTERVAL: Duration = Duration::from_millis(100);
+/// A node that has not responded for this long is probed.
+const PONG_TIMEOUT: Duration = Duration::from_millis(250);
+/// The node cannot time a silent publisher out, because it keeps getting pings.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
+const UNPUBLISH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A node is asked for a sign of life so often, together with media if there is some, and looked at when it has given none for so long.
-const PING_EVERY: Duration = Duration::from_millis(100);
-const SILENT_AFTER: Duration = Duration::from_millis(250);
-/// A client that has sent nothing for so long is lost. The node would not find that out: pings reach it all the while.
-const LOST_AFTER: Duration = Duration::from_secs(10);
+/// The connection to a node.
+struct Push {
+    opened: Opened,
+    instance: Instance,
+    lost: CancellationToken,
+    pinged_at: Instant,
+    /// The stream's timestamp at the latest ping, and at the latest ping that was answered.
+    pinged: u32,
+    acknowledged: u32,
+}
 
-/// Whose event it is.
-enum Side {
-    Client,
-    Node,
+impl Push {
+    fn new(opened: Opened, instance: Instance, acknowledged: u32) -> Self {
+        let (lost, pinged_at) = (CancellationToken::new(), Instant::now());
+        Self { opened, instance, lost, pinged_at, pinged: acknowledged, acknowledged }
+    }
+
+    /// Sends a ping if one is due. Returns the node if it should be probed.
+    fn ping(&mut self, buffer: &Writer) -> Option<Instance> {
+        if self.pinged_at.elapsed() < PING_INTERVAL || self.lost.is_cancelled() {
+            return None;
+        }
+        self.opened.peer.add(message::push_ping);
+        (self.pinged_at, self.pinged) = (Instant::now(), buffer.time().unwrap_or_default());
+        (self.opened.peer.received_at.elapsed() >= PONG_TIMEOUT).then(|| self.instance.clone())
+    }
+
+    fn is_blocked(&self) -> bool {
+        !self.opened.peer.has_room() || self.lost.is_cancelled()
+    }
+
+    /// Writes and reads until something happens. Cancel safe.
+    async fn exchange(push: Option<&mut Self>) {
+        let Some(push) = push.filter(|push| !push.lost.is_cancelled()) else { return std::future::pending().await };
+        match push.opened.peer.next().await {
+            Event::Closed | Event::Stalled | Event::Broken(_) => push.lost.cancel(),
+            Event::Progress | Event::Message(_) if push.opened.peer.received_at > push.pinged_at => {
+                push.acknowledged = push.pinged
+            }
+            Event::Progress | Event::Message(_) => {}
+        }
+    }
+
+    /// Frees the stream's name at the node at once. Closing the connection does so too, so errors do not matter.
+    async fn unpublish(self) {
+        let Opened { mut peer, name, .. } = self.opened;
+        peer.add(|out| Client::push_end(Role::Publish, &name, out));
+        let Parts { mut socket, unsent, .. } = peer.into_parts();
+        let flush = async {
+            socket.write_all(&unsent).await?;
+            socket.shutdown().await
+        };
+        drop(timeout(UNPUBLISH_TIMEOUT, flush).await);
+    }
 }
 
 pub(super) struct Publishing {
-    client: Peer<Socket>,
     lease: Lease,
-    publisher: Publisher,
-    /// What the client said of itself.
+    /// The publisher's `connect` command.
     connect: Connect,
-    node: Peer<TcpStream>,
-    name: String,
-    /// The connection to the node is over.
-    lost: CancellationToken,
-    written: Writer,
-    /// The stream's time when the node was last alive.
-    alive_at: u32,
     ingest: Ingest,
+    /// What the next node gets first.
+    buffer: Writer,
+    /// `None` on standby.
+    push: Option<Push>,
+    commands: mpsc::Receiver<Reconnect>,
 }
 
 impl Publishing {
-    pub(super) fn new(
-        client: Peer<Socket>,
-        lease: Lease,
-        publisher: Publisher,
-        connect: Connect,
-        opened: Opened,
-        metrics: &Metrics,
-    ) -> Self {
-        let Opened { peer, name, .. } = opened;
-        let (lost, written) = (CancellationToken::new(), Writer::default());
-        let ingest = Ingest::new(lease.kept.clone(), metrics.media.clone());
-        Self { client, lease, publisher, connect, node: peer, name, lost, written, alive_at: 0, ingest }
-    }
-
-    /// Carries the stream until something ends it.
-    pub(super) async fn run(&mut self, stop: &CancellationToken) -> Ended {
-        loop {
-            if let Some(why) = self.carry(stop).await {
-                return why;
-            }
-            let token = self.lease.kept.ended.clone();
-            let relocated = tokio::select! {
-                () = token.cancelled() => return Ended::Cluster,
-                () = stop.cancelled() => return Ended::Stopping,
-                relocated = self.relocate() => relocated,
-            };
-            if !relocated {
-                return Ended::Node;
+    /// Opens the stream at its node, unless the publisher is a standby.
+    pub(super) async fn open(upstream: &Upstream, mut grant: Grant, connect: Connect) -> Result<Self, ApiError> {
+        let mut push = None;
+        while push.is_none() && grant.standby().is_none() {
+            match grant.target.publish_rtmp(connect.clone()).await {
+                Ok(opened) => push = Some(Push::new(opened, grant.target.instance.clone(), 0)),
+                Err(error) => grant = grant.failed(error).await?,
             }
         }
+        let (sender, commands) = mpsc::channel(1);
+        let lost = push.as_ref().map(|push| push.lost.clone()).unwrap_or_default();
+        let lease = grant.open(Uplink::Rtmp(RtmpPush { commands: sender, lost })).await?;
+        let ingest = Ingest::new(lease.session.clone(), upstream.cluster.metrics.media.clone());
+        Ok(Self { lease, connect, ingest, buffer: Writer::default(), push, commands })
     }
 
-    /// Carries it until something ends it, or until it has to leave its node.
-    async fn carry(&mut self, stop: &CancellationToken) -> Option<Ended> {
-        let Self { client, lease, publisher, node, lost, written, alive_at, ingest, .. } = self;
-        let (mut ended, mut stopping) = (pin!(lease.kept.ended.cancelled()), pin!(stop.cancelled()));
-        let mut must_move = pin!(publisher.must_move(lost));
-        let (mut ticks, mut received_at) = (interval(2 * PING_EVERY), node.received_at);
-        // The last ping, and the time that the stream had then.
-        let (mut pinged_at, mut pinged_time) = (Instant::now(), *alive_at);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            if pinged_at.elapsed() >= PING_EVERY && !lost.is_cancelled() {
-                if node.received_at.elapsed() >= SILENT_AFTER && publisher.node_is_gone().await {
-                    lost.cancel();
-                }
-                node.add(message::push_ping);
-                (pinged_at, pinged_time) = (Instant::now(), written.time().unwrap_or_default());
-            }
-            let (side, event) = tokio::select! {
-                biased;
-                () = &mut ended => return Some(Ended::Cluster),
-                () = &mut stopping => return Some(Ended::Stopping),
-                () = &mut must_move => return None,
-                // Before the node, so that what came together goes together.
-                event = client.next(), if node.has_room() => (Side::Client, event),
-                event = node.next(), if !lost.is_cancelled() => {
-                    if std::mem::replace(&mut received_at, node.received_at) != node.received_at {
-                        *alive_at = pinged_time;
-                    }
-                    (Side::Node, event)
-                }
-                _ = ticks.tick(), if !lost.is_cancelled() => {
-                    // A client that nobody reads, because the node takes nothing, is not silent.
-                    if node.has_room() && client.received_at.elapsed() >= LOST_AFTER {
-                        return Some(Ended::Slow);
-                    }
-                    continue;
-                }
-            };
-            match (side, event) {
-                (_, Event::Progress) | (Side::Node, Event::Message(_)) => {}
-                (Side::Client, Event::Message(message))
-                    if matches!(message.header.kind, kind::COMMAND | kind::COMMAND_AMF3) =>
-                {
-                    match command(client, &message, Role::Publish) {
-                        Ok(After::Ended) => return Some(Ended::Unpublished),
-                        Ok(After::Answered | After::Pause(_)) => {}
-                        Err(error) => return Some(broken(lease, &error)),
-                    }
-                }
-                (Side::Client, Event::Message(message)) => {
-                    let forward = |tag| {
-                        node.send_tag(&tag);
-                        written.push(tag);
-                    };
-                    if let Err(error) = ingest.message(message, forward) {
-                        return Some(broken(lease, &error));
-                    }
-                }
-                (Side::Client, Event::Closed) => return Some(Ended::Client),
-                (Side::Client, Event::Stalled) => return Some(Ended::Slow),
-                (Side::Client, Event::Broken(error)) => return Some(broken(lease, &error)),
-                (Side::Node, Event::Closed | Event::Stalled | Event::Broken(_)) => {
-                    // One that ends this stream alone has a reason, which the next would have too.
-                    if !publisher.node_is_gone().await {
-                        return Some(Ended::Node);
-                    }
-                    lost.cancel();
-                }
-            }
-        }
-    }
-
-    /// Has another node take the stream, unless its own is well again. False: none did.
-    async fn relocate(&mut self) -> bool {
-        let Some(_turn) = self.publisher.turn().await else { return false };
-        loop {
-            let next = match self.publisher.next_node(&self.lost).await {
-                Found::Node(next) => next,
-                Found::Stays => return true,
-                Found::Nowhere => return false,
-            };
-            let request = Request {
-                node: &next.address,
-                role: Role::Publish,
-                stream: &self.lease.stream,
-                ticket: &next.ticket,
-                client: self.connect.clone(),
-                deadline: Instant::now() + ACCEPT_WITHIN,
-            };
-            match rtmp::open(request).await {
-                Ok(Opened { peer, name, .. }) => {
-                    (self.node, self.name, self.lost) = (peer, name, CancellationToken::new());
-                    self.written.resume(self.alive_at).iter().for_each(|tag| self.node.send_tag(tag));
-                    self.publisher.moved(*next);
-                    return true;
-                }
-                Err(error) => self.publisher.refused(&next, error).await,
-            }
-        }
-    }
-
-    /// Tells the node that the stream is over, which frees its name at once, and gives the client back.
-    pub(super) async fn end(self, front: &Front, how: Ended) -> Peer<Socket> {
+    /// Forwards the stream until something ends it, and then ends it at the node.
+    pub(super) async fn run(
+        mut self,
+        upstream: &Upstream,
+        client: &mut Peer<Socket>,
+        stop: &CancellationToken,
+    ) -> Ended {
+        let session = self.lease.session.clone();
+        let how = tokio::select! {
+            biased;
+            () = session.ended.cancelled() => Ended::Cluster,
+            () = stop.cancelled() => Ended::Stopping,
+            how = self.forward(upstream, client) => how,
+        };
         let reason = match how {
             Ended::Unpublished => Some(EndReason::ClientLeft),
             Ended::Client | Ended::Protocol | Ended::Slow => Some(EndReason::ConnectionLost),
             Ended::Stopping => Some(EndReason::StreamMoved),
-            // Others know why.
             Ended::Node | Ended::Cluster | Ended::Refused => None,
         };
-        if let Some(reason) = reason {
-            front.ending(self.lease.session, reason).await;
+        if let Some(push) = self.push {
+            if let Some(reason) = reason {
+                upstream.cluster.announce_end(session.id(), reason).await;
+            }
+            tokio::task::spawn_local(push.unpublish());
         }
-        let Self { client, mut node, name, .. } = self;
-        node.add(|out| Client::push_end(Role::Publish, &name, out));
-        let Parts { mut socket, unsent, .. } = node.into_parts();
-        tokio::task::spawn_local(async move {
-            let last = async {
-                socket.write_all(&unsent).await?;
-                socket.shutdown().await
+        how
+    }
+
+    async fn forward(&mut self, upstream: &Upstream, client: &mut Peer<Socket>) -> Ended {
+        let (mut ticks, mut probe) = (interval(2 * PING_INTERVAL), pin!(Fuse::terminated()));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            if let Some(node) = self.push.as_mut().and_then(|push| push.ping(&self.buffer))
+                && probe.is_terminated()
+            {
+                probe.set(Box::pin(async move { upstream.prober.probe(&node).await }).fuse());
+            }
+            let blocked = self.push.as_ref().is_some_and(Push::is_blocked);
+            self.lease.session.activity.set_blocked(blocked);
+            let end = tokio::select! {
+                biased;
+                command = self.commands.recv() => match command {
+                    Some(command) => {
+                        Box::pin(self.reconnect(command)).await;
+                        None
+                    }
+                    None if self.lease.session.ended.is_cancelled() => Some(Ended::Cluster),
+                    None => Some(Ended::Node),
+                },
+                // Reading first makes one write of the messages that arrived together.
+                event = client.next(), if !blocked => self.receive(client, event),
+                () = Push::exchange(self.push.as_mut()) => None,
+                () = &mut probe => None,
+                _ = ticks.tick() => (!blocked && client.received_at.elapsed() >= CLIENT_TIMEOUT).then_some(Ended::Slow),
             };
-            // The end of the connection says the same.
-            drop(tokio::time::timeout(Duration::from_secs(1), last).await);
+            if let Some(how) = end {
+                return how;
+            }
+        }
+    }
+
+    fn receive(&mut self, client: &mut Peer<Socket>, event: Event) -> Option<Ended> {
+        let result = match event {
+            Event::Progress => Ok(()),
+            Event::Closed => return Some(Ended::Client),
+            Event::Stalled => return Some(Ended::Slow),
+            Event::Broken(error) => Err(error),
+            Event::Message(message) if matches!(message.header.kind, kind::COMMAND | kind::COMMAND_AMF3) => {
+                match command(client, &message, Role::Publish) {
+                    Ok(After::Ended) => return Some(Ended::Unpublished),
+                    result => result.map(drop),
+                }
+            }
+            Event::Message(message) => self.ingest.message(message, |tag| {
+                if let Some(push) = &mut self.push {
+                    push.opened.peer.send_tag(&tag);
+                }
+                self.buffer.push(tag);
+            }),
+        };
+        result.err().map(|error| broken(&self.lease, &error))
+    }
+
+    /// Pushes to another node, starting with the buffered frames that viewers may not have.
+    async fn reconnect(&mut self, Reconnect { target, response }: Reconnect) {
+        self.lease.session.activity.set_blocked(true);
+        let result = target.publish_rtmp(self.connect.clone()).await.map(|mut opened| {
+            let acknowledged = self.push.as_ref().map(|push| push.acknowledged);
+            self.buffer.resume(acknowledged).iter().for_each(|tag| opened.peer.send_tag(tag));
+            let acknowledged = acknowledged.or_else(|| self.buffer.time()).unwrap_or_default();
+            self.push.insert(Push::new(opened, target.instance, acknowledged)).lost.clone()
         });
-        client
+        drop(response.send(result));
     }
 }

@@ -2,8 +2,7 @@
 
 use super::{Thread, nodes::Node, tcp::Outbox};
 use crate::{
-    leases::Lease,
-    pulls::Watching,
+    sessions::Lease,
     webrtc::{
         core::{CONSENT, Check, Datagram, Drop, Mono, Path, Paths, Peer as Address, read},
         handshake::{Owner, Task, Terms},
@@ -113,16 +112,15 @@ impl Thread {
     /// A client is here for the first time.
     fn join(&mut self, now: Mono, owner: Owner, expected: Expected) {
         let Expected { lease, key, terms, media } = expected;
-        self.registry.metrics.of(lease.kept.role).inc();
-        let (flow, feed, watching, partner) = match media {
-            Media::Play { feed, formats, watching } => {
-                (Flow::Out(Sink::new(formats, false)), feed, Some(watching), None)
-            }
+        self.registry.metrics.of(lease.session.role).inc();
+        let (flow, feed, partner) = match media {
+            Media::Play { feed, formats } => (Flow::Out(Sink::new(formats, false)), feed, None),
             Media::Publish { formats, upload } => {
                 // The stream is this thread's alone.
                 let feed = FeedId { thread: self.number, number: owner.number };
-                let partner = self.connect_upload(now, feed, &upload, owner.number);
-                (Flow::In(Intake::new(formats, true)), feed, None, partner)
+                self.feed(now, feed);
+                let partner = upload.and_then(|link| self.connect_upload(now, feed, &link, owner.number));
+                (Flow::In(Intake::new(formats, true)), feed, partner)
             }
         };
         let client = Client {
@@ -133,7 +131,6 @@ impl Thread {
             terms: Some(terms),
             close_alert: None,
             doubted: None,
-            _watching: watching,
         };
         let end = End::Client(Box::new(client));
         self.peers.insert(owner.number, Peer { end, flow, feed, way: None, keys: None, partner });
@@ -187,7 +184,7 @@ impl Thread {
         let Some(peer) = self.peers.get_mut(&number) else { return };
         peer.keys = Some(keys);
         if let Some(lease) = peer.lease() {
-            (lease.connected)();
+            self.registry.connected(&lease.session);
         }
         let (feed, sends) = (peer.feed, matches!(peer.flow, Flow::Out(_)));
         if sends {
@@ -204,9 +201,12 @@ impl Thread {
         intake.rtp(now, feed, &mut keys.1, bytes, &mut done)?;
         self.counts.received(bytes.len());
         if let Some(lease) = peer.lease() {
-            lease.kept.traffic.received(bytes.len() as u64);
+            lease.session.traffic.received(bytes.len() as u64);
             for burst in &done {
-                lease.kept.probe.with(|inspector, now| burst.inspect(inspector, now));
+                if burst.bytes() > 0 {
+                    lease.session.activity.media_received();
+                }
+                lease.session.probe.with(|inspector, now| burst.inspect(inspector, now));
             }
         }
         peer.received(now, from);
@@ -233,8 +233,8 @@ impl Thread {
                         Message::ReceiverReport(losses) | Message::SenderReport { losses, .. } => {
                             let End::Client(client) = &peer.end else { continue };
                             for loss in losses.all() {
-                                let quality = sink.measure(now, client.lease.age(), &loss);
-                                client.lease.kept.traffic.measured(quality);
+                                let quality = sink.measure(now, client.lease.session.age(), &loss);
+                                client.lease.session.traffic.measured(quality);
                                 self.registry.metrics.first_picture(quality);
                             }
                         }
@@ -273,8 +273,6 @@ pub(crate) struct Client {
     pub(crate) close_alert: Option<Box<[u8]>>,
     /// It may have closed the connection: it has until then to send something authentic.
     pub(crate) doubted: Option<Mono>,
-    /// Keeps the stream coming while somebody watches it.
-    pub(crate) _watching: Option<Watching<FeedId>>,
 }
 
 impl Client {

@@ -239,7 +239,7 @@ impl Thread {
                 (Flow::In(intake), end) => {
                     let quality = intake.feedback(now, feed, &mut self.rooms.reports);
                     if let End::Client(client) = end {
-                        client.lease.kept.traffic.measured(quality);
+                        client.lease.session.traffic.measured(quality);
                     }
                     let mut bursts = Vec::new();
                     Medium::ALL.into_iter().for_each(|medium| intake.join(now, feed, medium, &mut bursts));

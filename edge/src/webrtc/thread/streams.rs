@@ -81,7 +81,7 @@ impl Thread {
                 sink.report(now, unix, feed, &mut self.rooms.reports);
                 self.rooms.send_reports(&mut keys.0, way);
                 if let Some(lease) = peer.lease() {
-                    lease.kept.traffic.sent(sent.bytes);
+                    lease.session.traffic.sent(sent.bytes);
                 }
                 self.counts.sent(sent);
             }

@@ -2,6 +2,7 @@
 
 pub(crate) mod bucket;
 pub(crate) mod control;
+mod publishers;
 pub(crate) mod recordings;
 pub(crate) mod rtmp;
 pub(crate) mod sdp;
@@ -11,7 +12,7 @@ pub(crate) mod wire;
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use data_encoding::BASE64URL_NOPAD;
-use edge::{App, Config, Front};
+use edge::{App, Config, broker::Broker};
 use kit::{env::Env, testing::TestRedis, token::MediaSigner};
 use proto::{
     StreamId, TokenId, keys,
@@ -44,7 +45,8 @@ pub(crate) struct World {
     key_secret: ClusterSecret,
     edges: Vec<(u16, CancellationToken)>,
     rtmp: Vec<edge::rtmp_server::Bound>,
-    fronts: Vec<Arc<Front>>,
+    brokers: Vec<Arc<Broker>>,
+    pub(crate) webrtc: Vec<std::net::SocketAddr>,
     srt_ports: Vec<Option<u16>>,
     settings: Vec<(String, String)>,
 }
@@ -189,7 +191,8 @@ impl World {
             key_secret,
             edges: Vec::new(),
             rtmp: Vec::new(),
-            fronts: Vec::new(),
+            brokers: Vec::new(),
+            webrtc: Vec::new(),
             srt_ports: Vec::new(),
             settings: all,
         }
@@ -200,7 +203,8 @@ impl World {
         let config = Config::read(Env::new(self.settings.clone())).unwrap();
         let app = App::build(config).await.unwrap();
         let (port, stop) = (app.address.port(), CancellationToken::new());
-        self.fronts.push(app.front.clone());
+        self.brokers.push(app.broker.clone());
+        self.webrtc.push(app.webrtc[0]);
         self.rtmp.push(app.rtmp);
         self.srt_ports.push(app.srt.as_ref().map(|srt| srt.address.port()));
         actix_web::rt::spawn(app.run(stop.clone()));
@@ -208,14 +212,13 @@ impl World {
         self.edges.len() - 1
     }
 
-    /// What an edge's own fronts call.
-    pub(crate) fn front(&self, edge: usize) -> &Arc<Front> {
-        &self.fronts[edge]
+    pub(crate) fn broker(&self, edge: usize) -> &Arc<Broker> {
+        &self.brokers[edge]
     }
 
     /// Sessions whose media passes an edge.
     pub(crate) fn lease_ids(&self, edge: usize) -> Vec<proto::SessionId> {
-        self.front(edge).replica.leases.all().into_iter().map(|(session, _)| session).collect()
+        self.broker(edge).cluster.replica.sessions.filter(|_| true).iter().map(|session| session.id()).collect()
     }
 
     /// Where an edge takes SRT callers, if it was told to.

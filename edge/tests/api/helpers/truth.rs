@@ -1,6 +1,7 @@
 //! What control-api would know and do: streams, claims, hooks. It writes Redis in the forms of `proto`, and answers the internal API.
 
 use super::{
+    publishers::Publishers,
     recordings::Recorded,
     wire::{Reply, Request},
 };
@@ -49,6 +50,7 @@ struct Known {
     health: Vec<proto::api::HealthReport>,
     session_reports: Vec<SessionsRequest>,
     recording: Recorded,
+    publishers: Publishers,
     publish_age_ms: u64,
 }
 
@@ -266,6 +268,10 @@ impl Truth {
         self.known.lock().unwrap().recording.finished
     }
 
+    pub(crate) fn publishers<T>(&self, with: impl FnOnce(&mut Publishers) -> T) -> T {
+        with(&mut self.known.lock().unwrap().publishers)
+    }
+
     pub(crate) fn claimed(&self, stream: &StreamId) -> bool {
         self.known.lock().unwrap().claims.contains_key(stream)
     }
@@ -314,7 +320,7 @@ impl Truth {
                 let id = StreamId::parse(last).ok().filter(|id| known.streams.contains_key(id));
                 id.map_or_else(|| problem(404, "stream-not-found"), |_| Reply::json(200, &json!({"placement": null})))
             }
-            _ => problem(404, "route-not-found"),
+            _ => known.publishers.respond(&request).unwrap_or_else(|| problem(404, "route-not-found")),
         }
     }
 

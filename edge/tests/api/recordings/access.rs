@@ -39,9 +39,9 @@ const EXPECTED: [(Change, [u16; 5], [u16; 5]); 7] = [
 ];
 
 async fn announce_change(world: &World) {
-    let before = world.front(0).replica.changes();
+    let before = world.broker(0).cluster.replica.changes();
     world.truth.tell(&Event::StreamChanged { stream: "cam".parse().unwrap(), owner: None, deleted: false });
-    until("the edge has the event", || async { world.front(0).replica.changes() > before }).await;
+    until("the edge has the event", || async { world.broker(0).cluster.replica.changes() > before }).await;
 }
 
 async fn apply(world: &World, id: RecordingId, change: Change) {

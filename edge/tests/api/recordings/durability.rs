@@ -107,7 +107,7 @@ async fn a_bucket_that_refuses_deletes_gets_a_complete_recording_with_content_ty
 async fn a_broadcast_that_ends_before_an_edge_has_the_lease_is_recorded_whole() {
     let folder = Folder::new();
     let world = World::with_store(&folder, 1, &[]).await;
-    let placement = || world.front(0).replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned());
+    let placement = || world.broker(0).cluster.replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned());
     let ended_ms = kit::clock::unix_ms();
     let ended = EndedPublish { placement: Placement { since_ms: ended_ms - 4_000, ..placement().unwrap() }, ended_ms };
     world.node().segments("cam", 0, 2);

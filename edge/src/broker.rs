@@ -1,0 +1,123 @@
+//! Turns a client's request into a session, in the same way for every protocol with a connection.
+//!
+//! [`Broker::grant`] checks the credential, and locates the stream for a viewer or reserves it for a publisher. The protocol's listener then does
+//! its own handshakes and converts the [`Grant`] into a [`Lease`].
+
+mod grant;
+mod place;
+
+pub use grant::Grant;
+
+pub(crate) use grant::TokenUse;
+
+use crate::{
+    admit::Admission,
+    cluster::Cluster,
+    error::ApiError,
+    sessions::{Lease, Session},
+    stream::{Demand, Streams, Update},
+    upstream::Upstream,
+};
+use proto::{
+    SessionId, StreamId,
+    internal::{EdgeSession, EndedSession},
+    node::SrtPort,
+    session::{EndReason, Protocol, Role},
+};
+use std::{net::IpAddr, sync::Arc};
+
+#[derive(Clone)]
+pub struct SessionRequest {
+    pub role: Role,
+    pub protocol: Protocol,
+    pub stream: StreamId,
+    /// A token or stream key.
+    pub credential: Option<String>,
+    /// The client's address according to trusted proxies.
+    pub client: IpAddr,
+    /// `takeover=1`: replace the current publisher.
+    pub takeover: bool,
+    /// `backup=1`: wait on standby while another publisher is on air.
+    pub backup: bool,
+    /// The publisher's own previous session.
+    pub replaces: Option<SessionId>,
+    /// The kind of SRT port that a publisher's node must have.
+    pub srt: Option<SrtPort>,
+}
+
+proto::debug_fields!(SessionRequest { role, protocol, stream });
+
+impl SessionRequest {
+    pub const fn new(
+        role: Role,
+        protocol: Protocol,
+        stream: StreamId,
+        credential: Option<String>,
+        client: IpAddr,
+    ) -> Self {
+        Self { role, protocol, stream, credential, client, takeover: false, backup: false, replaces: None, srt: None }
+    }
+}
+
+#[derive(Debug)]
+pub struct Broker {
+    pub cluster: Arc<Cluster>,
+    pub(crate) admission: Admission,
+    pub(crate) streams: Arc<Streams>,
+    pub(crate) upstream: Arc<Upstream>,
+}
+
+impl Broker {
+    /// Admits a client. This runs in its own task, so a client that disconnects meanwhile leaves no reservation behind.
+    pub async fn grant(self: &Arc<Self>, request: SessionRequest) -> Result<Grant, ApiError> {
+        if self.cluster.draining.is_cancelled() {
+            return Err(ApiError::Leaving);
+        }
+        let role = request.role;
+        let result =
+            self.cluster.tasks.spawn(Grant::new(self.clone(), request)).await.unwrap_or(Err(ApiError::Internal));
+        result.inspect_err(|error| self.cluster.metrics.admission(role, error.row().code))
+    }
+
+    /// Adds a session to the table. `demand` lasts as long as the session.
+    pub(crate) fn lease(self: &Arc<Self>, record: EdgeSession, role: Role, demand: Option<Demand>) -> Lease {
+        let (broker, replica) = (self.clone(), &self.cluster.replica);
+        let (id, token) = (record.id, record.credential.token());
+        let on_end = move |session: &Session, reason| {
+            drop(demand);
+            broker.disconnected(session, reason);
+        };
+        let lease = Lease::new(&replica.sessions, Session::new(record, role), Box::new(on_end));
+        // These events may have arrived before the row existed.
+        if replica.closed(&id) || token.is_some_and(|token| replica.revoked(&token)) {
+            lease.session.ended.cancel();
+        }
+        lease
+    }
+
+    fn disconnected(&self, session: &Session, reason: EndReason) {
+        let Cluster { replica, metrics, draining, .. } = &*self.cluster;
+        let EdgeSession { id, stream, protocol, epoch, .. } = &session.record;
+        if !session.is_publisher() {
+            replica.sessions.report_departure(session);
+        } else if session.ended.is_cancelled() {
+            let failover_failed = !session.is_relayed() && replica.end_of(id) == Some(EndReason::NodeLost);
+            metrics.nodes.sessions_lost.inc_by(failover_failed.into());
+        } else if *protocol == Protocol::Webrtc && draining.is_cancelled() {
+            // The actors are about to stop, so control-api ends the session at the node.
+            replica.sessions.report_end(EndedSession { id: *id, reason: EndReason::StreamMoved, traffic: None });
+        } else {
+            session.disconnected.get_or_init(|| reason);
+        }
+        self.mark_ended(*id, stream, session.role, *epoch);
+    }
+
+    /// Records the end of a session at this edge without waiting for the cluster's event.
+    pub(crate) fn mark_ended(&self, id: SessionId, stream: &StreamId, role: Role, epoch: u64) {
+        self.cluster.replica.learn_closed(id);
+        if role == Role::Publish {
+            self.streams.directory.update(stream, Update::PublisherLeft(id));
+            self.cluster.replica.change_placements(|all| all.ended(stream, epoch));
+        }
+    }
+}

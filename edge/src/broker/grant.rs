@@ -1,0 +1,188 @@
+//! The right to open one session. Dropping a grant releases its reservation and its single-use token.
+
+use super::{
+    Broker, SessionRequest,
+    place::{Client, Place},
+};
+use crate::{
+    admit::Ask,
+    error::ApiError,
+    nodes::NodeAddress,
+    sessions::{Lease, new_session_id},
+    srs::SrsError,
+    stream::Watched,
+    upstream::{Publisher, Standby, Target, Uplink},
+};
+use proto::{
+    SessionId, TokenId,
+    internal::EdgeSession,
+    session::{Protocol, Role},
+};
+use std::{sync::Arc, time::Duration};
+use tokio::time::Instant;
+
+/// Clients give up after 5 s.
+const OPEN_TIMEOUT: Duration = Duration::from_millis(4_500);
+
+/// The single-use token that a request has taken, if any. Dropping it makes the token usable again.
+pub(crate) struct TokenUse {
+    broker: Arc<Broker>,
+    taken: Option<(TokenId, SessionId)>,
+}
+
+impl TokenUse {
+    pub(crate) fn spend(mut self) {
+        self.taken = None;
+    }
+
+    /// Returns the token before the client gets an error, so that it can retry at once.
+    async fn refund_on_error<T>(&mut self, result: Result<T, ApiError>) -> Result<T, ApiError> {
+        if let Some((token, session)) = self.taken.take_if(|_| result.is_err()) {
+            self.broker.admission.give_back(token, session).await;
+        }
+        result
+    }
+}
+
+impl Drop for TokenUse {
+    fn drop(&mut self) {
+        if let Some((token, session)) = self.taken.take() {
+            let admission = self.broker.admission.clone();
+            self.broker.cluster.clean_up(async move { admission.give_back(token, session).await });
+        }
+    }
+}
+
+pub struct Grant {
+    broker: Arc<Broker>,
+    pub(crate) request: SessionRequest,
+    pub(crate) record: EdgeSession,
+    /// Where a publisher or an SRT viewer connects.
+    pub(crate) target: Target,
+    place: Place,
+    token: TokenUse,
+    /// A publisher gets one more attempt after a node has failed it.
+    may_retry: bool,
+}
+
+proto::debug_fields!(Grant { request });
+
+impl Grant {
+    pub(crate) async fn new(broker: Arc<Broker>, request: SessionRequest) -> Result<Self, ApiError> {
+        let (deadline, opened_ms, session) = (Instant::now() + OPEN_TIMEOUT, kit::clock::unix_ms(), new_session_id());
+        broker.cluster.secrets()?;
+        if broker.cluster.replica.sessions.is_full() {
+            return Err(ApiError::EdgeFull);
+        }
+        let ask =
+            Ask { stream: &request.stream, credential: request.credential.as_deref(), client: request.client, session };
+        let admitted = match request.role {
+            Role::Publish => broker.admission.publish(ask).await?,
+            Role::Play => broker.admission.play(ask, !broker.streams.is_cached(&request.stream)).await?,
+        };
+        let mut token = TokenUse { broker: broker.clone(), taken: admitted.taken.map(|token| (token, session)) };
+        let client =
+            Client { broker: &broker, request: &request, session, credential: &admitted.credential, opened_ms };
+        let placed = match request.role {
+            Role::Publish => client.place_publisher().await,
+            Role::Play => client.place_viewer(admitted.placement).await,
+        };
+        let (record, place) = token.refund_on_error(placed).await?;
+        let target = target(&broker, &record, request.role, deadline)?;
+        Ok(Self { broker, request, record, target, place, token, may_retry: true })
+    }
+
+    pub const fn node(&self) -> &NodeAddress {
+        &self.target.address
+    }
+
+    /// Set if the publisher must not be pushed to a node yet.
+    pub(crate) const fn standby(&self) -> Option<Standby> {
+        if let Place::Standby(standby) = self.place { Some(standby) } else { None }
+    }
+
+    /// For a viewer, the protocol by which the stream is published.
+    pub(crate) const fn published_by(&self) -> Option<Protocol> {
+        if let Place::Viewer(protocol) = self.place { protocol } else { None }
+    }
+
+    /// The node did not accept. Returns a grant for another attempt if that can help, and otherwise counts the refusal.
+    pub async fn failed(self, error: SrsError) -> Result<Self, ApiError> {
+        let (cluster, role) = (self.broker.cluster.clone(), self.request.role);
+        self.retry(error).await.inspect_err(|error| cluster.metrics.admission(role, error.row().code))
+    }
+
+    pub(crate) async fn retry(mut self, mut error: SrsError) -> Result<Self, ApiError> {
+        let (broker, request) = (&*self.broker, &self.request);
+        let EdgeSession { node, service, stream, credential, opened_ms, .. } = &self.record;
+        broker.upstream.keeper.erred(node, service, error);
+        tracing::warn!(
+            %node, stream.id = %stream, role = request.role.as_str(), protocol = request.protocol.as_str(), %error,
+            "a media node did not open a session: {error}"
+        );
+        if error == SrsError::HungUp && !broker.cluster.control.answers().await {
+            error = SrsError::NoHook;
+        }
+        let mut placed = Err(error.into());
+        if let Place::Reserved(claim, turn) = self.place {
+            claim.release(error).await;
+            if self.may_retry && error.again() {
+                let client = Client { broker, request, session: new_session_id(), credential, opened_ms: *opened_ms };
+                placed = client.reserve(turn, std::slice::from_ref(node)).await;
+            }
+        }
+        let (record, place) = self.token.refund_on_error(placed).await?;
+        let target = target(broker, &record, request.role, self.target.deadline)?;
+        Ok(Self { record, target, place, may_retry: false, ..self })
+    }
+
+    /// Opens the session of an RTMP or HTTP-FLV viewer.
+    pub(crate) async fn watch(self) -> Result<(Lease, Watched), ApiError> {
+        let watched = self.broker.streams.watch(&self.record.stream).await?;
+        let lease = self.broker.lease(self.record.clone(), Role::Play, None);
+        self.broker.cluster.replica.sessions.report_start(&lease.session);
+        self.commit().spend();
+        Ok((lease, watched))
+    }
+
+    /// Opens a session that the caller relays to the node, which has accepted it.
+    pub async fn relay(self) -> Result<Lease, ApiError> {
+        self.open(Uplink::Relay).await
+    }
+
+    /// Opens a session that the node has accepted, or a standby.
+    pub(crate) async fn open(self, uplink: Uplink) -> Result<Lease, ApiError> {
+        let (streams, standby) = (self.broker.streams.clone(), self.standby());
+        let lease = self.broker.lease(self.record.clone(), self.request.role, None);
+        let (token, session) = (self.commit(), lease.session.clone());
+        match session.role {
+            Role::Publish => streams.publish(Publisher { session, uplink, standby }).await?,
+            Role::Play => streams.attach(&session).await?,
+        }
+        token.spend();
+        Ok(lease)
+    }
+
+    /// Counts the admission and keeps the reservation.
+    pub(crate) fn commit(self) -> TokenUse {
+        let (EdgeSession { id, stream, protocol, node, .. }, role) = (&self.record, self.request.role);
+        self.broker.cluster.metrics.admission(role, "ok");
+        tracing::info!(
+            session.id = %id, stream.id = %stream, role = role.as_str(), protocol = protocol.as_str(), %node,
+            standby = self.standby().is_some(), "session opened"
+        );
+        if let Place::Reserved(claim, _turn) = self.place {
+            claim.confirm(&self.broker.upstream);
+        }
+        self.token
+    }
+}
+
+fn target(broker: &Broker, record: &EdgeSession, role: Role, deadline: Instant) -> Result<Target, ApiError> {
+    // With `EDGE_AUTH=open`, control-api must not check a viewer's rights either.
+    let credential = (role == Role::Publish || !broker.admission.is_open()).then_some(&record.credential);
+    Target::for_client(&broker.cluster, record, role, credential, deadline).map_err(|error| {
+        tracing::error!(node = %record.node, "a stream was placed on a media node whose address this edge does not know");
+        error.into()
+    })
+}

@@ -1,0 +1,112 @@
+//! Finds an admitted client's place in the cluster.
+
+use super::{Broker, SessionRequest};
+use crate::{
+    error::ApiError,
+    metrics::Degraded,
+    nodes::NodeTable,
+    upstream::{Claim, Standby},
+};
+use proto::{
+    NodeId, SessionId,
+    fleet::Placement,
+    internal::{Credential, EdgeSession, Reservation, ReserveRequest, StandbyAnswer, StandbyState},
+    session::Protocol,
+};
+use tokio::sync::OwnedSemaphorePermit;
+
+pub(super) enum Place {
+    /// A viewer, with the publisher's protocol if that is known.
+    Viewer(Option<Protocol>),
+    Reserved(Claim, OwnedSemaphorePermit),
+    Standby(Standby),
+}
+
+/// A client whose credential is valid.
+pub(super) struct Client<'a> {
+    pub(super) broker: &'a Broker,
+    pub(super) request: &'a SessionRequest,
+    pub(super) session: SessionId,
+    pub(super) credential: &'a Credential,
+    /// The time of its request, in Unix milliseconds.
+    pub(super) opened_ms: u64,
+}
+
+type Placed = Result<(EdgeSession, Place), ApiError>;
+
+impl Client<'_> {
+    /// `known` is a placement that admission has read along with the credential.
+    pub(super) async fn place_viewer(&self, known: Option<Placement>) -> Placed {
+        let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
+        if let Some(placement) = self.broker.streams.locate(stream, known).await? {
+            cluster.nodes.home_of(&placement)?;
+            return Ok((self.record(location(&placement)), Place::Viewer(Some(placement.protocol))));
+        }
+        // A publisher that arrived during the outage is at the node that every edge chooses then.
+        let home = cluster.nodes.provisional(stream, &cluster.replica);
+        let home = home.map_err(|_| ApiError::Unavailable { dependency: "control-api" })?;
+        cluster.metrics.degraded(Degraded::Ring);
+        Ok((self.record(home), Place::Viewer(None)))
+    }
+
+    pub(super) async fn place_publisher(&self) -> Placed {
+        let reserve = async { self.reserve(self.broker.streams.publish_turn(&self.request.stream)?, &[]).await };
+        match reserve.await {
+            Err(busy @ ApiError::StreamBusy { .. }) => self.stand_by().await.ok_or(busy),
+            result => result,
+        }
+    }
+
+    pub(super) async fn reserve(&self, turn: OwnedSemaphorePermit, failed: &[NodeId]) -> Placed {
+        let SessionRequest { protocol, client, takeover, backup, replaces, srt, .. } = *self.request;
+        let request = ReserveRequest {
+            stream: self.request.stream.clone(),
+            session: self.session,
+            edge: self.broker.cluster.edge.clone(),
+            nodes: Vec::new(),
+            protocol,
+            credential: self.credential.clone(),
+            client: Some(client),
+            takeover,
+            backup,
+            replaces,
+            srt,
+        };
+        let claim = Claim::reserve(&self.broker.cluster, request, failed).await?;
+        Ok((self.record(location(&claim.placement)), Place::Reserved(claim, turn)))
+    }
+
+    /// Asks control-api for the stream's standby lease. SRT is relayed to a node, so the edge cannot hold it.
+    async fn stand_by(&self) -> Option<(EdgeSession, Place)> {
+        if self.request.protocol == Protocol::Srt {
+            return None;
+        }
+        let (cluster, standby) = (&self.broker.cluster, Standby { backup: self.request.backup });
+        // A session URL must name a node. Epoch 0 precedes every claim, so the takeover looks like a failover from there.
+        let mut nodes = cluster.nodes.look(NodeTable::in_use).into_iter();
+        let record =
+            self.record(nodes.find_map(|at| Some(Reservation { service: at.service?, node: at.id, epoch: 0 }))?);
+        let response = cluster.control.standby(&standby.request(cluster, &record, StandbyState::Connecting)).await;
+        response.is_ok_and(|response| response != StandbyAnswer::End).then_some((record, Place::Standby(standby)))
+    }
+
+    fn record(&self, Reservation { node, service, epoch }: Reservation) -> EdgeSession {
+        let SessionRequest { protocol, client, .. } = *self.request;
+        let (stream, credential) = (self.request.stream.clone(), self.credential.clone());
+        EdgeSession {
+            id: self.session,
+            stream,
+            protocol,
+            node,
+            service,
+            epoch,
+            client,
+            credential,
+            opened_ms: self.opened_ms,
+        }
+    }
+}
+
+fn location(placement: &Placement) -> Reservation {
+    Reservation { node: placement.node.clone(), service: placement.service.clone(), epoch: placement.epoch }
+}

@@ -1,0 +1,54 @@
+//! This edge as a member of the cluster: its identity, its clients for Redis and control-api, and what it knows of the other members.
+
+use crate::{
+    control::{Control, ControlError},
+    error::ApiError,
+    metrics::Metrics,
+    nodes::Nodes,
+    replica::{Replica, Secrets},
+};
+use kit::kv::Kv;
+use proto::{EdgeId, SessionId, internal::EndedSession, session::EndReason};
+use std::sync::Arc;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
+
+#[derive(Debug)]
+pub struct Cluster {
+    pub(crate) edge: EdgeId,
+    pub(crate) kv: Kv,
+    pub(crate) control: Control,
+    pub replica: Replica,
+    pub(crate) nodes: Nodes,
+    pub(crate) metrics: Metrics,
+    /// Cancelled when the edge stops accepting sessions.
+    pub(crate) draining: CancellationToken,
+    /// Tasks that hold or release something in the cluster. Shutdown waits for them.
+    pub(crate) tasks: TaskTracker,
+}
+
+impl Cluster {
+    pub(crate) fn secrets(&self) -> Result<Arc<Secrets>, ApiError> {
+        self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })
+    }
+
+    /// Releases something in the background. Without a runtime the process is exiting, and it expires instead.
+    pub(crate) fn clean_up(&self, task: impl Future<Output = ()> + Send + 'static) {
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            self.tasks.spawn_on(task, &runtime);
+        }
+    }
+
+    /// Tells control-api why a publisher is about to end, which the node's hook cannot.
+    ///
+    /// Returns false if another party is ending it at the node. SRS crashes when two parties end one WebRTC session.
+    pub(crate) async fn announce_end(&self, id: SessionId, reason: EndReason) -> bool {
+        match self.control.ending(&EndedSession { id, reason, traffic: None }).await {
+            Ok(()) => true,
+            Err(ControlError::Busy { .. }) => false,
+            Err(error) => {
+                tracing::warn!(session.id = %id, ?reason, %error, "cannot report why a broadcast ends");
+                true
+            }
+        }
+    }
+}

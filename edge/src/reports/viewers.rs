@@ -1,0 +1,116 @@
+//! Reports this edge's viewers to control-api, and ends HLS sessions that no edge serves any more.
+
+use super::ticks;
+use crate::{cluster::Cluster, control::ControlError, sessions::Session};
+use kit::kv::Cmd;
+use proto::{
+    SessionId,
+    internal::{SESSIONS_ALIVE_SECONDS, SESSIONS_BATCH_MAX, SessionsRequest},
+    keys,
+};
+use std::{
+    collections::HashSet,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+const REPORT_INTERVAL: Duration = Duration::from_millis(250);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
+const CONFIRM_INTERVAL: Duration = Duration::from_secs(SESSIONS_ALIVE_SECONDS);
+/// How long Redis remembers that an edge has served another edge's HLS session.
+const ANNOUNCEMENT_TTL: Duration = Duration::from_secs(12);
+const KEYS_PER_REQUEST: usize = 500;
+const BATCHES_PER_REPORT: usize = 64;
+
+/// Runs until `stop`. HLS sessions do not end with this edge, because another one adopts them.
+pub(crate) async fn viewers(cluster: Arc<Cluster>, stop: CancellationToken) {
+    let forever = async {
+        let (mut ticks, mut swept_at, mut confirmed_at) = (ticks(REPORT_INTERVAL), Instant::now(), Instant::now());
+        loop {
+            ticks.tick().await;
+            if !report_changes(&cluster).await {
+                tokio::time::sleep(RETRY_INTERVAL).await;
+            }
+            if swept_at.elapsed() >= SWEEP_INTERVAL {
+                swept_at = Instant::now();
+                sweep_hls(&cluster).await;
+            }
+            if confirmed_at.elapsed() >= CONFIRM_INTERVAL {
+                confirmed_at = Instant::now();
+                confirm_all(&cluster).await;
+            }
+        }
+    };
+    stop.run_until_cancelled(forever).await;
+    report_changes(&cluster).await;
+}
+
+/// Returns false if control-api is unavailable.
+async fn report_changes(cluster: &Cluster) -> bool {
+    for _ in 0..BATCHES_PER_REPORT {
+        let batch = cluster.replica.sessions.take_batch();
+        if batch.opened.is_empty() && batch.closed.is_empty() {
+            break;
+        }
+        let (edge, opened, closed) = (cluster.edge.clone(), batch.opened.clone(), batch.closed.clone());
+        if send(cluster, &SessionsRequest { edge, opened, closed, alive: Vec::new() }).await.is_err() {
+            cluster.replica.sessions.return_batch(batch);
+            return false;
+        }
+    }
+    true
+}
+
+/// Lists every reported session, so that both sides detect lost reports and events.
+async fn confirm_all(cluster: &Cluster) {
+    for sessions in cluster.replica.sessions.filter(Session::is_reported).chunks(SESSIONS_BATCH_MAX) {
+        let (edge, alive) = (cluster.edge.clone(), sessions.iter().map(|session| session.id()).collect());
+        if send(cluster, &SessionsRequest { edge, opened: Vec::new(), closed: Vec::new(), alive }).await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn send(Cluster { control, replica, .. }: &Cluster, request: &SessionsRequest) -> Result<(), ControlError> {
+    let response =
+        control.sessions(request).await.inspect_err(|error| tracing::debug!(%error, "cannot report viewers"))?;
+    replica.sessions.acknowledge(&request.opened, &response);
+    response.ended.iter().for_each(|ended| replica.learn_ended(ended.id, ended.reason));
+    Ok(())
+}
+
+async fn sweep_hls(cluster: &Cluster) {
+    let sessions = &cluster.replica.sessions;
+    let now_ms = sessions.now_ms();
+    for ids in sessions.take_announcements(now_ms).chunks(KEYS_PER_REQUEST) {
+        let writes = ids.iter().map(|id| Cmd::set(&keys::hls_seen(id), "1", Some(ANNOUNCEMENT_TTL))).collect();
+        if let Err(error) = cluster.kv.run(writes).await {
+            tracing::debug!(%error, "cannot announce the HLS sessions served for other edges");
+        }
+    }
+    let expired = sessions.expired_hls(now_ms);
+    let elsewhere = served_elsewhere(cluster, &expired).await;
+    for session in expired {
+        if elsewhere.contains(&session.id()) && !session.ended.is_cancelled() {
+            session.polling.seen_ms.store(now_ms, Ordering::Relaxed);
+        } else {
+            sessions.report_departure(&session);
+            sessions.remove(&session);
+        }
+    }
+}
+
+/// The owned sessions that another edge has announced; none while Redis is unavailable.
+async fn served_elsewhere(cluster: &Cluster, sessions: &[Arc<Session>]) -> HashSet<SessionId> {
+    let owned: Vec<_> = sessions.iter().filter(|session| session.is_owned()).map(|session| session.id()).collect();
+    let mut found = HashSet::new();
+    for ids in owned.chunks(KEYS_PER_REQUEST) {
+        let reads = ids.iter().map(|id| Cmd::get(&keys::hls_seen(id))).collect();
+        let Ok(replies) = cluster.kv.run(reads).await else { break };
+        found.extend(ids.iter().zip(replies).filter(|(_, reply)| !reply.is_nil()).map(|(id, _)| *id));
+    }
+    found
+}

@@ -1,0 +1,146 @@
+//! The session table: every publisher and viewer of this edge, whatever its protocol.
+//!
+//! A connection holds its row through a [`Lease`], and stops when [`Session::ended`] is cancelled. HLS has no connection, so its rows time out
+//! ([`hls`]). Each stream's actor decides when the stream's sessions end. The table is shared because packets and cluster events name only a
+//! session id.
+
+mod hls;
+mod outbox;
+mod probe;
+mod session;
+mod traffic;
+
+pub use session::{Lease, Session};
+
+use parking_lot::Mutex;
+use proto::{SessionId, StreamId};
+use std::{
+    collections::{HashMap, HashSet, VecDeque},
+    net::IpAddr,
+    sync::Arc,
+    time::Instant,
+};
+
+/// The limit on sessions with a connection, including WebRTC clients that have not connected yet.
+const CONNECTIONS_MAX: usize = 200_000;
+
+pub(crate) fn new_session_id() -> SessionId {
+    SessionId::from_bytes(kit::random::bytes())
+}
+
+#[derive(Debug, Default)]
+struct Table {
+    rows: HashMap<SessionId, Arc<Session>>,
+    /// Indexes the sessions that have a connection.
+    by_stream: HashMap<StreamId, HashSet<SessionId>>,
+    /// Indexes HLS sessions, because segment URLs of public streams do not name their viewer.
+    by_address: HashMap<(StreamId, IpAddr), VecDeque<SessionId>>,
+    hls_count: usize,
+    outbox: outbox::Outbox,
+}
+
+impl Table {
+    fn insert(&mut self, session: Arc<Session>) {
+        let (id, stream) = (session.id(), session.record.stream.clone());
+        self.remove(id);
+        if session.is_hls() {
+            self.hls_count += 1;
+            self.by_address.entry((stream, session.record.client)).or_default().push_back(id);
+        } else {
+            self.by_stream.entry(stream).or_default().insert(id);
+        }
+        self.rows.insert(id, session);
+    }
+
+    fn remove(&mut self, id: SessionId) {
+        let Some(session) = self.rows.remove(&id) else { return };
+        let stream = &session.record.stream;
+        if session.is_hls() {
+            self.hls_count -= 1;
+            let key = (stream.clone(), session.record.client);
+            let Some(ids) = self.by_address.get_mut(&key) else { return };
+            ids.retain(|other| *other != id);
+            if ids.is_empty() {
+                self.by_address.remove(&key);
+            }
+        } else if self.by_stream.get_mut(stream).is_some_and(|ids| ids.remove(&id) && ids.is_empty()) {
+            self.by_stream.remove(stream);
+        }
+    }
+}
+
+/// A handle to the table.
+#[derive(Debug, Clone)]
+pub struct Sessions {
+    table: Arc<Mutex<Table>>,
+    started: Instant,
+}
+
+impl Default for Sessions {
+    fn default() -> Self {
+        Self { table: Arc::default(), started: Instant::now() }
+    }
+}
+
+impl Sessions {
+    /// Adds a session, replacing any with the same id.
+    pub(crate) fn insert(&self, session: Session) -> Arc<Session> {
+        let session = Arc::new(session);
+        self.table.lock().insert(session.clone());
+        session
+    }
+
+    /// Removes a session, unless it has been replaced.
+    pub(crate) fn remove(&self, session: &Arc<Session>) {
+        let mut table = self.table.lock();
+        if table.rows.get(&session.id()).is_some_and(|row| Arc::ptr_eq(row, session)) {
+            table.remove(session.id());
+        }
+    }
+
+    pub(crate) fn get(&self, id: &SessionId) -> Option<Arc<Session>> {
+        self.table.lock().rows.get(id).cloned()
+    }
+
+    /// Stops a session's media, if the session is here.
+    pub(crate) fn end(&self, id: &SessionId) {
+        if let Some(session) = self.get(id) {
+            session.ended.cancel();
+        }
+    }
+
+    pub fn filter(&self, wanted: impl Fn(&Session) -> bool) -> Vec<Arc<Session>> {
+        self.table.lock().rows.values().filter(|session| wanted(session)).cloned().collect()
+    }
+
+    /// The ids of a stream's matching sessions that have a connection and have not ended.
+    pub(crate) fn of_stream(&self, stream: &StreamId, wanted: impl Fn(&Session) -> bool) -> Vec<SessionId> {
+        let rows: Vec<_> = {
+            let table = self.table.lock();
+            table.by_stream.get(stream).into_iter().flatten().filter_map(|id| table.rows.get(id).cloned()).collect()
+        };
+        rows.iter()
+            .filter(|session| wanted(session) && !session.ended.is_cancelled())
+            .map(|session| session.id())
+            .collect()
+    }
+
+    pub(crate) fn has_connections(&self, stream: &StreamId) -> bool {
+        self.table.lock().by_stream.contains_key(stream)
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        let table = self.table.lock();
+        table.rows.len() - table.hls_count >= CONNECTIONS_MAX
+    }
+
+    /// The number of running sessions that have a connection, and of the publishers among them.
+    pub(crate) fn counts(&self) -> (usize, usize) {
+        let table = self.table.lock();
+        let running = table.rows.values().filter(|session| !session.is_hls() && !session.ended.is_cancelled());
+        running.fold((0, 0), |(all, publishers), session| (all + 1, publishers + usize::from(session.is_publisher())))
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -1,0 +1,103 @@
+//! HLS sessions. They last while requests arrive, at this edge or any other. Times are [`Sessions::now_ms`].
+
+use super::{Session, Sessions};
+use proto::{SessionId, StreamId, internal::EdgeSession, session::Role};
+use std::{
+    net::IpAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
+
+/// Each takes about 1 KiB.
+const HLS_SESSIONS_MAX: usize = 100_000;
+/// A session times out after this many target durations without a request, within these bounds.
+const TIMEOUT_SEGMENTS: u64 = 3;
+const TIMEOUT_MIN_MS: u64 = 10_000;
+const TIMEOUT_MAX_MS: u64 = 60_000;
+/// How often this edge announces that it serves a session of another edge.
+const ANNOUNCE_INTERVAL_MS: u64 = 3_000;
+
+#[derive(Debug, Default)]
+pub(crate) struct Polling {
+    /// The latest request.
+    pub(crate) seen_ms: AtomicU64,
+    /// The latest check of the viewer's rights, and [`crate::replica::Replica::changes`] at that time.
+    pub(crate) checked_ms: AtomicU64,
+    pub(crate) checked_at: AtomicU64,
+    announced_ms: AtomicU64,
+    target_ms: AtomicU64,
+}
+
+impl Polling {
+    /// Records a request for a playlist with this target duration.
+    pub(crate) fn seen(&self, now_ms: u64, target: Duration) {
+        self.seen_ms.store(now_ms, Relaxed);
+        self.target_ms.store(millis(target), Relaxed);
+    }
+
+    fn is_expired(&self, now_ms: u64) -> bool {
+        let timeout = self.target_ms.load(Relaxed).saturating_mul(TIMEOUT_SEGMENTS);
+        now_ms.saturating_sub(self.seen_ms.load(Relaxed)) >= timeout.clamp(TIMEOUT_MIN_MS, TIMEOUT_MAX_MS)
+    }
+
+    fn needs_announcement(&self, now_ms: u64) -> bool {
+        let announced = self.announced_ms.load(Relaxed);
+        self.seen_ms.load(Relaxed) >= announced && now_ms.saturating_sub(announced) >= ANNOUNCE_INTERVAL_MS
+    }
+}
+
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+impl Sessions {
+    /// Milliseconds since the edge started.
+    pub(crate) fn now_ms(&self) -> u64 {
+        millis(self.started.elapsed())
+    }
+
+    pub(crate) fn hls_count(&self) -> usize {
+        self.table.lock().hls_count
+    }
+
+    /// Adds an HLS session; `None` at the limit. `owned`: this edge reports it to control-api.
+    pub(crate) fn insert_hls(&self, record: EdgeSession, owned: bool) -> Option<Arc<Session>> {
+        if self.hls_count() >= HLS_SESSIONS_MAX {
+            return None;
+        }
+        let session = Session::new(record, Role::Play);
+        session.polling.seen_ms.store(self.now_ms(), Relaxed);
+        session.polling.checked_ms.store(self.now_ms(), Relaxed);
+        let session = self.insert(session);
+        if owned {
+            self.report_start(&session);
+        }
+        Some(session)
+    }
+
+    /// Counts an anonymous segment for a viewer at the client's address, round robin.
+    pub(crate) fn credit(&self, stream: &StreamId, client: IpAddr, bytes: u64) {
+        let table = &mut *self.table.lock();
+        let Some(ids) = table.by_address.get_mut(&(stream.clone(), client)) else { return };
+        if let Some(session) = ids.front().and_then(|id| table.rows.get(id)) {
+            session.traffic.sent(bytes);
+            ids.rotate_left(1);
+        }
+    }
+
+    /// HLS sessions that have timed out at this edge, or were ended.
+    pub(crate) fn expired_hls(&self, now_ms: u64) -> Vec<Arc<Session>> {
+        self.filter(|session| session.is_hls() && (session.polling.is_expired(now_ms) || session.ended.is_cancelled()))
+    }
+
+    /// Takes the sessions of other edges that this edge has served since it last announced them.
+    pub(crate) fn take_announcements(&self, now_ms: u64) -> Vec<SessionId> {
+        let due = self
+            .filter(|session| session.is_hls() && !session.is_owned() && session.polling.needs_announcement(now_ms));
+        due.iter().for_each(|session| session.polling.announced_ms.store(now_ms, Relaxed));
+        due.iter().map(|session| session.id()).collect()
+    }
+}

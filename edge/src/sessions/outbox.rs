@@ -1,0 +1,105 @@
+//! Session starts and ends that wait to be reported. No media node knows the viewers that an edge serves itself, so no hook reports them.
+
+use super::{Session, Sessions, Table};
+use proto::{
+    SessionId,
+    internal::{EdgeSession, EndedSession, SESSIONS_BATCH_MAX, SessionsAnswer},
+    session::EndReason,
+};
+use std::{
+    collections::VecDeque,
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+};
+
+/// The limit on queued entries of sessions that have ended. control-api finds dropped ends when the edge stops confirming those sessions.
+const ENDED_MAX: usize = 100_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Reporting {
+    owned: AtomicBool,
+    /// control-api has accepted its start.
+    accepted: AtomicBool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Outbox {
+    starts: VecDeque<SessionId>,
+    ends: VecDeque<EndedSession>,
+}
+
+/// At most [`SESSIONS_BATCH_MAX`] of each.
+#[derive(Debug, Default)]
+pub(crate) struct Batch {
+    pub(crate) opened: Vec<EdgeSession>,
+    pub(crate) closed: Vec<EndedSession>,
+}
+
+impl Session {
+    /// Whether this edge reports the session.
+    pub(crate) fn is_owned(&self) -> bool {
+        self.reporting.owned.load(Relaxed)
+    }
+
+    pub(crate) fn is_reported(&self) -> bool {
+        self.is_owned() && self.reporting.accepted.load(Relaxed)
+    }
+}
+
+impl Sessions {
+    /// Queues a viewer's start. A preview is never reported, so it is neither a viewer nor a view.
+    pub(crate) fn report_start(&self, session: &Session) {
+        if session.record.credential.token().is_some_and(|token| token.is_preview()) {
+            return;
+        }
+        session.reporting.owned.store(true, Relaxed);
+        let Table { rows, outbox, .. } = &mut *self.table.lock();
+        if outbox.starts.len() >= rows.len() + ENDED_MAX {
+            outbox.starts.retain(|id| rows.contains_key(id));
+        }
+        outbox.starts.push_back(session.id());
+    }
+
+    /// Queues a viewer's departure, once, if control-api knows the viewer and has not ended the session itself.
+    pub(crate) fn report_departure(&self, session: &Session) {
+        let Reporting { owned, accepted } = &session.reporting;
+        if owned.swap(false, Relaxed) && accepted.load(Relaxed) && !session.ended.is_cancelled() {
+            let traffic = Some(session.traffic.sample(kit::clock::unix_ms()));
+            self.report_end(EndedSession { id: session.id(), reason: EndReason::ClientLeft, traffic });
+        }
+    }
+
+    pub(crate) fn report_end(&self, ended: EndedSession) {
+        let ends = &mut self.table.lock().outbox.ends;
+        if ends.len() >= ENDED_MAX {
+            ends.pop_front();
+        }
+        ends.push_back(ended);
+    }
+
+    pub(crate) fn take_batch(&self) -> Batch {
+        let Table { rows, outbox: Outbox { starts, ends }, .. } = &mut *self.table.lock();
+        let running = std::iter::from_fn(|| starts.pop_front()).filter_map(|id| rows.get(&id));
+        let opened = running.filter(|session| session.is_owned()).map(|session| session.record.clone());
+        let closed = ends.drain(..ends.len().min(SESSIONS_BATCH_MAX)).collect();
+        Batch { opened: opened.take(SESSIONS_BATCH_MAX).collect(), closed }
+    }
+
+    /// Requeues a batch that could not be delivered.
+    pub(crate) fn return_batch(&self, batch: Batch) {
+        let outbox = &mut self.table.lock().outbox;
+        batch.opened.into_iter().rev().for_each(|session| outbox.starts.push_front(session.id));
+        batch.closed.into_iter().rev().for_each(|ended| outbox.ends.push_front(ended));
+    }
+
+    /// Applies control-api's response to a report that had these starts.
+    pub(crate) fn acknowledge(&self, opened: &[EdgeSession], response: &SessionsAnswer) {
+        let Table { rows, outbox, .. } = &mut *self.table.lock();
+        for session in opened.iter().filter_map(|record| rows.get(&record.id)) {
+            session.reporting.accepted.store(true, Relaxed);
+        }
+        for session in response.elsewhere.iter().filter_map(|id| rows.get(id)) {
+            session.reporting.owned.store(false, Relaxed);
+        }
+        outbox.starts.extend(&response.unknown);
+    }
+}

@@ -1,0 +1,142 @@
+//! A row of the session table, and the guard through which a connection holds it.
+
+use super::{
+    Sessions,
+    hls::Polling,
+    outbox::Reporting,
+    probe::Probe,
+    traffic::{Activity, Traffic},
+};
+use media::{health::Vantage, source::Instance};
+use proto::{
+    SessionId,
+    api::HealthReport,
+    internal::EdgeSession,
+    session::{EndReason, Protocol, Role},
+    traffic::Sample,
+};
+use std::{
+    any::Any,
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+use tokio_util::sync::CancellationToken;
+
+pub struct Session {
+    /// The session as it was admitted. A failover does not change its node and epoch here.
+    pub(crate) record: EdgeSession,
+    pub(crate) role: Role,
+    /// Cancelled when the session has ended for any reason. Its media must stop at once.
+    pub ended: CancellationToken,
+    /// Set if its own connection ended the session. Otherwise whoever ended it also closes it at the media node.
+    pub(crate) disconnected: OnceLock<EndReason>,
+    pub(crate) traffic: Traffic,
+    pub(crate) probe: Probe,
+    pub(crate) activity: Activity,
+    /// A publisher that is held ready and not pushed to a node.
+    pub(crate) standby: AtomicBool,
+    pub(crate) polling: Polling,
+    pub(super) reporting: Reporting,
+    /// State that only the session's protocol understands, such as the thread that has its ICE connection.
+    pub(crate) transport: OnceLock<Box<dyn Any + Send + Sync>>,
+}
+
+proto::debug_fields!(Session { role, traffic });
+
+impl Session {
+    pub(crate) fn new(record: EdgeSession, role: Role) -> Self {
+        Self {
+            record,
+            role,
+            ended: CancellationToken::new(),
+            disconnected: OnceLock::new(),
+            traffic: Traffic::default(),
+            probe: Probe::default(),
+            activity: Activity::default(),
+            standby: AtomicBool::new(false),
+            polling: Polling::default(),
+            reporting: Reporting::default(),
+            transport: OnceLock::new(),
+        }
+    }
+
+    pub const fn id(&self) -> SessionId {
+        self.record.id
+    }
+
+    pub(crate) fn is_hls(&self) -> bool {
+        self.record.protocol == Protocol::Hls
+    }
+
+    pub(crate) fn is_publisher(&self) -> bool {
+        self.role == Role::Publish
+    }
+
+    /// SRT is relayed to one node, so it cannot fail over.
+    pub(crate) fn is_relayed(&self) -> bool {
+        self.record.protocol == Protocol::Srt
+    }
+
+    pub(crate) fn first_node(&self) -> Instance {
+        Instance { node: self.record.node.clone(), service: self.record.service.clone() }
+    }
+
+    /// The time since the client's request.
+    pub(crate) fn age(&self) -> Duration {
+        Duration::from_millis(kit::clock::unix_ms().saturating_sub(self.record.opened_ms))
+    }
+
+    /// The health of a publisher that is on air and has been inspected.
+    pub(crate) fn health(&self) -> Option<HealthReport> {
+        if !self.probe.is_started() || self.standby.load(Ordering::Relaxed) {
+            return None;
+        }
+        let (health, media) = self.probe.assess(if self.is_relayed() { Vantage::Node } else { Vantage::Ingest })?;
+        Some(HealthReport { session: self.id(), health, media })
+    }
+}
+
+type OnEnd = Box<dyn FnOnce(&Session, EndReason) + Send + Sync>;
+
+/// Keeps a session in the table. Dropping it ends the session.
+#[must_use = "dropping a lease ends its session"]
+pub struct Lease {
+    pub session: Arc<Session>,
+    /// Why the connection ends. It counts as lost unless the holder knows better.
+    pub(crate) end_reason: EndReason,
+    sessions: Sessions,
+    on_end: Option<OnEnd>,
+}
+
+proto::debug_fields!(Lease { session });
+
+impl Lease {
+    pub(crate) fn new(sessions: &Sessions, session: Session, on_end: OnEnd) -> Self {
+        let (session, end_reason) = (sessions.insert(session), EndReason::ConnectionLost);
+        Self { session, end_reason, sessions: sessions.clone(), on_end: Some(on_end) }
+    }
+
+    /// Removes the session from this edge only, because its client may have connected to another.
+    pub(crate) fn detach(mut self) {
+        self.on_end = None;
+    }
+}
+
+impl Drop for Lease {
+    fn drop(&mut self) {
+        let Session { record, role, traffic, ended, .. } = &*self.session;
+        if let Some(on_end) = self.on_end.take() {
+            let Sample { received, sent, .. } = traffic.sample(0);
+            tracing::info!(
+                session.id = %record.id, stream.id = %record.stream, role = role.as_str(),
+                protocol = record.protocol.as_str(), received, sent, "session over"
+            );
+            on_end(&self.session, self.end_reason);
+        }
+        ended.cancel();
+        self.sessions.remove(&self.session);
+    }
+}

@@ -1,0 +1,61 @@
+//! Counters that data threads write and reporting tasks read.
+
+use proto::traffic::{Quality, Sample};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+
+/// The bytes and connection quality of one session.
+#[derive(Debug, Default)]
+pub(crate) struct Traffic {
+    received: AtomicU64,
+    sent: AtomicU64,
+    /// The fields of [`Quality`] plus one, so that 0 means "not measured".
+    quality: [AtomicU32; 5],
+}
+
+impl Traffic {
+    pub(crate) fn received(&self, bytes: u64) {
+        self.received.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn sent(&self, bytes: u64) {
+        self.sent.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Updates the fields that `quality` has.
+    pub(crate) fn measured(&self, quality: Quality) {
+        for (kept, number) in self.quality.iter().zip(quality.numbers()) {
+            if let Some(number) = number {
+                kept.store(number.saturating_add(1), Ordering::Relaxed);
+            }
+        }
+    }
+
+    pub(crate) fn sample(&self, at_ms: u64) -> Sample {
+        let quality = Quality::of(self.quality.each_ref().map(|kept| kept.load(Ordering::Relaxed).checked_sub(1)));
+        let [received, sent] = [&self.received, &self.sent].map(|bytes| bytes.load(Ordering::Relaxed));
+        Sample { received, sent, kbps: 0, at_ms, quality }
+    }
+}
+
+/// Whether a publisher sends media.
+#[derive(Debug, Default)]
+pub(crate) struct Activity {
+    received: AtomicBool,
+    blocked: AtomicBool,
+}
+
+impl Activity {
+    pub(crate) fn media_received(&self) {
+        self.received.store(true, Ordering::Relaxed);
+    }
+
+    /// A publisher that the edge does not read, during backpressure or a failover, counts as active.
+    pub(crate) fn set_blocked(&self, blocked: bool) {
+        self.blocked.store(blocked, Ordering::Relaxed);
+    }
+
+    /// Whether it was active since the previous call.
+    pub(crate) fn take(&self) -> bool {
+        self.received.swap(false, Ordering::Relaxed) || self.blocked.load(Ordering::Relaxed)
+    }
+}

@@ -1,0 +1,57 @@
+//! Looks up placements and sessions when events have not supplied them.
+
+use crate::{
+    control::{Control, ControlError},
+    replica::Replica,
+};
+use kit::kv::{Cmd, Kv, KvError};
+use proto::{SessionId, StreamId, fleet::Placement, keys, session::Session};
+use std::sync::Arc;
+
+const SESSIONS_PER_REQUEST: usize = 256;
+
+/// The sources, in the order they are asked.
+#[derive(Debug, Clone)]
+pub(crate) struct Lookup {
+    pub(crate) kv: Kv,
+    /// Used while Redis is unavailable.
+    pub(crate) replica: Replica,
+    pub(crate) control: Control,
+}
+
+impl Lookup {
+    /// The stream's placement, if it is live. `Err`: no source was available.
+    pub(crate) async fn place(&self, stream: &StreamId) -> Result<Option<Arc<Placement>>, ()> {
+        let cached = self.kv.json::<Placement>(&keys::placement(stream)).await;
+        match cached {
+            Ok(Some(placement)) => return Ok(Some(Arc::new(placement))),
+            Ok(None) => {}
+            Err(_) => {
+                let known = self.replica.placements(|all| all.get(stream).cloned());
+                if let Some(placement) = known {
+                    return Ok(Some(Arc::new(placement)));
+                }
+            }
+        }
+        match self.control.route(stream).await {
+            Ok(placement) => Ok(placement.map(Arc::new)),
+            Err(ControlError::NotFound) => Ok(None),
+            // Redis knows of no publisher; while control-api is unavailable that is the best answer there is.
+            Err(_) if cached.is_ok() => Ok(None),
+            Err(_) => Err(()),
+        }
+    }
+
+    /// Ends those of the sessions that Redis lists as closed. Unknown sessions continue, because Redis may have been flushed.
+    pub(super) async fn end_closed(&self, ids: &[SessionId]) -> Result<(), KvError> {
+        for ids in ids.chunks(SESSIONS_PER_REQUEST) {
+            let replies = self.kv.run(ids.iter().map(|id| Cmd::get(&keys::session(id))).collect()).await?;
+            for (id, reply) in ids.iter().zip(replies) {
+                if reply.json::<Session>()?.is_some_and(|session| session.closed_at.is_some()) {
+                    self.replica.learn_closed(*id);
+                }
+            }
+        }
+        Ok(())
+    }
+}

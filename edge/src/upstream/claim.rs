@@ -1,0 +1,94 @@
+//! Reserves a stream for a publisher. That precedes the push, because SRS occupies the stream's name before it asks its hook.
+
+use super::Upstream;
+use crate::{cluster::Cluster, control::ControlError, error::ApiError, metrics::Degraded, srs::SrsError};
+use media::source::Instance;
+use proto::{
+    NodeId,
+    event::Event,
+    fleet::Placement,
+    internal::{ReleaseRequest, Reservation, ReserveRequest},
+    session::Protocol,
+};
+use std::sync::Arc;
+
+/// A reservation that no node has confirmed yet. Dropping it releases it.
+pub(crate) struct Claim {
+    cluster: Arc<Cluster>,
+    pub(crate) placement: Placement,
+    /// control-api has the reservation, and it is still to be confirmed or released.
+    pending: bool,
+}
+
+impl Claim {
+    /// Reserves the stream. This fills in `request.nodes`, without the nodes that have `failed` as long as there are others.
+    pub(crate) async fn reserve(
+        cluster: &Arc<Cluster>,
+        mut request: ReserveRequest,
+        failed: &[NodeId],
+    ) -> Result<Self, ApiError> {
+        let stream = request.stream.clone();
+        request.nodes = cluster.nodes.proposed(&stream, &cluster.replica, request.srt).map_err(|refusal| {
+            tracing::warn!(stream.id = %stream, %refusal, "no media node for a new publisher: {refusal}");
+            ApiError::NodeUnavailable
+        })?;
+        if request.nodes.iter().any(|node| !failed.contains(&node.node)) {
+            request.nodes.retain(|node| !failed.contains(&node.node));
+        }
+        if request.nodes.is_empty() {
+            return Err(ApiError::NodeUnavailable);
+        }
+        let (Reservation { node, service, epoch }, pending) = match cluster.control.reserve(&request).await {
+            // While every control-api is down, all edges choose the same node, which rejects a second publisher.
+            Err(ControlError::Unavailable) if !cluster.control.answers().await => {
+                let reservation = cluster.nodes.provisional(&stream, &cluster.replica)?;
+                cluster.metrics.degraded(Degraded::Provisional);
+                tracing::warn!(stream.id = %stream, node = %reservation.node, "control-api is down; admitting a publisher without a claim");
+                (reservation, false)
+            }
+            result => (result?, true),
+        };
+        let ReserveRequest { session, protocol, .. } = request;
+        let placement = Placement { stream, node, service, epoch, session, protocol, since_ms: kit::clock::unix_ms() };
+        Ok(Self { cluster: cluster.clone(), placement, pending })
+    }
+
+    pub(super) fn instance(&self) -> Instance {
+        Instance { node: self.placement.node.clone(), service: self.placement.service.clone() }
+    }
+
+    /// The node has accepted. This edge uses the placement without waiting for control-api's event.
+    pub(crate) fn confirm(mut self, upstream: &Upstream) {
+        self.pending = false;
+        upstream.keeper.apply(&Event::StreamLive { placement: self.placement.clone(), owner: None, moved: false });
+    }
+
+    /// The node has not accepted.
+    pub(crate) async fn release(mut self, error: SrsError) {
+        // SRS keeps a WHIP session whose hook was lost. Other protocols end with their connection.
+        if let Some(release) =
+            self.take_release(error == SrsError::HungUp && self.placement.protocol == Protocol::Webrtc)
+        {
+            release.await;
+        }
+    }
+
+    fn take_release(&mut self, needs_kick: bool) -> Option<impl Future<Output = ()> + use<>> {
+        let Placement { stream, session, epoch, node, service, .. } = self.placement.clone();
+        let request = ReleaseRequest { stream, session, epoch, refused_by: needs_kick.then_some((node, service)) };
+        let cluster = self.cluster.clone();
+        std::mem::take(&mut self.pending).then_some(async move {
+            if let Err(error) = cluster.control.release(&request).await {
+                tracing::warn!(stream.id = %request.stream, %error, "cannot release a reservation; it will expire");
+            }
+        })
+    }
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        if let Some(release) = self.take_release(false) {
+            self.cluster.clean_up(release);
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Probes a node whose connections have fallen silent, and marks it as failed if [`Liveness`] says so. Its streams then fail over.
+
+use crate::{
+    nodes::{Keeper, NodeAddress, NodeTable},
+    srs::{SrsClient, SrsError},
+    webrtc::Run,
+};
+use futures_util::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
+use media::source::{Instance, Liveness, Verdict};
+use moka::future::Cache;
+use parking_lot::Mutex;
+use std::{pin::pin, sync::Arc, time::Duration};
+use tokio::{
+    sync::mpsc,
+    task::JoinSet,
+    time::{Instant, Interval, MissedTickBehavior, interval},
+};
+use tokio_util::sync::CancellationToken;
+
+const WITNESSES_MAX: usize = 3;
+/// All streams of a node share one probe in this time.
+const PROBE_INTERVAL: Duration = Duration::from_millis(250);
+
+#[derive(Debug)]
+pub(crate) struct Prober {
+    keeper: Keeper,
+    srs: SrsClient,
+    started: Instant,
+    liveness: Mutex<Liveness>,
+    recent: Cache<Run, ()>,
+}
+
+fn sample_ticks() -> Interval {
+    let mut ticks = interval(Liveness::SAMPLE_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
+}
+
+impl Prober {
+    pub(super) fn new(keeper: Keeper, srs: SrsClient) -> Self {
+        let recent = Cache::builder().time_to_live(PROBE_INTERVAL).build();
+        Self { keeper, srs, started: Instant::now(), liveness: Mutex::default(), recent }
+    }
+
+    /// Measures the edge's own delays, and probes the nodes that WebRTC threads find `silent`.
+    pub(crate) async fn run(self: Arc<Self>, mut silent: mpsc::Receiver<Run>, stop: CancellationToken) {
+        let (mut ticks, mut probes) = (sample_ticks(), JoinSet::new());
+        loop {
+            tokio::select! {
+                () = stop.cancelled() => return,
+                due = ticks.tick() => self.record_delay(due),
+                Some((node, service)) = silent.recv() => {
+                    let prober = self.clone();
+                    probes.spawn(async move { prober.probe(&Instance { node, service }).await });
+                }
+                Some(_) = probes.join_next() => {}
+            }
+        }
+    }
+
+    /// Returns when the node table has the result.
+    pub(crate) async fn probe(&self, instance: &Instance) {
+        let Instance { node, service } = instance;
+        let probe = async {
+            let Some(address) = self.keeper.nodes.get(node) else { return };
+            if let Some(error) = self.find_failure(&address, instance).await {
+                tracing::warn!(%node, %error, "a media node has failed; its streams fail over");
+                // The media port and the API are two observations, which is what the node table requires.
+                (0..2).for_each(|_| self.keeper.erred(node, service, error));
+            }
+        };
+        self.recent.get_with((node.clone(), service.clone()), Box::pin(probe)).await;
+    }
+
+    async fn find_failure(&self, address: &NodeAddress, instance: &Instance) -> Option<SrsError> {
+        let (sent, nodes) = (Instant::now(), self.keeper.nodes.look(NodeTable::in_use));
+        let mut response = pin!(self.srs.versions(&address.api, Liveness::PROBE_TIMEOUT).fuse());
+        let mut witnesses = FuturesUnordered::new();
+        for witness in nodes.iter().filter(|node| node.id != address.id).take(WITNESSES_MAX) {
+            witnesses.push(self.srs.versions(&witness.api, Liveness::PROBE_TIMEOUT));
+        }
+        let (mut ticks, mut witnessed) = (sample_ticks(), false);
+        loop {
+            tokio::select! {
+                biased;
+                response = &mut response => match response {
+                    Ok(versions) => {
+                        self.record_delay(sent);
+                        return (versions.head.service != instance.service.as_str()).then_some(SrsError::HungUp);
+                    }
+                    // An overloaded edge sees these too.
+                    Err(SrsError::TimedOut | SrsError::Unreachable) => {}
+                    // A process that is exiting accepts the connection and resets it.
+                    Err(SrsError::HungUp) => return Some(SrsError::Unreachable),
+                    Err(error) => return Some(error),
+                },
+                Some(response) = witnesses.next(), if !witnessed => {
+                    witnessed = response.is_ok();
+                    if witnessed {
+                        self.record_delay(sent);
+                    }
+                }
+                due = ticks.tick() => {
+                    self.record_delay(due);
+                    match self.liveness.lock().verdict(sent.elapsed(), witnessed) {
+                        Verdict::Pending => {}
+                        Verdict::Failed => return Some(SrsError::Unreachable),
+                        Verdict::Inconclusive => return None,
+                    }
+                }
+            }
+        }
+    }
+
+    fn record_delay(&self, since: Instant) {
+        self.liveness.lock().record_delay(self.started.elapsed(), since.elapsed());
+    }
+}

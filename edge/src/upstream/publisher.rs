@@ -1,0 +1,189 @@
+//! The task of one publisher: it waits on standby if another encoder is on air, then keeps the push alive and reports silence.
+
+use super::{Claim, RtmpPush, Transport, Upstream, WebrtcPush, push::Push, rtmp::inspect};
+use crate::{cluster::Cluster, error::ApiError, sessions::Session};
+use kit::kv::Cmd;
+use media::source::{Silence, SilenceChange};
+use proto::{
+    SessionId,
+    internal::{
+        EdgeSession, ReserveRequest, STANDBY_INTERVAL, SilenceReport, StandbyAnswer, StandbyRequest, StandbyState,
+    },
+    keys,
+    session::Protocol,
+};
+use std::{
+    cell::RefCell,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+use tokio::{sync::watch, time::sleep};
+
+/// How a publisher's media reaches its node.
+pub(crate) enum Uplink {
+    Rtmp(RtmpPush),
+    Webrtc(WebrtcPush),
+    /// The SRT listener relays it.
+    Relay,
+}
+
+/// A publisher that was admitted while another encoder is on air.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Standby {
+    /// False for a primary encoder that has returned after a takeover.
+    pub(crate) backup: bool,
+}
+
+impl Standby {
+    pub(crate) fn request(self, cluster: &Cluster, record: &EdgeSession, state: StandbyState) -> StandbyRequest {
+        let EdgeSession { id, stream, protocol, credential, client, .. } = record.clone();
+        let edge = cluster.edge.clone();
+        StandbyRequest { stream, session: id, edge, protocol, credential, client, backup: self.backup, state }
+    }
+}
+
+pub(crate) struct Publisher {
+    pub(crate) session: Arc<Session>,
+    pub(crate) uplink: Uplink,
+    pub(crate) standby: Option<Standby>,
+}
+
+impl Publisher {
+    /// Runs until the session ends. `encoders_changed` signals that the encoder on air may have failed.
+    pub(crate) async fn run(self, upstream: Arc<Upstream>, encoders_changed: watch::Receiver<()>) {
+        let Self { session, uplink, standby } = self;
+        session.standby.store(standby.is_some(), Ordering::Relaxed);
+        let task = Task { upstream, session, standby, encoders_changed, silence: RefCell::default() };
+        let publish = async {
+            match uplink {
+                Uplink::Rtmp(transport) => task.push(transport).await,
+                Uplink::Webrtc(transport) => task.push(transport).await,
+                Uplink::Relay => {
+                    task.session.ended.run_until_cancelled(inspect(&task.upstream.cluster, &task.session)).await;
+                }
+            }
+        };
+        tokio::select! {
+            () = publish => {}
+            () = task.report_silence() => {}
+        }
+    }
+}
+
+struct Task {
+    upstream: Arc<Upstream>,
+    session: Arc<Session>,
+    standby: Option<Standby>,
+    encoders_changed: watch::Receiver<()>,
+    silence: RefCell<Silence>,
+}
+
+impl Task {
+    async fn push(&self, transport: impl Transport) {
+        let mut push = Push::new(&self.upstream, &self.session, transport);
+        if let Some(standby) = self.standby {
+            self.stand_by(standby, &mut push).await;
+        }
+        push.run().await;
+        push.transport.close().await;
+    }
+
+    /// Never returns.
+    async fn report_silence(&self) {
+        let Session { record, activity, standby, .. } = &*self.session;
+        loop {
+            sleep(Silence::SAMPLE_INTERVAL).await;
+            self.silence.borrow_mut().sample(activity.take());
+            if standby.load(Ordering::Relaxed) {
+                continue;
+            }
+            let silent_ms = match self.silence.borrow_mut().report() {
+                Some(SilenceChange::Silent(duration)) => Some(u32::try_from(duration.as_millis()).unwrap_or(u32::MAX)),
+                Some(SilenceChange::Resumed) => None,
+                None => continue,
+            };
+            let report = SilenceReport { stream: record.stream.clone(), session: record.id, silent_ms };
+            match self.upstream.cluster.control.silence(&report).await {
+                Ok(()) => self.silence.borrow_mut().delivered(),
+                Err(error) => tracing::debug!(session.id = %record.id, %error, "cannot report a publisher's silence"),
+            }
+        }
+    }
+
+    /// Renews the standby lease until the publisher is on air or its session has ended.
+    async fn stand_by(&self, standby: Standby, push: &mut Push<'_, impl Transport>) {
+        let (EdgeSession { id, stream, .. }, mut changed) = (&self.session.record, self.encoders_changed.clone());
+        while !self.session.ended.is_cancelled() {
+            let state = if self.silence.borrow().is_receiving() { StandbyState::Ready } else { StandbyState::Silent };
+            match self.renew(standby, state).await {
+                StandbyAnswer::Wait => {}
+                StandbyAnswer::End => return self.upstream.cluster.replica.learn_closed(*id),
+                StandbyAnswer::TakeOver { replaces } => match self.take_over(standby, replaces, push).await {
+                    Ok(()) => return tracing::info!(session.id = %id, stream.id = %stream, "standby encoder took over"),
+                    Err(error) => {
+                        tracing::warn!(session.id = %id, stream.id = %stream, %error, "standby encoder cannot take over");
+                        // The attempt causes events itself, which must not trigger the next one at once.
+                        changed.mark_unchanged();
+                    }
+                },
+            }
+            tokio::select! {
+                () = sleep(STANDBY_INTERVAL) => {}
+                Ok(()) = changed.changed() => {}
+                () = self.session.ended.cancelled() => {}
+            }
+        }
+        self.renew(standby, StandbyState::Closed).await;
+    }
+
+    async fn renew(&self, standby: Standby, state: StandbyState) -> StandbyAnswer {
+        let (cluster, record) = (&self.upstream.cluster, &self.session.record);
+        if record.protocol == Protocol::Webrtc {
+            // The client may have connected to another edge, which then holds the lease.
+            if !self.silence.borrow().has_started() {
+                return StandbyAnswer::Wait;
+            }
+            // control-api lists no session for a standby, so other edges serve its URL by this key.
+            let ttl = if state == StandbyState::Closed { 0 } else { keys::DESCRIPTION_TTL_SECONDS };
+            if let Err(error) =
+                cluster.kv.one(Cmd::expire(&keys::webrtc_session(&record.id), Duration::from_secs(ttl))).await
+            {
+                tracing::debug!(session.id = %record.id, %error, "cannot renew a standby's session URL");
+            }
+        }
+        cluster.control.standby(&standby.request(cluster, record, state)).await.unwrap_or_else(|error| {
+            tracing::debug!(session.id = %record.id, %error, "cannot renew a standby lease");
+            StandbyAnswer::Wait
+        })
+    }
+
+    async fn take_over(
+        &self,
+        standby: Standby,
+        replaces: Option<SessionId>,
+        push: &mut Push<'_, impl Transport>,
+    ) -> Result<(), ApiError> {
+        let (cluster, record) = (&self.upstream.cluster, self.session.record.clone());
+        let request = ReserveRequest {
+            stream: record.stream,
+            session: record.id,
+            edge: cluster.edge.clone(),
+            nodes: Vec::new(),
+            protocol: record.protocol,
+            credential: record.credential,
+            client: Some(record.client),
+            takeover: false,
+            backup: standby.backup,
+            replaces,
+            srt: None,
+        };
+        let claim = Claim::reserve(cluster, request, &[]).await?;
+        if let Err(error) = push.publish(&claim.instance(), claim.placement.epoch).await {
+            claim.release(error).await;
+            return Err(error.into());
+        }
+        claim.confirm(&self.upstream);
+        self.session.standby.store(false, Ordering::Relaxed);
+        Ok(())
+    }
+}
