@@ -1,10 +1,11 @@
 #!/bin/sh
-# `make bench`: release builds, then every measurement; tables on the terminal, JSON lines in .keystone/bench.jsonl.
-#   bench/run.sh [whip|hls|hooks|replace|rtmp|webrtc|crowds|all] [--strict]
+# `make bench`: prints tables on the terminal and writes JSON lines to .keystone/bench.jsonl.
+#   bench/run.sh [whip|hls|hooks|replace|rtmp|webrtc|crowds|startup|backup|compare|all] [--baseline FILE] [--strict]
+# Builds in release mode, unless KEYSTONE_BIN_DIR names a folder with bench, keystone-dev, control-api and edge-gateway.
 set -eu
 cd "$(dirname "$0")/.."
-target=${CARGO_TARGET_DIR:-target}
-cargo build --locked --release -p control -p edge -p dev -p bench --bins
+bin=${KEYSTONE_BIN_DIR:-${CARGO_TARGET_DIR:-target}/release}
+[ -n "${KEYSTONE_BIN_DIR:-}" ] || cargo build --locked --release -p control -p edge -p dev -p bench --bins
 mkdir -p .keystone
-# `test-stores` brings a PostgreSQL; everything else is started by the measurements themselves.
-"$target/release/keystone-dev" test-stores -- "$target/release/bench" "$@" | tee .keystone/bench.jsonl
+# `test-stores` provides PostgreSQL; the benchmarks start everything else.
+exec "$bin/keystone-dev" test-stores -- "$bin/bench" "$@" >.keystone/bench.jsonl

@@ -4,7 +4,11 @@
 //! Real parts: the edge, control-api, Redis, PostgreSQL, nginx. Played here: media nodes, clients, and for the edge control-api's part, so that
 //! what is counted is the edge alone. Everything is on loopback, and every run is bounded in requests and time.
 
+pub mod backup;
+mod cluster;
+pub mod compare;
 pub mod crowds;
+mod ffmpeg;
 pub mod hls;
 pub mod hooks;
 pub mod line;
@@ -16,6 +20,7 @@ pub mod report;
 pub mod rtmp;
 pub mod serve;
 pub mod srs;
+pub mod startup;
 pub mod webrtc;
 pub mod whip;
 pub mod wire;

@@ -1,12 +1,12 @@
-//! `bench whip|hls|hooks|replace|rtmp|webrtc|crowds|all`: runs measurements; tables on standard error, a JSON line each on standard output.
+//! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{crowds, hls, hooks, replace, report::Report, rtmp, webrtc, whip};
+use bench::{backup, compare, crowds, hls, hooks, replace, report::Report, rtmp, startup, webrtc, whip};
 use clap::{Parser, ValueEnum};
 use local::{
     config::{Config, Media},
     tools::{self, MediaChoice},
 };
-use std::process::ExitCode;
+use std::{path::PathBuf, process::ExitCode};
 
 #[derive(Debug, Parser)]
 #[command(about = "Measures Keystone; see bench/README.md")]
@@ -17,6 +17,9 @@ struct Cli {
     /// Exit 1 when a figure is over its bound, not only when a measurement failed.
     #[arg(long)]
     strict: bool,
+    /// The edge-gateway binary that `compare` measures against.
+    #[arg(long, value_name = "FILE", required_if_eq("what", "compare"))]
+    baseline: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -35,6 +38,12 @@ enum What {
     Webrtc,
     /// 600 WebRTC viewers of 50 streams through one data thread and through all; needs SRS.
     Crowds,
+    /// Time to the first keyframe for the first and later WHEP viewers of an RTMP stream; needs SRS.
+    Startup,
+    /// Time from a failure of the primary encoder to the backup's video; needs SRS.
+    Backup,
+    /// CPU per WebRTC packet beside another edge-gateway; needs SRS and `--baseline`.
+    Compare,
     /// Everything.
     All,
 }
@@ -72,6 +81,15 @@ async fn main() -> anyhow::Result<ExitCode> {
     }
     if cli.what == What::Replace || (cli.what == What::All && has_srs()?) {
         tell(Box::pin(replace::run()).await?)?;
+    }
+    if cli.what == What::Startup || (cli.what == What::All && has_srs()?) {
+        tell(Box::pin(startup::run()).await?)?;
+    }
+    if cli.what == What::Backup || (cli.what == What::All && has_srs()?) {
+        tell(Box::pin(backup::run()).await?)?;
+    }
+    if let Some(baseline) = cli.baseline.as_ref().filter(|_| wants(What::Compare)) {
+        tell(Box::pin(compare::run(baseline)).await?)?;
     }
     Ok(if within_bounds || !cli.strict { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -1,7 +1,9 @@
 //! Children under measurement: started without a parent's environment, ended with us, and asked of the kernel what they used.
 
 use anyhow::{Context as _, bail};
+use local::{config::Config, tools};
 use std::{
+    collections::HashMap,
     fs,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
@@ -57,6 +59,21 @@ impl Process {
         pids.map(cpu_seconds).sum()
     }
 
+    /// CPU time in nanoseconds, for intervals in which the 10 ms ticks of [`Self::cpu_seconds`] are too coarse.
+    pub fn thread_times(&self) -> anyhow::Result<ThreadTimes> {
+        let read = |thread: fs::DirEntry| {
+            let nanoseconds =
+                fs::read_to_string(thread.path().join("schedstat")).ok()?.split(' ').next()?.parse().ok()?;
+            Some((thread.path(), Duration::from_nanos(nanoseconds)))
+        };
+        let times: HashMap<_, _> =
+            fs::read_dir(format!("/proc/{}/task", self.child.id()))?.flatten().filter_map(read).collect();
+        if times.values().all(Duration::is_zero) {
+            bail!("this kernel has no scheduler statistics (CONFIG_SCHED_INFO)");
+        }
+        Ok(ThreadTimes(times))
+    }
+
     /// Resident memory in bytes.
     pub fn resident(&self) -> anyhow::Result<u64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.child.id())).context("it is gone")?;
@@ -84,6 +101,20 @@ impl Drop for Process {
     }
 }
 
+/// The CPU time of each thread of a process.
+#[derive(Debug)]
+pub struct ThreadTimes(HashMap<PathBuf, Duration>);
+
+impl ThreadTimes {
+    /// Threads that have exited meanwhile are not counted.
+    pub fn since(&self, earlier: &Self) -> Duration {
+        self.0
+            .iter()
+            .map(|(thread, time)| time.saturating_sub(earlier.0.get(thread).copied().unwrap_or_default()))
+            .sum()
+    }
+}
+
 fn cpu_seconds(pid: u32) -> anyhow::Result<f64> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).context("it is gone")?;
     // The name in parentheses may hold anything; fields are counted behind it, from the third.
@@ -97,13 +128,9 @@ fn children(pid: u32) -> Vec<u32> {
     listed.split_whitespace().filter_map(|child| child.parse().ok()).collect()
 }
 
-/// A program built beside this one.
-pub fn beside(name: &str) -> anyhow::Result<PathBuf> {
-    let path = std::env::current_exe()?.with_file_name(name);
-    if !path.exists() {
-        bail!("{} is missing: bench/run.sh builds it", path.display());
-    }
-    Ok(path)
+/// A program in `KEYSTONE_BIN_DIR`, or else beside this one.
+pub fn beside(name: &'static str) -> anyhow::Result<PathBuf> {
+    Ok(tools::ours(&Config::from_process()?, name)?)
 }
 
 /// A folder that is gone with the value.
@@ -113,9 +140,14 @@ pub struct Scratch(PathBuf);
 impl Scratch {
     /// Makes it.
     pub fn new(name: &str) -> anyhow::Result<Self> {
-        let dir = std::env::temp_dir().join(format!("keystone-bench-{name}-{}", std::process::id()));
+        let dir = std::env::temp_dir().join(format!("keystone-bench-{name}-{}", kit::random::letters(8)));
         fs::create_dir_all(&dir)?;
         Ok(Self(dir))
+    }
+
+    /// Leaves the folder in place.
+    pub fn keep(self) -> PathBuf {
+        std::mem::take(&mut std::mem::ManuallyDrop::new(self).0)
     }
 
     pub fn path(&self) -> &Path {

@@ -4,19 +4,13 @@
 //! were on the node are counted. A stream moves at most once in 10 s, so there is more between two faults.
 
 use crate::{
-    process::Scratch,
+    cluster::{public_stream, until, with_cluster},
     report::{Latencies, Report},
 };
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use futures_util::{StreamExt as _, TryStreamExt as _, future::join_all, stream};
-use local::{
-    api::Api,
-    cluster::Cluster,
-    config::Config,
-    plan::{Options, PortBase},
-    ports::Shape,
-};
-use proto::{StreamId, api::CreateStream, stream::Visibility};
+use local::{api::Api, cluster::Cluster, ports::Shape};
+use proto::StreamId;
 use rustix::process::Signal;
 use std::{
     collections::BTreeMap,
@@ -68,34 +62,15 @@ struct Seen {
 
 /// Measures.
 pub async fn run() -> anyhow::Result<Report> {
-    let dir = Scratch::new("replace")?;
-    let options = Options {
-        shape: SHAPE,
-        ports: PortBase::Free,
-        media: Some(local::config::Media::Srs),
-        data: dir.path().join("data"),
-        rate_limits: false,
-        ..Options::in_repository(&std::env::current_dir()?)
-    };
-    let mut cluster = Cluster::start(options, &Config::from_process()?, &CancellationToken::new()).await?;
-    let measured = Box::pin(measure(&mut cluster)).await;
-    cluster.stop().await;
-    measured
+    with_cluster(SHAPE, measure).await
 }
 
-async fn measure(cluster: &mut Cluster) -> anyhow::Result<Report> {
-    let admin = cluster.admin();
-    let api = Api::new(&admin.api).sign_in(&admin.email, &admin.password).await?;
+async fn measure(cluster: &mut Cluster, api: &Api) -> anyhow::Result<Report> {
     let (origin, local_ip) = (cluster.origin(), Some(cluster.plan().options.host));
     let (mut publishers, mut viewers) = (Vec::new(), Vec::new());
     let clip = Clip::moving(30).await?;
     for number in 0..PUBLISHERS {
-        let body = CreateStream {
-            title: format!("Bench {number}"),
-            visibility: Visibility::Public,
-            ..CreateStream::default()
-        };
-        let made = api.create_stream(&body).await?;
+        let made = public_stream(api).await?;
         let id = made.stream.id;
         let url = format!("{origin}/rtc/v1/whip/{id}");
         let source = if number < WITH_SOUND {
@@ -119,7 +94,7 @@ async fn measure(cluster: &mut Cluster) -> anyhow::Result<Report> {
     for (fault, name, median, most) in Fault::ALL {
         let (mut gaps, mut apart, mut lost) = (Latencies::default(), Latencies::default(), 0_u32);
         for _ in 0..ROUNDS {
-            for seen in Box::pin(strike(cluster, &api, fault, &viewers)).await? {
+            for seen in Box::pin(strike(cluster, api, fault, &viewers)).await? {
                 gaps.add(seen.gap);
                 seen.apart.into_iter().for_each(|by| apart.add(by));
                 lost += u32::from(seen.lost);
@@ -191,12 +166,8 @@ async fn homes(api: &Api, viewers: &[(StreamId, SessionHandle)]) -> anyhow::Resu
 
 /// Waits until every node is up.
 async fn whole(api: &Api) -> anyhow::Result<()> {
-    let deadline = Instant::now() + WITHIN;
-    while !api.nodes().await?.items.iter().all(|node| node.state == "up" && !node.draining) {
-        ensure!(Instant::now() < deadline, "not every media node is up within {WITHIN:?}");
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    Ok(())
+    let all_up = async || Ok(api.nodes().await?.items.iter().all(|node| node.state == "up" && !node.draining));
+    until("every media node is up", all_up).await
 }
 
 /// Looks at a viewer's counters until a while after the fault.

@@ -23,6 +23,14 @@ impl Latencies {
     }
 }
 
+impl FromIterator<Duration> for Latencies {
+    fn from_iter<I: IntoIterator<Item = Duration>>(latencies: I) -> Self {
+        let mut all = Self::default();
+        latencies.into_iter().for_each(|latency| all.add(latency));
+        all
+    }
+}
+
 /// The middle one, the mean of the two in the middle for an even number; 0 without any.
 pub fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();

@@ -20,6 +20,7 @@ pub struct Srs {
     pub upstream: String,
     pub service: String,
     api: u16,
+    rtmp: u16,
 }
 
 impl Srs {
@@ -33,7 +34,7 @@ impl Srs {
             "server_id {NODE};\nlisten 127.0.0.1:{rtmp};\nmax_connections 1000;\ndaemon off;\npid {at}/srs.pid;\nsrs_log_tank console;\n\
              srs_log_level error;\nff_log_dir /dev/null;\nquery_latest_version off;\nhttp_api {{ enabled on; listen 127.0.0.1:{api}; }}\n\
              rtc_server {{ enabled on; listen {rtc}; candidate 127.0.0.1; api_as_candidates off; }}\nstats {{ network 0; }}\n\
-             vhost __defaultVhost__ {{ rtc {{ enabled on; rtmp_to_rtc off; rtc_to_rtmp off; nack on; twcc on; }} }}\n",
+             vhost __defaultVhost__ {{ rtc {{ enabled on; rtmp_to_rtc on; rtc_to_rtmp off; nack on; twcc on; }} }}\n",
             at = dir.display()
         );
         let (path, log) = (dir.join("srs.conf"), dir.join("srs.log"));
@@ -42,8 +43,12 @@ impl Srs {
         let versions = answers(([127, 0, 0, 1], api).into(), "/api/v1/versions", &log).await?;
         let versions: serde_json::Value = serde_json::from_slice(&versions)?;
         let service = versions["service"].as_str().context("SRS does not name its run")?.to_owned();
-        let upstream = format!("http://127.0.0.1:{api}?id={NODE}&http={api}&rtc={rtc}");
-        Ok(Self { process, upstream, service, api })
+        let upstream = format!("http://127.0.0.1:{api}?id={NODE}&http={api}&rtc={rtc}&rtmp=127.0.0.1:{rtmp}");
+        Ok(Self { process, upstream, service, api, rtmp })
+    }
+
+    pub fn rtmp_url(&self, stream: &str) -> String {
+        format!("rtmp://127.0.0.1:{}/live/{stream}", self.rtmp)
     }
 
     /// Where a stream is published (`whip`) or played (`whep`).

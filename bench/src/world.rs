@@ -63,8 +63,12 @@ pub struct World {
 /// What a node has that is not played here.
 enum Beside<'a> {
     Rtmp(SocketAddr),
-    /// All of it; the edge may have one core only.
-    Srs(&'a str, bool),
+    /// All of it. The edge runs `program`, and may have one core only.
+    Srs {
+        upstream: &'a str,
+        program: &'a Path,
+        one_core: bool,
+    },
 }
 
 /// A stream and a token to publish it.
@@ -92,7 +96,15 @@ impl World {
         service: &str,
         one_core: bool,
     ) -> anyhow::Result<(Self, Vec<Published>)> {
-        Self::with(count, Some(service), Some(Beside::Srs(upstream, one_core)), "off".to_owned()).await
+        let node = Beside::Srs { upstream, program: &beside("edge-gateway")?, one_core };
+        Self::with(count, Some(service), Some(node), "off".to_owned()).await
+    }
+
+    /// The given edge-gateway in front of a real SRS, and its one stream, which has the same name every time.
+    pub async fn with_program(program: &Path, upstream: &str, service: &str) -> anyhow::Result<(Self, String)> {
+        let node = Beside::Srs { upstream, program, one_core: false };
+        let (world, mut streams) = Self::with(1, Some(service), Some(node), "off".to_owned()).await?;
+        Ok((world, streams.pop().context("no stream")?.stream))
     }
 
     /// Where a stream is played.
@@ -137,7 +149,7 @@ impl World {
         let upstream = match node_is {
             None => played,
             Some(Beside::Rtmp(at)) => format!("{played}&rtmp={at}"),
-            Some(Beside::Srs(upstream, _)) => upstream.to_owned(),
+            Some(Beside::Srs { upstream, .. }) => upstream.to_owned(),
         };
         let env = [
             ("EDGE_LISTEN", edge.to_string()),
@@ -151,12 +163,13 @@ impl World {
             ("EDGE_RATE_LIMIT", "off".to_owned()),
             ("RUST_LOG", "error".to_owned()),
         ];
-        let (program, log) = (beside("edge-gateway")?, dir.path().join("edge.log"));
+        let log = dir.path().join("edge.log");
         let process = match node_is {
-            Some(Beside::Srs(_, true)) => {
+            Some(Beside::Srs { program, one_core: true, .. }) => {
                 Process::start(Path::new("taskset"), &["-c", "0", &program.display().to_string()], &env, &log)
             }
-            _ => Process::start(&program, &[], &env, &log),
+            Some(Beside::Srs { program, .. }) => Process::start(program, &[], &env, &log),
+            _ => Process::start(&beside("edge-gateway")?, &[], &env, &log),
         }?;
         ready(edge, &log).await?;
         Ok((Self { edge, media, process, node, segments, dir, _redis: redis }, published))

@@ -283,6 +283,9 @@ impl Session {
                     stats.late_ms[1] = late;
                     stats.frames_video += 1;
                     stats.keyframes += u64::from(keyframe);
+                    if keyframe && let Some(tail) = data.data.last_chunk() {
+                        stats.keyframe_tail = *tail;
+                    }
                     stats.bytes = stats.bytes.saturating_add(bytes);
                     stats.first_frame_after.get_or_insert(after);
                 }

@@ -44,6 +44,8 @@ pub struct Stats {
     pub frames_video: u64,
     /// Those of `frames_video` that are IDR pictures.
     pub keyframes: u64,
+    /// The last bytes of a viewer's newest keyframe, which tell encoders apart.
+    pub keyframe_tail: [u8; 4],
     pub frames_audio: u64,
     /// Video frames a viewer got that did not parse; 0 at a publisher.
     pub frames_bad: u64,

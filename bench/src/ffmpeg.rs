@@ -1,0 +1,99 @@
+//! FFmpeg as an RTMP publisher and viewer. Clips are encoded in advance, so that publishing takes little CPU.
+
+use crate::process::Scratch;
+use anyhow::{Context as _, ensure};
+use std::{path::PathBuf, process::Stdio, time::Duration};
+use tokio::{
+    io::{AsyncRead, AsyncReadExt as _, BufReader},
+    process::{Child, ChildStdout, Command},
+};
+
+pub(crate) const KEYFRAME_INTERVAL: Duration = Duration::from_secs(2);
+const FRAME_RATE: u64 = 30;
+const CLIP_SECONDS: u64 = 16;
+const FLV_HEADER_BYTES: usize = 13;
+const VIDEO_TAG: u8 = 9;
+/// How an FLV video tag with an H.264 keyframe begins.
+const AVC_KEYFRAME: [u8; 2] = [0x17, 1];
+
+/// The last bytes of a keyframe, as in [`trials::media::Stats::keyframe_tail`].
+pub(crate) type KeyframeTail = [u8; 4];
+
+/// Sleeps until a uniformly random point of the keyframe interval.
+pub(crate) async fn random_phase() {
+    let share = f64::from(u16::from_be_bytes(kit::random::bytes())) / f64::from(u16::MAX);
+    tokio::time::sleep(KEYFRAME_INTERVAL.mul_f64(share)).await;
+}
+
+/// The process ends with the benchmark, even while it is frozen.
+fn ffmpeg(args: &str) -> Command {
+    let mut command = Command::new("setpriv");
+    command.args("--pdeathsig KILL -- ffmpeg -loglevel fatal -nostdin".split(' ')).args(args.split_whitespace());
+    command.stdin(Stdio::null()).kill_on_drop(true);
+    command
+}
+
+/// H.264 Baseline at 640 × 360 and 1 Mbit/s, with AAC.
+pub(crate) struct Clip(PathBuf);
+
+impl Clip {
+    /// Clips with different seeds have the same settings, but different noise in every frame.
+    pub(crate) async fn encode(dir: &Scratch, seed: u8) -> anyhow::Result<Self> {
+        let (file, gop) = (dir.path().join(format!("{seed}.flv")), FRAME_RATE * KEYFRAME_INTERVAL.as_secs());
+        let mut command = ffmpeg(&format!(
+            "-f lavfi -i testsrc2=s=640x360:r={FRAME_RATE},noise=alls=30:all_seed={seed} -f lavfi -i anoisesrc=c=pink:seed={seed} \
+             -t {CLIP_SECONDS} -c:v libx264 -preset ultrafast -profile:v baseline -g {gop} -b:v 1M -maxrate 1M -bufsize 1M \
+             -c:a aac -aac_coder fast -ac 2"
+        ));
+        ensure!(command.arg(&file).status().await?.success(), "FFmpeg with libx264 is required");
+        Ok(Self(file))
+    }
+
+    /// Publishes in a loop until the child is dropped.
+    pub(crate) fn publish(&self, url: &str) -> anyhow::Result<Child> {
+        Ok(ffmpeg("-re -stream_loop -1 -i").arg(&self.0).args(["-c", "copy", "-f", "flv", url]).spawn()?)
+    }
+
+    pub(crate) async fn keyframes(&self) -> anyhow::Result<Vec<KeyframeTail>> {
+        let (file, mut tails) = (tokio::fs::read(&self.0).await?, Vec::new());
+        let mut tags = file.get(FLV_HEADER_BYTES..).unwrap_or_default();
+        while !tags.is_empty() {
+            tails.extend(read_tag(&mut tags).await?);
+        }
+        Ok(tails)
+    }
+}
+
+pub(crate) struct RtmpViewer {
+    tags: BufReader<ChildStdout>,
+    _child: Child,
+}
+
+impl RtmpViewer {
+    /// With the `data` format, FFmpeg passes each message on at once instead of probing and interleaving.
+    pub(crate) async fn open(url: &str) -> anyhow::Result<Self> {
+        let args = format!(
+            "-nofind_stream_info -f data -raw_packet_size 65536 -i {url} -map 0 -c copy -flush_packets 1 -f data pipe:1"
+        );
+        let mut child = ffmpeg(&args).stdout(Stdio::piped()).spawn()?;
+        let mut tags = BufReader::new(child.stdout.take().context("no pipe from FFmpeg")?);
+        tags.read_exact(&mut [0; FLV_HEADER_BYTES]).await.context("the RTMP viewer was refused")?;
+        Ok(Self { tags, _child: child })
+    }
+
+    /// Reads until one of these keyframes has arrived completely.
+    pub(crate) async fn until(&mut self, keyframes: &[KeyframeTail]) -> std::io::Result<()> {
+        while !read_tag(&mut self.tags).await?.is_some_and(|tail| keyframes.contains(&tail)) {}
+        Ok(())
+    }
+}
+
+/// Reads one FLV tag and the size that follows it. Returns `None` unless it is a keyframe.
+async fn read_tag(tags: &mut (impl AsyncRead + Unpin)) -> std::io::Result<Option<KeyframeTail>> {
+    let mut header = [0; 11];
+    tags.read_exact(&mut header).await?;
+    let mut body = vec![0; u32::from_be_bytes([0, header[1], header[2], header[3]]) as usize];
+    tags.read_exact(&mut body).await?;
+    tags.read_u32().await?;
+    Ok(body.last_chunk().copied().filter(|_| header[0] == VIDEO_TAG && body.starts_with(&AVC_KEYFRAME)))
+}
