@@ -9,10 +9,12 @@
 //! copied more than into the thread's buffer and out of it.
 
 mod caller;
+mod callers;
 mod conn;
 mod drops;
 mod listener;
 mod refusal;
+mod shard;
 mod socket;
 
 pub use drops::{DropMetrics, DropReason};

@@ -2,7 +2,7 @@
 
 use super::{
     drops::DropReason,
-    listener::Shard,
+    shard::Shard,
     socket::{Socket, Train},
 };
 use crate::sessions::Lease;

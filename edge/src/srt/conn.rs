@@ -2,8 +2,9 @@
 
 use super::{
     caller::{Caller, Side, Upstream},
-    listener::Shard,
+    callers::Callers,
     refusal::reason,
+    shard::Shard,
     socket::Socket,
 };
 use crate::{
@@ -39,12 +40,18 @@ const ROUNDS: usize = 4;
 const OF_PASSPHRASES: [u32; 2] = [10, reject::UNSECURE];
 
 /// Serves one caller to its end.
-pub(super) async fn run(shard: &Rc<Shard>, caller: &Rc<Caller>, request: StreamRequest, encrypted: bool) {
+pub(super) async fn run(
+    shard: &Shard,
+    callers: &Callers,
+    caller: &Rc<Caller>,
+    request: StreamRequest,
+    encrypted: bool,
+) {
     let StreamRequest { role, stream, credential, takeover, .. } = request;
     let port = if encrypted { SrtPort::Encrypted } else { SrtPort::Plain };
     let wanted = SessionRequest::new(role, Protocol::Srt, stream, credential, caller.from.ip().to_canonical());
     let wanted = SessionRequest { takeover, srt: Some(port), ..wanted };
-    let mut conn = Conn { shard, caller, port, grant: None, ended: None, stopping: false };
+    let mut conn = Conn { shard, callers, caller, port, grant: None, ended: None, stopping: false };
     let has = |port| shard.broker.cluster.nodes.look(|table| table.has_srt_port(port));
     if has(port) {
         let broker = shard.broker.clone();
@@ -60,7 +67,8 @@ pub(super) async fn run(shard: &Rc<Shard>, caller: &Rc<Caller>, request: StreamR
 }
 
 struct Conn<'a> {
-    shard: &'a Rc<Shard>,
+    shard: &'a Shard,
+    callers: &'a Callers,
     caller: &'a Rc<Caller>,
     /// The kind of port it needs at its node.
     port: SrtPort,
@@ -239,7 +247,7 @@ impl Conn<'_> {
     async fn opened(&mut self) {
         // Over again already: its end, which is the next event, gives the grant back.
         let Some(server) = self.caller.server_socket() else { return };
-        if !self.shard.also_known(self.caller, server) {
+        if !self.callers.alias(self.caller, server) {
             return self.step(Input::End);
         }
         let Some(grant) = self.grant.take() else { return };

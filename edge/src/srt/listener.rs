@@ -3,11 +3,13 @@
 use super::{
     CALLERS_MAX, CALLERS_PER_ADDRESS_MAX,
     caller::{Caller, Side},
+    callers::Callers,
     conn,
     drops::{DropMetrics, DropReason},
+    shard::Shard,
     socket::{Room, Socket, Train},
 };
-use crate::{broker::Broker, metrics::SrtMetrics, replica::Secrets};
+use crate::{broker::Broker, replica::Secrets};
 use kit::{
     permits::{Most, Permits},
     rate::{ClientRates, Rate},
@@ -16,18 +18,17 @@ use proto::wire::srt::{
     Handshake, Packet, StreamIdError, StreamRequest,
     listener::{CookieKeys, Unwanted, Verdict, look},
     reject, rejection,
-    session::{Mono, Output, Session},
+    session::Session,
 };
 use std::{
     cell::RefCell,
-    collections::HashMap,
     io::{self, ErrorKind},
     net::{SocketAddr, UdpSocket},
     rc::Rc,
     sync::Arc,
     thread::JoinHandle,
 };
-use tokio::{runtime::Handle, task::LocalSet, time::Instant};
+use tokio::{runtime::Handle, task::LocalSet};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Threads at most: one carries some hundred thousand datagrams a second.
@@ -60,7 +61,9 @@ impl Listener {
             let work = move || {
                 runtime.block_on(async {
                     match Socket::new(socket) {
-                        Ok(socket) => Rc::new(Shard::new(broker, main, socket, permits, drops, stop)).run().await,
+                        Ok(socket) => {
+                            Rc::new(Dispatcher::new(Shard::new(broker, main, socket, drops, stop), permits)).run().await
+                        }
                         Err(error) => tracing::error!(%error, "an SRT socket cannot be used"),
                     }
                 });
@@ -117,62 +120,23 @@ const COUNTERS: usize = 8_192;
 /// The oldest handshake that carries a stream id.
 const VERSION_MIN: u32 = 5;
 
-pub(super) struct Shard {
-    pub(super) broker: Arc<Broker>,
-    /// Where admission runs: what it opens lives longer than this thread.
-    pub(super) main: Handle,
-    pub(super) socket: Socket,
-    pub(super) metrics: SrtMetrics,
-    pub(super) drops: DropMetrics,
-    pub(super) stop: CancellationToken,
-    /// Room for what nodes send.
-    pub(super) room: RefCell<Room>,
-    /// Used by one step at a time, kept for its memory.
-    pub(super) outputs: RefCell<Vec<Output>>,
-    started: Instant,
+/// The receive loop of one thread.
+struct Dispatcher {
+    shard: Shard,
     permits: Permits,
-    /// By address and by either socket id a datagram of theirs may name.
-    callers: RefCell<HashMap<(SocketAddr, u32), Rc<Caller>>>,
+    callers: Callers,
     answers: RefCell<ClientRates>,
     keys: RefCell<Option<(Arc<Secrets>, Rc<CookieKeys>)>>,
 }
 
-impl Shard {
-    pub(super) fn new(
-        broker: Arc<Broker>,
-        main: Handle,
-        socket: Socket,
-        permits: Permits,
-        drops: DropMetrics,
-        stop: CancellationToken,
-    ) -> Self {
-        Self {
-            metrics: broker.cluster.metrics.srt.clone(),
-            drops,
-            broker,
-            main,
-            socket,
-            stop,
-            room: RefCell::new(Room::new()),
-            outputs: RefCell::default(),
-            started: Instant::now(),
-            permits,
-            callers: RefCell::default(),
-            answers: RefCell::new(ClientRates::new(Rate::per_second(ANSWERS_PER_SECOND, ANSWERS_BURST), COUNTERS)),
-            keys: RefCell::default(),
-        }
-    }
-
-    pub(super) fn now(&self) -> Mono {
-        self.started.elapsed()
-    }
-
-    pub(super) fn instant(&self, at: Mono) -> Instant {
-        self.started + at
+impl Dispatcher {
+    fn new(shard: Shard, permits: Permits) -> Self {
+        let answers = RefCell::new(ClientRates::new(Rate::per_second(ANSWERS_PER_SECOND, ANSWERS_BURST), COUNTERS));
+        Self { shard, permits, callers: Callers::default(), answers, keys: RefCell::default() }
     }
 
     /// Receives until told to stop; returns when the callers' tasks have ended too.
-    pub(super) async fn run(self: Rc<Self>) {
+    async fn run(self: Rc<Self>) {
         let tasks = LocalSet::new();
         let receive = self.clone();
         tasks.run_until(async move { receive.receive().await }).await;
@@ -184,8 +148,8 @@ impl Shard {
         loop {
             tokio::select! {
                 biased;
-                () = self.stop.cancelled() => return,
-                ready = self.socket.readable() => {
+                () = self.shard.stop.cancelled() => return,
+                ready = self.shard.socket.readable() => {
                     if let Err(error) = ready {
                         tracing::error!(%error, "the SRT socket failed: this thread takes no more callers");
                         return;
@@ -193,7 +157,7 @@ impl Shard {
                 }
             }
             for _ in 0..ROUNDS {
-                match self.socket.recv(&mut room) {
+                match self.shard.socket.recv(&mut room) {
                     Ok(count) => room.trains(count).for_each(|train| self.arrive(train)),
                     Err(error) if error.kind() == ErrorKind::WouldBlock => break,
                     // Somebody could not be reached earlier: the kernel tells, and nothing is to be done.
@@ -209,7 +173,7 @@ impl Shard {
         let mut rest = train.bytes;
         while let Some(first) = rest.get(..train.stride.min(rest.len())).filter(|first| !first.is_empty()) {
             let named = named(first);
-            let caller = named.and_then(|id| self.callers.borrow().get(&(train.from, id)).cloned());
+            let caller = named.and_then(|id| self.callers.get(train.from, id));
             let Some(caller) = caller else {
                 self.stranger(train, first);
                 rest = rest.get(first.len()..).unwrap_or_default();
@@ -218,7 +182,7 @@ impl Shard {
             let same = rest.chunks(train.stride).take_while(|datagram| self::named(datagram) == named);
             let length = same.map(<[u8]>::len).sum::<usize>();
             let (own, others) = rest.split_at_checked(length).unwrap_or((rest, &[]));
-            caller.pass(self, Side::Caller, Train { bytes: own, ..train });
+            caller.pass(&self.shard, Side::Caller, Train { bytes: own, ..train });
             rest = others;
         }
     }
@@ -230,18 +194,18 @@ impl Shard {
             let what = if garbage { Unwanted::Garbage } else { Unwanted::NoConnection };
             return self.discard(what);
         }
-        if !self.answers.borrow_mut().take(train.from.ip(), self.now()) {
-            self.drops.count(DropReason::Budget);
-            return self.metrics.shaken("budget");
+        if !self.answers.borrow_mut().take(train.from.ip(), self.shard.now()) {
+            self.shard.drops.count(DropReason::Budget);
+            return self.shard.metrics.shaken("budget");
         }
         let Some(keys) = self.keys() else {
-            self.drops.count(DropReason::Handshake);
-            return self.metrics.shaken("no_secret");
+            self.shard.drops.count(DropReason::Handshake);
+            return self.shard.metrics.shaken("no_secret");
         };
         match look(&keys, train.from, kit::clock::unix(), datagram) {
             Verdict::Reply(reply) => {
                 self.reply(train, &reply);
-                self.metrics.shaken("induction");
+                self.shard.metrics.shaken("induction");
             }
             Verdict::Caller(conclusion) => self.caller(train, datagram, &conclusion),
             Verdict::Drop(why) => self.discard(why),
@@ -249,8 +213,8 @@ impl Shard {
     }
 
     fn discard(&self, why: Unwanted) {
-        self.metrics.shaken(why.as_str());
-        self.drops.count(match why {
+        self.shard.metrics.shaken(why.as_str());
+        self.shard.drops.count(match why {
             Unwanted::Garbage => DropReason::Malformed,
             Unwanted::NoConnection => DropReason::UnknownSource,
             Unwanted::Step | Unwanted::Cookie => DropReason::Handshake,
@@ -262,55 +226,36 @@ impl Shard {
         let (request, encrypted) = match asked(conclusion) {
             Ok(asked) => asked,
             Err(reason) => {
-                self.metrics.shaken("refused");
+                self.shard.metrics.shaken("refused");
                 return self.reply(train, &rejection(conclusion, reason));
             }
         };
         let Ok(permit) = self.permits.acquire(Some(train.from.ip())) else {
-            self.metrics.shaken("no_room");
+            self.shard.metrics.shaken("no_room");
             return self.reply(train, &rejection(conclusion, reject::NO_ROOM));
         };
-        let Ok(session) = Session::new(self.now(), datagram, request.role) else { return };
+        let Ok(session) = Session::new(self.shard.now(), datagram, request.role) else { return };
         let caller = Rc::new(Caller::new(train.from, train.local, session));
-        self.callers.borrow_mut().insert((train.from, conclusion.socket), caller.clone());
-        let shard = self.clone();
+        self.callers.insert(&caller);
+        let this = self.clone();
         tokio::task::spawn_local(async move {
+            let Self { shard, callers, .. } = &*this;
             shard.metrics.callers.inc();
-            conn::run(&shard, &caller, request, encrypted).await;
-            shard.forget(&caller);
+            conn::run(shard, callers, &caller, request, encrypted).await;
+            callers.remove(&caller);
             shard.metrics.callers.dec();
             drop(permit);
         });
     }
 
-    /// The caller's datagrams name the node's socket from now on. False if another caller at its address has one of that id: ids are drawn from
-    /// 2³², so that is no accident to plan for, and the later one gives way.
-    pub(super) fn also_known(&self, caller: &Rc<Caller>, server: u32) -> bool {
-        let mut callers = self.callers.borrow_mut();
-        let entry = callers.entry((caller.from, server)).or_insert_with(|| caller.clone());
-        let ours = Rc::ptr_eq(entry, caller);
-        if ours {
-            caller.server.set(Some(server));
-        }
-        ours
-    }
-
-    fn forget(&self, caller: &Caller) {
-        let mut callers = self.callers.borrow_mut();
-        callers.remove(&(caller.from, caller.socket()));
-        if let Some(server) = caller.server.get() {
-            callers.remove(&(caller.from, server));
-        }
-    }
-
     fn reply(&self, train: Train<'_>, bytes: &[u8]) {
-        let sent = self.socket.send(train.from, train.local, bytes, bytes.len());
-        self.metrics.to_caller.passed(1, sent.lost);
+        let sent = self.shard.socket.send(train.from, train.local, bytes, bytes.len());
+        self.shard.metrics.to_caller.passed(1, sent.lost);
     }
 
     /// The keys of cookies; derived anew when the cluster's secret is another one.
     fn keys(&self) -> Option<Rc<CookieKeys>> {
-        let secrets = self.broker.cluster.replica.secrets()?;
+        let secrets = self.shard.broker.cluster.replica.secrets()?;
         let mut known = self.keys.borrow_mut();
         if let Some((of, keys)) = &*known
             && Arc::ptr_eq(of, &secrets)
