@@ -186,6 +186,7 @@ impl App {
 async fn ports(config: &Config) -> anyhow::Result<Ports> {
     let operator = |setting: &'static str| move |why: String| anyhow::anyhow!("{setting}: {why}");
     let pg = Pg::new(&config.database_url, config.pool_size.get()).map_err(operator("DATABASE_URL"))?;
+    let pg = pg.with_reconnect_window(config.reconnect_window);
     let kv = Redis::connect(&config.redis).await.map_err(operator("REDIS_URL"))?;
     let id = ControlId::parse(&format!("c-{}", kit::random::letters(10)))?;
     let metrics = Metrics::default();

@@ -11,12 +11,13 @@ use kit::{
     otlp::Otlp,
     telemetry::LogFormat,
 };
-use proto::{NodeId, api::Quotas};
+use proto::{NodeId, api::Quotas, internal::RECONNECT_WINDOW_DEFAULT};
 use secrecy::{ExposeSecret as _, SecretString};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::{Ipv4Addr, SocketAddr},
     num::{NonZeroU32, NonZeroUsize},
+    time::Duration,
 };
 use url::Url;
 
@@ -78,6 +79,8 @@ pub struct Config {
     pub nodes_cidr: Networks,
     /// Private networks that webhooks may be sent to. `WEBHOOK_NETWORKS` (CIDR list), default none.
     pub webhook_networks: Networks,
+    /// How long a broadcast waits for a lost encoder. `RECONNECT_WINDOW_SECONDS`, default 20.
+    pub reconnect_window: Duration,
     /// After how many days recordings are deleted. `RECORDING_DAYS`, default never.
     pub recording_days: Option<NonZeroU32>,
     /// For how many days it is kept who watched. `VIEW_DAYS`, default 30; `0` keeps nothing.
@@ -143,6 +146,9 @@ impl Config {
             webhook_networks: env.or("WEBHOOK_NETWORKS", Networks::default()),
             oidc: oidc::read(&mut env),
             quotas: quotas(&mut env),
+            reconnect_window: env
+                .read("RECONNECT_WINDOW_SECONDS", reconnect_window)
+                .unwrap_or(RECONNECT_WINDOW_DEFAULT),
             recording_days: env.read("RECORDING_DAYS", days),
             view_days: env.read("VIEW_DAYS", count).unwrap_or(30).min(DAYS_MAX.get()),
             audit_days: env.read("AUDIT_DAYS", days).map(NonZeroU32::get),
@@ -199,6 +205,12 @@ fn positive(raw: &str) -> Result<NonZeroUsize, String> {
 fn days(raw: &str) -> Result<NonZeroU32, String> {
     let days = raw.trim().parse::<NonZeroU32>().map(|days| days.min(DAYS_MAX));
     days.map_err(|_| "must be a number of days, 1 or more, like 30; leave it unset for the default".to_owned())
+}
+
+fn reconnect_window(raw: &str) -> Result<Duration, String> {
+    const SECONDS_MAX: u64 = 300;
+    let seconds = raw.trim().parse().ok().filter(|seconds| *seconds <= SECONDS_MAX);
+    seconds.map(Duration::from_secs).ok_or_else(|| format!("must be a number of seconds from 0 to {SECONDS_MAX}"))
 }
 
 fn either(raw: &str, yes: &str, no: &str) -> Result<bool, String> {

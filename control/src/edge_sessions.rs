@@ -3,12 +3,13 @@
 use crate::{
     ports::Ports,
     sessions::{Known, Opened, SessionTable},
-    store::pg::{Pg, broadcasts},
+    store::pg::Pg,
 };
 use cluster::{
     claims::{
         Claims, SessionSelector,
         ports::{ClaimStore as _, StoreResult},
+        records::Target,
     },
     connection::ConnectionId,
     sessions::viewer,
@@ -62,16 +63,7 @@ impl EdgeSessions {
                 Outcome::Elsewhere => answer.elsewhere.push(id),
             }
         }
-        let ends = closed.into_iter().map(|ended| async move {
-        // A publisher's claim and its connection to the node end with it.
-        let publishes = self.sessions.find(ended.id).is_some_and(|known| known.session.role == Role::Publish);
-        if publishes && let Err(error) = self.end_publisher(ended).await {
-            tracing::warn!(%error, session = %ended.id, "a publisher's session cannot be ended yet; the reconciliation does it");
-        } else if !publishes {
-            self.sessions.close(ended.id, ended.reason, ended.traffic).await;
-        }
-    });
-        stream::iter(ends).buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
+        stream::iter(closed).for_each_concurrent(AT_ONCE, |ended| self.close(ended)).await;
         for id in alive {
             match self.sessions.find(id).map(|known| known.session) {
                 Some(Session { closed_at: None, .. }) => self.sessions.confirm(id),
@@ -84,9 +76,24 @@ impl EdgeSessions {
         answer
     }
 
+    async fn close(&self, ended: EndedSession) {
+        let result = match self.sessions.get(ended.id).await.map(|known| known.session.role) {
+            Some(Role::Publish) => self.end_publisher(ended).await,
+            Some(Role::Play) => {
+                self.sessions.close(ended.id, ended.reason, ended.traffic).await;
+                return;
+            }
+            // A standby encoder is not in the session table.
+            None => self.claims.end_standby(Target::Session(ended.id)).await,
+        };
+        if let Err(error) = result {
+            tracing::warn!(%error, session = %ended.id, "failed to end a session; leaving it to reconciliation");
+        }
+    }
+
     /// Why is for its broadcast alone: a stream that "moved" would have its viewers disconnected.
     async fn end_publisher(&self, ended: EndedSession) -> StoreResult<()> {
-        broadcasts::ending(&self.pg, ended.id, ended.reason).await?;
+        self.claims.record_end_reason(ended.id, ended.reason).await?;
         self.claims.end_sessions(&SessionSelector::Session(ended.id), EndReason::ClientLeft).await.map(drop)
     }
 

@@ -118,6 +118,8 @@ kit::problems! {
         /// No such session, or not one the caller may know of; also one that ended more than 10 minutes ago.
         #[error("there is no such session")]
         SessionNotFound = NOT_FOUND "session-not-found" "Session not found",
+        #[error("another request is ending this session, or has ended it")]
+        SessionEnding = CONFLICT "session-ending" "Session ending",
         #[error("this API key needs the scope {scope}")]
         ScopeMissing { scope: &'static str } = FORBIDDEN "scope-missing" "Scope missing",
         #[error("there is no such API key")]

@@ -22,6 +22,7 @@ pub mod page;
 pub mod pictures;
 pub mod preview;
 pub mod public;
+pub mod publishers;
 pub mod query;
 pub mod quotas;
 pub mod recordings;

@@ -90,6 +90,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
         tasks.spawn(name, repeat(Arc::clone(jobs), tasks.token(), name, period, turn));
     };
     every(1_000, "expire", |jobs| Box::pin(expire(&jobs.ports)));
+    every(1_000, "reconnects", |jobs| Box::pin(jobs.claims.expire_windows().err_into()));
     every(1_000, "nodes", |jobs| Box::pin(jobs.presence.run_once()));
     every(1_000, "drain", |jobs| Box::pin(jobs.drains.run_once()));
     every(5_000, "reconcile", |jobs| Box::pin(jobs.reconciler.compare_all()));

@@ -79,9 +79,21 @@ impl Announcer for Ports {
         self.cache.write("placement", vec![write, event(&live)]).await;
     }
 
-    async fn stream_ended(&self, stream: &StreamId, epoch: u64, owner: Option<UserId>, reason: EndReason) {
-        let ended = Event::StreamEnded { stream: stream.clone(), epoch, owner, reason, reconnect_ms: 0 };
+    async fn stream_ended(
+        &self,
+        stream: &StreamId,
+        epoch: u64,
+        owner: Option<UserId>,
+        reason: EndReason,
+        reconnect_ms: u32,
+    ) {
+        let ended = Event::StreamEnded { stream: stream.clone(), epoch, owner, reason, reconnect_ms };
         self.cache.write("placement", vec![cache::unplace(stream, epoch), event(&ended)]).await;
+    }
+
+    async fn encoders_changed(&self, stream: &StreamId, owner: UserId) {
+        let changed = Event::StreamChanged { stream: stream.clone(), owner: Some(owner), deleted: false };
+        self.cache.write("stream", vec![event(&changed)]).await;
     }
 }
 

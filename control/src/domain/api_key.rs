@@ -28,7 +28,7 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
     let (resource, part) = (parts.next()?, parts.nth(1).unwrap_or_default());
     match (resource, part) {
         ("streams", "tokens") => Some((Scope::TokensRead, Scope::TokensWrite)),
-        ("streams", "sessions" | "views" | "views.csv") | ("sessions", _) => {
+        ("streams", "sessions" | "end" | "views" | "views.csv") | ("sessions", _) => {
             Some((Scope::SessionsRead, Scope::SessionsWrite))
         }
         ("streams" | "streamers" | "pictures" | "broadcasts" | "history", _) => {

@@ -15,7 +15,7 @@ use crate::{
     sessions::SessionTable,
     store::{
         cache::{self, Cache},
-        pg::{Pg, broadcasts, claims},
+        pg::{Pg, claims},
     },
     streams::Streams,
 };
@@ -33,8 +33,8 @@ use proto::{
     NodeId, SessionId, StreamId,
     fleet::{KeyCache, StreamCache},
     internal::{
-        Credential, EndedSession, PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest, RouteAnswer,
-        SESSIONS_BATCH_MAX, SessionAnswer, SessionsAnswer, SessionsRequest, VerifyKeyRequest,
+        Credential, PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest, RouteAnswer, SESSIONS_BATCH_MAX,
+        SessionAnswer, SessionsAnswer, SessionsRequest, VerifyKeyRequest,
     },
     journal::{BATCH_MAX, JournalRequest},
     node::{LookRequest, NodeReport},
@@ -158,12 +158,6 @@ pub async fn tell(
         return Err(ApiError::bad_request(format!("a list may have at most {SESSIONS_BATCH_MAX} sessions")));
     }
     Ok(web::Json(edge_sessions.report(asked).await))
-}
-
-/// `POST /internal/v1/sessions:ending`: why a publisher's session is about to end. 204.
-pub async fn ending(_: Edge, body: Json<EndedSession>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
-    broadcasts::ending(&pg, body.value.id, body.value.reason).await?;
-    Ok(HttpResponse::NoContent().finish())
 }
 
 /// Most bytes of one request: [`BATCH_MAX`] hooks, which SRS sends with less than 4 KiB each.

@@ -43,7 +43,7 @@ pub struct ProblemBody {
         http::account::new_totp, http::account::enable_totp, http::account::disable_totp,
         http::account::sign_ins, http::account::end_sign_in, http::account::end_other_sign_ins,
         http::streams::list, http::streams::create, http::streams::get, http::streams::update, http::streams::delete,
-        http::streams::rotate_key, http::streams::ingest, http::streams::playback,
+        http::streams::rotate_key, http::streams::ingest, http::streams::playback, http::publishers::end_broadcast,
         http::api_keys::list, http::api_keys::create, http::api_keys::revoke,
         http::recordings::list, http::recordings::start, http::recordings::stop, http::recordings::get, http::recordings::update,
         http::recordings::delete, http::recordings::storage,

@@ -11,7 +11,7 @@ use crate::{
     error::ApiError,
     ports::Ports,
     sessions::{Filter, Known, SessionTable, traffic},
-    store::pg::{Pg, audit, broadcasts, streams},
+    store::pg::{Pg, audit, broadcasts, claims::standby_stream, streams},
 };
 use actix_web::{
     HttpResponse,
@@ -25,6 +25,7 @@ use proto::{
     session::{EndReason, Role},
 };
 use serde::Deserialize;
+use serde_json::json;
 
 /// Streams of one owner that are looked through for their sessions: more than one may have.
 const STREAMS_MAX: i64 = 2_000;
@@ -145,11 +146,18 @@ pub async fn kick(
     claims: Data<Claims<Ports>>,
     sessions: Data<SessionTable>,
 ) -> Result<HttpResponse, ApiError> {
-    let known = seen(&user, &sessions, &path).await?;
-    let session = &known.session;
-    claims.end_sessions(&SessionSelector::Session(session.id), EndReason::Kicked).await?;
-    broadcasts::kicked(&pg, session.id).await?;
-    let detail = serde_json::json!({ "stream": session.stream, "role": session.role, "node": session.node });
-    audit::log(&**pg, &user.by, "session.kick", ("session", session.id), detail).await?;
+    let id = SessionId::parse(&path).map_err(|_| ApiError::SessionNotFound)?;
+    let (owner, detail) = if let Some(Known { session, owner, .. }) = sessions.get(id).await {
+        (owner, json!({ "stream": session.stream, "role": session.role, "node": session.node }))
+    } else {
+        let (stream, owner) = standby_stream(&pg, id).await?.ok_or(ApiError::SessionNotFound)?;
+        (Some(owner), json!({ "stream": stream, "role": Role::Publish }))
+    };
+    if !may(owner, user.identity.who()) {
+        return Err(ApiError::SessionNotFound);
+    }
+    claims.end_sessions(&SessionSelector::Session(id), EndReason::Kicked).await?;
+    broadcasts::kicked(&pg, id).await?;
+    audit::log(&**pg, &user.by, "session.kick", ("session", id), detail).await?;
     Ok(HttpResponse::NoContent().finish())
 }

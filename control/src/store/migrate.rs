@@ -36,6 +36,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V29__quotas", include_str!("../../migrations/0029_quotas.sql")),
     ("V30__webhook_pause", include_str!("../../migrations/0030_webhook_pause.sql")),
     ("V31__retention_statistics", include_str!("../../migrations/0031_retention_statistics.sql")),
+    ("V32__reconnects", include_str!("../../migrations/0032_reconnects.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -123,11 +123,16 @@ fn gave_way(error: &StoreError) -> bool {
 
 /// A pool of connections; clones share it.
 #[derive(Clone)]
-pub struct Pg(Pool, kit::pg::Tls);
+pub struct Pg {
+    pool: Pool,
+    tls: kit::pg::Tls,
+    /// The reconnect window that claim statements open when a publisher ends.
+    reconnect_ms: u32,
+}
 
 impl std::fmt::Debug for Pg {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Pg({:?})", self.0.status())
+        write!(f, "Pg({:?})", self.pool.status())
     }
 }
 
@@ -142,21 +147,25 @@ impl Pg {
             .runtime(Runtime::Tokio1)
             .timeouts(Timeouts { wait: Some(WAIT_MAX), create: Some(kit::pg::CONNECT_MAX), recycle: Some(WAIT_MAX) })
             .build();
-        pool.map(|pool| Self(pool, tls)).map_err(|error| error.to_string())
+        pool.map(|pool| Self { pool, tls, reconnect_ms: 0 }).map_err(|error| error.to_string())
+    }
+
+    pub fn with_reconnect_window(self, window: Duration) -> Self {
+        Self { reconnect_ms: u32::try_from(window.as_millis()).unwrap_or(u32::MAX), ..self }
     }
 
     pub async fn get(&self) -> StoreResult<Object> {
         let in_use = |error: &PoolError| matches!(error, PoolError::Timeout(TimeoutType::Wait));
         let failed =
             |error| if in_use(&error) { StoreError::Busy(error.into()) } else { StoreError::Unavailable(error.into()) };
-        self.0.get().await.map_err(|error| match kit::pg::certificate_advice(&error) {
+        self.pool.get().await.map_err(|error| match kit::pg::certificate_advice(&error) {
             Some(advice) => StoreError::Unavailable(advice.into()),
             None => failed(error),
         })
     }
 
     async fn connection(&self) -> StoreResult<Connection> {
-        Ok(Connection::new(self.get().await?, self.1.clone()))
+        Ok(Connection::new(self.get().await?, self.tls.clone()))
     }
 
     pub async fn begin(&self) -> StoreResult<Transaction> {
@@ -188,7 +197,7 @@ impl Pg {
 
     /// Connections in use and in all, for the metrics.
     pub fn in_use(&self) -> (usize, usize) {
-        let status = self.0.status();
+        let status = self.pool.status();
         (status.size.saturating_sub(status.available), status.size)
     }
 }

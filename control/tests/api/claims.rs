@@ -170,6 +170,7 @@ async fn a_publisher_that_comes_back_replaces_its_own_session_at_once() {
     assert_eq!((&got["epoch"], node.kicked()), (&json!(2), vec!["c1".to_owned()]));
     edge.post(control, "/internal/v1/claims", &naming(old.session)).await.is_problem(409, "stream-busy");
     let ended = control.get(&format!("/v1/sessions/{}", old.session), Some(&scene.owner)).await.is(200).body;
+    scene.expire_window().await;
     let broadcasts = control.get(&scene.path("/broadcasts"), Some(&scene.owner)).await.is(200).body;
     let reasons = (&ended["reason"], &broadcasts["items"][0]["reason"]);
     assert_eq!(reasons, (&json!("client_left"), &json!("connection_lost")), "nobody took it from them");

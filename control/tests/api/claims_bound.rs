@@ -47,6 +47,7 @@ async fn reserve(pg: &Pg, stream: &StreamId, first: usize, limit: Option<u32>) -
             credential: &Credential::Open,
             ip: None,
             edge: None,
+            backup: false,
         };
         if pg.reserve(&publisher, None, Some(&room(number, limit))).await.unwrap().is_some() {
             return Some(number);

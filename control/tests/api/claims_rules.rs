@@ -67,6 +67,7 @@ impl Run<'_> {
             credential: &credential,
             ip: None,
             edge: None,
+            backup: false,
         };
         let replaces = self.sessions.get(usize::try_from(self.dice.roll(4)).unwrap()).copied();
         let ask = Ask { session, credential: credential.clone(), takeover: self.dice.roll(2) == 0, replaces };

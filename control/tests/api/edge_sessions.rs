@@ -18,7 +18,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 /// An HLS viewer of the scene's stream, as the edge tells it.
-fn viewer(scene: &Scene, id: SessionId) -> Value {
+pub(crate) fn viewer(scene: &Scene, id: SessionId) -> Value {
     json!({ "id": id, "stream": scene.stream, "protocol": "hls", "node": "n1", "service": "run1", "epoch": 1, "client": "198.51.100.9",
             "credential": { "by": "open" }, "opened_ms": kit::clock::unix_ms() })
 }

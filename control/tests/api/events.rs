@@ -35,7 +35,7 @@ impl Events {
     }
 
     /// Reads until a line holds `wanted`; gives back all that came until then.
-    async fn until(&mut self, wanted: &str) -> String {
+    pub(crate) async fn until(&mut self, wanted: &str) -> String {
         let read = async {
             while !self.text.contains(wanted) {
                 let chunk = self.response.chunk().await.unwrap().expect("the stream goes on");

@@ -57,10 +57,11 @@ async fn a_broadcast_whose_publisher_was_lost_says_so() {
             node.hook(control, &node.unpublish(&scene.stream, client)).await;
         }
         let lost = json!({ "id": admitted.session, "reason": "connection_lost" });
-        edge.post(control, "/internal/v1/sessions:ending", &lost).await.is(204);
+        edge.post(control, "/internal/v1/sessions:ending", &lost).await.is(if hook_first { 409 } else { 204 });
         if !hook_first {
             node.hook(control, &node.unpublish(&scene.stream, client)).await;
         }
+        scene.expire_window().await;
         assert_eq!(reason().await, "connection_lost", "hook first: {hook_first}");
     }
     // Whoever was told to go is not lost.
@@ -69,7 +70,7 @@ async fn a_broadcast_whose_publisher_was_lost_says_so() {
     assert_eq!(node.hook(control, &node.publish(&admitted, "c3")).await, 0);
     control.delete(&format!("/v1/sessions/{}", admitted.session), Some(&scene.owner)).await.is(204);
     let lost = json!({ "id": admitted.session, "reason": "connection_lost" });
-    edge.post(control, "/internal/v1/sessions:ending", &lost).await.is(204);
+    edge.post(control, "/internal/v1/sessions:ending", &lost).await.is(409);
     assert_eq!(reason().await, "kicked");
     scene.stop().await;
 }

@@ -45,6 +45,7 @@ mod pictures;
 mod previews;
 mod private;
 mod profile;
+mod reconnect;
 mod recordings;
 mod route;
 mod secrets;

@@ -49,8 +49,7 @@ impl Scene {
 
     async fn ends(&self, client: &str) {
         self.node.hook(self.control(), &self.node.unpublish(&self.stream, client)).await;
-        // As if it had ended a while ago.
-        self.test.database.run("UPDATE broadcasts SET ended_at = ended_at - interval '1 minute'").await;
+        self.expire_window().await;
         self.test.database.run("UPDATE recordings SET started_at = started_at - interval '2 minutes'").await;
     }
 }

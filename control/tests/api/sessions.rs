@@ -97,6 +97,7 @@ async fn a_kick_right_after_a_publisher_was_lost_counts() {
     assert_eq!(node.hook(control, &node.unpublish(&scene.stream, "c1")).await, 0);
     let last = async || control.get(&scene.path("/broadcasts"), owner).await.is(200).body["items"][0].clone();
     assert_eq!(last().await["session"], admitted.session.to_string());
+    scene.expire_window().await;
     assert_eq!(last().await["reason"], "reconciled");
     control.delete(&format!("/v1/sessions/{}", admitted.session), owner).await.is(204);
     assert_eq!(last().await["reason"], "kicked");

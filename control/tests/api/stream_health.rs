@@ -35,6 +35,7 @@ async fn health_belongs_to_the_current_broadcast() {
 
     scene.node.hook(scene.control(), &scene.node.unpublish(&first.stream, "first")).await;
     assert_eq!(health(&scene).await["status"], "offline");
+    scene.expire_window().await;
     assert_eq!(as_viewer(&scene).await["ended"]["reason"], "reconciled");
 
     scene.live("second").await;

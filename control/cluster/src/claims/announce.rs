@@ -5,11 +5,11 @@
 
 use super::{
     ports::{Ports, StoreResult},
-    records::{Ended, Which},
+    records::{Ended, Target, Which},
     service::{Accepted, Claims, Eviction, StreamEnd},
 };
 use crate::{
-    claims::ports::{ClaimStore as _, KickQueue as _},
+    claims::ports::{ClaimStore as _, EncoderStore as _, KickQueue as _},
     connection::ConnectionId,
 };
 use futures_util::{StreamExt as _, future::join, stream};
@@ -47,7 +47,7 @@ impl<P: Ports> Claims<P> {
         if ended.live {
             let Ended { stream, session, epoch, owner, .. } = ended;
             let end = StreamEnd { stream: stream.clone(), session: *session, epoch: *epoch, owner: Some(*owner) };
-            self.announce_stream_end(&end, reason).await;
+            self.announce_unpublished(&end, reason, ended.reconnect_ms).await;
         }
     }
 
@@ -56,12 +56,16 @@ impl<P: Ports> Claims<P> {
         stream::iter(all).for_each_concurrent(AT_ONCE, |claim| self.announce_end(claim, reason)).await;
     }
 
-    /// The same for a publisher that the claim store may not know of.
+    /// The same for a publisher that the claim store may not know of. Its encoder may have been lost, so the outputs wait.
     pub async fn announce_stream_end(&self, end: &StreamEnd, reason: EndReason) {
+        self.announce_unpublished(end, reason, self.ports.store().reconnect_ms()).await;
+    }
+
+    async fn announce_unpublished(&self, end: &StreamEnd, reason: EndReason, reconnect_ms: u32) {
         let StreamEnd { stream, session, epoch, owner } = end;
-        let ended = self.ports.stream_ended(stream, *epoch, *owner, reason);
+        let ended = self.ports.stream_ended(stream, *epoch, *owner, reason, reconnect_ms);
         join(ended, self.ports.close_session(*session, reason)).await;
-        tracing::info!(%stream, epoch, %session, ?reason, "stream has ended");
+        tracing::info!(%stream, epoch, %session, ?reason, reconnect_ms, "stream has ended");
     }
 
     /// Frees claims and announces their ends. How many.
@@ -125,25 +129,36 @@ pub enum SessionSelector {
     Session(SessionId),
     /// A stream's publisher and viewers: it was deleted.
     Stream(StreamId),
+    /// A stream's active and standby encoders.
+    Encoders(StreamId),
     /// Those a key or token let in: it was revoked.
     Credential(StreamId, Credential),
     /// Viewers whom no token is known to have let in: their stream became private. Edges refuse viewers by HLS at their next request.
     Visibility(StreamId),
 }
 
+impl SessionSelector {
+    const fn encoders(&self) -> Option<Target<'_>> {
+        match self {
+            Self::Session(id) => Some(Target::Session(*id)),
+            Self::Stream(stream) | Self::Encoders(stream) => Some(Target::Stream(stream)),
+            Self::Credential(stream, credential) => Some(Target::Credential(stream, credential)),
+            Self::Visibility(_) => None,
+        }
+    }
+}
+
 impl<P: Ports> Claims<P> {
     /// Frees claims, queues the kicks, closes the sessions, announces all of it, and has the kicks carried out. How many sessions ended.
-    /// Fails if the kicks could not be queued; then nothing was ended.
+    /// A kick or revocation also closes the reconnect window. After a failure it can be called again.
     pub async fn end_sessions(&self, which: &SessionSelector, reason: EndReason) -> StoreResult<usize> {
         let viewers = self.viewers_of(which).await;
-        let publishers: Vec<Ended> = match which {
-            SessionSelector::Session(id) => self.ports.store().end(Which::Session(*id), reason).await?,
-            SessionSelector::Stream(stream) => self.ports.store().end(Which::Stream(stream), reason).await?,
-            SessionSelector::Credential(_, credential) => {
-                self.ports.store().end(Which::Credential(credential), reason).await?
-            }
-            SessionSelector::Visibility(_) => Vec::new(),
-        };
+        let mut publishers = Vec::new();
+        if let Some(target) = which.encoders() {
+            // The standby goes first, or it would take over.
+            self.end_standby(target).await?;
+            publishers = self.ports.store().end(target.into(), reason).await?;
+        }
         // Those that only an edge knows end by the event.
         let at_nodes = viewers.iter().map(|known| &known.session).filter(|session| !session.is_edge_only());
         let clients: Vec<ConnectionId> = at_nodes.map(ConnectionId::of).collect();
@@ -157,6 +172,9 @@ impl<P: Ports> Claims<P> {
         if count > 0 {
             self.kicks.pending(count);
         }
+        if let Some(target) = which.encoders().filter(|_| reason.is_final()) {
+            self.cancel_window(target, reason).await?;
+        }
         Ok(count)
     }
 
@@ -167,6 +185,7 @@ impl<P: Ports> Claims<P> {
                 self.ports.session(*id).await.into_iter().filter(open).collect()
             }
             SessionSelector::Stream(stream) => self.ports.viewers(stream),
+            SessionSelector::Encoders(_) => Vec::new(),
             SessionSelector::Credential(stream, credential) => {
                 let mut found = self.ports.viewers(stream);
                 found.retain(|known| known.credential.as_ref() == Some(credential));

@@ -4,7 +4,7 @@ use super::{
     homes::stays,
     placement::Room,
     ports::{NodeError, Ports, StoreError, StoreResult},
-    records::{Asked, Ended, Fence, Held, Left, Publish, Publisher, Taken, Which},
+    records::{Asked, Ended, Evicted, Fence, Held, Left, Publish, Publisher, Taken, Which},
     rules::{Ask, Holder, RETRY_AFTER_SECONDS, Verdict, ask, judge},
     service::{Accepted, Claims, Eviction},
 };
@@ -78,7 +78,9 @@ impl<P: Ports> Claims<P> {
                     self.wait_for_former(&asked, &taken).await;
                 }
                 let evicted = match (asked.evicted, &asked.before, fence) {
-                    (true, Some(old), Some(fence)) => Some(self.evict(old, owner, fence.reason).await),
+                    (Some(evicted), Some(old), Some(fence)) => {
+                        Some(self.evict(old, evicted, owner, fence.reason).await)
+                    }
                     _ => None,
                 };
                 return Ok(Claimed::Granted { taken, owner, now_ms, evicted });
@@ -89,7 +91,7 @@ impl<P: Ports> Claims<P> {
             let epoch = asked.claim.as_ref().map_or(0, |claim| claim.epoch);
             // What was seen of one holder says nothing of the next.
             let holder = seen.filter(|(of, _)| *of == epoch).map_or(Holder::Unseen, |(_, holder)| holder);
-            match ask(asked.claim.as_ref(), now_ms, &wanted, holder) {
+            match ask(asked.claim.as_ref(), now_ms, &wanted, asked.status.holder().unwrap_or(holder)) {
                 // The statement saw the row change under it: the next one sees what it became.
                 Verdict::Granted { .. } => {}
                 Verdict::TakeOver { from } => {
@@ -125,9 +127,13 @@ impl<P: Ports> Claims<P> {
         Claimed::Busy { retry_after }
     }
 
-    pub(super) async fn evict(&self, old: &Held, owner: UserId, reason: EndReason) -> Eviction {
+    pub(super) async fn evict(&self, old: &Held, evicted: Evicted, owner: UserId, reason: EndReason) -> Eviction {
         // SRS gives the name to the next publisher only when the old one is gone.
-        self.kicks.kick_now(&old.from).await;
+        if evicted.owns_kick {
+            self.kicks.kick_now(&old.from).await;
+        } else if self.ports.state(&old.from.node) != Some(NodeState::Down) {
+            self.kicks.wait_gone(&old.from).await;
+        }
         self.ports.count_claims("taken_over", 1);
         let claim = Ended {
             stream: old.stream.clone(),
@@ -138,6 +144,7 @@ impl<P: Ports> Claims<P> {
             service: old.from.service.clone(),
             client: Some(old.from.client.clone()),
             owner,
+            reconnect_ms: evicted.reconnect_ms,
         };
         Eviction { claim, reason }
     }
@@ -221,11 +228,11 @@ impl<P: Ports> Claims<P> {
     async fn replayed(&self, it: &Publish<'_>, asked: Asked) -> bool {
         let (Some(owner), Some(taken)) = (asked.owner, asked.taken) else { return false };
         let mut evicted: Option<Eviction> = None;
-        if let Some(old) = asked.before.as_ref().filter(|_| asked.evicted) {
+        if let Some((old, result)) = asked.before.as_ref().zip(asked.evicted) {
             self.ports.count_claims("conflict", 1);
-            evicted = Some(self.evict(old, owner, EndReason::TakenOver).await);
+            evicted = Some(self.evict(old, result, owner, EndReason::TakenOver).await);
         }
-        let moved = asked.before.filter(|old| !asked.evicted && old.session == it.session);
+        let moved = asked.before.is_some_and(|old| asked.evicted.is_none() && old.session == it.session);
         let claim = Held {
             stream: it.stream.clone(),
             epoch: taken.epoch,
@@ -235,11 +242,11 @@ impl<P: Ports> Claims<P> {
             ip: it.ip,
             edge: it.edge.cloned(),
             credential: it.credential.clone(),
-            broadcast: moved.as_ref().and_then(|old| old.broadcast).or(Some(it.broadcast)),
+            broadcast: asked.broadcast,
             since_ms: it.at_ms,
             owner: Some(owner),
         };
-        self.announce(Accepted { claim, moved: moved.is_some(), evicted, provisional: false }).await;
+        self.announce(Accepted { claim, moved, evicted, provisional: false }).await;
         true
     }
 

@@ -93,7 +93,7 @@ impl<P: Ports> Kicks<P> {
         self.pending(1);
     }
 
-    /// Kicks a client now and waits until its node has let go of it.
+    /// Kicks a client now and waits until its node has let go of it. Only the caller that queued the kick may do this.
     ///
     /// A takeover needs that: SRS answers a kick before it frees the stream's name, and the next publisher would find it busy. What fails stays
     /// queued and is tried again.

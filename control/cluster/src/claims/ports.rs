@@ -2,13 +2,15 @@
 
 use super::{
     placement::{Nodes, Room},
-    records::{Asked, Confirmed, Ended, Fence, Held, Present, Publish, Publisher, Which},
+    records::{Asked, ClosedWindow, Confirmed, Ended, Fence, Held, Present, Publish, Publisher, Target, Which},
     rules::Watch,
+    standby::Encoders,
 };
 use crate::connection::ConnectionId;
 use placement::{Member, RingError};
 use proto::{
     BroadcastId, ClientId, NodeId, ServiceId, SessionId, StreamId, UserId,
+    internal::{SilenceReport, StandbyRequest},
     node::NodeState,
     session::{EndReason, Known},
     srs::api::Client,
@@ -81,6 +83,43 @@ pub trait ClaimStore {
     fn streams_by_node(&self) -> impl Future<Output = StoreResult<BTreeMap<NodeId, u32>>> + Send;
 }
 
+/// Reconnect windows, silence reports and standby leases, which are stored with the claims.
+pub trait EncoderStore {
+    /// The length of the reconnect window.
+    fn reconnect_ms(&self) -> u32;
+    /// Records why a session's broadcast ends; only a clean stop overrides a known reason. True if that changed an interrupted broadcast.
+    fn set_end_reason(&self, session: SessionId, reason: EndReason) -> impl Future<Output = StoreResult<bool>> + Send;
+    /// Marks a session's live claim as ending; `None` if it has none. For WebRTC, it atomically does and returns [`KickQueue::reserve_kick`].
+    fn mark_ending(
+        &self,
+        session: SessionId,
+        delay: Duration,
+    ) -> impl Future<Output = StoreResult<Option<bool>>> + Send;
+    /// Returns the stream's owner, or `None` if the session does not hold the claim.
+    fn set_silence(&self, report: &SilenceReport) -> impl Future<Output = StoreResult<Option<UserId>>> + Send;
+    /// Ends interrupted broadcasts whose window is over, or which [`super::reconnect::waits`] would not keep now.
+    fn expire_windows(&self) -> impl Future<Output = StoreResult<Vec<ClosedWindow>>> + Send;
+    /// Closes the window that the target opened. An interrupted broadcast ends with `reason`.
+    fn cancel_window(
+        &self,
+        target: Target<'_>,
+        reason: EndReason,
+    ) -> impl Future<Output = StoreResult<Vec<ClosedWindow>>> + Send;
+    /// `None` when there is no such stream.
+    fn encoders(&self, stream: &StreamId) -> impl Future<Output = StoreResult<Option<Encoders>>> + Send;
+    /// Grants or renews the standby lease. False if the `expected` holder has been replaced, or a lease to renew is gone.
+    fn lease_standby(
+        &self,
+        request: &StandbyRequest,
+        expected: Option<SessionId>,
+    ) -> impl Future<Output = StoreResult<bool>> + Send;
+    /// Returns the stream and its owner if there was such a standby.
+    fn remove_standby(
+        &self,
+        target: Target<'_>,
+    ) -> impl Future<Output = StoreResult<Option<(StreamId, UserId)>>> + Send;
+}
+
 #[derive(Debug, Clone)]
 pub struct DueKick {
     /// Its number in the queue.
@@ -97,6 +136,8 @@ pub trait KickQueue {
         reason: &str,
         delay: Duration,
     ) -> impl Future<Output = StoreResult<()>> + Send;
+    /// Reserves the right to end a connection, by queuing a kick that is due after `delay`. False if one is queued already.
+    fn reserve_kick(&self, client: &ConnectionId, delay: Duration) -> impl Future<Output = StoreResult<bool>> + Send;
     /// Takes at most `max` that are due, for a few seconds; those of `unreachable` nodes wait.
     fn due_kicks(&self, max: u8, unreachable: &[NodeId]) -> impl Future<Output = StoreResult<Vec<DueKick>>> + Send;
     fn remove_kicks(&self, ids: &[i64]) -> impl Future<Output = StoreResult<()>> + Send;
@@ -120,7 +161,10 @@ pub trait Announcer {
         epoch: u64,
         owner: Option<UserId>,
         reason: EndReason,
+        reconnect_ms: u32,
     ) -> impl Future<Output = ()> + Send;
+    /// The publisher fell silent or resumed, or the standby changed.
+    fn encoders_changed(&self, stream: &StreamId, owner: UserId) -> impl Future<Output = ()> + Send;
 }
 
 /// The session table of all control-apis.
@@ -208,6 +252,6 @@ pub trait Leases {
 pub trait Ports:
     Announcer + Sessions + WatchStore + NodeApi + NodeView + Process + Leases + Clone + Send + Sync + 'static
 {
-    type Store: ClaimStore + KickQueue + Sync;
+    type Store: ClaimStore + EncoderStore + KickQueue + Sync;
     fn store(&self) -> &Self::Store;
 }

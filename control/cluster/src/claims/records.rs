@@ -1,6 +1,6 @@
 //! What is asked of the claim store, and what it answers.
 
-use super::rules::Claim;
+use super::{reconnect::PublisherStatus, rules::Claim};
 use crate::{connection::ConnectionId, sessions::time_of};
 use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
@@ -23,6 +23,7 @@ pub struct Publisher<'a> {
     pub credential: &'a Credential,
     pub ip: Option<IpAddr>,
     pub edge: Option<&'a EdgeId>,
+    pub backup: bool,
 }
 
 /// The holder that may be evicted: nobody else is, if it changed meanwhile.
@@ -50,6 +51,44 @@ pub enum Which<'a> {
     Node(&'a NodeId, Option<&'a ServiceId>),
     /// All on one run of a node.
     Run(&'a NodeId, &'a ServiceId),
+}
+
+/// Selects the encoders of one stream.
+#[derive(Debug, Clone, Copy)]
+pub enum Target<'a> {
+    Stream(&'a StreamId),
+    Session(SessionId),
+    Credential(&'a StreamId, &'a Credential),
+}
+
+impl<'a> From<Target<'a>> for Which<'a> {
+    fn from(target: Target<'a>) -> Self {
+        match target {
+            Target::Stream(stream) => Self::Stream(stream),
+            Target::Session(session) => Self::Session(session),
+            Target::Credential(_, credential) => Self::Credential(credential),
+        }
+    }
+}
+
+/// A broadcast that has stopped waiting for an encoder.
+#[derive(Debug, Clone)]
+pub struct ClosedWindow {
+    pub stream: StreamId,
+    /// The epoch of its last publisher.
+    pub epoch: u64,
+    pub owner: UserId,
+    pub reason: EndReason,
+    /// How long its outputs still wait.
+    pub reconnect_ms: u32,
+}
+
+/// The result of evicting a live publisher.
+#[derive(Debug, Clone, Copy)]
+pub struct Evicted {
+    /// The statement queued the kick. Otherwise another party is already ending the connection.
+    pub owns_kick: bool,
+    pub reconnect_ms: u32,
 }
 
 /// A publisher that was taken in.
@@ -85,7 +124,11 @@ pub struct Asked {
     /// The last publisher of a stream that was free.
     pub left: Option<Left>,
     /// A live holder made way, and its kick is written down.
-    pub evicted: bool,
+    pub evicted: Option<Evicted>,
+    /// What edges had reported about the holder.
+    pub status: PublisherStatus,
+    /// The new or resumed broadcast of a publisher that went live.
+    pub broadcast: Option<BroadcastId>,
     /// The broadcast that would begin has begun before: a hook that was handed in again.
     pub seen: bool,
     /// Postgres's clock, unix milliseconds.
@@ -134,6 +177,8 @@ pub struct Ended {
     /// Its connection, if it was live.
     pub client: Option<ClientId>,
     pub owner: UserId,
+    /// How long the outputs wait for the next encoder.
+    pub reconnect_ms: u32,
 }
 
 impl Ended {

@@ -181,6 +181,7 @@ impl<P: Ports> Claims<P> {
                     credential: &request.credential,
                     ip: request.client,
                     edge: Some(&request.edge),
+                    backup: request.backup,
                 };
                 let room = decided.room(&place.node);
                 let wanted = ClaimRequest::Reserve(room.as_ref(), request.replaces);
@@ -270,6 +271,7 @@ impl<P: Ports> Claims<P> {
             credential,
             ip,
             edge: None,
+            backup: false,
         };
         let broadcast = self.new_broadcast();
         let asked = self.claim(&publisher, ClaimRequest::Live(&from.client, broadcast), takeover);

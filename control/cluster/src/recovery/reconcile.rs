@@ -9,7 +9,7 @@ use crate::{
     Failure,
     claims::{
         Claims,
-        ports::{ClaimStore as _, NodeError, StoreResult},
+        ports::{ClaimStore as _, EncoderStore as _, NodeError, StoreResult},
         records::{Held, Which},
         rules::judge,
         service::StreamEnd,
@@ -210,7 +210,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
         self.ports.count_claims("restored", 1);
         // One of a later epoch than the claim's is of a publisher that was accepted in degraded mode and had to make way.
         if let Some(Placement { epoch, .. }) = found.filter(|found| found.epoch > held.epoch) {
-            self.ports.stream_ended(&held.stream, epoch, held.owner, EndReason::Reconciled).await;
+            let reconnect_ms = self.ports.store().reconnect_ms();
+            self.ports.stream_ended(&held.stream, epoch, held.owner, EndReason::Reconciled, reconnect_ms).await;
         }
         self.ports.stream_live(held, false).await;
         let known = Known { session: held.session(), owner: held.owner, credential: Some(held.credential.clone()) };

@@ -1,7 +1,7 @@
 //! Broadcasts: what was published, from start to end. Rows begin and end inside the claim statements.
 
 use super::{Pg, StoreResult};
-use proto::{BroadcastId, SessionId, StreamId, api::Broadcast, session::EndReason};
+use proto::{BroadcastId, SessionId, StreamId, api::Broadcast};
 use time::OffsetDateTime;
 
 /// Broadcasts of a stream or of all, newest first.
@@ -11,7 +11,8 @@ pub async fn list(
     after: Option<(OffsetDateTime, BroadcastId)>,
     rows_max: i64,
 ) -> StoreResult<Vec<Broadcast>> {
-    let sql = "SELECT b.id, stream_id AS stream, s.title, node, epoch, protocol, session_id AS session, started_at, ended_at, reason, peak_viewers
+    let sql = "SELECT b.id, stream_id AS stream, s.title, node, epoch, protocol, session_id AS session, started_at, peak_viewers,
+                      CASE WHEN NOT interrupted THEN ended_at END AS ended_at, CASE WHEN NOT interrupted THEN reason END AS reason
                FROM broadcasts b JOIN streams s ON s.id = stream_id
                WHERE ($1::text IS NULL OR stream_id = $1) AND ($2::timestamptz IS NULL OR (started_at, b.id) < ($2, $3))
                ORDER BY started_at DESC, b.id DESC LIMIT $4";
@@ -23,12 +24,6 @@ pub async fn list(
             Broadcast { id, stream, title, node, epoch, protocol, session, started_at, ended_at, reason, peak_viewers }
         )
     })
-}
-
-/// Notes why a broadcast ends. Its end is written down by the hook of its node, which may come first.
-pub async fn ending(pg: &Pg, session: SessionId, reason: EndReason) -> StoreResult<()> {
-    let sql = "UPDATE broadcasts SET reason = $2 WHERE session_id = $1 AND (ended_at IS NULL OR reason = 'reconciled')";
-    pg.urgent(sql, &[&session, &reason]).await.map(drop)
 }
 
 /// Has a broadcast that ended otherwise count as kicked: its publisher, who may be about to come back, was told to go.

@@ -19,7 +19,29 @@ macro_rules! columns {
     () => {
         " b.epoch, b.state, b.session_id AS session, b.node, b.service, b.client_id AS client, b.edge, b.protocol, b.client_ip AS ip,
        b.credential_kind, b.credential, b.broadcast_id AS broadcast, (extract(epoch FROM b.reserved_until) * 1000)::int8 AS until_ms,
-       (extract(epoch FROM b.since) * 1000)::int8 AS since_ms"
+       (extract(epoch FROM b.since) * 1000)::int8 AS since_ms,
+       (b.backup_session = b.session_id) IS TRUE AS backup, (b.ending_epoch = b.epoch) IS TRUE AS ending,
+       CASE WHEN b.silent_session = b.session_id THEN abs(extract(epoch FROM now() - b.silent_since) * 1000)::int8 END AS silent_ms"
+    };
+}
+
+/// What is left of a broadcast's reconnect window.
+macro_rules! reconnect_ms {
+    () => {
+        " greatest(extract(epoch FROM reconnect_until - now()) * 1000, 0)::int4 AS reconnect_ms"
+    };
+}
+
+/// The result of a statement that may evict a publisher. A hook may have ended that publisher's broadcast concurrently.
+macro_rules! eviction {
+    ($window:literal) => {
+        concat!(
+            " EXISTS (SELECT 1 FROM put_out) AS evicted, EXISTS (SELECT 1 FROM owed) AS owns_kick, coalesce((SELECT",
+            reconnect_ms!(),
+            " FROM ended), ",
+            $window,
+            ") AS reconnect_ms,"
+        )
     };
 }
 
@@ -34,8 +56,11 @@ LEFT JOIN wanted w ON true LEFT JOIN taken t ON true LEFT JOIN before b ON true"
     };
 }
 
+mod encoders;
 mod rows;
 mod sql;
+
+pub use encoders::standby_stream;
 
 use super::{Db as _, Param, Pg, StoreResult, column, refusal};
 use cluster::{
@@ -57,7 +82,8 @@ const OVER_BOUND: &str = "KS001";
 
 /// $1 stream, $2 session, $3 node, $4 service, $5 client (NULL: reserve), $6 edge, $7 protocol, $8 address, $9 credential kind, $10 credential,
 /// $11 broadcast (with $5), $12 seconds reserved, $13 and $14 epoch and state of a holder to put out; $15 to $19 the nodes that make the mean
-/// (NULL: no bound), per cent of it, the node's weight, all their weights, streams the node may have; $20 why the holder's broadcast ends.
+/// (NULL: no bound), per cent of it, the node's weight, all their weights, streams the node may have; $20 why the holder's broadcast ends, unless its
+/// edge has given a reason; $21 the reconnect window in milliseconds; $22 it is a backup encoder.
 ///
 /// `claims_room` is asked with the node of the row just taken, so after the claim's own lock; it fails the whole statement.
 const TAKE: &str = concat!(
@@ -66,16 +92,16 @@ const TAKE: &str = concat!(
     SELECT * FROM claims WHERE stream_id = $1
 ), taken AS (
     INSERT INTO claims AS c (stream_id, epoch, state, session_id, node, service, client_id, edge, protocol, client_ip,
-                             credential_kind, credential, broadcast_id, reserved_until, since)
+                             credential_kind, credential, broadcast_id, reserved_until, since, backup_session)
     SELECT id, 1, CASE WHEN $5 IS NULL THEN 'reserved' ELSE 'live' END, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11,
-           CASE WHEN $5 IS NULL THEN now() + make_interval(secs => $12) END, now()
+           CASE WHEN $5 IS NULL THEN now() + make_interval(secs => $12) END, now(), CASE WHEN $22 THEN $2 END
     FROM wanted
     ON CONFLICT (stream_id) DO UPDATE SET
         epoch = CASE WHEN c.state = 'reserved' AND c.session_id = excluded.session_id THEN c.epoch ELSE c.epoch + 1 END,
         state = excluded.state, session_id = excluded.session_id, node = excluded.node, service = excluded.service,
         client_id = excluded.client_id, edge = excluded.edge, protocol = excluded.protocol, client_ip = excluded.client_ip,
         credential_kind = excluded.credential_kind, credential = excluded.credential, broadcast_id = excluded.broadcast_id,
-        reserved_until = excluded.reserved_until, since = excluded.since
+        reserved_until = excluded.reserved_until, since = excluded.since, backup_session = excluded.backup_session
     WHERE c.state = 'free'
        OR (c.state = 'reserved' AND (c.reserved_until <= now() OR c.session_id = excluded.session_id))
        OR (c.epoch = $13 AND c.state = $14)
@@ -86,11 +112,12 @@ const TAKE: &str = concat!(
     -- Due after the kick that follows at once.
     INSERT INTO owed_kicks (node, service, client_id, reason, next_at)
     SELECT node, service, client_id, 'taken_over', now() + interval '5 s' FROM put_out
-    ON CONFLICT (node, service, client_id) DO NOTHING
+    ON CONFLICT (node, service, client_id) DO NOTHING RETURNING id
 ), ended AS (
-    UPDATE broadcasts SET ended_at = now(), reason = $20
+    UPDATE broadcasts SET ended_at = now(), reason = coalesce(reason, $20), ended_epoch = put_out.epoch,
+        reconnect_until = now() + $21 * interval '1 millisecond'
     FROM put_out WHERE broadcasts.id = put_out.broadcast_id AND broadcasts.ended_at IS NULL
-    RETURNING broadcasts.id
+    RETURNING reconnect_until
 ), begun AS (
     INSERT INTO broadcasts (id, stream_id, node, epoch, protocol, session_id, stream_key)
     SELECT broadcast_id, stream_id, node, epoch, protocol, session_id,
@@ -102,8 +129,9 @@ SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.node AS taken_node, t.serv
        CASE WHEN t.node IS NOT NULL AND $15 IS NOT NULL THEN
            claims_room(t.node, CASE WHEN b.state <> 'free' THEN b.node END, $15, $16, $17, $18, $19)
        END AS has_room,
-       EXISTS (SELECT 1 FROM put_out) AS evicted, false AS seen, (extract(epoch FROM now()) * 1000)::int8 AS now_ms,
+       t.broadcast_id AS taken_broadcast, false AS seen, (extract(epoch FROM now()) * 1000)::int8 AS now_ms,
 ",
+    eviction!("$21"),
     before!()
 );
 
@@ -186,7 +214,7 @@ impl ClaimStore for Pg {
         let (kind, credential) = credential_words(it.credential);
         let ConnectionId { node, service, client } = it.from;
         let fenced = fence.map(|fence| fence.epoch);
-        let params: [&dyn Param; 15] = [
+        let params: [&dyn Param; 16] = [
             it.stream,
             &it.session,
             node,
@@ -202,6 +230,7 @@ impl ClaimStore for Pg {
             &it.at_ms,
             &fenced,
             &it.late,
+            &self.reconnect_ms,
         ];
         self.urgent(sql::REPLAY, &params).await?.one(asked)
     }
@@ -227,13 +256,25 @@ impl ClaimStore for Pg {
             Which::Run(id, run) => (node, service) = (Some(id), Some(run)),
         }
         let (kind, credential) = credential.unzip();
-        let params: [&dyn Param; 11] =
-            [&reason, &forget, &stream, &session, &node, &service, &client, &kind, &credential, &other_run, &owe];
+        let params: [&dyn Param; 12] = [
+            &reason,
+            &forget,
+            &stream,
+            &session,
+            &node,
+            &service,
+            &client,
+            &kind,
+            &credential,
+            &other_run,
+            &owe,
+            &self.reconnect_ms,
+        ];
         self.urgent(sql::END, &params).await?.all(ended)
     }
 
     async fn end_late(&self, from: &ConnectionId, stream: Option<&StreamId>, at_ms: u64) -> StoreResult<Vec<Ended>> {
-        let params: [&dyn Param; 5] = [&stream, &from.node, &from.service, &from.client, &at_ms];
+        let params: [&dyn Param; 6] = [&stream, &from.node, &from.service, &from.client, &at_ms, &self.reconnect_ms];
         self.urgent(sql::REPLAY_END, &params).await?.all(ended)
     }
 
@@ -282,7 +323,7 @@ async fn take(
     let percent = u64::from(placement::BOUND_PERCENT);
     let (weight, weights) = room.map(|room| (u64::from(room.weight), u64::from(room.weights))).unzip();
     let most = room.and_then(|room| room.limit).map(u64::from);
-    let params: [&dyn Param; 20] = [
+    let params: [&dyn Param; 22] = [
         by.stream,
         &by.session,
         by.node,
@@ -303,6 +344,8 @@ async fn take(
         &weights,
         &most,
         &reason,
+        &pg.reconnect_ms,
+        &by.backup,
     ];
     pg.urgent(TAKE, &params).await?.one(asked)
 }
@@ -323,8 +366,9 @@ pub async fn expire(pg: &Pg) -> StoreResult<u64> {
     Ok(pg.urgent(sql, &[]).await?.changed)
 }
 
-/// Streams of one owner that somebody publishes or reserved.
+/// Streams of one owner that are live, reserved or waiting for an encoder.
 pub async fn held_by(pg: &Pg, owner: UserId) -> StoreResult<Vec<StreamId>> {
-    let sql = "SELECT c.stream_id FROM claims c JOIN streams s ON s.id = c.stream_id WHERE s.owner_id = $1 AND c.state <> 'free'";
+    let sql = "SELECT c.stream_id FROM claims c JOIN streams s ON s.id = c.stream_id WHERE s.owner_id = $1
+               AND (c.state <> 'free' OR EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = s.id AND reconnect_until > now()))";
     pg.run(sql, &[&owner]).await?.all(|row| column(row, "stream_id"))
 }

@@ -89,7 +89,7 @@ pub struct Leased {
     pub stream_key: Vec<u8>,
 }
 
-/// Keeps an edge's outputs of live streams its own, and gives it up to `room` more.
+/// Renews an edge's outputs while their streams are live or wait for an encoder, and gives it up to `room` more.
 pub async fn lease(db: &impl Db, edge: &EdgeId, room: u64) -> StoreResult<Vec<Leased>> {
     let sql = "WITH due AS (
                    SELECT o.id FROM outputs o JOIN claims c ON c.stream_id = o.stream_id AND c.state = 'live'
@@ -100,7 +100,8 @@ pub async fn lease(db: &impl Db, edge: &EdgeId, room: u64) -> StoreResult<Vec<Le
                )
                UPDATE outputs o SET edge = $1, lease_until = now() + make_interval(secs => $3::int8::float8),
                    state = CASE WHEN o.edge = $1 AND o.lease_until > now() THEN o.state ELSE 'connecting' END
-               FROM claims c WHERE c.stream_id = o.stream_id AND c.state = 'live' AND o.enabled
+               FROM claims c WHERE c.stream_id = o.stream_id AND o.enabled
+                 AND (c.state = 'live' OR EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = o.stream_id AND reconnect_until > now()))
                  AND (o.edge = $1 OR o.id IN (SELECT id FROM due))
                RETURNING o.id, o.stream_id AS stream, o.url, o.stream_key";
     let answer = db.run(sql, &[edge, &room, &RECORDING_LEASE_SECONDS, &OTHERS_FIRST_SECONDS]).await?;

@@ -11,8 +11,10 @@ use proto::{
 };
 use time::OffsetDateTime;
 
-/// How long a stream may be off before its recording ends, in seconds: encoders reconnect.
-const PAUSE_SECONDS: u64 = 20;
+/// How long a recording waits after a broadcast that an older control-api ended.
+const LEGACY_WINDOW_SECONDS: u64 = 20;
+/// A recording runs at least this long, so that an edge has taken it before it stops.
+const DURATION_SECONDS_MIN: u64 = 2 * OTHERS_FIRST_SECONDS;
 /// How long other edges have to take a recording before the publisher's own does, in seconds: so one that fails seldom has both.
 pub(super) const OTHERS_FIRST_SECONDS: u64 = 4;
 
@@ -94,7 +96,8 @@ pub async fn get(
 /// Begins to record a live stream, unless somebody did; `None` when it is not live.
 pub async fn start(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Recording>> {
     let sql = "INSERT INTO recordings (stream_id, title) SELECT id, title FROM streams
-               WHERE id = $1 AND EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = $1 AND ended_at IS NULL) ON CONFLICT DO NOTHING";
+               WHERE id = $1 AND EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = $1 AND (ended_at IS NULL OR interrupted))
+               ON CONFLICT DO NOTHING";
     db.run(sql, &[stream]).await?;
     let sql = format!("SELECT {COLUMNS} FROM recordings WHERE stream_id = $1 AND stopped_at IS NULL");
     db.run(&sql, &[stream]).await?.first(recording)
@@ -136,13 +139,13 @@ pub async fn delete_old(pg: &Pg, days: u32) -> StoreResult<()> {
     pg.run(sql, &[&days]).await.map(drop)
 }
 
-/// Stops recordings of streams that went off.
+/// Stops recordings of streams whose reconnect window is over.
 pub async fn stop_ended(pg: &Pg) -> StoreResult<()> {
     let sql = "UPDATE recordings r SET stopped_at = now()
                WHERE stopped_at IS NULL AND started_at < now() - make_interval(secs => $1::int8::float8) AND NOT EXISTS (
                    SELECT 1 FROM broadcasts WHERE stream_id = r.stream_id
-                     AND (ended_at IS NULL OR ended_at > now() - make_interval(secs => $1::int8::float8)))";
-    pg.run(sql, &[&PAUSE_SECONDS]).await.map(drop)
+                     AND (ended_at IS NULL OR interrupted OR coalesce(reconnect_until, ended_at + $2 * interval '1 second') > now()))";
+    pg.run(sql, &[&DURATION_SECONDS_MIN, &LEGACY_WINDOW_SECONDS]).await.map(drop)
 }
 
 /// Forgets recordings whose files an edge deleted.

@@ -54,7 +54,8 @@ pub async fn expire_streams(pg: &Pg, days: u32) -> StoreResult<()> {
 pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
     // A running broadcast still needs its row and title for `stream.ended`.
     let sql = "SELECT id FROM streams s WHERE deleted_at IS NOT NULL AND erased_at IS NULL
-                 AND NOT EXISTS (SELECT 1 FROM claims WHERE stream_id = s.id AND state <> 'free') ORDER BY deleted_at LIMIT $1";
+                 AND NOT EXISTS (SELECT 1 FROM claims WHERE stream_id = s.id AND state <> 'free')
+                 AND NOT EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = s.id AND interrupted) ORDER BY deleted_at LIMIT $1";
     let ids: Vec<StreamId> = pg.run(sql, &[&BATCH_STREAMS]).await?.all(|row| column(row, "id"))?;
     if ids.is_empty() {
         return Ok(());

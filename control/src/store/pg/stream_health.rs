@@ -3,7 +3,7 @@
 use super::{Column, Db, StoreResult, column};
 use proto::{
     StreamId,
-    api::{BroadcastEnd, HealthReport, HealthStatus, LiveMedia, StreamHealth},
+    api::{BroadcastEnd, HealthReport, HealthStatus, LiveMedia, Reconnecting, Standby, StreamHealth},
 };
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ macro_rules! json_columns {
         }
     )+};
 }
-json_columns!(StreamHealth, HealthStatus, LiveMedia, BroadcastEnd);
+json_columns!(StreamHealth, HealthStatus, LiveMedia, BroadcastEnd, Reconnecting, Standby);
 
 /// Stores the reports of sessions that hold a live claim, and ignores the others.
 pub async fn save(db: &impl Db, reports: &[HealthReport]) -> StoreResult<()> {
@@ -31,12 +31,19 @@ pub async fn save(db: &impl Db, reports: &[HealthReport]) -> StoreResult<()> {
 
 /// The health of the stream's current broadcast.
 pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<StreamHealth> {
-    let sql = "SELECT h.health FROM claims c LEFT JOIN stream_health h USING (stream_id, session_id)
-               WHERE c.stream_id = $1 AND c.state = 'live'";
-    let only = |status| StreamHealth { status, ..StreamHealth::default() };
-    Ok(match db.run(sql, &[stream]).await?.first(|row| column(row, "health"))? {
-        Some(Some(health)) => health,
-        Some(None) => only(HealthStatus::Pending),
-        None => only(HealthStatus::Offline),
+    let sql = "SELECT h.health,
+                   CASE WHEN c.backup_session = c.session_id THEN 'backup' WHEN c.state = 'live' THEN 'primary' END AS active_encoder,
+                   (SELECT jsonb_build_object('encoder', CASE WHEN backup THEN 'backup' ELSE 'primary' END,
+                               'state', CASE WHEN y.silent_since IS NULL THEN 'ready' ELSE 'silent' END,
+                               'protocol', y.protocol, 'session', id_text(y.session_id), 'since', time_text(y.since))
+                    FROM standbys y WHERE y.stream_id = $1 AND lease_until > now()) AS standby
+               FROM (SELECT 1) AS always LEFT JOIN claims c ON c.stream_id = $1 AND c.state = 'live'
+               LEFT JOIN stream_health h USING (stream_id, session_id)";
+    db.run(sql, &[stream]).await?.one(|row| {
+        let active_encoder: Option<_> = column(row, "active_encoder")?;
+        let status = if active_encoder.is_some() { HealthStatus::Pending } else { HealthStatus::Offline };
+        let reported: Option<StreamHealth> = column(row, "health")?;
+        let health = reported.unwrap_or_else(|| StreamHealth { status, ..StreamHealth::default() });
+        Ok(StreamHealth { active_encoder, standby: column(row, "standby")?, ..health })
     })
 }

@@ -24,7 +24,10 @@ pub async fn list(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<KeyInfo>> 
     let sql = "SELECT k.id, k.name, k.created_at, k.expires_at, coalesce(b.in_use, false) AS in_use, b.last_used_at
                FROM stream_keys k LEFT JOIN LATERAL (
                    SELECT ended_at IS NULL AS in_use, coalesce(ended_at, now()) AS last_used_at FROM broadcasts
-                   WHERE stream_id = k.stream_id AND stream_key = k.hash ORDER BY started_at DESC, id DESC LIMIT 1
+                   WHERE stream_id = k.stream_id AND stream_key = k.hash
+                   UNION ALL SELECT false, lost_at FROM reconnects WHERE stream_id = k.stream_id AND lost_key = k.hash
+                   UNION ALL SELECT true, now() FROM standbys WHERE stream_id = k.stream_id AND credential = k.hash AND lease_until > now()
+                   ORDER BY in_use DESC, last_used_at DESC LIMIT 1
                ) b ON true
                WHERE k.stream_id = $1 AND (k.expires_at IS NULL OR k.expires_at > now())
                ORDER BY k.name IS NOT NULL, k.created_at DESC, k.id LIMIT $2";

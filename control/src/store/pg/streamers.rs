@@ -60,7 +60,7 @@ pub async fn present(db: &impl Db, owner: UserId, rows_max: i64) -> StoreResult<
 pub async fn recent(db: &impl Db, owner: UserId, rows_max: i64) -> StoreResult<Vec<PastBroadcast>> {
     let sql = "SELECT s.id AS stream, s.title, b.started_at, b.ended_at FROM streams s
                CROSS JOIN LATERAL (SELECT started_at, ended_at FROM broadcasts
-                   WHERE stream_id = s.id AND public AND ended_at IS NOT NULL ORDER BY started_at DESC LIMIT $2) b
+                   WHERE stream_id = s.id AND public AND ended_at IS NOT NULL AND NOT interrupted ORDER BY started_at DESC LIMIT $2) b
                WHERE s.owner_id = $1 AND s.visibility = 'public' AND s.deleted_at IS NULL
                ORDER BY b.started_at DESC LIMIT $2";
     let answer = db.run(sql, &[&owner, &rows_max]).await?;

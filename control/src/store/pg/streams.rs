@@ -29,28 +29,31 @@ impl StreamRow {
 
 pub(super) const SELECT: &str =
     "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, u.display_name AS owner_name,
-        u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session, c.since,
+        u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
+        coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
+        (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
+        (SELECT jsonb_build_object('since', time_text(ended_at), 'until', time_text(reconnect_until))
+         FROM broadcasts WHERE stream_id = s.id AND interrupted LIMIT 1) AS reconnecting,
         h.media, h.health -> 'status' AS health, u.disabled_at IS NOT NULL AS owner_disabled,
         (SELECT jsonb_build_object('at', time_text(b.ended_at), 'reason', b.reason)
-         FROM (SELECT ended_at, reason FROM broadcasts WHERE stream_id = s.id ORDER BY started_at DESC, id DESC LIMIT 1) b
-         WHERE c.epoch IS NULL AND b.reason IS NOT NULL AND b.ended_at > now() - interval '5 minutes') AS ended
+         FROM (SELECT ended_at, reason, interrupted FROM broadcasts WHERE stream_id = s.id ORDER BY started_at DESC, id DESC LIMIT 1) b
+         WHERE c.epoch IS NULL AND NOT b.interrupted AND b.reason IS NOT NULL AND b.ended_at > now() - interval '5 minutes') AS ended
     FROM streams s JOIN users u ON u.id = s.owner_id
     LEFT JOIN claims c ON c.stream_id = s.id AND c.state = 'live'
     LEFT JOIN stream_health h ON h.stream_id = s.id AND h.session_id = c.session_id";
 
 pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
     let live = match column::<Option<u64>>(row, "epoch")? {
-        Some(epoch) => Some(read!(
-            row,
-            Live { epoch: epoch, viewers: 0, stalled: false, node, protocol, session, since, media, health }
-        )?),
+        Some(epoch) => {
+            Some(read!(row, Live { epoch: epoch, viewers: 0, stalled, node, protocol, session, since, media, health })?)
+        }
         None => None,
     };
     let stream = read!(
         row,
         Stream {
             live: live,
-            reconnecting: None,
+            reconnecting,
             ended,
             id,
             title,

@@ -142,7 +142,7 @@ macro_rules! texts {
     )+};
 }
 texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota);
-texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem);
+texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
 
 impl<T: Column> Column for Option<T> {
     type Raw<'a> = Option<T::Raw<'a>>;

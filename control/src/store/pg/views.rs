@@ -1,5 +1,7 @@
 //! Who watched which stream, and how well.
 
+mod returning;
+
 use super::{Pg, StoreResult};
 use proto::{SessionId, StreamId, api::View, session::Protocol};
 use serde::{Deserialize, Serialize};
@@ -70,10 +72,12 @@ async fn insert(pg: &Pg, views: &[View]) -> StoreResult<()> {
                     ended_at timestamptz, reason text, bytes int8, first_picture_ms int8, round_trip_ms int8, jitter_ms int8,
                     loss_percent float8, stalled_ms int8)
                JOIN streams ON streams.id = v.stream AND streams.erased_at IS NULL
+               WHERE NOT EXISTS (SELECT 1 FROM merged_views WHERE id = v.id)
                ORDER BY v.id, v.ended_at DESC
                ON CONFLICT (id) DO UPDATE SET ended_at = greatest(had.ended_at, excluded.ended_at), reason = excluded.reason,
                    bytes = greatest(had.bytes, excluded.bytes), stalled_ms = coalesce(excluded.stalled_ms, had.stalled_ms)";
-    pg.urgent(sql, &[&rows]).await.map(drop)
+    pg.urgent(sql, &[&rows]).await?;
+    returning::merge(pg, &rows).await
 }
 
 /// A stream's views, newest first.

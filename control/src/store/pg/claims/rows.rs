@@ -3,7 +3,8 @@
 use super::super::{Row, StoreError, StoreResult, column};
 use cluster::{
     claims::{
-        records::{Asked, Ended, Held, Left, Taken},
+        reconnect::PublisherStatus,
+        records::{Asked, Ended, Evicted, Held, Left, Taken},
         rules::{Claim, State},
     },
     connection::ConnectionId,
@@ -23,8 +24,8 @@ fn broken(what: &str) -> StoreError {
     StoreError::Refused(format!("the claims table holds a {what} that does not read").into())
 }
 
-fn credential(row: &Row) -> StoreResult<Credential> {
-    let (kind, value): (String, String) = (column(row, "credential_kind")?, column(row, "credential")?);
+pub(super) fn credential_in(row: &Row, kind: &str, value: &str) -> StoreResult<Credential> {
+    let (kind, value): (String, String) = (column(row, kind)?, column(row, value)?);
     Ok(match kind.as_str() {
         "stream_key" => Credential::StreamKey { hash: value },
         "token" => Credential::Token { jti: TokenId::parse(&value).map_err(|_| broken("token id"))? },
@@ -49,7 +50,7 @@ pub(super) fn claim(row: &Row) -> StoreResult<Option<Claim>> {
         ("free", ..) => State::Free { last: None },
         _ => return Err(broken("state")),
     };
-    Ok(Some(Claim { epoch, state, credential: credential(row)? }))
+    Ok(Some(Claim { epoch, state, credential: credential_in(row, "credential_kind", "credential")? }))
 }
 
 /// The row as a live claim; `None` when it is not live.
@@ -85,9 +86,16 @@ pub(super) fn asked(row: &Row) -> StoreResult<Asked> {
         None => None,
     };
     let (before, claim, left) = (held(row)?, claim(row)?, left(row)?);
-    read!(row, Asked { taken: taken, before: before, claim: claim, left: left, owner, evicted, seen, now_ms })
+    let evicted = if column(row, "evicted")? { Some(read!(row, Evicted { owns_kick, reconnect_ms })?) } else { None };
+    let (status, broadcast) = (status(row)?, column(row, "taken_broadcast")?);
+    let (owner, seen, now_ms) = (column(row, "owner")?, column(row, "seen")?, column(row, "now_ms")?);
+    Ok(Asked { owner, taken, before, claim, left, evicted, status, broadcast, seen, now_ms })
+}
+
+pub(super) fn status(row: &Row) -> StoreResult<PublisherStatus> {
+    read!(row, PublisherStatus { backup, silent_ms, ending })
 }
 
 pub(super) fn ended(row: &Row) -> StoreResult<Ended> {
-    read!(row, Ended { stream, epoch, session, live, node, service, client, owner })
+    read!(row, Ended { stream, epoch, session, live, node, service, client, owner, reconnect_ms })
 }

@@ -4,21 +4,26 @@
 /// What a statement answers of the claims that it freed.
 macro_rules! ended {
     () => {
-        "SELECT old.stream_id AS stream, old.epoch, old.state = 'live' AS live, old.session_id AS session, old.node, old.service, old.client_id AS client,
-    s.owner_id AS owner FROM old JOIN streams s ON s.id = old.stream_id"
+        concat!(
+            "SELECT old.stream_id AS stream, old.epoch, old.state = 'live' AS live, old.session_id AS session, old.node, old.service,
+                    old.client_id AS client, s.owner_id AS owner,",
+            reconnect_ms!(),
+            " FROM old JOIN streams s ON s.id = old.stream_id LEFT JOIN ended ON ended.id = old.broadcast_id"
+        )
     };
 }
 
 /// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 edge, $7 protocol, $8 address, $9 credential kind, $10 credential, $11 broadcast,
 /// $12 least epoch, $13 unix milliseconds of the hook, $14 epoch of a live holder to put out, $15 the ticket's time was over. That broadcast,
 /// or one of the same session that ran at the time, says that the hook was written down before. A live publisher of the same session under a lower
-/// epoch has moved since.
+/// epoch has moved since. $16 is the reconnect window in milliseconds.
 pub(super) const REPLAY: &str = concat!(
     wanted!(),
     ", before AS (
     SELECT * FROM claims WHERE stream_id = $1
 ), seen AS (
     SELECT id FROM broadcasts WHERE id = $11 UNION ALL
+    SELECT id FROM reconnects WHERE id = $11 OR (stream_id = $1 AND lost_session = $2 AND lost_at > to_timestamp($13 / 1000.0)) UNION ALL
     SELECT id FROM broadcasts
     WHERE session_id = $2 AND stream_id = $1 AND started_at <= to_timestamp($13 / 1000.0) + interval '5 s'
       AND (ended_at IS NULL OR ended_at > to_timestamp($13 / 1000.0))
@@ -46,11 +51,12 @@ pub(super) const REPLAY: &str = concat!(
     -- Due after the kick that follows at once.
     INSERT INTO owed_kicks (node, service, client_id, reason, next_at)
     SELECT node, service, client_id, 'taken_over', now() + interval '5 s' FROM put_out
-    ON CONFLICT (node, service, client_id) DO NOTHING
+    ON CONFLICT (node, service, client_id) DO NOTHING RETURNING id
 ), ended AS (
-    UPDATE broadcasts SET ended_at = now(), reason = 'taken_over'
+    UPDATE broadcasts SET ended_at = now(), reason = 'taken_over', ended_epoch = put_out.epoch,
+        reconnect_until = now() + $16 * interval '1 millisecond'
     FROM put_out WHERE broadcasts.id = put_out.broadcast_id AND broadcasts.ended_at IS NULL
-    RETURNING broadcasts.id
+    RETURNING reconnect_until
 ), left_behind AS (
     INSERT INTO owed_kicks (node, service, client_id, reason)
     SELECT b.node, b.service, b.client_id, 'stream_moved' FROM before b, taken WHERE b.state = 'live' AND b.session_id = $2
@@ -62,12 +68,14 @@ pub(super) const REPLAY: &str = concat!(
     WHERE broadcast_id = $11 AND (SELECT count(*) FROM ended) >= 0
 )
 SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.node AS taken_node, t.service AS taken_service,
-       EXISTS (SELECT 1 FROM put_out) AS evicted, EXISTS (SELECT 1 FROM seen) AS seen, (extract(epoch FROM now()) * 1000)::int8 AS now_ms,
+       t.broadcast_id AS taken_broadcast, EXISTS (SELECT 1 FROM seen) AS seen, (extract(epoch FROM now()) * 1000)::int8 AS now_ms,
 ",
+    eviction!("$16"),
     before!()
 );
 
-/// $1 stream or NULL, $2 node, $3 service, $4 client, $5 unix milliseconds of the hook: what was claimed later is not ended by it.
+/// $1 stream or NULL, $2 node, $3 service, $4 client, $5 unix milliseconds of the hook: what was claimed later is not ended by it. $6 is the reconnect
+/// window in milliseconds.
 pub(super) const REPLAY_END: &str = concat!(
     "
 WITH old AS (
@@ -81,15 +89,18 @@ WITH old AS (
         session_id = CASE WHEN $1::text IS NULL THEN NULL ELSE c.session_id END
     FROM old WHERE c.stream_id = old.stream_id
 ), ended AS (
-    UPDATE broadcasts SET ended_at = to_timestamp($5 / 1000.0), reason = coalesce(reason, CASE WHEN old.edge IS NULL THEN 'client_left' ELSE 'reconciled' END)
+    UPDATE broadcasts SET ended_at = to_timestamp($5 / 1000.0), reason = coalesce(reason, CASE WHEN old.edge IS NULL THEN 'client_left' ELSE 'reconciled' END),
+        ended_epoch = old.epoch, reconnect_until = to_timestamp(($5 + $6) / 1000.0)
     FROM old WHERE broadcasts.id = old.broadcast_id AND broadcasts.ended_at IS NULL
+    RETURNING broadcasts.id, reconnect_until
 )
 ",
     ended!()
 );
 
 /// $1 reason, $2 its session may not publish again, $3 stream, $4 session, $5 node, $6 service, $7 client, $8 credential kind, $9 credential, $10 the run to spare,
-/// $11 owe their kicks. A NULL is no condition; with a client only live claims end. The callers give at least one condition.
+/// $11 owe their kicks, $12 the reconnect window in milliseconds. A NULL is no condition; with a client only live claims end.
+/// The callers give at least one condition.
 pub(super) const END: &str = concat!(
     "
 WITH old AS (
@@ -114,8 +125,10 @@ WITH old AS (
     -- Its edge notes why it ends. Where that was lost, or could not reach anybody, nobody knows.
     UPDATE broadcasts SET ended_at = now(), reason = CASE
         WHEN $1 NOT IN ('client_left', 'reconciled') THEN $1
-        ELSE coalesce(reason, CASE WHEN old.edge IS NULL THEN $1 ELSE 'reconciled' END) END
+        ELSE coalesce(reason, CASE WHEN old.edge IS NULL THEN $1 ELSE 'reconciled' END) END,
+        ended_epoch = old.epoch, reconnect_until = now() + $12 * interval '1 millisecond'
     FROM old WHERE broadcasts.id = old.broadcast_id AND broadcasts.ended_at IS NULL
+    RETURNING broadcasts.id, reconnect_until
 )
 ",
     ended!()

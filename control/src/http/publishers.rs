@@ -1,0 +1,59 @@
+//! Ending a broadcast, and what edges report about publishers and standby encoders.
+
+use super::{
+    body::Json,
+    caller::{Edge, Owner},
+};
+use crate::{
+    error::ApiError,
+    ports::Ports,
+    store::pg::{Pg, audit},
+};
+use actix_web::{
+    HttpResponse,
+    web::{self, Data},
+};
+use cluster::claims::{Claims, SessionSelector};
+use proto::{
+    internal::{EndedSession, SilenceReport, StandbyAnswer, StandbyRequest},
+    session::EndReason,
+};
+
+/// Ends the broadcast without a reconnect window, and disconnects the active and standby encoders.
+#[utoipa::path(post, path = "/v1/streams/{stream}:end", tag = "streams", security(("bearer" = [])),
+    params(("stream" = String, Path, description = "Stream id")),
+    responses((status = 204, description = "the stream is offline"), (status = 404, description = "stream-not-found")))]
+pub async fn end_broadcast(owner: Owner, pg: Data<Pg>, claims: Data<Claims<Ports>>) -> Result<HttpResponse, ApiError> {
+    let stream = &owner.stream.0.id;
+    claims.end_sessions(&SessionSelector::Encoders(stream.clone()), EndReason::Kicked).await?;
+    audit::log(&**pg, &owner.by, "stream.end", ("stream", stream), serde_json::json!({})).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// `POST /internal/v1/sessions:ending`: 204 if the caller may close the publisher's session at its node, 409 if another party does or did.
+pub async fn ending(_: Edge, body: Json<EndedSession>, claims: Data<Claims<Ports>>) -> Result<HttpResponse, ApiError> {
+    let granted = claims.begin_ending(body.value.id, body.value.reason).await?;
+    granted.then(|| HttpResponse::NoContent().finish()).ok_or(ApiError::SessionEnding)
+}
+
+/// `POST /internal/v1/publishers:silence`: 204, also if the session does not hold the stream.
+pub async fn silence(
+    _: Edge,
+    body: Json<SilenceReport>,
+    claims: Data<Claims<Ports>>,
+) -> Result<HttpResponse, ApiError> {
+    claims.report_silence(&body.value).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// `POST /internal/v1/publishers:standby`.
+pub async fn standby(
+    edge: Edge,
+    body: Json<StandbyRequest>,
+    claims: Data<Claims<Ports>>,
+) -> Result<web::Json<StandbyAnswer>, ApiError> {
+    if body.value.edge != edge.edge {
+        return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
+    }
+    Ok(web::Json(claims.standby(&body.value).await?))
+}
