@@ -1,7 +1,7 @@
 //! Codecs, and what their bitstreams reveal without decoding.
 
-pub(crate) mod audio;
-pub(crate) mod h264;
+pub mod audio;
+pub mod h264;
 
 /// The codec of a track.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,6 +16,8 @@ pub enum Codec {
 }
 
 impl Codec {
+    pub(crate) const UNKNOWN: Self = Self::Unsupported("an unknown codec");
+
     /// The name shown to users.
     pub const fn name(self) -> &'static str {
         match self {

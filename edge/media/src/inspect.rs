@@ -8,7 +8,7 @@ use crate::{
     codec::{
         Codec,
         audio::AudioConfig,
-        h264::{self, Nal, VideoConfig},
+        h264::{self, DecoderConfig, Nal, VideoConfig},
     },
     format::{
         flv::{Content, Packet},
@@ -54,11 +54,9 @@ impl Inspector {
         match (content, codec) {
             (Content::SequenceHeader, Codec::Aac) => self.audio_config = AudioConfig::from_aac(data),
             (Content::SequenceHeader, Codec::H264) => {
-                let (length_size, sps) = h264::decoder_config(data).unzip();
-                self.nal_length_size = length_size;
-                if let Some(Nal::Sps(config)) = sps.and_then(Nal::parse) {
-                    self.video_config = Some(config);
-                }
+                let config = DecoderConfig::parse(data);
+                self.nal_length_size = config.as_ref().map(DecoderConfig::length_size);
+                self.video_config = config.and_then(|config| config.video()).or(self.video_config);
             }
             (Content::SequenceHeader | Content::EndOfSequence, _) => {}
             (Content::Frame { keyframe }, _) => {

@@ -5,14 +5,20 @@
 
 #![cfg_attr(not(test), warn(clippy::indexing_slicing))]
 
+mod buffer;
 pub mod codec;
 pub mod format;
+mod frame;
 pub mod health;
 mod inspect;
 pub mod source;
+mod time;
 mod timeline;
 mod track;
 
+pub use buffer::{Budget, Buffer, Cursor, Share};
+pub use frame::{Frame, Payload, Sample};
 pub use inspect::Inspector;
+pub use time::MediaTime;
 pub use timeline::Timeline;
-pub use track::TrackKind;
+pub use track::{Catalog, PerTrack, Track, TrackKind};

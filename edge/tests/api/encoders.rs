@@ -45,7 +45,7 @@ impl FlvViewer {
         Self { response, file: Vec::new() }
     }
 
-    fn tags(&self) -> impl Iterator<Item = Tag<'_>> {
+    fn tags(&self) -> impl Iterator<Item = Tag<&[u8]>> {
         let mut rest = self.file.get(13..).unwrap_or_default();
         std::iter::from_fn(move || Tag::take(&mut rest))
     }

@@ -7,16 +7,16 @@ const AAC_SAMPLE_RATES: [u32; 13] =
 const MPEG1_SAMPLE_RATES: [u32; 3] = [44_100, 48_000, 32_000];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct AudioConfig {
-    pub(crate) profile: Option<&'static str>,
-    pub(crate) sample_rate: u32,
+pub struct AudioConfig {
+    pub profile: Option<&'static str>,
+    pub sample_rate: u32,
     /// `None` for AAC layouts that need a program config element.
-    pub(crate) channels: Option<u8>,
+    pub channels: Option<u8>,
 }
 
 impl AudioConfig {
     /// Reads an `AudioSpecificConfig` (ISO/IEC 14496-3, 1.6.2.1).
-    pub(crate) fn from_aac(config: &[u8]) -> Option<Self> {
+    pub fn from_aac(config: &[u8]) -> Option<Self> {
         const SBR: u8 = 5;
         const PARAMETRIC_STEREO: u8 = 29;
         const ESCAPE: u8 = 31;
@@ -43,7 +43,7 @@ impl AudioConfig {
     }
 
     /// Reads the header of an MPEG audio frame. The FLV tag header cannot express 48 kHz.
-    pub(crate) fn from_mp3(frame: &[u8]) -> Option<Self> {
+    pub fn from_mp3(frame: &[u8]) -> Option<Self> {
         let &[0xFF, version, rate, mode, ..] = frame else { return None };
         let divisor = match version >> 3 {
             0b11111 => 1,
@@ -56,7 +56,7 @@ impl AudioConfig {
     }
 
     /// Reads the TOC byte of a packet (RFC 6716, 3.1).
-    pub(crate) fn from_opus(packet: &[u8]) -> Option<Self> {
+    pub fn from_opus(packet: &[u8]) -> Option<Self> {
         let stereo = packet.first()? & 0x04 != 0;
         Some(Self { profile: None, sample_rate: 48_000, channels: Some(1 + u8::from(stereo)) })
     }

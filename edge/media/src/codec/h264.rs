@@ -1,5 +1,9 @@
 //! H.264 parameter sets and slice types (ITU-T H.264, 7.3).
 
+mod framing;
+
+pub use framing::{DecoderConfig, annex_b_to_sample, annex_b_units, is_idr};
+
 use h264_reader::{
     nal::{
         Nal as _, RefNal,
@@ -12,6 +16,7 @@ const NON_IDR_SLICE: u8 = 1;
 const IDR_SLICE: u8 = 5;
 const SEI: u8 = 6;
 const SPS: u8 = 7;
+const PPS: u8 = 8;
 const RECOVERY_POINT: u8 = 6;
 /// Longer sequence parameter sets are not parsed. Real ones have less than 1 KiB, including scaling matrices.
 const SPS_LEN_MAX: usize = 4096;
@@ -28,6 +33,9 @@ pub(crate) struct VideoConfig {
 
 impl VideoConfig {
     fn parse(nal: &[u8]) -> Option<Self> {
+        if unit_type(nal) != SPS || nal.len() > SPS_LEN_MAX {
+            return None;
+        }
         let sps = SeqParameterSet::from_bits(RefNal::new(nal, &[], true).rbsp_bits()).ok()?;
         let (width, height) = sps.pixel_dimensions().ok()?;
         let profile = match u8::from(sps.profile_idc) {
@@ -69,7 +77,7 @@ impl Nal {
     /// Classifies a whole NAL unit.
     pub(crate) fn parse(nal: &[u8]) -> Option<Self> {
         let (header, body) = nal.split_first()?;
-        if header & 0x1F == SPS && nal.len() <= SPS_LEN_MAX {
+        if header & 0x1F == SPS {
             return VideoConfig::parse(nal).map(Self::Sps);
         }
         Self::parse_start(header & 0x1F, body)
@@ -94,12 +102,17 @@ impl Nal {
     }
 }
 
-/// Reads an `AVCDecoderConfigurationRecord` (ISO/IEC 14496-15): the size of NAL unit lengths, and the first SPS.
-///
-/// The rest is not validated, because encoders often get the High profile extension wrong and decoders ignore it.
-pub(crate) fn decoder_config(record: &[u8]) -> Option<(usize, &[u8])> {
-    let [_, _, _, _, length_size, _, sets @ ..] = record else { return None };
-    Some((usize::from(length_size & 3) + 1, length_prefixed(sets, 2).next()?))
+pub(crate) fn unit_type(nal: &[u8]) -> u8 {
+    nal.first().map_or(0, |header| header & 0x1F)
+}
+
+pub(crate) const fn is_slice(unit_type: u8) -> bool {
+    matches!(unit_type, NON_IDR_SLICE | IDR_SLICE)
+}
+
+/// Whether the bytes after a slice's NAL header start a frame. A `first_mb_in_slice` of 0 is coded as one set bit.
+pub(crate) fn is_first_slice(body: &[u8]) -> bool {
+    body.first().is_some_and(|byte| byte & 0x80 != 0)
 }
 
 /// Splits NAL units that each follow a big-endian length of `length_size` bytes. Stops at a truncated unit.

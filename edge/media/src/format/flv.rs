@@ -1,5 +1,13 @@
 //! FLV tags, which are also the payloads of RTMP media messages (FLV specification 10.1, annex E; Enhanced RTMP v2).
 
+mod demuxer;
+mod muxer;
+mod tag;
+
+pub use demuxer::Demuxer;
+pub use muxer::Muxer;
+pub use tag::{Tag, file_header};
+
 use crate::{TrackKind, codec::Codec};
 use proto::wire::rtmp::message::kind;
 
@@ -90,7 +98,7 @@ fn legacy_video(id: u8, rest: &[u8]) -> Option<Split<'_>> {
         9 => Codec::Unsupported("MPEG-4 Part 2"),
         12 => Codec::Unsupported("HEVC"),
         13 => Codec::Unsupported("AV1"),
-        _ => Codec::Unsupported("an unknown codec"),
+        _ => Codec::UNKNOWN,
     };
     if !matches!(id, 7 | 9 | 12 | 13) {
         return Some((codec, 1, rest));
@@ -116,23 +124,4 @@ fn enhanced(packet_type: u8, rest: &[u8]) -> Option<Split<'_>> {
         _ => "an unknown codec",
     };
     Some((Codec::Unsupported(name), packet_type, data))
-}
-
-/// One tag of an FLV file or of an RTMP aggregate message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Tag<'a> {
-    pub tag_type: u8,
-    /// Milliseconds.
-    pub timestamp: u32,
-    pub body: &'a [u8],
-}
-
-impl<'a> Tag<'a> {
-    /// Takes one tag and its trailing size field from the front of `data`. `None` if it is truncated.
-    pub fn take(data: &mut &'a [u8]) -> Option<Self> {
-        let (&[tag_type, s2, s1, s0, t2, t1, t0, t3, ..], rest) = data.split_first_chunk::<11>()?;
-        let (body, rest) = rest.split_at_checked(u32::from_be_bytes([0, s2, s1, s0]) as usize)?;
-        *data = rest.get(4..)?;
-        Some(Self { tag_type, timestamp: u32::from_be_bytes([t3, t2, t1, t0]), body })
-    }
 }

@@ -1,0 +1,160 @@
+//! The newest GOPs of a stream.
+//!
+//! The buffer knows nothing about its readers. Each has a [`Cursor`], and one that falls behind skips to the newest keyframe, so a slow reader holds
+//! no memory and delays no other reader. Ages are measured within one track, because the tracks of an RTP stream have unrelated clocks.
+
+mod budget;
+
+pub use budget::{Budget, Share};
+
+use crate::{Frame, MediaTime, Payload, PerTrack, Sample, TrackKind, time::ms};
+use std::collections::VecDeque;
+
+/// How much media is kept, besides the rest of the GOP that it starts in.
+const RETENTION: MediaTime = ms(3_000);
+/// More than two minutes of 60 fps video with audio.
+const FRAMES_MAX: usize = 16_384;
+/// A track has ended when the other one has advanced this far without it.
+pub(crate) const TRACK_TIMEOUT: MediaTime = ms(10_000);
+
+/// The frames of both tracks in arrival order. A frame's position counts all frames before it, including evicted ones.
+#[derive(Debug)]
+pub struct Buffer<P = Sample> {
+    frames: VecDeque<Frame<P>>,
+    /// The position of the oldest frame.
+    first: u64,
+    /// Where a reader can start: keyframes, and audio frames while there is no video to start with.
+    entry_points: VecDeque<u64>,
+    newest: PerTrack<Option<MediaTime>>,
+    /// The first audio timestamp after the newest video frame.
+    audio_only_since: Option<MediaTime>,
+    size: usize,
+    share: Share,
+}
+
+/// A reader's position in a [`Buffer`]. The default starts at the newest entry point.
+#[derive(Debug, Default, Clone)]
+pub struct Cursor {
+    next: Option<u64>,
+    /// The reader is older than the stream, and starts at its beginning.
+    from_oldest: bool,
+    skipped: u64,
+}
+
+impl Cursor {
+    /// How many frames the reader has lost by falling behind since the last call.
+    pub fn take_skipped(&mut self) -> u64 {
+        std::mem::take(&mut self.skipped)
+    }
+}
+
+impl<P: Payload> Buffer<P> {
+    pub fn new(share: Share) -> Self {
+        let (frames, entry_points, newest) = Default::default();
+        Self { frames, first: 0, entry_points, newest, audio_only_since: None, size: 0, share }
+    }
+
+    /// Appends a frame and returns its position.
+    pub fn push(&mut self, frame: Frame<P>) -> u64 {
+        let position = self.first + self.frames.len() as u64;
+        self.newest[frame.track] = self.newest[frame.track].max(Some(frame.dts));
+        self.audio_only_since = (frame.track == TrackKind::Audio).then(|| self.audio_only_since.unwrap_or(frame.dts));
+        let keyframe = self.entry_points().next_back().map(|(_, entry)| entry).filter(|entry| entry.keyframe);
+        let is_entry_point = match frame.track {
+            // A keyframe can arrive in several parts.
+            TrackKind::Video => frame.keyframe && keyframe.is_none_or(|keyframe| keyframe.dts != frame.dts),
+            TrackKind::Audio => keyframe.is_none() || !self.has_video(),
+        };
+        if is_entry_point {
+            self.entry_points.push_back(position);
+        }
+        self.size += size(&frame);
+        self.share.set_used(self.size);
+        self.frames.push_back(frame);
+        self.evict();
+        position
+    }
+
+    /// Drops frames that have expired or exceed the buffer's share. Call it periodically while nothing is pushed, because the share can shrink.
+    pub fn evict(&mut self) {
+        // The last entry points of a track that has ended never age, so the current track decides.
+        let track = self.entry_points().next_back().map(|(_, frame)| frame.track);
+        let current = self.entry_points().filter(|(_, frame)| Some(frame.track) == track);
+        let old = current.take_while(|(_, frame)| self.age(frame) >= RETENTION);
+        let keep_from = old.last().map_or(0, |(position, _)| position);
+        let limit = self.share.limit();
+        while self.frames.len() > 1
+            && let Some(oldest) = self.frames.front()
+        {
+            let is_entry_point = self.entry_points.front() == Some(&self.first);
+            let expired = self.first < keep_from || (!is_entry_point && self.age(oldest) >= RETENTION);
+            if !expired && self.size <= limit && self.frames.len() <= FRAMES_MAX {
+                break;
+            }
+            self.size -= size(oldest);
+            self.frames.pop_front();
+            self.first += 1;
+            if is_entry_point {
+                self.entry_points.pop_front();
+            }
+        }
+        self.share.set_used(self.size);
+    }
+
+    pub fn get(&self, position: u64) -> Option<&Frame<P>> {
+        self.frames.get(usize::try_from(position.checked_sub(self.first)?).ok()?)
+    }
+
+    /// The buffered frames at and after `position`.
+    pub fn frames_from(&self, position: u64) -> impl DoubleEndedIterator<Item = &Frame<P>> {
+        let skipped = usize::try_from(position.saturating_sub(self.first)).unwrap_or(usize::MAX);
+        self.frames.range(skipped.min(self.frames.len())..)
+    }
+
+    /// The frames at which a reader can start and their positions, oldest first.
+    pub fn entry_points(&self) -> impl DoubleEndedIterator<Item = (u64, &Frame<P>)> {
+        self.entry_points.iter().filter_map(|position| Some((*position, self.get(*position)?)))
+    }
+
+    /// The highest decode timestamp that a track has had.
+    pub fn newest(&self, track: TrackKind) -> Option<MediaTime> {
+        self.newest[track]
+    }
+
+    /// The highest decode timestamp of tracks that share a clock.
+    pub fn end(&self) -> Option<MediaTime> {
+        self.newest.audio.max(self.newest.video)
+    }
+
+    /// How far the frame's track has advanced since the frame.
+    pub fn age(&self, frame: &Frame<P>) -> MediaTime {
+        self.newest[frame.track].map_or(MediaTime::ZERO, |newest| newest - frame.dts)
+    }
+
+    /// Whether video has started and not ended.
+    pub fn has_video(&self) -> bool {
+        let audio_only = self.newest.audio.zip(self.audio_only_since);
+        self.newest.video.is_some() && audio_only.is_none_or(|(newest, since)| newest - since <= TRACK_TIMEOUT)
+    }
+
+    /// A cursor for a new reader.
+    pub fn cursor(&self) -> Cursor {
+        Cursor { from_oldest: self.entry_points.is_empty(), ..Cursor::default() }
+    }
+
+    /// The next frame for a reader; `None` if it is up to date or waits for a keyframe.
+    pub fn read(&self, cursor: &mut Cursor) -> Option<&Frame<P>> {
+        let position = match cursor.next {
+            Some(next) if next >= self.first => next,
+            None if cursor.from_oldest => *self.entry_points.front()?,
+            Some(_) | None => *self.entry_points.back()?,
+        };
+        let frame = self.get(position)?;
+        cursor.skipped += cursor.next.replace(position + 1).map_or(0, |next| position - next);
+        Some(frame)
+    }
+}
+
+fn size<P: Payload>(frame: &Frame<P>) -> usize {
+    size_of::<Frame<P>>() + frame.payload.size()
+}
