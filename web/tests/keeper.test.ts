@@ -117,3 +117,15 @@ test("a refusal that will not change ends it at once", async () => {
   await pass(0);
   expect(states()).toEqual(["starting", "live", "reconnecting", "failed"]);
 });
+
+test("publishing resumes within a second of the network's return, without deleting the lost session first", async () => {
+  await live();
+  refuse = new Problem(0, "network", "offline");
+  opened[0]?.become("failed");
+  await pass(17_000);
+  expect(opened[0]?.stop).not.toHaveBeenCalled();
+  refuse = undefined;
+  await pass(1_000);
+  expect(opened).toHaveLength(2);
+  expect(replaced.at(-1)).toBe(opened[0]);
+});

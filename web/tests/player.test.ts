@@ -9,6 +9,7 @@ class Session extends EventTarget {
   signalingState = "stable";
   frames = 0;
   audioPackets = 0;
+  undecodable = 0;
   /** Bytes from its edge; 0 as in a browser that does not count them. */
   heard = 0;
   /** Seconds that its picture stood still. */
@@ -24,7 +25,7 @@ class Session extends EventTarget {
           type: "inbound-rtp",
           kind: "video",
           framesDecoded: this.frames,
-          packetsReceived: this.frames,
+          packetsReceived: this.frames + this.undecodable,
           totalFreezesDuration: this.frozen,
         },
       ],
@@ -52,6 +53,7 @@ vi.mock("../rtc/src/whep", () => ({
 }));
 
 let told: PlayerState["state"][];
+let stalls: boolean[];
 let player: Player;
 let video: HTMLVideoElement;
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
@@ -70,8 +72,12 @@ beforeEach(async () => {
   asked = [];
   refuse = undefined;
   told = [];
+  stalls = [];
   video = {} as HTMLVideoElement;
-  player = play(video, "https://edge.test/rtc/v1/whep/cam1", { onState: ({ state }) => told.push(state) });
+  player = play(video, "https://edge.test/rtc/v1/whep/cam1", {
+    onState: ({ state }) => told.push(state),
+    onStall: (stalled) => stalls.push(stalled),
+  });
   await pass(0);
 });
 afterEach(() => {
@@ -218,4 +224,69 @@ test.each([false, true])("audio plays alone until the first video frame (paused:
   await flow(2);
   expect(video.srcObject).toBe(last().media);
   expect(video.play).toHaveBeenCalledTimes(paused ? 0 : 2);
+});
+
+/** The edge sends RTCP and no media. */
+async function silence(ms: number): Promise<void> {
+  for (let passed = 0; passed < ms; passed += 300) {
+    (sessions[0] as Session).heard += 56;
+    await pass(300);
+  }
+}
+async function dropout(ms: number): Promise<void> {
+  last().become("connected");
+  last().heard = 1;
+  await flow(5);
+  await silence(ms);
+}
+
+test("the session and the last frame survive a dropout, and playback resumes at once", async () => {
+  await dropout(20_000);
+  expect(told).toEqual(["connecting", "playing", "waiting"]);
+  expect(video.srcObject).toBe(last().media);
+  last().frames++;
+  last().heard += 1_000;
+  await pass(200);
+  expect(told.at(-1)).toBe("playing");
+  await flow(5);
+  expect(stalls).toEqual([true, false]);
+  expect(sessions).toHaveLength(1);
+});
+
+test("a short dropout is a stall without a change of state", async () => {
+  await dropout(900);
+  await flow(1);
+  expect(stalls).toEqual([true, false]);
+  expect(told).toEqual(["connecting", "playing"]);
+});
+
+test("an edge that dies during a dropout is replaced within 1.5 s", async () => {
+  await dropout(6_000);
+  await pass(1_500);
+  expect(sessions).toHaveLength(2);
+  expect(stalls).toEqual([true, false]);
+});
+
+test("a session that stays silent although the stream is live again is replaced", async () => {
+  await dropout(6_000);
+  player.wake();
+  await silence(6_000);
+  expect(sessions).toHaveLength(1);
+  await silence(3_000);
+  expect(sessions).toHaveLength(2);
+});
+
+test("a session that the edge never closes is not kept for ever", async () => {
+  await dropout(333_000);
+  expect(sessions).toHaveLength(2);
+});
+
+test("packets that cannot be decoded are not a dropout", async () => {
+  await dropout(0);
+  for (let step = 0; step < 15; step++) {
+    last().undecodable++;
+    await silence(300);
+  }
+  expect(stalls).toEqual([]);
+  expect(sessions).toHaveLength(2);
 });

@@ -10,6 +10,9 @@ import { Problem } from "./problem.js";
 const BROKEN_MS = 1_500;
 /** Tries in a row after a loss. They span well over the time that a lost node takes to be noticed and replaced. */
 const TRIES_MAX = 10;
+/** For this long after a loss, an unreachable server is retried without backoff, so that the broadcast resumes as soon as the network does. */
+const FAST_RETRY_PERIOD_MS = 30_000;
+const FAST_RETRY_INTERVAL_S = 1;
 /** Timers that were late by this much stood still: the tab or the device slept. Browsers slow those of hidden pages down to one a minute, ms. */
 const ASLEEP_MS = 90_000;
 /** A connection that did not outlive the sleep is noticed within this time, ms. */
@@ -62,13 +65,14 @@ export function keep<P extends Kept>(
 ): Keeper {
   let stopped = false;
   let present: P | undefined;
-  /** It is not ended before another has its place: an end that crosses that would end the same session at its media node twice. */
+  /** The lost session. It is deleted only after it has been replaced, because a DELETE would end the broadcast. */
   let former: P | undefined;
   let unwatch: (() => void) | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
   /** It was live once, so that a loss is worth a new try. */
   let proven = false;
   let tries = 0;
+  let lostAt = 0;
   const sleep = new Sleep();
 
   const drop = (): void => {
@@ -91,6 +95,7 @@ export function keep<P extends Kept>(
     if (stopped || present !== from) return;
     unwatch?.();
     [present, former] = [undefined, from];
+    lostAt = Date.now();
     const problem = new Problem(0, "media-lost", "the connection was lost");
     if (proven && tries < TRIES_MAX) again(problem, Math.min(4, tries++));
     else end(problem);
@@ -108,6 +113,8 @@ export function keep<P extends Kept>(
       observe(opened);
     } catch (refused) {
       if (stopped) return;
+      if (refused instanceof Problem && refused.code === "network" && Date.now() - lostAt < FAST_RETRY_PERIOD_MS)
+        return again(refused, FAST_RETRY_INTERVAL_S);
       const seconds = refused instanceof Problem ? pause(refused, tries) : undefined;
       if (!proven || seconds === undefined || ++tries >= TRIES_MAX) return end(refused);
       again(refused as Problem, seconds);

@@ -11,14 +11,18 @@ type Row = Record<string, unknown>;
 
 export type Link = Pick<RTCPeerConnection, "getStats" | "getTransceivers">;
 
-/** Calls `gone` once, unless the answer is called before. What a browser does not count is never silent. */
-export function whenGone(pc: Link, gone: () => void): () => void {
+/**
+ * Calls `gone` at most once, and returns a function that stops watching. A connection whose bytes the browser does not count never times out.
+ * `onAlive` gets the total of RTP packets received whenever the edge has sent anything, even RTCP alone.
+ */
+export function whenGone(pc: Link, gone: () => void, onAlive?: (packets: number) => void): () => void {
   let heard = 0;
   let at = 0;
   const look = async (): Promise<void> => {
-    const { bytes, media } = received((await pc.getStats()).values());
+    const { bytes, packets, media } = received((await pc.getStats()).values());
     const now = performance.now();
     if (!media || bytes !== heard) at = now;
+    if (media && bytes !== heard && timer !== undefined) onAlive?.(packets);
     heard = bytes;
     if (bytes === 0 || now - at < SILENT_MS || timer === undefined) return;
     stop();
@@ -42,12 +46,13 @@ export function whenGone(pc: Link, gone: () => void): () => void {
 }
 
 /** Bytes that came in all, and whether media is under way: before that an edge has nothing to say. */
-function received(report: Iterable<object>): { bytes: number; media: boolean } {
-  let [bytes, media] = [0, false];
+function received(report: Iterable<object>): { bytes: number; packets: number; media: boolean } {
+  let [bytes, packets, media] = [0, 0, false];
   for (const row of report as Iterable<Row>) {
     if (row.type === "candidate-pair" && typeof row.bytesReceived === "number") bytes += row.bytesReceived;
+    if (row.type === "inbound-rtp") packets += Number(row.packetsReceived ?? 0);
     // What came, or that the other end reports of what it got.
-    media ||= row.type === "remote-inbound-rtp" || (row.type === "inbound-rtp" && Number(row.packetsReceived) > 0);
+    media ||= row.type === "remote-inbound-rtp" || packets > 0;
   }
-  return { bytes, media };
+  return { bytes, packets, media };
 }

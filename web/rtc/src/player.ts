@@ -1,11 +1,10 @@
-/** Keeps a stream playing: starts sessions, waits while nobody publishes, and starts again when media stops coming. */
+/** Keeps a stream playing: starts sessions, waits for a publisher, keeps the session through an encoder's dropout, and replaces a broken one. */
+import { Flow, MEDIA_TIMEOUT_MS } from "./flow.js";
 import { whenGone } from "./link.js";
 import { Problem } from "./problem.js";
 import { follow, type Rates } from "./stats.js";
 import { type Watching, watch } from "./whep.js";
 
-/** Without a new frame or audio packet for this long the session is begun anew, though its edge is there. */
-const SILENT_MS = 3_000;
 /** All viewers of an edge that dies notice it together: each comes back within this time, ms. */
 const SPREAD_MS = 300;
 /** A session that was answered but over which nothing came within this time is cut off by something in between, ms. */
@@ -21,8 +20,11 @@ export type Token = string | (() => Promise<string | undefined>);
 export type PlayerState =
   | { state: "connecting" }
   | { state: "playing" }
-  /** Nobody publishes the stream, or the server is busy. It is tried again by itself. */
-  | { state: "waiting"; problem: Problem }
+  /**
+   * The stream has no publisher, or the server is busy. Playback starts automatically.
+   * `interrupted`: the media has stopped but the session is open, and the element shows the last frame.
+   */
+  | { state: "waiting"; problem: Problem; interrupted?: true }
   /** Trying again would not help. */
   | { state: "refused"; problem: Problem }
   /** The server answers, but a firewall blocks its media. It is over; HLS may work. */
@@ -36,11 +38,13 @@ export interface PlayOptions {
   onState?: (now: PlayerState) => void;
   /** Called once a second while it plays. */
   onRates?: (now: Rates) => void;
+  /** Called with `true` after about a second without media, and with `false` when media resumes or the session ends. */
+  onStall?: (stalled: boolean) => void;
 }
 
 export interface Player {
   stop(): void;
-  /** Tries now, if it waits. */
+  /** Call this when the stream is known to be live. A waiting player tries now; an interrupted session is replaced unless it resumes shortly. */
   wake(): void;
 }
 
@@ -76,7 +80,7 @@ function selectTracks(video: HTMLVideoElement, media: MediaStream, { frames, aud
  * `autoplay`.
  */
 export function play(video: HTMLVideoElement, url: string, options: PlayOptions = {}): Player {
-  const { token, onState, onRates } = options;
+  const { token, onState, onRates, onStall } = options;
   let stopped = false;
   let tries = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -85,6 +89,7 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
   /** It was connected once, so media gets through in principle. */
   let proven = false;
   let unconnected = 0;
+  let flow = new Flow();
 
   let stalledMs: number | undefined;
   const drop = (): void => {
@@ -92,6 +97,9 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
     unfollow = undefined;
     void session?.stop(stalledMs);
     session = stalledMs = undefined;
+    const { state } = flow;
+    flow = new Flow();
+    if (state !== "flowing") onStall?.(false);
   };
   /** A stream that has not started is shown as such while it is asked for again. */
   let waiting = false;
@@ -119,10 +127,19 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
       again(seconds);
     }
   };
+  const alive = (packets: number): void => {
+    const before = flow.state;
+    flow.alive(performance.now(), packets);
+    const { state } = flow;
+    if (state === before) return;
+    if (state === "flowing" || before === "flowing") onStall?.(before === "flowing");
+    if (before === "interrupted") onState?.({ state: "playing" });
+    if (state !== "interrupted") return;
+    const problem = new Problem(409, "stream-not-live", "the stream is interrupted");
+    onState?.({ state: "waiting", problem, interrupted: true });
+  };
   const observe = ({ pc, media }: Watching): void => {
-    let moved = performance.now();
-    let began = moved;
-    let sum = 0;
+    let began = performance.now();
     let connected = false;
     const lost = (): void => {
       if (stopped || session?.pc !== pc) return;
@@ -142,23 +159,19 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
         connected = true;
         proven = true;
         unconnected = 0;
-        began = moved = performance.now();
+        began = performance.now();
+        if (flow.state === "flowing") flow.expect(began);
       }
       if (pc.connectionState === "failed" || pc.connectionState === "closed") lost();
     });
-    const unwatch = whenGone(pc, lost);
+    const unwatch = whenGone(pc, lost, alive);
     const unread = follow(pc, "inbound-rtp", (rates) => {
-      const total = rates.frames + rates.audioPackets;
-      if (total !== sum) {
-        moved = rates.at;
-        // A publisher who was lost has left a last picture, which every new session begins with.
-        if (moved - began > SILENT_MS) tries = 0;
-      }
-      sum = total;
+      // A session's first frames may be cached ones of a lost publisher, so only later frames reset the backoff.
+      if (flow.decoded(rates.at, rates.frames + rates.audioPackets) && rates.at - began > MEDIA_TIMEOUT_MS) tries = 0;
       stalledMs = rates.stalledMs;
       selectTracks(video, media, rates);
-      onRates?.(rates);
-      if (connected && rates.at - moved > SILENT_MS) lost();
+      if (flow.state !== "interrupted") onRates?.(rates);
+      if (connected && flow.broken(rates.at)) lost();
     });
     unfollow = () => {
       unwatch();
@@ -177,6 +190,7 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
   return {
     stop,
     wake() {
+      if (flow.state === "interrupted") flow.expect(performance.now(), CONNECT_MS);
       if (timer === undefined) return;
       clearTimeout(timer);
       void start();
