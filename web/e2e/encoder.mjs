@@ -21,7 +21,7 @@ export async function encoder({ browser, base, said, step, shot }) {
   const id = await createStream(owner, "From an encoder");
   await owner.getByRole("link", { name: "Use an encoder" }).first().click();
   await owner.getByText("OBS (RTMP)").click();
-  const server = await owner.locator("code", { hasText: "rtmp://" }).textContent();
+  const server = await owner.locator("code", { hasText: "rtmp://" }).first().textContent();
   const key = await owner.locator("code.secret").textContent();
   await owner.getByRole("link", { name: "Overview" }).click();
   const viewer = await open(browser, said);

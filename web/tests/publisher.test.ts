@@ -9,6 +9,8 @@ type Row = { session: string; reason?: Broadcast["reason"] | undefined };
 /** The server: its list of broadcasts, newest first, and what it refuses. */
 const server = vi.hoisted(() => ({
   broadcasts: [] as unknown[],
+  /** A new session continues the latest broadcast, as within the reconnect window. */
+  continues: false,
   /** Thrown by the list, each once. */
   away: [] as unknown[],
   /** Thrown by the next offers, each once. */
@@ -44,7 +46,8 @@ vi.mock("../rtc/src/whip", async (original) => ({
     if (server.refusals.length > 0) throw server.refusals.shift();
     server.between?.();
     const session = `own-${server.published.length + 1}`;
-    server.broadcasts.unshift({ session });
+    if (server.continues) Object.assign(server.broadcasts[0] as Row, { session });
+    else server.broadcasts.unshift({ session });
     const claim = asked[4] as Claim;
     server.replaced.push(claim.replaces);
     await claim.allow?.(session);
@@ -71,6 +74,7 @@ let publisher: Publisher;
 beforeEach(async () => {
   vi.useFakeTimers();
   Object.assign(server, { broadcasts: [], away: [], refusals: [], between: undefined, published: [], replaced: [] });
+  server.continues = false;
   publisher = new Publisher("cam");
   await publisher.open({});
   publisher.start(false);
@@ -202,4 +206,17 @@ test("one click turns the camera on and goes live again", async () => {
   await pass(0);
   server.published[1]?.become("connected");
   expect(publisher.shown).toMatchObject({ phase: "live", problem: undefined, dropped: false });
+});
+
+test("a broadcast that the new session continues is recognised by its ID", async () => {
+  const earlier = { id: "b0", ...ended("kicked", "of-yesterday") };
+  server.broadcasts = [{ id: "b1", session: "own-1" }, earlier];
+  server.continues = true;
+  for (const count of [2, 3]) {
+    server.published.at(-1)?.become("failed");
+    await pass(0);
+    server.published.at(-1)?.become("connected");
+    expect(publisher.shown.phase).toBe("live");
+    expect(server.broadcasts).toEqual([{ id: "b1", session: `own-${count}` }, earlier]);
+  }
 });

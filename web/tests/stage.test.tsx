@@ -18,9 +18,12 @@ vi.mock("../rtc/src/player", () => ({
   play: (_: unknown, __: string, options: PlayOptions) => session("webrtc", options),
 }));
 vi.mock("../src/play/hls", () => ({
-  playHls: (...[, , , onState, onRates]: [unknown, string, unknown, () => void, () => void]) =>
-    session("hls", { onState, onRates }),
+  playHls: (
+    ...[, , , onState, onRates, , onStall]: [unknown, string, unknown, () => void, () => void, boolean, () => void]
+  ) => session("hls", { onState, onRates, onStall }),
 }));
+
+const refresh = vi.fn();
 
 function Player({ stream, choice = "auto" }: { stream?: StreamStatus; choice?: Choice }) {
   const video = useRef<HTMLVideoElement>(null);
@@ -31,7 +34,7 @@ function Player({ stream, choice = "auto" }: { stream?: StreamStatus; choice?: C
     turn: 0,
     token: vi.fn(),
     stream,
-    refresh: vi.fn(),
+    refresh,
   });
   return <Stage video={video} playing={playing} choice={choice} onChoose={vi.fn()} again={vi.fn()} />;
 }
@@ -60,7 +63,10 @@ beforeEach(() => {
   vi.stubGlobal("RTCPeerConnection", class {});
   decodes("video/H264");
 });
-afterEach(cleanup);
+afterEach(() => {
+  cleanup();
+  vi.useRealTimers();
+});
 
 test.each([
   ["video/H264", true, "webrtc"],
@@ -134,7 +140,8 @@ test("an unplayable stream says so, and plays once the encoder is fixed", async 
 test.each([
   ["client_left", "The stream has ended"],
   ["kicked", "The stream has ended"],
-  ["connection_lost", "Reconnecting…"],
+  ["connection_lost", "The stream has ended"],
+  ["node_lost", "Reconnecting…"],
 ] as const)("after %s the buffer plays out, then the player shows %j", async (reason, text) => {
   const { rerender } = render(<Player stream={live({ webrtc: false })} />);
   await uses("hls");
@@ -151,3 +158,75 @@ test.each([true, false])("a stream with audio=%s prompts to unmute accordingly",
   await receive(30);
   expect(document.querySelector("button.centre")?.textContent?.trim()).toBe(audio ? "Unmute" : undefined);
 });
+
+const RECONNECTING: StreamStatus = { reconnecting: { since: "", until: "" } };
+const NOTICE = /^Stream interrupted/;
+const stall = (stalled: boolean) => act(() => sessions.at(-1)?.onStall?.(stalled));
+const pass = (ms: number) => act(() => void vi.advanceTimersByTime(ms));
+
+/** Plays until the media stops. Returns a function that changes the stream's status. */
+async function stalledPlayer(way: Way): Promise<(stream: StreamStatus) => void> {
+  const { rerender } = render(<Player stream={live({ webrtc: way === "webrtc" })} />);
+  await uses(way);
+  await receive(30);
+  vi.useFakeTimers();
+  refresh.mockClear();
+  await stall(true);
+  return (stream) => rerender(<Player stream={stream} />);
+}
+
+test.each(["webrtc", "hls"] as const)(
+  "a dropout shows a notice over the last frame, and keeps the %s session",
+  async (way) => {
+    const report = await stalledPlayer(way);
+    report(RECONNECTING);
+    if (way === "webrtc") await become({ ...NOT_LIVE, interrupted: true } as PlayerState);
+    await pass(19_000);
+    screen.getByText(NOTICE);
+    expect(document.querySelector(".curtain")).toBeNull();
+    await stall(false);
+    expect(screen.queryByRole("status")).toBeNull();
+    report(live());
+    expect(sessions).toMatchObject([{ way, stopped: false }]);
+  },
+);
+
+test.each([
+  ["webrtc", "hls"],
+  ["hls", "webrtc"],
+] as const)("another encoder switches the viewer from %s to %s", async (before, after) => {
+  const report = await stalledPlayer(before);
+  report(RECONNECTING);
+  vi.useRealTimers();
+  report(live({ webrtc: after === "webrtc" }));
+  await uses(after);
+});
+
+test("a clean stop is shown at once although the session stays open, and a restart plays in it", async () => {
+  const report = await stalledPlayer("webrtc");
+  expect(refresh).toHaveBeenCalledOnce();
+  report(ended("client_left"));
+  screen.getByText("The stream has ended");
+  await pass(19_000);
+  expect(refresh).toHaveBeenCalledOnce();
+  await stall(false);
+  expect(screen.queryByRole("status")).toBeNull();
+  expect(refresh).toHaveBeenCalledTimes(2);
+});
+
+test("polling during a stall is bounded", async () => {
+  await stalledPlayer("webrtc");
+  await pass(600_000);
+  expect(refresh).toHaveBeenCalledTimes(20);
+});
+
+test.each(["connection_lost", "reconciled"] as const)(
+  "a viewer who arrives during a dropout sees the notice, then the end (%s)",
+  async (reason) => {
+    const { rerender } = render(<Player stream={RECONNECTING} />);
+    await become(NOT_LIVE);
+    screen.getByText(NOTICE);
+    rerender(<Player stream={ended(reason)} />);
+    screen.getByText("The stream has ended");
+  },
+);

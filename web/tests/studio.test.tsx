@@ -61,9 +61,69 @@ test("the control room shows health and recording state, and previews with a pre
 test("End broadcast disconnects the publisher after a confirmation", async () => {
   await visit("/streams/cam1");
   const dialog = await openDialog("End broadcast");
-  expect(requests.has("DELETE /v1/sessions/s1")).toBe(false);
+  expect(requests.has("POST /v1/streams/cam1:end")).toBe(false);
   fireEvent.click(dialog.getByText("End broadcast"));
+  await sent("POST /v1/streams/cam1:end", null);
+});
+
+test("End broadcast works with control-api 0.1", async () => {
+  responses["POST /v1/streams/cam1:end"] = new Response(null, { status: 405 });
+  await visit("/streams/cam1");
+  fireEvent.click((await openDialog("End broadcast")).getByText("End broadcast"));
   await sent("DELETE /v1/sessions/s1", null);
+});
+
+const RECONNECTING = {
+  ...fixtures["GET /v1/streams/cam1"],
+  live: undefined,
+  reconnecting: { since: "2999-01-01T00:00:00Z", until: "2999-01-01T00:00:20Z" },
+};
+
+test.each(["/streams/cam1", "/streams/cam1/live"])("%s shows a dropout and can end the broadcast", async (path) => {
+  responses["GET /v1/streams/cam1"] = RECONNECTING;
+  await visit(path);
+  await screen.findByText(/The broadcast ends in 20 s/);
+  expect(screen.queryByText("Offline")).toBeNull();
+  fireEvent.click((await openDialog("End broadcast")).getByText("End broadcast"));
+  await sent("POST /v1/streams/cam1:end", null);
+});
+
+test.each(["/streams", "/admin/streams"])("%s lists a stream as reconnecting", async (path) => {
+  responses["GET /v1/streams"] = { items: [RECONNECTING] };
+  await visit(path);
+  await screen.findByText("Reconnecting…", { selector: ".lamp" });
+});
+
+test.each([
+  ["ready", "Ready"],
+  ["silent", "No signal"],
+])("the control room names the encoder on air, and a %s standby", async (state, text) => {
+  const route = "GET /v1/streams/cam1/health";
+  responses[route] = {
+    ...fixtures[route],
+    active_encoder: "backup",
+    standby: { encoder: "primary", state, protocol: "rtmp" },
+  };
+  await visit("/streams/cam1");
+  await screen.findByText(/^Backup encoder/, { selector: "[data-encoder=active]" });
+  within(screen.getByText("Primary encoder · RTMP", { selector: "[data-encoder=standby]" })).getByText(text);
+});
+
+test("the incoming bitrate is shown before the history has a sample", async () => {
+  responses["GET /v1/streams/cam1/history"] = { items: [] };
+  await visit("/streams/cam1");
+  await within((await screen.findByText("Incoming bitrate")).parentElement as HTMLElement).findByText("2.7 Mbit/s");
+});
+
+test.each([
+  ["OBS (WHIP)", "https://live.example/rtc/v1/whip/cam1?backup=1"],
+  ["OBS (RTMP)", "rtmp://live.example/live?backup=1"],
+  ["ffmpeg", "rtmp://live.example/live/YOUR_STREAM_KEY?backup=1"],
+  ["SRT", "A backup encoder has to use RTMP or WHIP."],
+])("the backup settings for %s are %j", async (name, text) => {
+  await visit("/streams/cam1/encoder");
+  fireEvent.click(await screen.findByRole("radio", { name }));
+  await screen.findByText(text);
 });
 
 test("End broadcast can revoke the key that the encoder uses", async () => {

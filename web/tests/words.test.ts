@@ -64,6 +64,8 @@ describe("recipes", () => {
     whip: "https://live.example/rtc/v1/whip/cam1",
     rtmp_server: "rtmp://live.example/live",
     rtmp_stream_key: "cam1?token={key}",
+    whip_backup: "https://live.example/rtc/v1/whip/cam1?backup=1",
+    rtmp_server_backup: "rtmp://live.example/live?backup=1",
     srt: "srt://live.example:10080?streamid=%23!::r=live/cam1,m=publish,token={key}",
   };
   const texts = (key: string | undefined) =>

@@ -3,11 +3,12 @@ import { infiniteQueryOptions, keepPreviousData, QueryClient, queryOptions } fro
 import { Problem } from "../../rtc/src/problem";
 import { givenToken } from "../play/given";
 import { call, client } from "./keystone";
-import type { Role } from "./schema";
+import type { Role, Stream } from "./schema";
 
 /** Lists of what changes by itself are looked at again this often even without news. */
 const SOON_MS = 5_000;
 const LATER_MS = 20_000;
+const HEALTH_INTERVAL_MS = 3_000;
 
 /** Tried again: what may pass by itself. */
 function passing(problem: unknown): boolean {
@@ -101,6 +102,14 @@ export const ingest = (stream: string) =>
     queryKey: ["ingest", stream],
     queryFn: ({ signal }) => call("GET /v1/streams/{stream}/ingest", { path: { stream }, signal }),
     staleTime: Number.POSITIVE_INFINITY,
+  });
+
+/** Of the encoder that is on air: another session starts with no figures. */
+export const health = ({ id, live }: Stream) =>
+  queryOptions({
+    queryKey: ["health", id, live?.session],
+    queryFn: ({ signal }) => call("GET /v1/streams/{stream}/health", { path: { stream: id }, signal }),
+    refetchInterval: HEALTH_INTERVAL_MS,
   });
 
 export const streamKeys = (stream: string) =>

@@ -11,7 +11,7 @@ import { studio } from "../text/studio";
 import { Dialog, FormEnd } from "../ui/dialog";
 import { Icon } from "../ui/icons";
 import { Refusal } from "../ui/notice";
-import { Head, Lamp, More, VisibilityTag, Waiting } from "../ui/parts";
+import { Head, More, StreamLamp, VisibilityTag, Waiting } from "../ui/parts";
 import { Picture } from "../ui/picture";
 import { useWork } from "../ui/work";
 import { fieldsOf, StreamFields } from "./stream/fields";
@@ -79,7 +79,7 @@ function Row({ stream }: { stream: Stream }): JSX.Element {
       <span class="row-text">
         <span class="title">{stream.title}</span>
         <span class="meta">
-          <Lamp on={Boolean(stream.live)} />
+          <StreamLamp of={stream} />
           <VisibilityTag of={stream.visibility} />
           {stream.live && <span class="soft">{common.viewers(stream.live.viewers)}</span>}
         </span>

@@ -14,7 +14,7 @@ import { common } from "../text/common";
 import { Icon } from "../ui/icons";
 import { lazy } from "../ui/lazy";
 import { Note } from "../ui/notice";
-import { Lamp, Since, Streamer, VisibilityTag } from "../ui/parts";
+import { Since, Streamer, StreamLamp, VisibilityTag } from "../ui/parts";
 import { useSite } from "../ui/site";
 
 const Share = lazy(() => import("./watch-share").then((module) => module.Share));
@@ -143,7 +143,7 @@ function About({ stream, live }: { stream: Stream | undefined; live: boolean }):
           <Streamer of={stream} />
         </strong>
       )}
-      <Lamp on={live || Boolean(stream?.live)} />
+      <StreamLamp of={stream} playing={live} />
       {stream && stream.visibility !== "public" && <VisibilityTag of={stream.visibility} />}
       {stream?.live && (
         <span class="soft">

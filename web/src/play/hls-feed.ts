@@ -10,12 +10,16 @@ const NATIVE = "application/vnd.apple.mpegurl";
 const HOLD_BACK = 2;
 /** The bitrate is averaged over this many segments. */
 const BITRATE_SEGMENTS = 4;
+/** After a dropout, an encoder may take this long to upload its backlog. */
+const CATCH_UP_PERIOD_MS = 30_000;
 
 export interface Feed {
   /** Resolves when playback can start without running out of media. */
   ready: Promise<void>;
-  /** The playlist is gone; what is buffered still plays. */
+  /** The playlist is complete or gone; what is buffered still plays. */
   ended: boolean;
+  /** When the edge last served a playlist with nothing left to play (`performance.now()`): the session works, and the encoder is silent. */
+  starvedAt?: number;
   /** Media loaded so far, and its recent bitrate. */
   bytes: number;
   kbps: number;
@@ -82,6 +86,7 @@ function libraryFeed(
     if (sum("seconds") > 0) feed.kbps = Math.round((sum("bytes") * 8) / sum("seconds") / 1000);
   });
   followLiveEdge(Library, hls, video, lost);
+  followDropouts(Library, hls, video, feed);
   hls.loadSource(url);
   hls.attachMedia(video);
   return feed;
@@ -128,11 +133,28 @@ function followLiveEdge({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElemen
   });
 }
 
+/** Notices that the playlist has stopped growing, and afterwards skips whatever latency the dropout has added. */
+function followDropouts({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElement, feed: Feed): void {
+  hls.on(Events.LEVEL_UPDATED, (_, { details: { live, advanced, edge, targetduration } }) => {
+    feed.ended ||= !live;
+    if (!advanced && edge - video.currentTime < targetduration) feed.starvedAt = performance.now();
+  });
+  hls.on(Events.FRAG_BUFFERED, (_, { frag }) => {
+    const playlist = hls.latestLevelDetails;
+    const recent = feed.starvedAt !== undefined && performance.now() - feed.starvedAt < CATCH_UP_PERIOD_MS;
+    if (!playlist || !recent || video.paused) return;
+    const target = playlist.edge - HOLD_BACK * playlist.targetduration;
+    // Only into buffered media: a segment that is loaded out of order may lack a keyframe.
+    if (frag.end > target && target - video.currentTime > playlist.targetduration) video.currentTime = target;
+  });
+}
+
 /** Starts loading at a keyframe. If that is too close to the live edge, as when a broadcast begins, waits for the difference. */
 async function join(hls: Hls, audioOnly: boolean): Promise<void> {
   let target = 0;
   let loadedAt = 0;
-  const position = await startAt(hls, async ({ fragments, fragmentStart, edge, targetduration }) => {
+  const position = await startAt(hls, async ({ fragments, fragmentStart, edge, targetduration, live }) => {
+    if (!live) throw new Problem(409, "stream-not-live", "the playlist has ended");
     target = edge - HOLD_BACK * targetduration;
     loadedAt = performance.now();
     return audioOnly ? Math.max(fragmentStart, target) : findKeyframe(fragments, target);

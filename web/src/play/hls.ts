@@ -8,6 +8,8 @@ import { type Feed, loadFeed } from "./hls-feed";
 const AGAIN_S = 1;
 /** A picture that stands still for longer is begun anew, ms: longer than a segment takes to come late. */
 const STILL_MS = 12_000;
+const STALL_INTERVAL_MS = 200;
+const STALL_TIMEOUT_MS = 500;
 
 /** Where there is no picture, or its frames are not counted, the time alone tells that it plays. */
 export interface HlsRates extends Rates {
@@ -29,7 +31,8 @@ export function playHls(
   token: () => Promise<string | undefined>,
   tell: (state: PlayerState) => void,
   stats: (rates: HlsRates) => void,
-  audioOnly = false,
+  audioOnly: boolean,
+  onStall: (stalled: boolean) => void,
 ): Player {
   let stopped = false;
   let tries = 0;
@@ -79,7 +82,9 @@ export function playHls(
         if (now.played > 0) tries = 0;
         stats(now);
       });
+      const unwatch = watchStalls(video, onStall);
       end = () => {
+        unwatch();
         unfollow();
         feed.destroy();
       };
@@ -127,6 +132,29 @@ function seconds(ranges: TimeRanges): number {
   return Array.from({ length: ranges.length }, (_, at) => ranges.end(at) - ranges.start(at)).reduce((a, b) => a + b, 0);
 }
 
+/** Reports when playback stops and resumes, other than by pausing. Returns a function that stops watching. */
+function watchStalls(video: HTMLVideoElement, onStall: (stalled: boolean) => void): () => void {
+  let position = video.currentTime;
+  let movedAt = performance.now();
+  let stalled = false;
+  const report = (next: boolean): void => {
+    if (next !== stalled) onStall(next);
+    stalled = next;
+  };
+  const timer = setInterval(() => {
+    const now = performance.now();
+    // hls.js nudges a starved element forward, which is not playback.
+    const moved = video.currentTime !== position && video.readyState >= video.HAVE_FUTURE_DATA;
+    if (moved || (video.paused && !video.ended && !stalled)) movedAt = now;
+    position = video.currentTime;
+    report(now - movedAt > STALL_TIMEOUT_MS);
+  }, STALL_INTERVAL_MS);
+  return () => {
+    clearInterval(timer);
+    report(false);
+  };
+}
+
 /** Reports statistics once a second, and calls `lost` when playback has stopped for good. */
 function followVideo(
   video: HTMLVideoElement,
@@ -150,7 +178,8 @@ function followVideo(
     const behind = hls && Number.isFinite(hls.latency) ? Math.round(hls.latency * 1000) : undefined;
     const played = seconds(video.played);
     if (played > progress.played) progress = { played, at: now.at };
-    else if (feed.ended || (now.at - progress.at > STILL_MS && !video.paused)) return lost();
+    else if (feed.ended || (now.at - Math.max(progress.at, feed.starvedAt ?? 0) > STILL_MS && !video.paused))
+      return lost();
     tell({
       ...rates(now, before),
       played,

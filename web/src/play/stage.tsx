@@ -46,9 +46,10 @@ export function Stage(props: Props): JSX.Element {
   const [buffering, setBuffering] = useState(false);
   const tapped = useRef(0);
   useKeys(controls, stage, { theatre, rewind });
-  const { state, flowing, rates, way, phase } = playing;
+  const { state, flowing, frozen, rates, way, phase } = playing;
   /** The picture comes soon: an open menu stays open meanwhile. */
-  const expected = !["refused", "blocked"].includes(state.state) && ["loading", "reconnecting"].includes(phase);
+  const expected =
+    !["refused", "blocked"].includes(state.state) && ["loading", "reconnecting", "interrupted"].includes(phase);
   const { sound, paused } = controls;
   const size = rates && rates.width > 0 ? `${rates.width} × ${rates.height}` : undefined;
   const unmute = () => {
@@ -70,6 +71,7 @@ export function Stage(props: Props): JSX.Element {
       data-state={state.state}
       data-way={way}
       data-flowing={flowing}
+      data-frozen={frozen}
       data-idle={flowing && !paused && !controls.shown}
       onPointerMove={({ pointerType }) => pointerType === "mouse" && controls.wake()}
       onFocusIn={controls.wake}
@@ -86,13 +88,13 @@ export function Stage(props: Props): JSX.Element {
       />
       {!flowing && props.picture && <img class="backdrop" src={pictureAt(props.picture)} alt="" />}
       {!flowing && <Curtain {...props} />}
-      {flowing && !paused && <Banner limitation={playing.limitation} buffering={buffering} />}
+      {flowing && !paused && <Banner playing={playing} buffering={buffering} />}
       {flowing && paused && (
         <button type="button" class="centre" onClick={controls.togglePause}>
           <Icon name="play" /> {common.player.play}
         </button>
       )}
-      {flowing && !paused && sound.muted && !heard && !playing.silent && (
+      {flowing && !frozen && !paused && sound.muted && !heard && !playing.silent && (
         <button type="button" class="centre" onClick={unmute}>
           <Icon name="mute" /> {common.player.unmute}
         </button>
@@ -107,13 +109,16 @@ export function Stage(props: Props): JSX.Element {
   );
 }
 
-/** Explains why a stream that is playing shows no video, has no audio or stutters. */
-function Banner({ limitation, buffering }: Pick<Playing, "limitation"> & { buffering: boolean }): JSX.Element | null {
-  if (!limitation && !buffering) return null;
+/** Explains why a stream that is playing shows no video, has no audio, stutters or is frozen. */
+function Banner({ playing, buffering }: { playing: Playing; buffering: boolean }): JSX.Element | null {
+  const { frozen, phase } = playing;
+  const limitation = frozen ? undefined : playing.limitation;
+  if (!limitation && !buffering && !frozen) return null;
+  const waiting = phase === "interrupted" ? common.player.interrupted : common.loading;
   return (
     <p class="banner" role="status" data-limitation={limitation}>
-      {(buffering || limitation === "awaitingVideo") && <span class="spinner" />}
-      {limitation ? common.player.limitations[limitation] : common.loading}
+      {(buffering || frozen || limitation === "awaitingVideo") && <span class="spinner" />}
+      {limitation ? common.player.limitations[limitation] : waiting}
     </p>
   );
 }
@@ -211,7 +216,7 @@ function Idle({ phase, startsAt }: Pick<Playing, "phase"> & Pick<Props, "startsA
   return (
     <div class="curtain" role="status">
       <span class="spinner" />
-      <p>{phase === "reconnecting" ? common.reconnecting : common.loading}</p>
+      <p>{phase === "interrupted" ? player.interrupted : common[phase]}</p>
     </div>
   );
 }

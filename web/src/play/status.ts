@@ -2,15 +2,16 @@
 import type { PlayerState } from "../../rtc/src/player";
 import type { EndReason, Live, Stream } from "../api/schema";
 
-export type StreamStatus = Pick<Stream, "live" | "ended">;
+export type StreamStatus = Pick<Stream, "live" | "reconnecting" | "ended">;
 
-/** Why nothing is playing. */
-export type Phase = "loading" | "reconnecting" | "offline" | "ended" | "unplayable";
+/** Why nothing is playing. `reconnecting` is about the viewer's connection, `interrupted` about the encoder's. */
+export type Phase = "loading" | "reconnecting" | "interrupted" | "offline" | "ended" | "unplayable";
 
 /** What is missing from a stream that is playing. */
 export type Limitation = "awaitingVideo" | "audioOnly" | "unplayableVideo" | "unplayableAudio" | "choppy";
 
-const DELIBERATE_ENDS: readonly EndReason[] = ["client_left", "kicked", "revoked"];
+/** `connection_lost` is reported only after the reconnect window. After other reasons, a new broadcast often follows within seconds. */
+const FINAL_ENDS: readonly EndReason[] = ["client_left", "kicked", "revoked", "connection_lost"];
 const NEGOTIATION_ERRORS = ["sdp-unsupported", "sdp-malformed", "bad-answer"];
 
 /** False in Firefox without the OpenH264 plugin, and on an iPhone in Lockdown Mode. */
@@ -27,16 +28,24 @@ export const negotiationFailed = (state: PlayerState): boolean =>
 
 export const isUnplayable = (media: Live["media"]): boolean => media?.video === false && !media.audio;
 
-/** `played`: the stream has played in this page. `timedOut`: and has been gone for longer than a reconnect takes. */
+/** What this page has seen of the stream. */
+interface Seen {
+  played: boolean;
+  /** Media has been missing for longer than a reconnect takes. */
+  timedOut: boolean;
+  /** The broadcast was waiting for its encoder, and has not been live since. */
+  dropout: boolean;
+}
+
 export function phaseOf(
   state: PlayerState,
   stream: StreamStatus | undefined,
-  played: boolean,
-  timedOut: boolean,
+  { played, timedOut, dropout }: Seen,
 ): Phase {
+  if (stream?.reconnecting || stream?.live?.stalled) return "interrupted";
   const pending = played ? "reconnecting" : "loading";
   if (stream?.live) return isUnplayable(stream.live.media) ? "unplayable" : pending;
-  if (stream?.ended && DELIBERATE_ENDS.includes(stream.ended.reason)) return "ended";
+  if (stream?.ended && (dropout || FINAL_ENDS.includes(stream.ended.reason))) return "ended";
   if (state.state !== "waiting" || state.problem.code !== "stream-not-live") return pending;
   if (!played) return "offline";
   return timedOut ? "ended" : pending;

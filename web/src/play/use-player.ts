@@ -27,9 +27,11 @@ export interface Playing {
   rates: Rates | undefined;
   /** How it is played, or tried, now. */
   way: Way;
-  /** Media comes in. */
+  /** The element has media to show. */
   flowing: boolean;
-  /** What a page says while none does. */
+  /** It shows the last frame while the session waits for more. */
+  frozen: boolean;
+  /** Why it is frozen, or not flowing. */
   phase: Phase;
   limitation: Limitation | undefined;
   /** The stream is known to have no playable audio. */
@@ -45,6 +47,12 @@ const STATUS_TIMEOUT_MS = 1_000;
 /** An edge reports the tracks of a new broadcast within a few seconds. Older edges never do. */
 const INSPECTION_INTERVAL_MS = 1_000;
 const INSPECTION_POLLS_MAX = 4;
+/** A stall that ends within this time, such as a switch to the backup encoder, gets no notice. */
+const NOTICE_DELAY_MS = 1_000;
+/** While the status is about to change it is polled at intervals that grow by this step, up to the maximum. */
+const POLL_STEP_MS = 400;
+const POLL_INTERVAL_MAX_MS = 2_000;
+const POLLS_MAX = 20;
 
 export interface Wanted {
   id: string;
@@ -76,7 +84,7 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
   const ready = wanted.ready && (stream !== undefined || statusOverdue) && !isUnplayable(live?.media);
   // WebRTC keeps its video track where it can, so that video which starts late needs no new session.
   const audioOnly = media?.video === false && (way === "hls" || !supportsWebrtcVideo());
-  const { state, rates } = useSession(video, { ...wanted, ready }, way, audioOnly);
+  const { state, rates, stalled } = useSession(video, { ...wanted, ready }, way, audioOnly);
   useEffect(() => {
     if (state.state === "blocked") setFailure("network");
     if (negotiationFailed(state)) setFailure("negotiation");
@@ -87,17 +95,26 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
   // Video from an encoder stays covered until it is known to be free of B-frames.
   const inspecting = useInspection(wanted) && way === "webrtc" && live?.protocol !== "webrtc";
   const played = useRef(false);
-  const flowing =
-    state.state === "playing" && rates !== undefined && hasMedia(rates) && (played.current || !inspecting);
-  played.current ||= flowing;
+  const hasFrame = rates !== undefined && hasMedia(rates) && (played.current || !inspecting);
+  played.current ||= hasFrame;
+  const moving = hasFrame && !stalled;
+  const dropout = useRef(false);
+  dropout.current = !live && (dropout.current || Boolean(stream?.reconnecting));
+  const missing = Boolean(live) && played.current && !moving;
+  usePolling(state.state !== "refused" && (missing || Boolean(stream?.reconnecting)), stalled, refresh);
   const fallingBack = choice === "auto" && (state.state === "blocked" || negotiationFailed(state));
-  const timedOut = useElapsed(!flowing, COMES_BACK_MS);
+  const timedOut = useElapsed(!moving, COMES_BACK_MS);
+  const phase = phaseOf(state, stream, { played: played.current, timedOut, dropout: dropout.current });
+  // An edge keeps the session after an RTMP or SRT encoder's clean stop, in case it starts again.
+  const flowing = moving || (hasFrame && phase !== "ended");
+  const noticeDue = useElapsed(stalled, NOTICE_DELAY_MS);
   return {
     state: fallingBack ? { state: "connecting" } : state,
     rates,
     way,
     flowing,
-    phase: phaseOf(state, stream, played.current, timedOut),
+    frozen: flowing && stalled && noticeDue,
+    phase,
     silent: media?.audio === false,
     limitation: flowing ? limitationOf(media, rates.frames + rates.width > 0, way === "webrtc") : undefined,
     blocked: choice === "auto" && failure === "network",
@@ -113,19 +130,27 @@ function useSession(
 ) {
   const [state, setState] = useState<PlayerState>({ state: "connecting" });
   const [rates, setRates] = useState<Rates | HlsRates>();
+  const [stalled, onStall] = useState(false);
   const current = useRef<{ player: Player; way: Way } | undefined>(undefined);
   useEffect(() => {
     const element = video.current;
     if (!ready || !element) return;
     const onState = (next: PlayerState) => {
       setState(next);
+      if ("interrupted" in next) return;
       if (next.state !== "playing") return setRates(undefined);
       if (element.dataset.paused === undefined) void element.play().catch(() => undefined);
     };
     const player: Player =
       way === "webrtc"
-        ? play(element, `${RTC_BASE}/v1/whep/${id}`, { token: () => token(way), audioOnly, onState, onRates: setRates })
-        : lazyHls(element, `${LIVE_BASE}/${id}.m3u8`, () => token(way), onState, setRates, audioOnly);
+        ? play(element, `${RTC_BASE}/v1/whep/${id}`, {
+            token: () => token(way),
+            audioOnly,
+            onState,
+            onRates: setRates,
+            onStall,
+          })
+        : lazyHls(element, `${LIVE_BASE}/${id}.m3u8`, () => token(way), onState, setRates, audioOnly, onStall);
     current.current = { player, way };
     return () => {
       player.stop();
@@ -134,10 +159,29 @@ function useSession(
     };
   }, [id, ready, way, audioOnly, turn]);
   useEffect(() => {
-    if (stream?.live) current.current?.player.wake();
-  }, [stream?.live?.epoch]);
+    if (stream?.live && !stream.live.stalled) current.current?.player.wake();
+  }, [stream?.live?.epoch, stream?.live?.stalled]);
   // After a switch, the previous player lasts until the effect above runs.
-  return { state, rates: current.current?.way === way ? rates : undefined };
+  return { state, stalled, rates: current.current?.way === way ? rates : undefined };
+}
+
+/**
+ * Polls the status while `unsettled`. Also reads it whenever the session stalls or resumes: the broadcast may have ended, or have another encoder.
+ */
+function usePolling(unsettled: boolean, stalled: boolean, refresh: () => unknown): void {
+  const wasStalled = useRef(false);
+  useEffect(() => {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const poll = (count: number): void => {
+      refresh();
+      // With jitter, because all viewers stall together.
+      const interval = Math.min(count * POLL_STEP_MS, POLL_INTERVAL_MAX_MS) * (0.75 + Math.random() / 2);
+      if (unsettled && count < POLLS_MAX) timer = setTimeout(poll, interval, count + 1);
+    };
+    if (unsettled || stalled !== wasStalled.current) poll(1);
+    wasStalled.current = stalled;
+    return () => clearTimeout(timer);
+  }, [unsettled, stalled]);
 }
 
 /** Polls for the tracks of a new broadcast, and returns whether they are still expected. */

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import type { Stream } from "../api/schema";
 import { common } from "../text/common";
-import { Countdown, Lamp, Since, Streamer, watchPath } from "./parts";
+import { Countdown, Since, Streamer, StreamLamp, watchPath } from "./parts";
 import { Cover, Picture } from "./picture";
 import { day } from "./time";
 
@@ -16,7 +16,7 @@ export function Cards({ streams, named = true }: { streams: Stream[]; named?: bo
               {stream.live ? (
                 <>
                   <Picture {...stream} />
-                  <Lamp on />
+                  <StreamLamp of={stream} />
                   <span class="card-note">{common.viewers(stream.live.viewers)}</span>
                 </>
               ) : (

@@ -72,6 +72,12 @@ export function Lamp({ on, label }: { on: boolean; label?: string }): JSX.Elemen
   return <span class={on ? "lamp live" : "lamp"}>{label ?? (on ? common.live : common.offline)}</span>;
 }
 
+/** Live, offline, or waiting for its encoder. `playing`: this page receives the stream, whatever its status says. */
+export function StreamLamp({ of, playing = false }: { of: Stream | undefined; playing?: boolean }): JSX.Element {
+  if (of?.reconnecting || of?.live?.stalled) return <span class="lamp warn">{common.reconnecting}</span>;
+  return <Lamp on={playing || Boolean(of?.live)} />;
+}
+
 export function VisibilityTag({ of }: { of: Visibility }): JSX.Element {
   return (
     <span class="tag" title={common.visibility[of].means}>

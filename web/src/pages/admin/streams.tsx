@@ -6,7 +6,7 @@ import type { Stream } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { number } from "../../text/language";
 import { type Columns, Listing, type Sorts } from "../../ui/listing";
-import { Empty, Lamp, State, Ticking, VisibilityTag } from "../../ui/parts";
+import { Empty, State, StreamLamp, Ticking, VisibilityTag } from "../../ui/parts";
 import { ago } from "../../ui/time";
 import { protocolName } from "../../ui/words";
 
@@ -21,7 +21,7 @@ const COLUMNS = {
       {owner_name} {owner_disabled && <State is={admin.users.disabled} tone="bad" />}
     </>
   ),
-  now: ({ live }) => <Lamp on={Boolean(live)} />,
+  now: (stream) => <StreamLamp of={stream} />,
   viewers: ({ live }) => (live ? number(live.viewers) : "–"),
   node: ({ live }) => (live ? <a href={`/admin/nodes/${live.node}`}>{live.node}</a> : "–"),
   protocol: ({ live }) => (live ? protocolName(live.protocol) : "–"),
@@ -31,7 +31,7 @@ const COLUMNS = {
 const SORTS: Sorts<Stream, keyof typeof COLUMNS> = {
   stream: ({ title }) => title,
   owner: ({ owner_name }) => owner_name,
-  now: ({ live }) => (live ? 1 : 0),
+  now: ({ live, reconnecting }) => (live || reconnecting ? 1 : 0),
   viewers: ({ live }) => live?.viewers ?? -1,
   node: ({ live }) => live?.node ?? "",
   created: ({ created_at }) => Date.parse(created_at),

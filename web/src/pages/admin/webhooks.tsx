@@ -83,7 +83,9 @@ function Create({ onSecret }: { onSecret: (secret: string | undefined) => void }
               type="checkbox"
               name="events"
               value={type}
-              defaultChecked={!type.startsWith("session.") && type !== "stream.health"}
+              defaultChecked={
+                !type.startsWith("session.") && type !== "stream.health" && type !== "stream.encoder_changed"
+              }
             />{" "}
             {text.types[type]}
           </label>

@@ -10,22 +10,22 @@ const TONES = { offline: "info", pending: "info", good: "good", warning: "warn",
 
 interface Props {
   stream: Stream;
-  live: NonNullable<Stream["live"]>;
   /** The streamer wants to go live from this window all the same. */
   onHere: () => void;
 }
 
-export function Elsewhere({ stream, live, onHere }: Props): JSX.Element {
-  const from = live.protocol === "webrtc" ? studio.live.fromBrowser : studio.live.fromEncoder;
+export function Elsewhere({ stream, onHere }: Props): JSX.Element {
+  const { live } = stream;
+  const from = live?.protocol === "webrtc" ? studio.live.fromBrowser : studio.live.fromEncoder;
   return (
     <div class="stack">
-      <Note tone={TONES[live.health ?? "pending"]}>
-        <p>{from(protocolName(live.protocol))}</p>
+      <Note tone={TONES[live?.health ?? "pending"]}>
+        <p>{live ? from(protocolName(live.protocol)) : studio.live.continueHere}</p>
         <button type="button" class="small" onClick={onHere}>
           {studio.live.hereInstead}
         </button>
       </Note>
-      <ControlRoom stream={stream} live={live} />
+      <ControlRoom stream={stream} />
     </div>
   );
 }

@@ -49,7 +49,7 @@ function Here({ stream }: { stream: Stream }): JSX.Element {
   }, [phase]);
   const wasLive = useRef(false);
   wasLive.current ||= phase === "live";
-  const elsewhere = phase === "off" && !chosen && problem === undefined ? stream.live : null;
+  const elsewhere = phase === "off" && !chosen && problem === undefined && Boolean(stream.live || stream.reconnecting);
   const preview = useRef<HTMLVideoElement>(null);
   useEffect(() => {
     if (preview.current) preview.current.srcObject = media ?? null;
@@ -60,7 +60,7 @@ function Here({ stream }: { stream: Stream }): JSX.Element {
   const facing = media?.getVideoTracks()[0]?.getSettings().facingMode;
   const mirrored = settings.source === "camera" && facing !== "environment";
   const busy = problem instanceof Problem && problem.code === "stream-busy";
-  if (elsewhere) return <Elsewhere stream={stream} live={elsewhere} onHere={() => setChosen(true)} />;
+  if (elsewhere) return <Elsewhere stream={stream} onHere={() => setChosen(true)} />;
   if (!canSendH264()) return <NoH264 stream={stream} />;
   return (
     <div class="golive">

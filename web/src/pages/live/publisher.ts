@@ -108,18 +108,19 @@ export class Publisher {
     let wasLive = false;
     /** This page's sessions, from the one that was live last. */
     let own: string[] = [];
+    let interrupted: string | undefined;
     this.#show({ problem: undefined, rates: undefined });
     this.#broadcast = publish(media, `${RTC_BASE}/v1/whip/${this.stream}`, {
       takeover,
       bitrate: settings.quality.bitrate,
       token: async () => {
-        if (wasLive) await assertMayResume(this.stream, own);
+        if (wasLive) interrupted = await assertMayResume(this.stream, own, interrupted);
         return tokenFor(this.stream, "publish");
       },
       onSession: async (session) => {
         own.push(session);
         // Nobody else can begin from here on; somebody may have come and gone since the first look.
-        if (wasLive) await assertMayResume(this.stream, own);
+        if (wasLive) await assertMayResume(this.stream, own, interrupted);
       },
       onRates: (rates) => this.#show({ rates }),
       onState: (now) => {

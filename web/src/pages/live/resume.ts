@@ -5,7 +5,6 @@
 
 import { Problem } from "../../../rtc/src/problem";
 import { call } from "../../api/keystone";
-import type { Broadcast } from "../../api/schema";
 import { studio } from "../../text/studio";
 
 /** More than one loss is answered with. */
@@ -14,25 +13,17 @@ const BROADCASTS = 20;
 const ended = (how: string) => new Problem(403, "ended-on-purpose", how);
 
 /**
- * `undefined` when it may. `latest` are the stream's broadcasts, newest first; `own` the sessions of this page, from the one that was live last
- * to the one that is being opened.
+ * Returns the ID of the interrupted broadcast. Throws the reason to stay off air, or why it cannot be known.
+ * `own` are this page's sessions, from the one that was live last to the one being opened. `interrupted` is the result of an earlier call:
+ * once a new session continues the broadcast, the list names that session instead of the lost one.
  */
-export function reasonToStayOff(
-  latest: readonly Pick<Broadcast, "session" | "reason">[],
-  own: readonly string[],
-): Problem | undefined {
-  for (const { session, reason } of latest) {
-    if (!own.includes(session) || reason === "taken_over") return ended(studio.problems.takenOver);
-    if (reason === "kicked" || reason === "revoked") return ended(studio.problems.ended);
-    if (session === own[0]) return undefined;
-  }
-  return new Problem(0, "broadcast-unknown", studio.problems.unknown);
-}
-
-/** Throws the reason to stay off air, or why it cannot be known. */
-export async function assertMayResume(stream: string, own: readonly string[]): Promise<void> {
+export async function assertMayResume(stream: string, own: readonly string[], interrupted?: string): Promise<string> {
   const query = { limit: BROADCASTS };
   const { items } = await call("GET /v1/streams/{stream}/broadcasts", { path: { stream }, query });
-  const reason = reasonToStayOff(items, own);
-  if (reason) throw reason;
+  for (const { id, session, reason } of items) {
+    if (!own.includes(session) || reason === "taken_over") throw ended(studio.problems.takenOver);
+    if (reason === "kicked" || reason === "revoked") throw ended(studio.problems.ended);
+    if (session === own[0] || (interrupted && id === interrupted)) return id;
+  }
+  throw new Problem(0, "broadcast-unknown", studio.problems.unknown);
 }

@@ -2,16 +2,17 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
+import { Problem } from "../../../rtc/src/problem";
 import { call, tokenFor } from "../../api/keystone";
-import { history, queries, streamKeys } from "../../api/queries";
-import type { Live, Stream } from "../../api/schema";
+import { health, history, queries, streamKeys } from "../../api/queries";
+import type { Live, Reconnecting, Stream } from "../../api/schema";
 import { Stage } from "../../play/stage";
 import { type Choice, usePlayer } from "../../play/use-player";
 import { number } from "../../text/language";
 import { studio } from "../../text/studio";
 import { History } from "../../ui/charts";
 import { Confirm } from "../../ui/dialog";
-import { Refusal } from "../../ui/notice";
+import { Note, Refusal } from "../../ui/notice";
 import { useOnAir } from "../../ui/onair";
 import { Figure, Ticking, Waiting } from "../../ui/parts";
 import { useSite } from "../../ui/site";
@@ -25,35 +26,56 @@ import { RecordingStatus } from "./recordings";
 /** The charts of a long broadcast show this much of its end. */
 const DRAWN_MS = 3 * 3600 * 1000;
 
-interface Props {
-  stream: Stream;
-  live: Live;
-}
-
 const reload = ({ id }: Stream) => queries.invalidateQueries({ queryKey: ["stream", id] }, { cancelRefetch: false });
 
-export function ControlRoom({ stream, live }: Props): JSX.Element {
+export function ControlRoom({ stream }: { stream: Stream }): JSX.Element {
   const text = studio.overview;
   const { recordings } = useSite();
+  const { reconnecting } = stream;
+  // `stream.live` is absent while the encoder reconnects, but the broadcast and its charts go on.
+  const lastLive = useRef(stream.live);
+  lastLive.current = stream.live ?? lastLive.current;
+  const live = lastLive.current;
+  const since = (live ?? reconnecting)?.since;
   return (
     <div class="stack">
+      {reconnecting && <Dropout {...reconnecting} />}
       <div class="control-room">
         <div class="stack">
           <Preview stream={stream} />
           <div class="head-row">
             <dl class="figures grow">
-              <Figure label={studio.viewers} id="viewers" value={number(live.viewers)} />
-              <Figure label={text.liveFor} value={<Ticking text={() => span(between(live.since, undefined))} />} />
+              <Figure label={studio.viewers} id="viewers" value={stream.live ? number(stream.live.viewers) : "–"} />
+              <Figure
+                label={text.liveFor}
+                value={live ? <Ticking text={() => span(between(live.since, undefined))} /> : "–"}
+              />
             </dl>
-            {live.session && <EndBroadcast stream={stream} session={live.session} />}
+            {(live?.session || reconnecting) && <EndBroadcast stream={stream} />}
           </div>
-          {recordings && <RecordingStatus stream={stream} since={live.since} />}
+          {recordings && since && <RecordingStatus stream={stream} since={since} />}
         </div>
         <Health stream={stream} />
       </div>
       <Outputs stream={stream} />
-      <Statistics stream={stream} live={live} />
+      {live && <Statistics stream={stream} live={live} />}
     </div>
+  );
+}
+
+function Dropout({ since, until }: Reconnecting): JSX.Element {
+  const text = studio.overview;
+  // Clamped to the window, because this computer's clock may be wrong.
+  const left = () => Math.max(0, Math.min(between(since, until), (Date.parse(until) - Date.now()) / 1000));
+  return (
+    <Note tone="warn">
+      <p>
+        <strong>{text.dropout}</strong>{" "}
+        <span role="timer">
+          <Ticking every={1_000} text={() => text.dropoutEnds(span(left()))} />
+        </span>
+      </p>
+    </Note>
   );
 }
 
@@ -82,18 +104,30 @@ function Preview({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-function EndBroadcast({ stream, session }: { stream: Stream; session: string }): JSX.Element {
+async function endBroadcast({ id, live }: Stream): Promise<void> {
+  try {
+    await call("POST /v1/streams/{stream}:end", { path: { stream: id } });
+  } catch (problem) {
+    // During a rolling upgrade, control-api 0.1 may answer. It lacks the route, and has no standby to end.
+    if (!(problem instanceof Problem && [404, 405].includes(problem.status) && live?.session)) throw problem;
+    await call("DELETE /v1/sessions/{session}", { path: { session: live.session } });
+  }
+}
+
+function EndBroadcast({ stream }: { stream: Stream }): JSX.Element {
   const text = studio.overview;
   const [confirming, setConfirming] = useState(false);
   const onAir = useOnAir();
   const fromThisWindow = onAir?.stream === stream.id && onAir.phase === "live";
+  const standby = useQuery(health(stream)).data?.standby;
   const [revoke, setRevoke] = useState(false);
   const keys = useQuery({ ...streamKeys(stream.id), enabled: confirming, staleTime: 0 });
   const key = keys.data?.items.find(({ in_use }) => in_use);
   const end = async () => {
-    if (fromThisWindow) onAir.stop();
-    else if (revoke && key) await revokeKey(stream.id, key);
-    else await call("DELETE /v1/sessions/{session}", { path: { session } });
+    if (revoke && key) await revokeKey(stream.id, key);
+    // A standby would take over from a publisher that merely stops.
+    if (standby || !fromThisWindow) await endBroadcast(stream);
+    if (onAir?.stream === stream.id) onAir.stop();
     await reload(stream);
   };
   return (
@@ -120,19 +154,22 @@ function EndBroadcast({ stream, session }: { stream: Stream; session: string }):
   );
 }
 
-function Statistics({ stream, live }: Props): JSX.Element {
+function Statistics({ stream, live }: { stream: Stream; live: Live }): JSX.Element {
   const from = useMemo(
     () => new Date(Math.max(Date.parse(live.since), Date.now() - DRAWN_MS)).toISOString(),
     [live.since],
   );
   const { data, error } = useQuery(history(stream.id, from));
   const last = data?.items.at(-1);
+  // The edge measures the encoder within seconds; the history is the node's average over 30 s.
+  const tracks = useQuery(health(stream)).data;
+  const incoming = (tracks?.video?.kbps ?? 0) + (tracks?.audio?.kbps ?? 0) || last?.kbps_in;
   const text = studio.overview;
   return (
     <div class="panel">
       <h2>{text.statistics}</h2>
       <dl class="figures">
-        <Figure label={text.incoming} value={measured(last?.kbps_in)} />
+        <Figure label={text.incoming} value={measured(stream.live && !stream.live.stalled ? incoming : undefined)} />
         <Figure label={text.outgoing} value={measured(last?.kbps_out)} />
         <Figure label={text.source} value={protocolName(live.protocol)} />
         <Figure label={studio.mediaNode} value={live.node} />

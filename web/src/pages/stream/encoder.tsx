@@ -60,6 +60,15 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
             <Qr text={recipe.qr.text} label={recipe.qr.label} />
           ))}
       </div>
+      {data.whip_backup && (
+        <section class="panel stack">
+          <h2>{studio.health.encoders.backup}</h2>
+          <p class="soft">{recipe.backup.length > 0 ? studio.encoder.backupMeans : studio.encoder.noBackup}</p>
+          {recipe.backup.map((field) => (
+            <Copy key={`${recipe.id} ${field.label}`} {...field} />
+          ))}
+        </section>
+      )}
     </div>
   );
 }

@@ -1,31 +1,29 @@
 /** What the encoder sends, what is wrong with it, and how to fix it. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { call } from "../../api/keystone";
+import { health } from "../../api/queries";
 import type { Stream, StreamHealth } from "../../api/schema";
 import { number } from "../../text/language";
 import { studio } from "../../text/studio";
 import { Note, Refusal } from "../../ui/notice";
 import { State } from "../../ui/parts";
 import { bitrate, delay } from "../../ui/time";
+import { protocolName } from "../../ui/words";
 
-const HEALTH_INTERVAL_MS = 3_000;
 const STATUS_TONES = { offline: "plain", pending: "plain", good: "good", warning: "warn", error: "bad" } as const;
 const SEVERITY_TONES = { info: "info", warning: "warn", error: "bad" } as const;
 
 export function Health({ stream }: { stream: Stream }): JSX.Element {
   const text = studio.health;
-  const { data, error } = useQuery({
-    queryKey: ["health", stream.id, stream.live?.session],
-    queryFn: ({ signal }) => call("GET /v1/streams/{stream}/health", { path: { stream: stream.id }, signal }),
-    refetchInterval: HEALTH_INTERVAL_MS,
-  });
+  const { data, error } = useQuery(health(stream));
   const status = data?.status ?? "pending";
+  const noSignal = stream.reconnecting || stream.live?.stalled;
   return (
     <div class="panel health" data-health={status}>
       <div class="head-row">
         <h2>{text.title}</h2>
-        {!error && <State is={text.statuses[status]} tone={STATUS_TONES[status]} />}
+        {noSignal && <State is={text.noSignal} tone="warn" />}
+        {!error && !noSignal && <State is={text.statuses[status]} tone={STATUS_TONES[status]} />}
       </div>
       <Refusal problem={error} />
       {data?.warnings.map((warning) => {
@@ -39,8 +37,34 @@ export function Health({ stream }: { stream: Stream }): JSX.Element {
           </Note>
         );
       })}
+      {data && <Encoders stream={stream} health={data} />}
       {(data?.video || data?.audio) && <Tracks health={data} />}
     </div>
+  );
+}
+
+/** Which encoder is on air, and whether another one can take over. */
+function Encoders({
+  stream: { live },
+  health: { active_encoder, standby },
+}: {
+  stream: Stream;
+  health: StreamHealth;
+}): JSX.Element {
+  const text = studio.health;
+  const ready = standby?.state === "ready";
+  return (
+    <dl class="facts">
+      <dt>{text.onAir}</dt>
+      <dd data-encoder="active">
+        {live ? list(active_encoder && text.encoders[active_encoder], protocolName(live.protocol)) : "–"}
+      </dd>
+      <dt>{text.standby}</dt>
+      <dd data-encoder="standby">
+        {standby ? list(text.encoders[standby.encoder], protocolName(standby.protocol)) : text.noStandby}{" "}
+        {standby && <State is={ready ? text.ready : text.noSignal} tone={ready ? "good" : "warn"} />}
+      </dd>
+    </dl>
   );
 }
 

@@ -10,15 +10,16 @@ import { Last } from "./history";
 import { WatchLink } from "./share";
 
 export function Overview({ stream }: { stream: Stream }): JSX.Element {
+  const broadcasting = stream.live || stream.reconnecting;
   return (
     <div class="stack">
       <QuotaExceeded owner={stream.owner} />
-      {stream.live ? <ControlRoom stream={stream} live={stream.live} /> : <Start stream={stream} />}
+      {broadcasting ? <ControlRoom stream={stream} /> : <Start stream={stream} />}
       <div class="panel">
         <h2>{common.share}</h2>
         <WatchLink stream={stream} />
       </div>
-      {!stream.live && <Last stream={stream} />}
+      {!broadcasting && <Last stream={stream} />}
     </div>
   );
 }

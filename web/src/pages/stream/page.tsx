@@ -10,7 +10,7 @@ import { studio } from "../../text/studio";
 import { Icon } from "../../ui/icons";
 import { lazy } from "../../ui/lazy";
 import { Refusal } from "../../ui/notice";
-import { Countdown, Head, Lamp, Since, Tabs, VisibilityTag, Waiting, watchPath } from "../../ui/parts";
+import { Countdown, Head, Since, StreamLamp, Tabs, VisibilityTag, Waiting, watchPath } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { Encoder } from "./encoder";
 import { Broadcasts } from "./history";
@@ -55,9 +55,9 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
         </a>
       </Head>
       <p class="meta under">
-        <Lamp on={Boolean(stream.live)} />
+        <StreamLamp of={stream} />
         <VisibilityTag of={stream.visibility} />
-        {!stream.live && Date.parse(stream.starts_at ?? "") > Date.now() && (
+        {!stream.live && !stream.reconnecting && Date.parse(stream.starts_at ?? "") > Date.now() && (
           <span class="soft">
             <Countdown to={stream.starts_at ?? ""} />
           </span>

@@ -15,6 +15,8 @@ export interface Recipe {
   name: string;
   steps: string[];
   fields: Field[];
+  /** What a backup encoder uses instead. SRT cannot stand by. */
+  backup: Field[];
   /** What a phone's camera reads. */
   qr?: { text: string; label: string };
 }
@@ -33,11 +35,14 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
   // The key names its stream. Alone it also fits fields that take at most 64 characters or reject "?" and "#".
   const rtmp = `${ingest.rtmp_server}/${shown}`;
   const srt = ingest.srt.replace(/streamid=[^&]*/, `streamid=${shown}`);
+  const whipBackup = { label: text.backupUrl("WHIP"), value: ingest.whip_backup };
+  const rtmpBackup = { label: text.backupUrl("RTMP"), value: `${rtmp}?backup=1`, secret };
   return [
     {
       id: "obs-whip",
       name: "OBS (WHIP)",
       steps: text.whip,
+      backup: [{ ...whipBackup, label: text.backupServer }],
       fields: [
         { label: text.server, value: ingest.whip },
         { label: text.token, value: shown, secret },
@@ -47,6 +52,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       id: "obs-rtmp",
       name: "OBS (RTMP)",
       steps: text.rtmp,
+      backup: [{ label: text.backupServer, value: ingest.rtmp_server_backup }],
       fields: [
         { label: text.server, value: ingest.rtmp_server },
         { label: studio.streamKey, value: shown, secret },
@@ -56,6 +62,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       id: "srt",
       name: "SRT",
       steps: text.srt,
+      backup: [],
       fields: [
         { label: text.srtUrl, value: srt, secret },
         { label: text.server, value: srt.replace(/\?.*/, "") },
@@ -66,6 +73,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       id: "ffmpeg",
       name: "ffmpeg",
       steps: text.ffmpeg,
+      backup: [whipBackup, rtmpBackup],
       fields: [
         {
           label: text.ffmpegWhip,
@@ -91,6 +99,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       id: "gstreamer",
       name: "GStreamer",
       steps: text.gstreamer,
+      backup: [whipBackup, rtmpBackup],
       fields: [
         {
           label: "WHIP",
@@ -110,6 +119,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       id: "phone",
       name: text.phone,
       steps: text.phoneSteps,
+      backup: [rtmpBackup],
       fields: [
         { label: text.rtmpAddress, value: rtmp, secret },
         { label: text.server, value: ingest.rtmp_server },

@@ -176,7 +176,7 @@ export function RecordingStatus({ stream, since }: { stream: Stream; since: stri
         {running && <Length of={running} />}
         {latest?.problem && <span class="bad-text">{text.problems[latest.problem]}</span>}
       </p>
-      <Now stream={stream} running={running} onChanged={() => void refetch()} />
+      {(stream.live || running) && <Now stream={stream} running={running} onChanged={() => void refetch()} />}
     </div>
   );
 }

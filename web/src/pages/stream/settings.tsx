@@ -98,7 +98,7 @@ function Remove({ stream }: { stream: Stream }): JSX.Element {
           act={remove}
           onClose={() => setAsking(false)}
         >
-          <p>{stream.live ? studio.settings.finalLive : studio.settings.final}</p>
+          <p>{stream.live || stream.reconnecting ? studio.settings.finalLive : studio.settings.final}</p>
         </Confirm>
       )}
     </div>

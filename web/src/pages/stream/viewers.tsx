@@ -23,7 +23,7 @@ export function Viewers({ stream }: { stream: Stream }): JSX.Element {
   if (sessions.length === 0) {
     return (
       <Empty icon="users" title={text.none}>
-        <p>{stream.live ? text.nobody : text.offline}</p>
+        <p>{stream.live || stream.reconnecting ? text.nobody : text.offline}</p>
       </Empty>
     );
   }

@@ -196,6 +196,7 @@ export const admin: typeof english = {
       "recording.ready": "Aufzeichnung fertig",
       "recording.failed": "Aufzeichnung fehlgeschlagen",
       "stream.health": "Streamzustand geändert",
+      "stream.encoder_changed": "Encoder gewechselt",
       "node.up": "Node verfügbar",
       "node.down": "Node ausgefallen",
       "webhook.test": "Test",
@@ -323,6 +324,7 @@ export const admin: typeof english = {
       "user.enable_totp": (who) => `${who} hat die Zwei-Faktor-Anmeldung eingeschaltet`,
       "user.disable_totp": (who) => `${who} hat die Zwei-Faktor-Anmeldung ausgeschaltet`,
       "user.link": (who) => `${who} hat sich zum ersten Mal mit dem Firmenkonto angemeldet`,
+      "stream.end": (who, what) => `${who} hat die Übertragung von „${what}“ beendet`,
       "stream.delete": (who, what) => `${who} hat „${what}“ gelöscht`,
       "stream.update": (who, what, { title, visibility }) =>
         visibility

@@ -170,6 +170,7 @@ export const common: typeof english = {
     private: "Dieser Stream ist privat",
     privateWhy: "Bitte den Streamer um einen Freigabelink. Ist es dein Stream? Dann melde dich an.",
     gone: "Diesen Stream gibt es nicht",
+    interrupted: "Stream unterbrochen. Warten auf den Streamer …",
     ended: "Der Stream ist zu Ende",
     endedNext: "Wenn er wieder startet, läuft er hier weiter.",
     scheduled: (time) => `${time}. Die Wiedergabe startet hier automatisch.`,

@@ -9,6 +9,12 @@ const checkSources = "Wenn das keine Absicht ist, prüfe die Quellen im Encoder.
 export const health: typeof english = {
   title: "Streamzustand",
   statuses: { offline: "Offline", pending: "Wird geprüft …", good: "Gut", warning: "Warnung", error: "Fehler" },
+  onAir: "Sendet",
+  standby: "Standby",
+  encoders: { primary: "Hauptencoder", backup: "Backup-Encoder" },
+  noStandby: "Keiner",
+  ready: "Bereit",
+  noSignal: "Kein Signal",
   video: "Video",
   audio: "Audio",
   keyframes: "Keyframes",

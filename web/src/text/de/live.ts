@@ -14,6 +14,7 @@ export const live: typeof english.live = {
   goThere: "Zum anderen Stream",
   fromEncoder: (protocol) => `Du bist mit deinem Encoder live (${protocol}).`,
   fromBrowser: (protocol) => `Du bist in einem anderen Fenster oder mit einem anderen Gerät live (${protocol}).`,
+  continueHere: "Du kannst die Übertragung von hier fortsetzen.",
   hereInstead: "Stattdessen von diesem Browser live gehen",
   busy: "Du bist schon mit einem anderen Gerät live. Wenn du hier live gehst, endet die Übertragung dort.",
   here: "Hier live gehen",

@@ -29,7 +29,7 @@ export const admin = {
     noHttpsSettings: "Environment variables",
     loading: "Loading nodes…",
     none: "No media nodes yet",
-    noneYet: "A media node is one SRS process. Add one to get the lines for its srs.conf.",
+    noneYet: "A media node is one SRS process. Add one to get its srs.conf settings.",
     up: "Nodes up",
     upOf: (up: number, all: number) => `${up} of ${all}`,
     live: "Live streams",
@@ -45,7 +45,7 @@ export const admin = {
     due: "Share by weight",
     has: "Share of live streams",
     target: (share: string) => `${share} target`,
-    noSamples: "No data yet. The chart has one point every 5 minutes and appears with the second.",
+    noSamples: "No data yet. Samples are taken every 5 minutes, and the chart needs two.",
     lastDay: "Last 24 hours",
   },
   states: {
@@ -202,6 +202,7 @@ export const admin = {
       "recording.ready": "Recording ready",
       "recording.failed": "Recording failed",
       "stream.health": "Stream health changed",
+      "stream.encoder_changed": "Encoder changed",
       "node.up": "Node up",
       "node.down": "Node down",
       "webhook.test": "Test",
@@ -332,6 +333,7 @@ export const admin = {
       "user.enable_totp": (who: string) => `${who} turned on two-factor authentication`,
       "user.disable_totp": (who: string) => `${who} turned off two-factor authentication`,
       "user.link": (who: string) => `${who} signed in with SSO for the first time`,
+      "stream.end": (who: string, what: string) => `${who} ended the broadcast of “${what}”`,
       "stream.delete": (who: string, what: string) => `${who} deleted “${what}”`,
       "stream.update": (who: string, what: string, { title, visibility }: AuditDetail) =>
         visibility

@@ -15,6 +15,7 @@ export const live = {
   goThere: "Go to that stream",
   fromEncoder: (protocol: string) => `You're live from your encoder (${protocol}).`,
   fromBrowser: (protocol: string) => `You're live from another window or device (${protocol}).`,
+  continueHere: "You can continue the broadcast from here.",
   hereInstead: "Go live from this browser instead",
   busy: "You're already live from another device. Going live here will stop that broadcast.",
   here: "Go live here",

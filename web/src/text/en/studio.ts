@@ -148,6 +148,8 @@ export const studio = {
     stopEncoder: "If you use an encoder, stop it too: most reconnect automatically and start a new broadcast.",
     blockEncoder: "Keep the encoder from reconnecting",
     blockEncoderMeans: "Revokes its stream key. You need a new key to go live with it again.",
+    dropout: "The encoder lost its connection.",
+    dropoutEnds: (span: string) => `Viewers stay connected. The broadcast ends in ${span} unless it reconnects.`,
     liveFor: "Live for",
     incoming: "Incoming bitrate",
     outgoing: "Outgoing bitrate",
@@ -160,7 +162,7 @@ export const studio = {
     soon: "Charts need about 30 seconds of broadcast.",
     incoming: "Incoming",
     outgoing: "Outgoing",
-    says: (viewers: string, bitrate: string) => `${viewers} at most; ${bitrate} arriving on average.`,
+    says: (viewers: string, bitrate: string) => `Peak: ${viewers}; ${bitrate} average incoming bitrate.`,
   },
   timeline: {
     says: (viewers: string, time: string) => `${viewers} since ${time}`,
@@ -303,7 +305,7 @@ export const studio = {
     endStreamer: "End this broadcast?",
     endViewer: "Disconnect this viewer?",
     endStreamerMeans:
-      "The stream goes offline. Whoever has the stream key can start again; create a new key to prevent that.",
+      "The stream goes offline. Anyone with the stream key can start again; create a new key to prevent that.",
     endViewerMeans:
       "They are disconnected immediately, but can come back. To keep them out, make the stream private or revoke their link.",
   },
@@ -332,8 +334,7 @@ export const studio = {
       stream_moved:
         "The server went into maintenance. Browsers and most encoders reconnect automatically and continue as a new broadcast.",
       reconciled: "The reason is unknown: a server failed, or the streaming device never connected.",
-      connection_lost:
-        "Nobody ended the stream: the streaming device lost its internet connection, or its app or browser crashed.",
+      connection_lost: "The streaming device lost its connection or crashed, and did not reconnect in time.",
     } satisfies Record<EndReason, string>,
     last: "Last broadcast",
   },
@@ -381,6 +382,11 @@ export const studio = {
       "OBS: Settings → Stream, service “Custom…”. Enter the SRT URL as the server and leave the stream key empty.",
       "Encoders with separate fields: choose caller mode, then enter the server and the stream ID.",
     ],
+    backupMeans:
+      "Optional: a second encoder that streams here with the same key stands by, and takes over when the first one fails.",
+    noBackup: "A backup encoder has to use RTMP or WHIP.",
+    backupServer: "Backup server",
+    backupUrl: (protocol: string) => `Backup URL (${protocol})`,
     srtUrl: "SRT URL",
     ffmpeg: ["These commands send a test pattern and a tone. Replace the inputs with your own."],
     ffmpegWhip: "WHIP (FFmpeg 8 or later)",
@@ -388,7 +394,7 @@ export const studio = {
     phone: "Phone app",
     phoneSteps: [
       "Install Larix Broadcaster (Android or iPhone) and scan the code with the phone's camera: it sets the connection up. Then press record.",
-      "Any other app that publishes by RTMP takes the address below, whole or in its two parts.",
+      "In other RTMP apps, enter the RTMP address, or the server and stream key separately.",
     ],
     rtmpAddress: "RTMP address",
     larix: "Connection for Larix Broadcaster",
