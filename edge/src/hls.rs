@@ -155,7 +155,7 @@ impl Hls {
     async fn first(self: &Arc<Self>, stream: &StreamId, ask: &Ask, head: bool) -> Result<Playlist, ApiError> {
         let session = new_session_id();
         let admitted = self.admission.play(ask.right_to(stream, session), false).await?;
-        let made = match self.listing(stream).await {
+        let made = match self.live_listing(stream).await {
             Ok(listing) => self.open(stream, session, &admitted, ask.client, &listing, head),
             Err(error) => Err(error),
         };

@@ -173,7 +173,7 @@ pub struct Keeper {
 impl Keeper {
     /// Applies a stream event that originates at this edge.
     pub(crate) fn apply(&self, event: &Event) {
-        self.replica.change_placements(|all| all.event(event));
+        self.replica.change_placements(|all| all.event(event, kit::clock::unix_ms()));
         self.streams.event(event);
     }
 

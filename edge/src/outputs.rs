@@ -84,15 +84,22 @@ impl Shared {
         self.reports.lock().unwrap_or_else(PoisonError::into_inner).insert(id, report);
     }
 
+    fn awaits_publisher(&self, item: &OutputWork) -> bool {
+        self.cluster.replica.placements(|all| all.awaiting_publisher(&item.stream, kit::clock::unix_ms()).is_some())
+    }
+
     /// Reports the state of an output from the bytes that its sender adds to `sent`. Returns when it has stalled.
-    async fn monitor(&self, id: Uuid, sent: &AtomicU64) -> OutputError {
+    async fn monitor(&self, item: &OutputWork, sent: &AtomicU64) -> OutputError {
         let (started, mut progress) = (Instant::now(), Progress::default());
         loop {
             tokio::time::sleep(PROGRESS_INTERVAL).await;
             let bytes = sent.swap(0, Ordering::Relaxed);
             self.cluster.metrics.outputs.bytes.inc_by(bytes);
-            match progress.update(started.elapsed(), bytes) {
-                Some((state, kbps)) => self.report(id, state, kbps, None),
+            let now = started.elapsed();
+            let status =
+                if self.awaits_publisher(item) { Some(progress.pause(now)) } else { progress.update(now, bytes) };
+            match status {
+                Some((state, kbps)) => self.report(item.id, state, kbps, None),
                 None => return OutputError::Stalled,
             }
         }
@@ -159,7 +166,9 @@ async fn send_on(shared: Arc<Shared>, mut work: watch::Receiver<OutputWork>) {
         shared.cluster.metrics.outputs.failures.inc();
         tracing::info!(stream.id = %item.stream, output = %item.id, %error, "a stream cannot be sent to another platform: {error}");
         shared.report(item.id, OutputState::Failed, 0, Some(error.to_string()));
-        pause = if began.elapsed() > LASTED { AGAIN.0 } else { (pause * 2).min(AGAIN.1) };
+        // Platforms close idle connections, which must not delay the output when the encoder returns.
+        let factor = if shared.awaits_publisher(&item) { 1 } else { 2 };
+        pause = if began.elapsed() > LASTED { AGAIN.0 } else { (pause * factor).min(AGAIN.1) };
         tokio::select! {
             () = tokio::time::sleep(pause) => {}
             changed = work.changed() => if changed.is_ok() { pause = AGAIN.0 } else { return },

@@ -106,9 +106,30 @@ impl Cache {
 }
 
 impl Hls {
-    /// The stream's playlist, at most [`FRESH`] old, and never one of a publish that is over.
+    /// The playlist for a new viewer, who needs a live stream.
+    pub(super) async fn live_listing(self: &Arc<Self>, stream: &StreamId) -> Result<Arc<Listing>, ApiError> {
+        self.listing_at(stream, self.placement(stream).await?).await
+    }
+
+    /// The playlist for an existing viewer. During the reconnect window it is that of the last publish.
     pub(super) async fn listing(self: &Arc<Self>, stream: &StreamId) -> Result<Arc<Listing>, ApiError> {
-        let at = self.placement(stream).await?;
+        let at = match self.awaiting_publisher(stream) {
+            Some(last) if self.keeper.replica.events_healthy() => last,
+            Some(_) | None => {
+                self.placement(stream).await.or_else(|error| self.awaiting_publisher(stream).ok_or(error))?
+            }
+        };
+        self.listing_at(stream, at).await
+    }
+
+    fn awaiting_publisher(&self, stream: &StreamId) -> Option<Arc<Placement>> {
+        self.keeper
+            .replica
+            .placements(|all| all.awaiting_publisher(stream, kit::clock::unix_ms()).cloned().map(Arc::new))
+    }
+
+    /// The playlist of a placement, at most [`FRESH`] old.
+    async fn listing_at(self: &Arc<Self>, stream: &StreamId, at: Arc<Placement>) -> Result<Arc<Listing>, ApiError> {
         if let Some(current) = self.cache.fresh.get(stream).await {
             if current.under == at.epoch {
                 self.keeper.metrics.hls.asked("playlist", true);
@@ -126,13 +147,12 @@ impl Hls {
         Ok(current.listing)
     }
 
-    /// Asks the node. One that does not answer for a moment costs nobody the list of a moment ago.
+    /// Fetches the playlist. If the node has failed, the last one is served for a while, because FFmpeg exits at the first error.
     async fn current(&self, at: &Arc<Placement>) -> Result<Current, ApiError> {
         let found = self.find(at).await;
-        if let Err(ApiError::NodeUnavailable) = &found
-            && let Some(listing) = self.cache.of_epoch.get(&(at.stream.clone(), at.epoch))
-            && listing.made.elapsed() < UNANSWERED
-            && self.still(at)
+        if let Err(ApiError::NodeUnavailable | ApiError::StreamNotLive) = &found
+            && let Some(listing) = self.cache.last.get(&at.stream)
+            && (listing.made.elapsed() < UNANSWERED || self.awaiting_publisher(&at.stream).is_some())
         {
             return Ok(Current { under: at.epoch, listing, fresh: FRESH.1 });
         }
@@ -148,7 +168,7 @@ impl Hls {
             if let Some(listing) = self.ask(at, &node, before.as_deref()).await? {
                 let listing = Arc::new(listing);
                 self.cache.last.insert(at.stream.clone(), listing.clone());
-                self.cache.of_epoch.insert((at.stream.clone(), at.epoch), listing.clone());
+                self.cache.of_epoch.insert((at.stream.clone(), listing.at.epoch), listing.clone());
                 let fresh = (listing.target / 4).clamp(FRESH.0, FRESH.1);
                 return Ok(Current { under: at.epoch, listing, fresh });
             }
@@ -179,15 +199,26 @@ impl Hls {
         let Some(playlist) = self.node_playlist(at, node).await? else {
             return Ok(None);
         };
-        let age = Duration::from_millis(kit::clock::unix_ms().saturating_sub(at.since_ms));
-        Listing::make(&playlist, at, age, before, Instant::now()).map_err(|error| {
+        let age = |at: &Placement| Duration::from_millis(kit::clock::unix_ms().saturating_sub(at.since_ms));
+        let make = |at: &Arc<Placement>| Listing::make(&playlist, at, age(at), before, Instant::now());
+        let previous = before.filter(|before| before.precedes(at) && before.made.elapsed().max(age(at)) < HELD_OVER);
+        let listing = match (make(at), previous) {
+            // The node wrote one more segment when the previous publish ended.
+            (Ok(None), Some(previous)) => make(&previous.at),
+            (listing, _) => listing,
+        };
+        listing.map_err(|error| {
             tracing::error!(node = %at.node, stream.id = %at.stream, %error, "a media node's playlist cannot be served: it {error}");
             ApiError::UpstreamRefused
         })
     }
 
+    pub(super) async fn fetch_playlist(&self, at: &Placement, node: &NodeAddress) -> Result<Option<Bytes>, ApiError> {
+        self.fetch(at, node, &format!("{}.m3u8", at.stream), PLAYLIST).await
+    }
+
     /// Reads a file, and notes what a failure tells of the node.
-    pub(super) async fn fetch(
+    async fn fetch(
         &self,
         at: &Placement,
         node: &NodeAddress,
@@ -294,7 +325,7 @@ pub(super) struct Bounds {
     pub(super) within: Duration,
 }
 
-pub(super) const PLAYLIST: Bounds = Bounds { kind: "playlist", bytes: PLAYLIST_BYTES_MAX, within: PLAYLIST_WITHIN };
+const PLAYLIST: Bounds = Bounds { kind: "playlist", bytes: PLAYLIST_BYTES_MAX, within: PLAYLIST_WITHIN };
 const SEGMENT: Bounds = Bounds { kind: "segment", bytes: SEGMENT_BYTES_MAX, within: SEGMENT_WITHIN };
 
 impl Origin {

@@ -3,7 +3,7 @@
 //! SRS counts the jump as part of a segment's duration and marks no discontinuity. The correction depends only on the playlist and its segments, so
 //! all edges make the same one.
 
-use super::{Hls, cache::PLAYLIST};
+use super::Hls;
 use crate::{error::ApiError, nodes::NodeAddress};
 use bytes::Bytes;
 use media::format::mpegts;
@@ -51,7 +51,7 @@ impl Hls {
         at: &Placement,
         node: &NodeAddress,
     ) -> Result<Option<NodePlaylist>, ApiError> {
-        let Some(bytes) = self.fetch(at, node, &format!("{}.m3u8", at.stream), PLAYLIST).await? else {
+        let Some(bytes) = self.fetch_playlist(at, node).await? else {
             return Ok(None);
         };
         let lines: Vec<&str> = std::str::from_utf8(&bytes).unwrap_or_default().lines().collect();

@@ -55,7 +55,9 @@ impl Listing {
         now: Instant,
     ) -> Result<Option<Self>, Error> {
         let mut list = Playlist::parse(&playlist.text, &at.stream)?;
-        let stale_upto = before.and_then(|before| before.stale_for(at));
+        // A node that has forgotten the stream counts from zero again.
+        let end = list.sequence.saturating_add(list.segments.len() as u64);
+        let stale_upto = before.and_then(|before| before.stale_for(at)).filter(|stale| *stale < end);
         let view = View {
             stream: &at.stream,
             epoch: at.epoch,
@@ -64,6 +66,9 @@ impl Listing {
             viewer: Some(MARK),
         };
         let Some(from) = list.begins_at(&view) else { return Ok(None) };
+        // `age` keeps growing after the publish has ended, which must not bring back segments of an earlier one.
+        let listed_from = before.filter(|before| before.at.epoch == at.epoch).map_or(0, |before| before.numbers.0);
+        let from = from.max(usize::try_from(listed_from.saturating_sub(list.sequence)).unwrap_or(usize::MAX));
         // Only now, because a discontinuity at a jump is not the start of a publish.
         let mut after_jump = false;
         for segment in &mut list.segments {
@@ -99,6 +104,11 @@ impl Listing {
             named,
             made: now,
         }))
+    }
+
+    /// Whether this lists an earlier publish than `at`, from the same playlist of the same node.
+    pub(super) fn precedes(&self, at: &Placement) -> bool {
+        self.at.epoch < at.epoch && self.stale_for(at).is_some()
     }
 
     /// Up to which number the node's segments are of an earlier publish, when the stream is at `at` now.
@@ -206,5 +216,16 @@ mod tests {
         let three = make(&list(11, 4), &at("n1", 2), Some(&two), now).unwrap();
         assert!(!String::from_utf8(three.public.to_vec()).unwrap().contains("cam.2.12.ts"));
         assert!(make(&list(0, 3), &at("n2", 3), Some(&three), now).is_some(), "another node counts anew");
+        assert!(make(&list(0, 3), &at("n1", 3), Some(&three), now).is_some(), "the node forgot the stream");
+    }
+
+    #[test]
+    fn the_playlist_of_an_ended_publish_does_not_grow_backwards() {
+        let (at, now) = (at("n1", 2), Instant::now());
+        let text = list(0, 3) + "#EXT-X-DISCONTINUITY\n#EXTINF:2.0,\ncam-3.ts\n";
+        let playlist = NodePlaylist { text: text.clone().into(), jumps: Vec::new() };
+        let live = Listing::make(&playlist, &at, Duration::from_secs(3), None, now).unwrap().unwrap();
+        assert_eq!(live.numbers, (3, 3));
+        assert_eq!(make(&text, &at, Some(&live), now).unwrap().public, live.public);
     }
 }

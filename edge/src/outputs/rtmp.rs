@@ -106,7 +106,7 @@ pub(super) async fn send(
     tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
     let mut watched = shared.streams.watch(&item.stream).await.map_err(|_| OutputError::Overloaded)?;
     let sent = AtomicU64::new(0);
-    let mut stalled = pin!(shared.monitor(item.id, &sent));
+    let mut stalled = pin!(shared.monitor(item, &sent));
     loop {
         while peer.has_room()
             && let Some(tag) = watched.media.next()

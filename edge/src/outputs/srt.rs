@@ -25,7 +25,7 @@ pub(super) async fn send(
 ) -> Result<bool, OutputError> {
     let mut watched = shared.streams.watch(&item.stream).await.map_err(|_| OutputError::Overloaded)?;
     let sent = AtomicU64::new(0);
-    let mut stalled = pin!(shared.monitor(item.id, &sent));
+    let mut stalled = pin!(shared.monitor(item, &sent));
     let mut child = tokio::select! {
         opened = open(shared, item, &watched) => opened?,
         error = &mut stalled => return Err(error),

@@ -173,7 +173,7 @@ impl Feed {
     fn take(&mut self, event: &Event) {
         match event {
             Event::StreamLive { .. } | Event::StreamEnded { .. } => {
-                self.replica.change_placements(|all| all.event(event));
+                self.replica.change_placements(|all| all.event(event, kit::clock::unix_ms()));
             }
             Event::SessionClosed { id, reason, .. } => self.replica.learn_ended(*id, *reason),
             Event::TokenRevoked { jti, expires_at } => self.replica.learn_revoked(*jti, *expires_at),

@@ -36,11 +36,14 @@ impl Placements {
     }
 
     /// Takes an event, if it is about where a stream is.
-    pub fn event(&mut self, event: &Event) {
+    pub fn event(&mut self, event: &Event, now_ms: u64) {
         if let Event::StreamLive { placement, .. } = event {
             self.live(placement.clone());
-        } else if let Event::StreamEnded { stream, epoch, .. } = event {
+        } else if let Event::StreamEnded { stream, epoch, reconnect_ms, .. } = event {
             self.ended(stream, *epoch);
+            if let Some(home) = self.homes.by_stream.get_mut(stream).filter(|home| home.placement.epoch <= *epoch) {
+                home.reconnect_until_ms = now_ms.saturating_add((*reconnect_ms).into());
+            }
         }
     }
 
@@ -71,7 +74,7 @@ impl Placements {
         }
         for (stream, old) in before {
             if !self.by_stream.contains_key(&stream) {
-                self.homes.note(stream, Home { node: old.node, epoch: old.epoch });
+                self.homes.note(old);
             }
         }
     }
@@ -88,13 +91,19 @@ impl Placements {
     }
 
     /// Where a stream was that nobody publishes now.
-    pub fn last_home(&self, stream: &StreamId) -> Option<&Home> {
-        self.homes.get(stream)
+    pub fn last_home(&self, stream: &StreamId) -> Option<&Placement> {
+        self.homes.by_stream.get(stream).map(|home| &home.placement)
+    }
+
+    /// The last placement of a stream that is in its reconnect window.
+    pub fn awaiting_publisher(&self, stream: &StreamId, now_ms: u64) -> Option<&Placement> {
+        let home = self.homes.by_stream.get(stream)?;
+        (now_ms < home.reconnect_until_ms && self.get(stream).is_none()).then_some(&home.placement)
     }
 
     fn end(&mut self, stream: &StreamId) {
         if let Some(old) = self.remove(stream) {
-            self.homes.note(old.stream, Home { node: old.node, epoch: old.epoch });
+            self.homes.note(old);
         }
     }
 
@@ -110,40 +119,38 @@ impl Placements {
     }
 }
 
-/// Ended streams remembered at most, about 200 bytes each; the ones that ended first are the first to go.
+/// Ended streams remembered at most, about 300 bytes each; the ones that ended first are the first to go.
 const HOMES_MAX: usize = 50_000;
 
-/// Where a stream was.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Home {
-    pub node: NodeId,
-    /// The last epoch heard of.
-    pub epoch: u64,
+/// The last publish of an ended stream.
+#[derive(Debug)]
+struct Home {
+    placement: Placement,
+    /// When its reconnect window closes; 0 if none was announced.
+    reconnect_until_ms: u64,
+    /// Identifies its entry in [`Homes::order`].
+    noted: u64,
 }
 
 /// Last homes of ended streams.
 #[derive(Debug, Default)]
-pub(super) struct Homes {
-    by_stream: HashMap<StreamId, (u64, Home)>,
+struct Homes {
+    by_stream: HashMap<StreamId, Home>,
     /// In the order of their end, each with the number it was noted under; an older note of a stream has no effect.
     order: VecDeque<(u64, StreamId)>,
     noted: u64,
 }
 
 impl Homes {
-    /// Where a stream was last.
-    pub(super) fn get(&self, stream: &StreamId) -> Option<&Home> {
-        self.by_stream.get(stream).map(|(_, home)| home)
-    }
-
     /// Notes where a stream was when it ended.
-    pub(super) fn note(&mut self, stream: StreamId, home: Home) {
+    fn note(&mut self, placement: Placement) {
+        let stream = placement.stream.clone();
         self.noted += 1;
         self.order.push_back((self.noted, stream.clone()));
-        self.by_stream.insert(stream, (self.noted, home));
+        self.by_stream.insert(stream, Home { placement, reconnect_until_ms: 0, noted: self.noted });
         while self.order.len() > HOMES_MAX {
             let Some((noted, stream)) = self.order.pop_front() else { return };
-            if self.by_stream.get(&stream).is_some_and(|(last, _)| *last == noted) {
+            if self.by_stream.get(&stream).is_some_and(|home| home.noted == noted) {
                 self.by_stream.remove(&stream);
             }
         }
@@ -154,7 +161,10 @@ impl Homes {
 mod tests {
     use super::*;
     use proptest::prelude::*;
-    use proto::{ServiceId, SessionId, session::Protocol};
+    use proto::{
+        ServiceId, SessionId,
+        session::{EndReason, Protocol},
+    };
 
     fn placement(stream: &str, node: &str, epoch: u64) -> Placement {
         Placement {
@@ -194,6 +204,39 @@ mod tests {
         assert_eq!((all.on_node(&NodeId::parse("n2").unwrap()), all.len()), (1, 1));
     }
 
+    #[test]
+    fn the_reconnect_window_closes_on_expiry_cancellation_or_a_new_publish() {
+        let (mut all, cam) = (Placements::default(), StreamId::parse("cam").unwrap());
+        let reason = EndReason::ConnectionLost;
+        let ended =
+            |epoch, reconnect_ms| Event::StreamEnded { stream: cam.clone(), epoch, owner: None, reason, reconnect_ms };
+        let awaited = |all: &Placements, now_ms| all.awaiting_publisher(&cam, now_ms).map(|at| at.epoch);
+        all.live(placement("cam", "n1", 2));
+        all.event(&ended(2, 500), 1_000);
+        all.event(&ended(1, 0), 1_000);
+        all.replace(std::iter::empty());
+        assert_eq!([awaited(&all, 1_499), awaited(&all, 1_500)], [Some(2), None]);
+
+        all.live(placement("cam", "n2", 3));
+        assert_eq!(awaited(&all, 1_100), None);
+        all.node_changed(&NodeId::parse("n2").unwrap(), None);
+        all.event(&ended(3, 500), 1_200);
+        assert_eq!(awaited(&all, 1_300), Some(3), "the placement may be gone before the event arrives");
+        all.event(&ended(4, 0), 1_300);
+        assert_eq!(awaited(&all, 1_300), None);
+    }
+
+    #[test]
+    fn the_oldest_homes_are_evicted() {
+        let mut all = Placements::default();
+        for (number, epoch) in (0..HOMES_MAX).map(|number| (number, 1)).chain([(0, 2), (HOMES_MAX, 1)]) {
+            all.homes.note(placement(&format!("s{number}"), "n1", epoch));
+        }
+        let epoch = |stream| all.last_home(&StreamId::parse(stream).unwrap()).map(|home| home.epoch);
+        assert_eq!([epoch("s0"), epoch("s1"), epoch("s2")], [Some(2), None, Some(1)]);
+        assert!(all.homes.order.len() <= HOMES_MAX && all.homes.by_stream.len() <= HOMES_MAX);
+    }
+
     proptest! {
         #[test]
         fn the_counts_are_the_streams(steps in proptest::collection::vec((0_u8..4, 0_u8..3, 0_u64..5, any::<bool>()), 0..60)) {
@@ -208,28 +251,5 @@ mod tests {
                 prop_assert_eq!(all.on_node(&node), counted);
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod homes_tests {
-    use super::*;
-
-    fn home(epoch: u64) -> Home {
-        Home { node: NodeId::parse("n1").unwrap(), epoch }
-    }
-
-    #[test]
-    fn the_latest_are_kept() {
-        let stream = |n: usize| StreamId::parse(&format!("s{n}")).unwrap();
-        let mut homes = Homes::default();
-        for n in 0..HOMES_MAX {
-            homes.note(stream(n), home(1));
-        }
-        homes.note(stream(0), home(2));
-        assert_eq!(homes.get(&stream(0)), Some(&home(2)), "noted again, so it is among the latest");
-        homes.note(stream(HOMES_MAX), home(1));
-        assert_eq!((homes.get(&stream(1)), homes.get(&stream(0))), (None, Some(&home(2))));
-        assert!(homes.order.len() <= HOMES_MAX && homes.by_stream.len() <= HOMES_MAX);
     }
 }

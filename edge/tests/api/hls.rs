@@ -2,7 +2,11 @@
 
 use super::helpers::{World, header, refused, until};
 use futures_util::{StreamExt as _, stream};
-use proto::{StreamId, session::Protocol};
+use proto::{
+    StreamId,
+    event::Event,
+    session::{EndReason, Protocol},
+};
 use reqwest::{Method, Response};
 use std::{collections::HashSet, time::Duration};
 
@@ -35,6 +39,28 @@ impl World {
         world.node().segments("cam", 3, 3);
         world.truth.live_on(world.node(), "cam", 1);
         world
+    }
+
+    /// Ends a publish of `cam` with a reconnect window that outlasts the test, and waits until the first edge knows.
+    pub(crate) async fn lose_encoder(&self, epoch: u64) {
+        let (stream, reason) = (StreamId::parse("cam").unwrap(), EndReason::ConnectionLost);
+        self.truth.redis(&["DEL", &proto::keys::placement(&stream)]);
+        self.truth.tell(&Event::StreamEnded {
+            stream: stream.clone(),
+            epoch,
+            owner: None,
+            reason,
+            reconnect_ms: 600_000,
+        });
+        until("the stream is offline", || async {
+            self.broker(0).cluster.replica.placements(|all| all.get(&stream).is_none())
+        })
+        .await;
+    }
+
+    /// Reloads a media playlist, which must never fail, until it ends with `segment`.
+    async fn reload_until(&self, edge: usize, path: &str, segment: &str) {
+        until(segment, || async { List::of(self.get(edge, path).await).await.uris.last().unwrap() == segment }).await;
     }
 
     pub(crate) async fn get(&self, edge: usize, path: &str) -> Response {
@@ -289,4 +315,51 @@ async fn viewers_are_sessions_and_their_bytes_are_reported() {
         world.truth.redis(&["HGET", &key, &session.id.to_string()]).contains(&format!("0 {bytes} "))
     })
     .await;
+}
+
+#[actix_web::test]
+async fn a_viewer_plays_through_the_reconnect_window_at_any_edge() {
+    let mut world = World::with_segments(2, &[]).await;
+    let other = world.add_edge().await;
+    let own = world.viewer(0, "").await;
+    world.lose_encoder(1).await;
+    world.node().segments("cam", 3, 4);
+    for edge in [0, other] {
+        world.reload_until(edge, &own, "cam.1.6.ts").await;
+        assert_eq!(world.get(edge, "/live/cam.1.6.ts").await.text().await.unwrap(), "n0 cam-6.ts");
+    }
+    refused(world.get(0, "/live/cam.m3u8").await, 404, "stream-not-live").await;
+
+    world.nodes[1].segments("cam", 0, 1);
+    world.truth.live_on(&world.nodes[1], "cam", 2);
+    for edge in [0, other] {
+        world.reload_until(edge, &own, "cam.2.0.ts").await;
+    }
+    assert!(world.truth.session_reports().iter().all(|report| report.closed.is_empty()));
+}
+
+#[actix_web::test]
+async fn the_playlist_outlasts_its_node_until_the_reconnect_window_is_cancelled() {
+    let world = World::with_segments(1, &[]).await;
+    let own = world.viewer(0, "").await;
+    world.lose_encoder(1).await;
+    world.node().kill().await;
+    until("a fetch has failed", || async {
+        world.reload_until(0, &own, "cam.1.5.ts").await;
+        world.metric("keystone_edge_hls_fetches_total{file=\"playlist\",outcome=\"failed\"}").await > Some(0)
+    })
+    .await;
+    world.truth.ended("cam", 1);
+    until("the playlist is gone", || async { world.get(0, &own).await.status() == 404 }).await;
+}
+
+#[actix_web::test]
+async fn the_last_segment_before_a_takeover_is_listed() {
+    let world = World::with_segments(1, &[]).await;
+    let (own, cam) = (world.viewer(0, "").await, StreamId::parse("cam").unwrap());
+    world.truth.live_on(world.node(), "cam", 2);
+    let epoch = || world.broker(0).cluster.replica.placements(|all| all.get(&cam).map(|at| at.epoch));
+    until("the backup is live", || async { epoch() == Some(2) }).await;
+    world.node().segments("cam", 3, 4);
+    world.reload_until(0, &own, "cam.1.6.ts").await;
 }

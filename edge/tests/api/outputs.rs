@@ -43,7 +43,7 @@ struct Control {
 
 struct Restream {
     world: World,
-    _nodes: Vec<FakeRtmp>,
+    nodes: Vec<FakeRtmp>,
     control: Arc<Mutex<Control>>,
 }
 
@@ -64,7 +64,7 @@ impl Restream {
         let (world, nodes) =
             World::with_rtmp(1, &[("CONTROL_API_URL", &url), ("OUTPUT_NETWORKS", "127.0.0.0/8")]).await;
         control.lock().unwrap().truth = Some(world.truth.clone());
-        Self { world, _nodes: nodes, control }
+        Self { world, nodes, control }
     }
 
     /// Points the output at a server, and accepts the edge's connection with this key.
@@ -166,4 +166,28 @@ async fn output_follows_edits_and_is_not_live_without_media() {
     restream.send_to(&second, "new").await;
     let reports = restream.reports();
     assert!(!reports.is_empty() && reports.iter().all(|report| report.state != OutputState::Live), "{reports:?}");
+}
+
+#[actix_web::test]
+async fn output_stays_connected_but_is_not_live_during_the_reconnect_window() {
+    let (restream, server) = (Restream::start().await, server().await);
+    let world = &restream.world;
+    world.truth.live_on(world.node(), "cam", 1);
+    let mut platform = restream.send_to(&server, "secret").await;
+    platform.message(kind::VIDEO).await;
+    // The node never stops sending, so only the window can change the state.
+    let reports = async |state| {
+        restream.control.lock().unwrap().reports.clear();
+        until("the state is reported", || async {
+            restream.nodes[0].frame([&KEY_FRAME[..], &kit::random::bytes::<8>()].concat());
+            restream.reports().iter().any(|report| report.state == state)
+        })
+        .await;
+    };
+    reports(OutputState::Live).await;
+    world.lose_encoder(1).await;
+    reports(OutputState::Connecting).await;
+    world.truth.live_on(world.node(), "cam", 2);
+    // The platform accepts no second connection.
+    reports(OutputState::Live).await;
 }
