@@ -11,6 +11,7 @@ mod cursor;
 mod metrics;
 mod monitor;
 mod mp4;
+mod overlap;
 mod playlist;
 mod recorder;
 mod scheduler;

@@ -4,18 +4,20 @@ use super::{
     Recordings,
     batch::Batch,
     cursor::{Cursor, Facts, WINDOW_MS},
+    overlap::{self, FrameId},
     playlist::Entry,
 };
 use crate::{error::ApiError, hls::Listed};
 use bytes::Bytes;
 use media::format::mpegts::{self, Codec, Timeline};
 use proto::{
+    NodeId, ServiceId,
     fleet::Placement,
     internal::{RecordingTask, RecordingWork},
     wire::m3u8::{SegmentKind, media_sequence},
 };
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, HashMap},
     io,
     sync::Arc,
     time::{Duration, Instant},
@@ -23,6 +25,8 @@ use std::{
 
 /// How long an ended publish is still polled: its node writes the last segment when it notices the end.
 const LAST_SEGMENT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long after its start a publish may take to have a segment. SRS cuts one after 4.2 s at the latest.
+const FIRST_SEGMENT_TIMEOUT_MS: u64 = 6_000;
 
 struct Publish {
     at: Placement,
@@ -31,12 +35,26 @@ struct Publish {
     ended: Option<(u64, Instant)>,
     timeline: Timeline,
     codecs: BTreeSet<Codec>,
+    first_frame: Option<FrameId>,
+    /// After a failover, the first frame that the next node has.
+    cut_at: Option<FrameId>,
+    /// Everything before `cut_at` is captured.
+    is_cut: bool,
 }
 
 impl Publish {
     fn new(at: Placement) -> Self {
         let (cursor, ended, timeline, codecs) = Default::default();
-        Self { at, cursor, ended, timeline, codecs }
+        Self { at, cursor, ended, timeline, codecs, first_frame: None, cut_at: None, is_cut: false }
+    }
+
+    fn expects_first_segment(&self) -> bool {
+        self.cursor.next.is_none() && kit::clock::unix_ms() < self.at.since_ms + FIRST_SEGMENT_TIMEOUT_MS
+    }
+
+    /// Whether `next` is the same encoder connection on another node.
+    fn failed_over_to(&self, next: &Placement) -> bool {
+        self.at.session == next.session && !self.shares_playlist_with(next)
     }
 
     fn shares_playlist_with(&self, other: &Placement) -> bool {
@@ -48,15 +66,16 @@ impl Publish {
     }
 
     /// Describes the next segment. After a timestamp jump the node's duration is wrong, and it tags no discontinuity.
-    fn entry(&mut self, listed: &Listed, body: &Bytes, follows_loss: bool) -> Option<Entry> {
+    fn entry(&mut self, listed: &Listed, body: &Bytes, is_cut: bool, follows_loss: bool) -> Option<Entry> {
         let (frames, jumps, tracks) = (mpegts::frames(body), self.timeline.jumps(), self.codecs.len());
         for frame in &frames {
             self.timeline.place(frame.codec, frame.dts);
             self.codecs.insert(frame.codec);
         }
+        self.first_frame = self.first_frame.or_else(|| overlap::first_frame(&frames));
         let changed = self.timeline.jumps() > jumps || (tracks > 0 && self.codecs.len() > tracks);
         let measured =
-            mpegts::duration_ms(&frames).filter(|ms| ms.abs_diff(listed.duration_ms) > DURATION_ERROR_MAX_MS);
+            mpegts::duration_ms(&frames).filter(|ms| is_cut || ms.abs_diff(listed.duration_ms) > DURATION_ERROR_MAX_MS);
         Some(Entry {
             sequence: media_sequence(self.at.epoch, listed.number)?,
             duration_ms: measured.unwrap_or(listed.duration_ms),
@@ -76,15 +95,18 @@ pub(super) struct Capture {
     ended: Option<Publish>,
     /// The newest epoch that was followed.
     epoch: u64,
+    /// The next segment number on each node that the stream has left.
+    left: HashMap<NodeId, (ServiceId, u64)>,
 }
 
 impl Capture {
-    pub(super) const fn new(shared: Arc<Recordings>, batch: Arc<Batch>) -> Self {
-        Self { shared, batch, live: None, ended: None, epoch: 0 }
+    pub(super) fn new(shared: Arc<Recordings>, batch: Arc<Batch>) -> Self {
+        Self { shared, batch, live: None, ended: None, epoch: 0, left: HashMap::new() }
     }
 
     pub(super) fn expects_last_segment(&self) -> bool {
-        self.ended.as_ref().is_some_and(Publish::expects_last_segment)
+        self.live.as_ref().is_some_and(Publish::expects_first_segment)
+            || self.ended.as_ref().is_some_and(Publish::expects_last_segment)
     }
 
     /// Spools the segments that are new. After an error, the next call continues at the same segment.
@@ -95,27 +117,49 @@ impl Capture {
             Err(_) => self.live.as_ref().map(|publish| publish.at.clone()),
         };
         self.notice_end(work, placement.as_ref());
-        let (shared, batch) = (&*self.shared, &*self.batch);
         let successor = placement.filter(|at| at.epoch > self.epoch);
-        if let Some(ended) = self.ended.as_mut().filter(|ended| ended.expects_last_segment()) {
-            let successor = successor.as_ref().filter(|at| ended.shares_playlist_with(at));
-            if copy_segments(shared, batch, work, ended, successor).await? {
-                batch.set_captured(ended.at.epoch);
-            }
-        }
-        if let Some(at) = successor.filter(|_| work.task == RecordingTask::Record) {
+        self.copy_last_segments(work, successor.as_ref()).await?;
+        // A short recording may be stopped before any edge has it.
+        let is_recorded =
+            |at: &Placement| work.task == RecordingTask::Record || stopped_ms(work).is_some_and(|ms| at.since_ms < ms);
+        if let Some(at) = successor.filter(is_recorded) {
             // A failover or reconnect is a discontinuity, not a missing end.
-            batch.set_captured(at.epoch - 1);
-            self.epoch = at.epoch;
-            let predecessor = self.ended.take_if(|ended| ended.shares_playlist_with(&at));
-            self.live.insert(Publish::new(at)).cursor.next = predecessor.and_then(|ended| ended.cursor.next);
+            self.batch.set_captured(at.epoch - 1);
+            self.live = Some(self.follow(at));
         }
-        if let Some(live) = &mut self.live {
-            copy_segments(shared, batch, work, live, None).await?;
-        }
-        if work.task != RecordingTask::Record {
+        let Some(live) = &mut self.live else { return Ok(()) };
+        copy_segments(&self.shared, &self.batch, work, live, None).await?;
+        if work.task != RecordingTask::Record && !(stopped_ms(work).is_some() && live.expects_first_segment()) {
             self.live = None;
         }
+        Ok(())
+    }
+
+    /// Starts on a newer publish, after the segments that were captured from its node.
+    fn follow(&mut self, at: Placement) -> Publish {
+        self.epoch = at.epoch;
+        let predecessor = self.ended.take_if(|ended| ended.shares_playlist_with(&at));
+        let left = self.left.remove(&at.node).filter(|(service, _)| *service == at.service);
+        let mut publish = Publish::new(at);
+        publish.cursor.next = predecessor.and_then(|ended| ended.cursor.next);
+        publish.cursor.floor = left.map_or(0, |(_, next)| next);
+        publish
+    }
+
+    /// Spools what the node wrote when the previous publish ended. `successor` is a placement that is not followed yet.
+    async fn copy_last_segments(&mut self, work: &RecordingWork, successor: Option<&Placement>) -> io::Result<()> {
+        let Some(ended) = self.ended.as_mut().filter(|ended| ended.expects_last_segment()) else { return Ok(()) };
+        let moved = self.live.as_ref().filter(|live| ended.failed_over_to(&live.at));
+        let is_moving = successor.is_some_and(|at| ended.failed_over_to(at)) && work.task == RecordingTask::Record;
+        ended.cut_at = ended.cut_at.or(moved.and_then(|live| live.first_frame));
+        let successor = successor.filter(|at| ended.shares_playlist_with(at));
+        if is_moving || moved.is_some_and(Publish::expects_first_segment) {
+            // Only the next node's first segment shows where to cut.
+            ended.ended = ended.ended.map(|(ended_ms, _)| (ended_ms, Instant::now()));
+        } else if copy_segments(&self.shared, &self.batch, work, ended, successor).await? {
+            self.batch.set_captured(ended.at.epoch);
+        }
+        self.left.extend(ended.cursor.next.map(|next| (ended.at.node.clone(), (ended.at.service.clone(), next))));
         Ok(())
     }
 
@@ -131,10 +175,7 @@ impl Capture {
         if let Some(live) = self.live.take_if(is_over) {
             self.ended = Some(Publish { ended: Some((kit::clock::unix_ms(), Instant::now())), ..live });
         } else if let Some(unseen) = reported.filter(|ended| ended.placement.epoch > self.epoch) {
-            self.epoch = unseen.placement.epoch;
-            let mut publish = Publish::new(unseen.placement.clone());
-            let predecessor = self.ended.take_if(|ended| ended.shares_playlist_with(&publish.at));
-            publish.cursor.next = predecessor.and_then(|ended| ended.cursor.next);
+            let publish = self.follow(unseen.placement.clone());
             self.ended = Some(Publish { ended: Some((unseen.ended_ms, Instant::now())), ..publish });
         } else if self.live.is_none() {
             // The placement was only missing from Redis for a moment.
@@ -147,6 +188,10 @@ impl Drop for Capture {
     fn drop(&mut self) {
         self.batch.end_capture();
     }
+}
+
+fn stopped_ms(work: &RecordingWork) -> Option<u64> {
+    work.details.as_ref()?.stopped_ms
 }
 
 /// Returns whether everything that the node has of the publish is now captured. `successor` follows it in the same playlist.
@@ -164,7 +209,9 @@ async fn copy_segments(
     let until_ms = publish.ended.filter(|_| successor.is_none()).map_or(now_ms, |(ended_ms, _)| ended_ms);
     let age_ms = until_ms.saturating_sub(publish.at.since_ms);
     let recorded_ms = work.details.as_ref().map(|details| until_ms.saturating_sub(details.started_ms).min(age_ms));
-    let facts = Facts { age_ms, recorded_ms, ended: publish.ended.is_some(), succeeded: successor.is_some() };
+    let stopped_for_ms = stopped_ms(work).filter(|_| publish.ended.is_none()).map_or(0, |ms| now_ms.saturating_sub(ms));
+    let facts =
+        Facts { age_ms, recorded_ms, stopped_for_ms, ended: publish.ended.is_some(), succeeded: successor.is_some() };
     // Failures of a node are logged where they occur, and what they cost shows as a gap.
     let Ok(Some(window)) = shared.hls.window(&publish.at, age_ms).await else { return Ok(false) };
     let (segments, mut follows_loss) = publish.cursor.select(&window, facts);
@@ -183,9 +230,14 @@ async fn copy_segments(
         if shared.monitor.is_disk_full() {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let entry = publish.entry(listed, &body, std::mem::take(&mut follows_loss));
-        let entry = entry.ok_or_else(|| io::Error::other("the media sequence is out of range"))?;
-        batch.push(&shared.spool, entry, body).await?;
+        let cut = publish.cut_at.and_then(|frame| overlap::cut_before(&body, frame));
+        let (is_cut, body, follows_loss) = (cut.is_some(), cut.unwrap_or(body), std::mem::take(&mut follows_loss));
+        if !publish.is_cut && !body.is_empty() {
+            let entry = publish.entry(listed, &body, is_cut, follows_loss);
+            let entry = entry.ok_or_else(|| io::Error::other("the media sequence is out of range"))?;
+            batch.push(&shared.spool, entry, body).await?;
+        }
+        publish.is_cut |= is_cut;
         let expected = publish.cursor.next.replace(listed.number + 1).unwrap_or(listed.number);
         shared.storage_metrics.lost.inc_by(listed.number.saturating_sub(expected));
     }

@@ -17,12 +17,16 @@ pub(super) struct Facts {
     pub(super) ended: bool,
     /// Another publish follows it in the same playlist.
     pub(super) succeeded: bool,
+    /// How long ago the recording was stopped, if the publish has continued since.
+    pub(super) stopped_for_ms: u64,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Cursor {
     /// The node's number of the next segment to capture.
     pub(super) next: Option<u64>,
+    /// Lower numbers were captured when the stream was last on this node.
+    pub(super) floor: u64,
     /// The playlist's last number when it was first read.
     initial_last: Option<u64>,
 }
@@ -33,8 +37,11 @@ impl Cursor {
         let Some(last) = window.segments.last().map(|segment| segment.number) else { return (&[], false) };
         // A node that has forgotten the stream counts from zero again.
         self.next = self.next.filter(|next| *next <= last + 1);
-        let from =
-            self.next.map_or(window.start, |next| window.segments.partition_point(|segment| segment.number < next));
+        if self.floor > last + 1 {
+            self.floor = 0;
+        }
+        let index_of = |number| window.segments.partition_point(|segment| segment.number < number);
+        let from = self.next.map_or(window.start.max(index_of(self.floor)), index_of);
         let segments = window.segments.get(from..).unwrap_or_default();
         let Some(first) = segments.first() else { return (&[], false) };
         let total_ms: u64 = segments.iter().map(|segment| segment.duration_ms).sum();
@@ -53,10 +60,21 @@ impl Cursor {
             };
             from == 0 && first.number > 0 && facts.recorded_ms.is_some_and(missed_start)
         };
+        let segments = without_last(segments, facts.stopped_for_ms);
         let own_tag = usize::from(self.next.is_none());
         let successor = segments.iter().skip(own_tag).position(|segment| facts.succeeded && segment.tagged);
         (successor.and_then(|index| segments.get(..index + own_tag)).unwrap_or(segments), missed)
     }
+}
+
+/// Leaves out the segments that may have begun within the last `ms` milliseconds.
+fn without_last(mut segments: &[Listed], mut ms: u64) -> &[Listed] {
+    while let [earlier @ .., last] = segments
+        && last.duration_ms < ms
+    {
+        (segments, ms) = (earlier, ms - last.duration_ms);
+    }
+    segments
 }
 
 #[cfg(test)]
@@ -99,6 +117,21 @@ mod tests {
         assert!(missed(1..8, facts(16_500, 16_500)));
         assert!(!missed(23..30, facts(60_000, 1_000)), "started during the broadcast");
         assert!(missed(23..30, facts(60_000, 40_000)));
+    }
+
+    #[test]
+    fn a_stream_that_returns_to_a_node_is_not_captured_twice() {
+        let returned =
+            |numbers| select(&mut Cursor { floor: 2, ..Cursor::default() }, numbers, 0, facts(4_000, 4_000)).0;
+        assert_eq!([returned(0..2), returned(0..3)], [vec![], vec![2]]);
+        assert_eq!(returned(0..1), [0], "the node forgot the stream");
+    }
+
+    #[test]
+    fn segments_that_began_after_the_stop_are_left_out() {
+        let stopped =
+            |stopped_for_ms| select(&mut Cursor::default(), 0..4, 0, Facts { stopped_for_ms, ..facts(8_000, 8_000) }).0;
+        assert_eq!([stopped(1_000), stopped(5_000), stopped(60_000)], [vec![0, 1, 2, 3], vec![0, 1], vec![]]);
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 mod access;
 mod clips;
+mod continuity;
 mod durability;
 mod mp4;
 
