@@ -325,7 +325,9 @@ async fn ask<T: DeserializeOwned>(request: RequestBuilder) -> Result<Option<T>, 
         StatusCode::NO_CONTENT => return Ok(None),
         StatusCode::NOT_FOUND => return Err(ControlError::NotFound),
         StatusCode::CONFLICT => return Err(conflict(response).await),
-        _ if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS => {
+        _ if status.is_server_error()
+            || matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT) =>
+        {
             return Err(ControlError::Unavailable);
         }
         _ if !status.is_success() => {

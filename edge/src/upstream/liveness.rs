@@ -59,21 +59,23 @@ impl Prober {
     }
 
     /// Returns when the node table has the result.
-    pub(crate) async fn probe(&self, instance: &Instance) {
+    pub(crate) async fn probe(self: &Arc<Self>, instance: &Instance) {
         let Instance { node, service } = instance;
         let probe = async {
             let Some(address) = self.keeper.nodes.get(node) else { return };
-            if let Some(error) = self.find_failure(&address, instance).await {
+            let sent = Instant::now();
+            if let Some(error) = self.find_failure(&address, instance, sent).await {
                 tracing::warn!(%node, %error, "a media node has failed; its streams fail over");
                 // The media port and the API are two observations, which is what the node table requires.
                 (0..2).for_each(|_| self.keeper.erred(node, service, error));
+                tokio::spawn(self.clone().check_false_alarm(address, instance.clone(), sent));
             }
         };
         self.recent.get_with((node.clone(), service.clone()), Box::pin(probe)).await;
     }
 
-    async fn find_failure(&self, address: &NodeAddress, instance: &Instance) -> Option<SrsError> {
-        let (sent, nodes) = (Instant::now(), self.keeper.nodes.look(NodeTable::in_use));
+    async fn find_failure(&self, address: &NodeAddress, instance: &Instance, sent: Instant) -> Option<SrsError> {
+        let nodes = self.keeper.nodes.look(NodeTable::in_use);
         let mut response = pin!(self.srs.versions(&address.api, Liveness::PROBE_TIMEOUT).fuse());
         let mut witnesses = FuturesUnordered::new();
         for witness in nodes.iter().filter(|node| node.id != address.id).take(WITNESSES_MAX) {
@@ -109,6 +111,15 @@ impl Prober {
                     }
                 }
             }
+        }
+    }
+
+    /// A node that responds after all was only slow. Its remaining streams stay, and the next node gets longer, so that streams do not bounce.
+    async fn check_false_alarm(self: Arc<Self>, address: NodeAddress, instance: Instance, sent: Instant) {
+        let response = self.srs.versions(&address.api, Liveness::PROBE_TIMEOUT).await;
+        if response.is_ok_and(|versions| versions.head.service == instance.service.as_str()) {
+            self.record_delay(sent);
+            self.keeper.nodes.fine(&instance.node, &instance.service);
         }
     }
 

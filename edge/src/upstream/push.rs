@@ -10,7 +10,8 @@ use proto::{internal::EdgeSession, session::Role};
 use std::{cell::RefCell, time::Duration};
 use tokio::{sync::watch, time::Instant};
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Generous, because hanging up on a slow node whose hook has already moved the claim ends the session.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(4_500);
 
 pub(super) struct Push<'a, T> {
     upstream: &'a Upstream,

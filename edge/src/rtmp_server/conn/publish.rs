@@ -31,6 +31,8 @@ use tokio_util::sync::CancellationToken;
 const PING_INTERVAL: Duration = Duration::from_millis(100);
 /// A node that has not responded for this long is probed.
 const PONG_TIMEOUT: Duration = Duration::from_millis(250);
+/// A new push causes no probe for this long. SRS blocks while it sets up the stream's audio conversion, noticeably so on a busy machine.
+const STARTUP_GRACE: Duration = Duration::from_secs(2);
 /// The node cannot time a silent publisher out, because it keeps getting pings.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 const UNPUBLISH_TIMEOUT: Duration = Duration::from_secs(1);
@@ -40,6 +42,7 @@ struct Push {
     opened: Opened,
     instance: Instance,
     lost: CancellationToken,
+    started: Instant,
     pinged_at: Instant,
     /// The stream's timestamp at the latest ping, and at the latest ping that was answered.
     pinged: u32,
@@ -49,7 +52,7 @@ struct Push {
 impl Push {
     fn new(opened: Opened, instance: Instance, acknowledged: u32) -> Self {
         let (lost, pinged_at) = (CancellationToken::new(), Instant::now());
-        Self { opened, instance, lost, pinged_at, pinged: acknowledged, acknowledged }
+        Self { opened, instance, lost, started: pinged_at, pinged_at, pinged: acknowledged, acknowledged }
     }
 
     /// Sends a ping if one is due. Returns the node if it should be probed.
@@ -59,7 +62,8 @@ impl Push {
         }
         self.opened.peer.add(message::push_ping);
         (self.pinged_at, self.pinged) = (Instant::now(), buffer.time().unwrap_or_default());
-        (self.opened.peer.received_at.elapsed() >= PONG_TIMEOUT).then(|| self.instance.clone())
+        let is_late = self.opened.peer.received_at.elapsed() >= PONG_TIMEOUT;
+        (is_late && self.started.elapsed() >= STARTUP_GRACE).then(|| self.instance.clone())
     }
 
     fn is_blocked(&self) -> bool {
