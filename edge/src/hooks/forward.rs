@@ -107,7 +107,7 @@ impl Hooks {
         let log = |error: reqwest::Error| tracing::debug!(error = %error.without_url(), "a control-api took no hook");
         let response = post.send().await.map_err(log).ok()?;
         let status = response.status();
-        if status.is_server_error() {
+        if status.is_server_error() || status == reqwest::StatusCode::REQUEST_TIMEOUT {
             tracing::debug!(%status, "a control-api took no hook");
             return None;
         }
