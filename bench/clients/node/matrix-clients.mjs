@@ -1,4 +1,4 @@
-/** A bare WHEP player and a WHIP publisher that share no code with Keystone's page. Bundled by matrix.mjs. */
+/** Bare WHEP and HLS players and a WHIP publisher that share no code with Keystone's page. Bundled by matrix.mjs. */
 import { WHIPClient } from "whip-whep/whip.js";
 
 /** Pixels per cell of the pattern, in each direction. */
@@ -26,6 +26,18 @@ export async function whep(url) {
   if (response.status !== 201) throw new Error(`WHEP answers ${response.status}`);
   await pc.setRemoteDescription({ type: "answer", sdp: await response.text() });
   stop = () => fetch(new URL(response.headers.get("location"), url), { method: "DELETE" }).finally(() => pc.close());
+}
+
+/**
+ * Plays with the defaults of hls.js and no error handling. matrix.mjs loads the library first.
+ * @param {string} url
+ */
+export function hls(url) {
+  const video = document.body.appendChild(Object.assign(document.createElement("video"), { autoplay: true, width: 64 }));
+  const player = new window.Hls();
+  player.loadSource(url);
+  player.attachMedia(video);
+  stop = async () => player.destroy();
 }
 
 /**

@@ -141,7 +141,7 @@ window.takeSamples = () => {
     audio: audio.splice(0).map(({ timestamp, clock, samples }) => [timestamp + clock.offset, samples]),
     skews: skews.splice(0),
     player: {
-      hls: document.querySelector(".stage[data-way=hls]") !== null,
+      hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
       notice: Array.from(messages, (message) => message.textContent).join(" "),
       captions_button: document.querySelector(".stage button[aria-label*=caption i]") !== null,
     },

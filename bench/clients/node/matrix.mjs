@@ -70,12 +70,13 @@ async function createTab() {
 
 const commands = {
   /**
-   * @param {{role: "page" | "whep" | "whip", url: string, token?: string, signal?: object}} request
+   * @param {{role: "page" | "whep" | "hls" | "whip", url: string, token?: string, signal?: object}} request
    * @returns {Promise<number>} the tab's id
    */
   async open({ role, url, token, signal }) {
     const id = idle.pop() ?? (await createTab());
     try {
+      if (role === "hls") await tabs[id].addScriptTag({ path: here("../../../web/node_modules/hls.js/dist/hls.min.js") });
       if (role === "page") await tabs[id].goto(url, { waitUntil: "commit" });
       else await tabs[id].evaluate(([name, ...args]) => window.clients[name](...args), [role, url, token, signal]);
     } catch (error) {

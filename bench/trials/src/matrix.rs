@@ -10,6 +10,7 @@ mod checks;
 pub mod clients;
 mod clip;
 mod documented;
+mod dropout;
 mod ffmpeg;
 mod flv;
 mod judge;

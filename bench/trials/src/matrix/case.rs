@@ -2,6 +2,7 @@
 
 use super::{
     clip::Clip,
+    dropout::Dropout,
     flv::Edit,
     judge::{Expected, Fault},
 };
@@ -21,11 +22,12 @@ pub(crate) enum Publisher {
     Edited(Edit),
     /// Connects by RTMP, and sends its first tag only when players are waiting.
     Hesitant,
-    /// FFmpeg is interrupted, and another one continues with the case's clip and timestamps from zero.
+    /// FFmpeg stops cleanly, and another one continues with the case's clip and timestamps from zero.
     Reconnecting {
         first: Clip,
-        closes: bool,
     },
+    /// The clean clip's encoder fails, and one with the case's clip continues.
+    Failing(Dropout),
     Gstreamer,
     /// This crate's WHIP client. It loses this many of the edge's `ClientHello` messages.
     Str0m {
@@ -106,6 +108,9 @@ pub(crate) enum Check {
     Sessions,
     Aiortc,
     Str0m,
+    HlsJs,
+    Startup,
+    Continuity,
     Notice,
     Cleanup,
     Segments,
@@ -123,6 +128,9 @@ impl Check {
             Self::Sessions => "sessions",
             Self::Aiortc => "aiortc",
             Self::Str0m => "str0m",
+            Self::HlsJs => "hls.js",
+            Self::Startup => "startup",
+            Self::Continuity => "continuity",
             Self::Notice => "notice",
             Self::Cleanup => "cleanup",
             Self::Segments => "segments",
@@ -157,6 +165,7 @@ pub(crate) enum Scope {
     Video,
     Audio,
     Sync,
+    Latency,
     Refusal(u32),
     Everything,
 }
@@ -176,8 +185,10 @@ impl Limit {
             | Fault::Damaged(_)
             | Fault::Reordered(_)
             | Fault::Freeze(_)
+            | Fault::Skip(_)
             | Fault::Speed(_) => Scope::Video,
             Fault::NoAudio | Fault::WrongTones(_) | Fault::Dropout(_) => Scope::Audio,
+            Fault::Latency(_) => Scope::Latency,
             Fault::OutOfSync(_) => Scope::Sync,
             Fault::Refused(code) => Scope::Refusal(*code),
             Fault::Stall(_) | Fault::Other(_) => Scope::Everything,
@@ -287,6 +298,10 @@ impl Case {
         self
     }
 
+    pub(crate) const fn dropout(&self) -> Option<Dropout> {
+        if let Publisher::Failing(dropout) = self.publisher { Some(dropout) } else { None }
+    }
+
     pub(crate) fn plays(&self, output: Output) -> bool {
         self.subjects.contains(&Subject::Output(output))
     }
@@ -299,7 +314,7 @@ impl Case {
         // These players are connected when the encoder starts or returns, so they must get its first frame.
         let start = match (&self.publisher, output) {
             (Publisher::Hesitant, Output::Rtmp | Output::Flv) => 0,
-            (Publisher::Reconnecting { .. }, Output::Rtmp | Output::Flv) => INTERRUPTION_SECOND + 1,
+            (Publisher::Reconnecting { .. }, Output::Rtmp | Output::Flv | Output::Restream) => INTERRUPTION_SECOND + 1,
             _ => self.window.start,
         };
         Expected {

@@ -8,6 +8,7 @@ use super::{
     },
     clip::Clip,
     documented::Command,
+    dropout::Dropout,
     flv::Edit,
     signal::Layout,
 };
@@ -27,8 +28,10 @@ const LONG_GOP: Limit = limit(
     Scope::Everything,
     "With keyframes more than 4 s apart, some HLS segments have none at their start, and no thumbnail.",
 );
-const STALE_CONNECTION: Limit =
-    limit(Scope::Everything, "An encoder that returns while its old connection is still open is refused for 10 s.");
+const REPEATED_GOP: Limit = limit(
+    Scope::Latency,
+    "A backup starts at its last keyframe, so up to one GOP can repeat. Players that do not catch up stay that much behind.",
+);
 const DROPPED_CODEC: Limit = limit(
     Scope::Everything,
     "By SRT, a video codec that the media node drops looks like no video, so the watch page says only \"Audio only\".",
@@ -74,7 +77,7 @@ pub(crate) fn control() -> Case {
 /// Every case but the control.
 pub(crate) fn all(commands: &[Command]) -> Vec<Case> {
     let documented = commands.iter().map(documented).collect();
-    [publishers(), documented, video(), audio(), timestamps(), reconnects(), connections()].concat()
+    [publishers(), documented, video(), audio(), timestamps(), reconnects(), dropouts(), connections()].concat()
 }
 
 fn publishers() -> Vec<Case> {
@@ -130,6 +133,11 @@ fn video() -> Vec<Case> {
             .clip(Clip { frame_rate: 25, ..Clip::CLEAN })
             .video("-s 192x324 -c:v libx264 -preset veryfast -bf 0 -g 50")
             .check(Check::Thumbnails),
+        rtmp("first-viewer", "keyframes 2 s apart, and no other viewer")
+            .video("-c:v libx264 -preset veryfast -profile:v baseline -g 60 -sc_threshold 0")
+            .only(&[])
+            .window(4..6)
+            .check(Check::Startup),
         rtmp("nal-sizes", "slices of about one RTP payload")
             .video("-vf scale=320:180:flags=neighbor,noise=c0s=16:c0f=t -c:v libx264 -preset ultrafast -qp 29 -g 30 -x264-params slice-max-size=1230")
             .check(Check::NalSize),
@@ -203,14 +211,31 @@ fn timestamps() -> Vec<Case> {
 }
 
 fn reconnects() -> Vec<Case> {
-    let returns =
-        |case: Case, closes| case.publisher(Publisher::Reconnecting { first: Clip::CLEAN, closes }).window(13..19);
+    let cases = [
+        rtmp("reconnect", "the encoder stops, and starts again after 3 s"),
+        srt("reconnect", "the encoder stops, and starts again after 3 s"),
+        rtmp("reconnect-mono", "it starts again with 44.1 kHz mono").clip(MONO),
+    ];
+    cases.map(|case| case.publisher(Publisher::Reconnecting { first: Clip::CLEAN }).window(13..19)).into()
+}
+
+fn dropouts() -> Vec<Case> {
+    let fails = |name, title, dropout: Dropout| {
+        // Two encoders do not produce the same bytes.
+        let case =
+            rtmp(name, title).video("-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0 -crf 21");
+        case.publisher(Publisher::Failing(dropout))
+            .window(if dropout.backup { 14..19 } else { 16..21 })
+            .check(Check::Continuity)
+    };
+    let (killed, frozen) = (Dropout { freezes: false, backup: false }, Dropout { freezes: true, backup: false });
     vec![
-        returns(rtmp("reconnect", "the encoder returns after 3 s"), true),
-        returns(srt("reconnect", "the encoder returns after 3 s"), true),
-        returns(rtmp("reconnect-mono", "it returns with 44.1 kHz mono").clip(MONO), true),
-        returns(rtmp("reconnect-stale", "it returns while its old connection is open"), false)
-            .limit_all(STALE_CONNECTION),
+        fails("reconnect-lost", "it is killed, and returns through another edge", killed).check(Check::HlsJs),
+        fails("reconnect-stale", "it returns while its old connection is open", frozen),
+        fails("backup", "it is killed, and a backup on another edge takes over", Dropout { backup: true, ..killed })
+            .limit(&[Hls, Flv, Rtmp, Restream, Recording, Mp4], REPEATED_GOP)
+            .check(Check::HlsJs),
+        fails("backup-stale", "it freezes, and the backup takes over", Dropout { backup: true, ..frozen }),
     ]
 }
 

@@ -92,14 +92,18 @@ impl Row {
     pub(crate) fn may_be_overload(&self) -> bool {
         let is_timing = |cell: &Cell, fault: &Fault| {
             let real_time = self.case.publisher == Publisher::Chromium
+                || self.case.dropout().is_some()
                 || matches!(
                     cell.subject,
-                    Subject::Output(Output::Page | Output::Whep) | Subject::Check(Check::Aiortc | Check::Str0m)
+                    Subject::Output(Output::Page | Output::Whep)
+                        | Subject::Check(Check::Aiortc | Check::Str0m | Check::HlsJs)
                 );
             let late = matches!(
                 fault,
                 Fault::MissingFrames { .. }
                     | Fault::Freeze(_)
+                    | Fault::Skip(_)
+                    | Fault::Latency(_)
                     | Fault::Speed(_)
                     | Fault::WrongTones(_)
                     | Fault::Dropout(_)

@@ -6,13 +6,13 @@ use super::{
     ffmpeg, flv,
     judge::{self, Expected, Fault, Playback, Verdict},
     lab::{Stream, poll},
-    viewers::{Schedule, capture_file, finish_recording},
+    viewers::{Capture, Schedule, capture_file, finish_recording, in_browser, trace},
 };
 use crate::media::{self, PlayOptions};
 use anyhow::{Context as _, ensure};
 use proto::session::{Protocol, Role};
 use reqwest::{Method, Url};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::{collections::BTreeSet, time::Duration};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -20,6 +20,9 @@ use tokio_util::sync::CancellationToken;
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(8);
 const SESSIONS_TIMEOUT: Duration = Duration::from_secs(4);
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
+/// The first viewer joins this long after a keyframe, so that waiting for the next one would fail.
+const STARTUP_PHASE: Duration = Duration::from_millis(300);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
 const PLAYLIST_INTERVAL: Duration = Duration::from_millis(100);
 /// SRS sends a NAL unit of this size as one FU-A fragment with both the start and the end bit.
 const SINGLE_FRAGMENT_NAL_BYTES: usize = 1_201;
@@ -35,6 +38,9 @@ pub(crate) async fn while_live(
     let result = match check {
         Check::Aiortc => return Some(aiortc(stream, schedule).await),
         Check::Str0m => return Some(str0m(stream, schedule).await),
+        Check::HlsJs => return Some(hls_js(stream, schedule).await),
+        Check::Startup => return Some(startup(stream, schedule).await),
+        Check::Continuity => continuity(stream, schedule).await,
         Check::Health => {
             let health = async || compare_warnings(&stream.get("/health").await?, stream.case.warnings);
             eventually(schedule.end, HEALTH_TIMEOUT, health).await
@@ -93,7 +99,14 @@ pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Playe
             let bitrate = flv.metadata()?.len() * 8 / u64::from(stream.case.window.end);
             ensure!(bitrate >= HIGH_BITRATE_MIN, "the FLV viewer received {bitrate} bit/s");
         }
-        Check::Health | Check::Sessions | Check::Aiortc | Check::Str0m | Check::Segments => {
+        Check::Health
+        | Check::Sessions
+        | Check::Aiortc
+        | Check::Str0m
+        | Check::HlsJs
+        | Check::Startup
+        | Check::Continuity
+        | Check::Segments => {
             anyhow::bail!("this check needs a live stream")
         }
     }
@@ -150,6 +163,56 @@ async fn sessions(stream: &Stream<'_>) -> anyhow::Result<()> {
         ensure!(nodes == vec![node; count], "expected {count} {protocol} {role} sessions on {node}, found {nodes:?}");
     }
     Ok(())
+}
+
+/// An encoder's failure must leave one broadcast, one recording, every viewer's session and a live restream.
+async fn continuity(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
+    sleep_until(schedule.lead_in + Duration::from_secs(1)).await;
+    let mut viewers = stream.open_sessions().await?;
+    viewers.retain(|session| session["role"] == Role::Play.as_str());
+    ensure!(!viewers.is_empty(), "no viewer has a session before the failure");
+    sleep_until(schedule.end - Duration::from_secs(1)).await;
+    let open = stream.open_sessions().await?;
+    for viewer in viewers {
+        ensure!(open.iter().any(|session| session["id"] == viewer["id"]), "a {} session has ended", viewer["protocol"]);
+    }
+    for list in ["broadcasts", "recordings"] {
+        let count = stream.get(&format!("/{list}")).await?["items"].as_array().map_or(0, Vec::len);
+        ensure!(count == 1, "{count} {list}");
+    }
+    let (outputs, health) = (stream.get("/outputs").await?, stream.get("/health").await?);
+    ensure!(outputs["items"][0]["state"] == "live", "the restream is {}", outputs["items"][0]["state"]);
+    let backup = stream.case.dropout().is_some_and(|dropout| dropout.backup);
+    ensure!((health["active_encoder"] == "backup") == backup, "the active encoder is {}", health["active_encoder"]);
+    Ok(())
+}
+
+/// hls.js joins before the encoder fails, and must show the frames of the window. It may pause to refill its buffer.
+async fn hls_js(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdict> {
+    sleep_until(schedule.lead_in).await;
+    let request = json!({ "role": "hls", "url": format!("{}/live/{}.m3u8", stream.lab.origin, stream.id) });
+    let Capture::Played(playback, _) = in_browser(stream, Output::Hls, &request, schedule).await? else {
+        anyhow::bail!("nothing was played");
+    };
+    let mut verdict = judge::judge(&playback, &Expected { layout: None, ..stream.case.expected(Output::Hls) });
+    verdict.faults.retain(|fault| !matches!(fault, Fault::Freeze(_) | Fault::Speed(_)));
+    let (path, layout) = (stream.dir.join("hls.js.trace"), stream.case.clip.layout);
+    tokio::task::spawn_blocking(move || std::fs::write(path, trace(&playback, layout))).await??;
+    Ok(verdict)
+}
+
+/// An edge's first WHEP viewer must get a keyframe at once, and every frame up to the next.
+async fn startup(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdict> {
+    sleep_until(schedule.start + STARTUP_PHASE).await;
+    let (local_ip, started) = (Some(stream.lab.ingest_rtc.ip()), Instant::now());
+    let viewer = media::play(PlayOptions { url: stream.whep_url(), local_ip, ..PlayOptions::default() }).await?;
+    viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 0).await?;
+    let wait_ms = started.elapsed().as_secs_f64() * 1_000.0;
+    let stats = viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 1).await?;
+    viewer.stop().await?;
+    let gop = stream.case.window.len() as u64 * u64::from(stream.case.clip.frame_rate);
+    ensure!(stats.frames_video > gop && stats.gaps + stats.frames_bad == 0, "the first GOP is incomplete");
+    Ok(if wait_ms > judge::FREEZE_MAX_MS { Fault::Stall(wait_ms).into() } else { Verdict::default() })
 }
 
 /// An FLV viewer behind Caddy that leaves only when the stream is `offline`, for [`Check::Cleanup`].

@@ -26,6 +26,11 @@ impl Tag {
         self.kind == VIDEO && self.body.get(1) == Some(&1)
     }
 
+    /// Whether this is metadata or a sequence header.
+    pub(crate) fn is_header(&self) -> bool {
+        !matches!(self.kind, AUDIO | VIDEO) || self.body.get(1) == Some(&0)
+    }
+
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let [extended, timestamp @ ..] = self.timestamp.to_be_bytes();
         let (size, total) = (length(self.body.len()), length(self.body.len() + TAG_HEADER_BYTES));

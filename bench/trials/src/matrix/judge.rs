@@ -60,6 +60,10 @@ pub(crate) enum Fault {
     Reordered(usize),
     #[error("video freezes for {0:.0} ms")]
     Freeze(f64),
+    #[error("video skips {0:.0} ms")]
+    Skip(f64),
+    #[error("latency stays {0:.0} ms higher")]
+    Latency(f64),
     #[error("video plays at {0:.2} times its speed")]
     Speed(f64),
     #[error("no audio")]

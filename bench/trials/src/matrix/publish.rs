@@ -2,9 +2,11 @@
 
 use super::{
     case::{Case, Credential, INTERRUPTION, INTERRUPTION_SECOND, Publisher},
+    clip::Clip,
     documented,
+    dropout::{Dropout, FAILURE, RETURN},
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT},
-    flv::{self, Edit},
+    flv::{self, Edit, Tag},
     lab::Stream,
     signal::{HEIGHT, SAMPLE_RATE, WIDTH},
 };
@@ -30,6 +32,8 @@ use tokio_util::sync::CancellationToken;
 
 /// How long a hesitant publisher is connected without sending.
 pub(crate) const HESITATION: Duration = Duration::from_secs(3);
+/// A backup connects when the primary is live.
+const BACKUP_START: Duration = Duration::from_secs(3);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 const DATAGRAM_BYTES_MAX: usize = 2_048;
@@ -40,7 +44,8 @@ pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBu
     let (clip, container) = (case.clip, if case.protocol == Protocol::Srt { "ts" } else { "flv" });
     let wanted = match &case.publisher {
         Publisher::Ffmpeg(_) | Publisher::Edited(_) | Publisher::Hesitant => vec![(clip, container)],
-        Publisher::Reconnecting { first, .. } => vec![(*first, container), (clip, "mp4")],
+        Publisher::Reconnecting { first } => vec![(*first, container), (clip, "mp4")],
+        Publisher::Failing(_) => vec![(Clip::CLEAN, container), (clip, container)],
         Publisher::Chromium => Vec::new(),
         Publisher::Gstreamer | Publisher::Documented(_) | Publisher::Str0m { .. } => {
             vec![(clip, "mp4")]
@@ -64,16 +69,12 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
         Publisher::Ffmpeg(options) => run(copy(stream, "", &files[0], options)).await,
         Publisher::Edited(edit) => send_tags(stream, &files[0], Some(*edit), Duration::ZERO, stop).await,
         Publisher::Hesitant => send_tags(stream, &files[0], None, HESITATION, stop).await,
-        Publisher::Reconnecting { closes, .. } => {
+        Publisher::Failing(dropout) => fail_and_continue(stream, &files, *dropout, stop).await,
+        Publisher::Reconnecting { .. } => {
             // As if the encoder had been running for a minute, so that its timestamps go far back when it returns.
-            let length = if *closes { format!("-t {INTERRUPTION_SECOND}") } else { String::new() };
+            let length = format!("-t {INTERRUPTION_SECOND}");
             let mut first = spawn(copy(stream, &length, &files[0], "-output_ts_offset 60"))?;
-            if *closes {
-                ensure!(first.wait().await?.success(), "{}", last_message(stream));
-            } else {
-                sleep(Duration::from_secs(INTERRUPTION_SECOND.into())).await;
-                signal(&first, Signal::STOP)?;
-            }
+            ensure!(first.wait().await?.success(), "{}", last_message(stream));
             sleep(INTERRUPTION).await;
             run(copy(stream, &format!("-ss {INTERRUPTION_SECOND}"), &files[1], "")).await
         }
@@ -166,25 +167,65 @@ async fn send_tags(
     delay: Duration,
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
-    let mut command = ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} {}", rtmp_url(stream)));
+    let edit = move |mut tag| {
+        edit.inspect(|edit| edit.apply(&mut tag));
+        Some(tag)
+    };
+    supervise(stream, spawn_sender(stream, &rtmp_url(stream), file, Instant::now() + delay, edit, stop)?, stop).await
+}
+
+/// Starts FFmpeg's RTMP client. Until `stop`, each tag of `file` passes `edit` and is sent at `start` plus its original timestamp.
+fn spawn_sender(
+    stream: &Stream<'_>,
+    url: &str,
+    file: &Path,
+    start: Instant,
+    edit: impl Fn(Tag) -> Option<Tag> + Send + 'static,
+    stop: &CancellationToken,
+) -> anyhow::Result<Child> {
+    let mut command = ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} {url}"));
     let mut child = ffmpeg::spawn(command.stdin(Stdio::piped()), &stream.dir.join(LOG))?;
     let (mut pipe, file) = (child.stdin.take().context("no pipe to FFmpeg")?, std::fs::read(file)?);
     let send = async move {
         pipe.write_all(&file[..flv::HEADER_BYTES]).await?;
-        let start = Instant::now() + delay;
-        for mut tag in flv::tags(&file) {
-            sleep_until(start + Duration::from_millis(tag.timestamp.into())).await;
-            if let Some(edit) = edit {
-                edit.apply(&mut tag);
-            }
+        for tag in flv::tags(&file) {
+            let due = start + Duration::from_millis(tag.timestamp.into());
+            let Some(tag) = edit(tag) else { continue };
+            sleep_until(due).await;
             pipe.write_all(&tag.to_bytes()).await?;
         }
         anyhow::Ok(())
     };
-    // In a task of its own, so that other work does not delay the tags.
-    let sent = tokio::spawn(stop.clone().run_until_cancelled_owned(send));
-    supervise(stream, child, stop).await?;
-    sent.await?.unwrap_or(Ok(()))
+    // In a task of its own, so that other work does not delay the tags. It fails only if FFmpeg exits, which the caller sees.
+    tokio::spawn(stop.clone().run_until_cancelled_owned(send));
+    Ok(child)
+}
+
+/// The second encoder joins the running clip through the other edge, with timestamps from zero.
+async fn fail_and_continue(
+    stream: &Stream<'_>,
+    files: &[PathBuf],
+    dropout: Dropout,
+    stop: &CancellationToken,
+) -> anyhow::Result<()> {
+    let start = Instant::now();
+    let first = spawn_sender(stream, &rtmp_url(stream), &files[0], start, Some, stop)?;
+    let fail = async {
+        sleep_until(start + FAILURE).await;
+        signal(&first, if dropout.freezes { Signal::STOP } else { Signal::KILL })
+    };
+    let second = async {
+        let (joins, query) = if dropout.backup { (BACKUP_START, "&backup=1") } else { (RETURN, "") };
+        let url = format!("rtmp://{}/live/{}{query}", stream.lab.egress.rtmp, identity(stream));
+        let skipped_ms = u32::try_from(joins.as_millis())?;
+        let rebase = move |mut tag: Tag| {
+            tag.timestamp = if tag.is_header() { 0 } else { tag.timestamp.checked_sub(skipped_ms)? };
+            Some(tag)
+        };
+        sleep_until(start + joins).await;
+        supervise(stream, spawn_sender(stream, &url, &files[1], start, rebase, stop)?, stop).await
+    };
+    tokio::try_join!(fail, second).map(drop)
 }
 
 fn gstreamer(stream: &Stream<'_>, file: &Path) -> Command {

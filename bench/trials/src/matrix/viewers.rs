@@ -3,6 +3,7 @@
 use super::{
     browser::{Player, Tab},
     case::{INTERRUPTION, Output, Publisher},
+    dropout::FAILURE,
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT, TRACKS},
     flv,
     judge::{self, Expected, FREEZE_MAX_MS, Fault, Playback, Verdict},
@@ -26,6 +27,8 @@ const JOIN_DELAY: Duration = Duration::from_millis(1_500);
 /// How long after the encoder has read a frame it must have reached a viewer. This includes x264's lookahead.
 const LATENCY_MAX: Duration = Duration::from_secs(3);
 const HLS_LATENCY_MAX: Duration = Duration::from_secs(18);
+/// HLS players join this long before an encoder fails, and the other viewers are playing by then.
+const FAILURE_LEAD: Duration = Duration::from_secs(2);
 const RECORDING_TIMEOUT: Duration = Duration::from_secs(30);
 const TAKE_INTERVAL: Duration = Duration::from_secs(1);
 const READ_BYTES: usize = 64 * 1_024;
@@ -34,6 +37,8 @@ const READ_BYTES: usize = 64 * 1_024;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Schedule {
     pub(crate) join: Instant,
+    /// Shortly before the encoder fails, if it does; otherwise the same as `start`.
+    pub(crate) lead_in: Instant,
     pub(crate) start: Instant,
     pub(crate) end: Instant,
 }
@@ -50,7 +55,8 @@ impl Schedule {
             (now + JOIN_DELAY, Duration::ZERO)
         };
         let at = |second: u32| now + delay + Duration::from_secs(second.into());
-        Self { join, start: at(case.window.start), end: at(case.window.end) }
+        let lead_in = case.dropout().map_or(at(case.window.start), |_| now + FAILURE - FAILURE_LEAD);
+        Self { join, lead_in, start: at(case.window.start), end: at(case.window.end) }
     }
 
     pub(crate) fn deadline(&self) -> Instant {
@@ -61,8 +67,8 @@ impl Schedule {
 /// What a viewer has when the broadcast ends.
 pub(crate) enum Capture {
     Played(Playback, Player),
-    /// [`capture_file`] holds the bytes. This is the longest wait for them within the window.
-    Saved(Duration),
+    /// [`capture_file`] holds the bytes. These are the longest waits for them in the lead-in and in the window.
+    Saved([Duration; 2]),
     Failed(Fault),
     /// The output exists only afterwards.
     Later,
@@ -108,18 +114,12 @@ pub(crate) async fn watch(stream: &Stream<'_>, output: Output, schedule: Schedul
             }
             raw("", format!("{}&streamid=%23!::r=live/{id},m=request", stream.srt_url(edge))).await
         }
-        Output::Restream => {
-            let url = format!("rtmp://{}/live/copy", add_restream(stream).await?);
-            let capture = raw("-listen 1", url.clone()).await?;
-            // Like a platform, accept the stream again after the encoder has reconnected.
-            let reconnects = matches!(stream.case.publisher, Publisher::Reconnecting { .. });
-            if reconnects && Instant::now() < schedule.start { raw("-listen 1", url).await } else { Ok(capture) }
-        }
+        Output::Restream => raw("-listen 1", format!("rtmp://{}/live/copy", add_restream(stream).await?)).await,
         Output::Recording | Output::Mp4 => Ok(Capture::Later),
     }
 }
 
-async fn in_browser(
+pub(crate) async fn in_browser(
     stream: &Stream<'_>,
     output: Output,
     request: &Value,
@@ -154,28 +154,32 @@ async fn save(stream: &Stream<'_>, output: Output, input: &str, schedule: Schedu
     let mut child = ffmpeg::spawn(command.stdout(Stdio::piped()), &path.with_extension("log"))?;
     let pipe = child.stdout.take().context("no pipe from FFmpeg")?;
     // In a task of its own, so that the work of other viewers and cases is not mistaken for a stall.
-    let (chunks, longest_wait) = tokio::spawn(receive(pipe, schedule)).await??;
+    let (chunks, longest_waits) = tokio::spawn(receive(pipe, schedule)).await??;
     tokio::task::spawn_blocking(move || std::fs::write(path, chunks.concat())).await??;
-    Ok(Capture::Saved(longest_wait))
+    Ok(Capture::Saved(longest_waits))
 }
 
-async fn receive(mut pipe: ChildStdout, schedule: Schedule) -> io::Result<(Vec<Vec<u8>>, Duration)> {
+async fn receive(mut pipe: ChildStdout, schedule: Schedule) -> io::Result<(Vec<Vec<u8>>, [Duration; 2])> {
     let (mut chunks, mut buffer) = (Vec::new(), vec![0; READ_BYTES]);
-    let (mut previous, mut longest_wait) = (schedule.start, Duration::ZERO);
+    let (mut previous, mut longest_waits) = (schedule.lead_in, [Duration::ZERO; 2]);
+    let periods = [(schedule.lead_in, schedule.start), (schedule.start, schedule.end)];
     loop {
         let length = timeout_at(schedule.deadline(), pipe.read(&mut buffer)).await.unwrap_or(Ok(0))?;
-        let now = if length == 0 { schedule.end } else { Instant::now().clamp(schedule.start, schedule.end) };
-        (previous, longest_wait) = (now, longest_wait.max(now - previous));
+        let now = if length == 0 { schedule.end } else { Instant::now() };
+        for (longest, (from, to)) in longest_waits.iter_mut().zip(periods) {
+            *longest = (now.clamp(from, to) - previous.clamp(from, to)).max(*longest);
+        }
+        previous = now;
         chunks.push(buffer[..length].to_vec());
         if length == 0 || Instant::now() >= schedule.deadline() {
-            return Ok((chunks, longest_wait));
+            return Ok((chunks, longest_waits));
         }
     }
 }
 
 async fn hls(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Capture> {
     // FFmpeg does not wait for a first segment, so it joins when some exist and starts with the oldest.
-    sleep_until(schedule.start).await;
+    sleep_until(schedule.lead_in).await;
     let path = stream.dir.join(capture_file(Output::Hls));
     let mut command = ffmpeg::command(&format!(
         "-live_start_index 0 -i {}/live/{}.m3u8 -t {}.5 {TRACKS} -c copy -copyinkf -flush_packets 1 -f mpegts",
@@ -185,7 +189,7 @@ async fn hls(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Capture>
     if timeout_at(schedule.end + HLS_LATENCY_MAX, child.wait()).await.is_err() {
         child.kill().await?;
     }
-    Ok(Capture::Saved(Duration::ZERO))
+    Ok(Capture::Saved([Duration::ZERO; 2]))
 }
 
 /// Ends the stream's recording, which would otherwise wait for the encoder to return, and returns it when it is ready.
@@ -208,13 +212,15 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
     let playback = match capture {
         Capture::Failed(fault) => return Ok(fault.into()),
         Capture::Played(playback, _) => playback,
-        Capture::Saved(longest_wait) => {
+        Capture::Saved(longest_waits) => {
             let (bytes, log) = (
                 tokio::fs::read(&path).await.unwrap_or_default(),
                 std::fs::read_to_string(path.with_extension("log"))?,
             );
             ensure!(!bytes.is_empty(), "nothing arrived: {}", ffmpeg::last_message(&log));
-            let wait_ms = longest_wait.as_secs_f64() * 1_000.0;
+            let [dropout_ms, wait_ms] = longest_waits.map(|wait| wait.as_secs_f64() * 1_000.0);
+            let exceeded = stream.case.dropout().filter(|dropout| dropout_ms > dropout.allowance_ms());
+            faults.extend(exceeded.map(|_| Fault::Stall(dropout_ms)));
             faults.extend((wait_ms > FREEZE_MAX_MS).then_some(Fault::Stall(wait_ms)));
             if output == Output::Flv && flv::announced_tracks(&bytes) != Some(flv::present_tracks(&bytes)) {
                 faults.push(Fault::Other("the FLV header does not announce the tracks that follow".into()));
@@ -230,6 +236,9 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
         }
         Capture::Later => decode(finish_recording(stream).await?["hls"].as_str().context("no playlist URL")?).await?,
     };
+    if let Some(dropout) = stream.case.dropout() {
+        faults.extend(dropout.judge(&playback.frames, stream.case.clip.frame_rate, &stream.case.window));
+    }
     let (expected, layout) = (stream.case.expected(output), stream.case.clip.layout);
     tokio::task::spawn_blocking(move || {
         let mut verdict = judge::judge(&playback, &expected);
@@ -243,7 +252,7 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
 }
 
 /// The frames and the audio that were presented, in order of time, for whoever investigates a failure.
-fn trace(playback: &Playback, layout: Layout) -> String {
+pub(crate) fn trace(playback: &Playback, layout: Layout) -> String {
     let frames = playback
         .frames
         .iter()
