@@ -15,6 +15,7 @@ import { fileURLToPath } from "node:url";
 import { accounts } from "./accounts.mjs";
 import { launch } from "./browser.mjs";
 import { startCluster } from "./cluster.mjs";
+import { backup, dropout, resume } from "./dropout.mjs";
 import { encoder } from "./encoder.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { recording } from "./recording.mjs";
@@ -36,6 +37,9 @@ const SCENARIOS = new Map(
     nodes,
     hls,
     encoder,
+    dropout,
+    backup,
+    resume,
     rtc,
     looks,
     states,

@@ -64,6 +64,9 @@ export async function states({ browser, base, said, step, folder }) {
   await refused.getByText("are blocked for this page").waitFor();
   await see(refused, "golive-blocked");
 
+  // Spinners and video in pages that are left open slow down every later step.
+  await Promise.all([early, stranger, own, loads, refused].map((page) => page.close()));
+
   step("live");
   await publisher.goto(`${base}/streams/${id}`);
   await goLive(publisher);
@@ -97,6 +100,7 @@ export async function states({ browser, base, said, step, folder }) {
   await blocked.getByRole("radio", { name: /^Real time/ }).check();
   await blocked.locator('[data-code="media-blocked"]').waitFor({ timeout: 60_000 });
   await see(blocked, "player-blocked");
+  await blocked.close();
 
   step("live from another window");
   const second = await publisher.context().newPage();
@@ -109,6 +113,7 @@ export async function states({ browser, base, said, step, folder }) {
   await second.getByRole("button", { name: "Go live" }).click();
   await second.getByText("You're already live from another device").waitFor();
   await see(second, "golive-busy");
+  await second.close();
 
   step("the stream ends: viewers reconnect until they learn that it was stopped");
   await held(viewer);
