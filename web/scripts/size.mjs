@@ -12,7 +12,7 @@ const dist = fileURLToPath(new URL("../dist/", import.meta.url));
  * has the texts of all pages besides. */
 const BUDGETS = [
   ["watch", "index.html", ["src/pages/watch.tsx"], 45],
-  ["watch-german", "index.html", ["src/pages/watch.tsx", "src/text/de.ts"], 60],
+  ["watch-german", "index.html", ["src/pages/watch.tsx", "src/text/de.ts"], 61],
   ["embed", "embed.html", [], 25],
   ["directory", "index.html", [], 40],
 ];

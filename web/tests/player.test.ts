@@ -277,7 +277,7 @@ test("a session that stays silent although the stream is live again is replaced"
 });
 
 test("a session that the edge never closes is not kept for ever", async () => {
-  await dropout(333_000);
+  await dropout(37_000);
   expect(sessions).toHaveLength(2);
 });
 

@@ -230,3 +230,17 @@ test.each(["connection_lost", "reconciled"] as const)(
     screen.getByText("The stream has ended");
   },
 );
+
+test.each([
+  ["kicked", 1],
+  ["connection_lost", 1],
+  ["client_left", 20_000],
+] as const)(
+  "after %s the session is closed within %d ms, and the player waits for the next broadcast",
+  async (reason, ms) => {
+    (await stalledPlayer("webrtc"))(ended(reason));
+    await pass(ms);
+    expect(sessions).toMatchObject([{ stopped: true }, { stopped: false }]);
+    screen.getByText("The stream has ended");
+  },
+);

@@ -3,8 +3,8 @@
 /** Longer than the frame interval of a 1 fps stream without audio. */
 const STALL_TIMEOUT_MS = 1_100;
 export const MEDIA_TIMEOUT_MS = 3_000;
-/** The edge closes the session when its reconnect window ends. This limit only guards against an edge that does not. */
-const DROPOUT_TIMEOUT_MS = 330_000;
+/** Covers the default reconnect window of 20 s, and the time that the server takes to notice the loss. */
+const DROPOUT_TIMEOUT_MS = 35_000;
 
 export type FlowState = "flowing" | "stalled" | "interrupted";
 
@@ -15,6 +15,8 @@ export class Flow {
   #packetAt = 0;
   #decoded = 0;
   #deadline = 0;
+
+  constructor(readonly dropoutTimeoutMs = DROPOUT_TIMEOUT_MS) {}
 
   /** Gives the session `timeoutMs` to deliver media. */
   expect(now: number, timeoutMs = MEDIA_TIMEOUT_MS): void {
@@ -27,7 +29,7 @@ export class Flow {
     this.#packets = packets;
     const silence = now - this.#packetAt;
     const stalled = silence > STALL_TIMEOUT_MS;
-    if (stalled !== (this.state !== "flowing")) this.expect(now, stalled ? DROPOUT_TIMEOUT_MS : MEDIA_TIMEOUT_MS);
+    if (stalled !== (this.state !== "flowing")) this.expect(now, stalled ? this.dropoutTimeoutMs : MEDIA_TIMEOUT_MS);
     this.state = silence > MEDIA_TIMEOUT_MS ? "interrupted" : stalled ? "stalled" : "flowing";
   }
 

@@ -35,6 +35,8 @@ export interface PlayOptions {
   token?: Token;
   /** Requests no video, which also works in browsers without H.264. */
   audioOnly?: boolean;
+  /** How long a session without media is kept while its edge is alive: 35 s by default. Raise it for a longer reconnect window. */
+  dropoutTimeoutMs?: number;
   onState?: (now: PlayerState) => void;
   /** Called once a second while it plays. */
   onRates?: (now: Rates) => void;
@@ -89,7 +91,7 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
   /** It was connected once, so media gets through in principle. */
   let proven = false;
   let unconnected = 0;
-  let flow = new Flow();
+  let flow = new Flow(options.dropoutTimeoutMs);
 
   let stalledMs: number | undefined;
   const drop = (): void => {
@@ -98,7 +100,7 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
     void session?.stop(stalledMs);
     session = stalledMs = undefined;
     const { state } = flow;
-    flow = new Flow();
+    flow = new Flow(options.dropoutTimeoutMs);
     if (state !== "flowing") onStall?.(false);
   };
   /** A stream that has not started is shown as such while it is asked for again. */

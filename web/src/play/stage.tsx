@@ -111,10 +111,11 @@ export function Stage(props: Props): JSX.Element {
 
 /** Explains why a stream that is playing shows no video, has no audio, stutters or is frozen. */
 function Banner({ playing, buffering }: { playing: Playing; buffering: boolean }): JSX.Element | null {
-  const { frozen, phase } = playing;
+  const { frozen, phase, way } = playing;
   const limitation = frozen ? undefined : playing.limitation;
   if (!limitation && !buffering && !frozen) return null;
-  const waiting = phase === "interrupted" ? common.player.interrupted : common.loading;
+  const unexplained = frozen && way === "webrtc" ? common.reconnecting : common.loading;
+  const waiting = phase === "interrupted" ? common.player.interrupted : unexplained;
   return (
     <p class="banner" role="status" data-limitation={limitation}>
       {(buffering || frozen || limitation === "awaitingVideo") && <span class="spinner" />}

@@ -53,6 +53,10 @@ const NOTICE_DELAY_MS = 1_000;
 const POLL_STEP_MS = 400;
 const POLL_INTERVAL_MAX_MS = 2_000;
 const POLLS_MAX = 20;
+/** Covers the longest reconnect window. The session is closed earlier when the status says that the broadcast has ended. */
+const DROPOUT_TIMEOUT_MS = 330_000;
+/** The session outlasts an RTMP or SRT encoder's clean stop by this long, in case the encoder is only being restarted. */
+const RESTART_TIMEOUT_MS = 20_000;
 
 export interface Wanted {
   id: string;
@@ -105,7 +109,6 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
   const fallingBack = choice === "auto" && (state.state === "blocked" || negotiationFailed(state));
   const timedOut = useElapsed(!moving, COMES_BACK_MS);
   const phase = phaseOf(state, stream, { played: played.current, timedOut, dropout: dropout.current });
-  // An edge keeps the session after an RTMP or SRT encoder's clean stop, in case it starts again.
   const flowing = moving || (hasFrame && phase !== "ended");
   const noticeDue = useElapsed(stalled, NOTICE_DELAY_MS);
   return {
@@ -131,6 +134,7 @@ function useSession(
   const [state, setState] = useState<PlayerState>({ state: "connecting" });
   const [rates, setRates] = useState<Rates | HlsRates>();
   const [stalled, onStall] = useState(false);
+  const ends = useEndCount(stream, stalled && way === "webrtc");
   const current = useRef<{ player: Player; way: Way } | undefined>(undefined);
   useEffect(() => {
     const element = video.current;
@@ -146,6 +150,7 @@ function useSession(
         ? play(element, `${RTC_BASE}/v1/whep/${id}`, {
             token: () => token(way),
             audioOnly,
+            dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
             onState,
             onRates: setRates,
             onStall,
@@ -157,12 +162,27 @@ function useSession(
       current.current = undefined;
       onState({ state: "connecting" });
     };
-  }, [id, ready, way, audioOnly, turn]);
+  }, [id, ready, way, audioOnly, turn, ends]);
   useEffect(() => {
     if (stream?.live && !stream.live.stalled) current.current?.player.wake();
   }, [stream?.live?.epoch, stream?.live?.stalled]);
   // After a switch, the previous player lasts until the effect above runs.
   return { state, stalled, rates: current.current?.way === way ? rates : undefined };
+}
+
+/** Grows when a stalled session has outlived its broadcast. Left open, it would count as a viewer and as watch time. */
+function useEndCount(stream: StreamStatus | undefined, stalled: boolean): number {
+  const [count, setCount] = useState(0);
+  const protocol = useRef(stream?.live?.protocol);
+  protocol.current = stream?.live?.protocol ?? protocol.current;
+  const reason = stream?.ended?.reason;
+  useEffect(() => {
+    if (!stalled || !reason) return;
+    const mayRestart = reason === "taken_over" || (reason === "client_left" && protocol.current !== "webrtc");
+    const timer = setTimeout(() => setCount(count + 1), mayRestart ? RESTART_TIMEOUT_MS : 0);
+    return () => clearTimeout(timer);
+  }, [stalled, reason]);
+  return count;
 }
 
 /**

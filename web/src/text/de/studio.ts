@@ -302,7 +302,7 @@ export const studio: typeof english = {
     endStreamer: "Diese Übertragung beenden?",
     endViewer: "Diesen Zuschauer trennen?",
     endStreamerMeans:
-      "Der Stream geht offline. Wer den Streamschlüssel hat, kann wieder starten. Um das zu verhindern, erstelle einen neuen Schlüssel.",
+      "Die Übertragung endet. Ein Standby-Encoder oder jeder mit dem Streamschlüssel kann wieder starten. Um das zu verhindern, erstelle einen neuen Schlüssel.",
     endViewerMeans:
       "Die Verbindung endet sofort, aber sie lässt sich neu aufbauen. Um das zu verhindern, stell den Stream auf privat oder widerrufe den Link.",
   },

@@ -305,7 +305,7 @@ export const studio = {
     endStreamer: "End this broadcast?",
     endViewer: "Disconnect this viewer?",
     endStreamerMeans:
-      "The stream goes offline. Anyone with the stream key can start again; create a new key to prevent that.",
+      "The broadcast ends. A standby encoder or anyone with the stream key can start again; create a new key to prevent that.",
     endViewerMeans:
       "They are disconnected immediately, but can come back. To keep them out, make the stream private or revoke their link.",
   },
