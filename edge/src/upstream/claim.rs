@@ -4,10 +4,10 @@ use super::Upstream;
 use crate::{cluster::Cluster, control::ControlError, error::ApiError, metrics::Degraded, srs::SrsError};
 use media::source::Instance;
 use proto::{
-    NodeId,
+    NodeId, StreamId,
     event::Event,
     fleet::Placement,
-    internal::{ReleaseRequest, Reservation, ReserveRequest},
+    internal::{PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest},
     session::Protocol,
 };
 use std::sync::Arc;
@@ -32,6 +32,11 @@ impl Claim {
             tracing::warn!(stream.id = %stream, %refusal, "no media node for a new publisher: {refusal}");
             ApiError::NodeUnavailable
         })?;
+        if let Some(current) = current_node(cluster, &stream) {
+            request.nodes.retain(|node| *node != current);
+            request.nodes.insert(0, current);
+            request.nodes.truncate(PROPOSED_NODES_MAX);
+        }
         if request.nodes.iter().any(|node| !failed.contains(&node.node)) {
             request.nodes.retain(|node| !failed.contains(&node.node));
         }
@@ -83,6 +88,15 @@ impl Claim {
             }
         })
     }
+}
+
+/// The node at which viewers' pulls are waiting for a returning or replacing encoder. A new pull elsewhere would miss its first keyframe.
+fn current_node(cluster: &Cluster, stream: &StreamId) -> Option<Instance> {
+    let now_ms = kit::clock::unix_ms();
+    let Placement { node, service, .. } = cluster
+        .replica
+        .placements(|all| all.get(stream).or_else(|| all.awaiting_publisher(stream, now_ms)).cloned())?;
+    cluster.nodes.look(|table| table.keeps(&node, &service)).then_some(Instance { node, service })
 }
 
 impl Drop for Claim {

@@ -98,6 +98,15 @@ async fn whip_standby_opens_and_deletes_nothing_at_the_node() {
 }
 
 #[actix_web::test]
+async fn replacing_publisher_is_proposed_for_the_same_node() {
+    // Among three nodes, one stream puts its node at the bound.
+    let world = World::with(3, &[]).await;
+    world.publish().await;
+    world.post("/rtc/v1/whip/cam?takeover=1", &world.token("cam", Role::Publish), fixture("pub.sdp")).await;
+    assert_eq!(world.nodes.iter().map(|node| node.posts().len()).max(), Some(2));
+}
+
+#[actix_web::test]
 async fn delete_leaves_the_node_alone_while_control_api_kicks_the_publisher() {
     let world = World::start().await;
     let publisher = world.publish().await;

@@ -128,6 +128,18 @@ impl Decided {
             .collect()
     }
 
+    /// [`Self::order`], preceded by the edge's first choice even if that node is at its bound. A publisher that replaces another there adds no
+    /// load, and the claim's [`Room`] rejects any other.
+    pub fn order_for_claim(&self, proposed: &[ProposedNode]) -> Vec<ProposedNode> {
+        let order = self.order(proposed);
+        let is_at_bound = |first: &&ProposedNode| {
+            !order.contains(first)
+                && self.decision.among.contains(&first.node)
+                && self.nodes.agrees(&first.node, &first.service)
+        };
+        proposed.first().filter(is_at_bound).cloned().into_iter().chain(order).collect()
+    }
+
     /// What a claim on `node` must heed; `None` for one that is not among those that can take a stream.
     pub fn room(&self, node: &NodeId) -> Option<Room> {
         let among = &self.decision.among;
@@ -222,6 +234,15 @@ mod tests {
         assert_eq!(state(NodeState::Joining, true), State::Joining);
         assert_eq!(state(NodeState::Suspect, false), State::Suspect);
         assert_eq!(member(&of("n1", NodeState::Up, false, 0)).weight.get(), 1);
+    }
+
+    #[test]
+    fn claim_tries_a_first_choice_at_its_bound_but_not_a_draining_one() {
+        let members = ["n1", "n2", "n3", "n4"].map(|name| of(name, NodeState::Up, name == "n4", 1));
+        let decided = with(members.into(), &[("n1", 1)]);
+        let proposed = asked(&[("n4", "run1"), ("n1", "run1"), ("n2", "run1")]);
+        assert_eq!(decided.order_for_claim(&proposed), proposed[2..]);
+        assert_eq!(decided.order_for_claim(&proposed[1..]), proposed[1..]);
     }
 
     #[test]

@@ -167,7 +167,7 @@ impl<P: Ports> Claims<P> {
     async fn reserve_in_store(&self, request: &ReserveRequest) -> Result<Taken, ReserveError> {
         for _ in 0..DECISIONS_MAX {
             let decided = self.decide(&request.stream, request.srt).await?;
-            let order = decided.order(&request.nodes);
+            let order = decided.order_for_claim(&request.nodes);
             if order.is_empty() {
                 return Err(ReserveError::NoNode { why: decided.why_none(&request.nodes) });
             }
