@@ -30,6 +30,7 @@ use crate::{
 use actix_web::{HttpServer, dev::Server, web};
 use anyhow::Context as _;
 use kit::{kv::Redis, shutdown::Tasks};
+use media::Budget;
 use proto::EdgeId;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::sync::mpsc;
@@ -159,16 +160,18 @@ impl Background {
         let hls = Arc::new(Hls::new(edge.clone(), admission.clone(), keeper.clone(), lookup.clone(), &config)?);
         let open = |to: &_| Recordings::new(to, config.ffmpeg.clone(), hls.clone(), metrics.clone()).map(Arc::new);
         let recordings = config.recordings.as_ref().map(open).transpose()?;
+        let budget = Budget::new(config.buffer_memory_bytes);
         let webrtc_metrics = WebrtcMetrics::start(&metrics.book);
-        let (gateway, inboxes) = Gateway::start(&config.media, replica.clone(), webrtc_metrics).with_context(|| {
-            let at = config.media.webrtc;
-            format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
-        })?;
+        let (gateway, inboxes) =
+            Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget).with_context(|| {
+                let at = config.media.webrtc;
+                format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
+            })?;
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
         let (draining, tasks) = (CancellationToken::new(), TaskTracker::new());
         let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, metrics, draining, tasks });
-        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway));
+        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway, budget));
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
         let streams = Arc::new(Streams::new(threads, directory, upstream.clone(), lookup));
         let broker = Arc::new(Broker { cluster: cluster.clone(), admission, streams, upstream });

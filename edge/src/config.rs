@@ -35,6 +35,8 @@ pub const SECRET_LEN_MIN: usize = 16;
 
 /// Least and most `EDGE_HLS_CACHE`, in MiB: under the least, one segment may not fit.
 pub const HLS_CACHE_MIB: (u64, u64) = (32, 65_536);
+/// The range of `EDGE_BUFFER_MEMORY`, in MiB.
+pub const BUFFER_MEMORY_MIB: (u64, u64) = (16, 65_536);
 
 const DRAIN_SECONDS: u64 = 5;
 const HTTP_PORT: u16 = 8082;
@@ -80,6 +82,8 @@ pub struct Config {
     pub media: MediaSettings,
     /// `EDGE_HLS_CACHE`: MiB of memory that cached segments may take, [`HLS_CACHE_MIB`]; default 256.
     pub hls_cache_bytes: u64,
+    /// `EDGE_BUFFER_MEMORY`: MiB for the media buffers of all streams, [`BUFFER_MEMORY_MIB`]; default 512.
+    pub buffer_memory_bytes: usize,
     /// `EDGE_FFMPEG`: the program that makes thumbnails, downloads of recordings and SRT outputs, or `off`; default `ffmpeg` from the `PATH`.
     pub ffmpeg: Ffmpeg,
     pub recordings: Option<RecordingsConfig>,
@@ -216,10 +220,9 @@ fn secret(env: &mut Env) -> Option<Keyring> {
     Some(Keyring { current: current?, previous })
 }
 
-fn cache(text: &str) -> Result<u64, String> {
-    let (least, most) = HLS_CACHE_MIB;
+fn mebibytes<T: TryFrom<u64>>(text: &str, (least, most): (u64, u64)) -> Result<T, String> {
     let mib = text.parse().ok().filter(|mib| (least..=most).contains(mib));
-    mib.map(|mib: u64| mib * 1024 * 1024).ok_or_else(|| format!("must be whole MiB, {least} to {most}"))
+    mib.and_then(|mib: u64| (mib << 20).try_into().ok()).ok_or_else(|| format!("must be whole MiB, {least} to {most}"))
 }
 
 fn drain(text: &str) -> Result<Duration, String> {
@@ -276,7 +279,10 @@ impl Config {
             advertise: env_mut.read("EDGE_ADVERTISE_URL", |text| origin(text).map_err(str::to_owned)),
             drain: env_mut.read("EDGE_DRAIN_SECONDS", drain).unwrap_or(Duration::from_secs(DRAIN_SECONDS)),
             media,
-            hls_cache_bytes: env_mut.read("EDGE_HLS_CACHE", cache).unwrap_or(256 * 1024 * 1024),
+            hls_cache_bytes: env_mut.read("EDGE_HLS_CACHE", |text| mebibytes(text, HLS_CACHE_MIB)).unwrap_or(256 << 20),
+            buffer_memory_bytes: env_mut
+                .read("EDGE_BUFFER_MEMORY", |text| mebibytes(text, BUFFER_MEMORY_MIB))
+                .unwrap_or(512 << 20),
             recordings: recordings::read(env_mut),
             output_networks: env_mut.or("OUTPUT_NETWORKS", Networks::default()),
             ffmpeg: Ffmpeg::read(env_mut),
@@ -383,6 +389,7 @@ mod tests {
             ("EDGE_ADVERTISE_URL", "hunter2"),
             ("EDGE_DRAIN_SECONDS", "601"),
             ("EDGE_HLS_CACHE", "1"),
+            ("EDGE_BUFFER_MEMORY", "1"),
         ])
         .unwrap_err();
         assert_eq!(error.lines().len(), 11, "{error}");

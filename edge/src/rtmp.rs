@@ -1,19 +1,17 @@
-//! Streams as RTMP and FLV have them: taken from media nodes, sent there, and kept from the newest keyframe on.
+//! RTMP connections, and the buffer behind RTMP and HTTP-FLV viewers and restreams.
 //!
-//! [`Peer`] is one connection after its handshake, `node` opens one at a media node, and takes a stream from there once for all its players; [`gop`] is where they
-//! read it.
+//! [`Peer`] is a connection after its handshake, and [`open`] makes one to a media node. [`Intake`] writes a pull into a [`SharedBuffer`], and each
+//! viewer has a [`Reader`].
 
-mod gop;
 mod intake;
 mod node;
+mod outgoing;
 mod peer;
-mod rebase;
-mod splice;
-mod tag;
+mod reader;
+mod shared;
 
-pub(crate) use gop::{GopCache, Reader, Writer};
 pub(crate) use intake::Intake;
 pub(crate) use node::{Opened, Request, noise, open};
 pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
-pub(crate) use rebase::Rebaser;
-pub(crate) use tag::Tag;
+pub(crate) use reader::Reader;
+pub(crate) use shared::{BUFFER_SIZE_MAX, SharedBuffer};

@@ -5,11 +5,13 @@
 //! | [`failover`] | drives [`media::source::Source`] for every push and pull |
 //! | [`push`], [`pull`] | choose the node, and make the ticket for it |
 //! | [`rtmp`], [`webrtc`] | open and close the connection, as a [`Transport`] |
+//! | [`cold_start`] | fetches the current GOP for a new WebRTC pull |
 //! | [`publisher`] | a publisher from standby to its end |
 //! | [`claim`] | reserves a stream for a publisher |
 //! | [`liveness`] | probes nodes whose connections fall silent |
 
 mod claim;
+mod cold_start;
 mod failover;
 mod liveness;
 mod publisher;
@@ -33,6 +35,7 @@ use crate::{
     webrtc::Gateway,
 };
 use liveness::Prober;
+use media::Budget;
 use proto::session::Protocol;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -62,12 +65,20 @@ pub(crate) struct Upstream {
     pub(crate) srs: SrsClient,
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) prober: Arc<Prober>,
+    /// The memory of all push and pull buffers.
+    pub(crate) budget: Budget,
     failovers: Semaphore,
 }
 
 impl Upstream {
-    pub(crate) fn new(cluster: Arc<Cluster>, keeper: Keeper, srs: SrsClient, gateway: Arc<Gateway>) -> Self {
+    pub(crate) fn new(
+        cluster: Arc<Cluster>,
+        keeper: Keeper,
+        srs: SrsClient,
+        gateway: Arc<Gateway>,
+        budget: Budget,
+    ) -> Self {
         let prober = Arc::new(Prober::new(keeper.clone(), srs.clone()));
-        Self { cluster, keeper, srs, gateway, prober, failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX) }
+        Self { cluster, keeper, srs, gateway, prober, budget, failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX) }
     }
 }

@@ -9,9 +9,13 @@
 pub mod core;
 mod description;
 mod dtls;
+mod feed;
 mod handshake;
+mod ids;
 mod intake;
 mod metrics;
+mod node;
+mod outbox;
 mod registry;
 mod sink;
 mod socket;
@@ -21,10 +25,10 @@ mod thread;
 pub use self::core::Drop;
 
 pub(crate) use description::Description;
+pub(crate) use ids::FeedId;
 pub(crate) use metrics::WebrtcMetrics;
-pub(crate) use registry::FeedId;
+pub(crate) use node::{NodeLink, Run};
 pub(crate) use socket::Sent;
-pub(crate) use thread::nodes::{NodeLink, Run};
 
 use crate::{
     config::MediaSettings,
@@ -32,8 +36,10 @@ use crate::{
     sessions::{Lease, Session},
     srs::Accepted,
 };
-use dtls::Certificate;
-use handshake::{Handshakes, Terms};
+use dtls::{Certificate, Terms};
+use handshake::Handshakes;
+use media::{Budget, Frame, rtp::Packets};
+use node::NodeSession;
 use proto::{
     SessionId, StreamId, ice,
     internal::EdgeSession,
@@ -51,7 +57,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
     thread::JoinHandle,
 };
-use thread::{Start, Thread, nodes::NodeSession};
+use thread::{Start, Thread};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -105,6 +111,7 @@ impl Gateway {
         settings: &MediaSettings,
         replica: Replica,
         metrics: WebrtcMetrics,
+        budget: &Budget,
     ) -> io::Result<(Arc<Self>, Inboxes)> {
         raise_files();
         let count = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
@@ -121,7 +128,7 @@ impl Gateway {
         let (handshakes, mut threads) = Handshakes::start(count.div_ceil(THREADS_A_HANDSHAKE), &registry)?;
         for (number, ((public, poll), commands)) in public.into_iter().zip(polls).zip(inboxes).enumerate() {
             let (registry, handshakes, silent) = (registry.clone(), handshakes.clone(), silent.clone());
-            let start = Start { registry, number, public, handshakes, silent };
+            let start = Start { registry, number, public, budget: budget.clone(), handshakes, silent };
             let thread = Thread::new(start, poll, commands)?;
             threads.push(std::thread::Builder::new().name(format!("webrtc-{number}")).spawn(move || thread.run())?);
         }
@@ -260,6 +267,11 @@ impl Gateway {
     /// Takes a stream from a node, in place of where it came from before.
     pub(crate) fn pull(&self, feed: FeedId, link: NodeLink) {
         self.registry.tell(feed.thread, Command::Pull(feed, Box::new(link)));
+    }
+
+    /// Offers the beginning of the current GOP to a new feed, which cancels `started` if its video has already started.
+    pub(crate) fn offer_cached_gop(&self, feed: FeedId, gop: Vec<Frame<Packets>>, started: CancellationToken) {
+        self.registry.tell(feed.thread, Command::CachedGop(feed, gop, started));
     }
 
     pub(crate) fn close_feed(&self, feed: FeedId) {

@@ -158,3 +158,6 @@ impl<P: Payload> Buffer<P> {
 fn size<P: Payload>(frame: &Frame<P>) -> usize {
     size_of::<Frame<P>>() + frame.payload.size()
 }
+
+#[cfg(test)]
+mod tests;

@@ -4,6 +4,9 @@ use crate::{Catalog, MediaTime, Track, TrackKind};
 use bytes::Bytes;
 use std::sync::Arc;
 
+/// How many bytes of a frame identify it.
+pub(crate) const FINGERPRINT_LEN: usize = 512;
+
 /// An access unit of video or a packet of audio. Cloning it does not copy the payload.
 ///
 /// The payload stays in the form in which it arrived, a [`Sample`] or RTP packets, so forwarding never repackages it.
@@ -46,9 +49,8 @@ pub trait Payload {
 
 /// Hashes the start of a bitstream with FNV-1a. Entropy coding makes different frames diverge early.
 pub(crate) fn fingerprint<'a>(bitstream: impl IntoIterator<Item = &'a u8>) -> u64 {
-    const LEN: usize = 512;
     let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3);
-    bitstream.into_iter().take(LEN).fold(0xcbf2_9ce4_8422_2325, step)
+    bitstream.into_iter().take(FINGERPRINT_LEN).fold(0xcbf2_9ce4_8422_2325, step)
 }
 
 /// A whole frame as FLV and MP4 store it: length-prefixed NAL units, or raw audio.
@@ -79,8 +81,9 @@ impl Payload for Sample {
         self.body.len() + self.catalog_size
     }
 
-    /// Reads backwards, because a sample may start with a long SEI that never changes.
+    /// Covers the length and both ends, because a sample may start with a constant SEI or end with filler data.
     fn fingerprint(&self) -> Option<u64> {
-        Some(fingerprint(self.body.len().to_le_bytes().iter().chain(self.body.iter().rev())))
+        let both_ends = self.body.iter().zip(self.body.iter().rev()).flat_map(<[_; 2]>::from);
+        Some(fingerprint(both_ends) ^ self.body.len() as u64)
     }
 }

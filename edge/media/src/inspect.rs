@@ -4,7 +4,7 @@ pub(crate) mod gop;
 mod meter;
 
 use crate::{
-    Timeline, TrackKind,
+    Frame, MediaTime, Timeline, TrackKind,
     codec::{
         Codec,
         audio::AudioConfig,
@@ -14,6 +14,7 @@ use crate::{
         flv::{Content, Packet},
         rtp,
     },
+    rtp::Packets,
 };
 use gop::GopMeter;
 use meter::{RateMeter, Stalls};
@@ -75,6 +76,12 @@ impl Inspector {
         }
     }
 
+    /// Inspects each packet of a frame.
+    pub fn rtp_frame(&mut self, now: Duration, frame: &Frame<Packets>) {
+        let timestamp = frame.pts.wrapping_ticks(frame.track.clock_rate());
+        frame.payload.payloads().for_each(|payload| self.rtp(now, frame.track, timestamp, payload));
+    }
+
     /// Inspects the payload of an H.264 or Opus RTP packet with its RTP timestamp.
     pub fn rtp(&mut self, now: Duration, track: TrackKind, timestamp: u32, payload: &[u8]) {
         match track {
@@ -100,8 +107,9 @@ impl Inspector {
 
     fn frame(&mut self, now: Duration, kind: TrackKind, codec: Codec, timestamp: u32, bytes: usize) {
         self.first_frame.get_or_insert(now);
-        let previous = self.timeline.position(Some(kind));
-        let timestamp = self.timeline.map(now, kind, timestamp);
+        let previous =
+            self.timeline.position(kind).or(self.timeline.newest()).unwrap_or_default().millis().unsigned_abs();
+        let timestamp = self.timeline.map(now, kind, MediaTime::from_millis(timestamp.into())).millis().unsigned_abs();
         // Audio is continuous, whereas video of a static screen may pause.
         let expected = if self.audio.is_some() { 0 } else { timestamp.saturating_sub(previous) };
         self.stalls.frame(now, Duration::from_millis(expected));

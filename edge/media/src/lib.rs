@@ -1,7 +1,11 @@
 //! Frames, codecs, timestamps and stream health, without I/O or a clock.
 //!
-//! [`format`] reads containers and [`codec`] reads bitstreams. An [`Inspector`] uses both to measure what a publisher sends, and [`health`] turns the
-//! measurements into warnings. A [`Timeline`] removes timestamp discontinuities. Arguments named `now` are the time since any fixed instant.
+//! Every source takes the same path. A [`Timeline`] removes its timestamp discontinuities, its packets or tags become [`Frame`]s, a splicer joins
+//! them to those of the previous source, and a [`Buffer`] keeps them for readers within the edge's [`Budget`]. [`format::flv::Receiver`] and
+//! [`rtp::Receiver`] connect these steps for RTMP and WebRTC.
+//!
+//! [`mod@format`] handles containers and [`codec`] bitstreams. An [`Inspector`] uses both to measure what a publisher sends, and [`health`] turns the
+//! measurements into warnings. Arguments named `now` are the time since any fixed instant.
 
 #![cfg_attr(not(test), warn(clippy::indexing_slicing))]
 
@@ -11,7 +15,9 @@ pub mod format;
 mod frame;
 pub mod health;
 mod inspect;
+pub mod rtp;
 pub mod source;
+mod splice;
 mod time;
 mod timeline;
 mod track;
@@ -20,5 +26,5 @@ pub use buffer::{Budget, Buffer, Cursor, Share};
 pub use frame::{Frame, Payload, Sample};
 pub use inspect::Inspector;
 pub use time::MediaTime;
-pub use timeline::Timeline;
+pub use timeline::{Timeline, Transport};
 pub use track::{Catalog, PerTrack, Track, TrackKind};

@@ -1,204 +1,283 @@
-//! Turns a source's timestamps into one monotonic timeline.
+//! Turns a source's timestamps into one continuous timeline.
 //!
-//! Sources wrap (RTMP after 31 or 32 bits, MPEG-TS after 26.5 hours), jump, and restart when an encoder reconnects. The first track to cross such a
-//! discontinuity chooses a new offset. The other track adopts that offset when it crosses too, which keeps audio and video in sync.
+//! Sources wrap, jump, and restart when an encoder reconnects. The first track to cross such a discontinuity chooses a new offset. If the tracks
+//! share a clock, the other track adopts that offset when it crosses too, which keeps audio and video in sync.
 
-use crate::TrackKind;
+use crate::{MediaTime, PerTrack, TrackKind, time::ms};
 use std::time::Duration;
 
-/// A source that starts later than this is moved here, which leaves room for a second track that starts earlier.
-const START_MAX_MS: i64 = 1_000;
-/// A forward step up to this is ordinary frame spacing.
-const FRAME_DURATION_MAX_MS: i64 = 250;
+/// An RTMP source that starts later than this is moved here, which leaves room for a second track that starts earlier.
+const START_MAX: MediaTime = ms(1_000);
 /// Assumed until a track has two frames.
-const FRAME_DURATION_DEFAULT_MS: i64 = 20;
-/// A backward step up to this is jitter and is clamped.
-const JITTER_MAX_MS: i64 = 500;
-/// A timestamp may advance this much more than the time that has passed. Encoders drop frames under congestion, and deliver the rest in bursts.
-const GAP_MAX_MS: i64 = 3_000;
+const FRAME_DURATION_DEFAULT: MediaTime = ms(20);
+/// The least distance between two frames, which every container can express.
+pub(crate) const STEP_MIN: MediaTime = ms(1);
 /// Tracks that are further apart than this do not share a clock.
-const SKEW_MAX_MS: i64 = 10_000;
+const SKEW_MAX: MediaTime = ms(10_000);
 /// A track without a frame for this long has paused.
-const PAUSE_MS: i64 = 1_000;
+const PAUSE: MediaTime = ms(1_000);
+/// After this long without a frame of any track, the source may be another encoder.
+const OUTAGE: Duration = Duration::from_millis(500);
 
-/// What is added to source timestamps. The generation counts discontinuities.
-#[derive(Debug, Clone, Copy, Default)]
-struct Offset {
-    ms: i64,
-    generation: u64,
+/// How a source delivers its timestamps.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Transport {
+    /// Decode timestamps of one clock. A discontinuity leaves no gap, and the result starts near zero and never decreases within a track.
+    #[default]
+    Rtmp,
+    /// Stored segments, which have no arrival times. A discontinuity leaves no gap, and timestamps before the first one are unchanged.
+    MpegTs,
+    /// Presentation timestamps with a clock per track. Receivers play in real time, so a discontinuity becomes the time that has passed.
+    Rtp,
+}
+
+/// The steps between two frames of a track that are not discontinuities.
+struct Tolerance {
+    /// Jitter and B-frames step back by up to this.
+    backward: MediaTime,
+    /// Ordinary frame spacing. A PES packet holds many audio frames.
+    frame: MediaTime,
+    /// The excess over the time that has passed. Encoders drop frames under congestion, and deliver the rest in bursts.
+    gap: MediaTime,
+}
+
+impl Transport {
+    const fn tolerance(self) -> Tolerance {
+        match self {
+            Self::Rtmp => Tolerance { backward: ms(500), frame: ms(250), gap: ms(3_000) },
+            Self::MpegTs => Tolerance { backward: ms(500), frame: ms(500), gap: ms(10_000) },
+            Self::Rtp => Tolerance { backward: ms(999), frame: ms(250), gap: ms(10_000) },
+        }
+    }
+
+    /// The time after which timestamps wrap. Earlier wraps, such as that of SRS after 31 bits, are handled as jumps.
+    pub(crate) const fn period(self, track: TrackKind) -> MediaTime {
+        match self {
+            Self::Rtmp => ms(1 << 32),
+            Self::MpegTs => MediaTime::from_ticks(1 << 33, 90_000),
+            Self::Rtp => MediaTime::from_ticks(1 << 32, track.clock_rate()),
+        }
+    }
 }
 
 /// A track's previous frame.
 #[derive(Debug, Clone, Copy)]
 struct Previous {
-    source: i64,
-    mapped: i64,
-    duration: i64,
+    /// What was added to its timestamp, and the number of jumps when that was chosen.
+    offset: MediaTime,
+    generation: u64,
+    unclamped: MediaTime,
+    mapped: MediaTime,
+    duration: Option<MediaTime>,
     arrival: Duration,
-    offset: Offset,
+    /// The other track has resumed after an outage, and decided for both.
+    follows: bool,
 }
 
-/// Maps decode timestamps in milliseconds. The result never decreases within a track.
+impl Previous {
+    fn duration(&self) -> MediaTime {
+        self.duration.unwrap_or(FRAME_DURATION_DEFAULT)
+    }
+
+    fn elapsed(&self, now: Duration) -> MediaTime {
+        now.saturating_sub(self.arrival).into()
+    }
+}
+
+/// Which offset a frame gets.
+enum Choice {
+    /// That of the track's previous frame.
+    Keep,
+    /// The newest one, which the other track chose.
+    Adopt,
+    /// A new one that moves the frame here.
+    Rebase(MediaTime),
+}
+
+/// Maps the timestamps of one source.
 #[derive(Debug, Default)]
 pub struct Timeline {
-    audio: Option<Previous>,
-    video: Option<Previous>,
+    transport: Transport,
+    tracks: PerTrack<Option<Previous>>,
     /// The newest offset of either track.
-    offset: Offset,
-    /// The highest timestamp so far.
-    end: i64,
-    /// The tracks have separate clocks, as in RTP, so neither adopts the other's offset.
+    offset: Option<MediaTime>,
+    jumps: u64,
+    /// The tracks turned out to have separate clocks, so neither adopts the other's offset.
     independent: bool,
 }
 
 impl Timeline {
+    pub fn new(transport: Transport) -> Self {
+        Self { transport, ..Self::default() }
+    }
+
     /// Maps the timestamp of a frame that arrived at `now`.
-    pub fn map(&mut self, now: Duration, track: TrackKind, timestamp: u32) -> u64 {
-        let source = i64::from(timestamp);
-        let previous = *self.previous(track);
-        let offset = match previous {
-            Some(previous) => self.offset_after(&previous, now, source),
-            None if self.offset.generation == 0 => self.rebase(source, source.min(START_MAX_MS)),
-            None if self.fits_newest_offset(source) => self.offset,
-            None => {
+    pub fn map(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> MediaTime {
+        let choice = match self.tracks[track] {
+            None => self.choose_first(track, timestamp),
+            Some(previous) if self.transport == Transport::Rtp => {
+                self.choose_by_arrival(&previous, now, track, timestamp)
+            }
+            Some(previous) => self.choose_with_other_track(&previous, now, track, timestamp),
+        };
+        self.apply(now, track, timestamp, &choice)
+    }
+
+    /// Maps a frame that is known to follow a discontinuity: to the track's position plus the time that has passed.
+    pub fn resume(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> MediaTime {
+        let elapsed = self.tracks[track].map_or(MediaTime::ZERO, |previous| previous.elapsed(now));
+        self.advance(now, track, timestamp, elapsed)
+    }
+
+    /// Maps a frame to `step` after the track's position.
+    pub(crate) fn advance(
+        &mut self,
+        now: Duration,
+        track: TrackKind,
+        timestamp: MediaTime,
+        step: MediaTime,
+    ) -> MediaTime {
+        let target = self.position(track).map_or(timestamp, |position| position + step.max(STEP_MIN));
+        self.apply(now, track, timestamp, &Choice::Rebase(target))
+    }
+
+    /// Announces frames whose clock is unrelated to the earlier ones. They will follow as closely as possible without overlap in any track.
+    pub fn append(&mut self, frames: impl IntoIterator<Item = (TrackKind, MediaTime)>) {
+        // An empty timeline starts late enough for a track that lags.
+        let (end, mut first) = (self.end().unwrap_or(SKEW_MAX), None);
+        let offsets = frames.into_iter().filter_map(|(track, timestamp)| {
+            let first = *first.get_or_insert(timestamp);
+            let timestamp = timestamp.unwrap_near(first, self.transport.period(track));
+            let own_end = self.track_end(track).filter(|own| end - *own <= PAUSE);
+            ((timestamp - first).abs() <= SKEW_MAX).then(|| own_end.unwrap_or(end) - timestamp)
+        });
+        let Some(offset) = offsets.max() else { return };
+        (self.offset, self.independent) = (Some(offset), false);
+        for previous in [&mut self.tracks.audio, &mut self.tracks.video].into_iter().flatten() {
+            (previous.offset, previous.generation) = (offset, self.jumps);
+        }
+    }
+
+    /// Applies the track's current offset without advancing, as for a retransmission or a sender report.
+    pub(crate) fn peek(&self, track: TrackKind, timestamp: MediaTime) -> MediaTime {
+        let Some(previous) = &self.tracks[track] else { return timestamp };
+        (timestamp + previous.offset).unwrap_near(previous.unclamped, self.transport.period(track))
+    }
+
+    /// The mapped timestamp of the track's previous frame.
+    pub(crate) fn position(&self, track: TrackKind) -> Option<MediaTime> {
+        self.tracks[track].map(|previous| previous.mapped)
+    }
+
+    /// The position of the track that is ahead.
+    pub(crate) fn newest(&self) -> Option<MediaTime> {
+        self.position(TrackKind::Audio).max(self.position(TrackKind::Video))
+    }
+
+    /// When the last frame of any track ends.
+    pub(crate) fn end(&self) -> Option<MediaTime> {
+        self.track_end(TrackKind::Audio).max(self.track_end(TrackKind::Video))
+    }
+
+    /// The number of discontinuities so far.
+    pub const fn jumps(&self) -> u64 {
+        self.jumps
+    }
+
+    fn track_end(&self, track: TrackKind) -> Option<MediaTime> {
+        self.tracks[track].map(|previous| previous.mapped + previous.duration())
+    }
+
+    fn choose_first(&mut self, track: TrackKind, timestamp: MediaTime) -> Choice {
+        match (self.transport, self.offset) {
+            (Transport::Rtmp, None) => Choice::Rebase(timestamp.min(START_MAX)),
+            (Transport::MpegTs, None) | (Transport::Rtp, _) => Choice::Rebase(timestamp),
+            _ if self.with_newest_offset(track, timestamp).is_some() => Choice::Adopt,
+            _ => {
                 self.independent = true;
-                self.rebase(source, self.end)
+                Choice::Rebase(self.newest().unwrap_or(timestamp))
+            }
+        }
+    }
+
+    fn choose_by_arrival(&self, previous: &Previous, now: Duration, track: TrackKind, timestamp: MediaTime) -> Choice {
+        let (tolerance, kept) = (self.transport.tolerance(), self.peek(track, timestamp));
+        let expected = previous.mapped + previous.elapsed(now).max(STEP_MIN);
+        let continuous = previous.mapped - kept <= tolerance.backward && (kept - expected).abs() <= tolerance.gap;
+        if continuous { Choice::Keep } else { Choice::Rebase(expected) }
+    }
+
+    fn choose_with_other_track(
+        &mut self,
+        previous: &Previous,
+        now: Duration,
+        track: TrackKind,
+        timestamp: MediaTime,
+    ) -> Choice {
+        let mut tolerance = self.transport.tolerance();
+        // A new encoder can start so close to where the old one stopped that only one track would notice.
+        if let Some(other) = &mut self.tracks[track.other()]
+            && now.saturating_sub(previous.arrival.max(other.arrival)) >= OUTAGE
+        {
+            other.follows = other.generation == previous.generation;
+            tolerance.backward = MediaTime::ZERO;
+        }
+        let (kept, adopted) = (self.peek(track, timestamp), self.with_newest_offset(track, timestamp));
+        let newest = self.newest().unwrap_or(previous.mapped);
+        if previous.follows && adopted.is_some_and(|adopted| (adopted - newest).abs() <= PAUSE) {
+            return Choice::Adopt;
+        }
+        if (MediaTime::ZERO..=tolerance.frame).contains(&(kept - previous.unclamped)) {
+            return Choice::Keep;
+        }
+        let rewound = previous.unclamped - kept > tolerance.backward;
+        let crossed = adopted.is_some_and(|adopted| rewound || (adopted - newest).abs() < (kept - newest).abs());
+        if self.jumps > previous.generation && crossed {
+            return Choice::Adopt;
+        }
+        if !rewound && kept <= newest.max(previous.mapped + previous.elapsed(now)) + tolerance.gap {
+            return Choice::Keep;
+        }
+        let paused = previous.elapsed(now) >= PAUSE || newest - previous.mapped >= PAUSE;
+        Choice::Rebase(if paused { newest } else { previous.mapped } + previous.duration())
+    }
+
+    /// `None` if that offset does not fit the frame.
+    fn with_newest_offset(&self, track: TrackKind, timestamp: MediaTime) -> Option<MediaTime> {
+        let shifted = timestamp + self.offset.filter(|_| !self.independent)?;
+        let newest = self.newest().unwrap_or(shifted);
+        Some(shifted.unwrap_near(newest, self.transport.period(track))).filter(|at| (*at - newest).abs() <= SKEW_MAX)
+    }
+
+    fn apply(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime, choice: &Choice) -> MediaTime {
+        let previous = self.tracks[track];
+        let (unclamped, generation) = match *choice {
+            Choice::Keep => (self.peek(track, timestamp), previous.map_or(0, |previous| previous.generation)),
+            Choice::Adopt => (self.with_newest_offset(track, timestamp).unwrap_or(timestamp), self.jumps),
+            Choice::Rebase(target) => {
+                self.jumps += u64::from(self.offset.replace(target - timestamp).is_some());
+                (target, self.jumps)
             }
         };
-        let (earliest, duration) = previous.map_or((0, FRAME_DURATION_DEFAULT_MS), |previous| {
-            let step = source - previous.source;
-            let duration = if (1..=FRAME_DURATION_MAX_MS).contains(&step) { step } else { previous.duration };
+        let (mut earliest, mut duration) = (MediaTime::ZERO, None);
+        if let Some(previous) = previous {
+            let (step, frame_max) = (unclamped - previous.unclamped, self.transport.tolerance().frame);
             // Messages with equal timestamps are parts of one frame.
-            (previous.mapped + i64::from(step != 0), duration)
-        });
-        let mapped = (source + offset.ms).max(earliest);
-        *self.previous(track) = Some(Previous { source, mapped, duration, arrival: now, offset });
-        self.end = self.end.max(mapped);
-        mapped.unsigned_abs()
-    }
-
-    /// The timestamp for a sequence header or metadata, whose own timestamps encoders often leave at zero.
-    pub fn position(&self, track: Option<TrackKind>) -> u64 {
-        let previous = match track {
-            Some(TrackKind::Audio) => self.audio,
-            Some(TrackKind::Video) => self.video,
-            None => None,
-        };
-        previous.map_or(self.end, |previous| previous.mapped).unsigned_abs()
-    }
-
-    const fn previous(&mut self, track: TrackKind) -> &mut Option<Previous> {
-        match track {
-            TrackKind::Audio => &mut self.audio,
-            TrackKind::Video => &mut self.video,
+            let same_frame = step == MediaTime::ZERO && generation == previous.generation;
+            earliest = previous.mapped + if same_frame { MediaTime::ZERO } else { STEP_MIN };
+            duration = match choice {
+                Choice::Keep if step > frame_max => previous.duration.or(Some(frame_max)),
+                Choice::Keep if step >= STEP_MIN => Some(step),
+                Choice::Keep | Choice::Adopt | Choice::Rebase(_) => previous.duration,
+            };
         }
-    }
-
-    fn offset_after(&mut self, previous: &Previous, now: Duration, source: i64) -> Offset {
-        let step = source - previous.source;
-        if (0..=FRAME_DURATION_MAX_MS).contains(&step) {
-            return previous.offset;
-        }
-        let error = |offset: Offset| (source + offset.ms - self.end).abs();
-        let crossed = step < -JITTER_MAX_MS || error(self.offset) < error(previous.offset);
-        if self.offset.generation > previous.offset.generation && crossed && self.fits_newest_offset(source) {
-            return self.offset;
-        }
-        let elapsed = i64::try_from(now.saturating_sub(previous.arrival).as_millis()).unwrap_or(i64::MAX);
-        let latest = self.end.max(previous.mapped.saturating_add(elapsed)).saturating_add(GAP_MAX_MS);
-        if step >= -JITTER_MAX_MS && source + previous.offset.ms <= latest {
-            return previous.offset;
-        }
-        let paused = elapsed >= PAUSE_MS || self.end - previous.mapped >= PAUSE_MS;
-        self.rebase(source, if paused { self.end } else { previous.mapped } + previous.duration)
-    }
-
-    fn fits_newest_offset(&self, source: i64) -> bool {
-        !self.independent && (source + self.offset.ms - self.end).abs() <= SKEW_MAX_MS
-    }
-
-    const fn rebase(&mut self, source: i64, mapped: i64) -> Offset {
-        self.offset = Offset { ms: mapped - source, generation: self.offset.generation + 1 };
-        self.offset
+        let mapped = if self.transport == Transport::Rtmp { unclamped.max(earliest) } else { unclamped };
+        let offset = unclamped - timestamp;
+        self.tracks[track] =
+            Some(Previous { offset, generation, unclamped, mapped, duration, arrival: now, follows: false });
+        mapped
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use TrackKind::{Audio, Video};
-    use proptest::{prelude::*, test_runner::RngSeed};
-
-    fn map(frames: &[(u64, TrackKind, u32)]) -> Vec<u64> {
-        let mut timeline = Timeline::default();
-        frames
-            .iter()
-            .map(|&(now, track, timestamp)| timeline.map(Duration::from_millis(now), track, timestamp))
-            .collect()
-    }
-
-    #[test]
-    fn reconnect_continues_after_the_last_frame_of_either_track() {
-        let before = [(0, Video, 900), (40, Video, 940), (40, Audio, 960)];
-        let after = [(3_000, Video, 0), (3_000, Audio, 10), (3_040, Video, 40)];
-        assert_eq!(map(&[before, after].concat()), [900, 940, 960, 1_000, 1_010, 1_040]);
-    }
-
-    #[test]
-    fn real_pauses_are_kept() {
-        assert_eq!(map(&[(0, Video, 0), (20_000, Video, 20_000)]), [0, 20_000]);
-        // A cached GOP arrives at once, with audio that covers the pause in the video.
-        let audio = (0..400).map(|frame| (0, Audio, frame * 20));
-        let burst: Vec<_> = [(0, Video, 0)].into_iter().chain(audio).chain([(0, Video, 8_000)]).collect();
-        assert_eq!(map(&burst).last(), Some(&8_000));
-    }
-
-    #[test]
-    fn jitter_is_clamped_without_shifting_later_frames() {
-        assert_eq!(map(&[0, 120, 40, 80, 160].map(|timestamp| (0, Video, timestamp))), [0, 120, 121, 122, 160]);
-    }
-
-    #[test]
-    fn tracks_with_unrelated_clocks_are_aligned_by_arrival() {
-        let frames = [(0, Video, 0), (0, Audio, 9_000_000), (20, Audio, 9_000_020), (1_000, Video, 1_000)];
-        assert_eq!(map(&frames), [0, 0, 20, 1_000]);
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
-
-        /// The source clock jumps every 4 s and wraps in the first section. Audio arrives late, as it does in MPEG-TS.
-        #[test]
-        fn wraps_and_jumps_leave_spacing_and_sync_unchanged(
-            modulus in prop::sample::select(vec![1_i64 << 31, 1 << 32, (1 << 33) / 90]),
-            wrap_after in 1_000_i64..3_000,
-            jumps in prop::collection::vec(prop_oneof![-5_000_i64..-600, -9_000_000_i64..-600, 4_000_i64..9_000_000], 0..5),
-            audio_delay in 0_u64..700,
-        ) {
-            let end = 4_000 * (jumps.len() as u64 + 1);
-            let video = (0..end).step_by(40).map(|at| (at, Video, at));
-            let audio = (0..end).step_by(20).map(|at| (at + audio_delay, Audio, at));
-            let mut frames: Vec<_> = video.chain(audio).collect();
-            frames.sort_by_key(|(arrival, ..)| *arrival);
-            let mut timeline = Timeline::default();
-            for (arrival, track, at) in frames {
-                let section = usize::try_from(at / 4_000).unwrap();
-                let base = if section == 0 { -wrap_after } else { modulus / 2 + jumps[..section].iter().sum::<i64>() };
-                let source = u32::try_from((base + at.cast_signed()).rem_euclid(modulus)).unwrap();
-                prop_assert_eq!(timeline.map(Duration::from_millis(arrival), track, source), 1_000 + at);
-            }
-        }
-
-        #[test]
-        fn any_input_is_monotonic_per_track(
-            frames in prop::collection::vec((0_u64..5_000, any::<bool>(), prop_oneof![0_u32..5_000, any::<u32>()]), 0..100),
-        ) {
-            let (mut timeline, mut now, mut last) = (Timeline::default(), Duration::ZERO, [0, 0]);
-            for (elapsed, video, timestamp) in frames {
-                now += Duration::from_millis(elapsed);
-                let mapped = timeline.map(now, if video { Video } else { Audio }, timestamp);
-                prop_assert!(mapped >= std::mem::replace(&mut last[usize::from(video)], mapped));
-            }
-        }
-    }
-}
+mod tests;

@@ -45,6 +45,9 @@ pub(super) async fn metrics(req: HttpRequest, services: web::Data<Services>) -> 
         return Err(ApiError::RouteNotFound);
     }
     services.hls.count();
+    let (budget, media) = (&services.broker.upstream.budget, &services.cluster.metrics.media);
+    media.buffer_bytes.set(gauge(budget.used()));
+    media.buffer_limit.set(gauge(budget.limit()));
     let (sessions, publishers) = services.cluster.replica.sessions.counts();
     services.cluster.metrics.edge.sessions.set(gauge(sessions));
     services.cluster.metrics.edge.publishers.set(gauge(publishers));

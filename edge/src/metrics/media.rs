@@ -1,4 +1,4 @@
-//! Stream health, and frames dropped on the RTMP and FLV paths.
+//! Stream health, buffer memory, and frames dropped on the RTMP and FLV paths.
 
 proto::labels! {
     /// Why a frame or other media message was not forwarded.
@@ -25,6 +25,9 @@ kit::metrics! {
             "Publishers on this edge that have a stream health warning, by code."),
         stalls: IntCounter("keystone_edge_ingest_stalls_total",
             "Times that a publisher's media stopped for more than a second and then resumed."),
+        buffer_bytes: IntGauge("keystone_edge_buffer_bytes", "Memory in the media buffers of all streams."),
+        buffer_limit: IntGauge("keystone_edge_buffer_limit_bytes",
+            "The memory budget of the media buffers. When it is reached, the largest buffers lose their oldest frames."),
         frames_dropped: IntCounterVec("keystone_edge_frames_dropped_total", ["reason"],
             "Frames dropped on the RTMP, HTTP-FLV and restream paths, by reason."),
     }

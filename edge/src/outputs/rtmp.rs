@@ -1,8 +1,9 @@
 //! Publishing to another platform's server by RTMP, with TLS or without.
 
 use super::{END_WITHIN, OutputError, Shared, addresses};
-use crate::rtmp::{COMMANDS_READ_LEN, Event, Peer, Tag, noise};
+use crate::rtmp::{COMMANDS_READ_LEN, Event, Peer, noise};
 use kit::net::Networks;
+use media::format::flv::Tag;
 use proto::{
     internal::OutputWork,
     session::Role,
@@ -111,8 +112,8 @@ pub(super) async fn send(
         while peer.has_room()
             && let Some(tag) = watched.media.next()
         {
-            if tag.kind != kind::DATA {
-                sent.fetch_add(tag.payload.len() as u64, Ordering::Relaxed);
+            if tag.tag_type != kind::DATA {
+                sent.fetch_add(tag.body.len() as u64, Ordering::Relaxed);
             }
             peer.add(|out| push_tag(&tag, stream, out));
         }
@@ -142,9 +143,9 @@ pub(super) async fn send(
 fn push_tag(tag: &Tag, stream: u32, out: &mut Vec<u8>) {
     const SET: &[u8] = b"\x02\x00\x0d@setDataFrame";
     let payload: Cow<'_, [u8]> =
-        if tag.kind == kind::DATA { [SET, &tag.payload].concat().into() } else { tag.payload[..].into() };
-    let csid = if tag.kind == kind::VIDEO { VIDEO_CSID } else { AUDIO_CSID };
-    let header = Header { timestamp: tag.time, ..message::header(csid, tag.kind, stream, &payload) };
+        if tag.tag_type == kind::DATA { [SET, &tag.body].concat().into() } else { tag.body[..].into() };
+    let csid = if tag.tag_type == kind::VIDEO { VIDEO_CSID } else { AUDIO_CSID };
+    let header = Header { timestamp: tag.timestamp, ..message::header(csid, tag.tag_type, stream, &payload) };
     push_message(&header, &payload, CHUNK_SIZE, out);
 }
 

@@ -9,7 +9,10 @@ use super::{
 };
 use crate::{error::ApiError, hls::Listed};
 use bytes::Bytes;
-use media::format::mpegts::{self, Codec, Timeline};
+use media::{
+    Timeline, Transport,
+    format::mpegts::{self, Codec},
+};
 use proto::{
     NodeId, ServiceId,
     fleet::Placement,
@@ -44,8 +47,17 @@ struct Publish {
 
 impl Publish {
     fn new(at: Placement) -> Self {
-        let (cursor, ended, timeline, codecs) = Default::default();
-        Self { at, cursor, ended, timeline, codecs, first_frame: None, cut_at: None, is_cut: false }
+        let (cursor, ended, codecs) = Default::default();
+        Self {
+            at,
+            cursor,
+            ended,
+            timeline: Timeline::new(Transport::MpegTs),
+            codecs,
+            first_frame: None,
+            cut_at: None,
+            is_cut: false,
+        }
     }
 
     fn expects_first_segment(&self) -> bool {
@@ -69,7 +81,7 @@ impl Publish {
     fn entry(&mut self, listed: &Listed, body: &Bytes, is_cut: bool, follows_loss: bool) -> Option<Entry> {
         let (frames, jumps, tracks) = (mpegts::frames(body), self.timeline.jumps(), self.codecs.len());
         for frame in &frames {
-            self.timeline.place(frame.codec, frame.dts);
+            frame.place(&mut self.timeline);
             self.codecs.insert(frame.codec);
         }
         self.first_frame = self.first_frame.or_else(|| overlap::first_frame(&frames));

@@ -11,7 +11,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt as _, stream};
 use joiner::{Joiner, Tracks};
 use kit::metrics::IntCounterVec;
-use media::format::mpegts::{self, Codec, Frame};
+use media::format::mpegts::{self, Codec, Pes};
 use slots::{Slot, Slots};
 use std::{io, net::IpAddr, time::Duration};
 use tokio::{
@@ -77,7 +77,7 @@ impl Downloads {
     }
 }
 
-async fn read_frames(folder: &Folder, sequence: u64) -> Result<Vec<Frame>, ApiError> {
+async fn read_frames(folder: &Folder, sequence: u64) -> Result<Vec<Pes>, ApiError> {
     let segment = folder.segment(sequence).await?.ok_or(SEGMENT_MISSING)?;
     if !segment.len().is_multiple_of(mpegts::PACKET_LEN) || segment.is_empty() {
         return Err(ApiError::DownloadFailed { reason: "a segment in the store is damaged" });

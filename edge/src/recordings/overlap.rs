@@ -7,7 +7,7 @@ use media::format::mpegts::{self, Codec, PACKET_LEN};
 pub(super) type FrameId = (Codec, i64);
 
 /// The first video frame of a segment, or its first frame if it has no video.
-pub(super) fn first_frame(frames: &[mpegts::Frame]) -> Option<FrameId> {
+pub(super) fn first_frame(frames: &[mpegts::Pes]) -> Option<FrameId> {
     frames.iter().find(|frame| frame.codec.is_video()).or(frames.first()).map(|frame| (frame.codec, frame.dts))
 }
 

@@ -1,60 +1,80 @@
 //! Writes the pulls of a stream, one after the other, into its buffer.
 
-use super::{GopCache, Opened, Rebaser, Tag, Writer, splice::Splicer};
+use super::{Opened, SharedBuffer};
 use crate::metrics::{DropReason, MediaMetrics};
-use media::format::flv::{Content, Packet};
+use media::{
+    Buffer,
+    format::flv::{Dropped, Receiver, Tag},
+};
 use proto::wire::rtmp::{
     chunk::Message,
     message::{self, kind},
 };
-use std::{sync::Arc, time::Instant};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::time::timeout;
+
+const SPLICE_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// How often the buffer of a silent stream is held to its share of the memory budget.
+const EVICT_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct Intake {
-    writer: Writer,
-    /// Removes discontinuities within one pull, which outlives a reconnect of the encoder.
-    rebaser: Rebaser,
-    splicer: Splicer,
-    written_at: Instant,
+    buffer: Arc<SharedBuffer>,
+    receiver: Receiver,
+    started: Instant,
     metrics: MediaMetrics,
 }
 
 impl Intake {
-    pub(crate) fn new(cache: Arc<GopCache>, metrics: MediaMetrics) -> Self {
-        let (writer, rebaser, splicer) = (Writer::new(cache), Rebaser::new(), Splicer::default());
-        Self { writer, rebaser, splicer, written_at: Instant::now(), metrics }
+    pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: MediaMetrics) -> Self {
+        Self { buffer, receiver: Receiver::default(), started: Instant::now(), metrics }
     }
 
     /// The following messages come from a new pull.
-    pub(crate) fn join(&mut self) {
-        self.rebaser = Rebaser::new();
-        self.splicer.join();
+    pub(crate) fn switch_source(&mut self) {
+        self.receiver.switch_source();
     }
 
     /// Reads the source until it ends, and waits forever without one. Cancel safe.
-    pub(crate) async fn take(&mut self, source: Option<&mut Opened>) {
+    pub(crate) async fn receive(&mut self, source: Option<&mut Opened>) {
         let Some(source) = source else { return std::future::pending().await };
-        while let Some(message) = source.next_message().await {
-            if let Err(reason) = self.add(message) {
-                self.metrics.dropped(reason, 1);
+        loop {
+            let splicing = self.receiver.is_splicing();
+            match timeout(if splicing { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL }, source.next_message()).await {
+                Ok(Some(message)) => self.push(message),
+                Ok(None) => return,
+                Err(_) if splicing => {
+                    source.request_flush();
+                    self.write(Receiver::poll);
+                }
+                Err(_) => self.buffer.evict(),
             }
         }
     }
 
-    fn add(&mut self, Message { header, payload }: Message) -> Result<(), DropReason> {
-        let content = Packet::parse(header.kind, &payload).map(|packet| packet.content);
-        let payload = match header.kind {
-            kind::AUDIO | kind::VIDEO if payload.is_empty() => return Err(DropReason::Malformed),
-            // The sequence continues for readers when the encoder reconnects.
-            kind::AUDIO | kind::VIDEO if content != Some(Content::EndOfSequence) => Some(payload),
+    fn push(&mut self, Message { header, payload }: Message) {
+        let body = match header.kind {
+            kind::AUDIO | kind::VIDEO if payload.is_empty() => return self.metrics.dropped(DropReason::Malformed, 1),
+            kind::AUDIO | kind::VIDEO => Some(payload),
             kind::DATA => message::metadata(kind::DATA, &payload),
             _ => None,
         };
-        let Some(payload) = payload else { return Ok(()) };
-        let tag = self.rebaser.rebase(Tag::new(header.kind, header.timestamp, payload));
-        let tag = self.splicer.place(&self.writer, self.written_at.elapsed(), tag)?;
-        self.writer.push(tag);
-        self.written_at = Instant::now();
-        Ok(())
+        if let Some(body) = body {
+            self.write(|receiver, now, buffer| {
+                receiver.push(now, Tag::new(header.kind, header.timestamp, body), buffer)
+            });
+        }
+    }
+
+    fn write(&mut self, step: impl FnOnce(&mut Receiver, Duration, &mut Buffer)) {
+        self.buffer.write(|buffer| step(&mut self.receiver, self.started.elapsed(), buffer));
+        let dropped = self.receiver.take_dropped();
+        if dropped != Dropped::default() {
+            self.metrics.dropped(DropReason::Duplicate, dropped.duplicate);
+            self.metrics.dropped(DropReason::BeforeKeyframe, dropped.before_keyframe);
+        }
     }
 }

@@ -59,6 +59,11 @@ pub(crate) struct Opened {
 }
 
 impl Opened {
+    /// Makes SRS send what it has queued for a pull. Repeating the chunk size changes nothing and needs no response.
+    pub(crate) fn request_flush(&mut self) {
+        self.peer.add(|out| message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, out));
+    }
+
     /// The next message of a pull; `None` when the connection has ended. Cancel safe.
     pub(crate) async fn next_message(&mut self) -> Option<Message> {
         if let Some(first) = self.first.take() {
@@ -66,8 +71,7 @@ impl Opened {
         }
         loop {
             match timeout(WAKE_INTERVAL, self.peer.next()).await {
-                // Repeating the chunk size changes nothing and needs no response.
-                Err(_) => self.peer.add(|out| message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, out)),
+                Err(_) => self.request_flush(),
                 Ok(Event::Message(message)) => return Some(message),
                 Ok(Event::Progress) => {}
                 Ok(Event::Closed | Event::Stalled) => return None,

@@ -1,7 +1,8 @@
 //! One connection after its handshake: whole messages in, bytes out, both at once in one task.
 
-use super::tag::{Outgoing, Tag};
+use super::outgoing::Outgoing;
 use crate::metrics::RtmpMetrics;
+use media::format::flv::Tag;
 use proto::wire::rtmp::{
     MESSAGE_LEN_MAX,
     chunk::{ChunkError, Decoder, Message, Reader, push_message},
@@ -103,7 +104,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
 
     pub(crate) fn send_tag(&mut self, tag: &Tag) {
         self.waits();
-        tag.push_rtmp(&mut self.out);
+        self.out.push_tag(tag);
     }
 
     pub(crate) fn add(&mut self, write: impl FnOnce(&mut Vec<u8>)) {

@@ -203,7 +203,7 @@ async fn play(client: &mut Peer<Socket>, lease: &Lease, watched: &mut Watched, s
             && client.has_room()
             && let Some(tag) = media.next()
         {
-            lease.session.traffic.sent(tag.payload.len().try_into().unwrap_or(0));
+            lease.session.traffic.sent(tag.body.len().try_into().unwrap_or(0));
             client.send_tag(&tag);
         }
         let event = tokio::select! {
@@ -223,7 +223,7 @@ async fn play(client: &mut Peer<Socket>, lease: &Lease, watched: &mut Watched, s
                     Ok(After::Ended) => return Ended::Unpublished,
                     Ok(After::Pause(pauses)) => {
                         paused = pauses;
-                        media.begin();
+                        media.restart();
                     }
                     Ok(After::Answered) => {}
                     Err(error) => return broken(lease, &error),

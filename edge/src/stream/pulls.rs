@@ -1,7 +1,7 @@
 //! An actor's pulls: at most one by RTMP and one by WebRTC, each for as long as it is in demand.
 
 use crate::{
-    rtmp::{GopCache, Reader},
+    rtmp::{Reader, SharedBuffer},
     upstream::{Pull, RtmpPull, Transport, Upstream, WebrtcPull},
     webrtc::FeedId,
 };
@@ -61,7 +61,7 @@ pub(super) struct Pulls {
     upstream: Arc<Upstream>,
     stream: StreamId,
     origin: watch::Sender<Option<Instance>>,
-    rtmp: Option<Running<Arc<GopCache>>>,
+    rtmp: Option<Running<Arc<SharedBuffer>>>,
     webrtc: Option<Running<FeedId>>,
 }
 
@@ -73,7 +73,7 @@ impl Pulls {
     pub(super) fn watch(&mut self) -> Watched {
         let metrics = &self.upstream.cluster.metrics;
         let running = self.rtmp.take().unwrap_or_else(|| {
-            let buffer = Arc::<GopCache>::default();
+            let buffer = Arc::new(SharedBuffer::new(&self.upstream.budget));
             self.start(buffer.clone(), RtmpPull::new(buffer, metrics.media.clone()))
         });
         let (buffer, demand) = self.rtmp.insert(running).subscribe();

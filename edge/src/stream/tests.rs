@@ -94,11 +94,14 @@ impl World {
         let webrtc = ([127, 0, 0, 1], 0).into();
         let settings =
             MediaSettings { webrtc, webrtc_public: Vec::new(), webrtc_tcp: false, rtmp: None, rtmps: None, srt: None };
-        let (gateway, _) = Gateway::start(&settings, replica.clone(), WebrtcMetrics::start(&metrics.book)).unwrap();
+        let budget = media::Budget::new(1 << 30);
+        let (gateway, _) =
+            Gateway::start(&settings, replica.clone(), WebrtcMetrics::start(&metrics.book), &budget).unwrap();
         let (srs, (draining, tasks)) = (SrsClient::new(metrics.clone()).unwrap(), Default::default());
         let cluster =
             Arc::new(Cluster { edge, kv, control, replica: replica.clone(), nodes, metrics, draining, tasks });
-        let streams = Streams::new(2, directory, Arc::new(Upstream::new(cluster, keeper, srs, gateway)), lookup);
+        let streams =
+            Streams::new(2, directory, Arc::new(Upstream::new(cluster, keeper, srs, gateway, budget)), lookup);
         Self { streams, replica, gets, gate }
     }
 

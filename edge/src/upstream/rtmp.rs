@@ -4,7 +4,7 @@ use super::{Target, Transport};
 use crate::{
     cluster::Cluster,
     metrics::MediaMetrics,
-    rtmp::{self, GopCache, Intake, Opened, Request},
+    rtmp::{self, Intake, Opened, Request, SharedBuffer},
     sessions::Session,
     srs::SrsError,
 };
@@ -73,7 +73,7 @@ pub(crate) struct RtmpPull {
 }
 
 impl RtmpPull {
-    pub(crate) fn new(buffer: Arc<GopCache>, metrics: MediaMetrics) -> Self {
+    pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: MediaMetrics) -> Self {
         Self { intake: Intake::new(buffer, metrics), connection: None }
     }
 }
@@ -83,12 +83,12 @@ impl Transport for RtmpPull {
 
     async fn connect(&mut self, target: Target) -> Result<(), SrsError> {
         self.connection = Some(target.play_rtmp().await?);
-        self.intake.join();
+        self.intake.switch_source();
         Ok(())
     }
 
     async fn lost(&mut self) {
-        self.intake.take(self.connection.as_mut()).await;
+        self.intake.receive(self.connection.as_mut()).await;
         self.connection = None;
     }
 }

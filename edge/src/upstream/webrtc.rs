@@ -1,6 +1,6 @@
 //! WHIP to and WHEP from media nodes. The signaling happens here; the gateway's threads carry the media.
 
-use super::{Target, Transport, Upstream};
+use super::{Target, Transport, Upstream, cold_start};
 use crate::{
     nodes::{self, NodeAddress},
     sessions::Session,
@@ -188,6 +188,10 @@ impl Transport for WebrtcPull {
     const PROTOCOL: Protocol = Protocol::Webrtc;
 
     async fn connect(&mut self, target: Target) -> Result<(), SrsError> {
+        if self.connection.is_none() {
+            let Target { stream, instance, .. } = target.clone();
+            actix::spawn(cold_start::run(self.upstream.clone(), stream, instance, self.feed));
+        }
         let next =
             if self.has_spare_at(&target.instance) { self.spare.take() } else { Some(self.open(&target).await?) };
         Self::release(&self.upstream, std::mem::replace(&mut self.connection, next));

@@ -3,8 +3,6 @@
 //! | module | decides |
 //! |---|---|
 //! | [`gate`] | what a datagram is, whose address it comes from, and which of a client's addresses its media goes to |
-//! | [`ring`] | how packets are put together, what can be sent again, and where a new viewer begins |
-//! | [`timeline`] | the numbers and times of a stream whose source may change |
 //! | [`reception`] | what is missing of a source, and how media arrives; how much a viewer is sent at once |
 //! | [`replay`] | which SRTP indexes were seen |
 //! | [`upload`] | the order and sequence numbers in which a media node gets a publisher's packets |
@@ -12,8 +10,6 @@
 mod gate;
 mod reception;
 mod replay;
-mod ring;
-mod timeline;
 mod upload;
 
 pub use gate::Drop;
@@ -21,8 +17,6 @@ pub use gate::Drop;
 pub(super) use gate::{Check, Datagram, DropCounts, Gate, Path, Paths, Peer, read};
 pub(super) use reception::{Layers, Meter, Pace, Reception};
 pub(super) use replay::ReplayWindow;
-pub(super) use ring::{Assembler, Burst, Medium, Packet, Pushed, Ring};
-pub(super) use timeline::{Clock, Splice, Timeline, ntp};
 pub(super) use upload::{SequenceMap, awaits_retransmission};
 
 use std::time::Duration;

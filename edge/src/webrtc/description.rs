@@ -1,7 +1,7 @@
 //! What an edge must know to go on with a session whose answer another edge gave: behind one UDP address a client's POST and its packets reach different
 //! edges. It waits in Redis, sealed with the cluster secret.
 
-use super::{dtls::Certificate, thread::nodes::NodeSession};
+use super::{dtls::Certificate, node::NodeSession};
 use data_encoding::BASE64URL_NOPAD;
 use proto::{
     handle::Handle,

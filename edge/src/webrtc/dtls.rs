@@ -22,6 +22,7 @@ use openssl::{
 use std::{
     collections::VecDeque,
     io::{self, Read, Write},
+    sync::Arc,
 };
 
 /// Bytes of a handshake's datagrams at most: what passes every tunnel.
@@ -275,6 +276,15 @@ impl Connection {
 
 fn waits(code: ErrorCode) -> bool {
     code == ErrorCode::WANT_READ || code == ErrorCode::WANT_WRITE
+}
+
+/// With whom a handshake is done, and who begins.
+#[derive(Debug, Clone)]
+pub(super) struct Terms {
+    pub(super) certificate: Arc<Certificate>,
+    /// This side opens the handshake.
+    pub(super) active: bool,
+    pub(super) fingerprints: Vec<String>,
 }
 
 #[cfg(test)]

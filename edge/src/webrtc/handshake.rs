@@ -1,7 +1,8 @@
 //! Threads that do DTLS handshakes, so that thousands who arrive at once hold up nobody who watches.
 
 use super::{
-    dtls::{Certificate, Connection, Progress},
+    dtls::{Connection, Progress, Terms},
+    ids::Owner,
     registry::{Command, Registry},
     socket::Way,
 };
@@ -23,22 +24,6 @@ const DONE_WITHIN: Duration = Duration::from_secs(15);
 const KEPT_FOR: Duration = Duration::from_secs(10);
 /// Between two looks at what was not answered.
 const AGAIN_EVERY: Duration = Duration::from_millis(50);
-
-/// Which connection of which thread.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) struct Owner {
-    pub(super) thread: usize,
-    pub(super) number: u64,
-}
-
-/// With whom a handshake is done, and who begins.
-#[derive(Debug, Clone)]
-pub(super) struct Terms {
-    pub(super) certificate: Arc<Certificate>,
-    /// This side opens the handshake.
-    pub(super) active: bool,
-    pub(super) fingerprints: Vec<String>,
-}
 
 /// What there is to do for a connection.
 pub(super) enum Task {

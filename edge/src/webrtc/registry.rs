@@ -1,17 +1,20 @@
 //! What the threads share: their inboxes, and the lookup of the thread that has a session.
 
 use super::{
-    core::{Burst, Check, Drop, Mono, Path},
-    handshake::{Owner, Terms},
+    core::{Check, Drop, Mono, Path},
+    dtls::Terms,
+    ids::{FeedId, Owner},
     metrics::WebrtcMetrics,
+    node::NodeLink,
+    outbox::Outbox,
     srtp::{Open, Seal},
-    thread::{nodes::NodeLink, tcp::Outbox},
 };
 use crate::{
     replica::Replica,
     sessions::{Lease, Session},
 };
 use kit::rate::Rate;
+use media::{Frame, rtp::Packets};
 use mio::Waker;
 use parking_lot::{Mutex, MutexGuard};
 use proto::{
@@ -30,6 +33,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
 
 /// Commands that wait for one thread at most.
 const COMMANDS_MAX: usize = 16_384;
@@ -39,13 +43,6 @@ const ARRIVE_WITHIN: Duration = Duration::from_secs(35);
 const SEEK_EVERY: Duration = Duration::from_millis(500);
 /// Sessions of other edges that are checked in a second at most: a flood of names nobody knows must not cost a signature each.
 const UNKNOWN_CHECKS: Rate = Rate::per_second(5_000, 5_000);
-
-/// A stream as it is kept at this edge, and which thread its source comes to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct FeedId {
-    pub(super) thread: usize,
-    pub(super) number: u64,
-}
 
 /// What a client does, and what that takes.
 pub(super) enum Media {
@@ -107,7 +104,9 @@ pub(super) enum Command {
     /// See [`Command::Subscribe`].
     Unsubscribe(FeedId, usize),
     /// Packets of a stream whose source another thread reads.
-    Bursts(FeedId, Vec<Arc<Burst>>),
+    Frames(FeedId, Vec<Frame<Packets>>),
+    /// The GOP that a new pull may start with. The token is cancelled once video has started.
+    CachedGop(FeedId, Vec<Frame<Packets>>, CancellationToken),
     /// A viewer on another thread needs a keyframe.
     Keyframe(FeedId),
 }

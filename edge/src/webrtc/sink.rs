@@ -1,11 +1,12 @@
 //! Sending a stream to one receiver: a viewer, or the media node that a publisher's stream goes to.
 
 use super::{
-    core::{Burst, Drop, Medium, Meter, Mono, Pace, Packet, Ring, SequenceMap, awaits_retransmission},
+    core::{Drop, Meter, Mono, Pace, SequenceMap, awaits_retransmission},
+    feed::Feed,
     socket::{Train, Way},
     srtp::Seal,
-    thread::streams::Feed,
 };
+use media::{PerTrack, TrackKind, rtp::Packet};
 use proto::{
     traffic::Quality,
     wire::{
@@ -13,7 +14,7 @@ use proto::{
         rtp::Header,
     },
 };
-use std::{sync::Arc, time::Duration};
+use std::{ops::Range, time::Duration};
 
 /// Between two reports about the stream's clocks.
 const REPORT_EVERY: Duration = Duration::from_secs(1);
@@ -26,7 +27,7 @@ const NTP_SECOND: u64 = 1 << 32;
 const NODE_AUDIO_DELAY: u64 = NTP_SECOND * 60 / 1_000;
 
 #[derive(Debug)]
-struct Track {
+struct Sender {
     payload_type: u8,
     ssrc: u32,
     /// The receiver's first number, at random: SRS takes a publisher's packets for late ones if they begin within 128 of where the one before ended.
@@ -40,7 +41,7 @@ struct Track {
     meter: Meter,
 }
 
-impl Track {
+impl Sender {
     /// The receiver's number of a packet, with its rounds.
     fn index(&self, number: u64) -> Option<u64> {
         match &self.upload {
@@ -63,10 +64,10 @@ impl Track {
         if self.upload.is_some() && packet.payload.is_empty() {
             return;
         }
-        let Some(index) = self.index(packet.number).filter(|index| *index >= self.first) else { return };
+        let Some(index) = self.index(packet.sequence).filter(|index| *index >= self.first) else { return };
         let [.., high, low] = index.to_be_bytes();
         let sequence = u16::from_be_bytes([high, low]);
-        let header = Header::new(self.payload_type, packet.marker, sequence, packet.time, self.ssrc);
+        let header = Header::new(self.payload_type, packet.marker, sequence, packet.timestamp, self.ssrc);
         train.add(way, seal.packet_len(packet.payload.len()), |room| seal.rtp(&header, index, packet.payload, room));
         self.packets = self.packets.wrapping_add(1);
         self.bytes = self.bytes.wrapping_add(u32::try_from(packet.payload.len()).unwrap_or_default());
@@ -76,7 +77,7 @@ impl Track {
 
 #[derive(Debug)]
 pub(super) struct Sink {
-    tracks: [Option<Track>; 2],
+    tracks: PerTrack<Option<Sender>>,
     pace: Pace,
     /// It is a media node.
     node: bool,
@@ -85,37 +86,40 @@ pub(super) struct Sink {
 }
 
 impl Sink {
-    /// `formats` are each medium's payload type and source.
+    /// `formats` are each track's payload type and source.
     pub(super) fn new(formats: [Option<(u8, u32)>; 2], node: bool) -> Self {
         let track = |(payload_type, ssrc)| {
             let first = u64::from(u16::from_ne_bytes(kit::random::bytes()) >> 1).max(1);
             let upload = node.then(|| SequenceMap::new(first));
-            Track { payload_type, ssrc, first, cursor: None, upload, packets: 0, bytes: 0, meter: Meter::default() }
+            Sender { payload_type, ssrc, first, cursor: None, upload, packets: 0, bytes: 0, meter: Meter::default() }
         };
         let pace = if node { Pace::node() } else { Pace::viewer() };
-        Self { tracks: formats.map(|format| format.map(track)), pace, node, report_at: Mono::ZERO, sent_at: Mono::ZERO }
+        Self {
+            tracks: formats.map(|format| format.map(track)).into(),
+            pace,
+            node,
+            report_at: Mono::ZERO,
+            sent_at: Mono::ZERO,
+        }
     }
 
     /// Sends what is new, as much as may go at once. True: there is more.
     pub(super) fn pump(&mut self, now: Mono, feed: &Feed, seal: &Seal, way: &Way, train: &mut Train) -> bool {
         self.pace.refill(now, feed.rate);
         let mut behind = false;
-        let begins = |(track, ring): (&Option<Track>, &Ring)| {
-            track.as_ref().is_some_and(|track| track.cursor.is_none_or(|(next, _)| next < ring.first))
-        };
-        let begins = self.node && self.tracks.iter().zip(&feed.rings).any(begins);
-        let node_starts = if begins { feed.resume() } else { [None; 2] };
-        for ((track, ring), medium) in self.tracks.iter_mut().zip(&feed.rings).zip(Medium::ALL) {
-            let Some(track) = track else { continue };
-            let start = if self.node { node_starts[medium.index()] } else { ring.start() };
+        let stream = &feed.stream;
+        for kind in TrackKind::ALL {
+            let Some(track) = &mut self.tracks[kind] else { continue };
+            let buffered = stream.sequences(kind);
+            let start = || if self.node { stream.node_start(kind) } else { stream.viewer_start(kind) };
             let Some((mut next, off)) =
-                track.cursor.or_else(|| start.map(|start| (start, start.saturating_sub(track.first))))
+                track.cursor.or_else(|| start().map(|start| (start, start.saturating_sub(track.first))))
             else {
                 continue;
             };
             // Somebody so far behind goes on where somebody new would begin.
-            if next < ring.first {
-                let resumed = start.unwrap_or_else(|| ring.next());
+            if next < buffered.start {
+                let resumed = start().unwrap_or(buffered.end);
                 train.dropped.add(Drop::SlowReceiver, resumed - next);
                 if let Some(map) = &mut track.upload {
                     map.push(next);
@@ -123,15 +127,15 @@ impl Sink {
                 next = resumed;
             }
             track.cursor = Some((next, off));
-            while next < ring.next() {
+            while next < buffered.end {
                 if !self.pace.is_open() {
                     behind = true;
                     break;
                 }
-                let packet = ring.get(next);
+                let packet = stream.packet(kind, next);
                 if let Some(map) = &mut track.upload {
                     match packet {
-                        None if medium == Medium::Video && awaits_retransmission(ring, next) => break,
+                        None if kind == TrackKind::Video && awaits_retransmission(stream, next) => break,
                         Some(packet) if packet.payload.is_empty() => {}
                         Some(_) | None => map.push(next),
                     }
@@ -151,19 +155,26 @@ impl Sink {
 
     /// Whether it waits for a keyframe to begin with.
     pub(super) fn waits(&self) -> bool {
-        let [_, video] = &self.tracks;
-        video.as_ref().is_some_and(|track| track.cursor.is_none())
+        self.tracks.video.as_ref().is_some_and(|track| track.cursor.is_none())
     }
 
     /// Sends packets that came late, if those around them were sent.
-    pub(super) fn late(&mut self, now: Mono, bursts: &[Arc<Burst>], seal: &Seal, way: &Way, train: &mut Train) {
-        for burst in bursts {
-            let Some(Some(track)) = self.tracks.get_mut(burst.medium.index()) else { continue };
-            for packet in (0..burst.len()).filter_map(|at| burst.packet(at)) {
-                if track.cursor.is_none_or(|(next, _)| packet.number >= next) {
+    pub(super) fn late(
+        &mut self,
+        now: Mono,
+        feed: &Feed,
+        late: &[(TrackKind, Range<u64>)],
+        seal: &Seal,
+        way: &Way,
+        train: &mut Train,
+    ) {
+        for (kind, sequences) in late {
+            let Some(track) = &mut self.tracks[*kind] else { continue };
+            for packet in sequences.clone().filter_map(|sequence| feed.stream.packet(*kind, sequence)) {
+                if track.cursor.is_none_or(|(next, _)| packet.sequence >= next) {
                     continue;
                 }
-                if track.upload.as_ref().is_some_and(|map| map.is_too_late(packet.number)) {
+                if track.upload.as_ref().is_some_and(|map| map.is_too_late(packet.sequence)) {
                     train.dropped.add(Drop::Late, 1);
                 } else {
                     track.send(now, seal, way, train, &packet);
@@ -183,13 +194,15 @@ impl Sink {
         train: &mut Train,
     ) -> u64 {
         let mut count = 0;
-        for (track, ring) in self.tracks.iter_mut().zip(&feed.rings) {
-            let Some(track) = track.as_mut().filter(|track| track.ssrc == nack.ssrc) else { continue };
+        for kind in TrackKind::ALL {
+            let Some(track) = self.tracks[kind].as_mut().filter(|track| track.ssrc == nack.ssrc) else { continue };
             for low in nack.numbers() {
                 if !self.pace.is_open() {
                     break;
                 }
-                let Some(packet) = track.number(low).and_then(|number| ring.get(number)) else { continue };
+                let Some(packet) = track.number(low).and_then(|number| feed.stream.packet(kind, number)) else {
+                    continue;
+                };
                 track.send(now, seal, way, train, &packet);
                 count += 1;
                 self.pace.spend(packet.payload.len());
@@ -201,10 +214,10 @@ impl Sink {
 
     /// Takes what the receiver reports of one source: pictures count, or sound where there are none. `asked` is how long ago its POST was.
     pub(super) fn measure(&mut self, now: Mono, asked: Duration, loss: &Loss) -> Quality {
-        let [sound, pictures] = &mut self.tracks;
-        let pictures = pictures.as_mut().filter(|track| track.packets > 0).map(|track| (Medium::Video, track));
-        match pictures.or_else(|| sound.as_mut().map(|track| (Medium::Audio, track))) {
-            Some((medium, track)) if track.ssrc == loss.ssrc => track.meter.take(now, asked, medium, loss),
+        let PerTrack { audio, video } = &mut self.tracks;
+        let video = video.as_mut().filter(|track| track.packets > 0).map(|track| (TrackKind::Video, track));
+        match video.or_else(|| audio.as_mut().map(|track| (TrackKind::Audio, track))) {
+            Some((kind, track)) if track.ssrc == loss.ssrc => track.meter.take(now, asked, kind, loss),
             Some(_) | None => Quality::default(),
         }
     }
@@ -214,14 +227,15 @@ impl Sink {
         if now < self.report_at.min(self.sent_at + ALIVE_EVERY) {
             return;
         }
-        for ((track, clock), medium) in self.tracks.iter_mut().zip(&feed.clocks).zip(Medium::ALL) {
-            let Some(track) = track.as_mut().filter(|track| track.packets > 0) else { continue };
-            let Some((ntp, time)) = clock.now(now, unix) else { continue };
-            let ntp = if self.node && medium == Medium::Audio { ntp.wrapping_sub(NODE_AUDIO_DELAY) } else { ntp };
+        for kind in TrackKind::ALL {
+            let Some(track) = self.tracks[kind].as_mut().filter(|track| track.packets > 0) else { continue };
+            let Some((ntp, time)) = feed.stream.clock(kind).sender_report(now, unix) else { continue };
+            let time = time.wrapping_ticks(kind.clock_rate());
+            let ntp = if self.node && kind == TrackKind::Audio { ntp.wrapping_sub(NODE_AUDIO_DELAY) } else { ntp };
             let sent = (track.packets, track.bytes);
             if self.node {
                 // SRS measures the clock between two reports, and drops what comes before it has them.
-                let before = (ntp.wrapping_sub(NTP_SECOND), time.wrapping_sub(medium.clock()));
+                let before = (ntp.wrapping_sub(NTP_SECOND), time.wrapping_sub(kind.clock_rate()));
                 rtcp::sender_report(out, track.ssrc, before, sent);
             }
             rtcp::sender_report(out, track.ssrc, (ntp, time), sent);

@@ -1,6 +1,6 @@
 //! Sockets: how they are bound, and batches in and out of them.
 
-use super::{core::DropCounts, thread::tcp::Outbox};
+use super::{core::DropCounts, outbox::Outbox};
 use crate::nodes;
 use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSockRef, UdpSocketState};
 use rustix::net::sockopt::{

@@ -5,21 +5,26 @@
 //! a packet that is sent, and no lock is taken.
 
 mod clients;
-pub(super) mod nodes;
-pub(super) mod streams;
-pub(super) mod tcp;
+mod nodes;
+mod peer;
+mod streams;
+mod tcp;
 
 use super::{
     core::{Gate, IDLE, Mono},
-    handshake::{Handshakes, Owner, Task},
+    feed::Feed,
+    handshake::{Handshakes, Task},
+    ids::{FeedId, Owner},
     metrics::Counts,
-    registry::{Command, FeedId, Registry},
+    node::Run,
+    registry::{Command, Registry},
     socket::{Batch, Public, Train, Udp, Way},
     srtp::Seal,
 };
-use clients::{End, Peer};
+use media::Budget;
 use mio::{Events, Interest, Poll, Token, Waker, unix::SourceFd};
-use nodes::{NodeRun, Run};
+use nodes::NodeRun;
+use peer::{End, Peer};
 use proto::session::EndReason;
 use std::{
     collections::{HashMap, HashSet, VecDeque},
@@ -28,7 +33,6 @@ use std::{
     sync::{Arc, mpsc::Receiver},
     time::Duration,
 };
-use streams::Feed;
 use tcp::Connection;
 use tokio::sync::mpsc;
 
@@ -114,6 +118,7 @@ pub(super) struct Thread {
     gate: Gate<Owner>,
     peers: HashMap<u64, Peer>,
     feeds: HashMap<FeedId, Feed>,
+    budget: Budget,
     connections: HashMap<u64, Connection>,
     /// Connections without a verified check, oldest first; proved and closed ones among them are passed over.
     unproved: VecDeque<u64>,
@@ -135,6 +140,7 @@ pub(super) struct Start {
     pub(super) registry: Arc<Registry>,
     pub(super) number: usize,
     pub(super) public: Public,
+    pub(super) budget: Budget,
     pub(super) handshakes: Handshakes,
     pub(super) silent: mpsc::Sender<Run>,
 }
@@ -149,7 +155,7 @@ impl Thread {
 
     /// Registers the sockets.
     pub(super) fn new(start: Start, poll: Poll, commands: Receiver<Command>) -> io::Result<Self> {
-        let Start { registry, number, public, handshakes, silent } = start;
+        let Start { registry, number, public, budget, handshakes, silent } = start;
         let Public { udp, tcp: mut listeners } = public;
         for (at, one) in udp.iter().enumerate() {
             let fd = one.socket.as_raw_fd();
@@ -171,6 +177,7 @@ impl Thread {
             gate: Gate::new(),
             peers: HashMap::new(),
             feeds: HashMap::new(),
+            budget,
             connections: HashMap::new(),
             unproved: VecDeque::new(),
             unproved_count: 0,
@@ -276,13 +283,15 @@ impl Thread {
                     feed.others.retain(|other| *other != thread);
                 }
             }
-            Command::Bursts(feed, bursts) => {
+            Command::Frames(feed, frames) => {
                 if let Some(feed) = self.feeds.get_mut(&feed) {
-                    for burst in bursts {
-                        feed.push(now, burst);
+                    for frame in frames {
+                        let pushed = feed.stream.push(frame.clone());
+                        feed.schedule(now, &frame, pushed);
                     }
                 }
             }
+            Command::CachedGop(feed, gop, started) => self.offer_cached_gop(now, feed, gop, &started),
             Command::Keyframe(feed) => {
                 if let Some(feed) = self.feeds.get_mut(&feed) {
                     feed.wants_key = true;
@@ -306,6 +315,7 @@ impl Thread {
         let (here, peers) = (self.number, &self.peers);
         self.gate.keep(|_, owner| owner.thread != here || peers.contains_key(&owner.number));
         self.leave_unwatched(now);
+        self.feeds.values_mut().for_each(|feed| feed.stream.evict());
         self.sweep_connections(now);
         if self.number == 0 {
             self.registry.sweep();

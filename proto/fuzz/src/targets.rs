@@ -32,6 +32,7 @@ pub(crate) type Target = (&'static str, fn(&[u8]));
 /// Every target.
 pub(crate) const ALL: &[Target] = &[
     ("gossip", gossip::run),
+    ("h264", media::h264),
     ("handle", handle::run),
     ("m3u8", hls::playlist),
     ("media", media::inspect),
@@ -46,6 +47,7 @@ pub(crate) const ALL: &[Target] = &[
     ("sdp_fragment", sdp::fragment),
     ("sdp_offer", sdp::offer),
     ("segment_name", hls::segment),
+    ("splice", media::splice),
     ("srt_handshake", srt::handshake),
     ("srt_packet", srt::packet),
     ("srt_session", srt::session),

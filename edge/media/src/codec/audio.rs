@@ -42,6 +42,27 @@ impl AudioConfig {
         Some(Self { profile, sample_rate, channels })
     }
 
+    /// A `raw_data_block` without spectral data (ISO/IEC 14496-3, 4.4.2). `None` except for AAC-LC with a standard rate and channel layout.
+    pub(crate) fn silent_aac_frame(&self) -> Option<Vec<u8>> {
+        // An element's ID and instance tag, and the bits after them: 22 per channel, and `common_window` in a pair.
+        const SINGLE: (u8, usize) = (0x00, 22);
+        const PAIRS: [(u8, usize); 3] = [(0x10, 45), (0x11, 45), (0x12, 45)];
+        const LFE: (u8, usize) = (0x30, 22);
+        const END: [u8; 3] = [1; 3];
+        let elements: &[_] = match self.channels? {
+            _ if self.profile != Some("LC") || !AAC_SAMPLE_RATES.contains(&self.sample_rate) => return None,
+            1 => &[SINGLE],
+            2 => &[PAIRS[0]],
+            6 => &[SINGLE, PAIRS[0], PAIRS[1], LFE],
+            8 => &[SINGLE, PAIRS[0], PAIRS[1], PAIRS[2], LFE],
+            _ => return None,
+        };
+        let element =
+            |&(header, zeros): &(u8, usize)| (0..7).rev().map(move |bit| header >> bit & 1).chain(vec![0; zeros]);
+        let bits: Vec<u8> = elements.iter().flat_map(element).chain(END).collect();
+        Some(bits.chunks(8).map(|bits| bits.iter().zip((0..8).rev()).map(|(bit, shift)| bit << shift).sum()).collect())
+    }
+
     /// Reads the header of an MPEG audio frame. The FLV tag header cannot express 48 kHz.
     pub fn from_mp3(frame: &[u8]) -> Option<Self> {
         let &[0xFF, version, rate, mode, ..] = frame else { return None };
@@ -72,6 +93,13 @@ fn aac_sample_rate(bits: &mut BitReader<&[u8]>) -> Option<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn silent_frames_have_the_elements_of_their_layout() {
+        let silence = |config: [u8; 2]| AudioConfig::from_aac(&config).unwrap().silent_aac_frame().unwrap();
+        assert_eq!(silence([0x12, 0x08]), [0, 0, 0, 0x07]);
+        assert_eq!(silence([0x11, 0x90]), [0x20, 0, 0, 0, 0, 0, 0x0E]);
+    }
 
     #[test]
     fn aac_configs_give_the_output_format() {

@@ -1,11 +1,17 @@
 //! FLV tags, which are also the payloads of RTMP media messages (FLV specification 10.1, annex E; Enhanced RTMP v2).
 
 mod demuxer;
+mod history;
 mod muxer;
+mod receiver;
+mod silence;
 mod tag;
 
 pub use demuxer::Demuxer;
+pub use history::History;
 pub use muxer::Muxer;
+pub use receiver::{Dropped, Receiver};
+pub use silence::GapFiller;
 pub use tag::{Tag, file_header};
 
 use crate::{TrackKind, codec::Codec};
@@ -125,3 +131,6 @@ fn enhanced(packet_type: u8, rest: &[u8]) -> Option<Split<'_>> {
     };
     Some((Codec::Unsupported(name), packet_type, data))
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,20 +2,19 @@
 //!
 //! Payloads are never changed. Program tables and PES headers must each fit one packet, as they do in the output of SRS and FFmpeg.
 
-mod timeline;
 mod writer;
 
-pub use timeline::Timeline;
 pub use writer::Writer;
 
+use crate::{MediaTime, Timeline, TrackKind, Transport};
 use bytes::Bytes;
-use std::collections::HashMap;
+use std::{collections::HashMap, time::Duration};
 
 pub const PACKET_LEN: usize = 188;
 const SYNC_BYTE: u8 = 0x47;
 /// Timestamps have 33 bits and count at 90 kHz.
 const TIMESTAMP_RANGE: i64 = 1 << 33;
-const TICKS_PER_MS: i64 = 90;
+const TIMESCALE: u32 = 90_000;
 /// How much of a video frame is searched for a sequence parameter set.
 const PARAMETER_SET_SEARCH_LEN: usize = 4096;
 
@@ -48,19 +47,31 @@ impl Codec {
 
 /// One PES packet: a video frame, or one or more audio frames.
 #[derive(Debug, Clone)]
-pub struct Frame {
+pub struct Pes {
     pub codec: Codec,
     pub dts: i64,
     pts: i64,
     packets: Vec<Packet>,
 }
 
-impl Frame {
+impl Pes {
     fn start(codec: Codec, packet: &Packet) -> Option<Self> {
         let [0, 0, 1, _, _, _, _, flags, _, timestamps @ ..] = payload(packet) else { return None };
         let pts = read_timestamp(timestamps).filter(|_| flags & 0x80 != 0)?;
         let dts = if flags & 0x40 == 0 { pts } else { read_timestamp(timestamps.get(5..)?)? };
         Some(Self { codec, dts, pts, packets: vec![*packet] })
+    }
+
+    /// Its track and decode timestamp.
+    pub const fn timing(&self) -> (TrackKind, MediaTime) {
+        let track = if self.codec.is_video() { TrackKind::Video } else { TrackKind::Audio };
+        (track, MediaTime::from_ticks(self.dts, TIMESCALE))
+    }
+
+    /// Maps its decode timestamp, in 90 kHz ticks.
+    pub fn place(&self, timeline: &mut Timeline) -> i64 {
+        let (track, dts) = self.timing();
+        timeline.map(Duration::ZERO, track, dts).ticks(TIMESCALE)
     }
 
     /// The first `len` bytes after the PES header.
@@ -92,8 +103,8 @@ impl Frame {
 }
 
 /// The frames of a segment, in order. Unknown tracks and malformed packets are skipped.
-pub fn frames(segment: &[u8]) -> Vec<Frame> {
-    let mut frames: Vec<Frame> = Vec::new();
+pub fn frames(segment: &[u8]) -> Vec<Pes> {
+    let mut frames: Vec<Pes> = Vec::new();
     let (mut pmt_pid, mut codecs, mut open) = (None, HashMap::new(), HashMap::new());
     for packet in segment.as_chunks::<PACKET_LEN>().0.iter().filter(|packet| packet[0] == SYNC_BYTE) {
         let (pid, unit_start) = (pid(packet[1], packet[2]), packet[1] & 0x40 != 0);
@@ -101,7 +112,7 @@ pub fn frames(segment: &[u8]) -> Vec<Frame> {
             pmt_pid = read_pat(packet);
         } else if unit_start && pmt_pid == Some(pid) {
             codecs.extend(read_pmt(packet).unwrap_or_default());
-        } else if unit_start && let Some(frame) = codecs.get(&pid).and_then(|codec| Frame::start(*codec, packet)) {
+        } else if unit_start && let Some(frame) = codecs.get(&pid).and_then(|codec| Pes::start(*codec, packet)) {
             open.insert(pid, frames.len());
             frames.push(frame);
         } else if let Some(frame) = open.get(&pid).and_then(|index| frames.get_mut(*index))
@@ -115,8 +126,8 @@ pub fn frames(segment: &[u8]) -> Vec<Frame> {
 
 /// Closes the timestamp jumps inside a segment, which players cannot cross. A segment without one is returned unchanged.
 pub fn close_jumps(segment: Bytes) -> Bytes {
-    let (frames, mut timeline) = (frames(&segment), Timeline::default());
-    let timestamps: Vec<i64> = frames.iter().map(|frame| timeline.place(frame.codec, frame.dts)).collect();
+    let (frames, mut timeline) = (frames(&segment), Timeline::new(Transport::MpegTs));
+    let timestamps: Vec<i64> = frames.iter().map(|frame| frame.place(&mut timeline)).collect();
     if timeline.jumps() == 0 {
         return segment;
     }
@@ -126,10 +137,10 @@ pub fn close_jumps(segment: Bytes) -> Bytes {
 }
 
 /// How long these frames play, without timestamp jumps.
-pub fn duration_ms(frames: &[Frame]) -> Option<u64> {
-    let mut timeline = Timeline::default();
-    let start = frames.iter().map(|frame| timeline.place(frame.codec, frame.dts)).min()?;
-    u64::try_from((timeline.end()? - start) / TICKS_PER_MS).ok()
+pub fn duration_ms(frames: &[Pes]) -> Option<u64> {
+    let mut timeline = Timeline::new(Transport::MpegTs);
+    let start = frames.iter().map(|frame| frame.place(&mut timeline)).min()?;
+    u64::try_from((timeline.end()? - MediaTime::from_ticks(start, TIMESCALE)).millis()).ok()
 }
 
 fn pid(high: u8, low: u8) -> u16 {
@@ -188,7 +199,7 @@ mod tests {
     fn segment(timestamps: &[i64]) -> Bytes {
         let mut packet = [0; PACKET_LEN];
         packet[..13].copy_from_slice(&[SYNC_BYTE, 0x40, 0, 0x10, 0, 0, 1, 0xe0, 0, 0, 0x80, 0xc0, 10]);
-        let frame = Frame { codec: Codec::H264, dts: 0, pts: 7_200, packets: vec![packet] };
+        let frame = Pes { codec: Codec::H264, dts: 0, pts: 7_200, packets: vec![packet] };
         let mut writer = Writer::new(&[Codec::H264].into());
         timestamps.iter().for_each(|dts| writer.write(&frame, *dts));
         writer.take()

@@ -1,10 +1,13 @@
 //! The RTP payload format of H.264 (RFC 6184).
 
-use crate::codec::h264::{Nal, length_prefixed};
+use crate::codec::h264::{Nal, is_slice, length_prefixed, unit_type};
 
 const STAP_A: u8 = 24;
 const FU_A: u8 = 28;
 const FU_START: u8 = 0x80;
+const FU_END: u8 = 0x40;
+/// The same as in SRS. With all headers a packet fits the minimum MTU of IPv6.
+const FRAGMENT_LEN: usize = 1_200;
 
 /// The NAL units that start in a payload.
 pub(crate) fn h264_units(payload: &[u8]) -> impl Iterator<Item = Nal> {
@@ -16,4 +19,32 @@ pub(crate) fn h264_units(payload: &[u8]) -> impl Iterator<Item = Nal> {
         _ => (Nal::parse(payload), &[][..]),
     };
     single.into_iter().chain(length_prefixed(aggregated, 2).filter_map(Nal::parse))
+}
+
+/// The slice data in a payload, without NAL headers, and whether each piece starts its NAL unit.
+pub(crate) fn h264_slice_data(payload: &[u8]) -> impl Iterator<Item = (bool, &[u8])> {
+    fn whole(unit: &[u8]) -> Option<(bool, &[u8])> {
+        unit.get(1..).filter(|_| is_slice(unit_type(unit))).map(|body| (true, body))
+    }
+    let (single, aggregated) = match payload {
+        [header, units @ ..] if header & 0x1F == STAP_A => (None, units),
+        [header, fu, body @ ..] if header & 0x1F == FU_A => {
+            (is_slice(fu & 0x1F).then_some((fu & FU_START != 0, body)), &[][..])
+        }
+        _ => (whole(payload), &[][..]),
+    };
+    single.into_iter().chain(length_prefixed(aggregated, 2).filter_map(whole))
+}
+
+/// Calls `payload` with the header and body of each packet of a NAL unit. Units whose type has another meaning in RTP are left out.
+pub(crate) fn packetize_h264(unit: &[u8], mut payload: impl FnMut(&[u8], &[u8])) {
+    let Some((header, body)) = unit.split_first().filter(|_| (1..STAP_A).contains(&unit_type(unit))) else { return };
+    if body.len() <= FRAGMENT_LEN {
+        return payload(&[*header], body);
+    }
+    let last = (body.len() - 1) / FRAGMENT_LEN;
+    for (index, fragment) in body.chunks(FRAGMENT_LEN).enumerate() {
+        let flags = if index == 0 { FU_START } else { 0 } | if index == last { FU_END } else { 0 };
+        payload(&[header & 0xE0 | FU_A, flags | header & 0x1F], fragment);
+    }
 }

@@ -1,7 +1,10 @@
 //! Joins a recording's segments into one transport stream with continuous timestamps and only the tracks that have media. No I/O.
 
 use bytes::Bytes;
-use media::format::mpegts::{Codec, Frame, Timeline, Writer};
+use media::{
+    Timeline, Transport,
+    format::mpegts::{Codec, Pes, Writer},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// ffmpeg's demuxer and parser each hold back one frame, so the third makes it see the first.
@@ -13,12 +16,12 @@ const PLACEHOLDER_INTERVAL: i64 = 2_250;
 #[derive(Debug, Default)]
 pub(super) struct Tracks {
     /// The first decodable frame of each track that has frames.
-    entry_points: BTreeMap<Codec, Option<Frame>>,
+    entry_points: BTreeMap<Codec, Option<Pes>>,
     aac_formats: BTreeSet<[u8; 2]>,
 }
 
 impl Tracks {
-    pub(super) fn inspect(&mut self, frames: Vec<Frame>) {
+    pub(super) fn inspect(&mut self, frames: Vec<Pes>) {
         for frame in frames {
             self.aac_formats.extend(frame.aac_format());
             let entry_point = self.entry_points.entry(frame.codec).or_default();
@@ -49,7 +52,7 @@ pub(super) struct UnexpectedTrack(Codec);
 pub(super) struct Joiner {
     writer: Writer,
     timeline: Timeline,
-    placeholders: Vec<Frame>,
+    placeholders: Vec<Pes>,
     started: BTreeSet<Codec>,
     next_sequence: Option<u64>,
 }
@@ -58,7 +61,7 @@ impl Joiner {
     pub(super) fn new(tracks: Tracks) -> Self {
         Self {
             writer: Writer::new(&tracks.codecs()),
-            timeline: Timeline::default(),
+            timeline: Timeline::new(Transport::MpegTs),
             placeholders: tracks.entry_points.into_values().flatten().collect(),
             started: BTreeSet::new(),
             next_sequence: None,
@@ -66,12 +69,12 @@ impl Joiner {
     }
 
     /// Appends a segment. Video before the first keyframe cannot be decoded and is left out.
-    pub(super) fn push(&mut self, sequence: u64, frames: &[Frame]) -> Result<Bytes, UnexpectedTrack> {
+    pub(super) fn push(&mut self, sequence: u64, frames: &[Pes]) -> Result<Bytes, UnexpectedTrack> {
         if self.next_sequence.replace(sequence.saturating_add(1)) != Some(sequence) {
-            self.timeline.splice(frames);
+            self.timeline.append(frames.iter().map(Pes::timing));
         }
         for frame in frames {
-            let dts = self.timeline.place(frame.codec, frame.dts);
+            let dts = frame.place(&mut self.timeline);
             self.write_placeholders(frames, dts);
             if !self.started.contains(&frame.codec) && !frame.is_entry_point() {
                 continue;
@@ -86,7 +89,7 @@ impl Joiner {
     }
 
     /// An MP4 declares its tracks first, so a track that begins after the first segment also gets its first frame at the start.
-    fn write_placeholders(&mut self, first_segment: &[Frame], start: i64) {
+    fn write_placeholders(&mut self, first_segment: &[Pes], start: i64) {
         for placeholder in self.placeholders.drain(..) {
             if !first_segment.iter().any(|frame| frame.codec == placeholder.codec && frame.is_entry_point()) {
                 (0..PLACEHOLDER_FRAMES).for_each(|n| self.writer.write(&placeholder, start + n * PLACEHOLDER_INTERVAL));

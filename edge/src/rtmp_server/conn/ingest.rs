@@ -1,28 +1,39 @@
-//! Prepares a publisher's messages for the media node: inspects them, drops what the node cannot read, and rebases timestamps.
+//! Prepares a publisher's messages for the media node: inspects them, drops what the node cannot read, rebases timestamps and fills audio gaps.
 
 use crate::{
     metrics::{DropReason, MediaMetrics},
-    rtmp::{Rebaser, Tag},
     sessions::Session,
 };
-use media::format::flv::{self, Packet};
+use media::{
+    Timeline, Transport,
+    format::flv::{GapFiller, Tag},
+};
 use proto::wire::rtmp::{
     chunk::{ChunkError, Message},
     media::Publisher,
     message::{self, DATA_LEN_MAX, kind},
 };
-use std::sync::Arc;
+use std::{sync::Arc, time::Instant};
 
 pub(super) struct Ingest {
     session: Arc<Session>,
     metrics: MediaMetrics,
     filter: Publisher,
-    rebaser: Rebaser,
+    timeline: Timeline,
+    gaps: GapFiller,
+    started: Instant,
 }
 
 impl Ingest {
     pub(super) fn new(session: Arc<Session>, metrics: MediaMetrics) -> Self {
-        Self { session, metrics, filter: Publisher::default(), rebaser: Rebaser::new() }
+        Self {
+            session,
+            metrics,
+            filter: Publisher::default(),
+            timeline: Timeline::new(Transport::Rtmp),
+            gaps: GapFiller::default(),
+            started: Instant::now(),
+        }
     }
 
     /// Calls `forward` with each tag of the message that the node should get.
@@ -34,10 +45,10 @@ impl Ingest {
             return self.tag(whole, &mut forward);
         }
         // The first part has the timestamp of the aggregate message (RTMP specification, 7.1.6).
-        let (mut rest, mut offset) = (&*whole.payload, None);
+        let (mut rest, mut offset) = (&*whole.body, None);
         while !rest.is_empty() {
-            let part = flv::Tag::take(&mut rest).ok_or(ChunkError::Aggregate)?;
-            let offset = *offset.get_or_insert(whole.time.wrapping_sub(part.timestamp));
+            let part = Tag::take(&mut rest).ok_or(ChunkError::Aggregate)?;
+            let offset = *offset.get_or_insert(whole.timestamp.wrapping_sub(part.timestamp));
             // Copying keeps a small buffered tag from holding the whole message in memory.
             self.tag(Tag::new(part.tag_type, part.timestamp.wrapping_add(offset), part.body.to_vec()), &mut forward)?;
         }
@@ -45,29 +56,32 @@ impl Ingest {
     }
 
     fn tag(&mut self, tag: Tag, forward: &mut impl FnMut(Tag)) -> Result<(), ChunkError> {
-        let accepted = match tag.kind {
+        let accepted = match tag.tag_type {
             kind::AUDIO | kind::VIDEO => {
-                let packet = Packet::parse(tag.kind, &tag.payload);
+                let packet = tag.packet();
                 if let Some(packet) = packet {
                     self.session.activity.media_received();
-                    self.session.probe.flv(tag.time, packet);
+                    self.session.probe.flv(tag.timestamp, packet);
                 }
                 let unsupported = packet.is_some_and(|packet| !packet.codec.is_supported());
                 let reason = if unsupported { DropReason::UnsupportedCodec } else { DropReason::Malformed };
-                self.filter.accepts(tag.kind, &tag.payload)?.then_some(tag).ok_or(reason)
+                self.filter.accepts(tag.tag_type, &tag.body)?.then_some(tag).ok_or(reason)
             }
             kind::DATA | kind::DATA_AMF3 => {
-                let got = u32::try_from(tag.payload.len()).unwrap_or(u32::MAX);
+                let got = u32::try_from(tag.body.len()).unwrap_or(u32::MAX);
                 if got > DATA_LEN_MAX {
                     return Err(ChunkError::MessageLen { got, limit: DATA_LEN_MAX });
                 }
-                let metadata = message::metadata(tag.kind, &tag.payload).ok_or(DropReason::UnsupportedMessage);
-                metadata.map(|metadata| Tag::new(kind::DATA, tag.time, metadata))
+                let metadata = message::metadata(tag.tag_type, &tag.body).ok_or(DropReason::UnsupportedMessage);
+                metadata.map(|metadata| Tag::new(kind::DATA, tag.timestamp, metadata))
             }
             _ => Err(DropReason::UnsupportedMessage),
         };
         match accepted {
-            Ok(tag) => forward(self.rebaser.rebase(tag)),
+            Ok(tag) => {
+                let tag = tag.rebase(self.started.elapsed(), &mut self.timeline);
+                self.gaps.fill(&tag).into_iter().chain([tag]).for_each(forward);
+            }
             Err(reason) => self.metrics.dropped(reason, 1),
         }
         Ok(())

@@ -5,13 +5,13 @@ use crate::{
     broker::Grant,
     error::ApiError,
     metrics::Ended,
-    rtmp::{Event, Opened, Parts, Peer, Writer},
+    rtmp::{BUFFER_SIZE_MAX, Event, Opened, Parts, Peer},
     rtmp_server::socket::Socket,
     sessions::Lease,
     upstream::{Reconnect, RtmpPush, Uplink, Upstream},
 };
 use futures_util::future::{Fuse, FusedFuture as _, FutureExt as _};
-use media::source::Instance;
+use media::{MediaTime, format::flv::History, source::Instance};
 use proto::{
     session::{EndReason, Role},
     wire::rtmp::{
@@ -45,23 +45,23 @@ struct Push {
     started: Instant,
     pinged_at: Instant,
     /// The stream's timestamp at the latest ping, and at the latest ping that was answered.
-    pinged: u32,
-    acknowledged: u32,
+    pinged: MediaTime,
+    acknowledged: MediaTime,
 }
 
 impl Push {
-    fn new(opened: Opened, instance: Instance, acknowledged: u32) -> Self {
+    fn new(opened: Opened, instance: Instance, acknowledged: MediaTime) -> Self {
         let (lost, pinged_at) = (CancellationToken::new(), Instant::now());
         Self { opened, instance, lost, started: pinged_at, pinged_at, pinged: acknowledged, acknowledged }
     }
 
     /// Sends a ping if one is due. Returns the node if it should be probed.
-    fn ping(&mut self, buffer: &Writer) -> Option<Instance> {
+    fn ping(&mut self, buffer: &History) -> Option<Instance> {
         if self.pinged_at.elapsed() < PING_INTERVAL || self.lost.is_cancelled() {
             return None;
         }
         self.opened.peer.add(message::push_ping);
-        (self.pinged_at, self.pinged) = (Instant::now(), buffer.time().unwrap_or_default());
+        (self.pinged_at, self.pinged) = (Instant::now(), buffer.end());
         let is_late = self.opened.peer.received_at.elapsed() >= PONG_TIMEOUT;
         (is_late && self.started.elapsed() >= STARTUP_GRACE).then(|| self.instance.clone())
     }
@@ -101,7 +101,7 @@ pub(super) struct Publishing {
     connect: Connect,
     ingest: Ingest,
     /// What the next node gets first.
-    buffer: Writer,
+    buffer: History,
     /// `None` on standby.
     push: Option<Push>,
     commands: mpsc::Receiver<Reconnect>,
@@ -113,7 +113,7 @@ impl Publishing {
         let mut push = None;
         while push.is_none() && grant.standby().is_none() {
             match grant.target.publish_rtmp(connect.clone()).await {
-                Ok(opened) => push = Some(Push::new(opened, grant.target.instance.clone(), 0)),
+                Ok(opened) => push = Some(Push::new(opened, grant.target.instance.clone(), MediaTime::ZERO)),
                 Err(error) => grant = grant.failed(error).await?,
             }
         }
@@ -121,7 +121,14 @@ impl Publishing {
         let lost = push.as_ref().map(|push| push.lost.clone()).unwrap_or_default();
         let lease = grant.open(Uplink::Rtmp(RtmpPush { commands: sender, lost })).await?;
         let ingest = Ingest::new(lease.session.clone(), upstream.cluster.metrics.media.clone());
-        Ok(Self { lease, connect, ingest, buffer: Writer::default(), push, commands })
+        Ok(Self {
+            lease,
+            connect,
+            ingest,
+            buffer: History::new(upstream.budget.share(BUFFER_SIZE_MAX)),
+            push,
+            commands,
+        })
     }
 
     /// Forwards the stream until something ends it, and then ends it at the node.
@@ -213,8 +220,9 @@ impl Publishing {
         self.lease.session.activity.set_blocked(true);
         let result = target.publish_rtmp(self.connect.clone()).await.map(|mut opened| {
             let acknowledged = self.push.as_ref().map(|push| push.acknowledged);
-            self.buffer.resume(acknowledged).iter().for_each(|tag| opened.peer.send_tag(tag));
-            let acknowledged = acknowledged.or_else(|| self.buffer.time()).unwrap_or_default();
+            let tags = acknowledged.map_or_else(|| self.buffer.newest_gop(), |alive_at| self.buffer.replay(alive_at));
+            tags.iter().for_each(|tag| opened.peer.send_tag(tag));
+            let acknowledged = acknowledged.unwrap_or_else(|| self.buffer.end());
             self.push.insert(Push::new(opened, target.instance, acknowledged)).lost.clone()
         });
         drop(response.send(result));

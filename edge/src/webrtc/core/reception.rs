@@ -1,6 +1,7 @@
 //! How one source's packets arrive: what is missing and is asked for again, and what the source is told.
 
-use super::{Medium, Mono, Packet};
+use super::Mono;
+use media::{TrackKind, rtp::Packet};
 use proto::{traffic::Quality, wire::rtcp::Loss};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -18,7 +19,7 @@ struct Missing {
 
 #[derive(Debug)]
 pub(in crate::webrtc) struct Reception {
-    medium: Medium,
+    track: TrackKind,
     pub(in crate::webrtc) ssrc: u32,
     first: u64,
     highest: u64,
@@ -35,9 +36,9 @@ pub(in crate::webrtc) struct Reception {
 
 impl Reception {
     /// Its first packet came.
-    pub(in crate::webrtc) const fn new(medium: Medium, ssrc: u32, index: u64) -> Self {
+    pub(in crate::webrtc) const fn new(track: TrackKind, ssrc: u32, index: u64) -> Self {
         Self {
-            medium,
+            track,
             ssrc,
             first: index,
             highest: index,
@@ -60,7 +61,8 @@ impl Reception {
             self.missing.extend((self.highest + 1..index).map(|number| (number, late)));
         }
         self.highest = self.highest.max(index);
-        let arrival = i64::try_from(now.as_micros() * u128::from(self.medium.clock()) / 1_000_000).unwrap_or(i64::MAX);
+        let arrival =
+            i64::try_from(now.as_micros() * u128::from(self.track.clock_rate()) / 1_000_000).unwrap_or(i64::MAX);
         let transit = arrival - i64::from(timestamp);
         if let Some(last) = self.transit.replace(transit) {
             // The timestamp's rounds fall out of the difference.
@@ -129,7 +131,7 @@ struct Source {
     rate: u64,
 }
 
-/// The sources of one medium.
+/// The sources of one track.
 #[derive(Debug, Default)]
 pub(in crate::webrtc) struct Layers {
     all: Vec<Source>,
@@ -214,20 +216,20 @@ impl Meter {
     pub(in crate::webrtc) fn sent(&mut self, now: Mono, index: u64, packet: &Packet<'_>) {
         match &mut self.key {
             _ if self.shown => {}
-            Some(key) if key.time == packet.time => {
+            Some(key) if key.time == packet.timestamp => {
                 (key.last, key.whole, key.sent_at) = (key.last.max(index), key.whole || packet.marker, now);
             }
             Some(key) if key.whole => {}
             // One that was broken off shows nothing.
-            Some(_) | None if packet.key => {
-                self.key = Some(Key { time: packet.time, last: index, whole: packet.marker, sent_at: now });
+            Some(_) | None if packet.keyframe => {
+                self.key = Some(Key { time: packet.timestamp, last: index, whole: packet.marker, sent_at: now });
             }
             Some(_) | None => {}
         }
     }
 
     /// Takes a report about the source; `asked` is how long ago the client's POST was.
-    pub(in crate::webrtc) fn take(&mut self, now: Mono, asked: Duration, medium: Medium, loss: &Loss) -> Quality {
+    pub(in crate::webrtc) fn take(&mut self, now: Mono, asked: Duration, track: TrackKind, loss: &Loss) -> Quality {
         // Nothing is lost of nothing.
         let new = loss.highest.wrapping_sub(self.highest).cast_signed() > 0;
         self.highest = loss.highest;
@@ -244,7 +246,7 @@ impl Meter {
         let ms = |time: Duration| u32::try_from(time.as_millis()).ok();
         Quality {
             loss_permille: new.then(|| (u32::from(loss.fraction) * 1_000 + 128) / 256),
-            jitter_ms: Some(ticks(loss.jitter, medium.clock())).filter(|time| *time <= DELAY_MAX).and_then(ms),
+            jitter_ms: Some(ticks(loss.jitter, track.clock_rate())).filter(|time| *time <= DELAY_MAX).and_then(ms),
             round_trip_ms: round_trip.and_then(ms),
             first_picture_ms: first_picture.and_then(ms),
             stalled_ms: None,

@@ -4,7 +4,8 @@
 //! so does a gap in its place. Every version takes a packet that is more than 128 late for a new sequence. So video is sent in order, without
 //! padding, and renumbered.
 
-use super::{Medium, Ring, reception::WAIT_MAX};
+use super::reception::WAIT_MAX;
+use media::{TrackKind::Video, rtp::Stream};
 use std::collections::VecDeque;
 
 /// Packets that a node can ask for again.
@@ -13,11 +14,13 @@ const HISTORY_MAX: usize = 4_096;
 const REORDER_MAX: u64 = 100;
 
 /// Whether to hold video back at the missing packet `number`: while the publisher is still asked for it and no keyframe makes it obsolete.
-pub(in crate::webrtc) fn awaits_retransmission(ring: &Ring, number: u64) -> bool {
-    let Some(following) = (number..ring.next()).find_map(|number| ring.get(number)) else { return false };
-    let waited = ring.time.wrapping_sub(following.time).cast_signed().unsigned_abs();
-    let obsolete = ring.keyframe().is_some_and(|(first, time)| first > number && time != following.time);
-    !obsolete && u128::from(waited) * 1_000 < WAIT_MAX.as_millis() * u128::from(Medium::Video.clock())
+pub(in crate::webrtc) fn awaits_retransmission(stream: &Stream, number: u64) -> bool {
+    let Some(following) = (number..stream.sequences(Video).end).find_map(|later| stream.frame(Video, later)) else {
+        return false;
+    };
+    let keyframe = stream.keyframes().next();
+    let obsolete = keyframe.is_some_and(|frame| frame.payload.sequences().start > number && frame.dts != following.dts);
+    !obsolete && stream.buffer().age(following) < WAIT_MAX.into()
 }
 
 /// Gives consecutive SRTP indexes to ascending packet numbers. No index is given twice.

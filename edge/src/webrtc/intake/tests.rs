@@ -2,12 +2,13 @@
 
 use super::*;
 use crate::webrtc::{
-    registry::FeedId,
+    ids::FeedId,
     sink::Sink,
     socket::{Train, Udp, Way},
     srtp::{Profile, Seal, keys},
 };
-use std::net::UdpSocket;
+use media::Budget;
+use std::{net::UdpSocket, sync::Arc};
 
 const AUDIO: u8 = 111;
 const VIDEO: u8 = 96;
@@ -55,7 +56,7 @@ impl Relay {
             inbound: key_pair(),
             outbound: key_pair(),
             intake: Intake::new([format(AUDIO, None), format(VIDEO, Some(RTX))], upload),
-            feed: Feed::new(FeedId { thread: 0, number: 1 }, Mono::ZERO),
+            feed: Feed::new(FeedId { thread: 0, number: 1 }, Mono::ZERO, Budget::new(1 << 30).share(usize::MAX)),
             sink: Sink::new([Some((AUDIO, 1)), Some((VIDEO, 2))], upload),
             train: Train::default(),
             way: Way::Udp { socket: Arc::new(Udp::node(to).unwrap()), to, from: None },
@@ -69,12 +70,21 @@ impl Relay {
         self.now += Duration::from_millis(20);
         let marker = !payload.is_empty() && payload != SPS;
         let header = Header::new(payload_type, marker, sequence, timestamp, payload_type.into());
-        let (mut packet, mut done) = (Vec::new(), Vec::new());
+        let mut packet = Vec::new();
         self.inbound.0.rtp(&header, sequence.into(), payload, &mut packet);
-        if let Err(reason) = self.intake.rtp(self.now, &mut self.feed, &mut self.inbound.1, &mut packet, &mut done) {
+        if let Err(reason) = self.intake.rtp(self.now, &mut self.feed, &mut self.inbound.1, &mut packet) {
             self.feed.dropped.add(reason, 1);
         }
-        done.into_iter().for_each(|burst| assert!(self.feed.push(self.now, burst)));
+        self.pump();
+    }
+
+    fn wait(&mut self, millis: u64) {
+        self.now += Duration::from_millis(millis);
+        self.intake.poll(self.now, &mut self.feed);
+        self.pump();
+    }
+
+    fn pump(&mut self) {
         self.sink.pump(self.now, &self.feed, &self.outbound.0, &self.way, &mut self.train);
         self.receive();
     }
@@ -216,10 +226,11 @@ fn viewer_continues_when_the_encoder_reconnects() {
             relay.send(VIDEO, sequence + 1, timestamp, IDR);
             relay.send(VIDEO, sequence + 2, timestamp + 1_800, DELTA);
             relay.send(VIDEO, sequence + 2, timestamp + 1_800, DELTA);
-            relay.now += Duration::from_millis(pause_ms);
+            relay.wait(pause_ms);
         }
+        relay.wait(100);
         assert_eq!(relay.payloads(), [SPS, IDR, DELTA, SPS, IDR, DELTA]);
-        assert_eq!(relay.timestamp_steps(), [0, 1_800, i32::try_from(pause_ms + 40).unwrap() * 90, 0, 1_800]);
+        assert_eq!(relay.timestamp_steps(), [0, 1_800, i32::try_from(pause_ms + 60).unwrap() * 90, 0, 1_800]);
         assert_eq!(relay.dropped(), [(Drop::Duplicate, 2)]);
     }
 }

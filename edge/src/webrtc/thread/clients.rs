@@ -1,22 +1,21 @@
 //! Datagrams from clients.
 
-use super::{Thread, nodes::Node, tcp::Outbox};
-use crate::{
-    sessions::Lease,
-    webrtc::{
-        core::{CONSENT, Check, Datagram, Drop, Mono, Path, Paths, Peer as Address, read},
-        handshake::{Owner, Task, Terms},
-        intake::Intake,
-        registry::{Command, Expected, FeedId, Found, Media},
-        sink::Sink,
-        socket::{Udp, Way},
-        srtp::{Open, Seal},
-    },
+use super::{
+    Thread,
+    peer::{Client, End, Flow, Peer},
 };
-use proto::wire::{
-    rtcp::Message,
-    stun::{IntegrityKey, binding_success},
+use crate::webrtc::{
+    core::{Check, Datagram, Drop, Mono, Path, Paths, Peer as Address, read},
+    handshake::Task,
+    ids::{FeedId, Owner},
+    intake::Intake,
+    outbox::Outbox,
+    registry::{Command, Expected, Found, Media},
+    sink::Sink,
+    socket::Way,
+    srtp::{Open, Seal},
 };
+use proto::wire::{rtcp::Message, stun::binding_success};
 use quinn_udp::BATCH_SIZE;
 use std::{sync::Arc, time::Duration};
 
@@ -120,7 +119,7 @@ impl Thread {
                 let feed = FeedId { thread: self.number, number: owner.number };
                 self.feed(now, feed);
                 let partner = upload.and_then(|link| self.connect_upload(now, feed, &link, owner.number));
-                (Flow::In(Intake::new(formats, true)), feed, partner)
+                (Flow::In(Box::new(Intake::new(formats, true))), feed, partner)
             }
         };
         let client = Client {
@@ -197,20 +196,19 @@ impl Thread {
         let (Flow::In(intake), Some(keys)) = (&mut peer.flow, &mut peer.keys) else { return Err(Drop::Protocol) };
         let id = peer.feed;
         let Some(feed) = self.feeds.get_mut(&id) else { return Err(Drop::Over) };
-        let mut done = Vec::new();
-        intake.rtp(now, feed, &mut keys.1, bytes, &mut done)?;
+        let frames = intake.rtp(now, feed, &mut keys.1, bytes)?;
         self.counts.received(bytes.len());
         if let Some(lease) = peer.lease() {
             lease.session.traffic.received(bytes.len() as u64);
-            for burst in &done {
-                if burst.bytes() > 0 {
+            for frame in &frames {
+                if frame.payload.bytes() > 0 {
                     lease.session.activity.media_received();
                 }
-                lease.session.probe.with(|inspector, now| burst.inspect(inspector, now));
+                lease.session.probe.with(|inspector, now| inspector.rtp_frame(now, frame));
             }
         }
         peer.received(now, from);
-        self.publish(now, id, done);
+        self.replicate(id, &frames);
         Ok(())
     }
 
@@ -247,85 +245,5 @@ impl Thread {
         self.counts.sent(std::mem::take(&mut self.rooms.train.sent));
         peer.received(now, from);
         Ok(())
-    }
-}
-
-/// Which way media flows.
-pub(crate) enum Flow {
-    Out(Sink),
-    In(Intake),
-}
-
-pub(crate) enum End {
-    Client(Box<Client>),
-    Node(Box<Node>),
-}
-
-pub(crate) struct Client {
-    pub(crate) lease: Lease,
-    pub(crate) key: IntegrityKey,
-    pub(crate) paths: Paths,
-    /// Its TCP connections, each with the number in its [`Address`].
-    pub(crate) outboxes: Vec<(u64, Arc<Outbox>)>,
-    /// What the handshake takes, until it has begun.
-    pub(crate) terms: Option<Terms>,
-    /// Tells it that the connection is over, once the handshake is forgotten.
-    pub(crate) close_alert: Option<Box<[u8]>>,
-    /// It may have closed the connection: it has until then to send something authentic.
-    pub(crate) doubted: Option<Mono>,
-}
-
-impl Client {
-    /// How datagrams get to one of its addresses.
-    pub(crate) fn way(&self, sockets: &[Arc<Udp>], path: Path) -> Option<Way> {
-        match path.peer {
-            Address::Udp(to) => {
-                let socket = sockets.iter().find(|udp| udp.is_v4 == to.is_ipv4())?.clone();
-                Some(Way::Udp { socket, to, from: path.local })
-            }
-            Address::Tcp(number, _) => {
-                let outbox = self.outboxes.iter().find(|(known, _)| *known == number);
-                outbox.map(|(_, outbox)| Way::Tcp(outbox.clone()))
-            }
-        }
-    }
-}
-
-pub(crate) struct Peer {
-    pub(crate) end: End,
-    pub(crate) flow: Flow,
-    pub(crate) feed: FeedId,
-    /// Where its datagrams go; `None` until that is known.
-    pub(crate) way: Option<Way>,
-    pub(crate) keys: Option<Box<(Seal, Open)>>,
-    /// A publisher's upload, or an upload's publisher: one ends with the other.
-    pub(crate) partner: Option<u64>,
-}
-
-impl Peer {
-    pub(crate) fn received(&mut self, now: Mono, from: Path) {
-        match &mut self.end {
-            End::Client(client) => {
-                client.paths.received(now, from.peer);
-                client.doubted = None;
-            }
-            End::Node(node) => node.received_at = now,
-        }
-    }
-
-    /// Media may be sent there: something was received lately.
-    pub(crate) fn consents(&self, now: Mono) -> bool {
-        match &self.end {
-            End::Client(client) => client.paths.silent_for(now) < CONSENT,
-            End::Node(_) => true,
-        }
-    }
-
-    /// The lease of a client's session.
-    pub(crate) const fn lease(&self) -> Option<&Lease> {
-        match &self.end {
-            End::Client(client) => Some(&client.lease),
-            End::Node(_) => None,
-        }
     }
 }

@@ -2,36 +2,24 @@
 
 use super::{
     Source, Thread,
-    clients::{End, Flow, Peer},
+    peer::{End, Flow, Peer},
 };
 use crate::webrtc::{
-    core::{Drop, Medium, Mono, Path, Peer as Address},
-    dtls::Certificate,
-    handshake::{Owner, Task, Terms},
+    core::{Drop, Mono, Path, Peer as Address},
+    handshake::Task,
+    ids::{FeedId, Owner},
     intake::Intake,
-    registry::FeedId,
+    node::{Node, NodeLink, Run},
     sink::Sink,
-    socket::{Udp, Way},
 };
 use mio::{Interest, unix::SourceFd};
-use proto::{
-    NodeId, ServiceId,
-    wire::{
-        rtp::is_rtcp,
-        sdp::{Format, NODE_AUDIO, NODE_VIDEO, NodeAnswer},
-        stun::{Class, IntegrityKey, Message, Writer, is_stun, kind},
-    },
+use proto::wire::{
+    rtp::is_rtcp,
+    sdp::{Format, NODE_AUDIO, NODE_VIDEO},
+    stun::is_stun,
 };
 use quinn_udp::BATCH_SIZE;
-use serde::{Deserialize, Serialize};
-use std::{
-    io::{self, ErrorKind},
-    net::SocketAddr,
-    os::fd::AsRawFd as _,
-    sync::Arc,
-    time::Duration,
-};
-use tokio_util::sync::CancellationToken;
+use std::{io::ErrorKind, net::SocketAddr, os::fd::AsRawFd as _, time::Duration};
 
 /// A node that has sent nothing for so long is asked by one of its sessions, and again after the same time.
 const ASK_AFTER: Duration = Duration::from_millis(50);
@@ -57,8 +45,8 @@ impl Thread {
     /// Takes a stream from a node, besides the sources that it has: the one that brings something new is passed on.
     pub(super) fn pull(&mut self, now: Mono, feed: FeedId, link: &NodeLink) {
         let format = |payload_type| Some(Format { payload_type, ..Format::default() });
-        let intake = Intake::of_node([format(NODE_AUDIO), format(NODE_VIDEO)], self.feed(now, feed));
-        let source = self.connect(now, feed, link, Flow::In(intake), None);
+        let intake = Intake::new([format(NODE_AUDIO), format(NODE_VIDEO)], false);
+        let source = self.connect(now, feed, link, Flow::In(Box::new(intake)), None);
         self.feed(now, feed).sources.extend(source);
     }
 
@@ -241,14 +229,7 @@ impl Thread {
                     if let End::Client(client) = end {
                         client.lease.session.traffic.measured(quality);
                     }
-                    let mut bursts = Vec::new();
-                    Medium::ALL.into_iter().for_each(|medium| intake.join(now, feed, medium, &mut bursts));
-                    for assembler in &mut feed.assemblers {
-                        assembler.flush(now, &mut bursts);
-                    }
-                    if !bursts.is_empty() {
-                        done.push((peer.feed, bursts));
-                    }
+                    done.push((peer.feed, intake.poll(now, feed)));
                 }
                 // While a stream is silent, this is how its viewers know that their edge is there.
                 (Flow::Out(sink), End::Client(_)) if consents => sink.report(now, unix, feed, &mut self.rooms.reports),
@@ -256,110 +237,12 @@ impl Thread {
             }
             self.rooms.send_reports(&mut keys.0, way);
         }
-        for (feed, bursts) in done {
-            self.publish(now, feed, bursts);
+        for (feed, frames) in done {
+            self.replicate(feed, &frames);
         }
         self.count_drops();
         for number in gone {
             self.close(number);
         }
-    }
-}
-
-/// Between two checks until the node has answered, and after that: SRS forgets whom it does not hear for 30 s.
-const CHECK_FIRST: Duration = Duration::from_millis(100);
-const CHECK_EVERY: Duration = Duration::from_secs(1);
-/// A session that a node answers no check of for so long is gone.
-const GONE_AFTER: Duration = Duration::from_secs(4);
-/// RFC 8445's priority of a host's only candidate.
-const PRIORITY: u32 = (126 << 24) | (0xffff << 8) | 255;
-
-/// A node and its run.
-pub(crate) type Run = (NodeId, ServiceId);
-
-/// How to reach a session that a node accepted.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct NodeSession {
-    pub(crate) at: SocketAddr,
-    /// The ufrag that the edge gave itself in its offer.
-    pub(crate) ufrag: String,
-    pub(crate) answer: NodeAnswer,
-    /// Whose packets are sent there: sound, pictures.
-    pub(crate) sources: [Option<u32>; 2],
-}
-
-/// A session that a node accepted, for the thread that connects to it.
-pub(crate) struct NodeLink {
-    pub(crate) run: Run,
-    /// Cancelled when the connection is over and was not replaced.
-    pub(crate) lost: CancellationToken,
-    pub(crate) to: NodeSession,
-    /// The certificate of the edge's offer.
-    pub(in crate::webrtc) certificate: Arc<Certificate>,
-}
-
-pub(crate) struct Node {
-    pub(crate) socket: Arc<Udp>,
-    pub(crate) way: Way,
-    pub(crate) lost: CancellationToken,
-    /// The place of its run in the thread's list.
-    pub(crate) run: usize,
-    username: String,
-    key: IntegrityKey,
-    check_at: Mono,
-    pub(crate) received_at: Mono,
-    /// What the handshake takes, until the node has answered.
-    terms: Option<Terms>,
-}
-
-impl Node {
-    /// Opens a socket.
-    pub(crate) fn new(now: Mono, link: &NodeLink, run: usize) -> io::Result<Self> {
-        let socket = Arc::new(Udp::node(link.to.at)?);
-        let terms = Terms {
-            certificate: link.certificate.clone(),
-            active: true,
-            fingerprints: link.to.answer.fingerprints.clone(),
-        };
-        Ok(Self {
-            way: Way::Udp { socket: socket.clone(), to: link.to.at, from: None },
-            socket,
-            lost: link.lost.clone(),
-            run,
-            username: format!("{}:{}", link.to.answer.ufrag, link.to.ufrag),
-            key: IntegrityKey::new(&link.to.answer.password),
-            check_at: now,
-            received_at: now,
-            terms: Some(terms),
-        })
-    }
-
-    /// Sends a check when one is due. False: the node is gone.
-    pub(crate) fn check(&mut self, now: Mono, room: &mut Vec<u8>) -> bool {
-        if now.saturating_sub(self.received_at) >= GONE_AFTER {
-            return false;
-        }
-        if now >= self.check_at {
-            self.check_at = now + if self.terms.is_some() { CHECK_FIRST } else { CHECK_EVERY };
-            let transaction = kit::random::bytes();
-            Writer::binding(Class::Request, &transaction, room)
-                .attribute(kind::USERNAME, self.username.as_bytes())
-                .attribute(kind::PRIORITY, &PRIORITY.to_be_bytes())
-                .attribute(kind::ICE_CONTROLLING, &[0; 8])
-                .attribute(kind::USE_CANDIDATE, &[])
-                .integrity(&self.key)
-                .fingerprint();
-            // A refused port is told by the next receive.
-            self.way.send(room, room.len());
-        }
-        true
-    }
-
-    /// The node answered a check: the handshake that can begin now.
-    pub(crate) fn answered(&mut self, now: Mono, datagram: &[u8]) -> Option<Terms> {
-        let message = Message::parse(datagram).ok().filter(Message::is_success)?;
-        message.verify(&self.key).ok()?;
-        self.received_at = now;
-        self.terms.take()
     }
 }

@@ -1,13 +1,15 @@
-//! A publisher's audio and video, as the edge inspects them.
+//! A publisher's audio and video, as the edge inspects, buffers and splices them.
 
 use super::any;
 use media::{
-    Inspector,
+    Budget, Buffer, Inspector, PerTrack, Timeline, TrackKind, Transport,
+    codec::h264::{self, DecoderConfig},
     format::{
         flv::{self, Packet, Tag},
         mpegts,
     },
     health::{Vantage, assess},
+    rtp,
 };
 use std::time::Duration;
 
@@ -26,14 +28,57 @@ pub(crate) fn inspect(mut data: &[u8]) {
     any((assess(&by_flv, Duration::MAX, Vantage::Ingest), assess(&by_rtp, now, Vantage::Node)));
 }
 
+/// Reads the input as FLV tags, and each tag's body also as an RTP payload. A tag of type 0 switches the source. Timestamps never decrease.
+pub(crate) fn splice(mut data: &[u8]) {
+    /// The splicer's work per frame grows until its limits are reached, which would look quadratic at the sizes that are compared.
+    const TAGS_MAX: usize = 256;
+    let budget = Budget::new(1 << 20);
+    let (mut by_flv, mut buffer) = (flv::Receiver::default(), Buffer::new(budget.share(usize::MAX)));
+    let (mut by_rtp, mut stream) =
+        (PerTrack::from_fn(rtp::Receiver::from_node), rtp::Stream::new(budget.share(usize::MAX)));
+    let (mut gop, mut gaps, mut muxer) = (rtp::CachedGop::default(), flv::GapFiller::default(), flv::Muxer::default());
+    let (mut cursor, mut newest, mut now) = (buffer.cursor(), PerTrack::default(), Duration::ZERO);
+    for (index, Tag { tag_type, timestamp, body }) in
+        (0..).zip(std::iter::from_fn(|| Tag::take(&mut data)).take(TAGS_MAX))
+    {
+        now += Duration::from_millis(body.len() as u64 % 64 * 10);
+        if tag_type == 0 {
+            by_flv.switch_source();
+            by_rtp = PerTrack::from_fn(rtp::Receiver::from_node);
+        }
+        let tag = Tag::new(tag_type, timestamp, body.to_vec());
+        any((gaps.fill(&tag), gop.push(tag.clone()), stream.offer_cached_gop(gop.frames().to_vec())));
+        if let (Some(track), [_, jitter, _, _, _, _, _, _, _, payload @ ..]) = (tag.track(), body) {
+            let (sequence, marker) = (index + u64::from(*jitter), jitter & 1 != 0);
+            let packet = rtp::Packet { sequence, timestamp, marker, keyframe: tag.is_keyframe(), payload };
+            by_rtp[track].push(now, 1, &packet, &mut stream, &mut rtp::Output::default());
+        }
+        by_flv.push(now, tag, &mut buffer);
+        while let Some(frame) = buffer.read(&mut cursor) {
+            assert!(Option::replace(&mut newest[frame.track], frame.dts) <= Some(frame.dts));
+            muxer.push(frame, &mut Vec::new());
+        }
+    }
+    any(TrackKind::ALL.map(|track| (stream.viewer_start(track), stream.node_start(track))));
+}
+
+/// Reads the input as an Annex B frame and as a decoder configuration. A configuration that is written reads back the same.
+pub(crate) fn h264(data: &[u8]) {
+    any((h264::is_idr(h264::annex_b_units(data)), h264::annex_b_to_sample(data)));
+    for config in [DecoderConfig::from_annex_b(data), DecoderConfig::parse(data)].into_iter().flatten() {
+        any((config.dimensions(), config.to_annex_b(data, true)));
+        assert!(config.to_record().is_none_or(|record| DecoderConfig::parse(&record).as_ref() == Some(&config)));
+    }
+}
+
 /// A rewritten segment consists of whole packets.
 pub(crate) fn segment(data: &[u8]) {
-    let (frames, mut timeline) = (mpegts::frames(data), mpegts::Timeline::default());
+    let (frames, mut timeline) = (mpegts::frames(data), Timeline::new(Transport::MpegTs));
     let mut writer = mpegts::Writer::new(&frames.iter().map(|frame| frame.codec).collect());
-    timeline.splice(&frames);
+    timeline.append(frames.iter().map(mpegts::Pes::timing));
     for frame in &frames {
         any((frame.is_entry_point(), frame.aac_format()));
-        writer.write(frame, timeline.place(frame.codec, frame.dts));
+        writer.write(frame, frame.place(&mut timeline));
     }
     any(mpegts::duration_ms(&frames));
     assert!(writer.take().len().is_multiple_of(mpegts::PACKET_LEN));

@@ -1,9 +1,10 @@
 //! The FLV tag and file header (FLV specification 10.1, E.2 to E.4).
 
 use super::Packet;
-use crate::{MediaTime, TrackKind};
+use crate::{MediaTime, Timeline, TrackKind};
 use bytes::Bytes;
 use proto::wire::rtmp::{media::Frame as FrameType, message::kind};
+use std::time::Duration;
 
 const HEADER_LEN: u32 = 11;
 
@@ -72,6 +73,15 @@ impl Tag {
 
     pub fn is_keyframe(&self) -> bool {
         FrameType::of(self.tag_type, &self.body) == FrameType::Keyframe
+    }
+
+    /// Maps the timestamp of a tag that arrived at `now`. Headers, which encoders often leave at zero, get the current position.
+    pub fn rebase(self, now: Duration, timeline: &mut Timeline) -> Self {
+        let time = match self.track() {
+            Some(track) if !self.is_header() => timeline.map(now, track, MediaTime::from_millis(self.timestamp.into())),
+            track => track.and_then(|track| timeline.position(track)).or(timeline.newest()).unwrap_or_default(),
+        };
+        Self { timestamp: time.wrapping_ticks(1_000), ..self }
     }
 
     /// Appends the tag and its trailing size field. The body must be shorter than 16 MiB, as every RTMP message is.

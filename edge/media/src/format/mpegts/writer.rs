@@ -1,6 +1,6 @@
 //! Writes frames with new timestamps as a transport stream that announces only the given tracks.
 
-use super::{Codec, Frame, PACKET_LEN, Packet, SYNC_BYTE, TIMESTAMP_RANGE, payload_offset};
+use super::{Codec, PACKET_LEN, Packet, Pes, SYNC_BYTE, TIMESTAMP_RANGE, payload_offset};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,7 +57,7 @@ impl Writer {
     }
 
     /// Appends a frame of an announced track, to be decoded at `dts`.
-    pub fn write(&mut self, frame: &Frame, dts: i64) {
+    pub fn write(&mut self, frame: &Pes, dts: i64) {
         let Some((pid, counter)) = self.tracks.get_mut(&frame.codec) else { return };
         let [high, low] = pid.to_be_bytes();
         for (index, mut packet) in frame.packets.iter().copied().enumerate() {

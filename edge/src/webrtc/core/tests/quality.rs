@@ -1,6 +1,7 @@
 //! What reports say of a connection, honest ones and others.
 
 use super::*;
+use ::media::{TrackKind, rtp::Packet};
 use proto::{traffic::Quality, wire::rtcp::Loss};
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ fn ms(millis: u64) -> Mono {
 }
 
 fn packet(time: u32, marker: bool, key: bool) -> Packet<'static> {
-    Packet { number: 0, time, marker, key, payload: &[] }
+    Packet { sequence: 0, timestamp: time, marker, keyframe: key, payload: &[] }
 }
 
 /// A report that answers [`NTP`] after it was held for so long.
@@ -25,10 +26,10 @@ fn loss(highest: u32, fraction: u8, jitter: u32, held: Duration) -> Loss {
 fn an_honest_report_gives_all_numbers() {
     let mut meter = Meter::default();
     meter.reported(ms(1_000), NTP);
-    let quality = meter.take(ms(1_540), ms(0), Medium::Video, &loss(100, 5, 900, ms(500)));
+    let quality = meter.take(ms(1_540), ms(0), TrackKind::Video, &loss(100, 5, 900, ms(500)));
     let numbers = [Some(20), Some(10), Some(40), None, None];
     assert_eq!(quality.numbers(), numbers, "5 of 256, 900 of 90,000 a second, 540 - 500");
-    let sound = meter.take(ms(1_540), ms(0), Medium::Audio, &loss(101, 0, 480, ms(500)));
+    let sound = meter.take(ms(1_540), ms(0), TrackKind::Audio, &loss(101, 0, 480, ms(500)));
     assert_eq!((sound.loss_permille, sound.jitter_ms), (Some(0), Some(10)));
 }
 
@@ -36,7 +37,7 @@ fn an_honest_report_gives_all_numbers() {
 fn a_report_may_answer_one_before_the_last_and_one_that_was_repeated() {
     let mut meter = Meter::default();
     let round_trip = |meter: &mut Meter, now, held| {
-        meter.take(ms(now), ms(0), Medium::Video, &loss(1, 0, 0, ms(held))).round_trip_ms
+        meter.take(ms(now), ms(0), TrackKind::Video, &loss(1, 0, 0, ms(held))).round_trip_ms
     };
     assert_eq!(round_trip(&mut meter, 900, 0), None, "nothing was sent that it could answer");
     meter.reported(ms(1_000), NTP);
@@ -56,7 +57,7 @@ fn a_report_may_answer_one_before_the_last_and_one_that_was_repeated() {
 fn the_first_picture_is_there_when_its_last_packet_was_reported() {
     let mut meter = Meter::default();
     let take = |meter: &mut Meter, now, asked, highest| {
-        meter.take(ms(now), ms(asked), Medium::Video, &loss(highest, 0, 0, ms(0))).first_picture_ms
+        meter.take(ms(now), ms(asked), TrackKind::Video, &loss(highest, 0, 0, ms(0))).first_picture_ms
     };
     meter.sent(ms(900), 1, &packet(10, false, false));
     meter.reported(ms(1_000), NTP);
@@ -78,7 +79,7 @@ fn the_first_picture_is_there_when_its_last_packet_was_reported() {
 fn what_no_network_does_is_not_taken() {
     let mut meter = Meter::default();
     meter.reported(ms(1_000), NTP);
-    let take = |meter: &mut Meter, now, loss: &Loss| meter.take(ms(now), ms(0), Medium::Video, loss).numbers();
+    let take = |meter: &mut Meter, now, loss: &Loss| meter.take(ms(now), ms(0), TrackKind::Video, loss).numbers();
     assert_eq!(take(&mut meter, 1_001, &loss(9, 0, u32::MAX, ms(60_000))), [Some(0), None, None, None, None]);
     assert_eq!(take(&mut meter, 1_001, &loss(9, 255, 0, ms(0)))[0], None, "no packet, and most of them lost");
     assert_eq!(take(&mut meter, 1_001, &loss(8, 255, 0, ms(0)))[0], None, "fewer packets than before");
@@ -98,10 +99,10 @@ proptest! {
             now += later;
             meter.reported(ms(now), u64::from(middle % 4) << 16);
             meter.sent(ms(now), index, &packet(middle % 3, marker, key));
-            let medium = if sound { Medium::Audio } else { Medium::Video };
+            let track = if sound { TrackKind::Audio } else { TrackKind::Video };
             let report = Loss { ssrc, fraction, lost: highest, highest, jitter, last_report: (middle % 4, held) };
             let Quality { loss_permille, jitter_ms, round_trip_ms, first_picture_ms, .. } =
-                meter.take(ms(now + later / 2), ms(now), medium, &report);
+                meter.take(ms(now + later / 2), ms(now), track, &report);
             prop_assert!(loss_permille.is_none_or(|loss| loss <= 1_000));
             prop_assert!(jitter_ms.is_none_or(|time| time <= 10_000) && round_trip_ms.is_none_or(|time| time <= 10_000));
             prop_assert!(first_picture_ms.is_none_or(|time| u64::from(time) <= now + 5_000));

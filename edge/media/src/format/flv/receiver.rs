@@ -1,0 +1,77 @@
+//! Writes successive RTMP connections into one buffer: timeline, demuxer, splicer.
+
+use super::{Demuxer, Tag};
+use crate::{
+    Buffer, Frame, MediaTime, PerTrack, Sample, Timeline, Transport,
+    splice::{Mapping, Playout, ROUNDING, Splicer},
+};
+use std::time::Duration;
+
+/// Frames that were not written.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub struct Dropped {
+    /// The previous connection had delivered them.
+    pub duplicate: u64,
+    pub before_keyframe: u64,
+}
+
+#[derive(Debug, Default)]
+pub struct Receiver {
+    /// Removes discontinuities within one connection, which outlives a reconnect of the encoder.
+    timeline: Timeline,
+    demuxer: Demuxer,
+    splicer: Option<Splicer<Sample>>,
+    mapping: Mapping,
+    /// Up to these timestamps, the connection repeats the previous one.
+    repeated: PerTrack<Option<MediaTime>>,
+    written_at: Option<Duration>,
+    dropped: Dropped,
+}
+
+impl Receiver {
+    /// The following tags come from a new connection.
+    pub fn switch_source(&mut self) {
+        self.timeline = Timeline::new(Transport::Rtmp);
+        self.demuxer.reset_clock();
+        self.splicer = self.written_at.map(|_| Splicer::new(Playout::Buffered, true));
+    }
+
+    pub fn push(&mut self, now: Duration, tag: Tag, buffer: &mut Buffer) {
+        let Some(frame) = self.demuxer.push(tag.rebase(now, &mut self.timeline)) else { return };
+        match &mut self.splicer {
+            Some(splicer) => splicer.push(now, frame),
+            None => self.write(now, frame, buffer),
+        }
+        self.poll(now, buffer);
+    }
+
+    /// Whether frames are held back, so that [`Self::poll`] must be called every few tens of milliseconds.
+    pub fn is_splicing(&self) -> bool {
+        self.splicer.as_ref().is_some_and(|splicer| splicer.held().len() > 0)
+    }
+
+    pub fn poll(&mut self, now: Duration, buffer: &mut Buffer) {
+        let Some(splicer) = &mut self.splicer else { return };
+        let live = buffer.end().zip(self.written_at).map(|(end, at)| end + now.saturating_sub(at).into());
+        let splice = splicer.poll(now, buffer, live);
+        self.dropped.before_keyframe += splicer.take_discarded().len() as u64;
+        let Some(splice) = splice else { return };
+        (self.splicer, self.mapping) = (None, splice.mapping);
+        self.repeated = PerTrack::from_fn(|track| buffer.newest(track));
+        splice.frames.into_iter().for_each(|frame| self.write(now, frame, buffer));
+    }
+
+    pub fn take_dropped(&mut self) -> Dropped {
+        std::mem::take(&mut self.dropped)
+    }
+
+    fn write(&mut self, now: Duration, frame: Frame, buffer: &mut Buffer) {
+        let dts = self.mapping.apply(frame.dts);
+        if self.repeated[frame.track].is_some_and(|last| dts <= last + ROUNDING) {
+            self.dropped.duplicate += 1;
+        } else {
+            self.written_at = Some(now);
+            buffer.push(frame.at(dts));
+        }
+    }
+}

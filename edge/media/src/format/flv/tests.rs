@@ -1,0 +1,178 @@
+//! Tags of successive connections, through the buffer, to a reader.
+
+use super::*;
+use crate::{Budget, Buffer, Cursor, time::ms};
+use std::{ops::Range, time::Duration};
+
+type Body = (u8, &'static [u8]);
+
+const METADATA: Body = (kind::DATA, &[2]);
+const AAC_HEADER: Body = (kind::AUDIO, &[0xAF, 0, 0x11, 0x90]);
+const AVC_HEADER: Body = (kind::VIDEO, &[0x17, 0, 0, 0, 0, 1]);
+const AAC: Body = (kind::AUDIO, &[0xAF, 1, 7]);
+const KEY: Body = (kind::VIDEO, &[0x17, 1, 0, 0, 0]);
+const DELTA: Body = (kind::VIDEO, &[0x27, 1, 0, 0, 0]);
+
+fn tags(tags: &[(u32, Body)]) -> Vec<Tag> {
+    tags.iter().map(|&(at, (tag_type, body))| Tag::new(tag_type, at, body)).collect()
+}
+
+/// Distinct video frames with a keyframe every second, and silence.
+fn media(millis: Range<i64>, origin: i64) -> impl Iterator<Item = Tag> {
+    millis.step_by(40).flat_map(move |at| {
+        let dts = ms(at - origin);
+        [Tag::avc_frame(dts, dts, at % 1_000 == 0, &at.to_be_bytes()), Tag::aac_frame(dts + ms(20), &[7])]
+    })
+}
+
+struct Pull {
+    now: Duration,
+    receiver: Receiver,
+    buffer: Buffer,
+}
+
+impl Pull {
+    fn new() -> Self {
+        Self {
+            now: Duration::ZERO,
+            receiver: Receiver::default(),
+            buffer: Buffer::new(Budget::new(1 << 30).share(1 << 30)),
+        }
+    }
+
+    /// A burst, and then 100 ms of silence.
+    fn push(&mut self, tags: impl IntoIterator<Item = Tag>) {
+        tags.into_iter().for_each(|tag| self.receiver.push(self.now, tag, &mut self.buffer));
+        self.now += Duration::from_millis(100);
+        self.receiver.poll(self.now, &mut self.buffer);
+    }
+
+    fn reader(&self) -> (Cursor, Muxer) {
+        (self.buffer.cursor(), Muxer::default())
+    }
+
+    fn read(&self, (cursor, muxer): &mut (Cursor, Muxer)) -> Vec<Tag> {
+        let mut tags = Vec::new();
+        while let Some(frame) = self.buffer.read(cursor) {
+            muxer.push(frame, &mut tags);
+        }
+        tags
+    }
+}
+
+#[test]
+fn reader_starts_with_headers_and_the_newest_keyframe() {
+    let (mut pull, headers) = (Pull::new(), tags(&[(0, METADATA), (0, AAC_HEADER), (0, AVC_HEADER)]));
+    let mut waiting = pull.reader();
+    pull.push(headers.clone());
+    assert_eq!(pull.read(&mut waiting), []);
+    pull.push(media(1_000..3_000, 0));
+    assert_eq!(pull.read(&mut waiting), [headers.clone(), media(1_000..3_000, 1_000).collect()].concat());
+    assert_eq!(pull.read(&mut pull.reader()), [headers, media(2_000..3_000, 2_000).collect()].concat());
+}
+
+/// MPEG-TS carries audio in batches of some hundred milliseconds.
+#[test]
+fn late_audio_is_dropped_only_before_the_start() {
+    let (mut pull, sent) = (Pull::new(), tags(&[(0, KEY), (900, DELTA), (1_000, KEY), (800, AAC), (1_100, AAC)]));
+    let mut early = pull.reader();
+    pull.push(sent.clone());
+    assert_eq!((pull.read(&mut early), pull.read(&mut pull.reader())), (sent, tags(&[(0, KEY), (100, AAC)])));
+}
+
+#[test]
+fn timestamps_continue_past_31_and_32_bits() {
+    let (mut demuxer, mut muxer, mut written) = (Demuxer::default(), Muxer::default(), Vec::new());
+    let sent: Vec<_> = (0..40).map(|step| Tag::avc_frame(ms(step << 27), ms((step << 27) - 40), true, &[9])).collect();
+    for (step, tag) in (0..).zip(&sent) {
+        let frame = demuxer.push(tag.clone()).unwrap();
+        assert_eq!((frame.dts, frame.pts - frame.dts, frame.data()), (ms(step << 27), ms(-40), &[9][..]));
+        muxer.push(&frame, &mut written);
+    }
+    assert_eq!(written, sent);
+}
+
+#[test]
+fn audio_plays_when_video_has_no_keyframes() {
+    let mut pull = Pull::new();
+    pull.push(tags(&[(0, AVC_HEADER), (0, DELTA), (0, AAC)]));
+    assert_eq!(pull.read(&mut pull.reader()), tags(&[(0, AVC_HEADER), (0, AAC)]));
+}
+
+#[test]
+fn absent_track_is_not_announced_and_resumes_with_its_header() {
+    let mut pull = Pull::new();
+    pull.push(tags(&[(0, AVC_HEADER), (0, KEY)]));
+    pull.push((0..=110).flat_map(|step| tags(&[(step * 100, AAC)])));
+    let mut reader = pull.reader();
+    pull.read(&mut reader).iter().for_each(|tag| assert_eq!(tag.body, AAC.1));
+    pull.push(tags(&[(11_040, KEY)]));
+    assert_eq!(pull.read(&mut reader), tags(&[(40, AVC_HEADER), (40, KEY)]));
+}
+
+#[test]
+fn video_that_joins_mid_gop_starts_with_its_sequence_header() {
+    let mut pull = Pull::new();
+    let mut reader = pull.reader();
+    pull.push(tags(&[(0, AAC), (10, DELTA), (50, AVC_HEADER), (50, KEY), (90, DELTA)]));
+    assert_eq!(pull.read(&mut reader), tags(&[(0, AAC), (50, AVC_HEADER), (50, KEY), (90, DELTA)]));
+}
+
+#[test]
+fn only_changed_headers_are_sent_and_mp3_has_none() {
+    let (mono, mp3): (Body, Body) = ((kind::AUDIO, &[0xAF, 0, 0x12, 0x08]), (kind::AUDIO, &[0x2F, 0xFF]));
+    let mut pull = Pull::new();
+    let mut reader = pull.reader();
+    pull.push(tags(&[(0, AAC_HEADER), (0, AAC), (0, AAC_HEADER), (20, AAC), (0, mono), (40, AAC), (60, mp3)]));
+    assert_eq!(pull.read(&mut reader), tags(&[(0, AAC_HEADER), (0, AAC), (20, AAC), (20, mono), (40, AAC), (60, mp3)]));
+    assert_eq!(pull.read(&mut pull.reader()), tags(&[(0, mp3)]));
+}
+
+#[test]
+fn failover_neither_repeats_nor_loses_a_frame() {
+    // The replay may start before the buffer does, and may stall.
+    for (joined, replayed) in [(0, 1_000), (2_000, 0)] {
+        let mut pull = Pull::new();
+        let mut reader = pull.reader();
+        pull.push(media(joined..2_800, 0));
+        pull.receiver.switch_source();
+        pull.push(media(replayed..2_200, replayed));
+        pull.push(media(2_200..4_000, replayed));
+        assert_eq!(pull.read(&mut reader), media(joined..4_000, joined).collect::<Vec<_>>());
+        assert_eq!(pull.receiver.take_dropped().duplicate.cast_signed(), (2_800 - replayed) / 20);
+    }
+}
+
+#[test]
+fn unrelated_source_follows_at_a_keyframe_without_a_gap() {
+    let mut pull = Pull::new();
+    let mut reader = pull.reader();
+    pull.push(media(0..1_000, 0));
+    pull.receiver.switch_source();
+    pull.now += Duration::from_secs(5);
+    pull.push(media(8_040..10_000, 8_000));
+    assert_eq!(pull.read(&mut reader), media(0..1_000, 0).chain(media(9_000..10_000, 8_000)).collect::<Vec<_>>());
+    assert_eq!(pull.receiver.take_dropped(), Dropped { duplicate: 0, before_keyframe: 48 });
+}
+
+#[test]
+fn audio_only_source_can_follow_one_with_video() {
+    let mut pull = Pull::new();
+    pull.push(media(0..1_000, 0));
+    pull.receiver.switch_source();
+    for (sent, end) in [(0..1_000, 980), (1_000..1_020, 2_000)] {
+        pull.push(sent.step_by(20).map(|at| Tag::aac_frame(ms(at), &[8])));
+        assert_eq!(pull.buffer.end(), Some(ms(end)));
+    }
+}
+
+#[test]
+fn history_replays_what_the_last_node_may_not_have_forwarded() {
+    let mut history = History::new(Budget::new(1 << 30).share(1 << 30));
+    history.push(tags(&[(0, AVC_HEADER)]).remove(0));
+    assert_eq!(history.replay(ms(0)), tags(&[(0, AVC_HEADER)]));
+    media(0..3_040, 0).for_each(|tag| history.push(tag));
+    let from = |start: u32| [tags(&[(start, AVC_HEADER)]), media(start.into()..3_040, 0).collect()].concat();
+    assert_eq!([3_000, 2_900, 0].map(|alive_at| history.replay(ms(alive_at))), [2_000, 1_000, 0].map(from));
+    assert_eq!(history.newest_gop(), from(3_000));
+}

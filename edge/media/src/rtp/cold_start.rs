@@ -1,0 +1,67 @@
+//! The beginning of the current GOP, for a WebRTC pull that joined in its middle. SRS caches a GOP for RTMP players only.
+
+use super::{
+    Packets,
+    stream::{START_AGE_MAX, START_BYTES_MAX},
+};
+use crate::{
+    Frame, Payload as _, TrackKind,
+    codec::{
+        Codec,
+        h264::{DecoderConfig, Nal, is_idr},
+    },
+    format::flv::{Demuxer, Tag},
+};
+
+/// Why WebRTC viewers cannot start with the cached GOP, and wait for the next keyframe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unusable {
+    NotH264,
+    /// The cache is empty, or the stream has open GOPs or intra refresh.
+    NoIdrFrame,
+    /// The node removes them for WebRTC.
+    BFrames,
+    TooLong,
+}
+
+/// Packetizes the video of an RTMP pull.
+#[derive(Debug, Default)]
+pub struct CachedGop {
+    demuxer: Demuxer,
+    frames: Vec<Frame<Packets>>,
+    size: usize,
+}
+
+impl CachedGop {
+    /// Returns whether the tag added a frame.
+    pub fn push(&mut self, tag: Tag) -> Result<bool, Unusable> {
+        let Some(frame) = self.demuxer.push(tag).filter(|frame| frame.track == TrackKind::Video) else {
+            return Ok(false);
+        };
+        let format = frame.format().filter(|format| format.codec == Codec::H264);
+        let config = format.and_then(|format| DecoderConfig::parse(&format.config)).ok_or(Unusable::NotH264)?;
+        if config.units(frame.data(), false).any(|unit| Nal::parse(unit) == Some(Nal::BSlice)) {
+            return Err(Unusable::BFrames);
+        }
+        let keyframe = is_idr(config.units(frame.data(), false)) == Some(true);
+        if keyframe {
+            (self.frames, self.size) = Default::default();
+        }
+        let start = self.frames.first().map(|first| first.dts).or(keyframe.then_some(frame.dts));
+        let age = frame.dts - start.ok_or(Unusable::NoIdrFrame)?;
+        let payload = Packets::from_h264(config.units(frame.data(), keyframe));
+        self.size += payload.size();
+        // Allocations are up to twice as large as their content.
+        if age > START_AGE_MAX || self.size > 2 * START_BYTES_MAX {
+            return Err(Unusable::TooLong);
+        }
+        // SRS uses the decode timestamp for RTP.
+        self.frames.push(Frame { track: frame.track, dts: frame.dts, pts: frame.dts, keyframe, payload });
+        Ok(true)
+    }
+
+    /// The frames since the newest IDR frame, for [`Stream::offer_cached_gop`](super::Stream::offer_cached_gop).
+    pub fn frames(&self) -> &[Frame<Packets>] {
+        &self.frames
+    }
+}

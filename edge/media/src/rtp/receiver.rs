@@ -1,0 +1,261 @@
+//! Writes one track of one connection into a stream: timeline, frame assembly, splicer, renumbering.
+
+use super::{Packet, Packets, Pushed, Stream, packets::Assembly};
+use crate::{
+    Frame, MediaTime, Timeline, TrackKind, Transport,
+    format::rtp::h264_slice_data,
+    splice::{Mapping, Playout, Splice, Splicer},
+    time::ms,
+    timeline::STEP_MIN,
+};
+use std::time::Duration;
+
+/// A stream's first sequence number, above any at which a viewer starts.
+const FIRST_SEQUENCE: u64 = 1 << 16;
+/// How far SRS can move its sequence numbers back when its publisher changes.
+const NODE_REWIND_MAX: u64 = 128;
+/// SRS's audio bridge starts a publish with wrong timestamps, and corrects them within a few packets if they are off by a second.
+const BRIDGE_STARTUP_PACKETS: u64 = 10;
+const BRIDGE_CORRECTION: MediaTime = ms(900);
+/// How far the timestamp of a retransmission can be from that of the newest packet. One from before a jump must not bring that jump back.
+const REORDER_MAX: MediaTime = ms(15_000);
+const B_FRAME_DELAY_MAX: MediaTime = ms(1_000);
+/// A longer silence is a pause of the source, not jitter.
+const PAUSE: Duration = Duration::from_millis(300);
+
+/// What a [`Receiver`] did.
+#[derive(Debug, Default)]
+pub struct Output {
+    /// The frames that it pushed to the stream, and the results.
+    pub frames: Vec<(Frame<Packets>, Pushed)>,
+    /// The number of packets that it dropped because of a change of source.
+    pub discarded: u64,
+}
+
+#[derive(Debug)]
+enum State {
+    Splicing(Box<Splicer<Packets>>),
+    Spliced(Link),
+}
+
+/// How the source's packets become the stream's.
+#[derive(Debug)]
+struct Link {
+    generation: u64,
+    mapping: Mapping,
+    sequence_offset: i64,
+    /// The source's packets before this one are not part of the stream.
+    first: u64,
+}
+
+impl Link {
+    /// Takes the track over from any other receiver. The source's packet `first` follows the stream's last.
+    fn append(stream: &mut Stream, track: TrackKind, first: u64, mapping: Mapping) -> Self {
+        stream.generations[track] += 1;
+        let sequence_offset = next_sequence(stream, track).wrapping_sub(first).cast_signed();
+        Self { generation: stream.generations[track], mapping, sequence_offset, first }
+    }
+
+    fn sequence(&self, source: u64) -> Option<u64> {
+        source.checked_add_signed(self.sequence_offset).filter(|_| source >= self.first)
+    }
+}
+
+/// The source's packets since it last started or restarted.
+#[derive(Debug, Clone, Copy)]
+struct Run {
+    ssrc: u32,
+    first: u64,
+    highest: u64,
+    /// When the highest arrived, and whether it completed a frame.
+    arrival: Duration,
+    ends_frame: bool,
+}
+
+#[derive(Debug)]
+pub struct Receiver {
+    track: TrackKind,
+    from_node: bool,
+    run: Option<Run>,
+    timeline: Timeline,
+    assembly: Option<Assembly>,
+    state: State,
+}
+
+impl Receiver {
+    /// For a pull. Several can serve one stream, and the last that starts to deliver replaces the others.
+    pub fn from_node(track: TrackKind) -> Self {
+        let state = State::Splicing(Box::new(Splicer::new(Playout::RealTime, true)));
+        Self { track, from_node: true, run: None, timeline: Timeline::new(Transport::Rtp), assembly: None, state }
+    }
+
+    /// For the only source of a stream. A new SSRC, such as another simulcast layer, continues at once.
+    pub fn from_publisher(track: TrackKind) -> Self {
+        Self { from_node: false, ..Self::from_node(track) }
+    }
+
+    pub fn push(&mut self, now: Duration, ssrc: u32, packet: &Packet<'_>, stream: &mut Stream, out: &mut Output) {
+        if self.is_replaced(stream) {
+            out.discarded += 1;
+            return;
+        }
+        if self.run.is_some_and(|run| run.ssrc != ssrc) {
+            self.restart(now, stream, out);
+        }
+        if self.run.is_none() && !self.from_node {
+            self.state = State::Spliced(Link::append(stream, self.track, packet.sequence, Mapping::default()));
+        }
+        let time = self.map_timestamp(now, packet);
+        if self.run.is_none_or(|run| packet.sequence > run.highest) {
+            let first = self.run.map_or(packet.sequence, |run| run.first);
+            self.run =
+                Some(Run { ssrc, first, highest: packet.sequence, arrival: now, ends_frame: self.ends_frame(packet) });
+        }
+        self.flush_if(now, stream, out, |assembly| !assembly.continues_with(packet.sequence, time));
+        self.assembly.get_or_insert_with(|| Assembly::new(now, self.track, packet.sequence, time)).push(now, packet);
+        self.flush_if(now, stream, out, Assembly::is_complete);
+    }
+
+    /// Handles timeouts. Call it every few tens of milliseconds, and after [`Stream::offer_cached_gop`].
+    pub fn poll(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
+        self.flush_if(now, stream, out, |assembly| assembly.is_overdue(now));
+        self.splice(now, stream, out);
+    }
+
+    /// Whether a packet with a used sequence number starts a new publish, and is not a duplicate.
+    ///
+    /// When an encoder reconnects, SRS repeats its last sequence number, or goes back by up to 128. That packet holds the new parameter sets.
+    pub fn is_restart(&self, now: Duration, packet: &Packet<'_>, stream: &Stream) -> bool {
+        let Some(run) = self.run.filter(|_| self.from_node && !self.is_replaced(stream)) else { return false };
+        let known = match &self.state {
+            State::Splicing(splicer) => splicer.held().find_map(|frame| frame.payload.payload(packet.sequence)),
+            State::Spliced(link) => {
+                link.sequence(packet.sequence).and_then(|sequence| Some(stream.packet(self.track, sequence)?.payload))
+            }
+        };
+        let can_start = packet.keyframe || self.track == TrackKind::Audio;
+        run.highest.saturating_sub(packet.sequence) <= NODE_REWIND_MAX
+            && (known.is_some_and(|known| known != packet.payload)
+                || (can_start && now.saturating_sub(run.arrival) >= PAUSE))
+    }
+
+    /// The sequence numbers and timestamps of the following packets are unrelated to the earlier ones.
+    pub fn restart(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
+        self.flush_if(now, stream, out, |_| true);
+        (self.run, self.state) = (None, State::Splicing(Box::new(Splicer::new(Playout::RealTime, false))));
+    }
+
+    /// Applies a sender report of the source.
+    pub fn report(&self, ntp: u64, timestamp: u32, stream: &mut Stream) {
+        if let State::Spliced(link) = &self.state
+            && !self.is_replaced(stream)
+        {
+            let time = self.timeline.peek(self.track, MediaTime::from_ticks(timestamp.into(), self.track.clock_rate()));
+            stream.clocks[self.track].report(ntp, link.mapping.apply(time));
+        }
+    }
+
+    fn is_replaced(&self, stream: &Stream) -> bool {
+        matches!(&self.state, State::Spliced(link) if link.generation != stream.generations[self.track])
+    }
+
+    fn ends_frame(&self, packet: &Packet<'_>) -> bool {
+        match self.track {
+            TrackKind::Audio => !packet.payload.is_empty(),
+            // Some packetizers set the marker on parameter sets too.
+            TrackKind::Video => packet.marker && h264_slice_data(packet.payload).next().is_some(),
+        }
+    }
+
+    fn map_timestamp(&mut self, now: Duration, packet: &Packet<'_>) -> MediaTime {
+        let (track, timeline) = (self.track, &mut self.timeline);
+        let timestamp = MediaTime::from_ticks(packet.timestamp.into(), track.clock_rate());
+        let (Some(run), Some(position)) = (self.run, timeline.position(track)) else {
+            return timeline.resume(now, track, timestamp);
+        };
+        // The timestamp of padding means nothing, and must not look like a jump.
+        if packet.payload.is_empty() {
+            return position;
+        }
+        let (time, elapsed) = (timeline.peek(track, timestamp), now.saturating_sub(run.arrival));
+        if packet.sequence <= run.highest {
+            return if (time - position).abs() <= REORDER_MAX {
+                time.min(position + B_FRAME_DELAY_MAX)
+            } else {
+                position
+            };
+        }
+        // SRS turns a jump or pause of more than 3 s into a step of zero, and receivers discard a frame whose timestamp they have seen.
+        if self.from_node && run.ends_frame && packet.sequence == run.highest + 1 && time == position {
+            return timeline.advance(now, track, timestamp, if elapsed >= PAUSE { elapsed.into() } else { STEP_MIN });
+        }
+        let bridge_starts = track == TrackKind::Audio && run.highest - run.first < BRIDGE_STARTUP_PACKETS;
+        if bridge_starts && time - position > BRIDGE_CORRECTION + elapsed.into() {
+            return timeline.resume(now, track, timestamp);
+        }
+        timeline.map(now, track, timestamp)
+    }
+
+    fn flush_if(&mut self, now: Duration, stream: &mut Stream, out: &mut Output, due: impl FnOnce(&Assembly) -> bool) {
+        let Some(frame) = self.assembly.take_if(|assembly| due(assembly)).map(Assembly::finish) else { return };
+        match &mut self.state {
+            State::Spliced(link) => write(link, frame, stream, out),
+            State::Splicing(splicer) => {
+                splicer.push(now, frame);
+                self.splice(now, stream, out);
+            }
+        }
+    }
+
+    fn splice(&mut self, now: Duration, stream: &mut Stream, out: &mut Output) {
+        let (State::Splicing(splicer), track) = (&mut self.state, self.track) else { return };
+        let live = stream.clocks[track].live(now);
+        let mut splice = splicer.poll(now, &stream.buffer, live);
+        let discarded = splicer.take_discarded();
+        if live.is_some() {
+            out.discarded += discarded.iter().map(|frame| frame.payload.count()).sum::<u64>();
+        } else if splice.is_none() && track == TrackKind::Video {
+            splice = start_with_cached_gop(splicer, stream, out);
+        }
+        let Some(Splice { mapping, common, frames }) = splice else { return };
+        let mut link = Link::append(stream, track, frames.first().map_or(0, |frame| frame.payload.first), mapping);
+        if let Some((known, new)) = common {
+            // Nodes packetize alike, so the new one also completes the frames that the old one delivered in part.
+            link.sequence_offset =
+                known.payload.content_start().wrapping_sub(new.payload.content_start()).cast_signed();
+        }
+        frames.into_iter().for_each(|frame| write(&link, frame, stream, out));
+        self.state = State::Spliced(link);
+    }
+}
+
+/// Writes the cached frames that precede the held ones, if the two overlap.
+fn start_with_cached_gop(
+    splicer: &mut Splicer<Packets>,
+    stream: &mut Stream,
+    out: &mut Output,
+) -> Option<Splice<Packets>> {
+    let mut splice = splicer.follow_cached(&stream.cached_gop)?;
+    let (common, _) = splice.common.take()?;
+    for mut frame in std::mem::take(&mut stream.cached_gop).into_iter().take_while(|frame| frame.dts < common.dts) {
+        frame.payload.first = next_sequence(stream, frame.track);
+        out.frames.push((frame.clone(), stream.push(frame)));
+    }
+    Some(splice)
+}
+
+fn next_sequence(stream: &Stream, track: TrackKind) -> u64 {
+    stream.sequences(track).end.max(FIRST_SEQUENCE)
+}
+
+fn write(link: &Link, mut frame: Frame<Packets>, stream: &mut Stream, out: &mut Output) {
+    if link.generation != stream.generations[frame.track] {
+        out.discarded += frame.payload.count();
+        return;
+    }
+    let Some(first) = link.sequence(frame.payload.first) else { return out.frames.push((frame, Pushed::Expired)) };
+    frame.payload.first = first;
+    let dts = link.mapping.apply(frame.dts);
+    let frame = frame.at(dts);
+    out.frames.push((frame.clone(), stream.push(frame)));
+}

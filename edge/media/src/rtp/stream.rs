@@ -1,0 +1,198 @@
+//! A buffer of RTP frames, indexed by sequence number.
+//!
+//! A sequence number belongs to the first packet that claims it, and is never reassigned. Senders derive SRTP indexes from these numbers and take
+//! every packet from here, so no index is used for two different packets.
+
+use super::{Clock, Packet, Packets};
+use crate::{Buffer, Frame, MediaTime, PerTrack, Share, TrackKind, time::ms};
+use std::{collections::VecDeque, ops::Range};
+
+/// Packets indexed per track: 4 s of 10 Mbit/s.
+const PACKETS_MAX: u64 = 4_096;
+/// A viewer starts at the newest keyframe unless more than this has followed, which would take too long to catch up with.
+pub(super) const START_BYTES_MAX: usize = 2 * 1024 * 1024;
+pub(super) const START_AGE_MAX: MediaTime = ms(2_000);
+/// A media node has forwarded what it was sent this long ago.
+const FORWARDING_DELAY_MAX: MediaTime = ms(500);
+
+/// What happened to a frame's packets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pushed {
+    Appended,
+    /// At least one filled a gap that senders may have passed.
+    Late,
+    Duplicate,
+    /// They are older than the buffer.
+    Expired,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Slot {
+    /// The frame's position in the buffer.
+    position: u64,
+    /// Converted once instead of for each viewer.
+    timestamp: u32,
+}
+
+#[derive(Debug, Default)]
+struct Index {
+    /// The sequence number of the first slot. A missing packet has an empty slot.
+    first: u64,
+    slots: VecDeque<Option<Slot>>,
+}
+
+impl Index {
+    #[inline]
+    fn end(&self) -> u64 {
+        self.first + self.slots.len() as u64
+    }
+
+    #[inline]
+    fn slot(&self, sequence: u64) -> Option<Slot> {
+        *self.slots.get(usize::try_from(sequence.checked_sub(self.first)?).ok()?)?
+    }
+
+    fn claim(&mut self, sequences: Range<u64>, slot: Slot) {
+        if self.end() == 0 || sequences.start > self.end() + PACKETS_MAX {
+            *self = Self { first: sequences.start, slots: VecDeque::new() };
+        }
+        self.slots.extend((self.end()..sequences.end).map(|_| None));
+        let skipped = usize::try_from(sequences.start - self.first).unwrap_or(usize::MAX);
+        for (place, _) in self.slots.iter_mut().skip(skipped).zip(sequences) {
+            place.get_or_insert(slot);
+        }
+    }
+
+    fn trim(&mut self, buffer: &Buffer<Packets>) {
+        while let Some(oldest) = self.slots.front()
+            && (self.slots.len() as u64 > PACKETS_MAX || oldest.is_none_or(|slot| buffer.get(slot.position).is_none()))
+        {
+            self.slots.pop_front();
+            self.first += 1;
+        }
+    }
+}
+
+#[derive(Debug)]
+pub struct Stream {
+    pub(super) buffer: Buffer<Packets>,
+    indexes: PerTrack<Index>,
+    pub(super) clocks: PerTrack<Clock>,
+    /// Counts the splices of each track. Only the receiver that made the latest one writes.
+    pub(super) generations: PerTrack<u64>,
+    pub(super) cached_gop: Vec<Frame<Packets>>,
+    /// Video bytes since the newest keyframe.
+    gop_bytes: usize,
+}
+
+impl Stream {
+    /// The size limit for the stream's [`Share`], enough for the packets that can be indexed.
+    pub const SIZE_MAX: usize = 10 * 1024 * 1024;
+
+    pub fn new(share: Share) -> Self {
+        let (indexes, clocks, generations, cached_gop) = Default::default();
+        Self { buffer: Buffer::new(share), indexes, clocks, generations, cached_gop, gop_bytes: 0 }
+    }
+
+    /// Adds a frame that has the stream's sequence numbers and timestamp.
+    pub fn push(&mut self, mut frame: Frame<Packets>) -> Pushed {
+        let (track, sequences) = (frame.track, frame.payload.sequences());
+        let index = &self.indexes[track];
+        if sequences.start < index.first {
+            return Pushed::Expired;
+        }
+        if sequences.clone().all(|sequence| index.slot(sequence).is_some()) {
+            return Pushed::Duplicate;
+        }
+        let late = sequences.start < index.end();
+        if late {
+            frame.keyframe = false;
+        } else if let Some(arrival) = frame.payload.arrival() {
+            self.clocks[track].arrive(arrival, frame.dts);
+        }
+        if track == TrackKind::Video {
+            let starts_gop = frame.keyframe && self.keyframes().next().is_none_or(|newest| newest.dts != frame.dts);
+            self.gop_bytes = frame.payload.bytes().saturating_add(if starts_gop { 0 } else { self.gop_bytes });
+            self.cached_gop.clear();
+        }
+        let timestamp = frame.pts.wrapping_ticks(track.clock_rate());
+        let position = self.buffer.push(frame);
+        self.indexes[track].claim(sequences, Slot { position, timestamp });
+        self.trim_indexes();
+        if late { Pushed::Late } else { Pushed::Appended }
+    }
+
+    /// See [`Buffer::evict`].
+    pub fn evict(&mut self) {
+        self.buffer.evict();
+        self.trim_indexes();
+    }
+
+    fn trim_indexes(&mut self) {
+        TrackKind::ALL.into_iter().for_each(|track| self.indexes[track].trim(&self.buffer));
+    }
+
+    /// Lets video start with these frames once a receiver overlaps them. They replace those offered before. False if video has already started.
+    pub fn offer_cached_gop(&mut self, frames: Vec<Frame<Packets>>) -> bool {
+        let wanted = self.buffer.newest(TrackKind::Video).is_none();
+        if wanted {
+            self.cached_gop = frames;
+        }
+        wanted
+    }
+
+    pub const fn buffer(&self) -> &Buffer<Packets> {
+        &self.buffer
+    }
+
+    pub fn clock(&self, track: TrackKind) -> &Clock {
+        &self.clocks[track]
+    }
+
+    /// The buffered sequence numbers, including those of missing packets.
+    #[inline]
+    pub fn sequences(&self, track: TrackKind) -> Range<u64> {
+        self.indexes[track].first..self.indexes[track].end()
+    }
+
+    #[inline]
+    pub fn packet(&self, track: TrackKind, sequence: u64) -> Option<Packet<'_>> {
+        let Slot { position, timestamp } = self.indexes[track].slot(sequence)?;
+        let Frame { keyframe, payload: packets, .. } = self.buffer.get(position)?;
+        let (marker, keyframe) = (packets.has_marker(sequence), *keyframe && sequence == packets.first);
+        Some(Packet { sequence, timestamp, marker, keyframe, payload: packets.payload(sequence)? })
+    }
+
+    /// The frame that contains a packet.
+    pub fn frame(&self, track: TrackKind, sequence: u64) -> Option<&Frame<Packets>> {
+        self.buffer.get(self.indexes[track].slot(sequence)?.position)
+    }
+
+    /// The keyframes that can be sent, newest first.
+    pub fn keyframes(&self) -> impl Iterator<Item = &Frame<Packets>> {
+        let frames = self.buffer.entry_points().rev().map(|(_, frame)| frame);
+        frames.take_while(|frame| frame.keyframe && frame.payload.first >= self.indexes.video.first)
+    }
+
+    /// Where a viewer starts: audio with the next packet, video at the newest keyframe. `None` if it has to wait.
+    pub fn viewer_start(&self, track: TrackKind) -> Option<u64> {
+        if track == TrackKind::Audio {
+            return self.sequences(track).next_back().map(|newest| newest + 1);
+        }
+        let keyframe = self.keyframes().next()?;
+        (self.buffer.age(keyframe) <= START_AGE_MAX && self.gop_bytes <= START_BYTES_MAX)
+            .then_some(keyframe.payload.first)
+    }
+
+    /// Where a media node starts: at a keyframe that a previous node has forwarded, so that viewers' edges find an overlap, with the audio since then.
+    pub fn node_start(&self, track: TrackKind) -> Option<u64> {
+        let forwarded = self.keyframes().find(|frame| self.buffer.age(frame) >= FORWARDING_DELAY_MAX);
+        let keyframe = forwarded.or_else(|| self.keyframes().last());
+        if track == TrackKind::Video {
+            return keyframe.map(|frame| frame.payload.first);
+        }
+        let age = keyframe.map_or(MediaTime::ZERO, |frame| self.buffer.age(frame));
+        let is_recent = |sequence: &u64| self.frame(track, *sequence).is_none_or(|frame| self.buffer.age(frame) <= age);
+        self.sequences(track).rev().take_while(is_recent).last()
+    }
+}

@@ -1,0 +1,71 @@
+//! Finds where two sequences of frames overlap, by their content.
+
+use crate::{Frame, MediaTime, Payload, time::ms};
+
+/// Media nodes round the timestamp of one frame differently.
+pub(crate) const ROUNDING: MediaTime = ms(5);
+/// How many of the newest frames of each sequence are compared.
+const FRAMES_MAX: usize = 1_024;
+/// How many alignments are verified. Only repeating content has more than one.
+const CANDIDATES_MAX: usize = 16;
+
+/// The same frame in the known and in the new sequence. It is the last frame of at least one of them.
+pub(super) struct Overlap<'a, P> {
+    pub(super) known: &'a Frame<P>,
+    pub(super) new: &'a Frame<P>,
+    /// The new sequence reaches the end of the known one.
+    pub(super) caught_up: bool,
+    /// No other alignment was possible. Still images and silence have many.
+    pub(super) unique: bool,
+    /// How many frames the sequences have in common.
+    pub(super) len: usize,
+}
+
+impl<P> Overlap<'_, P> {
+    /// What turns new timestamps into known ones.
+    pub(super) fn offset(&self) -> MediaTime {
+        self.known.dts - self.new.dts
+    }
+}
+
+type Fingerprinted<'a, P> = (u64, &'a Frame<P>);
+
+fn fingerprints<'a, P: Payload>(frames: impl DoubleEndedIterator<Item = &'a Frame<P>>) -> Vec<Fingerprinted<'a, P>> {
+    let newest = frames.rev().filter_map(|frame| Some((frame.payload.fingerprint()?, frame)));
+    let mut all: Vec<_> = newest.take(FRAMES_MAX).collect();
+    all.reverse();
+    all.sort_by_key(|(_, frame)| frame.dts);
+    all.dedup_by_key(|(fingerprint, frame)| (*fingerprint, frame.dts));
+    all
+}
+
+/// The alignment of one track's frames without a contradiction whose offset is nearest to `estimate`.
+pub(super) fn find<'a, P: Payload>(
+    known: impl DoubleEndedIterator<Item = &'a Frame<P>>,
+    new: impl DoubleEndedIterator<Item = &'a Frame<P>>,
+    estimate: MediaTime,
+) -> Option<Overlap<'a, P>> {
+    let (known, new) = (fingerprints(known), fingerprints(new));
+    let ((last_known, earlier_known), last_new) = (known.split_last()?, new.last()?);
+    let ahead = new.iter().map(|new| (last_known, new, true));
+    let behind = earlier_known.iter().map(|known| (known, last_new, false));
+    let mut candidates: Vec<_> = ahead.chain(behind).filter(|(known, new, _)| known.0 == new.0).collect();
+    candidates.sort_by_key(|((_, known), (_, new), _)| (known.dts - new.dts - estimate).abs());
+    let unique = candidates.len() == 1;
+    candidates.into_iter().take(CANDIDATES_MAX).find_map(|(&(_, known_frame), &(_, new_frame), caught_up)| {
+        let len = common_frames(&known, &new, known_frame.dts - new_frame.dts)?;
+        Some(Overlap { known: known_frame, new: new_frame, caught_up, unique, len })
+    })
+}
+
+/// `None` if the sequences have different frames at the same time. Either may have lost frames.
+fn common_frames<P>(known: &[Fingerprinted<'_, P>], new: &[Fingerprinted<'_, P>], offset: MediaTime) -> Option<usize> {
+    new.iter().try_fold(0, |count, (fingerprint, frame)| {
+        let start = known.partition_point(|(_, known)| known.dts < frame.dts + offset - ROUNDING);
+        let end = known.partition_point(|(_, known)| known.dts <= frame.dts + offset + ROUNDING);
+        match known.get(start..end)? {
+            [] => Some(count),
+            simultaneous => simultaneous.iter().any(|(known, _)| known == fingerprint).then_some(count + 1),
+        }
+    })
+}

@@ -1,0 +1,99 @@
+//! A connection to a client or a media node.
+
+use crate::{
+    sessions::Lease,
+    webrtc::{
+        core::{CONSENT, Mono, Path, Paths, Peer as Address},
+        dtls::Terms,
+        ids::FeedId,
+        intake::Intake,
+        node::Node,
+        outbox::Outbox,
+        sink::Sink,
+        socket::{Udp, Way},
+        srtp::{Open, Seal},
+    },
+};
+use proto::wire::stun::IntegrityKey;
+use std::sync::Arc;
+
+/// Which way media flows.
+#[expect(clippy::large_enum_variant, reason = "nearly all connections are viewers")]
+pub(super) enum Flow {
+    Out(Sink),
+    In(Box<Intake>),
+}
+
+pub(super) enum End {
+    Client(Box<Client>),
+    Node(Box<Node>),
+}
+
+pub(super) struct Client {
+    pub(super) lease: Lease,
+    pub(super) key: IntegrityKey,
+    pub(super) paths: Paths,
+    /// Its TCP connections, each with the number in its [`Address`].
+    pub(super) outboxes: Vec<(u64, Arc<Outbox>)>,
+    /// What the handshake takes, until it has begun.
+    pub(super) terms: Option<Terms>,
+    /// Tells it that the connection is over, once the handshake is forgotten.
+    pub(super) close_alert: Option<Box<[u8]>>,
+    /// It may have closed the connection: it has until then to send something authentic.
+    pub(super) doubted: Option<Mono>,
+}
+
+impl Client {
+    /// How datagrams get to one of its addresses.
+    pub(super) fn way(&self, sockets: &[Arc<Udp>], path: Path) -> Option<Way> {
+        match path.peer {
+            Address::Udp(to) => {
+                let socket = sockets.iter().find(|udp| udp.is_v4 == to.is_ipv4())?.clone();
+                Some(Way::Udp { socket, to, from: path.local })
+            }
+            Address::Tcp(number, _) => {
+                let outbox = self.outboxes.iter().find(|(known, _)| *known == number);
+                outbox.map(|(_, outbox)| Way::Tcp(outbox.clone()))
+            }
+        }
+    }
+}
+
+pub(super) struct Peer {
+    pub(super) end: End,
+    pub(super) flow: Flow,
+    pub(super) feed: FeedId,
+    /// Where its datagrams go; `None` until that is known.
+    pub(super) way: Option<Way>,
+    pub(super) keys: Option<Box<(Seal, Open)>>,
+    /// A publisher's upload, or an upload's publisher: one ends with the other.
+    pub(super) partner: Option<u64>,
+}
+
+impl Peer {
+    pub(super) fn received(&mut self, now: Mono, from: Path) {
+        match &mut self.end {
+            End::Client(client) => {
+                client.paths.received(now, from.peer);
+                client.doubted = None;
+            }
+            End::Node(node) => node.received_at = now,
+        }
+    }
+
+    /// Media may be sent there: something was received lately.
+    pub(super) fn consents(&self, now: Mono) -> bool {
+        match &self.end {
+            End::Client(client) => client.paths.silent_for(now) < CONSENT,
+            End::Node(_) => true,
+        }
+    }
+
+    /// The lease of a client's session.
+    pub(super) const fn lease(&self) -> Option<&Lease> {
+        match &self.end {
+            End::Client(client) => Some(&client.lease),
+            End::Node(_) => None,
+        }
+    }
+}
