@@ -61,7 +61,7 @@ async fn who_answers_for_another_node_or_run_does_not_join() {
     let page = shown(control, &admin, |_| true).await;
     assert_eq!(page["state"], "joining");
     let (ok, why) = of(&page, "api");
-    assert!(!ok && why.contains("another run") && why.contains("run1"), "{why}");
+    assert!(!ok && why.contains("another SRS instance") && why.contains("run1"), "{why}");
     // n1's heartbeat names the API of n2.
     body["api"] = other.beat_body(1)["api"].clone();
     body["service"] = json!("run1");

@@ -89,7 +89,8 @@ pub trait EncoderStore {
     fn reconnect_ms(&self) -> u32;
     /// Records why a session's broadcast ends; only a clean stop overrides a known reason. True if that changed an interrupted broadcast.
     fn set_end_reason(&self, session: SessionId, reason: EndReason) -> impl Future<Output = StoreResult<bool>> + Send;
-    /// Marks a session's live claim as ending; `None` if it has none. For WebRTC, it atomically does and returns [`KickQueue::reserve_kick`].
+    /// Marks a session's live claim as ending; `None` if it has none. For WebRTC, it also queues a kick that is due after `delay`,
+    /// and returns false if one was queued already.
     fn mark_ending(
         &self,
         session: SessionId,
@@ -136,8 +137,6 @@ pub trait KickQueue {
         reason: &str,
         delay: Duration,
     ) -> impl Future<Output = StoreResult<()>> + Send;
-    /// Reserves the right to end a connection, by queuing a kick that is due after `delay`. False if one is queued already.
-    fn reserve_kick(&self, client: &ConnectionId, delay: Duration) -> impl Future<Output = StoreResult<bool>> + Send;
     /// Takes at most `max` that are due, for a few seconds; those of `unreachable` nodes wait.
     fn due_kicks(&self, max: u8, unreachable: &[NodeId]) -> impl Future<Output = StoreResult<Vec<DueKick>>> + Send;
     fn remove_kicks(&self, ids: &[i64]) -> impl Future<Output = StoreResult<()>> + Send;

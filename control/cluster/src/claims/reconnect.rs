@@ -1,7 +1,7 @@
 //! How a publisher's session ends, and what waits for the next encoder (docs/reconnect.md).
 
 use super::{
-    ports::{EncoderStore as _, KickQueue as _, Ports, StoreResult},
+    ports::{EncoderStore as _, Ports, StoreResult},
     records::{ClosedWindow, Target},
     rules::Holder,
     service::Claims,
@@ -72,17 +72,18 @@ impl<P: Ports> Claims<P> {
     /// An edge's row is due after [`DELETE_TIMEOUT`], so it is also the retry of a DELETE that failed.
     pub async fn begin_ending(&self, session: SessionId, reason: EndReason) -> StoreResult<bool> {
         self.record_end_reason(session, reason).await?;
-        let store = self.ports.store();
-        if let Some(granted) = store.mark_ending(session, DELETE_TIMEOUT).await? {
+        if let Some(granted) = self.ports.store().mark_ending(session, DELETE_TIMEOUT).await? {
             return Ok(granted);
         }
+        // Without a live claim, a kick may be under way. The session table can lag, so it cannot rule that out.
         match self.ports.session(session).await.map(|known| known.session) {
-            Some(known) if known.protocol != Protocol::Webrtc => Ok(true),
-            Some(known) if known.closed_at.is_some() => Ok(false),
-            // Its claim has just been freed, or is still in the journal.
-            Some(known) => store.reserve_kick(&ConnectionId::of(&known), DELETE_TIMEOUT).await,
-            None => self.end_standby(Target::Session(session)).await.map(|()| true),
+            Some(known) if known.protocol != Protocol::Webrtc => return Ok(true),
+            Some(known) if known.closed_at.is_some() => {}
+            // Its claim may still be in the journal.
+            Some(known) => self.kicks.enqueue(&[ConnectionId::of(&known)], reason.as_str()).await?,
+            None => self.end_standby(Target::Session(session)).await?,
         }
+        Ok(false)
     }
 
     /// The node's hook gives no reason. If it came first, the broadcast was taken for lost, and this may end it.

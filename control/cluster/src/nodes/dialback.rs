@@ -26,14 +26,14 @@ pub fn check(what: &str, answer: Result<&str, String>) -> NodeCheck {
 /// Judges what the API says of itself against what the heartbeat said.
 pub fn api_says(head: &Head, node: &NodeId, service: &ServiceId) -> Result<(), String> {
     if head.code != 0 {
-        return Err(format!("it answers code {}", head.code));
+        return Err(format!("SRS returned code {}", head.code));
     }
     if head.server != node.as_str() {
-        return Err(format!("another node answers there: {}", head.server.escape_debug()));
+        return Err(format!("this address belongs to another node: {}", head.server.escape_debug()));
     }
     if head.service != service.as_str() {
         return Err(format!(
-            "another run answers there than the one that sends heartbeats: {}",
+            "this address belongs to another SRS instance than the heartbeats: {}",
             head.service.escape_debug()
         ));
     }

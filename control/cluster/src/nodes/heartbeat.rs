@@ -80,7 +80,7 @@ pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>)
         FAULTS.iter().filter(|fault| fault.touches(major, revision)).map(|Fault(_, line)| (*line).to_owned()).collect();
     match (major, revision) {
         (5, revision) if revision < OLDEST_5 => {
-            return (VersionVerdict::Refuse, vec![format!("SRS {text} is older than 5.0.200; take a later one")]);
+            return (VersionVerdict::Refuse, vec![format!("SRS {text} is older than 5.0.200; upgrade it")]);
         }
         (5..=7, _) => {}
         _ if allow_unknown => lines.push(format!("SRS {major} is not known to work")),

@@ -24,12 +24,6 @@ impl KickQueue for Pg {
         self.urgent(sql, &[&nodes, &services, &ids, &reason, &delay_ms]).await.map(drop)
     }
 
-    async fn reserve_kick(&self, client: &ConnectionId, delay: Duration) -> StoreResult<bool> {
-        let sql = "INSERT INTO owed_kicks (node, service, client_id, reason, next_at)
-                   VALUES ($1, $2, $3, 'ending', now() + $4 * interval '1 second') ON CONFLICT (node, service, client_id) DO NOTHING";
-        Ok(self.urgent(sql, &[&client.node, &client.service, &client.client, &delay.as_secs()]).await?.changed > 0)
-    }
-
     /// Takes them for [`LEASE_SECONDS`], so that no two control nodes try one at once.
     async fn due_kicks(&self, max: u8, unreachable: &[NodeId]) -> StoreResult<Vec<DueKick>> {
         let sql = "UPDATE owed_kicks SET next_at = now() + make_interval(secs => $2), tries = tries + 1

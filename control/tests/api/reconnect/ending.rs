@@ -82,6 +82,8 @@ async fn a_delete_is_refused_after_a_kick_or_takeover() {
     scene.ending(first, "client_left").await.is_problem(409, "session-ending");
     scene.end_broadcast().await;
     scene.ending(second, "client_left").await.is_problem(409, "session-ending");
+    // A control-api whose session table lags must refuse too.
+    scene.ending(new_session(), "client_left").await.is_problem(409, "session-ending");
     scene.node.has_kicked("c2").await;
     assert_eq!(scene.node.kicked(), ["c1", "c2"]);
     assert_eq!(scene.webhook_events().await, ["live", "ended taken_over", "live", "ended kicked"]);

@@ -108,7 +108,7 @@ async fn an_ended_standby_does_not_take_over() {
         control.delete(&path, Some(&stranger)).await.is_problem(404, "session-not-found");
         match action {
             "close" => assert_eq!(scene.standby(backup, "closed").await, End),
-            "delete" => drop(scene.ending(backup, "client_left").await.is(204)),
+            "delete" => drop(scene.ending(backup, "client_left").await.is(409)),
             "kick" => drop(control.delete(&path, owner).await.is(204)),
             "revoke" => drop(control.post(&scene.path(":rotate-key"), owner, json!({})).await.is(200)),
             _ => scene.end_broadcast().await,
