@@ -1,5 +1,7 @@
 //! What must hold, whatever happens.
 
+pub(crate) mod failover;
+
 use crate::{control::table, net::Proc, pg::Grant, srs, world::World};
 use cluster::connection::ConnectionId;
 use gossip::Key;
@@ -42,6 +44,9 @@ impl Checks {
         }
         for ended in std::mem::take(&mut w.pg.lost) {
             lost(w, &ended);
+        }
+        for succession in std::mem::take(&mut w.pg.successions) {
+            failover::continuity(w, &succession);
         }
         if w.dirty {
             w.dirty = false;
@@ -135,7 +140,7 @@ fn bound(w: &mut World, grant: &Grant) {
     let Some((own, total, weight, weights)) = grant.counts else { return };
     let bound = (total * weight * 5).div_ceil(weights * 4);
     if own > bound {
-        w.fail(format!("{} was given {} as stream {own} of {total}; {bound} are its share", grant.node, grant.stream));
+        w.fail(format!("{} was given {} as stream {own} of {total}; its bound is {bound}", grant.node, grant.stream));
     }
 }
 
@@ -147,7 +152,11 @@ fn moved(w: &mut World, grant: &Grant) {
     }
     let Some(n) = w.node_index(&old.node) else { return };
     let cut = w.cut_ms.get(&Proc::N(n)).is_some_and(|at| w.now.saturating_sub(*at) <= CUT_COUNTS_MS);
-    if !cut {
+    // The report that a stalled encoder has resumed takes time, and needs a control-api.
+    let stalled_at = srs::client_number(&old.client).and_then(|id| w.nodes[n].clients.get(&id)?.stalled_at);
+    let unreachable_at = w.fault_ms.max(w.control_down_ms.unwrap_or_default());
+    let stalled = stalled_at.is_some_and(|at| w.now - at.max(unreachable_at) <= CUT_COUNTS_MS);
+    if !cut && !stalled {
         let (stream, from, to) = (&grant.stream, &old.node, &grant.node);
         w.fail(format!("{stream} went from {from} to {to} though its publisher {} is there and sends", old.client));
     }
@@ -184,7 +193,7 @@ pub(crate) fn quiet(w: &mut World) {
             }
         }
     }
-    let mut wrong = Vec::new();
+    let mut wrong = failover::unsettled(w);
     // One whose session was lost has another one than its ticket named, but the same in all tables.
     let first: BTreeMap<Key, SessionId> =
         if w.controls.is_empty() { BTreeMap::new() } else { table::all(w, 0).into_iter().collect() };

@@ -1,5 +1,7 @@
 //! Publishers and viewers: they come by an edge or straight to a node, stay a while, notice when they are cut off, come back, leave.
 
+mod encoder;
+
 use crate::{
     edge::{self, At},
     exec::Sim,
@@ -25,6 +27,7 @@ pub(crate) struct Publisher {
     /// How often it goes straight to a node, of 100.
     pub(crate) direct_percent: u64,
     pub(crate) takeover_percent: u64,
+    pub(crate) backup: bool,
     /// Longest pause and longest stay.
     pub(crate) pause_ms: u64,
     pub(crate) stay_ms: u64,
@@ -43,17 +46,12 @@ pub(crate) fn publisher(sim: &Sim, like: Publisher) {
             if !task.w().busy {
                 return;
             }
-            let at = if direct {
-                straight(&task, &like, takeover).await
-            } else {
-                let e = task.w().any_edge();
-                let publish = edge::publish(task.clone(), e, like.stream.clone(), like.credential.clone(), takeover);
-                let work = Box::pin(publish);
-                task.call(Proc::Out, Proc::E(e), GIVE_UP_MS, work).await.ok().flatten()
-            };
-            let Some(at) = at else { continue };
-            task.w().seen("published");
-            stay(&task, &at, like.stay_ms).await;
+            if !direct {
+                encoder::publish(&task, &like, takeover).await;
+            } else if let Some(at) = straight(&task, &like, takeover).await {
+                task.w().seen("published");
+                stay(&task, &at, like.stay_ms).await;
+            }
         }
     });
 }

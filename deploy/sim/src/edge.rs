@@ -1,5 +1,9 @@
 //! An edge-gateway: publishers and viewers by way of it, and its replica of all live placements.
 
+mod liveness;
+pub(crate) mod publisher;
+mod pull;
+
 use crate::{
     control::routes,
     exec::Sim,
@@ -9,18 +13,19 @@ use crate::{
     srs::{self, No},
     world::{EPOCH_MS, KEYRING},
 };
-use cluster::claims::{placement::Nodes, records::Taken, service::ReserveError};
+use cluster::claims::placement::Nodes;
+use media::source::Liveness;
 use placement::{Load, Policy, decide};
 use proto::{
     EdgeId, NodeId, ServiceId, SessionId, StreamId,
     event::{Event, EventEnvelope},
-    internal::{Credential, ProposedNode, ReserveRequest},
+    internal::{Credential, ProposedNode},
     node::{Membership, NodeReport, NodeState, ProbeOutcome},
     session::{Protocol, Role},
     ticket::{self, Scope, Ticket},
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{Arc, OnceLock},
 };
 
@@ -29,6 +34,7 @@ const REFRESH_MS: u64 = 3_000;
 const WHOLE_EVERY: u64 = 20;
 const CONTROL_MS: u64 = 3_000;
 const NODE_MS: u64 = 6_000;
+const UFRAG: &str = "0123456789abcdef";
 const TICKET_MS: u64 = 30_000;
 
 /// What one edge keeps in memory.
@@ -42,6 +48,22 @@ pub(crate) struct Edge {
     pub(crate) missed: bool,
     /// Clients whose media goes through it: node, run, client.
     pub(crate) relays: Vec<(usize, ServiceId, u32)>,
+    pub(crate) ingests: BTreeMap<SessionId, publisher::Ingest>,
+    /// The node and instance that each stream is pulled from.
+    pub(crate) pulls: BTreeMap<StreamId, (usize, ServiceId)>,
+    /// Instances that have failed this edge's probe.
+    failed: BTreeSet<ServiceId>,
+    liveness: Liveness,
+}
+
+/// Measures the edge's timers while it is overloaded. At other times they are punctual, and one sample per refresh is enough.
+pub(crate) fn sample_overload(sim: &Sim, e: usize) {
+    let task = sim.clone();
+    sim.spawn(Proc::E(e), async move {
+        while task.w().overloaded.contains(&Proc::E(e)) {
+            liveness::sample_timer(&task, e).await;
+        }
+    });
 }
 
 pub(crate) fn start(sim: &Sim, e: usize) {
@@ -55,6 +77,8 @@ pub(crate) fn start(sim: &Sim, e: usize) {
             w.edges.push(fresh);
         }
     }
+    sample_overload(sim, e);
+    sim.spawn(Proc::E(e), pull::run(sim.clone(), e));
     let task = sim.clone();
     sim.spawn(Proc::E(e), async move {
         let mut count = 0;
@@ -62,6 +86,7 @@ pub(crate) fn start(sim: &Sim, e: usize) {
         loop {
             let whole = task.w().edges[e].missed || (count % WHOLE_EVERY == 0 && !(raw && count > 0));
             count = if refresh(&task, e, whole).await { count + 1 } else { 0 };
+            liveness::record_delay(&task, e, task.now());
             let until = task.now() + REFRESH_MS;
             while task.now() < until && !(task.w().edges[e].missed && count > 0) {
                 task.sleep(100).await;
@@ -114,7 +139,9 @@ fn learn(sim: &Sim, e: usize, members: Membership) {
             edge.ring = Nodes::of(&members).ok();
         }
         edge.membership = members.clone();
-        let (stay, gone) = edge.relays.drain(..).partition(|(n, service, _)| fits(&ids[*n], service));
+        // Publishers fail over instead.
+        let is_push = |at: &At| edge.ingests.values().any(|ingest| ingest.push.as_ref() == Some(at));
+        let (stay, gone) = edge.relays.drain(..).partition(|at| fits(&ids[at.0], &at.1) || is_push(at));
         edge.relays = stay;
         gone
     };
@@ -149,8 +176,10 @@ pub(crate) fn receive_event(sim: &Sim, e: usize, envelope: &EventEnvelope) {
         match &envelope.event {
             Event::StreamLive { placement, .. } => edge.placements.live(placement.clone()),
             Event::StreamEnded { stream, epoch, .. } => edge.placements.ended(stream, *epoch),
+            Event::SessionClosed { id, .. } => {
+                edge.ingests.entry(*id).and_modify(|ingest| ingest.closed = true);
+            }
             Event::SessionOpened { .. }
-            | Event::SessionClosed { .. }
             | Event::TokenRevoked { .. }
             | Event::StreamChanged { .. }
             | Event::KeyRevoked { .. }
@@ -196,52 +225,20 @@ fn order(sim: &Sim, e: usize, stream: &StreamId) -> Vec<ProposedNode> {
 /// Who a client is at its node.
 pub(crate) type At = (usize, ServiceId, u32);
 
-/// A publisher by WHIP: reserve, open at the node, or give the reservation back.
-pub(crate) async fn publish(
-    sim: Sim,
+/// Sends a request to each control-api in turn until one has a result.
+async fn ask_control<R: Clone, T: Send + 'static, F: Future<Output = Option<T>> + Send + 'static>(
+    sim: &Sim,
     e: usize,
-    stream: StreamId,
-    credential: Credential,
-    takeover: bool,
-) -> Option<At> {
-    let nodes = order(&sim, e, &stream);
-    let session = sim.w().session_id();
-    let request = ReserveRequest {
-        stream: stream.clone(),
-        session,
-        edge: EdgeId::parse(&format!("e{e}")).ok()?,
-        nodes,
-        protocol: Protocol::Srt,
-        credential: credential.clone(),
-        client: None,
-        takeover,
-        backup: false,
-        replaces: None,
-        srt: None,
-    };
-    let mut reserved = None;
-    for c in forward::order(&sim) {
-        match sim.call(Proc::E(e), Proc::C(c), CONTROL_MS, routes::reserve(sim.clone(), c, request.clone())).await {
-            Ok(Ok(taken)) => {
-                reserved = Some(taken);
-                break;
-            }
-            Ok(Err(ReserveError::Store(_) | ReserveError::Ring(_))) | Err(_) => {}
-            Ok(Err(_)) => return None,
+    request: R,
+    handler: impl Fn(Sim, usize, R) -> F,
+) -> Option<T> {
+    for c in forward::order(sim) {
+        let work = Box::pin(handler(sim.clone(), c, request.clone()));
+        if let Ok(Some(response)) = sim.call(Proc::E(e), Proc::C(c), CONTROL_MS, work).await {
+            return Some(response);
         }
     }
-    let Taken { node, service, epoch } = reserved?;
-    let ticket = new_ticket(&sim, e, Role::Publish, session, epoch, credential)?;
-    let opened = open(&sim, e, &node, &service, &stream, ticket).await;
-    if opened.is_none() {
-        for c in forward::order(&sim) {
-            let work = routes::give_up(sim.clone(), c, stream.clone(), session, epoch);
-            if sim.call(Proc::E(e), Proc::C(c), CONTROL_MS, work).await == Ok(true) {
-                break;
-            }
-        }
-    }
-    opened
+    None
 }
 
 /// A viewer by WHEP: by the replica, else by Redis, else by a control-api.
@@ -281,11 +278,11 @@ fn new_ticket(
         session,
         role,
         pull: false,
-        protocol: Protocol::Srt,
+        protocol: if role == Role::Publish { Protocol::Webrtc } else { Protocol::Srt },
         expires_at: (EPOCH_MS + sim.now() + TICKET_MS) / 1_000,
         epoch,
         client: None,
-        ufrag_hash: [0; 8],
+        ufrag_hash: ticket::ufrag_hash(UFRAG),
         edge: EdgeId::parse(&format!("e{e}")).ok()?,
         credential: Some(credential),
     })
@@ -301,7 +298,7 @@ async fn open(
 ) -> Option<At> {
     let n = sim.w().node_index(node)?;
     let sealed = ticket.seal(&KEYRING.current, Scope { node, service, stream });
-    let (role, param) = (ticket.role, format!("{}={sealed}", ticket::PARAM));
+    let (role, param) = (ticket.role, format!("{}={sealed}&ice-ufrag={UFRAG}", ticket::PARAM));
     let entered = Arc::new(OnceLock::new());
     let (task, name, there, run) = (sim.clone(), stream.clone(), Arc::clone(&entered), service.clone());
     let life = sim.w().life(Proc::E(e));
@@ -311,8 +308,8 @@ async fn open(
             return Err(No::Refused);
         }
         let client = srs::come(task.clone(), n, name, role, param, &there).await?;
-        // An edge that died meanwhile carries nothing.
-        if task.w().life(Proc::E(e)) != life {
+        // An edge that died meanwhile carries nothing, and a push has no media before the edge has the response.
+        if role == Role::Publish || task.w().life(Proc::E(e)) != life {
             cut(&task, &[(n, run, client)]);
         }
         Ok(client)

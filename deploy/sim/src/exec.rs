@@ -45,6 +45,10 @@ pub(crate) fn runtime() -> Runtime {
         .expect("a thread and a clock are all it needs")
 }
 
+pub(crate) fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
 fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
     of.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -67,6 +71,10 @@ impl Sim {
     /// Milliseconds since the seed began.
     pub(crate) fn now(&self) -> u64 {
         self.0.now.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        Duration::from_millis(self.now())
     }
 
     fn read_clock(&self) {
@@ -120,6 +128,15 @@ impl Sim {
 
     pub(crate) async fn sleep(&self, ms: u64) {
         tokio::time::sleep(Duration::from_millis(ms)).await;
+    }
+
+    /// A timer or read of a process. It completes late while the process is overloaded.
+    pub(crate) async fn timer(&self, of: Proc, ms: u64) {
+        self.sleep(ms).await;
+        if self.w().overloaded.contains(&of) {
+            let lag = self.w().dice.between(50, 600);
+            self.sleep(lag).await;
+        }
     }
 
     pub(crate) async fn sleep_until(&self, at: u64) {

@@ -18,6 +18,8 @@ enum Fault {
     AllControlsKilled,
     NodeKilled,
     EdgeKilled,
+    /// Its timers and reads are late by up to 600 ms.
+    EdgeOverloaded,
     ControlCutOff,
     ControlWithoutRedis,
     NodeCutOff,
@@ -31,7 +33,7 @@ enum Fault {
 pub(crate) fn start(sim: &Sim, seed: u64, from: u64, to: u64) {
     let count = sim.w().dice.between(2, 6);
     for turn in 0..count {
-        // The first is given by the seed's number, so that every kind occurs in every sixteen seeds.
+        // The first is given by the seed's number, so that consecutive seeds cover every kind.
         let (fault, at) = {
             let mut w = sim.w();
             let all = Fault::value_variants();
@@ -43,7 +45,11 @@ pub(crate) fn start(sim: &Sim, seed: u64, from: u64, to: u64) {
         sim.spawn(Proc::Out, async move {
             task.sleep(at).await;
             task.w().note(|| format!("fault {fault:?}"));
+            task.w().active_faults += 1;
             happen(&task, fault).await;
+            let mut w = task.w();
+            w.active_faults -= 1;
+            w.fault_ended_ms = Some(w.now);
         });
     }
 }
@@ -70,6 +76,7 @@ async fn happen(sim: &Sim, fault: Fault) {
         }
         Fault::NodeKilled => node_killed(sim).await,
         Fault::EdgeKilled => edge_killed(sim).await,
+        Fault::EdgeOverloaded => edge_overloaded(sim).await,
         Fault::ControlCutOff => {
             let c = any(sim, |w| w.controls.len());
             sim.w().seen("control cut off");
@@ -211,6 +218,7 @@ async fn node_killed(sim: &Sim) {
         }
         w.seen("node restarted");
         w.end(Proc::N(n));
+        w.disturbed.insert(n);
         w.dirty = true;
         w.note(|| format!("node {n} is killed"));
     }
@@ -245,6 +253,7 @@ async fn edge_killed(sim: &Sim) {
         }
         w.seen("edge killed");
         w.end(Proc::E(e));
+        w.edges[e].ingests.clear();
         std::mem::take(&mut w.edges[e].relays)
     };
     edge::cut(sim, &relays);
@@ -254,11 +263,21 @@ async fn edge_killed(sim: &Sim) {
     }
 }
 
+async fn edge_overloaded(sim: &Sim) {
+    let e = any(sim, |w| w.edges.len());
+    sim.w().seen("edge overloaded");
+    sim.w().overloaded.insert(Proc::E(e));
+    edge::sample_overload(sim, e);
+    for_a_while(sim, 3_000, 30_000).await;
+    sim.w().overloaded.remove(&Proc::E(e));
+}
+
 async fn drain(sim: &Sim) {
     let n = any(sim, |w| w.nodes.len());
     let id = {
         let mut w = sim.w();
         w.seen("node drained");
+        w.disturbed.insert(n);
         let id = w.nodes[n].id.clone();
         w.draining.insert(id.clone());
         id
@@ -271,6 +290,7 @@ async fn bad_channel(sim: &Sim) {
     {
         let mut w = sim.w();
         w.seen("bad channel");
+        w.disturbed = (0..w.nodes.len()).collect();
         (w.lost_percent, w.twice_percent, w.slow_percent) =
             (w.dice.between(1, 30), w.dice.between(0, 20), w.dice.between(0, 30));
     }

@@ -1,8 +1,8 @@
 //! A seeded simulation of a cluster: control nodes, edges, media nodes, Postgres and Redis on one thread in virtual time.
 //!
 //! What decides is the real thing: the claim rules, the health of nodes, the membership and the placing of control-api (`cluster`), the session
-//! table that gossips, the ring, the edge's replica. What is around them is this crate: the stores, the network, SRS, the clients, and the shells, which are
-//! written after the real ones. docs/development.md says what is modelled and what is not.
+//! table that gossips, the ring, the edge's replica and failover (`media::source`). What is around them is this crate: the stores, the network, SRS, the
+//! clients, and the shells, which are written after the real ones. docs/development.md says what is modelled and what is not.
 //!
 //! The same seed gives the same run, step by step. [`run`] runs one.
 
@@ -47,6 +47,14 @@ pub enum Broken {
     ForgetEarlyClose,
     /// An edge does not look at the numbers of news, and reads the placements once.
     EventsUnnumbered,
+    /// An edge judges nodes without regard to its own delays.
+    OverloadIgnored,
+    /// An edge deletes a WHIP session although control-api has refused that.
+    DeleteUnarbitrated,
+    /// An edge does not report a silent publisher.
+    SilenceUnreported,
+    /// A lost encoder ends its broadcast at once.
+    NoReconnectWindow,
 }
 
 impl Broken {

@@ -18,6 +18,9 @@ struct Args {
     /// Breaks each rule in turn on purpose and tells the first seed that notices.
     #[arg(long)]
     broken: bool,
+    /// Breaks only this rule.
+    #[arg(long, requires = "broken")]
+    rule: Option<sim::Broken>,
 }
 
 fn main() -> ExitCode {
@@ -31,7 +34,7 @@ fn tell(args: &Args) -> std::io::Result<bool> {
     let mut out = std::io::stdout().lock();
     if args.broken {
         let mut all = true;
-        for broken in sim::Broken::all() {
+        for broken in sim::Broken::all().filter(|broken| args.rule.is_none_or(|rule| rule == *broken)) {
             let first = sim::run_many(args.from, args.seeds, broken, false).0.into_iter().next();
             all &= first.is_some();
             let found = first.map_or_else(|| "goes unnoticed".to_owned(), |(seed, why)| format!("seed {seed}: {why}"));

@@ -64,7 +64,7 @@ impl Sim {
             self.sleep_until(until).await;
             return Err(Fail::Silent);
         };
-        self.sleep(self.delay()).await;
+        self.timer(from, self.delay()).await;
         if !self.w().linked(from, to) || self.now() > until {
             self.sleep_until(until).await;
             return Err(Fail::Silent);
@@ -98,7 +98,7 @@ impl Sim {
             return Err(Fail::Silent);
         }
         let done = work(&mut self.w(), self.now());
-        self.sleep(self.delay()).await;
+        self.timer(from, self.delay()).await;
         if self.w().linked(from, to) {
             Ok(done)
         } else {

@@ -1,24 +1,29 @@
 //! Postgres: claims and pending kicks, one statement at a time. Each statement is the rule of `cluster::claims::rules` that control-api's own test
 //! (`control/tests/api/claims_rules.rs`) holds the real statements to.
 
+pub(crate) mod encoders;
+mod kicks;
+
 use cluster::{
     claims::{
         placement::Room,
-        ports::DueKick,
-        records::{Asked, Confirmed, Ended, Fence, Held, Left, Publish, Publisher, Taken, Which},
+        records::{Asked, Confirmed, Ended, Evicted, Fence, Held, Left, Publish, Publisher, Taken, Which},
         rules::{self, Ask, Claim, Confirm, Holder, State, Verdict},
     },
     connection::ConnectionId,
 };
-use proto::{BroadcastId, ClientId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId, session::Protocol};
+use encoders::{Part, Report, Standby, Succession};
+use kicks::Kick;
+use proto::{
+    BroadcastId, ClientId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
+    session::{EndReason, Protocol},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a reservation lasts.
 const RESERVED_MS: u64 = proto::internal::RESERVATION_SECONDS * 1_000;
 /// When the kick of an evicted publisher is due, unless it was carried out before.
 const EVICTED_DUE_MS: u64 = 5_000;
-/// Tries of one control-api before another may take a kick over.
-const KICK_LEASE_MS: u64 = 5_000;
 /// Whose all streams are.
 pub(crate) const OWNER: UserId = UserId::from_bytes([1; 16]);
 
@@ -30,20 +35,10 @@ pub(crate) struct Row {
     since_ms: u64,
 }
 
-#[derive(Debug)]
-pub(crate) struct Broadcast {
-    stream: StreamId,
-    session: SessionId,
-    began_ms: u64,
-    ended_ms: Option<u64>,
-}
-
-/// A kick that is owed.
-#[derive(Debug, Clone)]
-pub(crate) struct Kick {
-    pub(crate) id: i64,
-    pub(crate) client: ConnectionId,
-    pub(crate) due_ms: u64,
+impl Row {
+    const fn protocol(&self) -> Protocol {
+        if self.edge.is_some() { Protocol::Webrtc } else { Protocol::Srt }
+    }
 }
 
 /// A stream that was given to a node, for whoever checks the bound.
@@ -63,7 +58,13 @@ pub(crate) struct Grant {
 pub(crate) struct Pg {
     pub(crate) claims: BTreeMap<StreamId, Claim>,
     pub(crate) rows: BTreeMap<StreamId, Row>,
-    pub(crate) broadcasts: BTreeMap<BroadcastId, Broadcast>,
+    pub(crate) parts: BTreeMap<BroadcastId, Part>,
+    /// Each stream's latest part.
+    pub(crate) latest: BTreeMap<StreamId, BroadcastId>,
+    pub(crate) reports: BTreeMap<SessionId, Report>,
+    pub(crate) standbys: BTreeMap<StreamId, Standby>,
+    /// Those that the checks have not seen yet.
+    pub(crate) successions: Vec<Succession>,
     /// Sessions that asked for whoever is there to be ended.
     pub(crate) takeovers: BTreeSet<SessionId>,
     /// The same for clients that came straight to their node.
@@ -80,6 +81,8 @@ pub(crate) struct Pg {
     pub(crate) no_bound: bool,
     /// Broken on purpose: any connection's end frees the stream.
     pub(crate) anybody_ends: bool,
+    /// Broken on purpose: no broadcast waits for its encoder.
+    pub(crate) no_window: bool,
 }
 
 /// The node of a claim that is not free.
@@ -91,13 +94,20 @@ pub(crate) fn node_of(claim: &Claim) -> Option<&NodeId> {
     }
 }
 
+const fn session_of(claim: &Claim) -> Option<SessionId> {
+    match &claim.state {
+        State::Free { .. } => None,
+        State::Reserved { session, .. } | State::Live { session, .. } => Some(*session),
+    }
+}
+
 impl Pg {
     /// Streams a node was given.
     pub(crate) fn streams(&self, node: &NodeId) -> u64 {
         self.claims.values().filter(|claim| node_of(claim) == Some(node)).map(|_| 1).sum()
     }
 
-    fn held(&self, stream: &StreamId) -> Option<Held> {
+    pub(crate) fn held(&self, stream: &StreamId) -> Option<Held> {
         let (claim, row) = (self.claims.get(stream)?, self.rows.get(stream)?);
         let State::Live { session, owner } = &claim.state else { return None };
         Some(Held {
@@ -105,7 +115,7 @@ impl Pg {
             epoch: claim.epoch,
             session: *session,
             from: owner.clone(),
-            protocol: Protocol::Srt,
+            protocol: row.protocol(),
             ip: None,
             edge: row.edge.clone(),
             credential: claim.credential.clone(),
@@ -122,7 +132,19 @@ impl Pg {
             State::Free { last: None } | State::Reserved { .. } | State::Live { .. } => None,
         });
         let left = last.zip(self.rows.get(stream)).map(|(from, row)| Left { from, at_ms: row.since_ms });
-        Asked { owner: Some(OWNER), taken: None, before, claim, left, evicted: false, seen: false, now_ms }
+        let status = self.status(stream, now_ms).unwrap_or_default();
+        Asked {
+            owner: Some(OWNER),
+            taken: None,
+            before,
+            claim,
+            left,
+            evicted: None,
+            status,
+            broadcast: None,
+            seen: false,
+            now_ms,
+        }
     }
 
     /// Reserves a stream, or gives it to a `live` client at once; `None`: its node has no room.
@@ -166,8 +188,10 @@ impl Pg {
         }
         let asked_for = live.is_some_and(|(client, _)| self.takeover_clients.contains(client));
         let takeover = asked_for || self.takeovers.contains(&by.session);
-        self.give(by.stream, by.node, asked.before.as_ref(), takeover, counts, now);
-        asked.evicted = asked.before.is_some();
+        let from = asked.before.as_ref().map(|old| old.from.clone());
+        self.grants.push(Grant { stream: by.stream.clone(), node: by.node.clone(), from, takeover, counts });
+        asked.evicted = asked.before.as_ref().zip(fence).map(|(old, fence)| self.evict(old, fence, now));
+        self.reports.entry(by.session).or_default().backup = by.backup;
         asked.taken = Some(Taken { epoch, node: by.node.clone(), service: by.service.clone() });
         self.claims.insert(by.stream.clone(), Claim { epoch, state, credential: by.credential.clone() });
         let broadcast = live.map(|(_, broadcast)| broadcast);
@@ -176,36 +200,10 @@ impl Pg {
         Some(asked)
     }
 
-    /// Notes a change of hands, and ends who had the stream.
-    fn give(
-        &mut self,
-        stream: &StreamId,
-        node: &NodeId,
-        old: Option<&Held>,
-        takeover: bool,
-        counts: Option<(u64, u64, u64, u64)>,
-        now: u64,
-    ) {
-        if let Some(old) = old {
-            self.owe(&old.from, now + EVICTED_DUE_MS);
-            self.finish(stream, now);
-        }
-        let (stream, node, from) = (stream.clone(), node.clone(), old.map(|old| old.from.clone()));
-        self.grants.push(Grant { stream, node, from, takeover, counts });
-    }
-
-    fn begin(&mut self, id: Option<BroadcastId>, stream: &StreamId, session: SessionId, began_ms: u64) {
-        if let Some(id) = id {
-            let begun = Broadcast { stream: stream.clone(), session, began_ms, ended_ms: None };
-            self.broadcasts.entry(id).or_insert(begun);
-        }
-    }
-
-    fn finish(&mut self, stream: &StreamId, now: u64) {
-        let id = self.rows.get_mut(stream).and_then(|row| row.broadcast.take());
-        if let Some(broadcast) = id.and_then(|id| self.broadcasts.get_mut(&id)) {
-            broadcast.ended_ms.get_or_insert(now);
-        }
+    fn evict(&mut self, old: &Held, fence: Fence, now: u64) -> Evicted {
+        let reason = if fence.reason == EndReason::ClientLeft { EndReason::ConnectionLost } else { fence.reason };
+        let owns_kick = self.owe(&old.from, now + EVICTED_DUE_MS);
+        Evicted { owns_kick, reconnect_ms: self.finish(&old.stream, old.epoch, reason, now) }
     }
 
     /// Confirms a reservation, or a publish again on the same connection, or a move.
@@ -247,11 +245,11 @@ impl Pg {
     pub(crate) fn replay(&mut self, it: &Publish<'_>, fence: Option<Fence>, now: u64) -> Asked {
         let mut asked = self.asked(it.stream, now);
         let moves = asked.before.as_ref().is_some_and(|old| old.session == it.session && old.epoch < it.epoch);
-        let ran = |one: &Broadcast| {
+        let ran = |one: &Part| {
             let then = one.began_ms <= it.at_ms + 5_000 && one.ended_ms.is_none_or(|end| end > it.at_ms);
             one.session == it.session && one.stream == *it.stream && then && !moves
         };
-        asked.seen = self.broadcasts.contains_key(&it.broadcast) || self.broadcasts.values().any(ran);
+        asked.seen = self.parts.contains_key(&it.broadcast) || self.parts.values().any(ran);
         let evicts = asked.before.as_ref().is_some_and(|old| fence.is_some_and(|fence| fence.epoch == old.epoch));
         let known = match asked.claim.as_ref().map(|claim| &claim.state) {
             Some(State::Free { last: Some((session, from)) } | State::Live { session, owner: from }) => {
@@ -265,12 +263,11 @@ impl Pg {
         let epoch = asked.claim.as_ref().map_or(1, |claim| claim.epoch + 1).max(it.epoch);
         let broadcast = asked.before.as_ref().filter(|_| moves).and_then(|old| old.broadcast).or(Some(it.broadcast));
         if evicts {
-            // The older of two stays, so it is as if it had asked for that.
-            self.give(it.stream, &it.from.node, asked.before.as_ref(), true, None, now);
+            asked.evicted = asked.before.as_ref().zip(fence).map(|(old, fence)| self.evict(old, fence, now));
         } else if let Some(old) = &asked.before {
             self.owe(&old.from, now);
         }
-        asked.evicted = evicts;
+        asked.broadcast = broadcast;
         asked.taken = Some(Taken { epoch, node: it.from.node.clone(), service: it.from.service.clone() });
         let state = State::Live { session: it.session, owner: it.from.clone() };
         self.claims.insert(it.stream.clone(), Claim { epoch, state, credential: it.credential.clone() });
@@ -280,7 +277,7 @@ impl Pg {
     }
 
     /// Frees the stream of a connection that ended by `at_ms`.
-    pub(crate) fn end(&mut self, from: &ConnectionId, stream: &StreamId, at_ms: u64, now: u64) -> Vec<Ended> {
+    pub(crate) fn end(&mut self, from: &ConnectionId, stream: &StreamId, at_ms: u64) -> Vec<Ended> {
         let (broken, forgets) = (self.anybody_ends, self.forgets_epochs);
         let later = self.rows.get(stream).is_some_and(|row| row.since_ms > at_ms);
         let Some(claim) = self.claims.get_mut(stream).filter(|claim| !later && (rules::ends(claim, from) || broken))
@@ -292,12 +289,11 @@ impl Pg {
         if forgets {
             claim.epoch = 0;
         }
-        self.finish(stream, now);
-        vec![over]
+        vec![Ended { reconnect_ms: self.finish(stream, over.epoch, EndReason::ClientLeft, at_ms), ..over }]
     }
 
     /// Frees for good what a condition names, live or reserved.
-    fn end_where(&mut self, now: u64, which: impl Fn(&StreamId, &Claim) -> bool) -> Vec<Ended> {
+    fn end_where(&mut self, which: impl Fn(&StreamId, &Claim) -> bool) -> Vec<Ended> {
         let mut all = Vec::new();
         for (stream, claim) in &mut self.claims {
             if which(stream, claim) && !matches!(claim.state, State::Free { .. }) {
@@ -305,33 +301,35 @@ impl Pg {
                 claim.state = State::Free { last: None };
             }
         }
-        all.iter().for_each(|over| self.finish(&over.stream, now));
         all
     }
 
     /// Frees claims, as the statements `END…` do.
-    pub(crate) fn end_which(&mut self, which: Which<'_>, now: u64) -> Vec<Ended> {
-        let session_of = |claim: &Claim| match &claim.state {
-            State::Free { .. } => None,
-            State::Reserved { session, .. } | State::Live { session, .. } => Some(*session),
-        };
-        match which {
-            Which::Connection(from, Some(stream)) => self.end(from, stream, now, now),
+    pub(crate) fn end_which(&mut self, which: Which<'_>, reason: EndReason, now: u64) -> Vec<Ended> {
+        let mut all = match which {
+            Which::Connection(from, Some(stream)) => return self.end(from, stream, now),
             Which::Connection(from, None) | Which::Client(from) => {
-                self.end_where(now, |_, claim| matches!(&claim.state, State::Live { owner, .. } if owner == from))
+                self.end_where(|_, claim| matches!(&claim.state, State::Live { owner, .. } if owner == from))
             }
-            Which::Session(id) => self.end_where(now, |_, claim| session_of(claim) == Some(id)),
-            Which::Stream(id) => self.end_where(now, |stream, _| stream == id),
-            Which::Credential(credential) => self.end_where(now, |_, claim| claim.credential == *credential),
-            Which::Node(node, None) => self.end_where(now, |_, claim| node_of(claim) == Some(node)),
-            Which::Node(node, Some(service)) => self.end_where(now, |_, claim| rules::lost(claim, node, service)),
-            Which::Run(node, service) => self.end_run(node, service, now),
+            Which::Session(id) => self.end_where(|_, claim| session_of(claim) == Some(id)),
+            Which::Stream(id) => self.end_where(|stream, _| stream == id),
+            Which::Credential(credential) => self.end_where(|_, claim| claim.credential == *credential),
+            Which::Node(node, None) => self.end_where(|_, claim| node_of(claim) == Some(node)),
+            Which::Node(node, Some(service)) => self.end_where(|_, claim| rules::lost(claim, node, service)),
+            Which::Run(node, service) => self.end_run(node, service),
+        };
+        for over in &mut all {
+            over.reconnect_ms = self.finish(&over.stream, over.epoch, reason, now);
+            if let Some(client) = over.connection().filter(|_| reason == EndReason::Kicked) {
+                self.owe(&client, now);
+            }
         }
+        all
     }
 
     /// Frees what one run of a node held.
-    fn end_run(&mut self, node: &NodeId, service: &ServiceId, now: u64) -> Vec<Ended> {
-        let all = self.end_where(now, |_, claim| match &claim.state {
+    fn end_run(&mut self, node: &NodeId, service: &ServiceId) -> Vec<Ended> {
+        let all = self.end_where(|_, claim| match &claim.state {
             State::Free { .. } => false,
             State::Reserved { node: n, service: s, .. } => n == node && s == service,
             State::Live { owner, .. } => owner.node == *node && owner.service == *service,
@@ -354,24 +352,6 @@ impl Pg {
         }
     }
 
-    /// Writes down that a client must be kicked.
-    pub(crate) fn owe(&mut self, client: &ConnectionId, due_ms: u64) {
-        if !self.kicks.iter().any(|kick| kick.client == *client) {
-            self.kicks_numbered += 1;
-            self.kicks.push(Kick { id: self.kicks_numbered, client: client.clone(), due_ms });
-        }
-    }
-
-    /// Takes kicks that are due for a while.
-    pub(crate) fn due(&mut self, now: u64, most: usize, unreachable: &[NodeId]) -> Vec<DueKick> {
-        let due = |kick: &&mut Kick| kick.due_ms <= now && !unreachable.contains(&kick.client.node);
-        let taken = self.kicks.iter_mut().filter(due).take(most).map(|kick| {
-            kick.due_ms = now + KICK_LEASE_MS;
-            DueKick { id: kick.id, client: kick.client.clone() }
-        });
-        taken.collect()
-    }
-
     pub(crate) fn streams_by_node(&self) -> BTreeMap<NodeId, u32> {
         let mut counts = BTreeMap::new();
         for node in self.claims.values().filter_map(node_of) {
@@ -392,5 +372,5 @@ fn ended(stream: &StreamId, claim: &Claim) -> Option<Ended> {
         State::Live { session, owner } => (*session, true, &owner.node, &owner.service, Some(owner.client.clone())),
     };
     let (stream, node, service) = (stream.clone(), node.clone(), service.clone());
-    Some(Ended { stream, epoch: claim.epoch, session, live, node, service, client, owner: OWNER })
+    Some(Ended { stream, epoch: claim.epoch, session, live, node, service, client, owner: OWNER, reconnect_ms: 0 })
 }

@@ -107,7 +107,7 @@ impl Sim {
                 };
                 let (sim, message) = (self.clone(), message.clone());
                 self.spawn(proc, async move {
-                    sim.sleep(late).await;
+                    sim.timer(proc, late).await;
                     // What was under way when the connection broke is lost with it.
                     if sim.w().linked(proc, Proc::Redis) {
                         sim.hear(proc, message);

@@ -122,7 +122,19 @@ fn people(sim: &Sim, streams: u64) {
             (direct, w.dice.percent(30), w.dice.percent(20), takeover, w.dice.between(2_000, 40_000))
         };
         let (secret, credential) = (key.expose().to_owned(), Credential::StreamKey { hash: key.hash() });
-        let like = Publisher { stream, secret, credential, direct_percent, takeover_percent, pause_ms: 3_000, stay_ms };
+        let like = Publisher {
+            stream,
+            secret,
+            credential,
+            direct_percent,
+            takeover_percent,
+            backup: false,
+            pause_ms: 3_000,
+            stay_ms,
+        };
+        if sim.w().dice.percent(40) {
+            clients::publisher(sim, Publisher { backup: true, direct_percent: 0, takeover_percent: 0, ..like.clone() });
+        }
         if twins {
             clients::publisher(sim, like.clone());
         }

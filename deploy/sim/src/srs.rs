@@ -1,7 +1,7 @@
 //! Media nodes, as SRS behaves: it takes a stream's name before it asks, keeps a refused WHIP session until its time is over, tells its hooks once
 //! and forgets those that nobody answers, and loses everything with its process.
 
-use crate::{exec::Sim, forward, net::Proc, world::World};
+use crate::{edge::At, exec::Sim, forward, net::Proc, world::World};
 use cluster::connection::ConnectionId;
 use proto::{
     ClientId, NodeId, ServiceId, StreamId,
@@ -16,6 +16,8 @@ use std::{collections::BTreeMap, sync::OnceLock};
 
 /// How long SRS keeps a session that sends nothing (`stun_timeout`).
 pub(crate) const SILENT_MS: u64 = 30_000;
+/// How long SRS takes to close a WebRTC session.
+const TEARDOWN_MS: u64 = 30;
 
 #[derive(Debug)]
 pub(crate) struct Node {
@@ -38,6 +40,18 @@ pub(crate) struct Client {
     pub(crate) since: u64,
     /// It sends nothing any more: who carried it is gone.
     pub(crate) silent_since: Option<u64>,
+    /// When its encoder was last seen stalled.
+    pub(crate) stalled_at: Option<u64>,
+    closing: Option<Closer>,
+}
+
+/// Who closes a session through the node's API.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Closer {
+    /// control-api, or an edge that has had its response.
+    Arbitrated,
+    /// An edge that could not reach the kick queue.
+    DuringOutage,
 }
 
 /// A hook as SRS posts it.
@@ -97,7 +111,19 @@ fn enter(w: &mut World, n: usize, stream: &StreamId, role: Role, param: &str, no
         node.names.insert(stream.clone(), id);
     }
     let (stream, param) = (stream.clone(), param.to_owned());
-    node.clients.insert(id, Client { stream, role, param, accepted: false, since: now, silent_since: None });
+    node.clients.insert(
+        id,
+        Client {
+            stream,
+            role,
+            param,
+            accepted: false,
+            since: now,
+            silent_since: None,
+            stalled_at: None,
+            closing: None,
+        },
+    );
     w.dirty = true;
     Ok(id)
 }
@@ -166,6 +192,41 @@ fn hook(sim: &Sim, n: usize, id: u32, action: Action) -> Option<Hook> {
     let client = node.clients.get(&id)?;
     let from = node.owner(id)?;
     Some(hook_of(action, &from, &client.stream, &client.param))
+}
+
+/// Starts or stops the media of a push.
+pub(crate) fn set_receiving(w: &mut World, (n, _, id): &At, receiving: bool) {
+    let Some(client) = w.nodes[*n].clients.get_mut(id).filter(|client| client.closing.is_none()) else { return };
+    w.dirty |= receiving == client.silent_since.is_some();
+    if receiving {
+        client.silent_since = None;
+    } else {
+        client.silent_since.get_or_insert(w.now);
+        client.stalled_at = Some(w.now);
+    }
+}
+
+/// A kick or a DELETE. SRS crashes on a second one while it tears down a WebRTC publisher.
+pub(crate) fn close(sim: &Sim, n: usize, id: u32, closer: Closer) {
+    let mut w = sim.w();
+    let is_whip = |client: &&mut Client| client.accepted && client.role == Role::Publish && !is_direct(&client.param);
+    let Some(client) = w.nodes[n].clients.get_mut(&id).filter(is_whip) else {
+        drop(w);
+        leave(sim, n, id);
+        return;
+    };
+    client.silent_since.get_or_insert(sim.now());
+    match (client.closing.replace(closer), closer) {
+        (Some(Closer::Arbitrated), Closer::Arbitrated) => w.fail(format!("two parties close c{id} at n{n} at once")),
+        (Some(_), _) => w.seen("closed twice during an outage"),
+        (None, _) => {}
+    }
+    drop(w);
+    let task = sim.clone();
+    sim.spawn(Proc::N(n), async move {
+        task.sleep(TEARDOWN_MS).await;
+        leave(&task, n, id);
+    });
 }
 
 /// A client goes, or is put out: its end is told once.

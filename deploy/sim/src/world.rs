@@ -39,8 +39,13 @@ pub(crate) struct World {
     pub(crate) edges: Vec<Edge>,
     pub(crate) nodes: Vec<Node>,
     pub(crate) weights: BTreeMap<NodeId, u8>,
-    /// Nodes that take no new streams.
+    /// Nodes whose streams must move.
     pub(crate) draining: BTreeSet<NodeId>,
+    pub(crate) overloaded: BTreeSet<Proc>,
+    /// Nodes that have been killed, drained or behind a slow network.
+    pub(crate) disturbed: BTreeSet<usize>,
+    pub(crate) active_faults: u32,
+    pub(crate) fault_ended_ms: Option<u64>,
     pub(crate) pg: Pg,
     pub(crate) redis: Redis,
     /// Hooks that no control-api has taken yet, in order: node, client, entry.
@@ -77,6 +82,7 @@ impl World {
             forgets_epochs: broken == Broken::EpochForgotten,
             no_bound: broken == Broken::NoBound,
             anybody_ends: broken == Broken::AnybodyEnds,
+            no_window: broken == Broken::NoReconnectWindow,
             ..Pg::default()
         };
         Self { dice: Dice::new(seed), broken, traced, pg, busy: true, ..Self::default() }
@@ -162,6 +168,7 @@ impl World {
     pub(crate) fn heal(&mut self) {
         self.cuts.clear();
         self.draining.clear();
+        self.overloaded.clear();
         (self.lost_percent, self.twice_percent, self.slow_percent) = (0, 0, 0);
     }
 
@@ -231,8 +238,11 @@ impl World {
 
     /// Whether a client of a run is still connected.
     pub(crate) fn is_connected(&self, n: usize, service: &ServiceId, client: u32) -> bool {
-        self.life(Proc::N(n)).is_some()
-            && self.nodes.get(n).is_some_and(|node| node.service == *service && node.clients.contains_key(&client))
+        self.is_running(n, service) && self.nodes[n].clients.contains_key(&client)
+    }
+
+    pub(crate) fn is_running(&self, n: usize, service: &ServiceId) -> bool {
+        self.life(Proc::N(n)).is_some() && self.nodes[n].service == *service
     }
 
     pub(crate) fn session_id(&mut self) -> SessionId {

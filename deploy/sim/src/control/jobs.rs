@@ -1,7 +1,7 @@
 //! What a control-api does every so often.
 
 use super::{
-    ports::{Ports, monitor},
+    ports::{Ports, claims, monitor},
     unix_ms,
 };
 use crate::{exec::Sim, net::Proc};
@@ -19,6 +19,7 @@ pub(super) fn start(sim: &Sim, c: usize) {
     every(sim, c, 1_000, async |sim: Sim, c| {
         let expired = sim.pg(Proc::C(c), |pg, now| pg.expire(now)).await;
         sim.w().controls[c].reached = expired.is_ok();
+        note(&sim, claims(&sim, c).expire_windows().await.map_err(Failure::from), "windows not expired");
     });
     every(sim, c, 1_000, async |sim: Sim, c| {
         note(&sim, reconciler(&sim, c).refill_redis().await, "redis not filled");

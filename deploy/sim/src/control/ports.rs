@@ -1,5 +1,6 @@
 //! What `cluster` reaches outside itself, here: the models of PostgreSQL, Redis and SRS, over a network that fails.
 
+mod encoders;
 mod hooks;
 mod monitor;
 mod reconcile;
@@ -7,7 +8,7 @@ mod reconcile;
 use super::table;
 use crate::{
     Broken,
-    exec::Sim,
+    exec::{Sim, millis},
     net::{Fail, Proc},
     redis::Redis,
     srs,
@@ -118,14 +119,14 @@ impl ClaimStore for Ports {
         self.pg(|pg, now| pg.replay(it, fence, now)).await
     }
 
-    async fn end(&self, which: Which<'_>, _: EndReason) -> StoreResult<Vec<Ended>> {
-        self.pg(|pg, now| pg.end_which(which, now)).await
+    async fn end(&self, which: Which<'_>, reason: EndReason) -> StoreResult<Vec<Ended>> {
+        self.pg(|pg, now| pg.end_which(which, reason, now)).await
     }
 
     async fn end_late(&self, from: &ConnectionId, stream: Option<&StreamId>, at_ms: u64) -> StoreResult<Vec<Ended>> {
         self.pg(|pg, now| match stream {
-            Some(stream) => pg.end(from, stream, at_ms, now),
-            None => pg.end_which(Which::Client(from), now),
+            Some(stream) => pg.end(from, stream, at_ms),
+            None => pg.end_which(Which::Client(from), EndReason::ClientLeft, now),
         })
         .await
     }
@@ -148,8 +149,12 @@ impl ClaimStore for Ports {
 
 impl KickQueue for Ports {
     async fn enqueue_kicks(&self, clients: &[ConnectionId], _: &str, delay: Duration) -> StoreResult<()> {
-        let delay_ms = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
-        self.pg(|pg, now| clients.iter().for_each(|client| pg.owe(client, now + delay_ms))).await
+        self.pg(|pg, now| {
+            for client in clients {
+                pg.owe(client, now + millis(delay));
+            }
+        })
+        .await
     }
 
     async fn due_kicks(&self, max: u8, unreachable: &[NodeId]) -> StoreResult<Vec<DueKick>> {
@@ -179,14 +184,24 @@ impl Announcer for Ports {
         }
     }
 
-    async fn stream_ended(&self, stream: &StreamId, epoch: u64, owner: Option<UserId>, reason: EndReason) {
+    async fn stream_ended(
+        &self,
+        stream: &StreamId,
+        epoch: u64,
+        owner: Option<UserId>,
+        reason: EndReason,
+        reconnect_ms: u32,
+    ) {
         let me = Proc::C(self.c);
         self.sim.w().note(|| format!("control {}: {stream} ended, epoch {epoch} ({reason:?})", self.c));
         if self.redis(|redis, _| redis.unplace(stream, epoch)).await.is_ok() {
-            self.sim
-                .tell(me, Event::StreamEnded { stream: stream.clone(), epoch, owner, reason, reconnect_ms: 0 })
-                .await;
+            self.sim.tell(me, Event::StreamEnded { stream: stream.clone(), epoch, owner, reason, reconnect_ms }).await;
         }
+    }
+
+    async fn encoders_changed(&self, stream: &StreamId, owner: UserId) {
+        let event = Event::StreamChanged { stream: stream.clone(), owner: Some(owner), deleted: false };
+        self.sim.tell(Proc::C(self.c), event).await;
     }
 }
 
@@ -197,8 +212,11 @@ impl Sessions for Ports {
 
     async fn close_session(&self, id: SessionId, reason: EndReason) {
         // Broken on purpose: nobody compares the table with the nodes.
-        if self.sim.w().broken != Broken::ForgetEarlyClose || reason != EndReason::Reconciled {
-            self.table(|table, now| table.close(now, id, reason));
+        if self.sim.w().broken == Broken::ForgetEarlyClose && reason == EndReason::Reconciled {
+            return;
+        }
+        if let Some(Known { session, owner, .. }) = self.table(|table, now| table.close(now, id, reason)) {
+            self.sim.tell(Proc::C(self.c), Event::SessionClosed { id, stream: session.stream, owner, reason }).await;
         }
     }
 
@@ -292,9 +310,7 @@ impl NodeApi for Ports {
     async fn kick(&self, client: &ConnectionId) -> Result<(), NodeError> {
         let (c, id, node) = (self.c, client.client.clone(), client.node.clone());
         let number = srs::client_number(&id).ok_or(NodeError::Gone)?;
-        let end = move |sim: &Sim, n: usize| {
-            srs::leave(sim, n, number);
-        };
+        let end = move |sim: &Sim, n: usize| srs::close(sim, n, number, srs::Closer::Arbitrated);
         let kicked = self.ask(&node, &client.service, end).await;
         self.sim.w().note(|| format!("control {c}: kick of {id} at {node}: {kicked:?}"));
         kicked

@@ -31,7 +31,7 @@ impl MonitorPorts for Ports {
             service: service.cloned(),
             state,
             draining: w.draining.contains(node),
-            evicts: false,
+            evicts: w.draining.contains(node),
             weight: *w.weights.get(node)?,
             zone: None,
             at: NodeAddresses::default(),
