@@ -1,6 +1,7 @@
 //! Commands for the media task.
 
-use super::{fanout::Frame, tap::Tag};
+use super::frame::Frame;
+use media::format::flv::Tag;
 use proto::session::Role;
 use str0m::Rtc;
 use tokio::sync::oneshot;

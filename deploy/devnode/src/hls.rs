@@ -5,12 +5,12 @@
 //! publisher, with a discontinuity. No viewer context and no hooks for viewers (SRS with `hls_ctx off`).
 
 use super::{
-    fanout::Track,
     http::{Answer, Call, reply},
     query::stream_url,
 };
 use bytes::Bytes;
 use hyper::StatusCode;
+use media::TrackKind;
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::{Mutex, MutexGuard, PoisonError},
@@ -55,7 +55,7 @@ impl Segmenter {
     /// Whether a picture at this time begins a new segment; gives the one before it with its seconds.
     pub(crate) fn cut(&mut self, ticks: u64, key: bool) -> Option<(f64, Vec<u8>)> {
         let elapsed = u32::try_from(ticks.saturating_sub(*self.begin.get_or_insert(ticks))).unwrap_or(u32::MAX);
-        let seconds = f64::from(elapsed) / f64::from(Track::Video.hz());
+        let seconds = f64::from(elapsed) / f64::from(TrackKind::Video.clock_rate());
         let full = key && seconds >= SEGMENT_SECONDS || self.data.len() > SEGMENT_BYTES_MAX;
         full.then(|| {
             self.begin = Some(ticks);

@@ -1,9 +1,12 @@
 //! One WebRTC session of the node: str0m and its tracks.
 
 use super::{
-    fanout::{Frame, Track},
-    h264::is_keyframe,
+    frame::{self, Frame},
     registry::Traffic,
+};
+use media::{
+    TrackKind,
+    codec::h264::{annex_b_units, is_idr},
 };
 use proto::session::Role;
 use std::{sync::Arc, time::Instant};
@@ -82,8 +85,8 @@ impl Peer {
     /// Packs a frame for this viewer; a track it did not ask for is left out.
     pub(crate) fn write(&mut self, frame: &Frame) -> Result<(), RtcError> {
         let (mid, codec, frequency) = match frame.track {
-            Track::Audio => (self.audio, Codec::Opus, Frequency::FORTY_EIGHT_KHZ),
-            Track::Video => (self.video, Codec::H264, Frequency::NINETY_KHZ),
+            TrackKind::Audio => (self.audio, Codec::Opus, Frequency::FORTY_EIGHT_KHZ),
+            TrackKind::Video => (self.video, Codec::H264, Frequency::NINETY_KHZ),
         };
         let Some(mid) = mid else { return Ok(()) };
         let Some(writer) = self.rtc.writer(mid) else { return Ok(()) };
@@ -93,7 +96,8 @@ impl Peer {
             .find(|params| fits(params.spec().codec, params.spec().format.packetization_mode))
             .map(|params| params.pt());
         let Some(pt) = fitting else { return Ok(()) };
-        writer.write(pt, Instant::now(), MediaTime::new(frame.ticks, frequency), Arc::clone(&frame.data))
+        let timestamp = frame.pts.ticks(frame.track.clock_rate()).cast_unsigned();
+        writer.write(pt, Instant::now(), MediaTime::new(timestamp, frequency), Arc::clone(&frame.payload.0))
     }
 
     pub(crate) fn ask_keyframe(&mut self) {
@@ -108,15 +112,15 @@ impl Peer {
 /// A publisher's data as a frame; `None` when it is of no track or damaged beyond use.
 pub(crate) fn frame_of(peer: &Peer, data: &MediaData) -> Option<Frame> {
     let track = if Some(data.mid) == peer.audio {
-        Track::Audio
+        TrackKind::Audio
     } else if Some(data.mid) == peer.video {
-        Track::Video
+        TrackKind::Video
     } else {
         return None;
     };
-    let idr = match track {
-        Track::Audio => false,
-        Track::Video => is_keyframe(&data.data)?,
+    let keyframe = match track {
+        TrackKind::Audio => false,
+        TrackKind::Video => is_idr(annex_b_units(&data.data))?,
     };
-    Some(Frame { track, ticks: data.time.numer(), idr, shown_after: 0, data: Arc::clone(&data.data) })
+    Some(frame::from_rtp(track, data.time.numer(), keyframe, Arc::clone(&data.data)))
 }

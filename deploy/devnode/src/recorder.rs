@@ -1,12 +1,13 @@
 //! Writes a publisher's frames to the node's HLS store.
 
 use super::{
-    fanout::{Frame, Track},
+    frame::Frame,
     hls::Segmenter,
-    mp4::{self, Sound},
+    mp4::{self, AudioFormat},
     registry::Subject,
     shared::Node,
 };
+use media::{PerTrack, TrackKind};
 use proto::srs::hook::Action;
 
 /// One publisher's HLS: its frames as they are, in fragmented MP4. Nothing is written before the first keyframe with parameter sets.
@@ -14,45 +15,43 @@ use proto::srs::hook::Action;
 pub(crate) struct Recorder {
     subject: Subject,
     /// An RTMP publisher says it before its first frame.
-    pub(crate) sound: Option<Sound>,
+    pub(crate) audio: Option<AudioFormat>,
     init: Vec<u8>,
-    init_has_audio: bool,
+    /// Of each track in `init`.
+    timescales: PerTrack<Option<u32>>,
     sequence: u32,
     /// The newest frame of each track: it lasts until the next one.
-    newest: [Option<Frame>; 2],
+    newest: PerTrack<Option<Frame>>,
     segmenter: Segmenter,
 }
 
 impl Recorder {
-    pub(crate) fn new(subject: Subject, sound: Option<Sound>) -> Self {
-        let (newest, segmenter) = ([None, None], Segmenter::default());
-        Self { subject, sound, init: Vec::new(), init_has_audio: false, sequence: 0, newest, segmenter }
+    pub(crate) fn new(subject: Subject, audio: Option<AudioFormat>) -> Self {
+        let (newest, segmenter) = (PerTrack::default(), Segmenter::default());
+        Self { subject, audio, init: Vec::new(), timescales: PerTrack::default(), sequence: 0, newest, segmenter }
     }
 
     pub(crate) fn push(&mut self, node: &Node, frame: &Frame) {
-        if frame.idr
-            && let Some(init) = mp4::init_segment(&frame.data, self.sound)
+        if frame.keyframe
+            && let Some(init) = mp4::init_segment(&frame.payload.0, self.audio)
             && init != self.init
         {
             node.hls.begin(&self.subject.url, init.clone().into(), node.now());
-            *self = Self { init, init_has_audio: self.sound.is_some(), ..Self::new(self.subject.clone(), self.sound) };
+            let timescales = PerTrack { audio: self.audio.map(AudioFormat::hz), video: Some(frame.track.clock_rate()) };
+            *self = Self { init, timescales, ..Self::new(self.subject.clone(), self.audio) };
         }
-        if self.init.is_empty() || frame.track == Track::Audio && !self.init_has_audio {
-            return;
-        }
-        let [video, audio] = &mut self.newest;
-        let newest = if frame.track == Track::Video { video } else { audio };
-        let Some(ready) = newest.replace(frame.clone()) else { return };
-        if ready.track == Track::Video
-            && let Some((seconds, data)) = self.segmenter.cut(ready.ticks, ready.idr)
+        let Some(timescale) = self.timescales[frame.track] else { return };
+        let Some(ready) = self.newest[frame.track].replace(frame.clone()) else { return };
+        if ready.track == TrackKind::Video
+            && let Some((seconds, data)) =
+                self.segmenter.cut(ready.dts.ticks(timescale).cast_unsigned(), ready.keyframe)
         {
             self.finished(node, seconds, data);
         }
-        // Sound from before the first picture would begin a segment that no player can start.
+        // Audio before the first video frame would begin a segment that no player can start.
         if self.segmenter.begin.is_some() {
-            let duration = u32::try_from(frame.ticks.saturating_sub(ready.ticks)).unwrap_or(u32::MAX);
             self.sequence = self.sequence.wrapping_add(1);
-            self.segmenter.data.extend(mp4::fragment(self.sequence, &ready, duration));
+            self.segmenter.data.extend(mp4::fragment(self.sequence, &ready, frame.dts, timescale));
         }
     }
 

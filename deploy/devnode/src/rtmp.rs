@@ -7,16 +7,16 @@
 
 use super::{
     command::Command as ToMedia,
-    fanout::Track,
+    frame,
     http::accept,
+    mp4::AudioFormat,
     query::stream_url,
     recorder::Recorder,
     registry::{Client, Kind, Subject, Traffic},
-    rtmp_media::Media,
     rtmp_wire::{Fault, Wire},
     shared::Node,
-    tap::Tag,
 };
+use media::{TrackKind, format::flv::Tag};
 use proto::{
     srs::hook::Action,
     wire::rtmp::{
@@ -150,7 +150,7 @@ impl Session {
         self.node.taps.begin(&subject.url);
         self.node.sfu.send(ToMedia::FeedBegin { url: subject.url.clone() }).await.map_err(|_| Fault::Refused)?;
         wire.begin(&["NetStream.Publish.Start"]);
-        let (mut media, mut hls) = (Media::default(), Recorder::new(subject.clone(), None));
+        let mut hls = Recorder::new(subject.clone(), None);
         let (mut patience, mut reordered) = (FIRST_MESSAGE_TIMEOUT, false);
         loop {
             wire.flush().await?;
@@ -163,19 +163,18 @@ impl Session {
             let Some(tag) = tag_of(message) else { continue };
             patience = MESSAGE_TIMEOUT;
             traffic.received(received);
-            let frame = media.frame(&tag);
-            if tag.kind == kind::AUDIO {
+            if tag.tag_type == kind::AUDIO {
                 let audio = ToMedia::FeedAudio { url: subject.url.clone(), tag: tag.clone() };
                 self.node.sfu.send(audio).await.map_err(|_| Fault::Refused)?;
             }
-            self.node.taps.push(&subject.url, tag);
-            hls.sound = media.sound;
-            let Some(frame) = frame else { continue };
+            let Some(sample) = self.node.taps.push(&subject.url, tag) else { continue };
+            let Some(frame) = frame::from_flv(&sample) else { continue };
+            hls.audio = sample.payload.catalog.tracks.audio.as_ref().and_then(AudioFormat::aac);
             hls.push(&self.node, &frame);
-            if frame.shown_after > 0 && !std::mem::replace(&mut reordered, true) {
+            if frame.pts != frame.dts && !std::mem::replace(&mut reordered, true) {
                 tracing::warn!(stream = %subject.url, "B-frames: this stream is not shown over WHEP");
             }
-            if frame.track == Track::Video && !reordered {
+            if frame.track == TrackKind::Video && !reordered {
                 let feed = ToMedia::Feed { url: subject.url.clone(), frame };
                 self.node.sfu.send(feed).await.map_err(|_| Fault::Refused)?;
             }
@@ -203,7 +202,7 @@ impl Session {
                     continue;
                 }
             };
-            traffic.sent(tag.data.len());
+            traffic.sent(tag.body.len());
             wire.tag(&tag).await?;
         }
     }
@@ -241,5 +240,5 @@ fn tag_of(message: Message) -> Option<Tag> {
         kind @ (kind::AUDIO | kind::VIDEO) => (kind, message.payload),
         other => (kind::DATA, message::metadata(other, &message.payload)?),
     };
-    Some(Tag { kind, timestamp_ms: message.header.timestamp, data: data.into() })
+    Some(Tag::new(kind, message.header.timestamp, data))
 }

@@ -1,7 +1,7 @@
 //! One RTMP connection's bytes: handshake, messages in, answers out. What the messages mean is `rtmp`'s.
 
-use super::tap::Tag;
 use bytes::{Buf, BytesMut};
+use media::format::flv::Tag;
 use proto::wire::rtmp::{
     MESSAGE_LEN_MAX,
     amf0::{AmfError, Value},
@@ -140,13 +140,13 @@ impl Wire {
     }
 
     pub(crate) async fn tag(&mut self, tag: &Tag) -> Result<(), Fault> {
-        let csid = match tag.kind {
+        let csid = match tag.tag_type {
             kind::AUDIO => 4,
             kind::VIDEO => 6,
             _ => STATUS_CSID,
         };
-        let header = Header { timestamp: tag.timestamp_ms, ..message::header(csid, tag.kind, STREAM, &tag.data) };
-        push_message(&header, &tag.data, CHUNK_SIZE, &mut self.out);
+        let header = Header { timestamp: tag.timestamp, ..message::header(csid, tag.tag_type, STREAM, &tag.body) };
+        push_message(&header, &tag.body, CHUNK_SIZE, &mut self.out);
         self.flush().await
     }
 }

@@ -8,12 +8,14 @@
 use super::{
     bridge::{RtcToRtmp, RtmpToRtc},
     command::{Command, Joining},
-    fanout::{Fanout, Frame, Track},
-    mp4::Sound,
+    fanout::Fanout,
+    frame::Frame,
+    mp4::AudioFormat,
     peer::{Peer, frame_of},
     recorder::Recorder,
     shared::Node,
 };
+use media::TrackKind;
 use proto::{session::Role, wire::stun::Message};
 use std::{
     collections::{HashMap, VecDeque},
@@ -138,7 +140,7 @@ impl Sfu {
         match role {
             Role::Publish => {
                 stream.publisher = Some(client_id.clone());
-                stream.hls = subject.map(|subject| Recorder::new(subject, Some(Sound::Opus)));
+                stream.hls = subject.map(|subject| Recorder::new(subject, Some(AudioFormat::Opus)));
                 stream.to_rtmp = Some(RtcToRtmp::new(self.node.now()));
                 self.node.taps.begin(&url);
                 stream.fanout.begin();
@@ -241,7 +243,7 @@ impl Sfu {
             }
             Event::MediaData(data) if peer.role == Role::Publish => {
                 let Some(frame) = frame_of(peer, &data) else { return };
-                let (url, lost) = (peer.url.clone(), !data.contiguous && frame.track == Track::Video);
+                let (url, lost) = (peer.url.clone(), !data.contiguous && frame.track == TrackKind::Video);
                 if lost {
                     self.ask_keyframe(&url);
                 }
@@ -259,7 +261,7 @@ impl Sfu {
         match role {
             Role::Publish => self.node.registry().activate(client_id),
             Role::Play => {
-                let cached = self.streams.get(url).map(|stream| stream.fanout.cached().to_vec()).unwrap_or_default();
+                let cached = self.streams.get(url).map(|stream| stream.fanout.newest_gop()).unwrap_or_default();
                 if cached.is_empty() {
                     self.ask_keyframe(url);
                 }
@@ -274,7 +276,7 @@ impl Sfu {
         let now = self.node.now();
         let Some(stream) = self.streams.get_mut(url) else { return };
         let frame = stream.fanout.push(frame, now);
-        if frame.idr {
+        if frame.keyframe {
             stream.last_keyframe = now;
         }
         let wanted = now.saturating_sub(stream.last_keyframe) >= KEYFRAME_EVERY;

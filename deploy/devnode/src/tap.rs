@@ -1,74 +1,28 @@
-//! What RTMP players get of a stream: its metadata, codec headers, the tags since the last keyframe, and
-//! then every tag as it comes. Tags are passed on as the publisher sent them; nothing is decoded.
+//! Streams for RTMP players, which get the newest GOP and then live frames, with the publisher's timestamps.
 
-use bytes::Bytes;
-use proto::wire::rtmp::{media::Frame, message::kind};
+use super::frame;
+use media::{
+    Buffer, Frame,
+    format::flv::{Demuxer, Muxer, Tag},
+};
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::{Mutex, MutexGuard, PoisonError},
 };
 use tokio::sync::broadcast;
 
-/// Tags kept since the last keyframe; 10 s of 30 pictures and 47 AAC frames.
-const CACHE_TAGS_MAX: usize = 800;
-/// Bytes kept since the last keyframe.
-const CACHE_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Tags a viewer may lie behind before it is cut off.
-const BEHIND_MAX: usize = 1_024;
-
-/// One message of a publisher.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Tag {
-    /// Sound, pictures or metadata, as RTMP numbers them.
-    pub(crate) kind: u8,
-    pub(crate) timestamp_ms: u32,
-    pub(crate) data: Bytes,
-}
+/// A player that lags by more frames is disconnected.
+const LAG_FRAMES_MAX: usize = 1_024;
 
 #[derive(Debug)]
 struct Tap {
-    live: bool,
-    /// Metadata and codec headers, by kind.
-    heads: BTreeMap<u8, Tag>,
-    cache: Vec<Tag>,
-    cached_bytes: usize,
-    viewers: broadcast::Sender<Tag>,
+    publisher: Option<(Demuxer, Buffer)>,
+    viewers: broadcast::Sender<Frame>,
 }
 
-impl Tap {
-    fn new() -> Self {
-        let viewers = broadcast::Sender::new(BEHIND_MAX);
-        Self { live: false, heads: BTreeMap::new(), cache: Vec::new(), cached_bytes: 0, viewers }
-    }
-
-    /// Another publisher, or none.
-    fn begin(&mut self, live: bool) {
-        self.live = live;
-        self.heads.clear();
-        self.forget_pictures();
-    }
-
-    fn forget_pictures(&mut self) {
-        self.cache.clear();
-        self.cached_bytes = 0;
-    }
-
-    fn keep(&mut self, tag: &Tag) {
-        let frame = Frame::of(tag.kind, &tag.data);
-        if tag.kind == kind::DATA || frame == Frame::SequenceHeader {
-            self.heads.insert(tag.kind, tag.clone());
-            return;
-        }
-        if frame == Frame::Keyframe {
-            self.forget_pictures();
-        }
-        if frame == Frame::Keyframe || !self.cache.is_empty() {
-            self.cached_bytes = self.cached_bytes.saturating_add(tag.data.len());
-            self.cache.push(tag.clone());
-        }
-        if self.cache.len() > CACHE_TAGS_MAX || self.cached_bytes > CACHE_BYTES_MAX {
-            self.forget_pictures();
-        }
+impl Default for Tap {
+    fn default() -> Self {
+        Self { publisher: None, viewers: broadcast::Sender::new(LAG_FRAMES_MAX) }
     }
 }
 
@@ -82,73 +36,74 @@ impl Taps {
     }
 
     pub(crate) fn begin(&self, url: &str) {
-        self.lock().entry(url.to_owned()).or_insert_with(Tap::new).begin(true);
+        self.lock().entry(url.to_owned()).or_default().publisher = Some((Demuxer::default(), frame::buffer()));
     }
 
-    /// A tag of the publisher.
-    pub(crate) fn push(&self, url: &str, tag: Tag) {
-        if let Some(tap) = self.lock().get_mut(url) {
-            tap.keep(&tag);
-            // Nobody watches: nothing to do.
-            tap.viewers.send(tag).ok();
-        }
+    /// Forwards a publisher's tag, and returns the frame in it.
+    pub(crate) fn push(&self, url: &str, tag: Tag) -> Option<Frame> {
+        let mut taps = self.lock();
+        let tap = taps.get_mut(url)?;
+        let (demuxer, buffer) = tap.publisher.as_mut()?;
+        let frame = demuxer.push(tag)?;
+        buffer.push(frame.clone());
+        // Fails only if there are no viewers.
+        tap.viewers.send(frame.clone()).ok();
+        Some(frame)
     }
 
-    /// The publisher left; its viewers stay, for the next one.
+    /// Viewers stay connected for the next publisher.
     pub(crate) fn end(&self, url: &str) {
         if let Some(tap) = self.lock().get_mut(url) {
-            tap.begin(false);
+            tap.publisher = None;
         }
     }
 
-    /// A viewer of `url`, whether anybody publishes it or not.
+    /// Adds a viewer, even if the stream is offline.
     pub(crate) fn watch(&self, url: &str) -> Watch {
         let mut taps = self.lock();
-        let tap = taps.entry(url.to_owned()).or_insert_with(Tap::new);
-        // Metadata has the highest number.
-        let opening = tap.heads.values().rev().chain(&tap.cache).cloned().collect();
-        Watch { opening, tags: tap.viewers.subscribe() }
+        let tap = taps.entry(url.to_owned()).or_default();
+        let (mut muxer, mut pending) = (Muxer::absolute(), VecDeque::new());
+        for frame in tap.publisher.iter().flat_map(|(_, buffer)| frame::newest_gop(buffer)) {
+            muxer.push(frame, &mut pending);
+        }
+        Watch { muxer, pending, frames: tap.viewers.subscribe() }
     }
 
     pub(crate) fn has_viewers(&self, url: &str) -> bool {
         self.lock().get(url).is_some_and(|tap| tap.viewers.receiver_count() > 0)
     }
 
-    /// Forgets streams that nobody publishes or watches.
+    /// Removes streams without a publisher or viewer.
     pub(crate) fn sweep(&self) {
-        self.lock().retain(|_, tap| tap.live || tap.viewers.receiver_count() > 0);
+        self.lock().retain(|_, tap| tap.publisher.is_some() || tap.viewers.receiver_count() > 0);
     }
 }
 
 /// One viewer's side of a stream.
 #[derive(Debug)]
 pub(crate) struct Watch {
-    /// What it needs before the next tag: metadata, headers, then the tags since the last keyframe.
-    opening: VecDeque<Tag>,
-    tags: broadcast::Receiver<Tag>,
+    muxer: Muxer,
+    pending: VecDeque<Tag>,
+    frames: broadcast::Receiver<Frame>,
 }
 
 impl Watch {
-    /// The next tag; `None` when this viewer is too slow. Safe to drop before it is done.
+    /// The next tag, or `None` if the viewer is too slow. Cancel safe.
     pub(crate) async fn next(&mut self) -> Option<Tag> {
-        match self.opening.pop_front() {
-            Some(tag) => Some(tag),
-            // The sender lives as long as somebody watches.
-            None => self.tags.recv().await.ok(),
+        while self.pending.is_empty() {
+            let frame = self.frames.recv().await.ok()?;
+            self.muxer.push(&frame, &mut self.pending);
         }
+        self.pending.pop_front()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use proto::wire::rtmp::message::kind;
 
     const URL: &str = "/live/s";
-
-    fn tag(kind: u8, data: &'static [u8]) -> Tag {
-        Tag { kind, timestamp_ms: 7, data: Bytes::from_static(data) }
-    }
-
     const VIDEO_HEADER: &[u8] = &[0x17, 0, 0, 0, 0, 1];
     const AUDIO_HEADER: &[u8] = &[0xaf, 0, 0x12, 0x10];
     const KEY: &[u8] = &[0x17, 1, 0, 0, 0];
@@ -157,7 +112,7 @@ mod tests {
     fn started() -> Taps {
         let taps = Taps::default();
         taps.begin(URL);
-        for (kind, data) in [
+        for (kind, body) in [
             (kind::DATA, &b"meta"[..]),
             (kind::VIDEO, VIDEO_HEADER),
             (kind::VIDEO, INTER),
@@ -165,50 +120,42 @@ mod tests {
             (kind::VIDEO, KEY),
             (kind::VIDEO, INTER),
         ] {
-            taps.push(URL, tag(kind, data));
+            taps.push(URL, Tag::new(kind, 7, body));
         }
         taps
     }
 
-    async fn tags(watch: &mut Watch, count: usize) -> Vec<Bytes> {
-        let mut tags = Vec::new();
-        for _ in 0..count {
-            tags.push(watch.next().await.unwrap().data);
-        }
-        tags
-    }
-
     #[tokio::test]
-    async fn a_late_viewer_gets_headers_and_begins_at_a_keyframe() {
+    async fn late_viewer_gets_headers_and_starts_at_a_keyframe() {
         let taps = started();
         let mut late = taps.watch(URL);
-        taps.push(URL, tag(kind::VIDEO, b"\x27next"));
-        let got = tags(&mut late, 6).await;
-        assert_eq!(got, [b"meta", VIDEO_HEADER, AUDIO_HEADER, KEY, INTER, b"\x27next"]);
+        taps.push(URL, Tag::new(kind::VIDEO, 47, KEY));
+        for expected in [b"meta", AUDIO_HEADER, VIDEO_HEADER, KEY, INTER, KEY] {
+            assert_eq!(late.next().await.unwrap().body, expected);
+        }
         taps.end(URL);
-        // The next publisher's viewers see nothing of the last one.
         taps.begin(URL);
-        assert!(taps.watch(URL).opening.is_empty());
+        assert!(taps.watch(URL).pending.is_empty(), "the previous publisher's frames are gone");
     }
 
     #[tokio::test]
-    async fn a_viewer_that_falls_behind_is_let_go() {
+    async fn slow_viewer_is_disconnected() {
         let taps = started();
         let mut slow = taps.watch(URL);
-        for _ in 0..=BEHIND_MAX {
-            taps.push(URL, tag(kind::VIDEO, INTER));
+        for _ in 0..=LAG_FRAMES_MAX {
+            taps.push(URL, Tag::new(kind::VIDEO, 7, INTER));
         }
-        tags(&mut slow, 5).await;
+        slow.pending.clear();
         assert!(slow.next().await.is_none());
     }
 
     #[test]
-    fn the_cache_is_bounded_and_nothing_is_kept_for_nobody() {
+    fn oversized_gop_and_unused_streams_are_dropped() {
         let taps = started();
-        for _ in 0..2_000 {
-            taps.push(URL, tag(kind::AUDIO, b"\xaf\x01"));
+        for _ in 0..9 {
+            taps.push(URL, Tag::new(kind::VIDEO, 7, [INTER, &vec![0; 1 << 20]].concat()));
         }
-        assert!(taps.watch(URL).opening.len() <= CACHE_TAGS_MAX);
+        assert!(taps.watch(URL).pending.is_empty());
         taps.end(URL);
         drop(taps.watch("/live/other"));
         taps.sweep();

@@ -15,7 +15,7 @@ const GAP_MS_MAX: u64 = 2_000;
 /// Least time between two starts of ffmpeg, unless it was stopped in between.
 const RESTART_INTERVAL: Duration = Duration::from_secs(2);
 /// Output is always 48 kHz stereo.
-pub(crate) const SAMPLES_PER_MS: u64 = 48;
+const SAMPLES_PER_MS: u64 = 48;
 /// 20 ms at a constant 96 kbit/s. Packets of one size need no container.
 const OPUS_PACKET_BYTES: usize = 240;
 /// ISO/IEC 14496-3 1.A.2.2, without CRC.
