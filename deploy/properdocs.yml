@@ -22,6 +22,7 @@ nav:
   - Getting started: index.md
   - Installation: install.md
   - Stream health: health.md
+  - Reconnects and backup encoders: reconnect.md
   - Run a cluster:
       - Hosting: hosting.md
       - Settings: config.md
@@ -35,7 +36,7 @@ nav:
       - RTMP: rtmp.md
       - SRT: srt.md
       - HLS, HTTP-FLV and thumbnails: hls.md
-      - Who can publish and play: matrix.md
+      - Playback matrix: matrix.md
   - API:
       - Use the API: api.md
       - Rights and routes: rights.md
@@ -47,8 +48,8 @@ nav:
       - Viewer analytics: views.md
   - Measurements:
       - Performance: performance.md
-      - What failures cost: chaos.md
-      - An edge under attack: hostile.md
+      - Failure tests: chaos.md
+      - Flood and malformed input tests: hostile.md
   - Development:
       - Development: development.md
       - SRS: srs.md

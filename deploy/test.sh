@@ -16,18 +16,14 @@ skipped() {
 stage() { run deploy/stage.sh "$@"; }
 
 soak='test(/(^|::)all_only::/) | test(=every_broken_rule_is_caught) | (binary_id(dev::cluster) & test(/^(chaos|demo)::/))'
-# These repeat tests of real SRS on the built-in node, so a quick run needs them only where SRS is missing.
-if command -v "${SRS_BIN:-srs}" >/dev/null; then
-    soak="$soak | (binary_id(dev::cluster) & test(/^(files|path|protocols)::.*_the_built_in_node/))"
-fi
 case $mode in
 quick) filter="not ($soak)" ;;
 all) filter='all()' ;;
 *) echo "test.sh: quick or all, not $mode" >&2; exit 64 ;;
 esac
 
-# Two slots per core (see nextest.toml), limited by the connections of the shared PostgreSQL.
-slots=$((2 * $(nproc)))
+# Three slots per core (see nextest.toml), limited by the connections of the shared PostgreSQL.
+slots=$((3 * $(nproc)))
 export NEXTEST_TEST_THREADS="${NEXTEST_TEST_THREADS:-$((slots > 12 ? 12 : slots))}"
 if [ $# -gt 0 ]; then
     exec cargo nextest run --locked --config-file deploy/nextest.toml -E "$filter" "$@"
@@ -35,17 +31,22 @@ fi
 # nextest STAGE PROFILE FILTER
 nextest() { stage "$1" cargo nextest run --locked --workspace --config-file deploy/nextest.toml --profile "$2" -E "($filter) & $3"; }
 nextest "unit and API tests" default 'not binary_id(dev::cluster)'
-nextest "cluster tests" cluster 'binary_id(dev::cluster)'
 
 deploy_log=$(mktemp)
 trap 'rm -f "$deploy_log"' EXIT
-deploy/stage.sh "deployment checks" deploy/test-deploy.sh >"$deploy_log" 2>&1 &
+# These use the CPU time that the cluster tests leave.
+deploy/stage.sh "deployment checks" nice deploy/test-deploy.sh >"$deploy_log" 2>&1 &
 deploy_checks=$!
+nextest "cluster tests" cluster 'binary_id(dev::cluster)'
 stage "web UI tests" npm --prefix web run --silent test
 run wait $deploy_checks
 cat "$deploy_log"
 
 if [ "$mode" = all ]; then
+    if command -v "${SRS_BIN:-srs}" >/dev/null; then
+        stage "built-in node" env KEYSTONE_MEDIA=builtin cargo nextest run --locked --workspace --config-file deploy/nextest.toml \
+            --profile builtin -E 'binary_id(dev::cluster) & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)'
+    fi
     # The rest of the seeds; the tests above run the first.
     if cargo build --locked --quiet --release -p sim && "${CARGO_TARGET_DIR:-target}/release/sim" --seeds 10000; then
         echo "# pass 1"

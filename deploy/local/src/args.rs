@@ -71,6 +71,7 @@ impl ClusterArgs {
             web_root: web_root.unwrap_or(defaults.web_root),
             embedded_web_ui: None,
             rate_limits: defaults.rate_limits,
+            durable: defaults.durable,
             srt_passphrase: None,
             public: None,
         }

@@ -58,6 +58,8 @@ pub struct Options {
     pub scope: Scope,
     /// Whether edges limit requests by address; a harness whose crowd comes from one address goes without.
     pub rate_limits: bool,
+    /// Whether PostgreSQL syncs to disk. Tests turn it off, which saves seconds at each start and stop.
+    pub durable: bool,
     /// The SRT passphrase of the media nodes; without one they take what is not encrypted.
     pub srt_passphrase: Option<String>,
     /// How other machines reach it (`keystone up --public`).
@@ -77,6 +79,7 @@ impl Options {
             embedded_web_ui: None,
             scope: Scope::All,
             rate_limits: true,
+            durable: true,
             srt_passphrase: None,
             public: None,
         }
@@ -198,7 +201,7 @@ impl Plan {
             password: secrets.postgres.clone(),
             log: data.log("postgres"),
             env: config.passed_on.clone(),
-            durable: true,
+            durable: options.durable,
         };
         let redis = Redis {
             program: redis,

@@ -1,5 +1,5 @@
 //! Two edges behind one UDP address: a client's POST and its packets reach different ones.
-use crate::support::{PATIENCE, Up, eventually, metric};
+use crate::support::{PATIENCE, Up, eventually, metric, small_source};
 use proto::{session::Role, stream::Visibility};
 use std::{
     collections::HashMap,
@@ -25,7 +25,14 @@ pub(crate) async fn behind_one_address(up: &Up) {
         ("keystone_edge_webrtc_adopted_total", "keystone_edge_webrtc_packets_total{direction=\"sent\"}");
     let before = (metric(ports.edge_http(1), adopted).await, metric(ports.edge_http(0), sent).await);
     let via = Some(balancer.address);
-    let options = PublishOptions { url: url("whip"), token: Some(publish.token), local_ip, via, ..Default::default() };
+    let options = PublishOptions {
+        url: url("whip"),
+        token: Some(publish.token),
+        local_ip,
+        source: small_source(),
+        via,
+        ..Default::default()
+    };
     let publisher = media::publish(options).await.unwrap();
     let viewer = eventually("the stream can be watched", async || {
         media::play(PlayOptions { url: url("whep"), local_ip, via, ..Default::default() }).await.ok()

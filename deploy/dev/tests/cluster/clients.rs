@@ -1,6 +1,5 @@
 //! Software that is not ours: FFmpeg and aiortc by `bench/clients/run`, and browsers by `web/e2e/run.mjs`.
-use crate::support::{Scratch, Up, has_srs, repository};
-use local::config::Media;
+use crate::support::{Scratch, Up, repository};
 use std::process::Stdio;
 use tokio::process::Command;
 
@@ -9,7 +8,7 @@ use tokio::process::Command;
 async fn chromium_publishes_and_watches() {
     let name = "chromium_publishes_and_watches";
     let Some(chromium) = chromium(name) else { return };
-    let up = Up::start(if has_srs() { Media::Srs } else { Media::Builtin }).await;
+    let up = Up::start_default(&[]).await;
     let pictures = Scratch::new("screenshots");
     let output = Command::new("node")
         .arg(repository().join("web/e2e/run.mjs"))

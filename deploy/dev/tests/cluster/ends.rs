@@ -1,21 +1,25 @@
 //! Why a broadcast ended, as its streamer reads it the day after: an encoder that stops says so, and one that is lost does not.
 use crate::{
     demo::kill,
-    support::{PATIENCE, Up, eventually},
+    support::{SHORT_RECONNECT_WINDOW, Up, eventually, has_srs, within},
 };
+use futures_util::future::join_all;
 use proto::{
     StreamId,
     api::{CreateStream, NewStream},
-    session::{EndReason, Role},
+    session::EndReason,
     stream::Visibility,
 };
 use reqwest::Method;
 use serde_json::json;
-use trials::media::{self, PublishOptions, SessionHandle};
+use std::time::Duration;
+
+/// Longer than the 30 s after which WebRTC consent expires.
+const END_TIMEOUT: Duration = Duration::from_secs(50);
 
 #[tokio::test]
 async fn history_tells_a_lost_streamer_from_one_who_stopped() {
-    let Some(mut up) = Up::start_srs("history_tells_a_lost_streamer_from_one_who_stopped").await else { return };
+    let mut up = Up::start_default(&[SHORT_RECONNECT_WINDOW]).await;
     let webhook = json!({ "url": "https://webhooks.invalid/", "events": ["stream.ended"] });
     let webhook = up.admin.value(Method::POST, "/v1/webhooks", Some(&webhook)).await.unwrap();
     let lost = webrtc(&up).await;
@@ -34,7 +38,8 @@ async fn history_tells_a_lost_streamer_from_one_who_stopped() {
         eventually("the stream is live", async || up.user.stream(&stream.id).await.ok()?.live).await;
         (stream.id, encoder)
     };
-    for by in ["rtmp", "srt"] {
+    let protocols: &[&str] = if has_srs() { &["rtmp", "srt"] } else { &["rtmp"] };
+    join_all(protocols.iter().map(async |by| {
         for (how, expected) in [
             ("-INT", EndReason::ClientLeft),
             ("-KILL", EndReason::ConnectionLost),
@@ -44,7 +49,8 @@ async fn history_tells_a_lost_streamer_from_one_who_stopped() {
             kill(encoder.id().unwrap(), how).await;
             assert_eq!(reason(&up, &stream).await, expected, "{by}, {how}");
         }
-    }
+    }))
+    .await;
     let (stream, _encoder) = publish("rtmp").await;
     up.cluster.children().kill("edge-0").await.unwrap();
     assert_eq!(reason(&up, &stream).await, EndReason::Reconciled, "nobody knows any more");
@@ -57,7 +63,7 @@ async fn history_tells_a_lost_streamer_from_one_who_stopped() {
     let path = format!("/v1/webhooks/{}/deliveries", webhook["webhook"]["id"].as_str().unwrap());
     let sent = up.admin.value(Method::GET, &path, None).await.unwrap();
     let sent = sent["items"].as_array().unwrap();
-    assert_eq!(sent.len(), 10);
+    assert_eq!(sent.len(), 3 * protocols.len() + 4);
     for event in sent {
         let data = &event["data"];
         let path = format!("/v1/streams/{}/broadcasts", data["stream"].as_str().unwrap());
@@ -65,33 +71,23 @@ async fn history_tells_a_lost_streamer_from_one_who_stopped() {
         assert_eq!(data["reason"], broadcasts["items"][0]["reason"], "webhooks are sent the same reason");
     }
     // RFC 9725: expired consent also frees the stream for the next publisher.
-    publish_whip(&up, &lost).await.stop().await.unwrap();
+    up.publish_whip(1, &lost).await.stop().await.unwrap();
     up.stop().await;
 }
 
 /// One browser stops, and another one is lost: its stream is given back, for a WebRTC client may be silent for 30 s. The other edge is to end meanwhile.
 async fn webrtc(up: &Up) -> StreamId {
     let [stopped, lost] = [up.stream(Visibility::Public).await.id, up.stream(Visibility::Public).await.id];
-    publish_whip(up, &stopped).await.stop().await.unwrap();
+    up.publish_whip(1, &stopped).await.stop().await.unwrap();
     assert_eq!(reason(up, &stopped).await, EndReason::ClientLeft);
-    publish_whip(up, &lost).await.abandon();
+    up.publish_whip(1, &lost).await.abandon();
     lost
-}
-
-async fn publish_whip(up: &Up, stream: &StreamId) -> SessionHandle {
-    let edge = up.cluster.plan().ports.edge_http(1);
-    let url = format!("http://127.0.0.1:{edge}/rtc/v1/whip/{stream}");
-    let token = Some(up.token(stream, Role::Publish).await.token);
-    let local_ip = Some(up.cluster.plan().options.host);
-    let session = media::publish(PublishOptions { url, token, local_ip, ..Default::default() }).await.unwrap();
-    session.connected(PATIENCE).await.unwrap();
-    session
 }
 
 /// Waits for a stream's broadcast to have ended.
 async fn reason(up: &Up, stream: &StreamId) -> EndReason {
     let path = format!("/v1/streams/{stream}/broadcasts");
-    let last = eventually("the broadcast has ended", async || {
+    let last = within(END_TIMEOUT, "the broadcast has ended", async || {
         let all = up.user.value(Method::GET, &path, None).await.unwrap();
         Some(all["items"][0].clone()).filter(|last| !last["ended_at"].is_null())
     })

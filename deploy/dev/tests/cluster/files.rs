@@ -1,6 +1,5 @@
 //! HLS, HTTP-FLV and thumbnails through Caddy with FFmpeg: published by RTMP straight to a node, played by tokens and without, counted as sessions, kicked.
 use crate::support::{PATIENCE, Up, eventually};
-use local::config::Media;
 use proto::{
     api::{CreateStream, NewStream},
     session::Role,
@@ -14,37 +13,6 @@ use tokio::process::{Child, Command};
 /// Pictures that a player counts at least in 3 s: 75, less what lies before the first sound.
 const FRAMES_WANTED: u64 = 70;
 
-#[tokio::test]
-async fn files_of_the_built_in_node_play_in_ffmpeg() {
-    let name = "files_of_the_built_in_node_play_in_ffmpeg";
-    if !has_ffmpeg(name).await {
-        return;
-    }
-    let up = Up::start(Media::Builtin).await;
-    Box::pin(hls_plays_and_is_a_session(&up)).await;
-    up.stop().await;
-}
-
-#[tokio::test]
-async fn files_of_real_srs_play_in_ffmpeg() {
-    let name = "files_of_real_srs_play_in_ffmpeg";
-    if !has_ffmpeg(name).await {
-        return;
-    }
-    let Some(up) = Up::start_srs(name).await else { return };
-    Box::pin(hls_plays_and_is_a_session(&up)).await;
-    Box::pin(flv_and_pictures(&up)).await;
-    up.stop().await;
-}
-
-async fn has_ffmpeg(test: &str) -> bool {
-    let found = Command::new("ffmpeg").arg("-version").stdout(Stdio::null()).status().await.is_ok_and(|s| s.success());
-    if !found {
-        kit::testing::skipped(test, "ffmpeg is not installed: `make setup`");
-    }
-    found
-}
-
 async fn new_stream(up: &Up, visibility: Visibility) -> NewStream {
     up.user
         .create_stream(&CreateStream { title: "Files".to_owned(), visibility, ..CreateStream::default() })
@@ -56,7 +24,7 @@ async fn new_stream(up: &Up, visibility: Visibility) -> NewStream {
 fn publish(up: &Up, made: &NewStream) -> Child {
     let port = up.cluster.plan().ports.node_rtmp(0);
     let url = format!("rtmp://127.0.0.1:{port}/live/{}?token={}", made.stream.id, made.stream_key);
-    let picture = "testsrc2=size=320x180:rate=25";
+    let picture = "testsrc2=size=160x90:rate=25";
     Command::new("ffmpeg")
         .args([
             "-nostdin",
@@ -101,7 +69,7 @@ async fn played(url: &str) -> (u64, u64) {
     counts
 }
 
-async fn hls_plays_and_is_a_session(up: &Up) {
+pub(crate) async fn hls_plays_and_is_a_session(up: &Up) {
     let made = new_stream(up, Visibility::Private).await;
     let (id, origin) = (&made.stream.id, up.cluster.origin());
     let mut publisher = publish(up, &made);
@@ -148,7 +116,7 @@ async fn hls_plays_and_is_a_session(up: &Up) {
     .await;
 }
 
-async fn flv_and_pictures(up: &Up) {
+pub(crate) async fn flv_and_pictures(up: &Up) {
     let made = new_stream(up, Visibility::Public).await;
     let (id, origin) = (&made.stream.id, up.cluster.origin());
     let mut publisher = publish(up, &made);

@@ -1,5 +1,5 @@
 //! An edge dies under its publisher, who comes back by another one.
-use crate::support::{PATIENCE, Up, eventually, metric};
+use crate::support::{PATIENCE, Up, eventually, metric, small_source};
 use proto::{session::Role, stream::Visibility};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -10,13 +10,19 @@ const BACK_WITHIN: Duration = Duration::from_secs(3);
 
 #[tokio::test]
 async fn a_publisher_whose_edge_died_is_live_at_another_at_once() {
-    let Some(mut up) = Up::start_srs("a_publisher_whose_edge_died_is_live_at_another_at_once").await else { return };
+    let mut up = Up::start_default(&[]).await;
     let stream = up.stream(Visibility::Public).await.id;
     let ports = up.cluster.plan().ports;
     let local_ip = Some(up.cluster.plan().options.host);
     let url = |edge, what| format!("http://127.0.0.1:{}/rtc/v1/{what}/{stream}", ports.edge_http(edge));
     let token = async || Some(up.token(&stream, Role::Publish).await.token);
-    let first = PublishOptions { url: url(0, "whip"), token: token().await, local_ip, ..Default::default() };
+    let first = PublishOptions {
+        url: url(0, "whip"),
+        token: token().await,
+        local_ip,
+        source: small_source(),
+        ..Default::default()
+    };
     let again = PublishOptions { url: url(1, "whip"), token: token().await, ..first.clone() };
     let publisher = media::publish(first).await.unwrap();
     let viewer = eventually("the stream can be watched", async || {

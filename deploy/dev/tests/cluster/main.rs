@@ -1,6 +1,6 @@
 //! Whole clusters from real parts: PostgreSQL, Redis, Caddy, both services, and media nodes.
 //!
-//! Each test starts its own on shifted ports with its own folder; `deploy/nextest.toml` runs them one at a time. They need the
+//! Each test starts its own on shifted ports with its own folder; `deploy/nextest.toml` limits how many run at once. They need the
 //! programs that `cargo build --workspace` puts beside the tests.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that cannot go on says so, and shows its counts")]
 
@@ -13,6 +13,7 @@ mod compat;
 mod demo;
 mod doctor;
 mod ends;
+mod failover;
 mod faults;
 mod files;
 mod front;
@@ -24,6 +25,7 @@ mod path;
 mod ports;
 mod private;
 mod protocols;
+mod reconnect;
 mod recordings;
 mod rtmp;
 mod srt;

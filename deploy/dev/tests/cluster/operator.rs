@@ -10,7 +10,7 @@ use tokio::{io::AsyncWriteExt as _, process::Command};
 use trials::media::SessionHandle;
 
 /// Runs `keystone` with these words against the cluster; its exit code and what it printed.
-async fn keystone(up: &Up, args: &[&str]) -> (i32, String, String) {
+pub(crate) async fn keystone(up: &Up, args: &[&str]) -> (i32, String, String) {
     let data = up.cluster.plan().data.root();
     let mut command = Command::new(program("keystone"));
     command.args(args).arg("--data").arg(data).env_remove("KEYSTONE_API").env_remove("KEYSTONE_TOKEN");

@@ -1,9 +1,9 @@
 //! A stream that is sent on to another platform: here, to another stream of the same cluster.
 use crate::{
     rtmp::{play_frames, publish},
-    support::{PATIENCE, Up, eventually, has_srs, metric},
+    srt::PASSPHRASE,
+    support::{PATIENCE, Up, eventually, metric},
 };
-use local::{config::Media, plan::Options};
 use proto::{
     api::{CreateStream, NewStream, Output, OutputState, Page},
     session::Protocol,
@@ -17,7 +17,7 @@ const FRAMES: usize = 50;
 
 #[tokio::test]
 async fn a_stream_goes_on_to_another_platform_until_its_output_is_switched_off() {
-    let mut up = Up::start(if has_srs() { Media::Srs } else { Media::Builtin }).await;
+    let mut up = Up::start_default(&[]).await;
     let new = async |title: &str| {
         let (title, visibility) = (title.to_owned(), Visibility::Public);
         up.user.create_stream(&CreateStream { title, visibility, ..CreateStream::default() }).await.unwrap()
@@ -66,11 +66,7 @@ async fn output(up: &Up, path: &str, id: Uuid) -> Option<Output> {
     serde_json::from_value::<Page<Output>>(all).unwrap().items.into_iter().find(|output| output.id == id)
 }
 
-#[tokio::test]
-async fn a_stream_goes_on_by_encrypted_srt() {
-    const PASSPHRASE: &str = "a-passphrase-of-the-test";
-    let secret = |options| Options { srt_passphrase: Some(PASSPHRASE.to_owned()), ..options };
-    let Some(up) = Up::start_srs_with("a_stream_goes_on_by_encrypted_srt", secret).await else { return };
+pub(crate) async fn restreams_by_encrypted_srt(up: &Up) {
     let new = async || {
         up.user.create_stream(&CreateStream { title: "SRT".to_owned(), ..CreateStream::default() }).await.unwrap()
     };
@@ -88,18 +84,17 @@ async fn a_stream_goes_on_by_encrypted_srt() {
     let wrong = add("quite-another-one").await;
     let _publisher =
         publish(&format!("rtmp://127.0.0.1:{}/live/{}?token={}", ports.edge_rtmp(0), here.stream.id, here.stream_key));
-    let refused = async || output(&up, &path, wrong).await.filter(|output| output.state == OutputState::Failed)?.error;
+    let refused = async || output(up, &path, wrong).await.filter(|output| output.state == OutputState::Failed)?.error;
     let why = eventually("it is refused", refused).await;
     assert!(why.contains("check the address, the stream ID and the passphrase"), "{why}");
 
     let good = add(PASSPHRASE).await;
     let live =
-        async || output(&up, &path, good).await.filter(|output| output.state == OutputState::Live && output.kbps > 0);
+        async || output(up, &path, good).await.filter(|output| output.state == OutputState::Live && output.kbps > 0);
     eventually("it is sent there", live).await;
     let live = up.user.stream(&there.stream.id).await.unwrap().live.unwrap();
     assert_eq!(live.protocol, Protocol::Srt);
     up.user.value(Method::DELETE, &format!("{path}/{good}"), None).await.unwrap();
     let over = async || up.user.stream(&there.stream.id).await.ok()?.live.is_none().then_some(());
     eventually("nothing is sent any more", over).await;
-    up.stop().await;
 }

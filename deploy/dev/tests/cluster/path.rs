@@ -3,10 +3,9 @@ use crate::{
     balancer,
     clients::third_party,
     operator,
-    support::{PATIENCE, Up, eventually},
+    support::{PATIENCE, Up, eventually, small_source},
 };
-use local::config::Media;
-use proto::{api::Live, ids::StreamId, session::Role, stream::Visibility};
+use proto::{ids::StreamId, session::Role, stream::Visibility};
 use reqwest::Method;
 use std::time::Duration;
 use trials::media::{self, MediaError, PlayOptions, PublishOptions, SessionHandle, Stats};
@@ -15,20 +14,11 @@ use trials::media::{self, MediaError, PlayOptions, PublishOptions, SessionHandle
 const SILENCE: Duration = Duration::from_secs(1);
 
 #[tokio::test]
-async fn the_whole_path_and_foreign_clients_with_the_built_in_node() {
-    let up = Up::start(Media::Builtin).await;
+async fn whip_to_whep_with_own_and_third_party_clients() {
+    let up = Up::start_default(&[]).await;
     Box::pin(whole_path(&up)).await;
-    third_party(&up, "quick", "foreign clients with the built-in node").await;
+    third_party(&up, "quick", "third-party clients").await;
     up.stop().await;
-}
-
-#[tokio::test]
-async fn the_whole_path_and_foreign_clients_with_real_srs() {
-    if let Some(up) = Up::start_srs("the_whole_path_and_foreign_clients_with_real_srs").await {
-        Box::pin(whole_path(&up)).await;
-        third_party(&up, "quick", "foreign clients with real SRS").await;
-        up.stop().await;
-    }
 }
 
 async fn whole_path(up: &Up) {
@@ -41,11 +31,16 @@ async fn whole_path(up: &Up) {
     let nobody = watch(up, &up.whep(&stream), &play.token).await;
     assert!(matches!(&nobody, Err(MediaError::Refused { status: 409, retry_after: Some(2), .. })), "{nobody:?}");
 
-    let options =
-        PublishOptions { url: up.whip(&stream), token: Some(publish.token.clone()), local_ip, ..Default::default() };
+    let options = PublishOptions {
+        url: up.whip(&stream),
+        token: Some(publish.token),
+        local_ip,
+        source: small_source(),
+        ..Default::default()
+    };
     let publisher = media::publish(options.clone()).await.unwrap();
-    let live = live(up, &stream).await;
-    let second = media::publish(options).await;
+    let live = up.live(&stream).await;
+    let second = media::publish(options.clone()).await;
     assert!(matches!(&second, Err(MediaError::Refused { status: 409, .. })), "a second publisher: {second:?}");
 
     let viewer =
@@ -71,7 +66,6 @@ async fn whole_path(up: &Up) {
 
     publisher.stop().await.unwrap();
     eventually("the stream has ended", async || viewers(up, &stream).await.is_none().then_some(())).await;
-    let options = PublishOptions { url: up.whip(&stream), token: Some(publish.token), local_ip, ..Default::default() };
     let again = media::publish(options).await.unwrap();
     again.until(PATIENCE, |s: &Stats| s.frames_video >= 10).await.unwrap();
     eventually("it is live again", async || viewers(up, &stream).await).await;
@@ -134,8 +128,4 @@ async fn watch(up: &Up, url: &str, token: &str) -> Result<SessionHandle, MediaEr
 
 pub(crate) async fn viewers(up: &Up, stream: &StreamId) -> Option<u64> {
     up.user.stream(stream).await.unwrap().live.map(|live| live.viewers)
-}
-
-async fn live(up: &Up, stream: &StreamId) -> Live {
-    eventually("the API says live", async || up.user.stream(stream).await.unwrap().live).await
 }

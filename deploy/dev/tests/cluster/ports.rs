@@ -19,6 +19,7 @@ async fn start(dir: &Scratch) -> Result<Cluster, ClusterError> {
         ports: PortBase::Free,
         media: Some(Media::Builtin),
         data: dir.path().join("data"),
+        durable: false,
         ..Options::in_repository(&repository())
     };
     Cluster::start(options, &Config::from_process().unwrap(), &CancellationToken::new()).await

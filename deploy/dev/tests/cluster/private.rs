@@ -56,8 +56,8 @@ async fn watch(up: &Up, by: &str, id: &StreamId, token: Option<&str>) -> Viewer 
 }
 
 fn publish(format: &str, url: &str) -> Child {
-    let args = "-nostdin -hide_banner -loglevel error -re -f lavfi -i testsrc2=size=320x180:rate=25 -f lavfi -i sine \
-                -c:v libx264 -preset ultrafast -profile:v baseline -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -f";
+    let args = "-nostdin -hide_banner -loglevel error -re -f lavfi -i testsrc2=size=160x90:rate=25 -f lavfi -i sine \
+                -c:v libx264 -preset ultrafast -profile:v baseline -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -aac_coder fast -f";
     let mut command = Command::new("ffmpeg");
     command.args(args.split_whitespace()).args([format, url]).stdin(Stdio::null()).kill_on_drop(true);
     command.spawn().expect("`make setup` installs ffmpeg")

@@ -1,41 +1,50 @@
 //! Protocol scenarios that share a cluster. Each uses its own streams and stops no process.
 use crate::{
-    private, rtmp, srt,
-    support::{PATIENCE, Up, eventually},
+    files, outputs, private, rtmp, srt,
+    support::{PATIENCE, SHORT_RECONNECT_WINDOW, Up},
 };
-use local::config::Media;
-use proto::{session::Role, stream::Visibility};
-use trials::media::{self, PublishOptions};
+use local::plan::Options;
+use proto::stream::Visibility;
 
 #[tokio::test]
-async fn rtmp_and_visibility_with_the_built_in_node() {
-    let up = Up::start(Media::Builtin).await;
-    Box::pin(rtmp::publishes_and_is_kicked(&up)).await;
-    let url = format!("rtmp://127.0.0.1:{}/live/ID?token=KEY", up.cluster.plan().ports.edge_rtmp(0));
-    Box::pin(private::becomes_private(&up, ("flv", &url), &["rtmp", "flv"])).await;
-    Box::pin(whip_plays_by_http_flv(&up)).await;
+async fn rtmp_hls_and_http_flv() {
+    let up = Up::start_default(&[SHORT_RECONNECT_WINDOW]).await;
+    let connections = async {
+        rtmp::publishes_and_is_kicked(&up).await;
+        let url = format!("rtmp://127.0.0.1:{}/live/ID?token=KEY", up.cluster.plan().ports.edge_rtmp(0));
+        private::becomes_private(&up, ("flv", &url), &["rtmp", "flv"]).await;
+    };
+    let files = async {
+        files::hls_plays_and_is_a_session(&up).await;
+        files::flv_and_pictures(&up).await;
+    };
+    tokio::join!(Box::pin(connections), Box::pin(files), Box::pin(whip_plays_by_http_flv(&up)));
     up.stop().await;
 }
 
 #[tokio::test]
-async fn rtmp_srt_and_visibility_with_real_srs() {
-    let Some(up) = Up::start_srs("rtmp_srt_and_visibility_with_real_srs").await else { return };
-    Box::pin(rtmp::publishes_and_is_kicked(&up)).await;
-    Box::pin(srt::plain(&up)).await;
+async fn srt_with_real_srs() {
+    let Some(up) = Up::start_srs("srt_with_real_srs").await else { return };
     let port = up.cluster.plan().ports.edge_srt(0);
     let url = format!("srt://127.0.0.1:{port}?streamid=%23!::r=live/ID,m=publish,token=KEY");
-    Box::pin(private::becomes_private(&up, ("mpegts", &url), &["rtmp", "flv", "srt", "webrtc"])).await;
+    let visibility = private::becomes_private(&up, ("mpegts", &url), &["rtmp", "flv", "srt", "webrtc"]);
+    tokio::join!(Box::pin(srt::plain(&up)), Box::pin(visibility));
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn encrypted_srt_with_real_srs() {
+    let encrypted = |options| Options { srt_passphrase: Some(srt::PASSPHRASE.to_owned()), ..options };
+    let Some(up) = Up::start_srs_with("encrypted_srt_with_real_srs", encrypted).await else { return };
+    tokio::join!(Box::pin(srt::encrypted(&up)), Box::pin(outputs::restreams_by_encrypted_srt(&up)));
     up.stop().await;
 }
 
 async fn whip_plays_by_http_flv(up: &Up) {
     let stream = up.stream(Visibility::Public).await.id;
-    let token = Some(up.token(&stream, Role::Publish).await.token);
-    let local_ip = Some(up.cluster.plan().options.host);
-    let publisher =
-        media::publish(PublishOptions { url: up.whip(&stream), token, local_ip, ..Default::default() }).await.unwrap();
+    let publisher = up.publish_whip(0, &stream).await;
     publisher.until(PATIENCE, |stats| stats.frames_video >= 10 && stats.frames_audio >= 10).await.unwrap();
-    eventually("the stream is live", async || up.user.stream(&stream).await.ok()?.live).await;
+    up.live(&stream).await;
     let args =
         format!("-v error -nostdin -i {}/live/{stream}.flv -map 0:v -map 0:a -t 5 -f framecrc -", up.cluster.origin());
     let player = tokio::process::Command::new("ffmpeg").args(args.split(' ')).kill_on_drop(true).output();

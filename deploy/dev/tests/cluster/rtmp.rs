@@ -12,45 +12,8 @@ use std::{
 };
 use tokio::process::{Child, Command};
 
-/// Pictures that a player counts, and one whose stream moves meanwhile.
+/// Video frames that a player decodes.
 const FRAMES: usize = 50;
-const FRAMES_OF_A_MOVE: usize = 250;
-
-/// An encoder publishes through one edge, players watch by RTMP and HTTP-FLV through both, and the media node is killed: all stay, and see every picture.
-#[tokio::test]
-async fn an_encoder_and_its_players_stay_connected_when_their_node_is_killed() {
-    let name = "an_encoder_and_its_players_stay_connected_when_their_node_is_killed";
-    let Some(mut up) = Up::start_srs(name).await else { return };
-    let body = CreateStream { title: "RTMP".to_owned(), visibility: Visibility::Public, ..CreateStream::default() };
-    let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
-    let id = stream.id;
-    let address = |edge: u16| format!("rtmp://127.0.0.1:{}/live/{id}", up.cluster.plan().ports.edge_rtmp(edge));
-    let mut publisher = publish(&format!("{}?token={stream_key}", address(0)));
-    let live = eventually("the stream is live", async || up.user.stream(&id).await.ok()?.live).await;
-    let players = [address(1), format!("{}/live/{id}.flv", up.cluster.origin())]
-        .map(|url| tokio::spawn(async move { play_frames(&url, FRAMES_OF_A_MOVE).await }));
-    eventually("both watch", async || (up.user.stream(&id).await.ok()?.live?.viewers == 2).then_some(())).await;
-    let node = live.node.unwrap();
-    up.cluster.children().kill(node.as_str()).await.unwrap();
-    for player in players {
-        let played = tokio::time::timeout(PATIENCE, player).await.expect("it has all pictures in time").unwrap();
-        let times: Vec<i64> = String::from_utf8_lossy(&played.stdout).lines().filter_map(presented_at).collect();
-        assert_eq!(times.len(), FRAMES_OF_A_MOVE, "{}", words(&played));
-        let steps = times.windows(2).map(|pair| pair[1] - pair[0]);
-        let (least, most) = (steps.clone().min().unwrap(), steps.max().unwrap());
-        assert!(least > 20 && most < 60, "each picture once, 40 ms apart: {least} to {most} ms");
-    }
-    assert!(publisher.try_wait().unwrap().is_none(), "the encoder is still connected");
-    let after = up.user.stream(&id).await.unwrap().live.expect("the stream is live");
-    assert_eq!(after.session, live.session);
-    assert_ne!(after.node, Some(node));
-    up.stop().await;
-}
-
-/// A picture's time in a line of ffmpeg's framecrc, in milliseconds.
-fn presented_at(line: &str) -> Option<i64> {
-    line.strip_prefix("0,")?.split(',').nth(1)?.trim().parse().ok()
-}
 
 pub(crate) async fn publishes_and_is_kicked(up: &Up) {
     let body = CreateStream { title: "RTMP".to_owned(), visibility: Visibility::Private, ..CreateStream::default() };
@@ -101,10 +64,15 @@ async fn kicked(up: &Up, session: &str, publisher: &mut Child) {
 
 /// ffmpeg with a moving picture and a tone, in real time, until it is ended.
 pub(crate) fn publish(url: &str) -> Child {
-    let args = "-hide_banner -loglevel error -re -f lavfi -i testsrc2=size=320x180:rate=25 -f lavfi -i sine=frequency=440 \
-                -c:v libx264 -preset ultrafast -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -f flv";
+    publish_filtered(url, "null")
+}
+
+/// Like [`publish`], with an ffmpeg video filter.
+pub(crate) fn publish_filtered(url: &str, filter: &str) -> Child {
+    let args = "-hide_banner -loglevel error -re -f lavfi -i testsrc2=size=160x90:rate=25 -f lavfi -i sine=frequency=440 \
+                -c:v libx264 -preset ultrafast -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -aac_coder fast -f flv";
     let mut command = Command::new("ffmpeg");
-    command.args(args.split_whitespace()).arg(url);
+    command.args(args.split_whitespace()).args(["-vf", filter, url]);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true);
     command.spawn().expect("`make setup` installs ffmpeg")
 }

@@ -1,6 +1,5 @@
 //! SRT end to end with real SRS and ffmpeg: publishes through one edge, plays through the other, and is refused and cut as it should be.
 use crate::support::{PATIENCE, Up, eventually};
-use local::plan::Options;
 use proto::{
     NodeId, StreamId,
     api::{CreateStream, NewStream},
@@ -21,16 +20,7 @@ use tokio::{
 /// Pictures that a player counts.
 const FRAMES: usize = 50;
 /// Of the nodes of the encrypted cluster.
-const PASSPHRASE: &str = "a-passphrase-of-the-test";
-
-#[tokio::test]
-async fn encrypted_srt_through_the_edges_with_real_srs() {
-    let secret = |options| Options { srt_passphrase: Some(PASSPHRASE.to_owned()), ..options };
-    if let Some(up) = Up::start_srs_with("encrypted_srt_through_the_edges_with_real_srs", secret).await {
-        Box::pin(encrypted(&up)).await;
-        up.stop().await;
-    }
-}
+pub(crate) const PASSPHRASE: &str = "a-passphrase-of-the-test";
 
 fn edge(up: &Up, i: u16) -> SocketAddr {
     ([127, 0, 0, 1], up.cluster.plan().ports.edge_srt(i)).into()
@@ -92,7 +82,7 @@ async fn not_by_srt(up: &Up) {
     publisher.kill().await.unwrap();
 }
 
-async fn encrypted(up: &Up) {
+pub(crate) async fn encrypted(up: &Up) {
     let (id, key) = fresh(up, Visibility::Public).await;
     let publishing = format!("#!::r=live/{id},m=publish,token={key}");
     assert_eq!(reason(edge(up, 0), &publishing).await, 11, "every node wants a passphrase");
@@ -113,8 +103,8 @@ pub(crate) fn publish(url: &str) -> Child {
 }
 
 fn publish_as(format: &str, url: &str) -> Child {
-    let args = "-hide_banner -loglevel error -re -f lavfi -i testsrc2=size=320x180:rate=25 -f lavfi -i sine=frequency=440 \
-                -c:v libx264 -preset ultrafast -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -f";
+    let args = "-hide_banner -loglevel error -re -f lavfi -i testsrc2=size=160x90:rate=25 -f lavfi -i sine=frequency=440 \
+                -c:v libx264 -preset ultrafast -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -aac_coder fast -f";
     let mut command = Command::new("ffmpeg");
     command.args(args.split_whitespace()).args([format, url]);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true);

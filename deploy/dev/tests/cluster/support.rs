@@ -7,7 +7,7 @@ use local::{
     secrets::random_text,
 };
 use proto::{
-    api::{CreateStream, CreateToken, IssuedToken, Stream},
+    api::{CreateStream, CreateToken, IssuedToken, Live, Stream},
     ids::StreamId,
     session::Role,
     stream::Visibility,
@@ -18,9 +18,12 @@ use std::{
     time::Duration,
 };
 use tokio_util::sync::CancellationToken;
+use trials::media::{self, PlayOptions, PublishOptions, SessionHandle, Source, TestPicture};
 
 /// Longest wait for anything; a condition that holds returns at once.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+/// For tests that wait for the end of a broadcast whose encoder was lost.
+pub(crate) const SHORT_RECONNECT_WINDOW: (&str, &str) = ("RECONNECT_WINDOW_SECONDS", "1");
 
 /// The checkout.
 pub(crate) fn repository() -> PathBuf {
@@ -65,6 +68,11 @@ pub(crate) struct Up {
 }
 
 impl Up {
+    /// Two of everything, with extra service settings. The nodes are SRS if [`has_srs`], and otherwise built in.
+    pub(crate) async fn start_default(settings: &[(&str, &str)]) -> Self {
+        Self::launch(if has_srs() { Media::Srs } else { Media::Builtin }, settings, |options| options).await
+    }
+
     /// Two of everything with the given media nodes.
     pub(crate) async fn start(media: Media) -> Self {
         Self::start_with(media, |options| options).await
@@ -77,14 +85,20 @@ impl Up {
 
     /// The same with other options.
     pub(crate) async fn start_with(media: Media, change: impl FnOnce(Options) -> Options) -> Self {
+        Self::launch(media, &[], change).await
+    }
+
+    async fn launch(media: Media, settings: &[(&str, &str)], change: impl FnOnce(Options) -> Options) -> Self {
         let dir = Scratch::new("cluster");
         let options = Options {
             ports: PortBase::Free,
             media: Some(media),
             data: dir.path().join("data"),
+            durable: false,
             ..Options::in_repository(&repository())
         };
-        let (options, config) = (change(options), Config::from_process().unwrap());
+        let (options, mut config) = (change(options), Config::from_process().unwrap());
+        config.passed_on.extend(settings.iter().map(|(name, value)| (name.into(), value.into())));
         let cluster =
             Cluster::start(options, &config, &CancellationToken::new()).await.unwrap_or_else(|error| panic!("{error}"));
         let account = cluster.admin();
@@ -104,7 +118,7 @@ impl Up {
     /// The same with other options.
     pub(crate) async fn start_srs_with(test: &str, change: impl FnOnce(Options) -> Options) -> Option<Self> {
         if !has_srs() {
-            kit::testing::skipped(test, "there is no SRS 5 or later on the PATH or in SRS_BIN");
+            kit::testing::skipped(test, "needs SRS 5 or later, on the PATH or in SRS_BIN");
             return None;
         }
         Some(Self::start_with(Media::Srs, change).await)
@@ -116,6 +130,41 @@ impl Up {
 
     pub(crate) fn whep(&self, stream: &StreamId) -> String {
         format!("{}/rtc/v1/whep/{stream}", self.cluster.origin())
+    }
+
+    pub(crate) fn rtmp(&self, edge: u16, stream: &StreamId) -> String {
+        format!("rtmp://127.0.0.1:{}/live/{stream}", self.cluster.plan().ports.edge_rtmp(edge))
+    }
+
+    /// Waits until the stream is live.
+    pub(crate) async fn live(&self, stream: &StreamId) -> Live {
+        eventually("the stream is live", async || self.user.stream(stream).await.ok()?.live).await
+    }
+
+    /// Publishes a small test video with audio through the given edge, and waits for the connection.
+    pub(crate) async fn publish_whip(&self, edge: u16, stream: &StreamId) -> SessionHandle {
+        let plan = self.cluster.plan();
+        let options = PublishOptions {
+            url: format!("http://127.0.0.1:{}/rtc/v1/whip/{stream}", plan.ports.edge_http(edge)),
+            token: Some(self.token(stream, Role::Publish).await.token),
+            local_ip: Some(plan.options.host),
+            source: small_source(),
+            ..Default::default()
+        };
+        let publisher = media::publish(options).await.unwrap();
+        publisher.connected(PATIENCE).await.unwrap();
+        publisher
+    }
+
+    /// Plays a public stream through the given edge, and waits for video and audio.
+    pub(crate) async fn play_whep(&self, edge: u16, stream: &StreamId) -> SessionHandle {
+        self.live(stream).await;
+        let plan = self.cluster.plan();
+        let url = format!("http://127.0.0.1:{}/rtc/v1/whep/{stream}", plan.ports.edge_http(edge));
+        let options = PlayOptions { url, local_ip: Some(plan.options.host), ..Default::default() };
+        let viewer = eventually("the edge accepts a viewer", async || media::play(options.clone()).await.ok()).await;
+        viewer.until(PATIENCE, |stats| stats.frames_video > 0 && stats.frames_audio > 0).await.unwrap();
+        viewer
     }
 
     pub(crate) async fn stream(&self, visibility: Visibility) -> Stream {
@@ -152,15 +201,38 @@ impl Up {
     }
 }
 
-/// Whether real SRS can be tested here.
+/// Whether SRS is installed, and not turned off by `KEYSTONE_MEDIA=builtin`.
 pub(crate) fn has_srs() -> bool {
-    local::tools::media(&Config::from_process().unwrap(), Media::Srs).is_ok()
+    let config = Config::from_process().unwrap();
+    config.media != Media::Builtin && local::tools::media(&config, Media::Srs).is_ok()
+}
+
+/// A WHIP source that takes little CPU, because several clusters run at once.
+pub(crate) fn small_source() -> Source {
+    Source::TestPicture(TestPicture { width: 160, height: 90, video_kbps: 150, ..TestPicture::default() })
+}
+
+/// Waits until a WHEP viewer has received another keyframe and about a second of video and audio.
+pub(crate) async fn keeps_playing(viewer: &SessionHandle) {
+    let before = viewer.stats();
+    let advanced = viewer.until(PATIENCE, |now| {
+        now.keyframes > before.keyframes
+            && now.frames_video > before.frames_video + 25
+            && now.frames_audio > before.frames_audio + 50
+    });
+    advanced.await.unwrap_or_else(|error| panic!("{error}: {before:?}, then {:?}", viewer.stats()));
 }
 
 /// Asks again until `probe` gives something.
-pub(crate) async fn eventually<T>(what: &str, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
+pub(crate) async fn eventually<T>(what: &str, probe: impl AsyncFnMut() -> Option<T>) -> T {
+    within(PATIENCE, what, probe).await
+}
+
+/// Like [`eventually`], with another timeout.
+pub(crate) async fn within<T>(timeout: Duration, what: &str, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
     let asked = async {
-        let mut tick = tokio::time::interval(Duration::from_millis(50));
+        let mut tick = tokio::time::interval(Duration::from_millis(100));
+        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             tick.tick().await;
             if let Some(value) = probe().await {
@@ -168,7 +240,7 @@ pub(crate) async fn eventually<T>(what: &str, mut probe: impl AsyncFnMut() -> Op
             }
         }
     };
-    tokio::time::timeout(PATIENCE, asked).await.unwrap_or_else(|_| panic!("{what}: not within {PATIENCE:?}"))
+    tokio::time::timeout(timeout, asked).await.unwrap_or_else(|_| panic!("{what}: not within {timeout:?}"))
 }
 
 /// A metric of the service on a port; 0 while it is not there.
