@@ -6,7 +6,7 @@ use crate::{
 use proto::{NodeId, StreamId, session::Role, stream::Visibility};
 use reqwest::Method;
 use rustix::process::Signal;
-use std::process::Output;
+use std::{collections::HashSet, process::Output};
 
 /// Ten seconds of video, which span the failover.
 const FRAMES: usize = 250;
@@ -64,12 +64,17 @@ async fn stream_placed_on(up: &Up, node: &NodeId) -> StreamId {
     .await
 }
 
-/// Checks in ffmpeg's framecrc output that no frame of the 25 fps video is missing or repeated.
+/// Checks in ffmpeg's framecrc output that the 25 fps video has no timestamp gap and no repeated frame.
+///
+/// If a keyframe falls into the failover, the edge continues there, 20 ms after the last audio or video frame.
 fn assert_continuous(player: &Output) {
     let pts_ms = |line: &str| line.strip_prefix("0,")?.split(',').nth(1)?.trim().parse().ok();
-    let timestamps: Vec<i64> = String::from_utf8_lossy(&player.stdout).lines().filter_map(pts_ms).collect();
+    let output = String::from_utf8_lossy(&player.stdout);
+    let timestamps: Vec<i64> = output.lines().filter_map(pts_ms).collect();
     assert_eq!(timestamps.len(), FRAMES, "{}", String::from_utf8_lossy(&player.stderr));
+    let checksums: HashSet<_> = output.lines().filter_map(|line| line.strip_prefix("0,")?.rsplit(',').next()).collect();
+    assert_eq!(checksums.len(), FRAMES, "distinct frames");
     for [previous, next] in timestamps.array_windows() {
-        assert!((21..60).contains(&(next - previous)), "a frame at {next} ms follows one at {previous} ms");
+        assert!((20..=60).contains(&(next - previous)), "a frame at {next} ms follows one at {previous} ms");
     }
 }

@@ -65,7 +65,8 @@ async fn find_failure(sim: &Sim, e: usize, n: usize, service: &ServiceId) -> Opt
         sim.spawn(Proc::E(e), async move {
             let result = identify(&task, e, asked).await;
             let responded = result.is_ok();
-            if (responded || asked == n) && slot.set(result).is_ok() && responded {
+            let is_first = (responded || asked == n) && slot.set(result).is_ok();
+            if is_first && responded {
                 record_delay(&task, e, sent);
             }
         });
