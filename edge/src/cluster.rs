@@ -9,8 +9,12 @@ use crate::{
 };
 use kit::kv::Kv;
 use proto::{EdgeId, SessionId, internal::EndedSession, session::EndReason};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
+
+/// How long the node connection of a publisher that another party ends is left open for that party's kick.
+/// SRS crashes when a kick interrupts an unpublish that is waiting for its last `on_hls` hook.
+pub(crate) const KICK_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub struct Cluster {
@@ -40,7 +44,7 @@ impl Cluster {
 
     /// Tells control-api why a publisher is about to end, which the node's hook cannot.
     ///
-    /// Returns false if another party is ending it at the node. SRS crashes when two parties end one WebRTC session.
+    /// Returns false if another party is ending it at the node. SRS crashes when two parties end one session.
     pub(crate) async fn announce_end(&self, id: SessionId, reason: EndReason) -> bool {
         match self.control.ending(&EndedSession { id, reason, traffic: None }).await {
             Ok(()) => true,

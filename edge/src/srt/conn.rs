@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{
     broker::{Grant, SessionRequest},
+    cluster::KICK_TIMEOUT,
     error::ApiError,
     nodes,
     sessions::Lease,
@@ -159,12 +160,19 @@ impl Conn<'_> {
             Output::NodeGone => self.again(SrsError::NotListening).await,
             Output::Ended { why, to_node } => {
                 self.give_back();
-                self.ending(why).await;
+                let may_close = self.ending(why).await;
                 if self.lease_over() {
                     self.shard.metrics.ended.with_label_values(&[why.as_str()]).inc();
                 }
-                if let Some(last) = to_node {
-                    self.caller.send_to_node(self.shard, &last);
+                match (to_node, self.caller.upstream()) {
+                    (Some(shutdown), Some(upstream)) if !may_close => {
+                        tokio::task::spawn_local(async move {
+                            tokio::time::sleep(KICK_TIMEOUT).await;
+                            upstream.socket.send(upstream.node, None, &shutdown, shutdown.len().max(1));
+                        });
+                    }
+                    (Some(shutdown), _) => self.caller.send_to_node(self.shard, &shutdown),
+                    (None, _) => {}
                 }
                 self.caller.set_upstream(None);
             }
@@ -174,21 +182,23 @@ impl Conn<'_> {
         false
     }
 
-    /// Tells why a publisher's broadcast is about to end.
-    async fn ending(&self, why: Ended) {
+    /// Reports why a publisher's broadcast is about to end. Returns false if another party closes its session at the node.
+    async fn ending(&self, why: Ended) -> bool {
+        let publishes = |lease: &Lease| lease.session.is_publisher().then(|| lease.session.id());
+        let Some(session) = self.caller.lease.borrow().as_ref().and_then(publishes) else { return true };
         let reason = match why {
             Ended::CallerLeft => EndReason::ClientLeft,
             Ended::CallerSilent => EndReason::ConnectionLost,
             Ended::Cut if self.stopping => EndReason::StreamMoved,
-            // Others know why.
-            Ended::Cut | Ended::NodeEnded | Ended::NodeSilent | Ended::NodeGone => return,
+            Ended::Cut => return false,
+            Ended::NodeEnded | Ended::NodeSilent | Ended::NodeGone => return true,
         };
-        let publishes = |lease: &Lease| lease.session.is_publisher().then(|| lease.session.id());
-        let Some(session) = self.caller.lease.borrow().as_ref().and_then(publishes) else { return };
         let broker = self.shard.broker.clone();
-        if self.shard.main.spawn(async move { broker.cluster.announce_end(session, reason).await }).await.is_err() {
-            tracing::error!(session.id = %session, "telling why a broadcast ends has failed");
-        }
+        let announced = self.shard.main.spawn(async move { broker.cluster.announce_end(session, reason).await });
+        announced.await.unwrap_or_else(|error| {
+            tracing::error!(session.id = %session, %error, "cannot report why a broadcast ends");
+            true
+        })
     }
 
     /// Admission and placement have come to something.

@@ -166,6 +166,7 @@ async fn a_kick_cuts_both_within_a_second_and_says_so() {
     assert_eq!((level.as_str(), code.as_str()), ("error", "NetStream.Unpublish.Success"));
     assert!(words.contains("kicked"));
     assert_eq!(of_player.last().unwrap().1, "NetStream.Play.Stop");
+    assert_eq!(nodes[0].unpublished(), 0, "an unpublish that coincides with the kick crashes SRS");
     until("the node has no publisher", || async { nodes[0].closed() == 1 }).await;
 }
 

@@ -3,6 +3,7 @@
 use super::{broken, command, ingest::Ingest};
 use crate::{
     broker::Grant,
+    cluster::KICK_TIMEOUT,
     error::ApiError,
     metrics::Ended,
     rtmp::{BUFFER_SIZE_MAX, Event, Opened, Parts, Peer},
@@ -82,6 +83,18 @@ impl Push {
         }
     }
 
+    /// Waits for the node to close the connection, and unpublishes only if no kick comes.
+    async fn await_kick(mut self) {
+        let closed = async {
+            while !self.lost.is_cancelled() {
+                Self::exchange(Some(&mut self)).await;
+            }
+        };
+        if timeout(KICK_TIMEOUT, closed).await.is_err() {
+            self.unpublish().await;
+        }
+    }
+
     /// Frees the stream's name at the node at once. Closing the connection does so too, so errors do not matter.
     async fn unpublish(self) {
         let Opened { mut peer, name, .. } = self.opened;
@@ -152,10 +165,15 @@ impl Publishing {
             Ended::Node | Ended::Cluster | Ended::Refused => None,
         };
         if let Some(push) = self.push {
-            if let Some(reason) = reason {
-                upstream.cluster.announce_end(session.id(), reason).await;
+            let may_close = match reason {
+                Some(reason) => upstream.cluster.announce_end(session.id(), reason).await,
+                None => !matches!(how, Ended::Cluster),
+            };
+            if may_close {
+                tokio::task::spawn_local(push.unpublish());
+            } else {
+                tokio::task::spawn_local(push.await_kick());
             }
-            tokio::task::spawn_local(push.unpublish());
         }
         how
     }
