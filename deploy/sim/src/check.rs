@@ -18,6 +18,8 @@ const COMPARED_MS: u64 = 30_000;
 const CUT_COUNTS_MS: u64 = 5_000;
 /// A kick that was tried just before a cut ended is tried again when its lease is over, by whoever looks next.
 const KICKED_AGAIN_MS: u64 = 7_000;
+/// An operator's kick frees the claim before it reaches the node.
+const KICK_IN_FLIGHT_MS: u64 = 1_000;
 
 /// What the checks remember.
 #[derive(Debug, Default)]
@@ -87,7 +89,8 @@ impl Checks {
         self.excused_until.retain(|stream, _| by_stream.get(stream).is_some_and(|all| all.len() > 1));
         for (stream, all) in by_stream.into_iter().filter(|(_, all)| all.len() > 1) {
             let excuse = excuse(w, &all, now);
-            let until = self.excused_until.entry(stream.clone()).or_insert(0);
+            let in_flight = if all.iter().any(|client| has_kick(w, *client)) { now + KICK_IN_FLIGHT_MS } else { 0 };
+            let until = self.excused_until.entry(stream.clone()).or_insert(in_flight);
             if let Some(until_ms) = excuse {
                 *until = (*until).max(until_ms);
             }
@@ -102,16 +105,17 @@ impl Checks {
     }
 }
 
+fn has_kick(w: &World, (node, client): (usize, u32)) -> bool {
+    w.nodes[node].owner(client).is_some_and(|owner| w.pg.kicks.iter().any(|kick| kick.client == owner))
+}
+
 /// Until when two publishers are excused, if they are.
 fn excuse(w: &World, all: &[(usize, u32)], now: u64) -> Option<u64> {
     // Postgres was away, or a node whose client should be kicked cannot be reached by those who would do it.
     let outage = w.pg_down_ms.map(|at| at + ONE_AGAIN_MS);
     let cut = all.iter().filter_map(|(n, _)| w.cut_ms.get(&Proc::N(*n))).map(|at| at + KICKED_AGAIN_MS).max();
     // A control-api died while it evicted one of them: the kick is carried out from the queue.
-    let queued = |(n, id): &(usize, u32)| {
-        w.nodes[*n].owner(*id).is_some_and(|owner| w.pg.kicks.iter().any(|kick| kick.client == owner))
-    };
-    let died = w.control_down_ms.filter(|_| all.iter().any(queued)).map(|at| at + ONE_AGAIN_MS);
+    let died = w.control_down_ms.filter(|_| all.iter().any(|client| has_kick(w, *client))).map(|at| at + ONE_AGAIN_MS);
     // Nobody knows of a publisher whose hook was lost, until it has had no claim for long. Without Postgres nobody looks for claims, nor while hooks wait that
     // Redis has not saved.
     let unsaved = (0..w.controls.len()).filter_map(|c| w.missing_ms.get(&(Proc::Redis, Proc::C(c)))).max();
