@@ -229,9 +229,11 @@ fn sign_in_of(args: &ApiArgs, config: &Config) -> Result<Again, ClientError> {
         return profile.map(Again::Profile).ok_or(ClientError::SignedOut { base: None });
     }
     match (read_admin(&folder)?, profile) {
-        (Some(_), Some(profile)) => Err(ClientError::Ambiguous { folder, api: profile.api }),
+        (Some(admin), Some(profile)) if admin.api != profile.api => {
+            Err(ClientError::Ambiguous { folder, api: profile.api })
+        }
         (Some(admin), None) => Ok(Again::Admin(admin)),
-        (None, Some(profile)) => Ok(Again::Profile(profile)),
+        (_, Some(profile)) => Ok(Again::Profile(profile)),
         (None, None) if config.api.is_some() => Err(ClientError::NoToken),
         (None, None) => Err(ClientError::NoCluster),
     }
