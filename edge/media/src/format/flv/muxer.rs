@@ -49,6 +49,8 @@ impl Muxer {
         }
         let known = std::mem::replace(&mut self.catalog, catalog.clone());
         if catalog.metadata != known.metadata {
+            // FFmpeg adds a subtitle stream for an update with any timestamp but zero.
+            let timestamp = if self.positions.video.or(self.positions.audio).is_some() { 0 } else { timestamp };
             out.extend(catalog.metadata.clone().map(|body| Tag::new(kind::DATA, timestamp, body)));
         }
         for track in TrackKind::ALL.into_iter().filter(|track| catalog.tracks[*track] != known.tracks[*track]) {
@@ -65,7 +67,7 @@ impl Muxer {
         self.catalog = Arc::default();
     }
 
-    /// A tag that does not affect playback. Players ignore a repeated sequence header, whereas ffmpeg adds a stream for metadata after time zero.
+    /// A tag that does not affect playback. Players ignore a repeated sequence header.
     pub fn keepalive(&self) -> Option<Tag> {
         let header = |track| Some(Tag::new(tag_type(track), self.positions[track]?, self.sequence_header(track)?));
         let metadata = || Some(Tag::new(kind::DATA, 0, self.catalog.metadata.clone()?));

@@ -71,6 +71,13 @@ fn reader_starts_with_headers_and_the_newest_keyframe() {
     assert_eq!(pull.read(&mut pull.reader()), [headers, media(2_000..3_000, 2_000).collect()].concat());
 }
 
+#[test]
+fn metadata_update_has_timestamp_zero() {
+    let (mut pull, update): (_, Body) = (Pull::new(), (kind::DATA, &[3]));
+    pull.push(tags(&[(0, METADATA), (0, KEY), (40, update), (40, DELTA)]));
+    assert_eq!(pull.read(&mut pull.reader()), tags(&[(0, METADATA), (0, KEY), (0, update), (40, DELTA)]));
+}
+
 /// MPEG-TS carries audio in batches of some hundred milliseconds.
 #[test]
 fn late_audio_is_dropped_only_before_the_start() {
