@@ -1,0 +1,47 @@
+import type { encoder as english } from "../en/encoder";
+
+export const encoder: typeof english = {
+  loading: "Adressen werden geladen …",
+  program: "Programm",
+  noKey: (key, link) => [
+    "Ersetze ",
+    key,
+    " durch deinen Streamschlüssel. Oder ",
+    link("erstelle einen neuen"),
+    ", dann steht er hier schon drin.",
+  ],
+  withKey:
+    "Diese Einstellungen enthalten deinen Streamschlüssel. Kopiere sie jetzt: Er wird nur dieses eine Mal angezeigt. Mit ihm kann jeder hier streamen.",
+  noCode: "Erstelle in den Einstellungen einen neuen Schlüssel, dann steht hier ein QR-Code.",
+  server: "Server",
+  token: "Bearer-Token",
+  whip: [
+    "OBS ab Version 30: Einstellungen → Stream, Plattform „WHIP“.",
+    "Fülle beide Felder aus. Wähle dann unter Ausgabe → Encoder x264 oder einen H.264-Hardware-Encoder, ohne B-Frames und mit einem Keyframe alle 2 Sekunden.",
+    "Starte den Stream. Deine Zuschauer sehen ihn mit deutlich weniger als einer Sekunde Verzögerung.",
+  ],
+  rtmp: [
+    "Jedes OBS: Einstellungen → Stream, Plattform „Benutzerdefiniert …“.",
+    "Fülle beide Felder aus. Für die geringste Latenz: Schalte B-Frames aus und stell das Keyframeintervall auf 2 s.",
+  ],
+  srt: [
+    "OBS: Einstellungen → Stream, Plattform „Benutzerdefiniert …“. Gib die SRT-URL als Server ein und lass den Streamschlüssel leer.",
+    "Encoder mit getrennten Feldern: Wähle den Modus Caller und gib Server und Stream-ID ein.",
+  ],
+  backupMeans:
+    "Optional: Ein zweiter Encoder, der mit demselben Schlüssel hierher sendet, übernimmt, wenn der erste ausfällt.",
+  noBackup: "Ein Backup-Encoder muss RTMP oder WHIP nutzen.",
+  backupServer: "Backup-Server",
+  backupUrl: (protocol) => `Backup-URL (${protocol})`,
+  srtUrl: "SRT-URL",
+  ffmpeg: ["Ein bewegtes Testbild mit Ton. Setz an seine Stelle deine eigene Quelle."],
+  ffmpegWhip: "WHIP (ab FFmpeg 8)",
+  gstreamer: ["WHIP braucht gst-plugins-rs (ab 1.22), RTMP ist in gst-plugins-bad enthalten."],
+  phone: "Handy-App",
+  phoneSteps: [
+    "Installiere Larix Broadcaster (Android oder iPhone) und scanne den Code mit der Handykamera. Das richtet die Verbindung ein. Drück dann auf Aufnahme.",
+    "Jede andere App, die mit RTMP streamt, nimmt die Adresse unten: am Stück oder in zwei Teilen.",
+  ],
+  rtmpAddress: "RTMP-Adresse",
+  larix: "Verbindung für Larix Broadcaster",
+};

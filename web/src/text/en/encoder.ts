@@ -1,0 +1,48 @@
+import type { ComponentChildren } from "preact";
+
+/** Encoder setup instructions. */
+export const encoder = {
+  loading: "Loading addresses…",
+  program: "Program",
+  noKey: (key: ComponentChildren, link: (text: string) => ComponentChildren): ComponentChildren => [
+    "Replace ",
+    key,
+    " with your stream key, or ",
+    link("create a new key"),
+    " to have it filled in here.",
+  ],
+  withKey:
+    "These settings contain your stream key. Copy them now: the key is shown only this once. Anyone who has it can stream here.",
+  noCode: "Create a new key in Settings to get a QR code here.",
+  server: "Server",
+  token: "Bearer token",
+  whip: [
+    "OBS 30 or later: Settings → Stream, service “WHIP”.",
+    "Fill in both fields, then set Output → Encoder to x264 or a hardware H.264 with no B-frames and a keyframe every 2 s.",
+    "Start streaming. Viewers see it well under a second later.",
+  ],
+  rtmp: [
+    "Any OBS: Settings → Stream, service “Custom…”.",
+    "Fill in both fields. For the lowest latency, turn off B-frames and set the keyframe interval to 2 s.",
+  ],
+  srt: [
+    "OBS: Settings → Stream, service “Custom…”. Enter the SRT URL as the server and leave the stream key empty.",
+    "Encoders with separate fields: choose caller mode, then enter the server and the stream ID.",
+  ],
+  backupMeans:
+    "Optional: a second encoder that streams here with the same key stands by, and takes over when the first one fails.",
+  noBackup: "A backup encoder has to use RTMP or WHIP.",
+  backupServer: "Backup server",
+  backupUrl: (protocol: string) => `Backup URL (${protocol})`,
+  srtUrl: "SRT URL",
+  ffmpeg: ["These commands send a test pattern and a tone. Replace the inputs with your own."],
+  ffmpegWhip: "WHIP (FFmpeg 8 or later)",
+  gstreamer: ["WHIP needs gst-plugins-rs (1.22 or later); RTMP comes with gst-plugins-bad."],
+  phone: "Phone app",
+  phoneSteps: [
+    "Install Larix Broadcaster (Android or iPhone) and scan the code with the phone's camera: it sets the connection up. Then press record.",
+    "In other RTMP apps, enter the RTMP address, or the server and stream key separately.",
+  ],
+  rtmpAddress: "RTMP address",
+  larix: "Connection for Larix Broadcaster",
+};
