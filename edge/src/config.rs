@@ -392,7 +392,7 @@ mod tests {
             ("EDGE_BUFFER_MEMORY", "1"),
         ])
         .unwrap_err();
-        assert_eq!(error.lines().len(), 11, "{error}");
+        assert_eq!(error.lines().len(), 12, "{error}");
         assert!(!error.to_string().contains("hunter2"), "{error}");
     }
 

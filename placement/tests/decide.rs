@@ -54,7 +54,7 @@ fn nodes_that_cannot_take_the_publisher_are_passed_over_with_their_reasons() {
     let decision = decide(&ring, &Loads::new(), b"cam1", &Policy { unfit: &unfit, ..Policy::default() });
     assert_eq!(decision.candidates, [order[1].clone()]);
     assert_eq!(decision.passed_over, [PassedOver { node: order[0].clone(), reason: Reason::Unfit }]);
-    assert!(decision.passed_over[0].reason.to_string().contains("passphrase"));
+    assert!(decision.passed_over[0].reason.to_string().contains("encryption"));
     assert_eq!(decision.among, [order[1].clone()], "the others' loads are no measure for it");
     let none = decide(&ring, &Loads::new(), b"cam1", &Policy { unfit: &order, ..Policy::default() });
     assert_eq!((none.chosen(), none.refusal), (None, Some(Refusal::AllUnfit)));

@@ -186,7 +186,7 @@ impl Pg {
             Some(_) | None => return false,
         };
         let silent_since = (request.state != StandbyState::Ready).then_some(silent_since);
-        let lease_until = now + crate::exec::millis(STANDBY_LEASE);
+        let lease_until = now + STANDBY_LEASE.as_secs() * 1_000;
         self.standbys.insert(request.stream.clone(), Standby { request: request.clone(), silent_since, lease_until });
         true
     }
