@@ -46,6 +46,15 @@ async fn history_tells_a_lost_streamer_from_one_who_stopped() {
             ("-STOP", EndReason::ConnectionLost),
         ] {
             let (stream, encoder) = publish(by).await;
+            if expected == EndReason::ClientLeft {
+                // FFmpeg does not unpublish when it is interrupted before it has started encoding.
+                let path = format!("/v1/streams/{stream}/health");
+                within(END_TIMEOUT, "media has arrived", async || {
+                    let health = up.user.value(Method::GET, &path, None).await.unwrap();
+                    (health["status"] != "pending" && health["status"] != "offline").then_some(())
+                })
+                .await;
+            }
             kill(encoder.id().unwrap(), how).await;
             assert_eq!(reason(&up, &stream).await, expected, "{by}, {how}");
         }
