@@ -21,9 +21,9 @@ POLL_INTERVAL = 0.3
 PASSWORD = "a password for fixtures"
 
 
-def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None) -> str:
+def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None, cwd: str | None = None) -> str:
     environment = {**os.environ, **(env or {})}
-    done = subprocess.run(command, input=stdin, env=environment, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=False)
+    done = subprocess.run(command, input=stdin, env=environment, cwd=cwd, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=False)
     assert done.returncode == 0, f"{command[0]} failed: {done.stdout}{done.stderr}"
     return done.stdout
 
@@ -132,7 +132,9 @@ class Cluster:
         return str(self.api("POST", "/auth/login", body=credentials)["access_token"])
 
     def cli(self, *arguments: str | Path, stdin: str = "") -> str:
-        return run(self.programs / "keystone", *arguments, stdin=stdin, env={"XDG_CONFIG_HOME": str(self.home)})
+        """Runs `keystone` where it cannot find a developer's own local cluster."""
+        env = {"XDG_CONFIG_HOME": str(self.home), "XDG_DATA_HOME": str(self.home)}
+        return run(self.programs / "keystone", *arguments, stdin=stdin, env=env, cwd="/")
 
     @contextmanager
     def publish(self, key: str) -> Iterator[None]:

@@ -25,7 +25,7 @@ async fn signs_in(up: &Up, stream: &str) {
     let admin = up.cluster.admin();
     let run = async |args: &[&str], input: &str| {
         let mut command = Command::new(program("keystone"));
-        command.args(args).current_dir("/").env("XDG_CONFIG_HOME", home.path());
+        command.args(args).current_dir("/").env("XDG_CONFIG_HOME", home.path()).env("XDG_DATA_HOME", home.path());
         command.env_remove("KEYSTONE_API").env_remove("KEYSTONE_TOKEN").stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
         child.stdin.take().unwrap().write_all(input.as_bytes()).await.unwrap();
