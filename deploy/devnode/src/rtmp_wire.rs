@@ -83,20 +83,21 @@ impl Wire {
         if read == 0 { Err(Fault::Closed) } else { Ok(()) }
     }
 
-    /// The next message. Safe to drop before it is done: nothing read is lost.
+    /// The next message. Pings are returned too, so that the caller flushes the response and counts them as activity. Cancel safe.
     pub(crate) async fn next(&mut self) -> Result<Message, Fault> {
         loop {
             let (used, message) = self.reader.next(&self.input)?;
             self.input.advance(used);
-            match message {
-                Some(message) if message.header.kind == kind::USER_CONTROL => {
-                    if let Some(pong) = message::pong(&message.payload) {
-                        self.push(pong);
-                    }
-                }
-                Some(message) => return Ok(message),
-                None => self.read().await?,
+            let Some(message) = message else {
+                self.read().await?;
+                continue;
+            };
+            if message.header.kind == kind::USER_CONTROL
+                && let Some(pong) = message::pong(&message.payload)
+            {
+                self.push(pong);
             }
+            return Ok(message);
         }
     }
 
