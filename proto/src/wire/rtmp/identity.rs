@@ -15,9 +15,9 @@ pub const APP: &str = "live";
 pub const URL_LEN_MAX: usize = 8 * 1024;
 /// Query parameters under which a token or stream key may stand.
 pub const CREDENTIAL_PARAMS: [&str; 2] = ["token", "key"];
-/// The query parameter that ends a present publisher of the same owner, with the value `1`.
+/// The query parameter that ends a present publisher of the same owner, with the value `1` or `true`.
 pub const TAKEOVER_PARAM: &str = "takeover";
-/// The query parameter that marks a backup encoder, with the value `1`.
+/// The query parameter that marks a backup encoder, with the value `1` or `true`.
 pub const BACKUP_PARAM: &str = "backup";
 
 /// What a client asks for.
@@ -63,8 +63,8 @@ impl Identity {
         // No name: it is the application's last segment.
         let (app, stream) = if stream.is_empty() { app.rsplit_once('/').unwrap_or((app, "")) } else { (app, stream) };
         let (app, stream) = (app.trim_matches('/'), pasted::trim(stream));
-        let takeover = param(query, TAKEOVER_PARAM) == Some("1");
-        let backup = param(query, BACKUP_PARAM).is_some_and(|value| value.trim_end_matches('/') == "1");
+        let flag = |name| param(query, name).is_some_and(|value| matches!(value.trim_end_matches('/'), "1" | "true"));
+        let (takeover, backup) = (flag(TAKEOVER_PARAM), flag(BACKUP_PARAM));
         let credential = CREDENTIAL_PARAMS.iter().find_map(|name| param(query, name)).map(str::to_owned);
         if credential.is_none()
             && let Some(id) = StreamKey::stream_of(stream)
@@ -149,6 +149,7 @@ mod tests {
             ("rtmp://h/live?backup=1/", "KEY", true),
             ("rtmp://h/live", "KEY?backup=1", true),
             ("rtmp://h/live", "cam?token=KEY&backup=1", true),
+            ("rtmp://h/live?backup=true", "KEY", true),
             ("rtmp://h/live?backup=0", "KEY", false),
             ("rtmp://h/live", "KEY", false),
         ] {
