@@ -1,9 +1,8 @@
 //! H.264 over RTP in packetization mode 1 (RFC 6184). Packetizer quirks are accepted and rewritten into a form that every depacketizer reads.
 
-use std::{borrow::Cow, ops::RangeInclusive};
+use std::borrow::Cow;
 
 const TYPE_MASK: u8 = 0x1f;
-const SLICES: RangeInclusive<u8> = 1..=5;
 const IDR: u8 = 5;
 const SPS: u8 = 7;
 const STAP_A: u8 = 24;
@@ -20,8 +19,6 @@ pub struct Payload<'p> {
     pub bytes: Cow<'p, [u8]>,
     /// It holds the start of an SPS or an IDR slice.
     pub keyframe: bool,
-    /// It holds slice data, not only parameter sets or SEI.
-    pub slice: bool,
 }
 
 /// Validates a payload. `None`: it is truncated, or of a type that packetization mode 1 does not have.
@@ -42,11 +39,7 @@ fn single(bytes: Cow<'_, [u8]>) -> Option<Payload<'_>> {
         9..=23 => 1,
         _ => return None,
     };
-    (bytes.len() >= len_min).then_some(Payload {
-        bytes,
-        keyframe: matches!(kind, IDR | SPS),
-        slice: SLICES.contains(&kind),
-    })
+    (bytes.len() >= len_min).then_some(Payload { bytes, keyframe: matches!(kind, IDR | SPS) })
 }
 
 fn fragment(payload: &[u8]) -> Option<Payload<'_>> {
@@ -59,11 +52,11 @@ fn fragment(payload: &[u8]) -> Option<Payload<'_>> {
     // RFC 6184 allows an empty fragment and SRS rejects it. Decoders ignore a zero byte after a NAL unit.
     let bytes = if end && data.is_empty() { vec![indicator, header, 0].into() } else { payload.into() };
     let keyframe = start && matches!(kind, IDR | SPS);
-    (1..STAP_A).contains(&kind).then_some(Payload { bytes, keyframe, slice: SLICES.contains(&kind) })
+    (1..STAP_A).contains(&kind).then_some(Payload { bytes, keyframe })
 }
 
 fn aggregate(payload: &[u8]) -> Option<Payload<'_>> {
-    let (mut keyframe, mut slice, mut rest) = (false, false, payload.get(1..)?);
+    let (mut keyframe, mut rest) = (false, payload.get(1..)?);
     // The payload without its empty units, once one was found. Browsers reject those.
     let mut rewritten: Option<Vec<u8>> = None;
     while !rest.is_empty() {
@@ -74,7 +67,7 @@ fn aggregate(payload: &[u8]) -> Option<Payload<'_>> {
             rewritten.get_or_insert_with(|| before.to_vec());
         } else {
             let parsed = single(unit.into())?;
-            (keyframe, slice) = (keyframe || parsed.keyframe, slice || parsed.slice);
+            keyframe |= parsed.keyframe;
             if let Some(out) = &mut rewritten {
                 out.extend(len.iter().chain(unit));
             }
@@ -82,7 +75,7 @@ fn aggregate(payload: &[u8]) -> Option<Payload<'_>> {
         rest = after;
     }
     let bytes = rewritten.map_or(Cow::Borrowed(payload), Cow::Owned);
-    (bytes.len() > 1).then_some(Payload { bytes, keyframe, slice })
+    (bytes.len() > 1).then_some(Payload { bytes, keyframe })
 }
 
 #[cfg(test)]
@@ -112,7 +105,7 @@ mod tests {
         let mut recovered = Vec::new();
         for (at, packet) in packetize(&unit, mtu, empty_tail).iter().enumerate() {
             let payload = parse(packet).unwrap_or_else(|| panic!("packet {at} of {len} bytes was dropped"));
-            assert_eq!((payload.keyframe, payload.slice), (at == 0 && header & TYPE_MASK == IDR, true));
+            assert_eq!(payload.keyframe, at == 0 && header & TYPE_MASK == IDR);
             match *payload.bytes {
                 [indicator, flags, ref data @ ..] if indicator & TYPE_MASK == FU_A => {
                     assert!(!data.is_empty() && flags & (FU_START | FU_END) != FU_START | FU_END, "{len} bytes");
@@ -153,7 +146,7 @@ mod tests {
     fn empty_units_are_removed_from_aggregates() {
         let payload = parse(&[0x78, 0, 4, 0x67, 66, 0, 31, 0, 0, 0, 2, 0x68, 1, 0, 0]).unwrap();
         assert_eq!(*payload.bytes, [0x78, 0, 4, 0x67, 66, 0, 31, 0, 2, 0x68, 1]);
-        assert!(payload.keyframe && !payload.slice);
+        assert!(payload.keyframe);
     }
 
     #[test]
