@@ -105,6 +105,8 @@ async fn sign(cluster: &Cluster, config: &Config, listen: SocketAddr, requests_p
         sessions,
         load,
         state: if cluster.draining.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
+        packages_hls: true,
+        unreachable_edges: Vec::new(),
         seen_at_ms: kit::clock::unix_ms(),
     };
     let json = match serde_json::to_vec(&info) {

@@ -104,6 +104,12 @@ pub struct EdgeInfo {
     /// Whether it takes sessions.
     #[serde(default)]
     pub state: EdgeState,
+    /// Whether it packages HLS itself. Edges of 0.1 serve the playlists of SRS.
+    #[serde(default)]
+    pub packages_hls: bool,
+    /// Other edges that it cannot reach at their `url`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreachable_edges: Vec<EdgeId>,
     /// Unix milliseconds of its last sign of life.
     pub seen_at_ms: u64,
 }

@@ -29,6 +29,8 @@ pub enum Purpose {
     Viewer,
     /// Descriptions of WebRTC sessions, from edge to edge.
     Description,
+    /// Tickets for HTTP requests between edges.
+    Peer,
 }
 
 impl Purpose {
@@ -42,6 +44,7 @@ impl Purpose {
             Self::Gossip => b"keystone gossip v1",
             Self::Viewer => b"keystone viewer v1",
             Self::Description => b"keystone description v1",
+            Self::Peer => b"keystone peer v1",
         }
     }
 }

@@ -39,6 +39,8 @@ async fn sign(scene: &Scene) {
         sessions: 0,
         load: proto::fleet::EdgeLoad::default(),
         state: proto::fleet::EdgeState::Ready,
+        packages_hls: true,
+        unreachable_edges: Vec::new(),
         seen_at_ms: kit::clock::unix_ms(),
     };
     let json = serde_json::to_vec(&info).unwrap();
