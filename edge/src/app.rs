@@ -16,6 +16,7 @@ use crate::{
         watch::{self, Watch},
     },
     outputs,
+    peers::Peers,
     recordings::Recordings,
     replica::{Replica, feed::Feed},
     reports,
@@ -55,6 +56,9 @@ pub struct App {
     pub webrtc: Vec<SocketAddr>,
     pub broker: Arc<Broker>,
     drain: Duration,
+    hls: Arc<Hls>,
+    /// The RTMP listener, which stops before the other tasks.
+    ingest: Tasks,
     tasks: Tasks,
 }
 
@@ -76,6 +80,7 @@ impl App {
             // A FIN is all that is heard of a browser tab that was closed, or through Caddy, while its session is being opened. It drops the
             // handler, so that a publisher nobody waits for does not hold its stream's name; a client that only closes its half looks the same.
             .h1_allow_half_closed(false)
+            .tcp_nodelay(true)
             .disable_signals()
             .bind(listen)
             .with_context(|| format!("cannot listen on {listen}"))?;
@@ -84,7 +89,9 @@ impl App {
         let (rtmp, webrtc) = (listener.bound, broker.upstream.gateway.addresses.clone());
         let start = |at| srt::Listener::start(at, broker).with_context(|| format!("cannot listen for SRT on {at}"));
         let srt = config.media.srt.map(start).transpose()?;
-        let tasks = background.run(&services, address, listener).await;
+        let tasks = background.run(&services, address).await;
+        let mut ingest = Tasks::default();
+        ingest.spawn("rtmp", listener.run(broker.clone(), config.clone(), ingest.token()));
         Ok(Self {
             server: server.run(),
             address,
@@ -93,6 +100,8 @@ impl App {
             webrtc,
             broker: broker.clone(),
             drain: config.drain,
+            hls: services.hls.clone(),
+            ingest,
             tasks,
         })
     }
@@ -101,8 +110,8 @@ impl App {
     /// serve its sessions as well; after `EDGE_DRAIN_SECONDS` it lets requests in flight end and is gone. Media ends with the process: clients are told
     /// that, and come back through another edge.
     pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
-        let Self { server, address, srt, broker, drain, tasks, .. } = self;
-        let (cluster, handle) = (broker.cluster.clone(), server.handle());
+        let Self { server, address, srt, broker, drain, hls, ingest, tasks, .. } = self;
+        let (cluster, gateway, handle) = (broker.cluster.clone(), broker.upstream.gateway.clone(), server.handle());
         tracing::info!(edge = %cluster.edge, %address, "edge-gateway serves on {address}");
         actix_web::rt::spawn(async move {
             shutdown.cancelled().await;
@@ -119,10 +128,12 @@ impl App {
             if tokio::time::timeout(CLEAN_UP_TIMEOUT, cluster.tasks.wait()).await.is_err() {
                 tracing::warn!(left = cluster.tasks.len(), "some sessions were still being opened at the end");
             }
+            // Publishers stop before the packagers, and those before the server, so that other edges get every frame.
+            tokio::join!(ingest.stop(BACKGROUND_TIMEOUT), gateway.stop());
+            hls.channels.stop().await;
             handle.stop(true).await;
         });
         let served = server.await;
-        broker.upstream.gateway.stop().await;
         tasks.stop(BACKGROUND_TIMEOUT).await;
         broker.streams.stop();
         served.context("the HTTP server failed")
@@ -142,6 +153,7 @@ impl Background {
         let edge =
             EdgeId::parse(&format!("edge-{}", kit::random::letters(EDGE_ID_LETTERS))).context("letters make an id")?;
         let metrics = Metrics::default();
+        metrics.edge.ffmpeg.set(config.ffmpeg.is_installed().into());
         let kv = Redis::connect(&config.redis).await.map_err(anyhow::Error::msg)?;
         let replica = Replica::new(config.secret.clone());
         let control = Control::new(&config.controls, replica.clone(), edge.clone(), metrics.clone())?;
@@ -157,9 +169,6 @@ impl Background {
             metrics: metrics.clone(),
         };
         let (hooks, courier) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
-        let hls = Arc::new(Hls::new(edge.clone(), admission.clone(), keeper.clone(), lookup.clone(), &config)?);
-        let open = |to: &_| Recordings::new(to, config.ffmpeg.clone(), hls.clone(), metrics.clone()).map(Arc::new);
-        let recordings = config.recordings.as_ref().map(open).transpose()?;
         let budget = Budget::new(config.buffer_memory_bytes);
         let webrtc_metrics = WebrtcMetrics::start(&metrics.book);
         let (gateway, inboxes) =
@@ -170,18 +179,23 @@ impl Background {
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
         let (draining, tasks) = (CancellationToken::new(), TaskTracker::new());
-        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, metrics, draining, tasks });
+        let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone())?);
+        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, draining, tasks });
         let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway, budget));
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
-        let streams = Arc::new(Streams::new(threads, directory, upstream.clone(), lookup));
+        let streams = Arc::new(Streams::new(threads, directory, upstream.clone(), lookup.clone()));
         let broker = Arc::new(Broker { cluster: cluster.clone(), admission, streams, upstream });
+        let hls = Arc::new(Hls::new(&broker, lookup, &config));
+        let open =
+            |to: &_| Recordings::new(to, config.ffmpeg.clone(), hls.clone(), cluster.metrics.clone()).map(Arc::new);
+        let recordings = config.recordings.as_ref().map(open).transpose()?;
         let signaling = Signaling { broker: broker.clone() };
         let services = Services { config, cluster, broker, signaling, hls, recordings, hooks };
         Ok((web::Data::new(services), Self { courier, signs, inboxes }))
     }
 
     /// Reads what Redis knows, and starts the tasks.
-    async fn run(self, services: &Services, address: SocketAddr, listener: Rtmp) -> Tasks {
+    async fn run(self, services: &Services, address: SocketAddr) -> Tasks {
         let Services { config, cluster, broker, signaling, recordings, .. } = services;
         let Cluster { edge, kv, replica, metrics, control, .. } = &**cluster;
         let Upstream { keeper, srs, gateway, prober, .. } = &*broker.upstream;
@@ -191,6 +205,9 @@ impl Background {
         let mut feed = Feed::new(kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());
         // Whoever serves knows what there is, if Redis does.
         feed.first().await;
+        cluster.peers.refresh().await;
+        tasks.spawn("peers", cluster.peers.clone().run(stop.clone()));
+        tasks.spawn("hls", services.hls.channels.clone().run(broker.upstream.on_air.subscribe(), stop.clone()));
         tasks.spawn("replica", feed.run(stop.clone()));
         tasks.spawn("token issuers", broker.admission.issuers.clone().run(kv.clone(), stop.clone()));
         tasks.spawn("hooks", self.courier.run(stop.clone()));
@@ -209,8 +226,7 @@ impl Background {
             tasks.spawn("recordings", recordings.clone().run(edge.clone(), control.clone(), stop.clone()));
         }
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.streams.clone(), stop.clone()));
-        tasks.spawn("registration", reports::registration(cluster.clone(), config.clone(), address, stop.clone()));
-        tasks.spawn("rtmp", listener.run(broker.clone(), config.clone(), stop));
+        tasks.spawn("registration", reports::registration(cluster.clone(), config.clone(), address, stop));
         tasks
     }
 }

@@ -5,6 +5,7 @@ use crate::{
     error::ApiError,
     metrics::Metrics,
     nodes::Nodes,
+    peers::Peers,
     replica::{Replica, Secrets},
 };
 use kit::kv::Kv;
@@ -23,6 +24,7 @@ pub struct Cluster {
     pub(crate) control: Control,
     pub replica: Replica,
     pub(crate) nodes: Nodes,
+    pub(crate) peers: Arc<Peers>,
     pub(crate) metrics: Metrics,
     /// Cancelled when the edge stops accepting sessions.
     pub(crate) draining: CancellationToken,

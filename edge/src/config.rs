@@ -20,6 +20,7 @@ use proto::secret::{ClusterSecret, Keyring};
 use secrecy::ExposeSecret as _;
 use std::{
     net::{Ipv4Addr, SocketAddr},
+    num::NonZeroU32,
     path::PathBuf,
     str::FromStr,
     time::Duration,
@@ -80,8 +81,12 @@ pub struct Config {
     /// `EDGE_DRAIN_SECONDS`: how long an edge that was told to end goes on for load balancers to notice, 0 to [`DRAIN_SECONDS_MAX`]; default 5.
     pub drain: Duration,
     pub media: MediaSettings,
-    /// `EDGE_HLS_CACHE`: MiB of memory that cached segments may take, [`HLS_CACHE_MIB`]; default 256.
+    /// `EDGE_HLS_CACHE`: MiB of memory for live HLS segments, [`HLS_CACHE_MIB`]; default 256.
     pub hls_cache_bytes: u64,
+    /// `EDGE_HLS_CDN`: anonymous viewers share playlists and have no sessions; default false.
+    pub hls_cdn: bool,
+    /// `EDGE_HLS_BLOCKED_MAX`: the limit on requests that wait for a future part or playlist; default 20,000.
+    pub hls_blocked_max: usize,
     /// `EDGE_BUFFER_MEMORY`: MiB for the media buffers of all streams, [`BUFFER_MEMORY_MIB`]; default 512.
     pub buffer_memory_bytes: usize,
     /// `EDGE_FFMPEG`: the program that makes thumbnails, downloads of recordings and SRT outputs, or `off`; default `ffmpeg` from the `PATH`.
@@ -280,6 +285,10 @@ impl Config {
             drain: env_mut.read("EDGE_DRAIN_SECONDS", drain).unwrap_or(Duration::from_secs(DRAIN_SECONDS)),
             media,
             hls_cache_bytes: env_mut.read("EDGE_HLS_CACHE", |text| mebibytes(text, HLS_CACHE_MIB)).unwrap_or(256 << 20),
+            hls_cdn: env_mut.or("EDGE_HLS_CDN", false),
+            hls_blocked_max: env_mut
+                .optional::<NonZeroU32>("EDGE_HLS_BLOCKED_MAX")
+                .map_or(20_000, |max| max.get() as usize),
             buffer_memory_bytes: env_mut
                 .read("EDGE_BUFFER_MEMORY", |text| mebibytes(text, BUFFER_MEMORY_MIB))
                 .unwrap_or(512 << 20),

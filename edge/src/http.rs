@@ -4,6 +4,7 @@
 
 mod file;
 mod health;
+mod hls;
 mod hooks;
 mod media;
 mod recordings;
@@ -15,7 +16,7 @@ use crate::{
     cluster::Cluster,
     config::{Config, CorsOrigins},
     error::ApiError,
-    hls::Hls,
+    hls::{Hls, PEER_PATH},
     hooks::Hooks,
     recordings::Recordings,
     signaling::Signaling,
@@ -64,6 +65,10 @@ pub(crate) fn configure(config: &mut ServiceConfig) {
 
 /// The name of a route is its word in metrics and logs.
 fn table(config: &mut ServiceConfig) {
+    // Scopes, because a prefix is compared as text: only what is below it is matched pattern by pattern.
+    for folder in FOLDERS {
+        config.service(web::scope(folder).configure(media_routes).default_service(to(nothing_here)));
+    }
     let probe = |path: &str, name| resource(path).name(name).default_service(to(|| refuse("GET")));
     config.service(probe("/healthz", "healthz").route(web::get().to(health::live)));
     config.service(probe("/readyz", "readyz").route(web::get().to(health::ready)));
@@ -76,10 +81,7 @@ fn table(config: &mut ServiceConfig) {
     let versions = resource([proto::srs::VERSIONS_PATH.to_owned(), format!("{}/", proto::srs::VERSIONS_PATH)]);
     let versions = versions.name("versions").route(web::get().to(health::versions));
     config.service(versions.default_service(to(|| refuse("GET"))));
-    // Scopes, because a prefix is compared as text: only what is below it is matched pattern by pattern.
-    for folder in FOLDERS {
-        config.service(web::scope(folder).configure(media_routes).default_service(to(nothing_here)));
-    }
+    config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(hls::peer));
     for prefix in PREFIXES {
         config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
     }
@@ -111,8 +113,8 @@ fn signalling_routes(config: &mut ServiceConfig) {
 /// What is fetched: playlists, segments, endless FLV, pictures.
 fn media_routes(config: &mut ServiceConfig) {
     let fetched = |path: &str, name| takes(resource(path).name(name), "GET, HEAD, OPTIONS", &[]);
-    config.service(read(fetched("/{playlist:[^/]+[.]m3u8}", "hls-playlist"), media::playlist));
-    config.service(read(fetched("/{segment:[^/]+[.](?:ts|m4s|mp4)}", "hls-segment"), media::segment));
+    config.service(read(fetched("/{playlist:[^/]+[.]m3u8}", "hls-playlist"), hls::playlist));
+    config.service(read(fetched("/{segment:[^/]+[.](?:ts|m4s|mp4)}", "hls-segment"), hls::segment));
     config.service(read(fetched("/{flv:[^/]+[.]flv}", "http-flv"), media::flv));
     config.service(read(fetched("/{thumbnail:[^/]+[.]jpg}", "thumbnail"), media::thumbnail));
     config.service(read(fetched("/{stream}/{recording}.m3u8", "recording-playlist"), recordings::playlist));
@@ -161,7 +163,7 @@ async fn nothing_here() -> HttpResult {
     Err(ApiError::RouteNotFound)
 }
 
-const EDGE: HeaderName = HeaderName::from_static("x-keystone-edge");
+const EDGE: HeaderName = HeaderName::from_static(crate::peers::EDGE_HEADER);
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// Gives the request an id and a span, and its answer CORS headers, `X-Keystone-Edge` and `X-Request-Id`. Neither path nor query is logged:

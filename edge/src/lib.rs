@@ -18,6 +18,7 @@ mod http;
 pub mod metrics;
 pub mod nodes;
 mod outputs;
+mod peers;
 mod recordings;
 pub mod replica;
 mod reports;

@@ -62,6 +62,7 @@ kit::metrics! {
             "Sessions ended at once because the client disconnected before the answer."),
         events_missed: IntCounter("keystone_edge_events_missed_total",
             "Times that events from Redis were missed and everything was read again."),
+        ffmpeg: IntGauge("keystone_edge_ffmpeg_available", "1 if ffmpeg was found at startup."),
         redis_up: IntGauge("keystone_edge_redis_up", "1 while Redis answers."),
         control_unavailable: IntCounter("keystone_edge_control_unavailable_total",
             "Requests that a control-api did not answer, so that the next one was asked."),
@@ -176,16 +177,21 @@ impl NodeMetrics {
 kit::metrics! {
     pub struct HlsMetrics {
         requests: IntCounterVec("keystone_edge_hls_requests_total", ["file", "cache"],
-            "Playlists and segments asked for, by whether they were in the cache."),
+            "Requests for playlists and media. A miss had to wait, which is normal in LL-HLS."),
         fetches: IntCounterVec("keystone_edge_hls_fetches_total", ["file", "outcome"],
-            "Playlists and segments asked of media nodes, by outcome."),
+            "Windows (as playlist) and files requested from other edges, by outcome."),
         thumbnails: IntCounterVec("keystone_edge_thumbnails_total", ["outcome"], "Thumbnails asked for, by outcome."),
         viewers: IntGauge("keystone_edge_hls_viewers", "HLS sessions that this edge serves."),
-        cache_bytes: IntGauge("keystone_edge_hls_cache_bytes", "Memory that cached segments take."),
+        packaged: IntGauge("keystone_edge_hls_packaged_streams", "Streams that this edge packages for HLS."),
+        cache_bytes: IntGauge("keystone_edge_hls_cache_bytes", "Memory used by live HLS segments."),
     }
 }
 
 impl HlsMetrics {
+    pub fn fetched(&self, file: &str, outcome: &str) {
+        self.fetches.with_label_values(&[file, outcome]).inc();
+    }
+
     /// A `playlist` or `segment` was asked for.
     pub fn asked(&self, file: &str, hit: bool) {
         self.requests.with_label_values(&[file, if hit { "hit" } else { "miss" }]).inc();

@@ -4,7 +4,7 @@ mod viewers;
 
 pub(crate) use viewers::viewers;
 
-use crate::{cluster::Cluster, config::Config, webrtc::Gateway};
+use crate::{cluster::Cluster, config::Config, peers::Peer, webrtc::Gateway};
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     SessionId,
@@ -106,7 +106,7 @@ async fn sign(cluster: &Cluster, config: &Config, listen: SocketAddr, requests_p
         load,
         state: if cluster.draining.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
         packages_hls: true,
-        unreachable_edges: Vec::new(),
+        unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
         seen_at_ms: kit::clock::unix_ms(),
     };
     let json = match serde_json::to_vec(&info) {

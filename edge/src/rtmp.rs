@@ -9,9 +9,11 @@ mod outgoing;
 mod peer;
 mod reader;
 mod shared;
+mod tap;
 
 pub(crate) use intake::Intake;
 pub(crate) use node::{Opened, Request, noise, open};
 pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
 pub(crate) use reader::Reader;
 pub(crate) use shared::{BUFFER_SIZE_MAX, SharedBuffer};
+pub(crate) use tap::{Frames, Publish};

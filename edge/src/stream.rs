@@ -17,6 +17,7 @@ pub(crate) use pulls::{Demand, Watched};
 use self::core::Seen;
 use crate::{
     error::{ApiError, BUSY_RETRY_SECONDS},
+    rtmp::Frames,
     sessions::Session,
     upstream::{Publisher, Upstream},
     webrtc::FeedId,
@@ -25,9 +26,9 @@ use actix::Arbiter;
 use actor::StreamActor;
 use handle::{Command, StreamError, StreamHandle};
 use proto::{StreamId, fleet::Placement};
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering},
+use std::{
+    hash::{BuildHasher as _, RandomState},
+    sync::Arc,
 };
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
@@ -38,14 +39,14 @@ pub(crate) struct Streams {
     upstream: Arc<Upstream>,
     lookup: Lookup,
     arbiters: Vec<Arbiter>,
-    started: AtomicUsize,
+    hasher: RandomState,
 }
 
 impl Streams {
     /// Starts the actors' threads. Needs an actix system.
     pub(crate) fn new(threads: usize, directory: Arc<Directory>, upstream: Arc<Upstream>, lookup: Lookup) -> Self {
         let arbiters = (0..threads.max(1)).map(|_| Arbiter::new()).collect();
-        Self { directory, upstream, lookup, arbiters, started: AtomicUsize::new(0) }
+        Self { directory, upstream, lookup, arbiters, hasher: RandomState::new() }
     }
 
     /// Whether [`Self::locate`] needs no lookup.
@@ -97,9 +98,24 @@ impl Streams {
         self.request(stream, Command::Watch).await
     }
 
+    /// Every frame of the stream, for the HLS packager.
+    pub(crate) async fn tap(&self, stream: &StreamId) -> Result<(Frames, Demand), ApiError> {
+        self.request(stream, Command::Tap).await
+    }
+
     /// The stream for a WHEP viewer.
     pub(crate) async fn watch_webrtc(&self, stream: &StreamId) -> Result<(FeedId, Demand), ApiError> {
         self.request(stream, Command::WatchWebrtc).await
+    }
+
+    /// Runs a stream's task on its actor's thread, so that frames reach it without waking another thread.
+    pub(crate) fn spawn(&self, stream: &StreamId, task: impl Future<Output = ()> + Send + 'static) {
+        self.arbiter(stream).spawn(task);
+    }
+
+    fn arbiter(&self, stream: &StreamId) -> &Arbiter {
+        let index = self.hasher.hash_one(stream) % self.arbiters.len() as u64;
+        &self.arbiters[usize::try_from(index).unwrap_or(0)]
     }
 
     pub(crate) fn stop(&self) {
@@ -124,7 +140,7 @@ impl Streams {
         self.directory.get_or_insert(stream, || {
             let (handle, mailbox) = StreamHandle::new();
             let (stream, upstream, lookup) = (stream.clone(), self.upstream.clone(), self.lookup.clone());
-            let arbiter = &self.arbiters[self.started.fetch_add(1, Ordering::Relaxed) % self.arbiters.len()];
+            let arbiter = self.arbiter(&stream);
             // A stopped arbiter drops the mailbox, which the handle notices.
             arbiter.spawn_fn(move || StreamActor::start(stream, mailbox, upstream, lookup));
             handle

@@ -36,12 +36,13 @@ use crate::{
 };
 use liveness::Prober;
 use media::Budget;
-use proto::session::Protocol;
+use proto::{StreamId, session::Protocol};
 use std::sync::Arc;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, broadcast};
 
 /// Limits the load on the remaining nodes and on control-api when a node with many streams fails.
 const CONCURRENT_FAILOVERS_MAX: usize = 32;
+const ON_AIR_QUEUE_MAX: usize = 1_024;
 
 /// One protocol and direction between the edge and a node.
 pub(crate) trait Transport {
@@ -67,6 +68,8 @@ pub(crate) struct Upstream {
     pub(crate) prober: Arc<Prober>,
     /// The memory of all push and pull buffers.
     pub(crate) budget: Budget,
+    /// Names each stream whose publisher goes on air at this edge.
+    pub(crate) on_air: broadcast::Sender<StreamId>,
     failovers: Semaphore,
 }
 
@@ -79,6 +82,15 @@ impl Upstream {
         budget: Budget,
     ) -> Self {
         let prober = Arc::new(Prober::new(keeper.clone(), srs.clone()));
-        Self { cluster, keeper, srs, gateway, prober, budget, failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX) }
+        Self {
+            cluster,
+            keeper,
+            srs,
+            gateway,
+            prober,
+            budget,
+            on_air: broadcast::Sender::new(ON_AIR_QUEUE_MAX),
+            failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX),
+        }
     }
 }

@@ -8,7 +8,7 @@ mod budget;
 pub use budget::{Budget, Share};
 
 use crate::{Frame, MediaTime, Payload, PerTrack, Sample, TrackKind, time::ms};
-use std::collections::VecDeque;
+use std::{collections::VecDeque, ops::Range};
 
 /// How much media is kept, besides the rest of the GOP that it starts in.
 const RETENTION: MediaTime = ms(3_000);
@@ -99,6 +99,11 @@ impl<P: Payload> Buffer<P> {
             }
         }
         self.share.set_used(self.size);
+    }
+
+    /// The positions of the buffered frames.
+    pub fn positions(&self) -> Range<u64> {
+        self.first..self.first + self.frames.len() as u64
     }
 
     pub fn get(&self, position: u64) -> Option<&Frame<P>> {

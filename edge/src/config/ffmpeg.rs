@@ -1,7 +1,7 @@
 //! ffmpeg, which makes pictures, downloads and SRT of media that it reads from a pipe.
 
 use kit::env::Env;
-use std::{io, process::Stdio};
+use std::{io, path::Path, process::Stdio};
 use tokio::process::Command;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,6 +20,14 @@ impl Ffmpeg {
             Some("off") => Self::Off,
             name => Self::Program { name: name.unwrap_or("ffmpeg").to_owned(), path: env.text("PATH") },
         }
+    }
+
+    pub(crate) fn is_installed(&self) -> bool {
+        let Self::Program { name, path } = self else { return false };
+        if name.contains('/') {
+            return Path::new(name).is_file();
+        }
+        path.iter().flat_map(std::env::split_paths).any(|dir| dir.join(name).is_file())
     }
 
     /// One that reads `format` from a pipe and nothing else, and is killed when it is dropped. What it makes is for the caller to add.

@@ -7,7 +7,7 @@
 //! | a viewer value made from a token | the token was not revoked |
 //! | nothing, or a viewer value made without a token | neither the stream nor the recording is private |
 
-use super::{Ask, BELIEVED, Hls};
+use super::{Ask, Hls, RECHECK_INTERVAL};
 use crate::{
     admit::Admitted,
     control::ControlError,
@@ -63,7 +63,7 @@ pub(super) struct Lookups {
 impl Default for Lookups {
     fn default() -> Self {
         Self {
-            streams: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(BELIEVED).build(),
+            streams: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(RECHECK_INTERVAL).build(),
             recordings: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(STALE_TIMEOUT).build(),
         }
     }
@@ -82,7 +82,10 @@ impl Hls {
             (Some(text), _) => Pass::Value(self.check_value(stream, text, ask.client).await?),
             (None, Some(_)) => {
                 let session = new_session_id();
-                Pass::Admitted(session, Box::new(self.admission.play(ask.right_to(stream, session), false).await?))
+                Pass::Admitted(
+                    session,
+                    Box::new(Box::pin(self.admission.play(ask.right_to(stream, session), false)).await?),
+                )
             }
             (None, None) => self.check_stream(stream, None, ask.client).await.map(|()| Pass::Anonymous)?,
         };
@@ -126,7 +129,7 @@ impl Hls {
     }
 
     async fn check_value(&self, stream: &StreamId, text: &str, client: IpAddr) -> Result<Viewer, ApiError> {
-        let replica = &self.keeper.replica;
+        let replica = &self.cluster.replica;
         let secrets = replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })?;
         let value = Viewer::open(text, &secrets.keyring, stream).map_err(|_| ApiError::TokenInvalid(Fault::Unknown))?;
         if value.client.is_some_and(|ip| ip.to_canonical() != client.to_canonical()) {
@@ -144,7 +147,7 @@ impl Hls {
 
     /// Checks that the stream exists, and that it is public unless a token stands behind `value`. Token holders also pass during an outage.
     async fn check_stream(&self, stream: &StreamId, value: Option<&Viewer>, client: IpAddr) -> Result<(), ApiError> {
-        let (changes, has_token) = (self.keeper.replica.changes(), value.is_some_and(|value| value.token.is_some()));
+        let (changes, has_token) = (self.cluster.replica.changes(), value.is_some_and(|value| value.token.is_some()));
         let public = match self.lookups.streams.get(stream) {
             Some((public, at)) if at == changes && (has_token || public.is_some()) => public,
             Some(_) | None => {
@@ -200,14 +203,14 @@ impl Hls {
         request: RecordingAccessRequest,
         client: IpAddr,
     ) -> Result<RecordingAccess, ApiError> {
-        let changes = self.keeper.replica.changes();
+        let changes = self.cluster.replica.changes();
         let cached = self.lookups.recordings.get(&request).filter(|(_, at, _)| *at == changes);
         match cached {
-            Some((access, _, checked)) if checked.elapsed() < BELIEVED => return Ok(access),
+            Some((access, _, checked)) if checked.elapsed() < RECHECK_INTERVAL => return Ok(access),
             Some(_) => {}
             None => self.admission.limit(RATE_LIMIT, client).await?,
         }
-        let access = match (self.lookup.control.recording_access(&request).await, cached) {
+        let access = match (self.cluster.control.recording_access(&request).await, cached) {
             (Ok(access), _) | (Err(_), Some((access, ..))) => access,
             // An older control-api lacks the route, and has no private recordings.
             (Err(ControlError::NotFound), None) => RecordingAccess { exists: true, ..RecordingAccess::default() },

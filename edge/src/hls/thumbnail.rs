@@ -1,12 +1,13 @@
-//! Pictures of live streams: one frame of the latest segment, cut by an ffmpeg child.
+//! Thumbnails: a recent keyframe, decoded by an ffmpeg child.
 //!
 //! One a stream in 10 s, two at once, and only while somebody asks. The child reads at most 4 MiB from a pipe, knows one demuxer, and is killed when it
 //! takes too long.
 
-use super::{Ask, Hls, cache::Cached, etag};
+use super::{Ask, Hls, StatusQuery, etag, serve::START_TIMEOUT};
 use crate::{config::Ffmpeg, error::ApiError};
 use bytes::Bytes;
-use proto::{StreamId, wire::m3u8::SegmentKind};
+use media::hls::{Container, Window};
+use proto::StreamId;
 use std::{io, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -48,42 +49,34 @@ impl Thumbnails {
         Self { ffmpeg, kept, room: Semaphore::new(CHILDREN_MAX) }
     }
 
-    async fn cut(&self, parts: &[Arc<Cached>]) -> io::Result<Jpeg> {
+    async fn extract(&self, input: &[u8], container: Container) -> io::Result<Jpeg> {
         let busy = |_| io::Error::other("too many are being cut");
         let _room =
             tokio::time::timeout(TURN_WITHIN, self.room.acquire()).await.map_err(busy)?.map_err(io::Error::other)?;
-        let kind = parts.last().map_or(SegmentKind::Ts, |part| part.kind);
-        let mut child = spawn(&self.ffmpeg, kind)?;
+        let mut child = spawn(&self.ffmpeg, container)?;
         // Dropped before its end it is killed.
         let slow = |_| io::Error::other("ffmpeg took too long and was killed");
-        let body = tokio::time::timeout(CUT_WITHIN, feed(&mut child, parts)).await.map_err(slow)??;
+        let body = tokio::time::timeout(CUT_WITHIN, feed(&mut child, input)).await.map_err(slow)??;
         Ok(Jpeg { etag: etag(&body), body })
     }
 }
 
-fn spawn(ffmpeg: &Ffmpeg, kind: SegmentKind) -> io::Result<Child> {
-    let mut command = ffmpeg.command(match kind {
-        SegmentKind::Ts => "mpegts",
-        SegmentKind::M4s | SegmentKind::Init => "mp4",
+fn spawn(ffmpeg: &Ffmpeg, container: Container) -> io::Result<Child> {
+    let mut command = ffmpeg.command(match container {
+        Container::Ts => "mpegts",
+        Container::Fmp4 => "mp4",
     })?;
     command.args(["-an", "-sn", "-dn", "-frames:v", "1", "-vf", "scale='min(640,iw)':-2"]);
     command.args(["-c:v", "mjpeg", "-q:v", "5", "-f", "image2pipe", "pipe:1"]).spawn()
 }
 
-async fn feed(child: &mut Child, parts: &[Arc<Cached>]) -> io::Result<Bytes> {
+async fn feed(child: &mut Child, input: &[u8]) -> io::Result<Bytes> {
     let no_frame = || io::Error::other(format!("ffmpeg found no frame, or made more than {OUTPUT_MAX} bytes of it"));
     let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
     let (Some(mut stdin), Some(stdout)) = (stdin, stdout) else { return Err(no_frame()) };
     let write = async move {
-        let mut room = INPUT_MAX;
-        for part in parts {
-            let piece = part.body.slice(..part.body.len().min(room));
-            room -= piece.len();
-            // It stops reading once it has its frame.
-            if stdin.write_all(&piece).await.is_err() {
-                return;
-            }
-        }
+        // ffmpeg closes its input once it has a frame.
+        stdin.write_all(&input[..input.len().min(INPUT_MAX)]).await.ok();
     };
     let read = async {
         let mut out = Vec::new();
@@ -96,16 +89,32 @@ async fn feed(child: &mut Child, parts: &[Arc<Cached>]) -> io::Result<Bytes> {
 }
 
 impl Hls {
-    /// Cuts a picture of a segment.
-    pub(crate) async fn cut(&self, segment: Bytes) -> Result<Jpeg, ApiError> {
-        let segment = Arc::new(Cached { body: segment, etag: String::new(), kind: SegmentKind::Ts });
-        self.thumbnails.cut(&[segment]).await.map_err(|error| {
+    /// The first frame of `input` as a JPEG.
+    pub(crate) async fn extract_frame(&self, input: Bytes, container: Container) -> Result<Jpeg, ApiError> {
+        self.thumbnails.extract(&input, container).await.map_err(|error| {
             if error.kind() == io::ErrorKind::NotFound {
                 return ApiError::ThumbnailsOff;
             }
             tracing::info!(%error, "no picture of a recording: {error}");
             ApiError::ThumbnailAbsent
         })
+    }
+
+    /// Asks the packager first, so that a page of thumbnails does not make this edge replicate every stream.
+    async fn keyframe(&self, stream: &StreamId) -> Option<Bytes> {
+        if self.channels.get(stream).is_none()
+            && let Some((edge, _)) = self.channels.survey(stream, 0, StatusQuery::default()).await.packager(stream)
+        {
+            match self.channels.keyframe_of(edge, stream).await {
+                Ok(keyframe) => return Some(keyframe),
+                Err(error) => {
+                    tracing::debug!(stream.id = %stream, peer = %edge, %error, "no keyframe from the packager")
+                }
+            }
+        }
+        let channel = self.channels.get(stream).or_else(|| self.channels.open(stream).ok())?;
+        let has_segment = |window: &Window| window.is_playable(Container::Ts) && !window.is_ended();
+        channel.wait_for(START_TIMEOUT, |state| has_segment(&state.window).then(|| state.window.keyframe())).await?
     }
 
     /// A picture of a live stream, at most 10 s old.
@@ -115,7 +124,7 @@ impl Hls {
             Err(ApiError::StreamNotLive | ApiError::StreamNotFound) => return Err(ApiError::ThumbnailAbsent),
             Err(error) => return Err(error),
         }
-        let count = |hls: &Self, outcome| hls.keeper.metrics.hls.thumbnails.with_label_values(&[outcome]).inc();
+        let count = |hls: &Self, outcome| hls.cluster.metrics.hls.thumbnails.with_label_values(&[outcome]).inc();
         if self.thumbnails.ffmpeg == Ffmpeg::Off {
             return Err(ApiError::ThumbnailsOff);
         }
@@ -126,8 +135,8 @@ impl Hls {
         let (inner, stream) = (self.clone(), stream.clone());
         let cut = async move {
             let make = async {
-                let parts = inner.latest(&stream).await.map_err(|_| ApiError::ThumbnailAbsent)?;
-                match inner.thumbnails.cut(&parts).await {
+                let keyframe = inner.keyframe(&stream).await.ok_or(ApiError::ThumbnailAbsent)?;
+                match inner.thumbnails.extract(&keyframe, Container::Fmp4).await {
                     Ok(jpeg) => {
                         count(&inner, "cut");
                         Ok(Some(Arc::new(jpeg)))

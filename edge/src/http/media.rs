@@ -1,4 +1,4 @@
-//! What players fetch under `/live` and, the same, under `/hls`: playlists and segments (docs/hls.md), endless FLV, pictures.
+//! HTTP-FLV and thumbnails of live streams (docs/hls.md).
 
 use super::{
     Services,
@@ -8,7 +8,7 @@ use super::{
 use crate::{
     broker::SessionRequest,
     error::ApiError,
-    hls::{Ask, KEPT_FOR, Playlist},
+    hls::{Ask, KEPT_FOR},
     sessions::Lease,
     stream::Watched,
 };
@@ -22,15 +22,12 @@ use proto::{
     StreamId,
     session::{Protocol, Role},
     viewer,
-    wire::m3u8::SegmentName,
 };
 use std::{convert::Infallible, time::Duration};
 use tokio::sync::mpsc;
 use tokio_stream::{StreamExt as _, wrappers::ReceiverStream};
 
 pub(super) const PLAYLIST: &str = "application/vnd.apple.mpegurl";
-/// How long a segment may be kept, in seconds: its name never means anything else, and nobody asks for it after a minute.
-const SEGMENT_SECONDS: u32 = 3_600;
 const FLV: &str = "video/x-flv";
 /// Pieces of FLV that wait for the client.
 const PIECES_MAX: usize = 4;
@@ -51,40 +48,6 @@ fn stream(req: &HttpRequest, extension: &str) -> Result<StreamId, ApiError> {
 pub(super) fn ask(req: &HttpRequest, services: &Services) -> Result<Ask, ApiError> {
     let viewer = request::value(req.query_string(), viewer::PARAM);
     Ok(Ask { credential: request::credential(req)?, viewer, client: request::client(req, services)? })
-}
-
-/// `{stream}.m3u8`: without a viewer's value the playlist that names the viewer's own, which takes a token for a private stream.
-pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
-    let (stream, ask) = (stream(&req, "m3u8")?, ask(&req, &services)?);
-    if services.cluster.draining.is_cancelled() && ask.viewer.is_none() {
-        return Err(ApiError::Leaving.into());
-    }
-    match services.hls.playlist(&stream, &ask, req.method() == Method::HEAD).await? {
-        Playlist::Master(text) => {
-            let mut answer = HttpResponse::Ok();
-            answer.insert_header((header::CONTENT_TYPE, PLAYLIST)).insert_header((header::CACHE_CONTROL, "no-store"));
-            Ok(answer.body(text))
-        }
-        Playlist::Media { body, etag, fresh } => {
-            Ok(file::answer(&req, body, &etag, PLAYLIST, format!("private, max-age={}", fresh.as_secs())).0)
-        }
-    }
-}
-
-/// A segment, which a playlist named.
-pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
-    let name = SegmentName::parse(request::last(&req)).ok_or(ApiError::SegmentNotFound)?;
-    let (viewer, client) = (request::value(req.query_string(), viewer::PARAM), request::client(&req, &services)?);
-    let (cached, viewer) = services.hls.segment(&name, viewer.as_deref(), client).await?;
-    let scope = if viewer.is_some() { "private" } else { "public" };
-    let cache = format!("{scope}, max-age={SEGMENT_SECONDS}, immutable");
-    let (answer, sent) = file::answer(&req, cached.body.clone(), &cached.etag, cached.kind.content_type(), cache);
-    match viewer {
-        Some(viewer) => viewer.traffic.sent(sent),
-        None if sent > 0 => services.cluster.replica.sessions.credit(&name.stream, client, sent),
-        None => {}
-    }
-    Ok(answer)
 }
 
 /// `{stream}.jpg`: a JPEG of the live stream, at most 10 s old; 404 `thumbnail-absent` or `thumbnails-off` where there is none.

@@ -48,6 +48,15 @@ pub(super) fn flag(req: &HttpRequest, name: &str) -> bool {
     value(req.query_string(), name).is_some_and(|value| matches!(value.as_str(), "1" | "true"))
 }
 
+/// Whether `Accept-Encoding` lists gzip with a weight above zero.
+pub(super) fn accepts_gzip(req: &HttpRequest) -> bool {
+    let line = req.headers().get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    line.split(',').any(|entry| {
+        let (coding, weight) = entry.split_once(';').unwrap_or((entry, "1"));
+        coding.trim().eq_ignore_ascii_case("gzip") && weight.contains(|digit| ('1'..='9').contains(&digit))
+    })
+}
+
 /// Refuses any other media type than `wanted`.
 pub(super) fn require_type(req: &HttpRequest, wanted: &'static str) -> Result<(), ApiError> {
     let value = req.headers().get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());

@@ -97,8 +97,13 @@ impl Placements {
 
     /// The last placement of a stream that is in its reconnect window.
     pub fn awaiting_publisher(&self, stream: &StreamId, now_ms: u64) -> Option<&Placement> {
-        let home = self.homes.by_stream.get(stream)?;
-        (now_ms < home.reconnect_until_ms && self.get(stream).is_none()).then_some(&home.placement)
+        self.last_home(stream).filter(|_| self.reconnect_deadline_ms(stream) > Some(now_ms))
+    }
+
+    /// When the reconnect window of an offline stream closes or has closed, if its end was announced.
+    pub fn reconnect_deadline_ms(&self, stream: &StreamId) -> Option<u64> {
+        let deadline_ms = self.homes.by_stream.get(stream)?.reconnect_until_ms;
+        (deadline_ms > 0 && self.get(stream).is_none()).then_some(deadline_ms)
     }
 
     fn end(&mut self, stream: &StreamId) {

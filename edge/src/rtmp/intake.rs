@@ -70,7 +70,9 @@ impl Intake {
     }
 
     fn write(&mut self, step: impl FnOnce(&mut Receiver, Duration, &mut Buffer)) {
-        self.buffer.write(|buffer| step(&mut self.receiver, self.started.elapsed(), buffer));
+        if let skipped @ 1.. = self.buffer.write(|buffer| step(&mut self.receiver, self.started.elapsed(), buffer)) {
+            self.metrics.dropped(DropReason::SlowReader, skipped);
+        }
         let dropped = self.receiver.take_dropped();
         if dropped != Dropped::default() {
             self.metrics.dropped(DropReason::Duplicate, dropped.duplicate);

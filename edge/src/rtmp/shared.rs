@@ -1,7 +1,8 @@
 //! Shares a buffer between one writing task and readers on any thread. No lock is held during I/O.
 
+use super::tap::{Frames, Publish, Tap};
 use media::{Budget, Buffer};
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
 /// The size limit of one RTMP buffer: a 10 s GOP at 50 Mbit/s.
@@ -11,20 +12,36 @@ pub(crate) const BUFFER_SIZE_MAX: usize = 64 * 1024 * 1024;
 pub(crate) struct SharedBuffer {
     buffer: RwLock<Buffer>,
     changed: Notify,
+    tap: Mutex<Tap>,
 }
 
 impl SharedBuffer {
     pub(crate) fn new(budget: &Budget) -> Self {
-        Self { buffer: RwLock::new(Buffer::new(budget.share(BUFFER_SIZE_MAX))), changed: Notify::new() }
+        Self {
+            buffer: RwLock::new(Buffer::new(budget.share(BUFFER_SIZE_MAX))),
+            changed: Notify::new(),
+            tap: Mutex::default(),
+        }
     }
 
     pub(super) fn read<T>(&self, read: impl FnOnce(&Buffer) -> T) -> T {
         read(&self.buffer.read())
     }
 
-    pub(super) fn write(&self, write: impl FnOnce(&mut Buffer)) {
+    /// Returns the number of frames that the tap has lost.
+    pub(super) fn write(&self, write: impl FnOnce(&mut Buffer)) -> u64 {
         write(&mut self.buffer.write());
         self.changed.notify_waiters();
+        self.read(|buffer| self.tap.lock().forward(buffer))
+    }
+
+    /// Names the source of the following frames.
+    pub(crate) fn follow(&self, publish: Publish) {
+        self.read(|buffer| self.tap.lock().follow(publish, buffer));
+    }
+
+    pub(crate) fn tap(&self) -> Frames {
+        self.read(|buffer| self.tap.lock().open(buffer))
     }
 
     /// Does not wake readers, because it gives them nothing to read.

@@ -75,6 +75,10 @@ impl Session {
         self.role == Role::Publish
     }
 
+    pub(crate) fn is_on_air(&self) -> bool {
+        self.is_publisher() && !self.standby.load(Ordering::Relaxed)
+    }
+
     /// SRT is relayed to one node, so it cannot fail over.
     pub(crate) fn is_relayed(&self) -> bool {
         self.record.protocol == Protocol::Srt

@@ -203,6 +203,7 @@ impl StreamHandler<Command> for StreamActor {
                 self.publishers.spawn_local(publisher.run(self.upstream.clone(), self.encoders_changed.subscribe()));
             }
             Command::Watch(response) => drop(response.send(self.pulls.watch())),
+            Command::Tap(response) => drop(response.send(self.pulls.tap())),
             Command::WatchWebrtc(response) => drop(response.send(self.pulls.watch_webrtc())),
         }
         self.used_at = Instant::now();

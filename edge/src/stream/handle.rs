@@ -4,7 +4,7 @@ use super::{
     core::{Seen, Update},
     pulls::{Demand, Watched},
 };
-use crate::{error::ApiError, sessions::Session, upstream::Publisher, webrtc::FeedId};
+use crate::{error::ApiError, rtmp::Frames, sessions::Session, upstream::Publisher, webrtc::FeedId};
 use parking_lot::RwLock;
 use proto::TokenId;
 use std::{
@@ -29,6 +29,7 @@ pub(super) enum Command {
     Attach(Arc<Session>, oneshot::Sender<()>),
     Publish(Box<Publisher>),
     Watch(oneshot::Sender<Watched>),
+    Tap(oneshot::Sender<(Frames, Demand)>),
     WatchWebrtc(oneshot::Sender<(FeedId, Demand)>),
 }
 

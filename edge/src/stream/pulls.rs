@@ -1,7 +1,7 @@
 //! An actor's pulls: at most one by RTMP and one by WebRTC, each for as long as it is in demand.
 
 use crate::{
-    rtmp::{Reader, SharedBuffer},
+    rtmp::{Frames, Publish, Reader, SharedBuffer},
     upstream::{Pull, RtmpPull, Transport, Upstream, WebrtcPull},
     webrtc::FeedId,
 };
@@ -61,23 +61,36 @@ pub(super) struct Pulls {
     upstream: Arc<Upstream>,
     stream: StreamId,
     origin: watch::Sender<Option<Instance>>,
+    publish: Option<Publish>,
     rtmp: Option<Running<Arc<SharedBuffer>>>,
     webrtc: Option<Running<FeedId>>,
 }
 
 impl Pulls {
     pub(super) fn new(upstream: Arc<Upstream>, stream: StreamId) -> Self {
-        Self { upstream, stream, origin: watch::Sender::new(None), rtmp: None, webrtc: None }
+        Self { upstream, stream, origin: watch::Sender::new(None), publish: None, rtmp: None, webrtc: None }
     }
 
     pub(super) fn watch(&mut self) -> Watched {
+        let (buffer, demand) = self.rtmp();
+        Watched { media: Reader::new(buffer, &self.upstream.cluster.metrics), _demand: demand }
+    }
+
+    pub(super) fn tap(&mut self) -> (Frames, Demand) {
+        let (buffer, demand) = self.rtmp();
+        (buffer.tap(), demand)
+    }
+
+    fn rtmp(&mut self) -> (Arc<SharedBuffer>, Demand) {
         let metrics = &self.upstream.cluster.metrics;
         let running = self.rtmp.take().unwrap_or_else(|| {
             let buffer = Arc::new(SharedBuffer::new(&self.upstream.budget));
+            if let Some(publish) = self.publish {
+                buffer.follow(publish);
+            }
             self.start(buffer.clone(), RtmpPull::new(buffer, metrics.media.clone()))
         });
-        let (buffer, demand) = self.rtmp.insert(running).subscribe();
-        Watched { media: Reader::new(buffer, metrics), _demand: demand }
+        self.rtmp.insert(running).subscribe()
     }
 
     pub(super) fn watch_webrtc(&mut self) -> (FeedId, Demand) {
@@ -89,7 +102,11 @@ impl Pulls {
     }
 
     /// Directs the pulls to the stream's node.
-    pub(super) fn follow(&self, placement: Option<&Arc<Placement>>) {
+    pub(super) fn follow(&mut self, placement: Option<&Arc<Placement>>) {
+        self.publish = placement.map(|at| Publish { session: at.session, epoch: at.epoch });
+        if let Some((running, publish)) = self.rtmp.as_ref().zip(self.publish) {
+            running.output.follow(publish);
+        }
         let node = placement.map(|at| Instance { node: at.node.clone(), service: at.service.clone() });
         if *self.origin.borrow() != node {
             self.origin.send_replace(node);

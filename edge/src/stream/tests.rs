@@ -98,8 +98,9 @@ impl World {
         let (gateway, _) =
             Gateway::start(&settings, replica.clone(), WebrtcMetrics::start(&metrics.book), &budget).unwrap();
         let (srs, (draining, tasks)) = (SrsClient::new(metrics.clone()).unwrap(), Default::default());
+        let peers = Arc::new(crate::peers::Peers::new(edge.clone(), kv.clone(), replica.clone()).unwrap());
         let cluster =
-            Arc::new(Cluster { edge, kv, control, replica: replica.clone(), nodes, metrics, draining, tasks });
+            Arc::new(Cluster { edge, kv, control, replica: replica.clone(), nodes, peers, metrics, draining, tasks });
         let streams =
             Streams::new(2, directory, Arc::new(Upstream::new(cluster, keeper, srs, gateway, budget)), lookup);
         Self { streams, replica, gets, gate }

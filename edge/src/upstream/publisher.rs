@@ -59,6 +59,7 @@ impl Publisher {
                 Uplink::Rtmp(transport) => task.push(transport).await,
                 Uplink::Webrtc(transport) => task.push(transport).await,
                 Uplink::Relay => {
+                    task.announce();
                     task.session.ended.run_until_cancelled(inspect(&task.upstream.cluster, &task.session)).await;
                 }
             }
@@ -84,8 +85,16 @@ impl Task {
         if let Some(standby) = self.standby {
             self.stand_by(standby, &mut push).await;
         }
+        self.announce();
         push.run().await;
         push.transport.close().await;
+    }
+
+    fn announce(&self) {
+        if self.session.is_on_air() {
+            // Nobody listens during shutdown.
+            self.upstream.on_air.send(self.session.record.stream.clone()).ok();
+        }
     }
 
     /// Never returns.

@@ -1,0 +1,259 @@
+//! Responses to players: playlists, parts and segments.
+
+use super::{
+    Ask, Hls,
+    channel::{Channel, State},
+    legacy,
+    playlist::{Playlist, Variant},
+};
+use crate::{
+    error::ApiError,
+    sessions::{Session, new_session_id},
+};
+use bytes::Bytes;
+use media::{
+    format::cmaf,
+    hls::{Container, Found, Name, Reload, Segment},
+};
+use moka::{policy::EvictionPolicy, sync::Cache};
+use proto::{StreamId, session::Role};
+use std::{sync::Arc, time::Duration};
+
+/// How long a request waits for a stream's first media.
+pub(super) const START_TIMEOUT: Duration = Duration::from_secs(8);
+/// A request for a future part or playlist waits for this many target durations (RFC 8216bis, section 6.2.5.2).
+const BLOCK_TARGET_DURATIONS: u32 = 3;
+const REMUXED_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(super) type Remuxed = Cache<(StreamId, Name), Bytes>;
+
+pub(super) fn remux_cache(bytes: u64) -> Remuxed {
+    Cache::builder()
+        .max_capacity(bytes)
+        .weigher(|_, segment: &Bytes| u32::try_from(segment.len()).unwrap_or(u32::MAX))
+        .eviction_policy(EvictionPolicy::lru())
+        .time_to_live(REMUXED_TIMEOUT)
+        .build()
+}
+
+/// What a request says about the container.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Format {
+    pub(crate) requested: Option<Container>,
+    /// The one that suits its User-Agent.
+    pub(crate) preferred: Option<Container>,
+}
+
+/// The delivery directives of RFC 8216bis, section 6.2.5.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Directives {
+    /// `_HLS_msn` and `_HLS_part`.
+    pub(crate) block_until: Option<(u64, Option<u32>)>,
+    pub(crate) skip: bool,
+}
+
+/// Whether shared caches may keep a playlist.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Freshness {
+    Private,
+    /// It is outdated by the next part.
+    Latest,
+    /// It is the response to a blocking request, whose URL is not used again.
+    Versioned,
+}
+
+/// A response, and the session that its bytes count for.
+pub(crate) struct Served<T> {
+    pub(crate) content: T,
+    pub(crate) viewer: Option<Arc<Session>>,
+}
+
+impl Hls {
+    /// The multivariant playlist. It opens a session, unless it is shared through a CDN or only its head is requested.
+    pub(crate) async fn multivariant(
+        &self,
+        stream: &StreamId,
+        ask: &Ask,
+        format: Format,
+        head: bool,
+    ) -> Result<(String, Freshness), ApiError> {
+        if self.cdn && ask.credential.is_none() && !self.relays_to_legacy() {
+            self.live_viewer(stream, ask).await?;
+            let channel = self.live_channel(stream).await?;
+            return Ok((self.describe(&channel, format.requested, None).await?, Freshness::Latest));
+        }
+        let result = self.admit(stream, ask, format.requested.or(format.preferred), head).await;
+        self.cluster.metrics.admission(Role::Play, result.as_ref().map_or_else(|error| error.row().code, |_| "ok"));
+        Ok((result?, Freshness::Private))
+    }
+
+    /// A single-use token is spent only if a session opens.
+    async fn admit(
+        &self,
+        stream: &StreamId,
+        ask: &Ask,
+        container: Option<Container>,
+        head: bool,
+    ) -> Result<String, ApiError> {
+        let session = new_session_id();
+        let admitted = self.admission.play(ask.right_to(stream, session), false).await?;
+        let open = async {
+            let (channel, value) = (self.live_channel(stream).await?, self.mint(stream, session, &admitted)?);
+            let text = if self.relays_to_legacy() {
+                legacy::multivariant(stream, &value)
+            } else {
+                self.describe(&channel, container, Some(&value)).await?
+            };
+            if !head {
+                self.insert_session(stream, session, admitted.credential.clone(), ask.client, true).await?;
+            }
+            Ok(text)
+        };
+        let result = open.await;
+        if let Some(token) = admitted.taken.filter(|_| head || result.is_err()) {
+            self.admission.give_back(token, session).await;
+        }
+        result
+    }
+
+    /// The channel of a stream that is live or in its reconnect window.
+    async fn live_channel(&self, stream: &StreamId) -> Result<Arc<Channel>, ApiError> {
+        if self.cluster.replica.placements(|all| all.awaiting_publisher(stream, kit::clock::unix_ms()).is_none()) {
+            self.placement(stream).await?;
+        }
+        self.channels.open(stream)
+    }
+
+    async fn describe(
+        &self,
+        channel: &Channel,
+        container: Option<Container>,
+        value: Option<&str>,
+    ) -> Result<String, ApiError> {
+        let render = |State { window, .. }: &State| {
+            let container = container.unwrap_or_else(|| window.container());
+            let variant = if container == Container::Ts { Variant::Ts } else { Variant::Fmp4 };
+            let is_ready = window.is_playable(container) && !window.is_ended();
+            is_ready.then(|| window.multivariant_playlist(&variant.uri(&channel.stream, value), container))
+        };
+        self.block("playlist", channel, render).await?.ok_or(ApiError::StreamNotLive)
+    }
+
+    pub(crate) async fn media_playlist(
+        &self,
+        stream: &StreamId,
+        variant: Variant,
+        ask: &Ask,
+        directives: Directives,
+    ) -> Result<Served<(Arc<Playlist>, Freshness)>, ApiError> {
+        let viewer = self.live_viewer(stream, ask).await?;
+        if viewer.is_none() && !self.cdn {
+            return Err(ApiError::SessionNotFound);
+        }
+        let channel = self.channels.open(stream)?;
+        if variant == Variant::Legacy
+            && let Some(text) = self.relay_playlist(stream, ask).await?
+        {
+            return Ok(Served { content: (Playlist::new(text), Freshness::Private), viewer: None });
+        }
+        let block_until = directives.block_until.filter(|_| variant == Variant::Fmp4);
+        let reload = self.block("playlist", &channel, |state| self.reload(stream, state, variant, block_until)).await?;
+        let reached = reload.transpose()?.is_some();
+        // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
+        let current = channel.read(|State { window, playlists, .. }| {
+            window
+                .position()
+                .map(|_| (playlists.get(window, stream, variant, directives.skip), window.target_duration()))
+        });
+        let (template, target) = current.ok_or(ApiError::StreamNotLive)?;
+        let Some((viewer, has_token)) = viewer else {
+            let freshness = if reached && block_until.is_some() { Freshness::Versioned } else { Freshness::Latest };
+            return Ok(Served { content: (template.fill(None), freshness), viewer: None });
+        };
+        viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target.saturating_mul(2));
+        let playlist = template.fill(ask.viewer.as_deref().filter(|_| has_token));
+        Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
+    }
+
+    /// Whether a media playlist can be served; `None` while the request has to wait.
+    fn reload(
+        &self,
+        stream: &StreamId,
+        state: &State,
+        variant: Variant,
+        block_until: Option<(u64, Option<u32>)>,
+    ) -> Option<Result<(), ApiError>> {
+        if !state.window.is_playable(variant.container()) && !state.window.is_ended() {
+            let is_offline = self.cluster.replica.placements(|all| all.get(stream).is_none());
+            return (state.settled && is_offline).then_some(Ok(()));
+        }
+        // Another edge may already have admitted this viewer to the next broadcast.
+        if state.window.is_ended() && self.cluster.replica.placements(|all| all.get(stream).is_some()) {
+            return None;
+        }
+        match block_until.map_or(Reload::Ready, |(msn, part)| state.window.reload(msn, part)) {
+            Reload::Ready => Some(Ok(())),
+            Reload::Pending => None,
+            Reload::TooFar => {
+                Some(Err(ApiError::BadRequest("_HLS_msn or _HLS_part is too far ahead of the playlist".into())))
+            }
+        }
+    }
+
+    /// A part, segment or initialization section, and its content type.
+    pub(crate) async fn file(
+        &self,
+        stream: &StreamId,
+        file: &str,
+        ask: &Ask,
+    ) -> Result<Served<(Bytes, &'static str)>, ApiError> {
+        let viewer = self.live_viewer(stream, ask).await?.map(|(viewer, _)| viewer);
+        let Some(name) = Name::parse(file) else {
+            return Ok(Served { content: self.relay_segment(stream, file, ask).await?, viewer });
+        };
+        let find = |state: &State| match state.window.find(&name) {
+            found @ (Found::Ready(_) | Found::Remux(_)) => Some(found),
+            Found::Pending | Found::Absent if !state.settled => None,
+            Found::Pending if state.placement.is_some() => None,
+            Found::Pending | Found::Absent => Some(Found::Absent),
+        };
+        let body = match self.block("segment", &*self.channels.open(stream)?, find).await? {
+            Some(Found::Ready(body)) => body,
+            Some(Found::Remux(segment)) => self.remux(stream, name, &segment)?,
+            Some(Found::Pending | Found::Absent) | None => return Err(ApiError::SegmentNotFound),
+        };
+        Ok(Served { content: (body, name.content_type()), viewer })
+    }
+
+    fn remux(&self, stream: &StreamId, name: Name, segment: &Segment) -> Result<Bytes, ApiError> {
+        self.remuxed.try_get_with((stream.clone(), name), || cmaf::to_mpegts(&segment.init, &segment.data)).map_err(
+            |error| {
+                tracing::error!(stream.id = %stream, %error, "cannot remux a segment to MPEG-TS");
+                ApiError::Internal
+            },
+        )
+    }
+
+    /// Waits for `check` to have a result, within the limits on the number and duration of blocked requests.
+    async fn block<T>(
+        &self,
+        kind: &str,
+        channel: &Channel,
+        check: impl Fn(&State) -> Option<T>,
+    ) -> Result<Option<T>, ApiError> {
+        let result = channel.read(&check);
+        self.cluster.metrics.hls.asked(kind, result.is_some());
+        if result.is_some() {
+            return Ok(result);
+        }
+        let _permit = self.blocked.try_acquire().map_err(|_| ApiError::EdgeFull)?;
+        let timeout = channel.read(|State { window, .. }| {
+            let is_running = window.position().is_some() && !window.is_ended();
+            if is_running { window.target_duration().saturating_mul(BLOCK_TARGET_DURATIONS) } else { START_TIMEOUT }
+        });
+        match channel.wait_for(timeout, check).await {
+            None if channel.read(|state| state.closed) => Err(ApiError::Leaving),
+            result => Ok(result),
+        }
+    }
+}

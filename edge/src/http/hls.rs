@@ -1,0 +1,141 @@
+//! Live HLS for players, and its replication between edges (docs/hls.md).
+
+use super::{
+    HttpResult, Services,
+    file::{self, Refused},
+    media::{PLAYLIST, ask},
+    request,
+};
+use crate::{
+    error::ApiError,
+    hls::{Ask, Directives, Format, Freshness, SNAPSHOT_HEADER, StatusQuery, Variant},
+};
+use actix_web::{
+    HttpRequest, HttpResponse,
+    http::{
+        Method,
+        header::{self, HeaderValue},
+    },
+    web,
+};
+use futures_util::StreamExt as _;
+use media::hls::Container;
+use proto::StreamId;
+use std::{convert::Infallible, str::FromStr};
+
+/// Splits `{stream}.{file}`. A stream id has no dot.
+fn target(req: &HttpRequest) -> Option<(StreamId, &str)> {
+    let (stream, file) = request::last(req).split_once('.')?;
+    Some((StreamId::parse(stream).ok()?, file))
+}
+
+pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
+    let requested = match request::value(req.query_string(), "format").as_deref() {
+        None => None,
+        Some("fmp4") => Some(Container::Fmp4),
+        Some("ts") => Some(Container::Ts),
+        Some(_) => return Err(ApiError::BadRequest("format must be fmp4 or ts".into())),
+    };
+    // FFmpeg ignores every initialization section after the first, so only MPEG-TS takes it through a change of encoder.
+    let is_ffmpeg = req.headers().get(header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Lavf"));
+    Ok(Format { requested, preferred: is_ffmpeg.then_some(Container::Ts) })
+}
+
+fn number<T: FromStr>(query: &str, name: &str) -> Result<Option<T>, ApiError> {
+    let parsed = request::value(query, name).map(|text| text.parse()).transpose();
+    parsed.map_err(|_| ApiError::BadRequest(format!("{name} must be a non-negative integer")))
+}
+
+fn directives(query: &str) -> Result<Directives, ApiError> {
+    let block_until = match (number(query, "_HLS_msn")?, number(query, "_HLS_part")?) {
+        (None, Some(_)) => return Err(ApiError::BadRequest("_HLS_part needs _HLS_msn".into())),
+        (msn, part) => msn.map(|msn| (msn, part)),
+    };
+    Ok(Directives { block_until, skip: matches!(request::value(query, "_HLS_skip").as_deref(), Some("YES" | "v2")) })
+}
+
+const fn cache_control(freshness: Freshness) -> &'static str {
+    match freshness {
+        Freshness::Private => "no-store",
+        Freshness::Latest => "public, max-age=1",
+        Freshness::Versioned => "public, max-age=6",
+    }
+}
+
+/// Only the multivariant playlist takes a token. If later requests did, a private response could be marked as public.
+fn ask_without_token(req: &HttpRequest, services: &Services) -> Result<Ask, ApiError> {
+    let viewer = request::value(req.query_string(), proto::viewer::PARAM);
+    Ok(Ask { credential: None, viewer, client: request::client(req, services)? })
+}
+
+pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
+    let parsed = target(&req).and_then(|(stream, file)| Some((stream, Variant::parse(file)?)));
+    let ((stream, variant), ask) = (parsed.ok_or(ApiError::StreamNotFound)?, ask_without_token(&req, &services)?);
+    if variant == Variant::Legacy && ask.viewer.is_none() {
+        return Ok(Box::pin(multivariant(&req, &services, &stream)).await?);
+    }
+    let served = services.hls.media_playlist(&stream, variant, &ask, directives(req.query_string())?).await?;
+    let ((playlist, freshness), compressed) = (served.content, request::accepts_gzip(&req));
+    let (body, etag) = playlist.encoded(compressed);
+    let (mut response, sent) = file::answer(&req, body.clone(), etag, PLAYLIST, cache_control(freshness).into());
+    response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
+    if compressed {
+        response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    if let Some(viewer) = served.viewer {
+        viewer.traffic.sent(sent);
+    }
+    Ok(response)
+}
+
+async fn multivariant(req: &HttpRequest, services: &Services, stream: &StreamId) -> HttpResult {
+    if services.cluster.draining.is_cancelled() {
+        return Err(ApiError::Leaving);
+    }
+    let (ask, head) = (ask(req, services)?, req.method() == Method::HEAD);
+    let (text, freshness) = services.hls.multivariant(stream, &ask, format(req)?, head).await?;
+    Ok(HttpResponse::Ok()
+        .content_type(PLAYLIST)
+        .insert_header((header::CACHE_CONTROL, cache_control(freshness)))
+        .body(text))
+}
+
+pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
+    let ((stream, name), ask) = (target(&req).ok_or(ApiError::SegmentNotFound)?, ask_without_token(&req, &services)?);
+    let served = services.hls.file(&stream, name, &ask).await?;
+    let cache =
+        if ask.viewer.is_some() { "private, max-age=3600, immutable" } else { "public, max-age=3600, immutable" };
+    // A name always has the same content, so it serves as the entity tag.
+    let (body, content_type) = served.content;
+    let (response, sent) = file::answer(&req, body, &format!("\"{name}\""), content_type, cache.into());
+    match served.viewer {
+        Some(viewer) => viewer.traffic.sent(sent),
+        None if sent > 0 => services.cluster.replica.sessions.credit(&stream, ask.client, sent),
+        None => {}
+    }
+    Ok(response)
+}
+
+/// Requests of other edges. The port is public, so without a ticket the route does not exist.
+pub(super) async fn peer(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let ticket = request::bearer(&req).ok().flatten().filter(|_| req.method() == Method::GET);
+    let is_peer = ticket.is_some_and(|ticket| services.cluster.peers.accepts(&ticket, req.path()));
+    let stream =
+        StreamId::parse(req.match_info().query("stream")).ok().filter(|_| is_peer).ok_or(ApiError::RouteNotFound)?;
+    let channels = &services.hls.channels;
+    match request::last(&req) {
+        "status" => {
+            let query = web::Query::<StatusQuery>::from_query(req.query_string());
+            let query = query.map_err(|error| ApiError::BadRequest(error.to_string()))?;
+            Ok(HttpResponse::Ok().json(channels.status(&stream, *query).await?))
+        }
+        "events" => {
+            let (snapshot_len, events) = channels.events(&stream).ok_or(ApiError::StreamNotLive)?;
+            Ok(HttpResponse::Ok()
+                .insert_header((SNAPSHOT_HEADER, snapshot_len))
+                .streaming(events.map(Ok::<_, Infallible>)))
+        }
+        "keyframe" => Ok(HttpResponse::Ok().body(channels.keyframe(&stream).ok_or(ApiError::ThumbnailAbsent)?)),
+        _ => Err(ApiError::RouteNotFound),
+    }
+}
