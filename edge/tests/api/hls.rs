@@ -1,14 +1,18 @@
-//! HLS through the edge: what players get, what it costs the node, and what happens when a stream moves or ends.
+//! Live HLS at one edge.
 
-use super::helpers::{World, header, refused, until};
-use futures_util::{StreamExt as _, stream};
+use super::helpers::{
+    World, header,
+    live::{clip, decode, split},
+    refused, until,
+};
 use proto::{
     StreamId,
     event::Event,
-    session::{EndReason, Protocol},
+    session::{EndReason, Protocol, Role},
+    stream::Visibility,
 };
 use reqwest::{Method, Response};
-use std::{collections::HashSet, time::Duration};
+use std::io::Read as _;
 
 /// A playlist taken apart.
 #[derive(Debug, Clone)]
@@ -26,6 +30,27 @@ impl List {
         Self { text, uris }
     }
 
+    /// The `URI` attributes of a tag.
+    pub(crate) fn tagged(&self, tag: &str) -> Vec<String> {
+        let uri = |line: &str| Some(line.strip_prefix(tag)?.split_once("URI=\"")?.1.split_once('"')?.0.to_owned());
+        self.text.lines().filter_map(uri).collect()
+    }
+
+    pub(crate) fn seconds(&self) -> f64 {
+        self.text
+            .lines()
+            .filter_map(|line| line.strip_prefix("#EXTINF:")?.trim_end_matches(',').parse::<f64>().ok())
+            .sum()
+    }
+
+    pub(crate) fn is_ended(&self) -> bool {
+        self.text.ends_with("#EXT-X-ENDLIST\n")
+    }
+
+    fn next_sequence(&self) -> u64 {
+        self.number("#EXT-X-MEDIA-SEQUENCE") + self.uris.len() as u64
+    }
+
     pub(crate) fn number(&self, tag: &str) -> u64 {
         let line = self.text.lines().find_map(|line| line.strip_prefix(tag)?.strip_prefix(':'));
         line.unwrap_or_else(|| panic!("{tag} is missing: {}", self.text)).parse().unwrap()
@@ -33,14 +58,6 @@ impl List {
 }
 
 impl World {
-    /// A live stream `cam` on the first node, with segments 3 to 5.
-    pub(crate) async fn with_segments(nodes: usize, settings: &[(&str, &str)]) -> Self {
-        let world = Self::with(nodes, settings).await;
-        world.node().segments("cam", 3, 3);
-        world.truth.live_on(world.node(), "cam", 1);
-        world
-    }
-
     /// Ends a publish of `cam` with a reconnect window that outlasts the test, and waits until the first edge knows.
     pub(crate) async fn lose_encoder(&self, epoch: u64) {
         let (stream, reason) = (StreamId::parse("cam").unwrap(), EndReason::ConnectionLost);
@@ -58,9 +75,21 @@ impl World {
         .await;
     }
 
-    /// Reloads a media playlist, which must never fail, until it ends with `segment`.
-    async fn reload_until(&self, edge: usize, path: &str, segment: &str) {
-        until(segment, || async { List::of(self.get(edge, path).await).await.uris.last().unwrap() == segment }).await;
+    /// Reloads a media playlist, which must never fail, until it meets a condition.
+    pub(crate) async fn reload_until(&self, edge: usize, path: &str, condition: impl Fn(&List) -> bool) -> List {
+        until("the playlist is as expected", || async { condition(&List::of(self.get(edge, path).await).await) }).await;
+        List::of(self.get(edge, path).await).await
+    }
+
+    /// The first initialization section and all segments of a playlist.
+    pub(crate) async fn concatenate(&self, edge: usize, list: &List) -> Vec<u8> {
+        let mut file = Vec::new();
+        for uri in list.tagged("#EXT-X-MAP:").iter().take(1).chain(&list.uris) {
+            file.extend(
+                self.get(edge, &format!("/live/{uri}")).await.error_for_status().unwrap().bytes().await.unwrap(),
+            );
+        }
+        file
     }
 
     pub(crate) async fn get(&self, edge: usize, path: &str) -> Response {
@@ -76,220 +105,124 @@ impl World {
 }
 
 #[actix_web::test]
-async fn a_player_finds_its_way_from_the_first_playlist_to_a_segment() {
-    let world = World::with_segments(1, &[]).await;
-    for folder in ["live", "hls"] {
-        let first = world.get(0, &format!("/{folder}/cam.m3u8")).await;
-        assert_eq!(header(&first, "content-type"), "application/vnd.apple.mpegurl");
-        assert_eq!(header(&first, "cache-control"), "no-store");
-        assert_eq!(header(&first, "access-control-allow-origin"), "*");
-        let first = List::of(first).await;
-        let own = world.get(0, &format!("/{folder}/{}", first.uris[0])).await;
-        assert_eq!(header(&own, "cache-control"), "private, max-age=1");
-        let own = List::of(own).await;
-        assert_eq!(own.uris, ["cam.1.3.ts", "cam.1.4.ts", "cam.1.5.ts"]);
-        assert_eq!(own.number("#EXT-X-MEDIA-SEQUENCE"), (1 << 26) + 3);
-        let segment = world.get(0, &format!("/{folder}/{}", own.uris[1])).await;
-        assert_eq!(header(&segment, "content-type"), "video/mp2t");
-        assert_eq!(header(&segment, "cache-control"), "public, max-age=3600, immutable");
-        assert_eq!(segment.text().await.unwrap(), "n0 cam-4.ts");
+async fn every_frame_plays_in_both_containers_and_the_playlist_ends() {
+    let (world, nodes) = World::with_media(1, &[]).await;
+    let (tags, mut publisher) = (clip(6, ""), world.publish_rtmp().await);
+    until("packaging starts without a viewer", || async { nodes[0].players() == 1 }).await;
+    publisher.send_tags(&tags).await;
+    let multivariant = world.get(0, "/hls/cam.m3u8").await;
+    assert_eq!(header(&multivariant, "content-type"), "application/vnd.apple.mpegurl");
+    assert_eq!(header(&multivariant, "cache-control"), "no-store");
+    let text = List::of(multivariant).await.text;
+    assert!(["RESOLUTION=64x64", "avc1.64", "mp4a.40.2"].iter().all(|part| text.contains(part)), "{text}");
+    let paths = [world.viewer(0, "").await, world.viewer(0, "?format=ts").await];
+    world.reload_until(0, &paths[0], |list| list.seconds() > 5.5).await;
+    drop(publisher);
+    let audio = tags.iter().filter(|tag| tag.tag_type == 8 && !tag.is_header()).count();
+    for (path, extension) in paths.iter().zip([".m4s", ".ts"]) {
+        let list = world.reload_until(0, path, List::is_ended).await;
+        assert!(list.uris.iter().all(|uri| uri.ends_with(extension)), "{}", list.text);
+        let decoded = decode(world.concatenate(0, &list).await);
+        assert!(decoded.0 == 60 && decoded.1.abs_diff(audio) <= 4, "{decoded:?} of {audio}");
     }
-}
-
-#[actix_web::test]
-async fn heads_ranges_and_tags_are_as_http_has_them() {
-    let world = World::with_segments(1, &[]).await;
-    let path = "/live/cam.1.3.ts";
-    let whole = world.get(0, path).await;
-    let tag = header(&whole, "etag");
-    assert_eq!(whole.text().await.unwrap(), "n0 cam-3.ts");
-    let ask = |method: Method, name: &'static str, value: String| {
-        world.request(method, &world.url(path)).header(name, value).send()
-    };
-    let head = ask(Method::HEAD, "accept", "*/*".into()).await.unwrap();
-    assert_eq!(
-        (head.status().as_u16(), header(&head, "content-length"), header(&head, "etag")),
-        (200, "11".into(), tag.clone())
-    );
-    assert_eq!(head.text().await.unwrap(), "");
-    let same = ask(Method::GET, "if-none-match", tag.clone()).await.unwrap();
-    assert_eq!((same.status().as_u16(), header(&same, "etag")), (304, tag.clone()));
-    let part = ask(Method::GET, "range", "bytes=3-5".into()).await.unwrap();
-    assert_eq!((part.status().as_u16(), header(&part, "content-range")), (206, "bytes 3-5/11".into()));
-    assert_eq!(part.text().await.unwrap(), "cam");
-    let beyond = ask(Method::GET, "range", "bytes=11-".into()).await.unwrap();
-    assert_eq!((beyond.status().as_u16(), header(&beyond, "content-range")), (416, "bytes */11".into()));
-    let post = world.request(Method::POST, &world.url(path)).send().await.unwrap();
-    assert_eq!(header(&post, "allow"), "GET, HEAD, OPTIONS");
-    refused(post, 405, "method-not-allowed").await;
-    assert_eq!(world.node().fetched("cam-3.ts"), 1, "whatever was asked of it");
-
-    let own = world.viewer(0, "").await;
-    let list = world.get(0, &own).await;
-    let same = world
-        .request(Method::GET, &world.url(&own))
-        .header("if-none-match", header(&list, "etag"))
-        .send()
-        .await
-        .unwrap();
-    assert_eq!(same.status(), 304);
-    let head = world.request(Method::HEAD, &world.url(&own)).send().await.unwrap();
-    assert_eq!(header(&head, "content-length"), list.text().await.unwrap().len().to_string());
-}
-
-#[actix_web::test]
-async fn a_thousand_viewers_cost_the_node_one_fetch_a_segment() {
-    const VIEWERS: usize = 1_000;
-    let world = World::with_segments(1, &[("EDGE_RATE_LIMIT", "off")]).await;
-    List::of(world.get(0, &world.viewer(0, "").await).await).await;
-    // Long enough that all of them are there before the first has its answer.
-    world.node().slow_files(Duration::from_millis(300));
-    let watch = async || {
-        let own = world.viewer(0, "").await;
-        let list = List::of(world.get(0, &own).await).await;
-        for uri in &list.uris {
-            let answer = world.get(0, &format!("/live/{uri}")).await;
-            assert_eq!(answer.status(), 200);
-            assert!(answer.text().await.unwrap().starts_with("n0 cam-"));
-        }
-    };
-    let watched = stream::iter(0..VIEWERS).map(|_| watch()).buffer_unordered(VIEWERS).count().await;
-    assert_eq!(watched, VIEWERS);
-    for number in 3..6 {
-        assert_eq!(world.node().fetched(&format!("cam-{number}.ts")), 1, "segment {number}");
-    }
-    let playlists = world.node().fetched("cam.m3u8");
-    assert!(playlists < 100, "{playlists} fetches of the playlist, by the second and not by the viewer");
-    // On a busy machine a report may be sent twice.
-    until("all are told", || async {
-        let reports = world.truth.session_reports();
-        let ids: HashSet<_> = reports.iter().flat_map(|report| &report.opened).map(|one| &one.id).collect();
-        ids.len() == VIEWERS + 1
-    })
-    .await;
-}
-
-#[actix_web::test]
-async fn only_what_a_playlist_named_is_asked_of_the_node() {
-    let world = World::with_segments(1, &[]).await;
-    world.node().put("secret-0.ts", "another stream's");
-    world.node().put("cam-99.ts", "not named");
-    List::of(world.get(0, &world.viewer(0, "").await).await).await;
-    let before = world.node().seen().len();
-    for path in [
-        "cam-3.ts",
-        "cam.1.99.ts",
-        "cam.1.secret-0.ts",
-        "cam.01.3.ts",
-        "cam.2.3.ts",
-        "cam.0.3.ts",
-        "cam.1.3.m4s",
-        "cam.1.3.ts.ts",
-        "cam.1.%2e%2e.ts",
-        "cam.1.%2e%2e%2fsecret-0.ts",
-        "..%2fcam.1.3.ts",
-        "%63am.1.3.ts",
-        "cam.1.3;x.ts",
-        "cam.1.-3.ts",
-    ] {
-        let answer = world.get(0, &format!("/live/{path}")).await;
-        assert_eq!(answer.status(), 404, "{path}");
-    }
-    let asked: Vec<String> = world.node().seen()[before..].iter().map(|request| request.path.clone()).collect();
-    assert!(asked.iter().all(|path| path == "/live/cam.m3u8"), "{asked:?}");
-    assert!(
-        world.node().seen().iter().all(|request| request.query.is_empty()),
-        "nothing of a client's query gets there"
-    );
-}
-
-#[actix_web::test]
-async fn a_move_is_a_discontinuity_that_all_edges_agree_on() {
-    let mut world = World::with_segments(2, &[]).await;
-    let other = world.add_edge().await;
-    let own = world.viewer(0, "").await;
-    let before = List::of(world.get(0, &own).await).await;
-    world.nodes[1].segments("cam", 0, 2);
-    world.truth.live_on(&world.nodes[1], "cam", 2);
-    let seen = async |edge| List::of(world.get(edge, &own).await).await;
-    until("both edges follow", || async {
-        seen(0).await.uris == ["cam.2.0.ts", "cam.2.1.ts"] && seen(other).await.uris == ["cam.2.0.ts", "cam.2.1.ts"]
-    })
-    .await;
-    let (after, at_other) = (seen(0).await, seen(other).await);
-    assert_eq!(after.text, at_other.text);
-    for tag in ["#EXT-X-MEDIA-SEQUENCE", "#EXT-X-DISCONTINUITY-SEQUENCE"] {
-        assert!(after.number(tag) > before.number(tag), "{tag}");
-    }
-    assert_eq!(world.get(0, "/live/cam.2.0.ts").await.text().await.unwrap(), "n1 cam-0.ts");
-    assert_eq!(world.get(0, "/live/cam.1.5.ts").await.text().await.unwrap(), "n0 cam-5.ts", "who is behind may finish");
-}
-
-#[actix_web::test]
-async fn while_a_new_publish_has_no_segment_the_old_list_stands() {
-    let world = World::with_segments(2, &[]).await;
-    let own = world.viewer(0, "").await;
-    let before = List::of(world.get(0, &own).await).await;
-    world.truth.live_on(&world.nodes[1], "cam", 2);
-    until("the edge asks the new node", || async {
-        let list = List::of(world.get(0, &own).await).await;
-        assert_eq!(list.text, before.text);
-        world.nodes[1].fetched("cam.m3u8") > 0
-    })
-    .await;
-    world.nodes[1].segments("cam", 0, 1);
-    until("the new list is there", || async { List::of(world.get(0, &own).await).await.uris == ["cam.2.0.ts"] }).await;
-}
-
-#[actix_web::test]
-async fn a_playlist_that_a_node_still_has_is_not_found_once_nobody_publishes() {
-    let world = World::with_segments(1, &[]).await;
-    let own = world.viewer(0, "").await;
-    List::of(world.get(0, &own).await).await;
-    world.truth.ended("cam", 1);
-    until("the edge has heard", || async { world.get(0, &own).await.status() == 404 }).await;
-    let answer = world.get(0, &own).await;
-    assert_eq!(header(&answer, "retry-after"), "2");
-    refused(answer, 404, "stream-not-live").await;
-    refused(world.get(0, "/live/cam.m3u8").await, 404, "stream-not-live").await;
+    let offline = world.get(0, "/live/cam.m3u8").await;
+    assert_eq!(header(&offline, "retry-after"), "2");
+    refused(offline, 404, "stream-not-live").await;
     refused(world.get(0, "/live/nobody.m3u8").await, 404, "stream-not-found").await;
 }
 
 #[actix_web::test]
-async fn the_first_segment_of_a_stream_is_waited_for() {
-    let world = World::start().await;
-    world.truth.live_on(world.node(), "cam", 1);
-    let (own, ()) = tokio::join!(world.viewer(0, ""), async {
-        until("the edge waits", || async { world.node().fetched("cam.m3u8") > 1 }).await;
-        world.node().segments("cam", 0, 1);
-    });
-    assert_eq!(List::of(world.get(0, &own).await).await.uris, ["cam.1.0.ts"]);
-}
-
-#[actix_web::test]
-async fn a_node_that_is_set_up_otherwise_or_gone_is_no_fault_of_the_viewers() {
+async fn ffmpeg_and_mp3_get_mpegts_by_default() {
     let world = World::with_segments(1, &[]).await;
-    world.node().put("cam.m3u8", "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\n/live/cam.m3u8?hls_ctx=40l58011");
-    refused(world.get(0, "/live/cam.m3u8").await, 502, "upstream-refused").await;
-    world.node().put("cam.m3u8", vec![b'#'; 65 * 1024]);
-    refused(world.get(0, "/live/cam.m3u8").await, 502, "upstream-refused").await;
-    let killed = World::with_segments(1, &[]).await;
-    killed.node().kill().await;
-    refused(killed.get(0, "/live/cam.m3u8").await, 503, "node-unavailable").await;
+    for (query, playlist) in [("", "cam.ts.m3u8"), ("?format=fmp4", "cam.fmp4.m3u8")] {
+        let request =
+            world.http.get(world.url(&format!("/live/cam.m3u8{query}"))).header("user-agent", "Lavf/59.27.100");
+        assert!(List::of(request.send().await.unwrap()).await.uris[0].starts_with(playlist));
+    }
+    refused(world.get(0, "/live/cam.m3u8?format=dash").await, 400, "bad-request").await;
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    let mut publisher = world.publish_rtmp().await;
+    publisher.send_tags(&clip(6, "-c:a libmp3lame -ar 44100")).await;
+    assert!(world.viewer(0, "").await.starts_with("/live/cam.ts.m3u8"));
 }
 
 #[actix_web::test]
-async fn a_node_that_does_not_answer_for_a_moment_costs_nobody_the_list() {
+async fn blocked_requests_get_the_next_part_and_are_bounded() {
+    let (world, _nodes) = World::with_media(1, &[("EDGE_HLS_BLOCKED_MAX", "2")]).await;
+    let (tags, mut publisher) = (clip(8, ""), world.publish_rtmp().await);
+    let (first, rest) = split(&tags, 5_000);
+    publisher.send_tags(first).await;
+    let own = world.viewer(0, "").await;
+    let before = world.reload_until(0, &own, |list| list.seconds() > 4.5).await;
+    let (msn, hint) = (before.next_sequence(), before.tagged("#EXT-X-PRELOAD-HINT:").remove(0));
+    let (reload, preload) = (format!("{own}&_HLS_msn={msn}&_HLS_part=0"), format!("/live/{hint}"));
+    for query in [format!("_HLS_msn={}", msn + 9), "_HLS_msn=-1".into(), "_HLS_part=0".into()] {
+        refused(world.get(0, &format!("{own}&{query}")).await, 400, "bad-request").await;
+    }
+    let waited =
+        async |file| world.metric(&format!("keystone_edge_hls_requests_total{{cache=\"miss\",file=\"{file}\"}}")).await;
+    let earlier = waited("playlist").await;
+    let (playlist, part, ()) = tokio::join!(world.get(0, &reload), world.get(0, &preload), async {
+        until("both wait", || async { waited("playlist").await > earlier && waited("segment").await > Some(0) }).await;
+        refused(world.get(0, &reload).await, 503, "edge-full").await;
+        assert_eq!(world.get(0, &own).await.status(), 200);
+        publisher.send_tags(rest).await;
+    });
+    assert!(List::of(playlist).await.tagged("#EXT-X-PART:").contains(&hint));
+    assert!(part.bytes().await.unwrap().windows(4).any(|name| name == b"moof"));
+}
+
+#[actix_web::test]
+async fn heads_ranges_entity_tags_and_gzip() {
     let world = World::with_segments(1, &[]).await;
     let own = world.viewer(0, "").await;
-    let before = List::of(world.get(0, &own).await).await;
-    world.node().kill().await;
-    let fetches = || world.metric("keystone_edge_hls_fetches_total{file=\"playlist\",outcome=\"failed\"}");
-    until("the node was asked in vain", || async {
-        assert_eq!(List::of(world.get(0, &own).await).await.text, before.text);
-        fetches().await.is_some_and(|failed| failed > 0)
-    })
-    .await;
+    let list = world.reload_until(0, &own, |list| list.seconds() > 7.5).await;
+    let path = format!("/live/{}", list.uris[0]);
+    let whole = world.get(0, &path).await;
+    assert_eq!(header(&whole, "cache-control"), "public, max-age=3600, immutable");
+    let (tag, body) = (header(&whole, "etag"), whole.bytes().await.unwrap());
+    let send = async |method, path: &str, name: &str, value: &str| {
+        world.request(method, &world.url(path)).header(name, value).send().await.unwrap()
+    };
+    assert_eq!(header(&send(Method::HEAD, &path, "accept", "*/*").await, "content-length"), body.len().to_string());
+    assert_eq!(send(Method::GET, &path, "if-none-match", &tag).await.status(), 304);
+    assert_eq!(send(Method::GET, &path, "range", "bytes=3-5").await.bytes().await.unwrap(), body[3..6]);
+    assert_eq!(send(Method::GET, &path, "range", &format!("bytes={}-", body.len())).await.status(), 416);
+    refused(send(Method::POST, &path, "accept", "*/*").await, 405, "method-not-allowed").await;
+
+    let compressed = send(Method::GET, &own, "accept-encoding", "br, gzip").await;
+    assert_eq!(header(&compressed, "content-encoding"), "gzip");
+    let mut text = String::new();
+    flate2::read::GzDecoder::new(&*compressed.bytes().await.unwrap()).read_to_string(&mut text).unwrap();
+    assert_eq!(text, list.text);
+    let plain = send(Method::GET, &own, "accept-encoding", "gzip;q=0.0").await;
+    assert_eq!(header(&plain, "content-encoding"), "");
+    assert_eq!(send(Method::GET, &own, "if-none-match", &header(&plain, "etag")).await.status(), 304);
+    for file in ["cam-3.ts", "cam.1.3.ts", "cam.x.m4s", "cam.%2e%2e.ts", "cam.x.m3u8", "cam.fmp4.m3u8"] {
+        assert_eq!(world.get(0, &format!("/live/{file}")).await.status(), 404, "{file}");
+    }
+}
+
+#[actix_web::test]
+async fn cdn_mode_shares_playlists_of_public_streams_only() {
+    let world = World::with_segments(1, &[("EDGE_HLS_CDN", "true")]).await;
+    let shared = world.viewer(0, "").await;
+    assert_eq!((shared.as_str(), world.lease_ids(0)), ("/live/cam.fmp4.m3u8", vec![]));
+    let blocking = format!("{shared}?_HLS_msn={}", List::of(world.get(0, &shared).await).await.next_sequence() - 1);
+    for (path, seconds) in [("/live/cam.m3u8", 1), (&shared, 1), (&blocking, 6)] {
+        assert_eq!(header(&world.get(0, path).await, "cache-control"), format!("public, max-age={seconds}"));
+    }
+    let stream = world.truth.add_stream("cam", Visibility::Private);
+    world.truth.tell(&Event::StreamChanged { stream, owner: None, deleted: false });
+    until("it is private", || async { world.get(0, &shared).await.status() == 401 }).await;
+    let query = format!("?token={}", world.token("cam", Role::Play));
+    for path in ["/live/cam.m3u8", &format!("{shared}{query}")] {
+        refused(world.get(0, path).await, 401, "token-missing").await;
+    }
+    for path in [format!("/live/cam.m3u8{query}"), world.viewer(0, &query).await] {
+        let response = world.get(0, &path).await;
+        assert_eq!((response.status().as_u16(), header(&response, "cache-control")), (200, "no-store".into()));
+    }
 }
 
 #[actix_web::test]
@@ -315,51 +248,4 @@ async fn viewers_are_sessions_and_their_bytes_are_reported() {
         world.truth.redis(&["HGET", &key, &session.id.to_string()]).contains(&format!("0 {bytes} "))
     })
     .await;
-}
-
-#[actix_web::test]
-async fn a_viewer_plays_through_the_reconnect_window_at_any_edge() {
-    let mut world = World::with_segments(2, &[]).await;
-    let other = world.add_edge().await;
-    let own = world.viewer(0, "").await;
-    world.lose_encoder(1).await;
-    world.node().segments("cam", 3, 4);
-    for edge in [0, other] {
-        world.reload_until(edge, &own, "cam.1.6.ts").await;
-        assert_eq!(world.get(edge, "/live/cam.1.6.ts").await.text().await.unwrap(), "n0 cam-6.ts");
-    }
-    refused(world.get(0, "/live/cam.m3u8").await, 404, "stream-not-live").await;
-
-    world.nodes[1].segments("cam", 0, 1);
-    world.truth.live_on(&world.nodes[1], "cam", 2);
-    for edge in [0, other] {
-        world.reload_until(edge, &own, "cam.2.0.ts").await;
-    }
-    assert!(world.truth.session_reports().iter().all(|report| report.closed.is_empty()));
-}
-
-#[actix_web::test]
-async fn the_playlist_outlasts_its_node_until_the_reconnect_window_is_cancelled() {
-    let world = World::with_segments(1, &[]).await;
-    let own = world.viewer(0, "").await;
-    world.lose_encoder(1).await;
-    world.node().kill().await;
-    until("a fetch has failed", || async {
-        world.reload_until(0, &own, "cam.1.5.ts").await;
-        world.metric("keystone_edge_hls_fetches_total{file=\"playlist\",outcome=\"failed\"}").await > Some(0)
-    })
-    .await;
-    world.truth.ended("cam", 1);
-    until("the playlist is gone", || async { world.get(0, &own).await.status() == 404 }).await;
-}
-
-#[actix_web::test]
-async fn the_last_segment_before_a_takeover_is_listed() {
-    let world = World::with_segments(1, &[]).await;
-    let (own, cam) = (world.viewer(0, "").await, StreamId::parse("cam").unwrap());
-    world.truth.live_on(world.node(), "cam", 2);
-    let epoch = || world.broker(0).cluster.replica.placements(|all| all.get(&cam).map(|at| at.epoch));
-    until("the backup is live", || async { epoch() == Some(2) }).await;
-    world.node().segments("cam", 3, 4);
-    world.reload_until(0, &own, "cam.1.6.ts").await;
 }

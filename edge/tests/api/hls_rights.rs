@@ -1,7 +1,7 @@
 //! Who may have playlists and segments: tokens, viewer values, and their ends.
 
 use super::{
-    helpers::{World, header, refused, until},
+    helpers::{World, header, live::clip, refused, until},
     hls::List,
 };
 use data_encoding::BASE64URL_NOPAD;
@@ -43,8 +43,8 @@ async fn a_private_stream_takes_a_token_once_and_then_the_viewers_value_everywhe
     let token = world.token("cam", Role::Play);
     let own = world.viewer(0, &format!("?token={token}")).await;
     let list = List::of(world.get(0, &own).await).await;
-    assert_eq!(list.uris.len(), 3);
-    for uri in &list.uris {
+    assert!(!list.uris.is_empty());
+    for uri in list.uris.iter().chain(&list.tagged("#EXT-X-MAP:")).chain(&list.tagged("#EXT-X-PART:")) {
         let (bare, _) = uri.split_once("?v=").expect("every segment carries the value");
         refused(world.get(0, &format!("/live/{bare}")).await, 401, "token-missing").await;
         let segment = world.get(0, &format!("/live/{uri}")).await;
@@ -63,7 +63,6 @@ async fn a_value_is_good_for_its_stream_and_as_it_was_made() {
     let own = world.viewer(0, &format!("?token={}", world.token("cam", Role::Play))).await;
     let (_, value) = own.split_once("?v=").unwrap();
     world.truth.add_stream("cam2", Visibility::Private);
-    world.node().segments("cam2", 0, 1);
     world.truth.live_on(world.node(), "cam2", 1);
     refused(world.get(0, &format!("/live/cam2.m3u8?v={value}")).await, 401, "token-invalid").await;
     refused(world.get(0, &format!("/live/cam2.1.0.ts?v={value}")).await, 401, "token-invalid").await;
@@ -132,7 +131,10 @@ async fn a_revoked_token_ends_what_it_let_in() {
 
 #[actix_web::test]
 async fn a_single_use_token_is_spent_by_a_session_and_not_by_a_look() {
-    let world = private(&[]).await;
+    let (world, nodes) = World::with_media(1, &[]).await;
+    world.truth.add_stream("cam", Visibility::Private);
+    nodes[0].feed(&clip(8, ""));
+    world.truth.live_on(world.node(), "cam", 1);
     let token = world.token_with("cam", Role::Play, |claims| claims.single_use = true);
     let first = format!("/live/cam.m3u8?token={token}");
     let head = world.request(Method::HEAD, &world.url(&first)).send().await.unwrap();
@@ -142,9 +144,10 @@ async fn a_single_use_token_is_spent_by_a_session_and_not_by_a_look() {
     assert_eq!(world.get(0, &own).await.status(), 200, "its session goes on");
     let spare = world.token_with("cam", Role::Play, |claims| claims.single_use = true);
     world.truth.ended("cam", 1);
-    until("nobody publishes", || async { world.get(0, &own).await.status() == 404 }).await;
+    until("nobody publishes", || async { List::of(world.get(0, &own).await).await.is_ended() }).await;
     refused(world.get(0, &format!("/live/cam.m3u8?token={spare}")).await, 404, "stream-not-live").await;
     world.truth.live_on(world.node(), "cam", 2);
+    nodes[0].feed(&clip(8, ""));
     until("it was given back", || async {
         world.get(0, &format!("/live/cam.m3u8?token={spare}")).await.status() == 200
     })

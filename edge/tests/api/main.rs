@@ -14,6 +14,7 @@ mod grants;
 mod health;
 mod helpers;
 mod hls;
+mod hls_cluster;
 mod hls_rights;
 mod hooks;
 mod hooks_order;

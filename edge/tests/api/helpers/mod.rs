@@ -2,6 +2,7 @@
 
 pub(crate) mod bucket;
 pub(crate) mod control;
+pub(crate) mod live;
 mod publishers;
 pub(crate) mod recordings;
 pub(crate) mod rtmp;

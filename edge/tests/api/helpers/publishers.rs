@@ -12,6 +12,8 @@ pub(crate) struct Publishers {
     pub(crate) decision: Option<StandbyAnswer>,
     /// control-api is ending the publisher at its node.
     pub(crate) kicking: bool,
+    /// The reconnect window after a publisher has disconnected.
+    pub(crate) reconnect_ms: u32,
 }
 
 impl Publishers {

@@ -4,6 +4,7 @@ use super::{
     World,
     truth::{Hook, Truth},
 };
+use media::format::flv::Tag;
 use proto::{
     NodeId, ServiceId,
     session::Role,
@@ -39,6 +40,8 @@ pub(crate) enum Manner {
     Silent,
     /// Sends players what publishers sent, but only when a player's message wakes it, as SRS does after a backward timestamp jump.
     Relay,
+    /// Sends players what publishers send. A new player gets all media of the current publisher.
+    Live,
 }
 
 /// One video message a player gets, over and over, if no other was chosen.
@@ -48,6 +51,8 @@ pub(crate) const KEY_FRAME: [u8; 6] = [0x17, 1, 0, 0, 0, 9];
 struct State {
     manner: Manner,
     media: Vec<Message>,
+    /// Where the current publisher starts in `media`.
+    publish_start: usize,
     names: Vec<String>,
     clients: usize,
     closed: Vec<String>,
@@ -55,6 +60,12 @@ struct State {
     frame: Option<Vec<u8>>,
     unpublished: usize,
     segment_size: u32,
+}
+
+impl State {
+    fn clear_cache(&mut self) {
+        self.publish_start = self.media.len();
+    }
 }
 
 /// A media node's RTMP port.
@@ -100,6 +111,19 @@ impl FakeRtmp {
     /// Audio and video that came.
     pub(crate) fn media(&self) -> Vec<Message> {
         self.state().media.clone()
+    }
+
+    /// Adds media of a publisher that is connected straight to the node.
+    pub(crate) fn feed(&self, tags: &[Tag]) {
+        self.state().media.extend(tags.iter().map(|tag| {
+            let header = message::header(tag.tag_type.into(), tag.tag_type, 1, &tag.body);
+            Message { header: Header { timestamp: tag.timestamp, ..header }, payload: tag.body.to_vec() }
+        }));
+    }
+
+    /// New players get none of the media so far.
+    pub(crate) fn clear_cache(&self) {
+        self.state().clear_cache();
     }
 
     /// Stream names as they came, in every command that has one.
@@ -190,13 +214,18 @@ impl Host {
         }
         match ask.role {
             Role::Publish => {
+                self.state.lock().unwrap().clear_cache();
                 server.accept(Role::Publish, &mut out);
                 stream.write_all(&out).await?;
                 self.publish(stream, server, read).await
             }
             Role::Play => {
                 self.state.lock().unwrap().players += 1;
-                if manner == Manner::Relay { self.relay(stream).await } else { self.play(stream, server, read).await }
+                if matches!(manner, Manner::Relay | Manner::Live) {
+                    self.relay(stream, manner).await
+                } else {
+                    self.play(stream, server, read).await
+                }
             }
         }
     }
@@ -232,9 +261,10 @@ impl Host {
         }
     }
 
-    async fn relay(&self, stream: &mut TcpStream) -> std::io::Result<()> {
+    async fn relay(&self, stream: &mut TcpStream, manner: Manner) -> std::io::Result<()> {
         self.state.lock().unwrap().segment_size = socket2::SockRef::from(&*stream).tcp_mss()?;
-        let mut sent = 0;
+        let mut sent = if manner == Manner::Live { self.state.lock().unwrap().publish_start } else { 0 };
+        let mut input = [0; 1024];
         loop {
             let mut out = Vec::new();
             for message in &self.state.lock().unwrap().media[sent..] {
@@ -242,8 +272,9 @@ impl Host {
                 sent += 1;
             }
             stream.write_all(&out).await?;
-            if stream.read(&mut [0; 1024]).await? == 0 {
-                return Ok(());
+            tokio::select! {
+                count = stream.read(&mut input) => if count? == 0 { return Ok(()) },
+                () = tokio::time::sleep(Duration::from_millis(10)), if manner == Manner::Live => {}
             }
         }
     }
@@ -453,7 +484,13 @@ impl World {
 
     /// A publisher of `cam` that was accepted.
     pub(crate) async fn publish_rtmp(&self) -> Caller {
+        self.publish_rtmp_at(0).await
+    }
+
+    pub(crate) async fn publish_rtmp_at(&self, edge: usize) -> Caller {
         let name = format!("cam?token={}", self.token("cam", Role::Publish));
-        Caller::connect(self.rtmp(), Role::Publish, "rtmp://edge.example/live", &name).await.accepted()
+        Caller::connect(self.rtmp[edge].plain.unwrap(), Role::Publish, "rtmp://edge.example/live", &name)
+            .await
+            .accepted()
     }
 }

@@ -49,8 +49,6 @@ struct State {
     seen: Vec<Request>,
     held: BTreeMap<String, Held>,
     drawn: u32,
-    files: BTreeMap<String, Vec<u8>>,
-    slow_files: Duration,
 }
 
 /// One fake node.
@@ -117,32 +115,6 @@ impl FakeSrs {
         *self.listening.lock().unwrap() = listening;
     }
 
-    /// Puts a file under `/live/`; none when empty.
-    pub(crate) fn put(&self, file: &str, bytes: impl Into<Vec<u8>>) {
-        self.state.lock().unwrap().files.insert(format!("/live/{file}"), bytes.into());
-    }
-
-    /// Puts a playlist of segments from `first` on, and the segments, each of which says its own name.
-    pub(crate) fn segments(&self, stream: &str, first: u64, count: u64) {
-        let mut list = format!("#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-MEDIA-SEQUENCE:{first}\n#EXT-X-TARGETDURATION:2\n");
-        for number in first..first + count {
-            list.push_str(&format!("#EXTINF:2.000, no desc\n{stream}-{number}.ts\n"));
-            self.put(&format!("{stream}-{number}.ts"), format!("{} {stream}-{number}.ts", self.node));
-        }
-        self.put(&format!("{stream}.m3u8"), list);
-    }
-
-    /// Answers every file after a while.
-    pub(crate) fn slow_files(&self, wait: Duration) {
-        self.state.lock().unwrap().slow_files = wait;
-    }
-
-    /// How often a file was asked for.
-    pub(crate) fn fetched(&self, file: &str) -> usize {
-        let path = format!("/live/{file}");
-        self.state.lock().unwrap().seen.iter().filter(|request| request.path == path).count()
-    }
-
     /// Queues what to do with the next POSTs; after them it accepts.
     pub(crate) fn behave(&self, behave: impl IntoIterator<Item = Behave>) {
         self.state.lock().unwrap().behave.extend(behave);
@@ -189,20 +161,10 @@ impl Node {
             ("GET", path) if path.starts_with("/api/v1/versions") => {
                 self.ok(json!({"data": {"major": 5, "minor": 0, "revision": 216, "version": "5.0.216"}}))
             }
-            ("GET", path) if path.starts_with("/live/") => self.file(path),
             ("GET", path) if path.starts_with("/api/v1/streams") => self.ok(json!({"streams": []})),
             ("GET", path) if path.starts_with("/api/v1/summaries") => self.ok(json!({"data": {"ok": true}})),
             _ => Reply::Close,
         }
-    }
-
-    fn file(&self, path: &str) -> Reply {
-        let state = self.state.lock().unwrap();
-        let reply = match state.files.get(path) {
-            Some(bytes) => Reply::Http(200, vec![("Content-Type", "video/MP2T".to_owned())], bytes.clone()),
-            None => Reply::Http(404, vec![("Content-Type", "text/plain".to_owned())], b"Not Found".to_vec()),
-        };
-        if state.slow_files.is_zero() { reply } else { Reply::Later(state.slow_files, Box::new(reply)) }
     }
 
     fn ok(&self, mut more: serde_json::Value) -> Reply {

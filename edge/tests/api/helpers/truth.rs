@@ -410,7 +410,7 @@ impl Truth {
                 epoch: claim.epoch,
                 owner: None,
                 reason,
-                reconnect_ms: 0,
+                reconnect_ms: self.publishers(|publishers| publishers.reconnect_ms),
             });
         }
         self.tell(&Event::SessionClosed { id: session, stream, owner: None, reason });
