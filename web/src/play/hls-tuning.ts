@@ -1,0 +1,99 @@
+/** How hls.js plays live streams. Benchmarks load this file on its own, so it imports types only. Times are in seconds. */
+import type Hls from "hls.js/light";
+import type { HlsConfig, LevelDetails, LoadPolicy } from "hls.js/light";
+
+/** Retries quickly, also after connection errors: the next request may reach another edge. */
+const LOAD_POLICY: LoadPolicy = {
+  default: {
+    maxTimeToFirstByteMs: 10_000,
+    maxLoadTimeMs: 30_000,
+    timeoutRetry: { maxNumRetry: 4, retryDelayMs: 0, maxRetryDelayMs: 0 },
+    errorRetry: {
+      maxNumRetry: 8,
+      retryDelayMs: 100,
+      maxRetryDelayMs: 1_000,
+      shouldRetry: (config, count, _timeout, response, retry) =>
+        retry || (response?.code === 0 && count < (config?.maxNumRetry ?? 0)),
+    },
+  },
+};
+
+/** Playback starts at the playlist's PART-HOLD-BACK. The catch-up of hls.js stays off, because it has no hysteresis; see `holdLatency`. */
+export const LIVE_CONFIG: Partial<HlsConfig> = {
+  enableWorker: false,
+  backBufferLength: 10,
+  liveSyncOnStallIncrease: 0,
+  playlistLoadPolicy: LOAD_POLICY,
+  fragLoadPolicy: LOAD_POLICY,
+};
+
+const SAMPLE_INTERVAL_MS = 100;
+const CATCH_UP_RATE = 1.1;
+/** Unused buffer above which playback speeds up, and above which it skips ahead. */
+const CATCH_UP_THRESHOLD = 0.2;
+const SKIP_THRESHOLD = 1.5;
+/** Buffer counts as unused after this long. Each stall doubles the time, so unsteady connections keep their larger buffer. */
+const OBSERVATION_MIN = 2;
+const OBSERVATION_MAX = 60;
+/** Stalls are forgotten after this long without one. */
+const STALL_MEMORY = 90;
+
+type Targets = Pick<LevelDetails, "partHoldBack" | "partTarget" | "targetduration">;
+
+/** Distance from the live edge. Without parts: one target duration until the next segment is complete, and one until a reload shows it. */
+export const holdBack = ({ partHoldBack, targetduration }: Targets): number => partHoldBack || 2 * targetduration;
+
+/** Removes latency that the connection has not needed, judged by the lowest recent buffer level. */
+export class Pacer {
+  #levels: { at: number; buffered: number }[] = [];
+  #observation = OBSERVATION_MIN;
+  #stalledAt = 0;
+  #rate = 1;
+
+  stalled(now: number): void {
+    this.#observation = Math.min(2 * this.#observation, OBSERVATION_MAX);
+    this.#stalledAt = now;
+  }
+
+  /** Takes the media buffered ahead of the playhead. Returns the playback rate, and how far to skip. */
+  sample(now: number, buffered: number, targets: Targets): { rate: number; skip: number } {
+    if (now - this.#stalledAt > STALL_MEMORY) this.#observation = OBSERVATION_MIN;
+    const step = targets.partTarget || targets.targetduration;
+    const since = now - Math.max(this.#observation, 2 * step);
+    this.#levels = [...this.#levels.filter(({ at }) => at > since), { at: now, buffered }];
+    const unused = Math.min(...this.#levels.map((level) => level.buffered)) - (holdBack(targets) - step);
+    const skip = unused > Math.max(SKIP_THRESHOLD, step) ? unused : 0;
+    if (skip > 0 || unused <= 0) this.#rate = 1;
+    else if (unused > Math.max(CATCH_UP_THRESHOLD, step / 2)) this.#rate = CATCH_UP_RATE;
+    return { rate: this.#rate, skip };
+  }
+}
+
+export function bufferedAhead({ buffered, currentTime }: HTMLMediaElement): number {
+  for (let index = 0; index < buffered.length; index++) {
+    if (buffered.start(index) <= currentTime && currentTime < buffered.end(index))
+      return buffered.end(index) - currentTime;
+  }
+  return 0;
+}
+
+/** Keeps playback near the live edge until `hls` is destroyed. */
+export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
+  const pacer = new Pacer();
+  const stalled = (): void => {
+    if (!video.seeking && video.played.length > 0) pacer.stalled(performance.now() / 1000);
+  };
+  const timer = setInterval(() => {
+    const playlist = hls.latestLevelDetails;
+    if (!playlist) return;
+    const playing = playlist.live && !video.paused && !video.seeking;
+    const { rate, skip } = pacer.sample(performance.now() / 1000, playing ? bufferedAhead(video) : 0, playlist);
+    if (video.playbackRate !== rate) video.playbackRate = rate;
+    if (skip > 0) video.currentTime += skip;
+  }, SAMPLE_INTERVAL_MS);
+  video.addEventListener("waiting", stalled);
+  hls.once((hls.constructor as typeof Hls).Events.DESTROYING, () => {
+    clearInterval(timer);
+    video.removeEventListener("waiting", stalled);
+  });
+}
