@@ -1,25 +1,35 @@
 //! Recordings: this edge saves streams' HLS segments to the object store, and serves what any edge saved.
 //!
 //! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] writes segments to the [`spool`], from where a
-//! [`batch`] uploads them to the [`store`]. Callers authorize a request before they read anything here.
+//! [`batch`] uploads them to the [`store`]. Playback and [`mp4`] downloads go through [`lists`] and the [`reader`].
+//! Callers authorize a request before they read anything here.
 
 mod backoff;
 mod batch;
 mod capture;
 mod check;
 mod cursor;
+mod index;
+mod legacy;
+mod lists;
 mod metrics;
 mod monitor;
 mod mp4;
-mod overlap;
+mod name;
 mod playlist;
+mod reader;
 mod recorder;
 mod scheduler;
+mod segments;
 mod spool;
 mod store;
+mod upload;
 
 pub use check::check_recordings;
+pub(crate) use lists::PlaylistRequest;
 pub(crate) use metrics::StorageMetrics;
+pub(crate) use mp4::Clip;
+pub(crate) use name::content_type;
 
 use crate::{
     config::{Ffmpeg, RecordingsConfig},
@@ -30,45 +40,21 @@ use crate::{
 };
 use anyhow::Context as _;
 use bytes::Bytes;
-use futures_util::Stream;
-use moka::{Expiry, future::Cache};
+use lists::Lists;
+use media::hls::Container;
+use moka::future::Cache;
 use monitor::Monitor;
-use mp4::Downloads;
-use playlist::Segments;
-use proto::{EdgeId, RecordingId, StreamId, viewer};
+use mp4::{Download, Downloads};
+use name::{FileName, SegmentName};
+use proto::{EdgeId, RecordingId, StreamId};
+use reader::{FileCache, Reader};
 use scheduler::Scheduler;
-use std::{
-    io,
-    net::IpAddr,
-    path::PathBuf,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
 use store::Store;
 use tokio_util::sync::CancellationToken;
 
-/// Memory for segments that were played lately.
-const CACHE_BYTES: u64 = 64 * 1024 * 1024;
-/// Recordings whose lists are remembered, and for how long: one that grows, and one that is complete.
-const LISTS_MAX: u64 = 1_000;
-const FRESH: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
-const PICTURES_MAX: u64 = 1_000;
-const PICTURE_LIFETIME: Duration = Duration::from_secs(3_600);
-
-/// A recording's segments as they were a moment ago.
-#[derive(Debug)]
-struct List {
-    segments: Segments,
-    complete: bool,
-}
-
-struct Fresh;
-
-impl Expiry<(StreamId, RecordingId), Arc<List>> for Fresh {
-    fn expire_after_create(&self, _: &(StreamId, RecordingId), list: &Arc<List>, _: Instant) -> Option<Duration> {
-        Some(if list.complete { FRESH.1 } else { FRESH.0 })
-    }
-}
+const THUMBNAIL_CACHE_BYTES: u64 = 32 * 1024 * 1024;
+const THUMBNAIL_LIFETIME: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug)]
 pub(crate) struct Recordings {
@@ -79,9 +65,9 @@ pub(crate) struct Recordings {
     monitor: Monitor,
     downloads: Downloads,
     spool: PathBuf,
-    lists: Cache<(StreamId, RecordingId), Arc<List>>,
-    segments: Cache<(StreamId, RecordingId, u64), Bytes>,
-    pictures: Cache<(StreamId, RecordingId, u64), Arc<Jpeg>>,
+    lists: Lists,
+    files: FileCache,
+    thumbnails: Cache<(StreamId, RecordingId, SegmentName), Arc<Jpeg>>,
 }
 
 impl Recordings {
@@ -92,7 +78,7 @@ impl Recordings {
         metrics: Metrics,
     ) -> anyhow::Result<Self> {
         let store = Store::open(config).context("RECORDINGS_URL cannot be used")?;
-        let weigh = |_: &_, body: &Bytes| u32::try_from(body.len()).unwrap_or(u32::MAX);
+        let weigh = |_: &_, jpeg: &Arc<Jpeg>| u32::try_from(jpeg.body.len()).unwrap_or(u32::MAX);
         let storage_metrics = StorageMetrics::new(&metrics.book);
         Ok(Self {
             store,
@@ -102,9 +88,13 @@ impl Recordings {
             storage_metrics,
             monitor: Monitor::new(config),
             spool: config.spool.clone(),
-            lists: Cache::builder().max_capacity(LISTS_MAX).expire_after(Fresh).build(),
-            segments: Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_live(FRESH.1).build(),
-            pictures: Cache::builder().max_capacity(PICTURES_MAX).time_to_live(PICTURE_LIFETIME).build(),
+            lists: Lists::default(),
+            files: FileCache::default(),
+            thumbnails: Cache::builder()
+                .max_capacity(THUMBNAIL_CACHE_BYTES)
+                .weigher(weigh)
+                .time_to_live(THUMBNAIL_LIFETIME)
+                .build(),
         })
     }
 
@@ -113,62 +103,59 @@ impl Recordings {
         Box::pin(Scheduler::new(self, edge, control).run(stop)).await;
     }
 
-    async fn list(&self, stream: &StreamId, id: RecordingId) -> Result<Arc<List>, ApiError> {
-        let read = async {
-            let (segments, complete) = self.store.recording(stream, id).segments().await?;
-            Ok(Arc::new(List { segments, complete }))
-        };
-        let list = self
-            .lists
-            .try_get_with((stream.clone(), id), read)
-            .await
-            .map_err(|error: Arc<ApiError>| ApiError::clone(&error))?;
-        if list.segments.duration_ms() == 0 { Err(ApiError::RecordingNotFound) } else { Ok(list) }
+    fn reader(&self, stream: &StreamId, id: RecordingId) -> Reader {
+        Reader { folder: self.store.recording(stream, id), cache: self.files.clone() }
     }
 
-    /// The playlist of a recording. `value` lets a viewer have its segments.
     pub(crate) async fn playlist(
         &self,
         stream: &StreamId,
         id: RecordingId,
-        value: Option<&str>,
-    ) -> Result<String, ApiError> {
-        let list = self.list(stream, id).await?;
-        let query = value.map(|value| format!("?{}={value}", viewer::PARAM)).unwrap_or_default();
-        Ok(list.segments.playlist(&format!("{id}/"), &query, list.complete))
+        request: PlaylistRequest,
+    ) -> Result<Bytes, ApiError> {
+        self.lists.playlist(&self.store.recording(stream, id), id, request).await
     }
 
-    /// A segment, by the name of its file.
+    /// A segment or init section, by the name in the playlist.
     pub(crate) async fn segment(&self, stream: &StreamId, id: RecordingId, file: &str) -> Result<Bytes, ApiError> {
-        let sequence = playlist::sequence_of(file).ok_or(ApiError::SegmentNotFound)?;
-        self.read(stream, id, sequence).await
+        self.reader(stream, id).file(FileName::parse(file).ok_or(ApiError::SegmentNotFound)?).await
     }
 
-    async fn read(&self, stream: &StreamId, id: RecordingId, sequence: u64) -> Result<Bytes, ApiError> {
-        let read = async { self.store.recording(stream, id).segment(sequence).await?.ok_or(ApiError::SegmentNotFound) };
-        self.segments.try_get_with((stream.clone(), id, sequence), read).await.map_err(|error| ApiError::clone(&error))
-    }
-
-    /// A picture of the recording, so many seconds after its start.
-    pub(crate) async fn picture(
+    /// A keyframe from before the position or, if there is none, the next one. The flag is false if the position is not recorded yet.
+    pub(crate) async fn thumbnail(
         &self,
         stream: &StreamId,
         id: RecordingId,
-        seconds: u64,
-    ) -> Result<Arc<Jpeg>, ApiError> {
-        let list = self.list(stream, id).await?;
-        let sequence = list.segments.at(seconds).ok_or(ApiError::ThumbnailAbsent)?;
-        let cut = async { self.hls.cut(self.read(stream, id, sequence).await?).await.map(Arc::new) };
-        self.pictures.try_get_with((stream.clone(), id, sequence), cut).await.map_err(|error| ApiError::clone(&error))
+        at_ms: u64,
+    ) -> Result<(Arc<Jpeg>, bool), ApiError> {
+        let reader = self.reader(stream, id);
+        let listing = self.lists.get(&reader.folder).await?;
+        let (segments, duration_ms) = (&listing.segments, listing.segments.duration_ms());
+        let name = match reader.preceding_keyframe(segments, at_ms.min(duration_ms)).await? {
+            Some((_, name)) => name,
+            None => reader.next_keyframe(segments, at_ms).await?.ok_or(ApiError::ThumbnailAbsent)?,
+        };
+        let extract = async {
+            let data = reader.file(FileName::Segment(name)).await?;
+            let (input, container) = match name.init() {
+                Some(init) => ([reader.file(FileName::Init(init)).await?, data].concat().into(), Container::Fmp4),
+                None => (data, Container::Ts),
+            };
+            self.hls.extract_frame(input, container).await.map(Arc::new)
+        };
+        let jpeg = self.thumbnails.try_get_with((stream.clone(), id, name), Box::pin(extract)).await;
+        Ok((jpeg.map_err(Arc::unwrap_or_clone)?, listing.is_complete() || at_ms < duration_ms))
     }
 
-    /// All of it as one MP4.
-    pub(crate) async fn mp4(
+    pub(crate) async fn download(
         &self,
         stream: &StreamId,
         id: RecordingId,
+        clip: Clip,
         client: IpAddr,
-    ) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, ApiError> {
-        self.downloads.start(self.store.recording(stream, id), client).await
+    ) -> Result<Download<'_>, ApiError> {
+        let reader = self.reader(stream, id);
+        let listing = self.lists.latest(&reader.folder).await?;
+        self.downloads.prepare(reader, listing, clip, client).await
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::error::ApiError;
 use actix_web::{
-    HttpRequest, HttpResponse, ResponseError,
+    HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError,
     body::{BodySize, MessageBody},
     http::{
         Method, StatusCode,
@@ -26,38 +26,47 @@ pub(super) fn answer(
     kind: &'static str,
     cache: String,
 ) -> (HttpResponse, u64) {
-    let len = body.len();
-    let (mut answer, body) = match part(req, len, etag) {
+    let (mut response, range) = head(part(req, body.len(), etag), body.len(), etag, kind, cache);
+    let Some(range) = range else { return (response.finish(), 0) };
+    let sent = if req.method() == Method::HEAD { 0 } else { range.len() as u64 };
+    (response.body(Pieces(body.slice(range))), sent)
+}
+
+/// The status and headers for a file of `len` bytes, and the range that the body must hold.
+pub(super) fn head(
+    part: Part,
+    len: usize,
+    etag: &str,
+    kind: &'static str,
+    cache: String,
+) -> (HttpResponseBuilder, Option<Range<usize>>) {
+    let (mut response, range) = match part {
         Part::Unchanged => (HttpResponse::NotModified(), None),
-        Part::Whole => (HttpResponse::Ok(), Some(body)),
+        Part::Whole => (HttpResponse::Ok(), Some(0..len)),
         Part::Some(range) => {
-            let mut answer = HttpResponse::PartialContent();
+            let mut response = HttpResponse::PartialContent();
             let last = range.end.saturating_sub(1);
-            answer.insert_header((header::CONTENT_RANGE, format!("bytes {}-{last}/{len}", range.start)));
-            (answer, Some(body.slice(range)))
+            response.insert_header((header::CONTENT_RANGE, format!("bytes {}-{last}/{len}", range.start)));
+            (response, Some(range))
         }
         Part::None => {
-            let mut answer = HttpResponse::RangeNotSatisfiable();
-            answer.insert_header((header::CONTENT_RANGE, format!("bytes */{len}")));
-            return (answer.finish(), 0);
+            let mut response = HttpResponse::RangeNotSatisfiable();
+            response.insert_header((header::CONTENT_RANGE, format!("bytes */{len}")));
+            return (response, None);
         }
     };
-    answer.insert_header((header::ETAG, etag));
-    answer.insert_header((header::CACHE_CONTROL, cache));
-    answer.insert_header((header::ACCEPT_RANGES, "bytes"));
-    match body {
-        None => (answer.finish(), 0),
-        Some(body) => {
-            let sent = if req.method() == Method::HEAD { 0 } else { body.len() as u64 };
-            answer.insert_header((header::CONTENT_TYPE, HeaderValue::from_static(kind)));
-            (answer.body(Pieces(body)), sent)
-        }
+    response.insert_header((header::ETAG, etag));
+    response.insert_header((header::CACHE_CONTROL, cache));
+    response.insert_header((header::ACCEPT_RANGES, "bytes"));
+    if range.is_some() {
+        response.insert_header((header::CONTENT_TYPE, HeaderValue::from_static(kind)));
     }
+    (response, range)
 }
 
 /// What of a file is to be sent.
 #[derive(Debug, PartialEq, Eq)]
-enum Part {
+pub(super) enum Part {
     Whole,
     Some(Range<usize>),
     Unchanged,
@@ -65,7 +74,7 @@ enum Part {
     None,
 }
 
-fn part(req: &HttpRequest, len: usize, tag: &str) -> Part {
+pub(super) fn part(req: &HttpRequest, len: usize, tag: &str) -> Part {
     let text = |name: header::HeaderName| req.headers().get(name).and_then(|value| value.to_str().ok());
     if text(header::IF_NONE_MATCH).is_some_and(|line| matches(line, tag)) {
         return Part::Unchanged;

@@ -1,19 +1,25 @@
 //! Recordings under `/live/{stream}/`: playlist, segments, pictures, and all of it as one MP4.
 
-use super::{Services, file, media, request};
-use crate::{error::ApiError, recordings::Recordings};
+use super::{Services, file, hls, media, request};
+use crate::{
+    error::ApiError,
+    recordings::{Clip, PlaylistRequest, Recordings, content_type},
+};
 use actix_web::{
     HttpRequest, HttpResponse,
+    body::SizedStream,
     http::{Method, header},
     web,
 };
-use proto::{RecordingId, StreamId, wire::m3u8::SegmentKind};
-use std::sync::Arc;
+use futures_util::{StreamExt as _, stream};
+use proto::{RecordingId, StreamId};
+use std::{sync::Arc, time::Duration};
 
 type HttpResult = Result<HttpResponse, ApiError>;
 
 /// As for live segments. It bounds how long a CDN serves a recording that was made private or deleted.
 const CACHE_LIFETIME: &str = "max-age=3600, immutable";
+const MP4: &str = "video/mp4";
 
 /// A recording that the client may play.
 struct Admitted {
@@ -44,42 +50,78 @@ impl Admitted {
     }
 }
 
-/// `{recording}.m3u8`, which grows while the stream is recorded.
+/// `{recording}.m3u8?format={fmp4|ts}`, which grows while the stream is recorded.
 pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let format = hls::format(&req)?;
+    let (container, gzip) = (format.requested.or(format.preferred), request::accepts_gzip(&req));
     let Admitted { recordings, stream, id, value } = admit(&req, &services).await?;
-    let text = recordings.playlist(&stream, id, value.as_deref()).await?;
-    let mut answer = HttpResponse::Ok();
-    answer.insert_header((header::CONTENT_TYPE, media::PLAYLIST)).insert_header((header::CACHE_CONTROL, "no-store"));
-    Ok(answer.body(text))
+    let body = recordings.playlist(&stream, id, PlaylistRequest { container, viewer: value, gzip }).await?;
+    let mut response = HttpResponse::Ok();
+    response.content_type(media::PLAYLIST).insert_header((header::CACHE_CONTROL, "no-store"));
+    if gzip {
+        response.insert_header((header::CONTENT_ENCODING, "gzip"));
+    }
+    Ok(response.body(body))
 }
 
-/// `{recording}/{segment}.ts`.
+/// `{recording}/{file}`: a segment or an init section.
 pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let admitted = admit(&req, &services).await?;
     let name = request::last(&req);
     let body = admitted.recordings.segment(&admitted.stream, admitted.id, name).await?;
     let etag = format!("\"{}-{name}\"", admitted.id);
-    Ok(file::answer(&req, body, &etag, SegmentKind::Ts.content_type(), admitted.cache()).0)
+    Ok(file::answer(&req, body, &etag, content_type(name), admitted.cache()).0)
 }
 
-/// `{recording}.jpg?at={seconds}`: a picture of that second, or of the first.
+/// `{recording}.jpg?at={seconds}`: a thumbnail.
 pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let at_ms = position_ms(&req, "at")?.unwrap_or(0);
     let admitted = admit(&req, &services).await?;
-    let at = request::value(req.query_string(), "at").map_or(Ok(0), |text| text.parse::<u32>());
-    let at = at.map_err(|_| ApiError::BadRequest("`at` must be a whole number of seconds, such as 90".to_owned()))?;
-    let picture = admitted.recordings.picture(&admitted.stream, admitted.id, at.into()).await?;
-    Ok(file::answer(&req, picture.body.clone(), &picture.etag, "image/jpeg", admitted.cache()).0)
+    let (jpeg, is_final) = admitted.recordings.thumbnail(&admitted.stream, admitted.id, at_ms).await?;
+    let cache = if is_final { admitted.cache() } else { "no-store".to_owned() };
+    Ok(file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", cache).0)
 }
 
-/// `{recording}.mp4`: a download of what there is now.
+/// `{recording}.mp4?from={seconds}&to={seconds}`: a download of what there is now.
 pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let (clip, is_head) = (clip(&req)?, req.method() == Method::HEAD);
     let Admitted { recordings, stream, id, .. } = admit(&req, &services).await?;
-    let mut answer = HttpResponse::Ok();
-    answer.insert_header((header::CONTENT_TYPE, "video/mp4")).insert_header((header::CACHE_CONTROL, "no-store"));
-    answer.insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-{id}.mp4\"")));
-    if req.method() == Method::HEAD {
-        recordings.playlist(&stream, id, None).await?;
-        return Ok(answer.no_chunking(0).finish());
+    let download = recordings.download(&stream, id, clip, request::client(&req, &services)?).await?;
+    let disposition = (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-{id}.mp4\""));
+    let no_ranges = (header::ACCEPT_RANGES, "none");
+    let Some(len) = download.len() else {
+        let body = if is_head { stream::empty().boxed() } else { download.send(None).await? };
+        let mut response = HttpResponse::Ok();
+        response.content_type(MP4).insert_header((header::CACHE_CONTROL, "no-store"));
+        return Ok(response.insert_header(disposition).insert_header(no_ranges).streaming(body));
+    };
+    // Every new segment moves all offsets, and players do not check that their ranges are of the same file.
+    let is_growing = download.is_growing();
+    let part = if is_growing { file::Part::Whole } else { file::part(&req, len, &download.etag) };
+    let (mut response, range) = file::head(part, len, &download.etag, MP4, "private, no-cache".to_owned());
+    let Some(range) = range else { return Ok(response.finish()) };
+    if is_growing {
+        response.insert_header(no_ranges);
     }
-    Ok(answer.streaming(recordings.mp4(&stream, id, request::client(&req, &services)?).await?))
+    let size = range.len() as u64;
+    let body = if is_head { stream::empty().boxed() } else { download.send(Some(range)).await? };
+    Ok(response.insert_header(disposition).body(SizedStream::new(size, body)))
+}
+
+fn clip(req: &HttpRequest) -> Result<Clip, ApiError> {
+    let (from_ms, to_ms) = (position_ms(req, "from")?.unwrap_or(0), position_ms(req, "to")?);
+    if to_ms.is_some_and(|to_ms| to_ms <= from_ms) {
+        return Err(ApiError::BadRequest("`to` must be greater than `from`".to_owned()));
+    }
+    Ok(Clip { from_ms, to_ms })
+}
+
+/// Reads a query parameter in seconds.
+fn position_ms(req: &HttpRequest, name: &str) -> Result<Option<u64>, ApiError> {
+    let parse = |text: String| {
+        let seconds = text.parse().ok().filter(|seconds| *seconds <= f64::from(u32::MAX))?;
+        u64::try_from(Duration::try_from_secs_f64(seconds).ok()?.as_millis()).ok()
+    };
+    let invalid = || ApiError::BadRequest(format!("`{name}` must be a number of seconds, such as 90 or 12.5"));
+    request::value(req.query_string(), name).map(|text| parse(text).ok_or_else(invalid)).transpose()
 }

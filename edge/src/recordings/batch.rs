@@ -3,12 +3,13 @@
 use super::{
     Recordings,
     backoff::Backoff,
-    playlist::{Entry, Segments},
+    segments::Entry,
     spool::{BatchKey, Directory, blocking},
     store::Folder,
+    upload::Uploader,
 };
+use anyhow::Context as _;
 use bytes::Bytes;
-use futures_util::future::try_join_all;
 use proto::internal::BatchReport;
 use std::{
     collections::VecDeque,
@@ -23,9 +24,7 @@ use tokio_util::sync::CancellationToken;
 /// A day of two-second segments.
 const QUEUED_MAX: usize = 43_200;
 const CONCURRENT_UPLOADS: usize = 4;
-/// A partial playlist is rewritten after every upload until it has this many segments.
-const PART_SEGMENTS_MAX: usize = 512;
-/// A segment that is younger is still on its node for a successor, and is not reported as backlog.
+/// A segment that is younger is still in the live window for a successor, and is not reported as backlog.
 const BACKLOG_AGE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -50,13 +49,6 @@ pub(super) struct Batch {
     state: watch::Sender<State>,
     /// Cancelled when the recording is deleted.
     pub(super) discard: CancellationToken,
-}
-
-/// The partial playlist that uploads are added to.
-#[derive(Default)]
-struct Part {
-    name: Option<String>,
-    segments: Segments,
 }
 
 impl Batch {
@@ -127,11 +119,11 @@ impl Batch {
     /// Uploads until capturing has ended and the queue is empty, or the recording is deleted.
     pub(super) async fn upload(self: Arc<Self>, shared: Arc<Recordings>) {
         let folder = shared.store.recording(&self.key.stream, self.key.recording);
-        let (mut part, mut backoff) = (Part::default(), Backoff::default());
+        let (mut uploader, mut backoff) = (None, Backoff::default());
         let drain = async {
             let mut failing = None;
             while let Some(entries) = self.next_entries().await {
-                match self.upload_entries(&shared, &folder, &mut part, &entries).await {
+                match self.upload_entries(&shared, &folder, &mut uploader, &entries).await {
                     Ok(()) => (backoff, failing) = (Backoff::default(), None),
                     Err(error) => {
                         failing.get_or_insert_with(|| shared.monitor.upload_failed());
@@ -158,24 +150,17 @@ impl Batch {
         &self,
         shared: &Recordings,
         folder: &Folder,
-        part: &mut Part,
+        uploader: &mut Option<Uploader>,
         entries: &[Entry],
-    ) -> io::Result<()> {
-        let directory = self.directory.get().ok_or(io::ErrorKind::NotFound)?;
-        let sizes = try_join_all(entries.iter().map(|entry| upload_segment(directory, folder, entry))).await?;
-        // Without the lease, another edge may merge and delete a part at any time, so none is rewritten.
-        if !self.state.borrow().capturing || part.segments.all().count() >= PART_SEGMENTS_MAX {
-            *part = Part::default();
-        }
-        // A segment that vanished is listed too: completing the recording turns it into a gap.
-        part.segments.add(entries.iter().copied());
-        let name = part.name.get_or_insert_with(|| kit::random::letters(16));
-        folder.save_part(name, &part.segments).await.map_err(io::Error::other)?;
-        for (entry, size) in entries.iter().zip(sizes) {
-            match size {
-                Some(size) => shared.metrics.recordings.bytes.inc_by(size),
-                None => shared.storage_metrics.lost.inc(),
-            }
+    ) -> anyhow::Result<()> {
+        let directory = self.directory.get().context("the batch has no directory")?;
+        let uploader = match uploader {
+            Some(uploader) => uploader,
+            None => uploader.insert(Uploader::open(shared, folder.clone()).await?),
+        };
+        let has_lease = self.state.borrow().capturing;
+        uploader.upload(shared, directory, entries, has_lease).await?;
+        for entry in entries {
             if let Err(error) = tokio::fs::remove_file(directory.path_of(entry)).await {
                 tracing::warn!(%folder, %error, "a spooled segment has vanished or cannot be removed");
             }
@@ -186,15 +171,4 @@ impl Batch {
         });
         Ok(())
     }
-}
-
-/// Returns the segment's size; `None` if somebody removed it from the spool.
-async fn upload_segment(directory: &Directory, folder: &Folder, entry: &Entry) -> io::Result<Option<u64>> {
-    let body = match tokio::fs::read(directory.path_of(entry)).await {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        body => body?,
-    };
-    let size = body.len() as u64;
-    folder.save_segment(entry.sequence, body.into()).await.map_err(io::Error::other)?;
-    Ok(Some(size))
 }

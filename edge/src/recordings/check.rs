@@ -1,6 +1,6 @@
 //! `edge-gateway check-recordings`: compares the store with the database, for example after a restore. Changes nothing.
 
-use super::store::Store;
+use super::store::{Listing, Store};
 use crate::{config::Config, control::Control, metrics::Metrics, replica::Replica};
 use anyhow::Context as _;
 use kit::kv::{Cmd, Redis};
@@ -23,10 +23,12 @@ pub async fn check_recordings(config: &Config) -> anyhow::Result<Vec<String>> {
             if !entry.ready {
                 continue;
             }
-            let (segments, complete) = folder.segments().await?;
-            match (complete, folder.count_missing(&segments).await?) {
+            let (listing, stored) = (folder.read(Listing::default()).await?, folder.inventory().await?);
+            match (listing.is_complete(), listing.segments.all().filter(|entry| !stored.has_files(entry)).count()) {
                 (true, 0) => {}
-                (true, count) => differences.push(format!("damaged {folder}: the store lacks {count} of its segments")),
+                (true, count) => {
+                    differences.push(format!("damaged {folder}: the store lacks files for {count} of its segments"))
+                }
                 (false, _) => differences.push(format!("missing {folder}: in the database, but not in the store")),
             }
         }

@@ -1,143 +1,163 @@
-//! Decides which segments in a node's playlist belong to a publish and are not captured yet. No I/O.
+//! Decides which segments of a stream's live window belong to a recording. No I/O.
 
-use crate::hls::{Listed, Window};
+/// How much a recording includes from before its start. The rule for private recordings looks back 40 s, which leaves room for clock skew.
+const PREROLL_MS: u64 = 24_000;
+/// A publish and the recording that it starts are timed by different clocks.
+const CLOCK_SKEW_MS: u64 = 500;
+/// How long after its start a publish may take to deliver media.
+const FIRST_FRAME_TIMEOUT_MS: u64 = 6_000;
 
-/// Allows for differing clocks, and for an encoder that sends its first seconds at once.
-const SLACK_MS: u64 = 2_000;
-/// A node keeps at least this much, so a shorter playlist has dropped nothing.
-pub(super) const WINDOW_MS: u64 = 10_000;
-
-/// What is known about a publish when its playlist is read.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Facts {
-    /// How long it has lasted.
-    pub(super) age_ms: u64,
-    /// How much of that belongs to the recording, if known.
-    pub(super) recorded_ms: Option<u64>,
-    pub(super) ended: bool,
-    /// Another publish follows it in the same playlist.
-    pub(super) succeeded: bool,
-    /// How long ago the recording was stopped, if the publish has continued since.
-    pub(super) stopped_for_ms: u64,
+/// A segment of the live window, without its media.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Listed {
+    pub(super) run: u32,
+    pub(super) sequence: u64,
+    pub(super) epoch: u64,
+    pub(super) unix_ms: u64,
+    pub(super) independent: bool,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
+/// All times are Unix milliseconds.
+#[derive(Debug, Clone, Default)]
 pub(super) struct Cursor {
-    /// The node's number of the next segment to capture.
-    pub(super) next: Option<u64>,
-    /// Lower numbers were captured when the stream was last on this node.
-    pub(super) floor: u64,
-    /// The playlist's last number when it was first read.
-    initial_last: Option<u64>,
+    /// When this edge took the recording.
+    pub(super) leased_ms: u64,
+    pub(super) started_ms: u64,
+    pub(super) stopped_ms: Option<u64>,
+    /// This publish ended before the stop, even if its dates are later because the encoder sent faster than real time.
+    pub(super) ended_epoch: Option<u64>,
+    /// The epoch and start of the newest publish.
+    newest: Option<(u64, u64)>,
+    /// The epoch that was live when the recording started, if this edge has seen its placement.
+    first_epoch: Option<u64>,
+    /// The segment that was captured last.
+    pub(super) last: Option<Listed>,
 }
 
 impl Cursor {
-    /// The segments to capture, and whether some before them were missed.
-    pub(super) fn select<'a>(&mut self, window: &'a Window, facts: Facts) -> (&'a [Listed], bool) {
-        let Some(last) = window.segments.last().map(|segment| segment.number) else { return (&[], false) };
-        // A node that has forgotten the stream counts from zero again.
-        self.next = self.next.filter(|next| *next <= last + 1);
-        if self.floor > last + 1 {
-            self.floor = 0;
-        }
-        let index_of = |number| window.segments.partition_point(|segment| segment.number < number);
-        let from = self.next.map_or(window.start.max(index_of(self.floor)), index_of);
-        let segments = window.segments.get(from..).unwrap_or_default();
-        let Some(first) = segments.first() else { return (&[], false) };
-        let total_ms: u64 = segments.iter().map(|segment| segment.duration_ms).sum();
-        let missed = if let Some(next) = self.next {
-            first.number > next
-        } else {
-            // Until a publish has its first segment, the playlist is that of the previous broadcast.
-            let unchanged = *self.initial_last.get_or_insert(last) == last;
-            if unchanged && total_ms > facts.age_ms + SLACK_MS && !(facts.ended && first.number == 0) {
-                return (&[], false);
-            }
-            let missed_start = |recorded_ms: u64| {
-                let from_start = recorded_ms + SLACK_MS >= facts.age_ms;
-                let too_short = total_ms >= WINDOW_MS && total_ms + 2 * first.duration_ms + SLACK_MS < recorded_ms;
-                (from_start && !first.tagged) || too_short
-            };
-            from == 0 && first.number > 0 && facts.recorded_ms.is_some_and(missed_start)
-        };
-        let segments = without_last(segments, facts.stopped_for_ms);
-        let own_tag = usize::from(self.next.is_none());
-        let successor = segments.iter().skip(own_tag).position(|segment| facts.succeeded && segment.tagged);
-        (successor.and_then(|index| segments.get(..index + own_tag)).unwrap_or(segments), missed)
+    pub(super) fn new(now_ms: u64) -> Self {
+        Self { leased_ms: now_ms, started_ms: now_ms, ..Self::default() }
     }
-}
 
-/// Leaves out the segments that may have begun within the last `ms` milliseconds.
-fn without_last(mut segments: &[Listed], mut ms: u64) -> &[Listed] {
-    while let [earlier @ .., last] = segments
-        && last.duration_ms < ms
-    {
-        (segments, ms) = (earlier, ms - last.duration_ms);
+    pub(super) fn observe_publish(&mut self, epoch: u64, since_ms: u64) {
+        self.newest = self.newest.max(Some((epoch, since_ms)));
+        if since_ms <= self.started_ms + CLOCK_SKEW_MS {
+            self.first_epoch = self.first_epoch.max(Some(epoch));
+        }
     }
-    segments
+
+    /// The index of the segment to capture next.
+    pub(super) fn next(&self, window: &[Listed]) -> Option<usize> {
+        let index = match self.last {
+            Some(last) => window.iter().position(|next| (next.epoch, next.sequence) > (last.epoch, last.sequence)),
+            None => self.first(window),
+        };
+        index.filter(|index| window.get(*index).is_some_and(|segment| !self.is_after_stop(segment)))
+    }
+
+    /// The oldest keyframe of the preroll. Without one, as for an edge that takes over, it is the oldest segment of the recording.
+    fn first(&self, window: &[Listed]) -> Option<usize> {
+        if self.newest.is_none() && self.stopped_ms.is_none() {
+            return None;
+        }
+        let after_start = window.iter().find(|segment| segment.unix_ms >= self.started_ms);
+        let epoch = self.first_epoch.or(after_start.map(|segment| segment.epoch))?;
+        let belongs = |segment: &Listed| segment.epoch >= epoch && segment.unix_ms + PREROLL_MS >= self.started_ms;
+        let is_preroll = |segment: &Listed| belongs(segment) && segment.unix_ms <= self.started_ms;
+        let keyframe = window.iter().position(|segment| is_preroll(segment) && segment.independent);
+        keyframe.or_else(|| window.iter().rposition(is_preroll)).or_else(|| window.iter().position(belongs))
+    }
+
+    /// A recording that is stopped before its publish has delivered a frame still gets the first segment.
+    pub(super) fn is_after_stop(&self, segment: &Listed) -> bool {
+        let is_first = self.last.is_none()
+            && self.first_epoch == Some(segment.epoch)
+            && segment.unix_ms < self.started_ms + FIRST_FRAME_TIMEOUT_MS;
+        !is_first
+            && Some(segment.epoch) > self.ended_epoch
+            && self.stopped_ms.is_some_and(|stopped_ms| segment.unix_ms >= stopped_ms)
+    }
+
+    /// Whether this edge missed media of the recording right before the segment.
+    pub(super) fn follows_loss(&self, segment: &Listed) -> bool {
+        let since_ms = self.newest.filter(|(epoch, _)| *epoch == segment.epoch).map_or(0, |(_, since_ms)| since_ms);
+        let expected_ms = since_ms.max(self.started_ms) + FIRST_FRAME_TIMEOUT_MS;
+        match self.last {
+            Some(last) if last.sequence + 1 == segment.sequence => false,
+            Some(last) => last.run == segment.run || segment.unix_ms > expected_ms,
+            None => segment.unix_ms.min(self.leased_ms) > expected_ms,
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proto::wire::m3u8::NodeName;
     use std::ops::Range;
 
-    /// Selects from two-second segments, of which number `tagged` begins a publish.
-    fn select(cursor: &mut Cursor, numbers: Range<u64>, tagged: u64, facts: Facts) -> (Vec<u64>, bool) {
-        let name = NodeName::parse("0.ts").unwrap();
-        let listed = |number| Listed {
-            number,
-            name: name.clone(),
-            duration_ms: 2_000,
-            tagged: number == tagged,
-            discontinuity: false,
-        };
-        let start = numbers.clone().position(|number| number == tagged).unwrap_or(0);
-        let window = Window { segments: numbers.map(listed).collect(), start };
-        let (segments, missed) = cursor.select(&window, facts);
-        (segments.iter().map(|segment| segment.number).collect(), missed)
+    /// Segment `n` starts at second `2n`, and every fifth starts with a keyframe.
+    fn window(epoch: u64, sequences: Range<u64>) -> Vec<Listed> {
+        let listed =
+            |sequence| Listed { run: 1, sequence, epoch, unix_ms: sequence * 2_000, independent: sequence % 5 == 0 };
+        sequences.map(listed).collect()
     }
 
-    fn facts(age_ms: u64, recorded_ms: u64) -> Facts {
-        Facts { age_ms, recorded_ms: Some(recorded_ms), ..Facts::default() }
+    fn started(second: u64, epoch: u64, live_since: u64) -> Cursor {
+        let mut cursor = Cursor::new(second * 1_000);
+        cursor.observe_publish(epoch, live_since * 1_000);
+        cursor
+    }
+
+    /// The captured sequences, and whether a loss was noticed.
+    fn capture(cursor: &mut Cursor, window: &[Listed]) -> (Vec<u64>, bool) {
+        let (mut sequences, mut loss) = (Vec::new(), false);
+        while let Some(index) = cursor.next(window) {
+            sequences.push(window[index].sequence);
+            loss |= cursor.follows_loss(&window[index]);
+            cursor.last = Some(window[index]);
+        }
+        (sequences, loss)
+    }
+
+    #[test]
+    fn a_recording_starts_at_the_oldest_keyframe_of_the_preroll() {
+        assert_eq!(capture(&mut started(100, 1, 0), &window(1, 30..50)), (Vec::from_iter(40..50), false));
+        assert_eq!(capture(&mut started(95, 1, 0), &window(1, 46..50)).0, [47, 48, 49], "there is no keyframe");
     }
 
     #[test]
     fn the_previous_broadcast_is_not_recorded() {
-        let mut cursor = Cursor::default();
-        assert_eq!(select(&mut cursor, 10..16, 0, facts(500, 500)), (vec![], false));
-        assert_eq!(select(&mut cursor, 11..17, 16, facts(2_500, 2_500)), (vec![16], false));
+        let both = [window(1, 0..9), window(2, 10..12)].concat();
+        for mut cursor in
+            [started(19, 2, 19), started(19, 3, 30), Cursor { stopped_ms: Some(30_000), ..Cursor::new(19_000) }]
+        {
+            assert_eq!(capture(&mut cursor, &both[..9]), (vec![], false));
+            assert_eq!(capture(&mut cursor, &both), (vec![10, 11], false));
+        }
     }
 
     #[test]
-    fn a_start_is_missing_only_if_it_belonged_to_the_recording() {
-        let missed = |numbers, facts| select(&mut Cursor::default(), numbers, 0, facts).1;
-        assert!(!missed(0..3, facts(6_500, 6_500)));
-        assert!(missed(1..8, facts(16_500, 16_500)));
-        assert!(!missed(23..30, facts(60_000, 1_000)), "started during the broadcast");
-        assert!(missed(23..30, facts(60_000, 40_000)));
+    fn a_successor_takes_the_whole_window_and_marks_what_it_missed() {
+        let mut cursor = Cursor { leased_ms: 100_000, ..started(0, 1, 0) };
+        assert_eq!(capture(&mut cursor, &window(1, 43..46)), (vec![43, 44, 45], true));
+        assert_eq!(capture(&mut cursor, &window(1, 44..47)), (vec![46], false));
+        cursor.observe_publish(2, 100_000);
+        assert_eq!(capture(&mut cursor, &window(2, 50..51)), (vec![50], true));
     }
 
     #[test]
-    fn a_stream_that_returns_to_a_node_is_not_captured_twice() {
-        let returned =
-            |numbers| select(&mut Cursor { floor: 2, ..Cursor::default() }, numbers, 0, facts(4_000, 4_000)).0;
-        assert_eq!([returned(0..2), returned(0..3)], [vec![], vec![2]]);
-        assert_eq!(returned(0..1), [0], "the node forgot the stream");
+    fn a_slow_encoder_and_a_new_window_after_a_reconnect_are_no_loss() {
+        let mut cursor = started(0, 1, 0);
+        assert_eq!(capture(&mut cursor, &window(1, 10..11)), (vec![10], false));
+        cursor.observe_publish(2, 39_000);
+        assert_eq!(capture(&mut cursor, &[Listed { run: 2, ..window(2, 20..21)[0] }]), (vec![20], false));
     }
 
     #[test]
-    fn segments_that_began_after_the_stop_are_left_out() {
-        let stopped =
-            |stopped_for_ms| select(&mut Cursor::default(), 0..4, 0, Facts { stopped_for_ms, ..facts(8_000, 8_000) }).0;
-        assert_eq!([stopped(1_000), stopped(5_000), stopped(60_000)], [vec![0, 1, 2, 3], vec![0, 1], vec![]]);
-    }
-
-    #[test]
-    fn an_ended_publish_leaves_the_segments_of_its_successor() {
-        let mut cursor = Cursor { next: Some(12), ..Cursor::default() };
-        let ended = Facts { ended: true, succeeded: true, ..facts(30_000, 30_000) };
-        assert_eq!(select(&mut cursor, 10..16, 14, ended), (vec![12, 13], false));
+    fn a_recording_ends_with_the_segment_of_its_stop() {
+        let stopped = |ms, window: &[_]| capture(&mut Cursor { stopped_ms: Some(ms), ..started(0, 1, 0) }, window).0;
+        assert_eq!(stopped(5_000, &window(1, 0..9)), [0, 1, 2]);
+        assert_eq!(stopped(100, &window(1, 1..9)), [1], "stopped before the first frame");
+        assert!(stopped(100, &window(2, 1..9)).is_empty() && stopped(100, &window(1, 5..9)).is_empty());
     }
 }

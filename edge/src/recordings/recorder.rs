@@ -30,7 +30,7 @@ pub(super) async fn run(
             match poll(capture, &work).await {
                 Ok(()) if work.task == RecordingTask::Record => backoff = Backoff::default(),
                 Ok(()) => {}
-                // The node keeps segments only briefly, so capturing does not slow down.
+                // The live window keeps segments only briefly, so capturing does not slow down.
                 Err(error) => _ = backoff.failed(&shared.metrics, &folder, &error),
             }
         }

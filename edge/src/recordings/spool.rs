@@ -1,11 +1,16 @@
-//! The spool: segments on the edge's disk that the store does not have yet. Their content is opaque here. All functions block.
+//! The spool: segments on the edge's disk that the store does not have yet. All functions block.
 //!
 //! | path | holds |
 //! |---|---|
 //! | `{stream}.{recording}.{batch}/lock` | locked by the process that uploads this directory, so edges can share a spool |
-//! | `{stream}.{recording}.{batch}/{duration}-{flags}-{name in the store}` | a segment |
+//! | `{stream}.{recording}.{batch}/{duration}-{flags}-{name}@{details}` | a fragmented MP4 segment, after its init section |
+//! | `{stream}.{recording}.{batch}/{duration}-{flags}-{name}` | an MPEG-TS segment |
 
-use super::playlist::{Entry, file, sequence_of};
+use super::{
+    name::{Checksums, SegmentName, checksum},
+    segments::{Details, Entry},
+};
+use bytes::{Buf as _, Bytes};
 use proto::{RecordingId, StreamId};
 use std::{
     fs::{self, DirBuilder, File, TryLockError},
@@ -35,14 +40,31 @@ impl BatchKey {
 
 fn entry_name(entry: &Entry) -> String {
     let flags = u8::from(entry.discontinuity) | (u8::from(entry.follows_loss) << 1);
-    format!("{}-{flags}-{}", entry.duration_ms, file(entry.sequence))
+    let details = entry.details.map(|details| format!("@{details}")).unwrap_or_default();
+    format!("{}-{flags}-{}{details}", entry.duration_ms, entry.name)
 }
 
 fn parse_entry(name: &str) -> Option<Entry> {
+    let (name, details) = match name.split_once('@') {
+        Some((name, details)) => (name, Some(Details::parse(details)?)),
+        None => (name, None),
+    };
     let mut parts = name.splitn(3, '-');
     let (duration_ms, flags): (u64, u8) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-    let sequence = sequence_of(parts.next()?)?;
-    Some(Entry { sequence, duration_ms, discontinuity: flags & 1 != 0, follows_loss: flags & 2 != 0 })
+    let name = SegmentName::parse(parts.next()?)?;
+    Some(Entry { name, duration_ms, discontinuity: flags & 1 != 0, follows_loss: flags & 2 != 0, details })
+}
+
+/// The content of a fragmented MP4 segment's file.
+pub(super) fn join(init: &[u8], data: &[u8]) -> Bytes {
+    [&(init.len() as u64).to_be_bytes()[..], init, data].concat().into()
+}
+
+/// Reverses [`join`]; `None` if the content is damaged.
+pub(super) fn split(mut content: Bytes, expected: Checksums) -> Option<(Bytes, Bytes)> {
+    let len = usize::try_from(content.try_get_u64().ok()?).ok()?;
+    let init = content.split_to(len.min(content.len()));
+    (Checksums { init: checksum(&init), data: checksum(&content) } == expected).then_some((init, content))
 }
 
 /// Runs spool I/O off the async threads.
@@ -89,7 +111,7 @@ impl Directory {
                 entries.push(name.to_str().and_then(parse_entry).ok_or_else(unknown)?);
             }
         }
-        entries.sort_by_key(|entry| entry.sequence);
+        entries.sort_by_key(|entry| entry.name);
         Ok(Some((Self { path, _lock: lock }, entries)))
     }
 
@@ -130,17 +152,13 @@ pub(super) fn abandoned(spool: &Path, limit: usize) -> io::Result<Vec<(BatchKey,
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::recordings::segments::tests::{fmp4, legacy};
 
     #[test]
     fn a_directory_is_adopted_once_its_owner_is_gone_without_the_half_written_segment() {
         let spool = std::env::temp_dir().join(format!("edge-spool-{}", kit::random::letters(8)));
         let key = BatchKey { stream: "my-cam".parse().unwrap(), recording: RecordingId::from_bytes([1; 16]), batch: 7 };
-        let entries = [(9, 2_000, true), (10, 1_500, false)].map(|(sequence, duration_ms, flag)| Entry {
-            sequence,
-            duration_ms,
-            discontinuity: flag,
-            follows_loss: !flag,
-        });
+        let entries = [Entry { discontinuity: true, ..legacy(1, 9) }, Entry { follows_loss: true, ..fmp4(1, 10) }];
         let directory = Directory::create(&spool, &key).unwrap();
         entries.iter().for_each(|entry| directory.write(entry, b"segment").unwrap());
         fs::write(directory.path.join(PARTIAL), "seg").unwrap();

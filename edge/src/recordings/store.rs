@@ -2,23 +2,27 @@
 //!
 //! | object | holds |
 //! |---|---|
-//! | `{stream}/{recording}/{sequence}.ts` | a segment |
-//! | `{stream}/{recording}/parts/{name}.m3u8` | some of the segments, as one edge uploaded them |
+//! | `{stream}/{recording}/{file}` | a segment or an init section, see [`super::name`] |
+//! | `{stream}/{recording}/parts/{id}.m3u8` | some of the segments, as one edge uploaded them, and their [`super::index`] |
 //! | `{stream}/{recording}/index.m3u8` | all segments, once the recording is complete |
 //! | `.keystone/marker` | random text by which edges tell that they share the store |
 
-use super::playlist::{Segments, file, sequence_of};
+mod folder;
+
+pub(super) use folder::{Folder, Listing};
+
+use super::name::content_type;
 use crate::{config::RecordingsConfig, error::ApiError};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use object_store::{
-    Attribute, ObjectStore, ObjectStoreExt as _, ObjectStoreScheme, PutMode, PutOptions, local::LocalFileSystem,
-    parse_url_opts, path::Path, prefix::PrefixStore,
+    Attribute, ObjectMeta, ObjectStore, ObjectStoreExt as _, ObjectStoreScheme, PutMode, PutOptions,
+    local::LocalFileSystem, parse_url_opts, path::Path, prefix::PrefixStore,
 };
-use proto::{RecordingId, StreamId, api::StorageProblem, wire::m3u8::SegmentKind};
+use proto::{RecordingId, StreamId, api::StorageProblem};
 use std::{
     collections::{BTreeSet, HashMap},
-    fmt, io,
+    io,
     sync::Arc,
     time::Duration,
 };
@@ -28,11 +32,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Listing or deleting a recording takes many requests.
 const BULK_TIMEOUT: Duration = Duration::from_secs(60);
-const CONCURRENT_READS: usize = 8;
 /// A hung file system keeps a thread per operation, and the spool needs threads too.
 const FOLDER_OPERATIONS_MAX: usize = 64;
-const INDEX: &str = "index.m3u8";
-const PARTS: &str = "parts";
 /// No stream id contains a dot.
 const OWN_FOLDER: &str = ".keystone";
 const MARKER_LEN: usize = 24;
@@ -149,12 +150,7 @@ impl Store {
         let mut options = PutOptions::from(mode);
         // A folder refuses attributes.
         if self.local.is_none() {
-            let content_type = match path.extension() {
-                Some("ts") => SegmentKind::Ts.content_type(),
-                Some("m3u8") => "application/vnd.apple.mpegurl",
-                _ => "text/plain",
-            };
-            options.attributes.insert(Attribute::ContentType, content_type.into());
+            options.attributes.insert(Attribute::ContentType, content_type(path.as_ref()).into());
         }
         self.call(WRITE_TIMEOUT, |objects| async move { objects.put_opts(&path, body.into(), options).await.map(drop) })
             .await
@@ -163,6 +159,10 @@ impl Store {
     async fn get(&self, path: Path) -> StoreResult<Option<Bytes>> {
         self.call(READ_TIMEOUT, |objects| async move { found(async { objects.get(&path).await?.bytes().await }.await) })
             .await
+    }
+
+    async fn head(&self, path: Path) -> StoreResult<Option<ObjectMeta>> {
+        self.call(READ_TIMEOUT, |objects| async move { found(objects.head(&path).await) }).await
     }
 
     /// Paths and sizes.
@@ -187,100 +187,5 @@ impl Store {
             Ok(())
         })
         .await
-    }
-}
-
-/// The objects of one recording.
-#[derive(Debug, Clone)]
-pub(super) struct Folder {
-    store: Store,
-    path: Path,
-}
-
-impl fmt::Display for Folder {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.path.fmt(f)
-    }
-}
-
-impl Folder {
-    fn child(&self, name: &str) -> Path {
-        self.path.clone().join(name)
-    }
-
-    pub(super) async fn save_segment(&self, sequence: u64, body: Bytes) -> StoreResult<()> {
-        self.store.put(self.child(&file(sequence)), body, PutMode::Overwrite).await
-    }
-
-    pub(super) async fn segment(&self, sequence: u64) -> StoreResult<Option<Bytes>> {
-        self.store.get(self.child(&file(sequence))).await
-    }
-
-    pub(super) async fn save_part(&self, name: &str, part: &Segments) -> StoreResult<()> {
-        self.store
-            .put(
-                self.child(PARTS).join(format!("{name}.m3u8")),
-                part.playlist("../", "", false).into(),
-                PutMode::Overwrite,
-            )
-            .await
-    }
-
-    /// The segments that it has, and whether those are all.
-    pub(super) async fn segments(&self) -> StoreResult<(Segments, bool)> {
-        let mut segments = Segments::default();
-        if self.read_index(&mut segments).await? {
-            return Ok((segments, true));
-        }
-        self.read_parts(&mut segments).await?;
-        // It may have been completed, and its parts deleted, in the meantime.
-        let complete = self.read_index(&mut segments).await?;
-        Ok((segments, complete))
-    }
-
-    async fn read_index(&self, segments: &mut Segments) -> StoreResult<bool> {
-        let Some(index) = self.store.get(self.child(INDEX)).await? else { return Ok(false) };
-        segments.read(&String::from_utf8_lossy(&index));
-        Ok(true)
-    }
-
-    async fn read_parts(&self, segments: &mut Segments) -> StoreResult<Vec<Path>> {
-        let paths: Vec<Path> = self.store.list(self.child(PARTS)).await?.into_keys().collect();
-        let mut parts = stream::iter(paths.clone()).map(|path| self.store.get(path)).buffer_unordered(CONCURRENT_READS);
-        while let Some(part) = parts.next().await {
-            segments.read(&String::from_utf8_lossy(&part?.unwrap_or_default()));
-        }
-        Ok(paths)
-    }
-
-    /// The size of each stored segment, by sequence.
-    async fn sizes(&self) -> StoreResult<HashMap<u64, u64>> {
-        let objects = self.store.list(self.path.clone()).await?;
-        Ok(objects.iter().filter_map(|(path, size)| Some((sequence_of(path.filename()?)?, *size))).collect())
-    }
-
-    pub(super) async fn count_missing(&self, segments: &Segments) -> StoreResult<usize> {
-        let sizes = self.sizes().await?;
-        Ok(segments.all().filter(|entry| !sizes.contains_key(&entry.sequence)).count())
-    }
-
-    /// Merges the parts into the index. Returns the duration in milliseconds, the bytes and the gaps.
-    pub(super) async fn complete(&self) -> StoreResult<(u64, u64, u64)> {
-        let mut segments = Segments::default();
-        let parts = self.read_parts(&mut segments).await?;
-        self.read_index(&mut segments).await?;
-        let sizes = self.sizes().await?;
-        let end_missing = segments.retain(|sequence| sizes.contains_key(&sequence));
-        if segments.duration_ms() > 0 {
-            self.store.put(self.child(INDEX), segments.playlist("", "", true).into(), PutMode::Overwrite).await?;
-        }
-        if let Err(error) = self.store.remove(parts).await {
-            tracing::warn!(folder = %self, %error, "cannot delete the partial playlists of a complete recording");
-        }
-        Ok((segments.duration_ms(), sizes.values().sum(), segments.gaps() + u64::from(end_missing)))
-    }
-
-    pub(super) async fn delete(&self) -> StoreResult<()> {
-        self.store.remove(self.store.list(self.path.clone()).await?.into_keys().collect()).await
     }
 }

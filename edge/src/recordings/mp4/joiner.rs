@@ -1,5 +1,6 @@
 //! Joins a recording's segments into one transport stream with continuous timestamps and only the tracks that have media. No I/O.
 
+use crate::recordings::name::SegmentName;
 use bytes::Bytes;
 use media::{
     Timeline, Transport,
@@ -54,7 +55,7 @@ pub(super) struct Joiner {
     timeline: Timeline,
     placeholders: Vec<Pes>,
     started: BTreeSet<Codec>,
-    next_sequence: Option<u64>,
+    previous: Option<SegmentName>,
 }
 
 impl Joiner {
@@ -64,13 +65,13 @@ impl Joiner {
             timeline: Timeline::new(Transport::MpegTs),
             placeholders: tracks.entry_points.into_values().flatten().collect(),
             started: BTreeSet::new(),
-            next_sequence: None,
+            previous: None,
         }
     }
 
     /// Appends a segment. Video before the first keyframe cannot be decoded and is left out.
-    pub(super) fn push(&mut self, sequence: u64, frames: &[Pes]) -> Result<Bytes, UnexpectedTrack> {
-        if self.next_sequence.replace(sequence.saturating_add(1)) != Some(sequence) {
+    pub(super) fn push(&mut self, name: SegmentName, frames: &[Pes]) -> Result<Bytes, UnexpectedTrack> {
+        if self.previous.replace(name).is_none_or(|previous| !name.follows(previous)) {
             self.timeline.append(frames.iter().map(Pes::timing));
         }
         for frame in frames {

@@ -1,0 +1,246 @@
+//! A recording as an ordinary MP4 with its header first, of which any byte range can be produced.
+//!
+//! One pass over the sample index finds where everything lies. Only those positions are kept: table rows are written again from the index, and
+//! media is copied from the segments, when a client reads them.
+
+use super::{
+    Selection,
+    header::{self, Piece, TableLengths},
+    tables::{self, Rows, TableWriter},
+    tracks::{SourceTrack, Tracks},
+};
+use crate::{
+    error::ApiError,
+    recordings::{
+        index::{Index, Sample},
+        name::{FileName, SegmentName},
+        reader::{DAMAGED, Reader},
+    },
+};
+use bytes::Bytes;
+use futures_util::{Stream, StreamExt as _, stream};
+use media::{MediaTime, PerTrack, TrackKind, format::cmaf};
+use std::{collections::HashMap, ops::Range, sync::Arc};
+
+/// FFmpeg refuses tracks with more than 1,024 sample entries.
+const INITS_MAX: usize = 1_024;
+const CONCURRENT_INDEX_READS: usize = 8;
+
+/// A segment in the movie.
+#[derive(Debug, Clone, Copy)]
+struct Source {
+    name: SegmentName,
+    init: u32,
+    tracks: PerTrack<SourceTrack>,
+    part: u64,
+    /// Added to its timestamps, this gives positions in the recording.
+    shift: MediaTime,
+    /// Video cannot be decoded before the next keyframe.
+    awaits_keyframe: bool,
+}
+
+/// Consecutive segments whose samples are indexed in the same partial playlist.
+#[derive(Debug)]
+struct Block {
+    sources: Range<usize>,
+    /// The state before its first sample.
+    writer: TableWriter,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Movie {
+    tracks: Tracks,
+    /// Samples before `start` and from `end` on are left out.
+    start: Option<MediaTime>,
+    end: Option<MediaTime>,
+    sources: Vec<Source>,
+    blocks: Vec<Block>,
+    pieces: Vec<(Range<usize>, Piece)>,
+    header_len: usize,
+}
+
+impl Movie {
+    /// `None` if a segment has no index, or the formats do not fit into one video and one audio track.
+    pub(super) async fn open(reader: &Reader, selection: &Selection) -> Result<Option<Self>, ApiError> {
+        let Some(mut sources) = sources(selection) else { return Ok(None) };
+        let (mut tracks, mut inits) = (Tracks::default(), HashMap::new());
+        for source in &mut sources {
+            let added = match inits.get(&source.init) {
+                Some(known) => Some(*known),
+                None if inits.len() == INITS_MAX => None,
+                None => tracks.add(&reader.init(source.init).await?.data),
+            };
+            let Some(added) = added else { return Ok(None) };
+            source.tracks = added;
+            inits.insert(source.init, added);
+        }
+        let mut movie = Self { tracks, sources, end: selection.clip.to_ms.map(time), ..Self::default() };
+        if selection.clip.from_ms > 0 {
+            movie.start = Some(movie.find_start(reader, selection.clip.from_ms).await?);
+        }
+        movie.lay_out(reader).await?;
+        Ok(Some(movie))
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.pieces.last().map_or(0, |(range, _)| range.end)
+    }
+
+    /// Roughly the bytes of memory that it holds.
+    pub(super) fn size(&self) -> usize {
+        size_of::<Self>() + size_of_val(&*self.sources) + size_of_val(&*self.blocks) + size_of_val(&*self.pieces)
+    }
+
+    /// The last keyframe of the first segment up to `from_ms`, or that time itself if there is none.
+    async fn find_start(&self, reader: &Reader, from_ms: u64) -> Result<MediaTime, ApiError> {
+        let mut source = *self.sources.first().ok_or(ApiError::RecordingNotFound)?;
+        let samples = Index::new(&reader.part(source.part, source.name).await?).samples(source.name).ok_or(DAMAGED)?;
+        let keyframes =
+            samples.into_iter().filter_map(|sample| self.place(&mut source, sample)).filter(|sample| sample.keyframe);
+        let times = keyframes.map(|sample| MediaTime::from_ticks(sample.dts, self.tracks.timescale(sample.track)));
+        Ok(times.filter(|dts| *dts < time(from_ms + 1)).max().unwrap_or(time(from_ms)))
+    }
+
+    async fn lay_out(&mut self, reader: &Reader) -> Result<(), ApiError> {
+        let blocks = self.sources.chunk_by(|a, b| a.part == b.part);
+        let blocks: Vec<(usize, Source)> = blocks.filter_map(|block| Some((block.len(), *block.last()?))).collect();
+        let read = |(count, last): (usize, Source)| async move { (count, reader.part(last.part, last.name).await) };
+        let mut parts = stream::iter(blocks).map(read).buffered(CONCURRENT_INDEX_READS);
+        let (mut writer, mut awaits_keyframe) = (TableWriter::default(), false);
+        let (mut lengths, mut media) = (Vec::<TableLengths>::new(), Vec::with_capacity(self.sources.len()));
+        while let Some((count, part)) = parts.next().await {
+            let (part, mut rows, sources) = (part?, Rows::default(), media.len()..media.len() + count);
+            let index = Index::new(&part);
+            self.blocks.push(Block { sources: sources.clone(), writer });
+            for number in sources {
+                self.sources[number].awaits_keyframe |= awaits_keyframe;
+                let (mut source, offset) = (self.sources[number], writer.offset);
+                self.write_rows(&mut source, &index, &mut writer, &mut rows)?;
+                awaits_keyframe = source.awaits_keyframe;
+                media.push((usize::try_from(writer.offset - offset).map_err(|_| DAMAGED)?, Piece::Segment(number)));
+            }
+            lengths.push(PerTrack::from_fn(|track| rows[track].each_ref().map(|words| size_of_val(&**words))));
+            tokio::task::yield_now().await;
+        }
+        if writer.offset == 0 {
+            return Err(ApiError::BadRequest("there is no playable frame between `from` and `to`".to_owned()));
+        }
+        let header = header::header(&self.tracks, &writer, &lengths)
+            .ok_or(ApiError::DownloadFailed { reason: "it is too long for one MP4; use `from` and `to`" })?;
+        self.header_len = header::length(&header);
+        self.pieces.reserve_exact(header.len() + media.len());
+        for (len, piece) in header.into_iter().chain(media).filter(|(len, _)| *len > 0) {
+            self.pieces.push((self.len()..self.len() + len, piece));
+        }
+        Ok(())
+    }
+
+    /// The sample as it appears in the movie; `None` if it is left out.
+    fn place(&self, source: &mut Source, mut sample: Sample) -> Option<Sample> {
+        let timescale = self.tracks.timescale(sample.track);
+        let source_timescale = source.tracks[sample.track].timescale;
+        if source_timescale != timescale {
+            let convert = |ticks: i64| MediaTime::from_ticks(ticks, source_timescale).ticks(timescale);
+            sample.dts = convert(sample.dts);
+            sample.duration = convert(sample.duration.into()).try_into().ok()?;
+            sample.composition_offset = convert(sample.composition_offset.into()).try_into().ok()?;
+        }
+        sample.dts = sample.dts.saturating_add(source.shift.ticks(timescale));
+        let dts = MediaTime::from_ticks(sample.dts, timescale);
+        if self.start.is_some_and(|start| dts < start) || self.end.is_some_and(|end| dts >= end) {
+            return None;
+        }
+        source.awaits_keyframe &= !sample.keyframe;
+        (sample.track == TrackKind::Audio || !source.awaits_keyframe).then_some(sample)
+    }
+
+    fn write_rows(
+        &self,
+        source: &mut Source,
+        index: &Index<'_>,
+        writer: &mut TableWriter,
+        rows: &mut Rows,
+    ) -> Result<(), ApiError> {
+        let samples = index.samples(source.name).ok_or(DAMAGED)?;
+        let samples: Vec<Sample> = samples.into_iter().filter_map(|sample| self.place(source, sample)).collect();
+        for chunk in samples.chunk_by(|a, b| a.track == b.track) {
+            writer.push_chunk(chunk, source.tracks[chunk[0].track].sample_entry, rows);
+        }
+        Ok(())
+    }
+
+    pub(super) fn read(
+        self: Arc<Self>,
+        reader: Reader,
+        range: Range<usize>,
+    ) -> impl Stream<Item = Result<Bytes, ApiError>> + Send + use<> {
+        let Range { start, end } = range;
+        let first = self.pieces.partition_point(|(piece, _)| piece.end <= start);
+        let numbers = first..self.pieces.partition_point(|(piece, _)| piece.start < end);
+        let read = move |number: usize| {
+            let (movie, reader) = (self.clone(), reader.clone());
+            async move {
+                let (at, piece) = &movie.pieces[number];
+                let bytes = movie.read_piece(&reader, piece).await?;
+                if bytes.len() != at.len() {
+                    return Err(DAMAGED);
+                }
+                Ok(bytes.slice(start.saturating_sub(at.start)..end.min(at.end) - at.start))
+            }
+        };
+        stream::iter(numbers).then(read)
+    }
+
+    async fn read_piece(&self, reader: &Reader, piece: &Piece) -> Result<Bytes, ApiError> {
+        match *piece {
+            Piece::Literal(ref bytes) => Ok(bytes.clone()),
+            Piece::Rows { block, track, table } => {
+                let rows = self.read_rows(reader, &self.blocks[block]).await?;
+                Ok(tables::to_bytes(&rows[track][table as usize]).into())
+            }
+            Piece::Segment(number) => self.read_media(reader, self.sources[number]).await,
+        }
+    }
+
+    async fn read_rows(&self, reader: &Reader, block: &Block) -> Result<Rows, ApiError> {
+        let last = self.sources[block.sources.end - 1];
+        let part = reader.part(last.part, last.name).await?;
+        let (index, mut writer, mut rows) = (Index::new(&part), block.writer, Rows::default());
+        writer.offset += self.header_len as u64;
+        for mut source in self.sources[block.sources.clone()].iter().copied() {
+            self.write_rows(&mut source, &index, &mut writer, &mut rows)?;
+        }
+        Ok(rows)
+    }
+
+    async fn read_media(&self, reader: &Reader, mut source: Source) -> Result<Bytes, ApiError> {
+        let (init, data) = (reader.init(source.init).await?, reader.stored(FileName::Segment(source.name)).await?);
+        let mut out = Vec::with_capacity(data.len());
+        for info in cmaf::samples(&init, &data).map_err(|_| DAMAGED)? {
+            if self.place(&mut source, Sample::from(&info)).is_some() {
+                out.extend_from_slice(data.get(info.range).ok_or(DAMAGED)?);
+            }
+        }
+        Ok(out.into())
+    }
+}
+
+fn time(ms: u64) -> MediaTime {
+    MediaTime::from_millis(ms.cast_signed())
+}
+
+fn sources(selection: &Selection) -> Option<Vec<Source>> {
+    let mut sources: Vec<Source> = Vec::new();
+    for (position, entry) in selection.timeline() {
+        sources.push(Source {
+            name: entry.name,
+            init: entry.name.init()?,
+            tracks: PerTrack::default(),
+            part: entry.part()?,
+            shift: time(position) - MediaTime::from_millis(entry.details?.start_ms),
+            awaits_keyframe: sources.last().is_none_or(|previous| !entry.name.follows(previous.name)),
+        });
+    }
+    sources.shrink_to_fit();
+    Some(sources)
+}

@@ -1,0 +1,122 @@
+//! The names of a recording's media files, in the store and in URLs. No I/O.
+
+use std::fmt;
+
+/// An MPEG-TS name is one integer, with the epoch above this many bits of segment number.
+pub(super) const TS_NUMBER_BITS: u32 = 26;
+
+/// The CRC-32 of a fragmented MP4 segment and of its init section. They are part of the name, so a name never changes its content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) struct Checksums {
+    pub(super) init: u32,
+    pub(super) data: u32,
+}
+
+pub(super) fn checksum(bytes: &[u8]) -> u32 {
+    let mut crc = flate2::Crc::new();
+    crc.update(bytes);
+    crc.sum()
+}
+
+/// Names sort in playback order, and are the same at every edge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct SegmentName {
+    pub(super) epoch: u64,
+    pub(super) number: u64,
+    /// `None` for MPEG-TS.
+    pub(super) fmp4: Option<Checksums>,
+}
+
+impl SegmentName {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let FileName::Segment(name) = FileName::parse(text)? else { return None };
+        Some(name)
+    }
+
+    pub(super) fn init(self) -> Option<u32> {
+        self.fmp4.map(|checksums| checksums.init)
+    }
+
+    /// Whether this is the segment right after `previous`. MPEG-TS segments are numbered per epoch.
+    pub(super) fn follows(self, previous: Self) -> bool {
+        previous.number.checked_add(1) == Some(self.number) && (self.fmp4.is_some() || self.epoch == previous.epoch)
+    }
+}
+
+impl fmt::Display for SegmentName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        FileName::Segment(*self).fmt(f)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum FileName {
+    /// An init section, by its checksum.
+    Init(u32),
+    Segment(SegmentName),
+    /// A segment as MPEG-TS, whichever way it is stored.
+    MpegTs(SegmentName),
+}
+
+impl FileName {
+    /// Accepts only the spelling that `Display` produces.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let (stem, extension) = text.split_once('.')?;
+        let hex = |digits| u32::from_str_radix(digits, 16).ok();
+        let file = match *stem.splitn(4, '-').collect::<Vec<_>>() {
+            ["init", init] => Self::Init(hex(init)?),
+            [sequence] => {
+                let sequence: u64 = sequence.parse().ok()?;
+                let (epoch, number) = (sequence >> TS_NUMBER_BITS, sequence % (1 << TS_NUMBER_BITS));
+                Self::Segment(SegmentName { epoch, number, fmp4: None })
+            }
+            [epoch, number, init, data] => {
+                let fmp4 = Some(Checksums { init: hex(init)?, data: hex(data)? });
+                let name = SegmentName { epoch: epoch.parse().ok()?, number: number.parse().ok()?, fmp4 };
+                if extension == "ts" { Self::MpegTs(name) } else { Self::Segment(name) }
+            }
+            _ => return None,
+        };
+        (file.to_string() == text).then_some(file)
+    }
+}
+
+impl fmt::Display for FileName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (SegmentName { epoch, number, fmp4 }, extension) = match *self {
+            Self::Init(init) => return write!(f, "init-{init:08x}.mp4"),
+            Self::Segment(name) => (name, "m4s"),
+            Self::MpegTs(name) => (name, "ts"),
+        };
+        match fmp4 {
+            Some(Checksums { init, data }) => write!(f, "{epoch}-{number}-{init:08x}-{data:08x}.{extension}"),
+            None => write!(f, "{:016}.ts", (epoch << TS_NUMBER_BITS) | number),
+        }
+    }
+}
+
+/// The media type of a recording's file.
+pub(crate) fn content_type(file: &str) -> &'static str {
+    match file.rsplit('.').next() {
+        Some("ts") => "video/mp2t",
+        Some("m4s" | "mp4") => "video/mp4",
+        Some("m3u8") => "application/vnd.apple.mpegurl",
+        _ => "text/plain",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_file_has_one_spelling() {
+        assert_eq!(SegmentName::parse("0000000067108867.ts"), Some(SegmentName { epoch: 1, number: 3, fmp4: None }));
+        for valid in ["init-0000000a.mp4", "1-3-0000000a-0000000b.m4s", "1-3-0000000a-0000000b.ts"] {
+            assert!(FileName::parse(valid).is_some(), "{valid}");
+        }
+        for invalid in ["67108867.ts", "init-a.mp4", "+1-3-0000000a-0000000b.m4s", "0000000067108867.m4s", "../x.ts"] {
+            assert_eq!(FileName::parse(invalid), None, "{invalid}");
+        }
+    }
+}

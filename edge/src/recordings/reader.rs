@@ -1,0 +1,138 @@
+//! Reads a recording's files from the store for playback and downloads.
+
+use super::{
+    name::{FileName, SegmentName, checksum},
+    segments::{Entry, Segments},
+    store::Folder,
+};
+use crate::error::ApiError;
+use bytes::Bytes;
+use media::format::{
+    cmaf::{self, Init},
+    mpegts,
+};
+use moka::future::Cache;
+use std::{sync::Arc, time::Duration};
+
+/// Memory for segments, init sections and sample indexes that were read lately.
+const CACHE_BYTES: u64 = 64 * 1024 * 1024;
+const CACHE_LIFETIME: Duration = Duration::from_secs(60);
+/// How far back a clip or thumbnail looks for a keyframe.
+const KEYFRAME_DISTANCE_MAX_MS: u64 = 300_000;
+/// Segments without a known keyframe position that are read to find one.
+const SEARCHED_MAX: usize = 16;
+pub(super) const DAMAGED: ApiError = ApiError::DownloadFailed { reason: "a file in the store is damaged" };
+
+/// Shared by all recordings of an edge.
+#[derive(Debug, Clone)]
+pub(super) struct FileCache(Cache<String, Bytes>);
+
+impl Default for FileCache {
+    fn default() -> Self {
+        let weigh = |key: &String, body: &Bytes| u32::try_from(key.len() + body.len()).unwrap_or(u32::MAX);
+        Self(Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_live(CACHE_LIFETIME).build())
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Reader {
+    pub(super) folder: Folder,
+    pub(super) cache: FileCache,
+}
+
+impl Reader {
+    async fn cached(
+        &self,
+        key: String,
+        read: impl Future<Output = Result<Bytes, ApiError>>,
+    ) -> Result<Bytes, ApiError> {
+        let key = format!("{}/{key}", self.folder);
+        Box::pin(self.cache.0.try_get_with(key, read)).await.map_err(Arc::unwrap_or_clone)
+    }
+
+    /// A file that a playlist names, through the cache.
+    pub(super) async fn file(&self, file: FileName) -> Result<Bytes, ApiError> {
+        match file {
+            FileName::Init(_) | FileName::Segment(_) => self.cached(file.to_string(), self.stored(file)).await,
+            FileName::MpegTs(name) => self.cached(file.to_string(), self.mpegts(name)).await,
+        }
+    }
+
+    /// Reads a file from the store and verifies its checksum.
+    pub(super) async fn stored(&self, file: FileName) -> Result<Bytes, ApiError> {
+        let body = self.folder.file(file).await?.ok_or(ApiError::SegmentNotFound)?;
+        let expected = match file {
+            FileName::Init(checksum) => Some(checksum),
+            FileName::Segment(name) | FileName::MpegTs(name) => name.fmp4.map(|checksums| checksums.data),
+        };
+        if expected.is_some_and(|expected| expected != checksum(&body)) {
+            tracing::warn!(folder = %self.folder, %file, "a file of a recording is damaged");
+            return Err(DAMAGED);
+        }
+        Ok(body)
+    }
+
+    pub(super) async fn init(&self, checksum: u32) -> Result<Init, ApiError> {
+        let file = FileName::Init(checksum);
+        Init::parse(self.cached(file.to_string(), self.stored(file)).await?).map_err(|_| DAMAGED)
+    }
+
+    pub(super) async fn mpegts(&self, name: SegmentName) -> Result<Bytes, ApiError> {
+        let data = self.stored(FileName::Segment(name)).await?;
+        let Some(init) = name.init() else { return Ok(data) };
+        cmaf::to_mpegts(&self.init(init).await?, &data).map_err(|_| DAMAGED)
+    }
+
+    /// A version of a partial playlist that reaches at least to `last`.
+    pub(super) async fn part(&self, id: u64, last: SegmentName) -> Result<Bytes, ApiError> {
+        let read = async { self.folder.part(id).await?.ok_or(ApiError::SegmentNotFound) };
+        self.cached(format!("{id}/{last}"), read).await
+    }
+
+    /// The position and name of the segment with the keyframe at or before `ms`. The search ends at a discontinuity.
+    pub(super) async fn preceding_keyframe(
+        &self,
+        segments: &Segments,
+        ms: u64,
+    ) -> Result<Option<(u64, SegmentName)>, ApiError> {
+        let mut candidates: Vec<(u64, &Entry)> = Vec::new();
+        for (position, entry) in segments.timeline().take_while(|(position, _)| *position <= ms) {
+            if candidates.last().is_some_and(|(_, previous)| entry.is_discontinuous(previous)) {
+                candidates.clear();
+            }
+            if ms - position <= KEYFRAME_DISTANCE_MAX_MS {
+                candidates.push((position, entry));
+            }
+        }
+        self.find_keyframe(candidates.into_iter().rev(), ms).await
+    }
+
+    /// The first segment with a keyframe among those that end after `ms`.
+    pub(super) async fn next_keyframe(&self, segments: &Segments, ms: u64) -> Result<Option<SegmentName>, ApiError> {
+        let later =
+            segments.timeline().skip_while(|(position, entry)| position.saturating_add(entry.duration_ms) <= ms);
+        Ok(self.find_keyframe(later, u64::MAX).await?.map(|(_, name)| name))
+    }
+
+    /// The first candidate with a keyframe at or before `ms`.
+    async fn find_keyframe(
+        &self,
+        candidates: impl Iterator<Item = (u64, &Entry)>,
+        ms: u64,
+    ) -> Result<Option<(u64, SegmentName)>, ApiError> {
+        for (distance, (position, entry)) in candidates.enumerate() {
+            let has_keyframe = match entry.details {
+                Some(details) => details.keyframe_ms.is_some_and(|offset| u64::from(offset) <= ms - position),
+                None if distance >= SEARCHED_MAX => break,
+                None => {
+                    let frames = mpegts::frames(&self.file(FileName::Segment(entry.name)).await?);
+                    frames.iter().any(|frame| frame.codec.is_video() && frame.is_entry_point())
+                }
+            };
+            if has_keyframe {
+                return Ok(Some((position, entry.name)));
+            }
+        }
+        Ok(None)
+    }
+}

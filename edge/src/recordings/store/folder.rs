@@ -1,0 +1,173 @@
+//! The objects of one recording.
+
+use super::{Store, StoreResult};
+use crate::recordings::{
+    name::{FileName, SegmentName},
+    playlist::{self, Options},
+    segments::{Entry, Segments},
+};
+use bytes::Bytes;
+use futures_util::{StreamExt as _, stream};
+use object_store::{PutMode, path::Path};
+use std::{
+    collections::{HashMap, HashSet},
+    fmt,
+};
+
+const CONCURRENT_READS: usize = 8;
+const INDEX: &str = "index.m3u8";
+const PARTS: &str = "parts";
+
+/// The segments that a recording's playlists name.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Listing {
+    pub(crate) segments: Segments,
+    /// The sizes of the playlists that were read, which show whether they have changed.
+    index_len: Option<u64>,
+    parts: HashMap<Path, u64>,
+}
+
+impl Listing {
+    pub(crate) const fn is_complete(&self) -> bool {
+        self.index_len.is_some()
+    }
+
+    fn add(&mut self, playlist: &[u8]) {
+        self.segments.add(playlist::parse(&String::from_utf8_lossy(playlist)));
+    }
+}
+
+/// The files that the store has of a recording.
+#[derive(Debug, Default)]
+pub(crate) struct Inventory {
+    media: HashSet<FileName>,
+    media_bytes: u64,
+    parts: HashSet<u64>,
+}
+
+impl Inventory {
+    fn has_media(&self, entry: &Entry) -> bool {
+        self.media.contains(&FileName::Segment(entry.name))
+            && entry.name.init().is_none_or(|init| self.media.contains(&FileName::Init(init)))
+    }
+
+    /// Whether it has the segment with its init section and sample index.
+    pub(crate) fn has_files(&self, entry: &Entry) -> bool {
+        self.has_media(entry) && entry.part().is_none_or(|part| self.parts.contains(&part))
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Folder {
+    pub(super) store: Store,
+    pub(super) path: Path,
+}
+
+impl fmt::Display for Folder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.path.fmt(f)
+    }
+}
+
+impl Folder {
+    fn child(&self, name: &str) -> Path {
+        self.path.clone().join(name)
+    }
+
+    fn part_path(&self, id: u64) -> Path {
+        self.child(PARTS).join(format!("{id:016x}.m3u8"))
+    }
+
+    pub(crate) async fn save(&self, file: FileName, body: Bytes) -> StoreResult<()> {
+        self.store.put(self.child(&file.to_string()), body, PutMode::Overwrite).await
+    }
+
+    pub(crate) async fn file(&self, file: FileName) -> StoreResult<Option<Bytes>> {
+        self.store.get(self.child(&file.to_string())).await
+    }
+
+    pub(crate) async fn save_part(&self, id: u64, text: String) -> StoreResult<()> {
+        self.store.put(self.part_path(id), text.into(), PutMode::Overwrite).await
+    }
+
+    pub(crate) async fn part(&self, id: u64) -> StoreResult<Option<Bytes>> {
+        self.store.get(self.part_path(id)).await
+    }
+
+    /// When a segment was stored, in Unix milliseconds.
+    pub(crate) async fn modified_ms(&self, name: SegmentName) -> StoreResult<Option<u64>> {
+        let object = self.store.head(self.child(&name.to_string())).await?;
+        Ok(object.and_then(|object| object.last_modified.timestamp_millis().try_into().ok()))
+    }
+
+    /// False if the recording was completed, or completed again, after the listing was read.
+    pub(crate) async fn is_current(&self, listing: &Listing) -> StoreResult<bool> {
+        Ok(self.store.head(self.child(INDEX)).await?.map(|index| index.size) == listing.index_len)
+    }
+
+    /// Reads the index of a complete recording, or adds to `known` the parts that have changed.
+    pub(crate) async fn read(&self, mut known: Listing) -> StoreResult<Listing> {
+        if let Some(complete) = self.read_index().await? {
+            return Ok(complete);
+        }
+        self.read_parts(&mut known).await?;
+        // It may have been completed, and its parts deleted, in the meantime.
+        Ok(self.read_index().await?.unwrap_or(known))
+    }
+
+    async fn read_index(&self) -> StoreResult<Option<Listing>> {
+        let Some(index) = self.store.get(self.child(INDEX)).await? else { return Ok(None) };
+        let mut listing = Listing { index_len: Some(index.len() as u64), ..Listing::default() };
+        listing.add(&index);
+        Ok(Some(listing))
+    }
+
+    async fn read_parts(&self, listing: &mut Listing) -> StoreResult<()> {
+        let sizes = self.store.list(self.child(PARTS)).await?;
+        let changed: Vec<Path> =
+            sizes.keys().filter(|path| listing.parts.get(path) != sizes.get(path)).cloned().collect();
+        let mut parts = stream::iter(changed).map(|path| self.store.get(path)).buffer_unordered(CONCURRENT_READS);
+        while let Some(part) = parts.next().await {
+            listing.add(&part?.unwrap_or_default());
+        }
+        listing.parts = sizes;
+        Ok(())
+    }
+
+    pub(crate) async fn inventory(&self) -> StoreResult<Inventory> {
+        let mut inventory = Inventory::default();
+        for (path, size) in self.store.list(self.path.clone()).await? {
+            let name = path.filename().unwrap_or_default();
+            if let Some(file) = FileName::parse(name) {
+                inventory.media.insert(file);
+                inventory.media_bytes += size;
+            } else if let Some(id) = name.strip_suffix(".m3u8") {
+                inventory.parts.extend(u64::from_str_radix(id, 16));
+            }
+        }
+        Ok(inventory)
+    }
+
+    /// Merges the parts into the index. Returns the duration in milliseconds, the bytes and the gaps.
+    pub(crate) async fn complete(&self) -> StoreResult<(u64, u64, u64)> {
+        let mut listing = Listing::default();
+        self.read_parts(&mut listing).await?;
+        listing.add(&self.store.get(self.child(INDEX)).await?.unwrap_or_default());
+        let Listing { mut segments, parts, .. } = listing;
+        let keeps_parts = segments.all().any(|entry| entry.part().is_some());
+        let stored = self.inventory().await?;
+        let end_missing = segments.retain(|entry| stored.has_media(entry));
+        if segments.duration_ms() > 0 {
+            let index = playlist::render(&segments, Options { complete: true, ..Options::default() });
+            self.store.put(self.child(INDEX), index.into(), PutMode::Overwrite).await?;
+        }
+        if !keeps_parts && let Err(error) = self.store.remove(parts.into_keys().collect()).await {
+            tracing::warn!(folder = %self, %error, "cannot delete the partial playlists of a complete recording");
+        }
+        Ok((segments.duration_ms(), stored.media_bytes, segments.gaps() + u64::from(end_missing)))
+    }
+
+    pub(crate) async fn delete(&self) -> StoreResult<()> {
+        self.store.remove(self.store.list(self.path.clone()).await?.into_keys().collect()).await
+    }
+}
