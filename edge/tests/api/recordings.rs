@@ -3,15 +3,32 @@
 mod access;
 mod clips;
 mod continuity;
+mod decoded;
 mod durability;
+mod legacy;
+#[cfg(target_os = "linux")]
+mod long;
 mod mp4;
 
 use super::{
-    helpers::{World, refused, until},
+    helpers::{
+        World,
+        live::{clip, split},
+        refused,
+        rtmp::FakeRtmp,
+        until,
+    },
     hls::List,
 };
+use bytes::Bytes;
+use decoded::Decoded;
 use kit::testing::skipped;
-use proto::{RecordingId, internal::RecordingTask};
+use media::format::flv::Tag;
+use proto::{
+    RecordingId,
+    api::StorageProblem,
+    internal::{FinishedRecording, RecordingTask},
+};
 use std::{path::PathBuf, time::Duration};
 
 const ID: RecordingId = RecordingId::from_bytes([5; 16]);
@@ -28,8 +45,12 @@ impl Folder {
         format!("file://{}", self.0.display())
     }
 
+    fn recording(&self) -> PathBuf {
+        self.0.join("cam").join(ID.to_string())
+    }
+
     fn files(&self) -> Vec<String> {
-        let listed = std::fs::read_dir(self.0.join("cam").join(ID.to_string()));
+        let listed = std::fs::read_dir(self.recording());
         let mut names: Vec<String> =
             listed.into_iter().flatten().map(|file| file.unwrap().file_name().into_string().unwrap()).collect();
         names.sort();
@@ -43,84 +64,92 @@ impl Drop for Folder {
     }
 }
 
+/// The timestamp of the last tag.
+fn seconds(tags: &[Tag]) -> f64 {
+    f64::from(tags.iter().map(|tag| tag.timestamp).max().unwrap()) / 1e3
+}
+
 impl World {
-    /// Edges with a store and spool in `folder`, and a live stream `cam` with segments 3 to 5.
-    async fn with_store(folder: &Folder, nodes: usize, settings: &[(&str, &str)]) -> Self {
+    /// Two nodes, and an edge with its store and spool in `folder`.
+    async fn with_store(folder: &Folder, settings: &[(&str, &str)]) -> (Self, Vec<FakeRtmp>) {
         let (url, spool) = (folder.url(), folder.0.join("spool").display().to_string());
         let defaults =
             [("RECORDINGS_URL", url.as_str()), ("RECORDINGS_SPOOL", &spool), ("RECORDINGS_MIN_FREE_MB", "0")];
-        let world = Self::with(nodes, &[&defaults, settings].concat()).await;
-        world.node().segments("cam", 3, 3);
-        world.truth.backdate_publishes(6_000);
-        world.truth.live_on(world.node(), "cam", 1);
-        let cam = "cam".parse().unwrap();
-        until("it is live", || async { world.broker(0).cluster.replica.placements(|all| all.get(&cam).is_some()) })
+        Self::with_media(2, &[&defaults, settings].concat()).await
+    }
+
+    /// A complete recording of these RTMP publishes.
+    async fn recorded(folder: &Folder, settings: &[(&str, &str)], publishes: &[&[Tag]]) -> Self {
+        let ((world, _nodes), mut recorded) = (Self::with_store(folder, settings).await, 0.0);
+        for tags in publishes {
+            let mut publisher = world.publish_rtmp().await;
+            world.truth.record(ID, "cam", RecordingTask::Record);
+            publisher.send_tags(tags).await;
+            recorded = world.has_recorded(0, recorded + seconds(tags)).await.seconds();
+            drop(publisher);
+            until("the stream is offline", || async {
+                world.broker(0).cluster.replica.placements(|all| all.is_empty())
+            })
             .await;
-        world
-    }
-
-    async fn recorded(folder: &Folder, nodes: usize) -> Self {
-        let world = Self::with_store(folder, nodes, &[]).await;
-        world.truth.record(ID, "cam", RecordingTask::Record);
-        world
-    }
-
-    async fn recording(&self, edge: usize) -> Option<List> {
-        let answer = self.get(edge, &format!("/live/cam/{ID}.m3u8")).await;
-        if answer.status() == 200 { Some(List::of(answer).await) } else { None }
-    }
-
-    /// Waits until the recording has so many segments, and gives what they hold.
-    async fn holds(&self, edge: usize, count: usize) -> Vec<String> {
-        let has = || async { self.recording(edge).await.is_some_and(|list| list.uris.len() == count) };
-        until("the recording has all segments", has).await;
-        let mut held = Vec::new();
-        for uri in self.recording(edge).await.unwrap().uris {
-            held.push(self.get(edge, &format!("/live/cam/{uri}")).await.text().await.unwrap());
         }
-        held
+        assert_eq!(world.finish().await.gaps, 0);
+        world
     }
 
-    async fn finished(&self) {
+    /// Starts recording a publisher that is connected to the first node, and waits until its tags are stored.
+    async fn record_from(&self, node: &FakeRtmp, tags: &[Tag]) -> List {
+        node.feed(tags);
+        self.truth.live_on(self.node(), "cam", 1);
+        self.truth.record(ID, "cam", RecordingTask::Record);
+        self.has_recorded(0, seconds(tags)).await
+    }
+
+    /// Waits until the playlist has this duration, less a frame or two.
+    async fn has_recorded(&self, edge: usize, seconds: f64) -> List {
+        let path = format!("/live/cam/{ID}.m3u8");
+        until("the recording has begun", || async { self.get(edge, &path).await.status() == 200 }).await;
+        self.reload_until(edge, &path, |list| list.seconds() > seconds - 0.25).await
+    }
+
+    async fn finish(&self) -> FinishedRecording {
         self.truth.record(ID, "cam", RecordingTask::Finish);
         until("it is finished", || async { self.truth.recorded() }).await;
+        self.truth.finished().unwrap()
     }
-}
 
-fn named(node: &str, numbers: std::ops::Range<u64>) -> Vec<String> {
-    numbers.map(|number| format!("{node} cam-{number}.ts")).collect()
+    async fn fetch(&self, path: &str) -> Bytes {
+        self.get(0, path).await.error_for_status().unwrap().bytes().await.unwrap()
+    }
+
+    async fn download(&self, id: RecordingId, query: &str) -> Decoded {
+        Decoded::from_bytes(&self.fetch(&format!("/live/cam/{id}.mp4?{query}")).await)
+    }
 }
 
 #[actix_web::test]
-async fn a_recording_has_every_segment_once_through_a_move_to_its_last() {
-    let folder = Folder::new();
-    let world = World::recorded(&folder, 2).await;
-    assert_eq!(world.holds(0, 3).await, named("n0", 3..6));
-    let growing = world.recording(0).await.unwrap();
-    assert!(growing.text.contains("TYPE:EVENT") && !growing.text.contains("ENDLIST"), "{}", growing.text);
+async fn every_frame_plays_in_both_containers_as_mp4_and_from_the_store() {
+    let (folder, tags) = (Folder::new(), clip(7, "-bf 0"));
+    let (world, nodes) = World::with_store(&folder, &[]).await;
+    let growing = world.record_from(&nodes[0], &tags).await;
+    assert!(growing.text.contains("TYPE:EVENT") && growing.uris[0].ends_with(".m4s"), "{}", growing.text);
+    let live = List::of(world.get(0, &world.viewer(0, "").await).await).await;
+    let date = live.text.lines().find(|line| line.starts_with("#EXT-X-PROGRAM-DATE-TIME")).unwrap();
+    assert!(growing.text.contains(date), "{}", growing.text);
 
-    // The node writes one more segment when its publish ends, and the stream goes on at another node.
-    world.node().segments("cam", 4, 3);
-    world.nodes[1].segments("cam", 0, 2);
-    world.truth.live_on(&world.nodes[1], "cam", 2);
-    let moved = [named("n0", 3..7), named("n1", 0..2)].concat();
-    assert_eq!(world.holds(0, 6).await, moved);
-
-    world.nodes[1].segments("cam", 1, 2);
-    world.truth.ended("cam", 2);
-    let all = [moved, named("n1", 2..3)].concat();
-    assert_eq!(world.holds(0, 7).await, all);
-    world.finished().await;
-    let finished = world.truth.finished().unwrap();
-    let bytes: usize = all.iter().map(String::len).sum();
-    assert_eq!((finished.duration_ms, finished.bytes, finished.gaps), (14_000, bytes as u64, 0));
-    until("it is complete", || async { world.recording(0).await.unwrap().text.ends_with("#EXT-X-ENDLIST\n") }).await;
-    assert_eq!(world.holds(0, 7).await, all);
-    let complete = world.recording(0).await.unwrap();
-    assert_eq!(complete.text.matches("#EXT-X-DISCONTINUITY\n").count(), 1, "the move: {}", complete.text);
-    let files = folder.files();
-    assert_eq!(files.len(), 8, "a file a segment, and the playlist: {files:?}");
-    assert!(world.nodes.iter().all(|node| node.fetched("cam-3.ts") <= 1));
+    world.truth.ended("cam", 1);
+    let (finished, path) = (world.finish().await, format!("/live/cam/{ID}.m3u8"));
+    assert!(finished.duration_ms.abs_diff(7_000) < 60 && finished.gaps == 0, "{finished:?}");
+    let complete = world.reload_until(0, &path, List::is_ended).await;
+    assert!(complete.text.starts_with(&growing.text.replace("EVENT", "VOD")), "{}", complete.text);
+    let for_ffmpeg = world.http.get(world.url(&path)).header("user-agent", "Lavf/59.27.100").send().await.unwrap();
+    assert!(List::of(for_ffmpeg).await.uris[0].ends_with(".ts"));
+    let source = Decoded::from_tags(&tags);
+    let urls = [".m3u8", ".m3u8?format=fmp4", ".mp4"].map(|file| world.url(&format!("/live/cam/{ID}{file}")));
+    for url in urls.into_iter().chain([folder.recording().join("index.m3u8").display().to_string()]) {
+        let played = Decoded::from_url(url.clone(), &[]).await;
+        assert_eq!((played.video(), played.audio()), (source.video(), source.audio()), "{url}");
+        played.assert_in_sync_with(&source);
+    }
 
     world.truth.record(ID, "cam", RecordingTask::Delete);
     until("it is deleted", || async { world.truth.recorded() }).await;
@@ -128,49 +157,31 @@ async fn a_recording_has_every_segment_once_through_a_move_to_its_last() {
 }
 
 #[actix_web::test]
-async fn an_unavailable_store_costs_no_segment() {
-    let folder = Folder::new();
-    let world = World::recorded(&folder, 1).await;
-    world.holds(0, 3).await;
+async fn an_unavailable_store_is_reported_and_costs_no_segment() {
+    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let (world, nodes) = World::with_store(&folder, &[]).await;
+    let (first, rest) = split(&tags, 2_000);
+    world.record_from(&nodes[0], first).await;
     let (here, elsewhere) = (folder.0.join("cam"), folder.0.join("elsewhere"));
     std::fs::rename(&here, &elsewhere).unwrap();
     std::fs::write(&here, "no folder").unwrap();
-    for first in [6, 9, 12] {
-        world.node().segments("cam", first, 3);
-        let taken = || async { world.node().fetched(&format!("cam-{}.ts", first + 2)) == 1 };
-        until("the edge has the segments", taken).await;
-    }
-    until("they wait", || async { world.metric("keystone_edge_recording_segments_waiting").await == Some(9) }).await;
-    world.truth.record(ID, "cam", RecordingTask::Finish);
+    nodes[0].feed(rest);
+    let problem = || world.truth.recordings(|all| all.status.problem);
+    until("it is reported", || async { problem() == Some(StorageProblem::StoreUnavailable) }).await;
+    assert!(world.metric("keystone_edge_recording_segments_waiting").await > Some(0));
     std::fs::remove_file(&here).unwrap();
     std::fs::rename(&elsewhere, &here).unwrap();
-    assert_eq!(world.holds(0, 12).await, named("n0", 3..15));
-    until("it is finished", || async { world.truth.recorded() }).await;
-    assert_eq!(world.truth.finished().unwrap().gaps, 0);
+    world.has_recorded(0, 8.0).await;
+    assert_eq!((world.finish().await.gaps, problem()), (0, None));
+    assert_eq!(world.download(ID, "").await.video(), Decoded::from_tags(&tags).video());
     assert_eq!(world.metric("keystone_edge_recording_segments_waiting").await, Some(0));
-}
-
-#[actix_web::test]
-async fn another_edge_goes_on_and_what_nobody_saved_is_a_gap() {
-    let folder = Folder::new();
-    let mut world = World::recorded(&folder, 1).await;
-    assert_eq!(world.holds(0, 3).await.len(), 3);
-    world.add_edge().await;
-    world.truth.recorder_gone();
-    world.node().segments("cam", 5, 3);
-    assert_eq!(world.holds(1, 5).await, named("n0", 3..8));
-    // Nobody looked in time for numbers 8 and 9.
-    world.node().segments("cam", 10, 2);
-    assert_eq!(world.holds(0, 7).await, [named("n0", 3..8), named("n0", 10..12)].concat());
-    world.finished().await;
-    assert_eq!(world.truth.finished().unwrap().gaps, 1);
 }
 
 #[actix_web::test]
 async fn names_lead_nowhere_else() {
     let folder = Folder::new();
-    let world = World::recorded(&folder, 1).await;
-    world.holds(0, 3).await;
+    let (world, _) = World::with_store(&folder, &[]).await;
+    world.truth.record(ID, "cam", RecordingTask::Record);
     std::fs::write(folder.0.join("secret.ts"), "secret").unwrap();
     for (path, code) in [
         (format!("cam/{ID}/..%2f..%2fsecret.ts"), "segment-not-found"),
@@ -182,6 +193,7 @@ async fn names_lead_nowhere_else() {
         refused(world.get(0, &format!("/live/{path}")).await, 404, code).await;
     }
     refused(world.get(0, &format!("/live/cam/{ID}.jpg?at=soon")).await, 400, "bad-request").await;
+    refused(world.get(0, &format!("/live/cam/{ID}.m3u8?format=dash")).await, 400, "bad-request").await;
 }
 
 /// Against a server of S3 that others wrote.
@@ -210,25 +222,19 @@ async fn a_bucket_is_as_good_as_a_folder() {
     let endpoint = format!("http://{address}");
     let settings = [
         ("RECORDINGS_URL", "s3://bucket/streams"),
-        ("RECORDINGS_SPOOL", folder.0.join("spool").to_str().unwrap()),
         ("AWS_ENDPOINT_URL", &endpoint),
         ("AWS_ALLOW_HTTP", "true"),
         ("AWS_ACCESS_KEY_ID", "keystone-recordings"),
         ("AWS_SECRET_ACCESS_KEY", "secret-of-the-bucket"),
         ("AWS_REGION", "us-east-1"),
-    ]
-    .map(|(name, value)| (name, value.to_owned()));
-    let settings: Vec<(&str, &str)> = settings.iter().map(|(name, value)| (*name, value.as_str())).collect();
-    let world = World::with_segments(1, &settings).await;
-    world.truth.record(ID, "cam", RecordingTask::Record);
-    assert_eq!(world.holds(0, 3).await, named("n0", 3..6));
-    world.finished().await;
+    ];
+    let world = World::recorded(&folder, &settings, &[&clip(6, "")]).await;
+    let frames = world.download(ID, "").await.video().len();
     let saved = folder.0.join("bucket/streams/cam").join(ID.to_string());
-    let count = std::fs::read_dir(&saved).unwrap().count();
     world.truth.record(ID, "cam", RecordingTask::Delete);
     until("it is deleted", || async { world.truth.recorded() }).await;
     let left = std::fs::read_dir(&saved).map_or(0, Iterator::count);
     server.kill().unwrap();
     server.wait().unwrap();
-    assert_eq!((count, left), (4, 0), "three segments and the playlist, then nothing");
+    assert_eq!((frames, left), (60, 0));
 }

@@ -1,6 +1,6 @@
 //! A recording while its edge and its media node are killed.
 use crate::{
-    rtmp::publish,
+    rtmp::{play_frames, publish},
     support::{Up, eventually},
 };
 use proto::{
@@ -11,8 +11,17 @@ use reqwest::Method;
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
-/// What a killed media node had not written yet, and what SRS leaves out of the first segment.
-const LOST_MAX: Duration = Duration::from_secs(6);
+/// The frames in flight when the encoder is killed, and its lag on a busy machine.
+const LOST_MAX: Duration = Duration::from_secs(3);
+const FRAME_MS: u64 = 40;
+
+/// The checksums of all video frames, none of which may be damaged.
+async fn decode(url: &str) -> Vec<String> {
+    let output = play_frames(url, 100_000).await;
+    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
+    let text = String::from_utf8(output.stdout).unwrap();
+    text.lines().filter_map(|line| line.split(',').nth(5)).map(str::to_owned).collect()
+}
 
 impl Up {
     async fn playlist(&self, recording: &Recording) -> String {
@@ -22,7 +31,7 @@ impl Up {
 
     /// Waits until a recording has so many more segments.
     async fn grows(&self, recording: &Recording, segments: usize) {
-        let count = async || self.playlist(recording).await.matches(".ts").count();
+        let count = async || self.playlist(recording).await.matches("#EXTINF").count();
         let wanted = count().await + segments;
         eventually("the recording grows", async || (count().await >= wanted).then_some(())).await;
     }
@@ -30,7 +39,7 @@ impl Up {
 
 #[tokio::test]
 async fn a_recording_outlives_its_edge_and_its_media_node() {
-    let Some(mut up) = Up::start_srs("a_recording_outlives_its_edge_and_its_media_node").await else { return };
+    let mut up = Up::start_default(&[]).await;
     let (title, visibility) = ("Recorded".to_owned(), Visibility::Public);
     let body = CreateStream { title, visibility, record: true, ..CreateStream::default() };
     let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
@@ -70,11 +79,16 @@ async fn a_recording_outlives_its_edge_and_its_media_node() {
     println!(
         "published for {published:?}, recorded {} ms in {} segments",
         ready.duration_ms,
-        list.matches(".ts").count()
+        list.matches("#EXTINF").count()
     );
     assert_eq!(ready.gaps, 0, "{list}");
-    assert_eq!(list.matches("#EXT-X-DISCONTINUITY\n").count(), 1, "the move: {list}");
+    assert_eq!(list.matches("#EXT-X-DISCONTINUITY\n").count(), 0, "{list}");
     assert!(Duration::from_millis(ready.duration_ms) + LOST_MAX > published, "{published:?}, {} ms", ready.duration_ms);
+    let complete = async || up.playlist(&recording).await.ends_with("#EXT-X-ENDLIST\n").then_some(());
+    eventually("the playlist is complete", complete).await;
+    let frames = decode(&recording.mp4).await;
+    assert_eq!(frames, decode(&recording.hls).await);
+    assert!((frames.len() as u64 * FRAME_MS).abs_diff(ready.duration_ms) < 500, "{} frames", frames.len());
     up.cluster.children().start_again("edge-1").await.unwrap();
     up.stop().await;
 }

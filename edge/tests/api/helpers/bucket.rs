@@ -63,7 +63,7 @@ impl State {
                 }
                 ok(format!("<ListBucketResult>{xml}</ListBucketResult>").into())
             }
-            "GET" => self.objects.get(&key).map_or_else(|| refuse(404), |put| ok(put.body.clone())),
+            "GET" | "HEAD" => self.objects.get(&key).map_or_else(|| refuse(404), |put| ok(put.body.clone())),
             "POST" if !self.refuses_deletes => {
                 let body = String::from_utf8(request.body).unwrap();
                 self.objects.retain(|key, _| !body.contains(&format!("<Key>{key}</Key>")));

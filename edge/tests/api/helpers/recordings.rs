@@ -5,7 +5,7 @@ use proto::{
     EdgeId, RecordingId,
     internal::{
         BatchReport, FinishedRecording, InventoryEntry, InventoryRequest, RecorderStatus, RecordingAccess,
-        RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest, RecordingsResponse,
+        RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest, RecordingsResponse, WorkDetails,
     },
 };
 use serde_json::json;
@@ -27,6 +27,10 @@ pub(crate) struct Recorded {
 }
 
 impl Recorded {
+    pub(crate) fn details(&mut self) -> &mut WorkDetails {
+        self.work.as_mut().unwrap().details.as_mut().unwrap()
+    }
+
     pub(super) fn respond(&mut self, request: &Request) -> Reply {
         let body = match request.path.split_once(':') {
             None => json!(self.assign(serde_json::from_slice(&request.body).unwrap())),

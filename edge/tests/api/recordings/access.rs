@@ -5,7 +5,7 @@ use super::{
     clips::{encode, has_ffmpeg},
 };
 use crate::{
-    helpers::{World, header, refused, until},
+    helpers::{World, header, live, refused, until},
     hls::List,
 };
 use proto::{RecordingId, TokenId, event::Event, keys, session::Role, stream::Visibility};
@@ -67,15 +67,16 @@ async fn apply(world: &World, id: RecordingId, change: Change) {
 async fn expect(
     world: &World,
     id: RecordingId,
+    live_segment: &str,
     queries: &[String],
     (change, live, recorded): (Change, [u16; 5], [u16; 5]),
 ) {
-    let live = [".m3u8", ".1.5.ts", ".jpg", ".flv"].map(|file| (format!("/live/cam{file}"), live));
+    let live = ["cam.m3u8", live_segment, "cam.jpg", "cam.flv"].map(|file| (format!("/live/{file}"), live));
     let recorded = [".m3u8", SEGMENT, ".jpg", ".mp4"].map(|file| (format!("/live/cam/{id}{file}"), recorded));
     for (path, statuses) in live.into_iter().chain(recorded) {
         for (column, query) in queries.iter().enumerate() {
             // A live segment takes only viewer values.
-            let ignored = path.ends_with(".1.5.ts") && query.starts_with("token");
+            let ignored = path.ends_with(live_segment) && query.starts_with("token");
             let expected = statuses[if ignored { 0 } else { column }];
             // FLV is endless, and each MP4 runs ffmpeg.
             let head = path.ends_with(".flv") || (path.ends_with(".mp4") && expected == 200);
@@ -91,26 +92,28 @@ async fn every_media_url_follows_every_change_of_access() {
     if !has_ffmpeg("every_media_url_follows_every_change_of_access") {
         return;
     }
-    let clip = [encode(1, "")];
+    let (clip, tags) = ([encode(1, "")], live::clip(8, ""));
     for row in &EXPECTED[1..] {
         let folder = Folder::new();
-        let world = World::with_store(&folder, 1, &[("EDGE_RATE_LIMIT", "off")]).await;
-        world.node().put("cam-5.ts", clip[0][0].clone());
+        let (world, nodes) = World::with_store(&folder, &[("EDGE_RATE_LIMIT", "off")]).await;
+        nodes[0].feed(&tags);
+        world.truth.live_on(world.node(), "cam", 1);
+        let segment = List::of(world.get(0, &world.viewer(0, "").await).await).await.uris.remove(0);
         let id = folder.store(&world, &clip);
         let token = format!("token={}", world.token_with("cam", Role::Play, |claims| claims.jti = TOKEN));
         let value =
             async |query: &str| world.viewer(0, &format!("?{query}")).await.split_once('?').unwrap().1.to_owned();
         let other = format!("token={}", world.token("other", Role::Play));
         let queries = [String::new(), value("").await, other, token.clone(), value(&token).await];
-        expect(&world, id, &queries, EXPECTED[0]).await;
+        expect(&world, id, &segment, &queries, EXPECTED[0]).await;
         apply(&world, id, row.0).await;
-        expect(&world, id, &queries, *row).await;
+        expect(&world, id, &segment, &queries, *row).await;
         refused(world.get(0, &format!("/live/cam/{id}.m3u8?v=x")).await, 401, "token-invalid").await;
     }
 }
 
 async fn stored(folder: &Folder) -> (World, RecordingId) {
-    let world = World::with_store(folder, 1, &[]).await;
+    let (world, _) = World::with_store(folder, &[]).await;
     let id = folder.store(&world, &[vec![b"segment".to_vec()]]);
     (world, id)
 }

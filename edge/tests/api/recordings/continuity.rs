@@ -1,73 +1,88 @@
 //! A recording has every frame between its start and its stop, once.
 
-use super::{Folder, ID, clips, named};
-use crate::helpers::{World, until};
-use proto::internal::RecordingTask;
+use super::{Folder, ID, decoded::Decoded};
+use crate::helpers::{
+    World,
+    live::{clip, split},
+    until,
+};
+use proto::internal::{EndedPublish, RecordingTask};
 
 #[actix_web::test]
-async fn a_recording_continues_when_the_encoder_returns_to_either_node() {
-    let folder = Folder::new();
-    let world = World::recorded(&folder, 2).await;
-    world.holds(0, 3).await;
-    world.node().segments("cam", 3, 4);
-    world.lose_encoder(1).await;
-    world.holds(0, 4).await;
-
-    world.nodes[1].segments("cam", 0, 1);
+async fn a_failover_repeats_no_frame_and_is_no_discontinuity() {
+    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let (world, nodes) = World::with_store(&folder, &[]).await;
+    world.record_from(&nodes[0], split(&tags, 5_000).0).await;
+    nodes[1].feed(&[&tags[..2], split(&tags, 4_000).1].concat());
     world.truth.live_on(&world.nodes[1], "cam", 2);
-    world.holds(0, 5).await;
-    world.lose_encoder(2).await;
-
-    world.node().segments("cam", 5, 3);
-    world.truth.live_on(world.node(), "cam", 3);
-    assert_eq!(world.holds(0, 6).await, [named("n0", 3..7), named("n1", 0..1), named("n0", 7..8)].concat());
-    world.finished().await;
-    let finished = world.truth.finished().unwrap();
-    assert_eq!((finished.duration_ms, finished.gaps), (12_000, 0));
+    let list = world.has_recorded(0, 8.0).await;
+    assert!(!list.text.contains("DISCONTINUITY"), "{}", list.text);
+    assert_eq!(world.finish().await.gaps, 0);
+    assert_eq!(world.download(ID, "").await.video(), Decoded::from_tags(&tags).video());
 }
 
 #[actix_web::test]
-async fn frames_that_a_failover_repeats_are_recorded_once() {
-    if !clips::has_ffmpeg("frames_that_a_failover_repeats_are_recorded_once") {
-        return;
-    }
-    let (folder, gops) = (Folder::new(), clips::encode(4, ""));
-    let world = World::with_store(&folder, 2, &[]).await;
-    let list = |node: usize, segments: &[Vec<u8>]| {
-        let mut playlist = "#EXTM3U\n#EXT-X-MEDIA-SEQUENCE:0\n#EXT-X-TARGETDURATION:2\n".to_owned();
-        for (number, segment) in segments.iter().enumerate() {
-            world.nodes[node].put(&format!("cam-{number}.ts"), segment.clone());
-            playlist += &format!("#EXTINF:2.000,\ncam-{number}.ts\n");
-        }
-        world.nodes[node].put("cam.m3u8", playlist);
-    };
-    list(0, &gops[..1]);
+async fn another_edge_continues_without_a_gap_or_a_repeat() {
+    let (folder, tags) = (Folder::new(), clip(8, "-g 70"));
+    let (mut world, nodes) = World::with_store(&folder, &[]).await;
+    let (first, rest) = split(&tags, 4_000);
+    world.record_from(&nodes[0], first).await;
+    let other = world.add_edge().await;
+    world.truth.recorder_gone();
+    until("the first edge has stopped", || async {
+        world.truth.recordings(|all| all.batches.values().any(|batch| batch.closed))
+    })
+    .await;
+    nodes[0].feed(rest);
+    world.has_recorded(other, 8.0).await;
+    assert_eq!(world.finish().await.gaps, 0);
+    assert_eq!(world.download(ID, "").await.video(), Decoded::from_tags(&tags).video());
+}
+
+#[actix_web::test]
+async fn a_start_that_no_edge_captured_is_a_gap() {
+    let folder = Folder::new();
+    let (world, nodes) = World::with_store(&folder, &[]).await;
+    world.truth.backdate_publishes(60_000);
+    world.truth.live_on(world.node(), "cam", 1);
+    nodes[0].feed(&clip(2, ""));
     world.truth.record(ID, "cam", RecordingTask::Record);
-    world.holds(0, 1).await;
-
-    world.truth.backdate_publishes(0);
-    world.truth.live_on(&world.nodes[1], "cam", 2);
-    until("the recorder follows", || async { world.nodes[1].fetched("cam.m3u8") > 0 }).await;
-    list(0, &[gops[0].clone(), gops[1..3].concat(), gops[3].clone()]);
-    list(1, &gops[2..3]);
-    world.holds(0, 3).await;
-    list(1, &gops[2..]);
-    world.finished().await;
-
-    let mp4 = world.get(0, &format!("/live/cam/{ID}.mp4")).await.bytes().await.unwrap();
-    assert_eq!((folder.probe(&mp4)[0].frames, world.truth.finished().unwrap().gaps), (80, 0));
+    world.truth.recordings(|all| all.details().started_ms -= 60_000);
+    world.has_recorded(0, 2.0).await;
+    assert_eq!(world.finish().await.gaps, 1);
 }
 
 #[actix_web::test]
 async fn a_recording_that_is_stopped_before_an_edge_has_the_lease_has_media() {
     let folder = Folder::new();
-    let world = World::with_store(&folder, 1, &[]).await;
-    world.truth.recordings(|all| all.edge = Some("another-edge".parse().unwrap()));
+    let (world, _nodes) = World::with_store(&folder, &[]).await;
+    let mut publisher = world.publish_rtmp().await;
+    publisher.send_tags(&clip(2, "")).await;
+    assert_eq!(world.finish().await.gaps, 0);
+    assert_eq!(world.download(ID, "").await.video().len(), 20);
+}
+
+#[actix_web::test]
+async fn a_broadcast_that_ends_before_the_lease_is_recorded_whole_and_without_its_predecessor() {
+    let folder = Folder::new();
+    let (world, _nodes) = World::with_store(&folder, &[]).await;
+    let current = || world.broker(0).cluster.replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned());
+    let (clips, mut last) = ([clip(4, "-s 32x32"), clip(5, "")], None);
+    for tags in &clips {
+        let mut publisher = world.publish_rtmp().await;
+        publisher.send_tags(tags).await;
+        world.viewer(0, "").await;
+        last = current();
+        drop(publisher);
+        until("it has ended", || async { current().is_none() }).await;
+    }
+    let placement = last.unwrap();
     world.truth.record(ID, "cam", RecordingTask::Finish);
     world.truth.recordings(|all| {
-        all.work.as_mut().unwrap().details.as_mut().unwrap().stopped_ms = Some(kit::clock::unix_ms());
-        all.edge = None;
+        all.details().started_ms = placement.since_ms;
+        all.details().ended = Some(EndedPublish { placement: placement.clone(), ended_ms: kit::clock::unix_ms() });
     });
-    until("it is finished", || async { world.truth.recorded() }).await;
-    assert!(world.truth.finished().unwrap().duration_ms >= 2_000);
+    assert_eq!(world.finish().await.gaps, 0);
+    assert_eq!(world.download(ID, "").await.video(), Decoded::from_tags(&clips[1]).video());
+    assert!(world.truth.recordings(|all| all.batches.values().any(|batch| batch.captured_epoch == placement.epoch)));
 }

@@ -1,138 +1,126 @@
-//! MP4 downloads of every track layout, and timestamp jumps in HLS and recordings.
+//! MP4 downloads from the sample index: ranges, clips, and changes of the encoder.
 
-use super::{
-    Folder, ID,
-    clips::{AUDIO_PID, Track, VIDEO_PID, encode, has_ffmpeg, without},
+use super::{Folder, ID, decoded::Decoded, durability::edge_program};
+use crate::helpers::{
+    World, header,
+    live::{clip, split},
+    refused,
 };
-use crate::{
-    helpers::{World, header, refused},
-    hls::List,
-};
-use proto::{RecordingId, internal::RecordingTask};
+use std::fs;
 
-async fn download(world: &World, folder: &Folder, id: RecordingId) -> Vec<Track> {
-    let response = world.get(0, &format!("/live/cam/{id}.mp4")).await;
-    assert_eq!((response.status().as_u16(), header(&response, "content-type")), (200, "video/mp4".into()));
-    let bytes = response.bytes().await.unwrap();
-    assert!(bytes[bytes.len() - 12..].starts_with(b"mfro"));
-    folder.probe(&bytes)
+const NO_FFMPEG: &[(&str, &str)] = &[("EDGE_FFMPEG", "off")];
+
+#[actix_web::test]
+async fn any_edge_serves_any_range_of_the_same_file() {
+    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let mut world = World::recorded(&folder, NO_FFMPEG, &[&tags]).await;
+    let (other, path) = (world.add_edge().await, format!("/live/cam/{ID}.mp4"));
+    let response = world.get(0, &path).await;
+    let (etag, whole) = (header(&response, "etag"), response.bytes().await.unwrap());
+    let head = world.http.head(world.url(&path)).send().await.unwrap();
+    assert_eq!([header(&head, "content-length"), header(&head, "accept-ranges")], [&whole.len().to_string(), "bytes"]);
+    let get = |name: &str, value: &str| world.http.get(world.at(other, &path)).header(name, value);
+    for (start, expected) in (0..).step_by(2_999).zip(whole.chunks(2_999)) {
+        let request = get("range", &format!("bytes={start}-{}", start + 2_998)).header("if-range", &etag);
+        let response = request.send().await.unwrap();
+        assert_eq!(response.status(), 206);
+        assert!(response.bytes().await.unwrap() == expected, "at {start}");
+    }
+    assert_eq!(get("if-none-match", &etag).send().await.unwrap().status(), 304);
+    assert_eq!(get("range", &format!("bytes={}-", whole.len())).send().await.unwrap().status(), 416);
+    let sought = Decoded::from_url(world.url(&path), &["-ss", "4.97"]).await;
+    assert_eq!(sought.video(), Decoded::from_tags(&tags).video()[50..]);
 }
 
-/// Each case has a name, publishes, the video frames expected, and each track's codec and end in seconds.
-type Case<'a> = (&'a str, Vec<Vec<Vec<u8>>>, usize, &'a [(&'a str, f64)]);
+#[actix_web::test]
+async fn clips_and_thumbnails_start_at_the_preceding_keyframe() {
+    let (folder, tags) = (Folder::new(), clip(12, "-bf 0 -g 250 -force_key_frames 0,7,7.5"));
+    let world = World::recorded(&folder, &[], &[&tags]).await;
+    let source = Decoded::from_tags(&tags).video();
+    for (query, frames) in
+        [("to=0.95", 0..10), ("from=6&to=7.95", 0..80), ("from=7.3", 70..120), ("from=11&to=99", 75..120)]
+    {
+        let clip = world.download(ID, query).await;
+        assert!(clip.audio().len().abs_diff(frames.len() * 4_800 / 1_024) <= 3, "{query}: {}", clip.audio().len());
+        assert_eq!(clip.video(), source[frames], "{query}");
+    }
+    for query in ["from=-1", "from=soon", "to=NaN", "to=inf", "to=1e30", "to=0", "from=5&to=5", "from=13"] {
+        refused(world.get(0, &format!("/live/cam/{ID}.mp4?{query}")).await, 400, "bad-request").await;
+    }
+    let mut thumbnails = Vec::new();
+    for second in [0, 3, 6, 8, 11, 99] {
+        thumbnails.push(world.fetch(&format!("/live/cam/{ID}.jpg?at={second}")).await);
+    }
+    assert_eq!(thumbnails.chunk_by(PartialEq::eq).map(<[_]>::len).collect::<Vec<_>>(), [3, 3]);
+    assert_eq!(Decoded::from_bytes(&thumbnails[4]).video().len(), 1);
+}
 
-async fn check(cases: Vec<Case<'_>>) {
+#[actix_web::test]
+async fn a_growing_recording_has_ranges_only_for_a_fixed_clip() {
+    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let (world, nodes) = World::with_store(&folder, &[]).await;
+    let (first, rest) = split(&tags, 4_000);
+    world.record_from(&nodes[0], first).await;
+    let get = async |query: &str| {
+        let request = world.http.get(world.url(&format!("/live/cam/{ID}.mp4?{query}")));
+        request.header("range", "bytes=10-").send().await.unwrap()
+    };
+    let (whole, before) = (get("").await, get("to=3").await);
+    assert_eq!((whole.status().as_u16(), header(&whole, "accept-ranges")), (200, "none".into()));
+    assert_eq!(header(&world.get(0, &format!("/live/cam/{ID}.jpg?at=7")).await, "cache-control"), "no-store");
+    nodes[0].feed(rest);
+    world.has_recorded(0, 8.0).await;
+    let after = get("to=3").await;
+    assert_eq!((after.status().as_u16(), header(&after, "etag")), (206, header(&before, "etag")));
+    assert!(before.bytes().await.unwrap() == after.bytes().await.unwrap());
+}
+
+#[actix_web::test]
+async fn tracks_may_join_pause_and_change_their_resolution() {
+    let clips = ["-an", "-s 96x48 -profile:v baseline", "-vn", ""].map(|options| clip(2, options));
     let folder = Folder::new();
-    let world = World::with_store(&folder, 1, &[]).await;
-    for (name, publishes, video_frames, expected) in cases {
-        eprintln!("case: {name}");
-        let tracks = download(&world, &folder, folder.store(&world, &publishes)).await;
-        let fits =
-            |(track, (codec, end)): (&Track, &(&str, f64))| track.codec == *codec && (track.last - end).abs() < 0.4;
-        assert!(tracks.len() == expected.len() && tracks.iter().zip(expected).all(fits), "{tracks:?}");
-        assert_eq!(tracks.iter().find(|track| track.codec == "h264").map_or(0, |track| track.frames), video_frames);
-    }
+    let world = World::recorded(&folder, NO_FFMPEG, &clips.each_ref().map(Vec::as_slice)).await;
+    let (mp4, sources) = (world.download(ID, "").await, clips.map(|tags| Decoded::from_tags(&tags)));
+    assert_eq!(mp4.video(), sources.iter().flat_map(Decoded::video).collect::<Vec<_>>());
+    mp4.assert_in_sync_with(&sources[3]);
 }
 
 #[actix_web::test]
-async fn an_mp4_has_exactly_the_tracks_with_media() {
-    if !has_ffmpeg("an_mp4_has_exactly_the_tracks_with_media") {
-        return;
-    }
-    let (both, mp3) = (encode(6, ""), encode(2, "-c:a libmp3lame -ar 11025"));
-    let (video, audio) = (without(AUDIO_PID, &both), without(VIDEO_PID, &both));
-    check(vec![
-        ("both", vec![both.clone()], 120, &[("h264", 12.0), ("aac", 12.0)]),
-        ("video only", vec![video.clone()], 120, &[("h264", 12.0)]),
-        ("audio only", vec![audio.clone()], 0, &[("aac", 12.0)]),
-        ("MP3", vec![mp3.clone()], 40, &[("h264", 4.0), ("mp3", 4.0)]),
-        ("video ends", vec![both.clone(), audio.clone()], 120, &[("h264", 12.0), ("aac", 24.0)]),
-        ("audio joins", vec![video, both.clone()], 240, &[("h264", 24.0), ("aac", 24.0)]),
-        ("video joins, with placeholders", vec![audio, both.clone()], 123, &[("h264", 24.0), ("aac", 24.0)]),
-        ("AAC, then MP3", vec![both, mp3], 160, &[("h264", 16.0), ("aac", 12.0), ("mp3", 16.0)]),
-        ("starts between keyframes", vec![encode(7, "-g 120").split_off(1)], 23, &[("h264", 12.0), ("aac", 12.0)]),
-    ])
-    .await;
+async fn mp3_without_video_downloads_and_plays_as_mpegts() {
+    let (folder, tags) = (Folder::new(), clip(4, "-vn -c:a libmp3lame -ar 44100"));
+    let world = World::recorded(&folder, NO_FFMPEG, &[&tags]).await;
+    assert_eq!(world.download(ID, "").await.audio(), Decoded::from_tags(&tags).audio());
+    assert!(world.download(ID, "from=3").await.audio().len().abs_diff(44_100 / 1_152) <= 3);
+    assert!(world.has_recorded(0, 4.0).await.uris[0].ends_with(".ts"));
+    refused(world.get(0, &format!("/live/cam/{ID}.jpg")).await, 404, "thumbnail-absent").await;
 }
 
 #[actix_web::test]
-async fn an_mp4_stays_in_sync_across_pauses_reconnects_jumps_and_wraps() {
-    if !has_ffmpeg("an_mp4_stays_in_sync_across_pauses_reconnects_jumps_and_wraps") {
-        return;
-    }
-    let (long, early, late) = (encode(10, ""), encode(2, ""), encode(2, "-output_ts_offset 3600"));
-    let paused = |pid| vec![[&long[..1], &without(pid, &long[1..8]), &long[8..]].concat()];
-    let (twenty, eight) = ([("h264", 20.0), ("aac", 20.0)], [("h264", 8.0), ("aac", 8.0)]);
-    check(vec![
-        ("video pauses", paused(VIDEO_PID), 60, &twenty),
-        ("audio pauses", paused(AUDIO_PID), 200, &twenty),
-        ("reconnect", vec![early.clone(), early.clone()], 80, &eight),
-        ("forward", vec![[early.clone(), late.clone()].concat()], 80, &eight),
-        ("backward", vec![[late, early].concat()], 80, &eight),
-        ("wrap", vec![encode(4, "-output_ts_offset 95441")], 80, &eight),
-    ])
-    .await;
-}
-
-#[actix_web::test]
-async fn audio_keeps_its_speed_when_the_sample_rate_changes() {
-    if !has_ffmpeg("audio_keeps_its_speed_when_the_sample_rate_changes") {
-        return;
-    }
+async fn audio_keeps_its_speed_when_the_encoder_returns_with_another_sample_rate() {
     let folder = Folder::new();
-    let world = World::with_store(&folder, 1, &[]).await;
-    let id = folder.store(&world, &[encode(1, "-ac 2"), encode(5, "-ar 44100")]);
-    let tracks = download(&world, &folder, id).await;
-    assert!((tracks[1].sample_seconds - 12.0).abs() < 0.2, "{tracks:?}");
+    let world = World::recorded(&folder, &[], &[&clip(2, "-ac 2"), &clip(10, "-ar 44100")]).await;
+    let tracks = folder.probe(&world.fetch(&format!("/live/cam/{ID}.mp4")).await);
+    assert!(tracks[0].frames == 120 && (tracks[1].sample_seconds - 12.2).abs() < 0.3, "{tracks:?}");
+    assert!((tracks[0].last - tracks[1].last).abs() < 0.2, "{tracks:?}");
+    assert_eq!(header(&world.get(0, &format!("/live/cam/{ID}.mp4?from=5")).await, "accept-ranges"), "bytes");
 }
 
 #[actix_web::test]
-async fn an_incomplete_download_never_looks_whole() {
-    if !has_ffmpeg("an_incomplete_download_never_looks_whole") {
-        return;
+async fn missing_and_damaged_files_fail_the_download() {
+    let folder = Folder::new();
+    let world = World::recorded(&folder, &[], &[&clip(4, "")]).await;
+    let file = |suffix| folder.recording().join(folder.files().iter().rfind(|name| name.ends_with(suffix)).unwrap());
+    let check = async || edge_program(&world).arg("check-recordings").output().await.unwrap().stdout;
+    let (path, moved) = (format!("/live/cam/{ID}.mp4"), folder.0.join("moved"));
+    assert_eq!(check().await, b"");
+    for file in [".m4s", ".mp4", "parts"].map(file) {
+        fs::rename(&file, &moved).unwrap();
+        refused(world.get(0, &path).await, 500, "download-failed").await;
+        assert!(check().await.starts_with(b"damaged"));
+        fs::rename(&moved, &file).unwrap();
     }
-    let (folder, mut segments) = (Folder::new(), encode(20, ""));
-    let world = World::with_store(&folder, 1, &[]).await;
-    let missing = folder.store(&world, std::slice::from_ref(&segments));
-    std::fs::remove_file(folder.0.join(format!("cam/{missing}/0000000000000018.ts"))).unwrap();
-    let empty = folder.store(&world, &[without(VIDEO_PID, &without(AUDIO_PID, &segments))]);
-    for id in [missing, empty] {
-        refused(world.get(0, &format!("/live/cam/{id}.mp4")).await, 500, "download-failed").await;
-    }
-    let failing = World::with_store(&folder, 1, &[("EDGE_FFMPEG", "false")]).await;
-    let whole = folder.store(&failing, std::slice::from_ref(&segments));
-    refused(failing.get(0, &format!("/live/cam/{whole}.mp4")).await, 500, "download-failed").await;
-
-    segments[18].truncate(1_000);
-    let url = world.url(&format!("/live/cam/{}.mp4", folder.store(&world, &[segments])));
-    let body = async { world.http.get(url).send().await?.error_for_status()?.bytes().await };
-    assert!(body.await.is_err());
-}
-
-#[actix_web::test]
-async fn hls_and_the_recording_continue_across_a_timestamp_jump() {
-    if !has_ffmpeg("hls_and_the_recording_continue_across_a_timestamp_jump") {
-        return;
-    }
-    let (folder, early, late) = (Folder::new(), encode(1, ""), encode(2, "-output_ts_offset 3600"));
-    let world = World::with_store(&folder, 1, &[]).await;
-    world.node().put("cam-3.ts", [&early[0][..], &late[0]].concat());
-    world.node().put("cam-4.ts", late[1].clone());
-    let head = "#EXTM3U\n#EXT-X-MEDIA-SEQUENCE:3\n#EXT-X-TARGETDURATION:3602";
-    world
-        .node()
-        .put("cam.m3u8", format!("{head}\n#EXTINF:3602.000, no desc\ncam-3.ts\n#EXTINF:2.000, no desc\ncam-4.ts\n"));
-
-    let live = List::of(world.get(0, &world.viewer(0, "").await).await).await;
-    assert!(live.number("#EXT-X-TARGETDURATION") <= 5, "{}", live.text);
-    assert!(live.text.contains("cam.1.3.ts\n#EXT-X-DISCONTINUITY\n"), "{}", live.text);
-    let tracks = folder.probe(&world.get(0, "/live/cam.1.3.ts").await.bytes().await.unwrap());
-    assert!(tracks[0].frames == 40 && tracks.iter().all(|track| track.last < 4.2), "{tracks:?}");
-
-    world.truth.record(ID, "cam", RecordingTask::Record);
-    world.holds(0, 2).await;
-    assert!(world.recording(0).await.unwrap().text.contains(".ts\n#EXT-X-DISCONTINUITY\n"));
-    world.finished().await;
-    assert!(world.truth.finished().unwrap().duration_ms.abs_diff(6_000) < 300);
-    assert_eq!(download(&world, &folder, ID).await[0].frames, 60);
+    let mut segment = fs::read(file(".m4s")).unwrap();
+    *segment.last_mut().unwrap() ^= 1;
+    fs::write(file(".m4s"), segment).unwrap();
+    assert!(async { world.http.get(world.url(&path)).send().await?.bytes().await }.await.is_err());
 }
