@@ -33,6 +33,7 @@ use cluster::{
     },
     hooks::Hooks,
     monitor::fleet::Fleet,
+    nodes::heartbeat::BUILT_IN_VERSION,
 };
 use kit::clock;
 use proto::{
@@ -208,19 +209,22 @@ pub async fn rotate_key(
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 
-/// Where to publish.
+/// Where to publish. `srt` is empty if all media nodes are built in.
 #[utoipa::path(get, path = "/v1/streams/{stream}/ingest", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Ingest), (status = 404, description = "stream-not-found")))]
-pub async fn ingest(owner: Owner, req: HttpRequest, config: Data<Config>) -> web::Json<Ingest> {
+pub async fn ingest(owner: Owner, req: HttpRequest, config: Data<Config>, nodes: Data<Nodes>) -> web::Json<Ingest> {
     let bases = public::bases(&req, &config);
     let id = &owner.stream.0.id;
+    let reported: Vec<_> = nodes.all().into_iter().filter_map(|(_, info)| info).collect();
+    let has_srt = reported.is_empty() || reported.iter().any(|info| info.version != BUILT_IN_VERSION);
+    // `#` would begin a fragment: URLs of SRT are read by URL parsers.
+    let srt = format!("{}?streamid=%23!::r=live/{id},m=publish,token={{key}}", bases.srt);
     web::Json(Ingest {
         whip: format!("{}/rtc/v1/whip/{id}", bases.edge),
         rtmp_server: format!("{}/live", bases.rtmp),
         rtmp_stream_key: format!("{id}?token={{key}}"),
-        // `#` would begin a fragment: URLs of SRT are read by URL parsers.
-        srt: format!("{}?streamid=%23!::r=live/{id},m=publish,token={{key}}", bases.srt),
+        srt: if has_srt { srt } else { String::new() },
         whip_backup: format!("{}/rtc/v1/whip/{id}?backup=1", bases.edge),
         rtmp_server_backup: format!("{}/live?backup=1", bases.rtmp),
     })

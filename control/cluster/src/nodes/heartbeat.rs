@@ -69,8 +69,14 @@ impl Fault {
     }
 }
 
+/// The version that the built-in media node reports.
+pub const BUILT_IN_VERSION: &str = "built-in";
+
 /// What is known of a version, with a line per fault for the operator. A major nobody has tried is refused unless `allow_unknown`.
 pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>) {
+    if text == BUILT_IN_VERSION {
+        return (VersionVerdict::Fine, Vec::new());
+    }
     let mut numbers = text.split('.').map(|part| part.parse::<u32>().ok());
     let (Some(Some(major)), _, Some(Some(revision))) = (numbers.next(), numbers.next(), numbers.next()) else {
         // Heartbeats without `summaries on` carry no version.
@@ -147,6 +153,7 @@ mod tests {
     #[test]
     fn versions_are_taken_warned_of_or_refused() {
         let of = |text| version(text, false);
+        assert_eq!(of("built-in"), (VersionVerdict::Fine, Vec::new()));
         assert_eq!((of("5.0.216").0, of("").0), (VersionVerdict::Warn, VersionVerdict::Warn));
         for refused in ["5.0.100", "9.0.1", "4.0.1"] {
             assert_eq!(of(refused).0, VersionVerdict::Refuse, "{refused}");
