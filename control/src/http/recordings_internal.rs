@@ -48,7 +48,8 @@ pub async fn work(
         store::forget(pg, &deleted).await?;
     }
     let Some(mut status) = status else {
-        let work = leases::lease(pg, &edge, Room { recordings: room, overdue: room, deletions: room }).await?;
+        let work =
+            leases::lease(pg, &edge, Room { recordings: room, overdue: room, deletions: room, legacy: true }).await?;
         // An older edge reads at most 64 KiB.
         let work = work.into_iter().map(|work| RecordingWork { details: None, ..work }).collect();
         return Ok(web::Json(RecordingsResponse::Work(work)));
@@ -64,7 +65,8 @@ pub async fn work(
         Room::default()
     } else {
         // An edge that cannot read the marker can still spool. It must not report files as deleted in what may be another store.
-        Room { recordings: room, overdue: status.capacity, deletions: if same_store { status.delete_room } else { 0 } }
+        let deletions = if same_store { status.delete_room } else { 0 };
+        Room { recordings: room, overdue: status.capacity, deletions, legacy: false }
     };
     reports::status(pg, &edge, &status).await?;
     Ok(web::Json(RecordingsResponse::Full { work: leases::lease(pg, &edge, room).await?, discard, wrong_store }))

@@ -19,17 +19,23 @@ pub struct Room {
     /// Recordings that no edge took in time.
     pub overdue: u64,
     pub deletions: u64,
+    /// An edge of 0.1 numbers segments differently, so it continues a newer edge's recording only if no newer edge is left.
+    pub legacy: bool,
 }
 
 /// Each kind of work has its own room, so deletions never delay a recording.
-const LEASE: &str = "WITH unassigned AS (
+const LEASE: &str = "WITH reserved AS (
+    SELECT id FROM recordings r WHERE $9 AND finished_at IS NULL AND deleted_at IS NULL
+      AND EXISTS (SELECT 1 FROM recording_batches WHERE recording_id = r.id)
+      AND EXISTS (SELECT 1 FROM recording_edges WHERE reported_at + $5 * interval '1 second' > now() AND problem IS NULL)
+), unassigned AS (
     SELECT r.id FROM recordings r LEFT JOIN claims c ON c.stream_id = r.stream_id AND c.state = 'live'
-    WHERE r.finished_at IS NULL AND r.deleted_at IS NULL AND r.edge IS DISTINCT FROM $1
+    WHERE r.finished_at IS NULL AND r.deleted_at IS NULL AND r.edge IS DISTINCT FROM $1 AND r.id NOT IN (TABLE reserved)
       AND (r.lease_until IS NULL OR r.lease_until < now()) AND c.edge IS DISTINCT FROM $1
     ORDER BY r.stopped_at IS NOT NULL, r.started_at LIMIT $2 FOR NO KEY UPDATE OF r SKIP LOCKED
 ), overdue AS (
     SELECT id FROM recordings
-    WHERE finished_at IS NULL AND deleted_at IS NULL AND edge IS DISTINCT FROM $1 AND id NOT IN (SELECT id FROM unassigned)
+    WHERE finished_at IS NULL AND deleted_at IS NULL AND edge IS DISTINCT FROM $1 AND id NOT IN (TABLE unassigned UNION TABLE reserved)
       AND coalesce(lease_until + $7 * interval '1 second', started_at + $6 * interval '1 second') < now()
     ORDER BY stopped_at IS NOT NULL, started_at
     LIMIT greatest($3 - (SELECT count(*) FROM unassigned), 0) FOR NO KEY UPDATE SKIP LOCKED
@@ -54,15 +60,13 @@ SELECT r.id, r.stream_id AS stream, r.turn, r.revision, r.stopped_at IS NOT NULL
     p.node, p.service, p.epoch, p.session_id AS session, p.protocol,
     (extract(epoch FROM p.since) * 1000)::int8 AS since_ms, (extract(epoch FROM p.ended_at) * 1000)::int8 AS ended_ms
 FROM leased r LEFT JOIN recording_publishes p ON p.recording_id = r.id
-    AND NOT EXISTS (SELECT 1 FROM recording_batches b WHERE b.recording_id = r.id AND b.captured_epoch >= p.epoch)
-    -- After a later publish, the node's segments are that one's.
-    AND NOT EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = r.stream_id AND epoch > p.epoch AND ended_at IS NOT NULL)";
+    AND NOT EXISTS (SELECT 1 FROM recording_batches b WHERE b.recording_id = r.id AND b.captured_epoch >= p.epoch)";
 
 /// Renews the edge's leases, and gives it work that has none.
 pub async fn lease(db: &impl Db, edge: &EdgeId, room: Room) -> StoreResult<Vec<RecordingWork>> {
-    let Room { recordings, overdue, deletions } = &room;
+    let Room { recordings, overdue, deletions, legacy } = &room;
     let (lease, start, takeover) = (&RECORDING_LEASE_SECONDS, &OTHERS_FIRST_SECONDS, &WORK_EVERY_SECONDS);
-    db.run(LEASE, &[edge, recordings, overdue, deletions, lease, start, takeover, &BACKLOG_TIMEOUT_SECONDS])
+    db.run(LEASE, &[edge, recordings, overdue, deletions, lease, start, takeover, &BACKLOG_TIMEOUT_SECONDS, legacy])
         .await?
         .all(work)
 }
