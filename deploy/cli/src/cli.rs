@@ -5,7 +5,7 @@ mod recordings;
 mod users;
 mod webhooks;
 
-pub use recordings::{RecordingArgs, RecordingsCommand};
+pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
 pub use users::{Limit, QuotaArgs, UsersCommand};
 pub use webhooks::WebhooksCommand;
 

@@ -105,8 +105,8 @@ pub async fn recordings(api: ApiArgs, command: RecordingsCommand, config: Config
         RecordingsCommand::List { stream } => recordings::list(&mut client, &stream).await?,
         RecordingsCommand::Start { stream } => recordings::start(&mut client, &stream).await?,
         RecordingsCommand::Stop { stream } => recordings::stop(&mut client, &stream).await?,
-        RecordingsCommand::Download { recording, file } => {
-            recordings::download(&mut client, &recording, file, api.json).await?
+        RecordingsCommand::Download { recording, file, clip } => {
+            recordings::download(&mut client, &recording, file, &clip, api.json).await?
         }
         RecordingsCommand::Delete { recording } => recordings::delete(&mut client, &recording).await?,
         RecordingsCommand::Publish { recording } => recordings::set_private(&mut client, &recording, false).await?,

@@ -31,6 +31,8 @@ pub enum RecordingsCommand {
         recording: RecordingArgs,
         /// Where to save it [default: STREAM-RECORDING.mp4]. An existing file is replaced.
         file: Option<PathBuf>,
+        #[command(flatten)]
+        clip: ClipArgs,
     },
     /// Give a private recording the same visibility as its stream.
     Publish {
@@ -58,4 +60,34 @@ pub struct RecordingArgs {
     /// The recording's id, as shown by `keystone recordings list`.
     #[arg(value_parser = ids::id)]
     pub recording: String,
+}
+
+/// Which part of a recording, in seconds.
+#[derive(Debug, Args)]
+pub struct ClipArgs {
+    /// Start at the keyframe before this position: seconds, MM:SS or HH:MM:SS.
+    #[arg(long, value_name = "TIME", value_parser = seconds)]
+    pub from: Option<f64>,
+    /// End at this position.
+    #[arg(long, value_name = "TIME", value_parser = seconds)]
+    pub to: Option<f64>,
+}
+
+fn seconds(text: &str) -> Result<f64, &'static str> {
+    let add = |total: f64, field: &str| {
+        let value = field.parse::<f64>().ok().filter(|value| value.is_finite() && value.is_sign_positive())?;
+        Some(total * 60.0 + value)
+    };
+    text.splitn(3, ':').try_fold(0.0, add).ok_or("use seconds, MM:SS or HH:MM:SS, such as 90 or 1:30")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn positions_are_seconds_or_clock_times() {
+        assert_eq!(["12.5", "1:30", "2:00:01"].map(seconds), [Ok(12.5), Ok(90.0), Ok(7_201.0)]);
+        assert!(["", "-1", "inf", "1m", "1:", "1:2:3:4"].map(seconds).iter().all(Result::is_err));
+    }
 }

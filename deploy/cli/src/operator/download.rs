@@ -73,13 +73,22 @@ async fn write(url: &str, token: &str, partial: &Path, quiet: bool) -> Result<u6
     }
 }
 
-/// A proxy can turn a broken response into a clean end. A complete fragmented MP4 ends with the 16-byte `mfro` box that closes its index.
+/// A proxy can turn a broken response into a clean end. A complete MP4 ends with a whole `mdat` box or, if it is fragmented, `mfra` box.
 async fn is_complete(path: &Path, len: u64) -> io::Result<bool> {
-    let Some(offset) = len.checked_sub(16) else { return Ok(false) };
-    let (mut file, mut header) = (File::open(path).await?, [0; 8]);
-    file.seek(io::SeekFrom::Start(offset)).await?;
-    file.read_exact(&mut header).await?;
-    Ok(header == *b"\0\0\0\x10mfro")
+    let (mut file, mut offset, mut last_kind) = (File::open(path).await?, 0_u64, *b"mdat");
+    while offset.saturating_add(16) <= len {
+        file.seek(io::SeekFrom::Start(offset)).await?;
+        let (size, kind) = (file.read_u32().await?, file.read_u32().await?.to_be_bytes());
+        let size = if size == 1 { file.read_u64().await? } else { size.into() };
+        offset = offset.saturating_add(size);
+        if size < 8 || kind == last_kind {
+            return Ok(offset == len);
+        }
+        if kind == *b"moof" {
+            last_kind = *b"mfra";
+        }
+    }
+    Ok(false)
 }
 
 fn cut_short(url: &str, why: &str) -> ClientError {
@@ -103,6 +112,21 @@ mod tests {
             client.write_all(answer.as_bytes()).await.unwrap();
         });
         url
+    }
+
+    #[tokio::test]
+    async fn an_mp4_that_is_cut_anywhere_is_incomplete() {
+        let file = std::env::temp_dir().join(format!("keystone-truncated-{}", std::process::id()));
+        let plain = "\0\0\0\x08moov\0\0\0\x01mdat\0\0\0\0\0\0\0\x14data";
+        let fragmented =
+            "\0\0\0\x08moov\0\0\0\x08moof\0\0\0\x10mdatdatadata\0\0\0\x18mfra\0\0\0\x10mfro\0\0\0\0\0\0\0\x18";
+        for mp4 in [plain, fragmented] {
+            for len in 0..=mp4.len() {
+                std::fs::write(&file, &mp4[..len]).unwrap();
+                assert_eq!(is_complete(&file, len as u64).await.unwrap(), len == mp4.len(), "{len}");
+            }
+        }
+        std::fs::remove_file(file).unwrap();
     }
 
     #[tokio::test]
@@ -130,7 +154,7 @@ mod tests {
             assert!(failed.contains(why), "{failed}");
             only("before");
         }
-        let mp4 = "\0\0\0\x18mfra\0\0\0\x10mfro\0\0\0\0\0\0\0\x18";
+        let mp4 = "\0\0\0\x18mdat16 bytes of data";
         let whole = format!("{head}18\r\n{mp4}\r\n0\r\n\r\n");
         assert_eq!(save(&server(whole.leak()).await, "secret", &file, true).await.unwrap(), 24);
         only(mp4);

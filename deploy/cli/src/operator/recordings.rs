@@ -7,7 +7,7 @@ use super::{
     shown::Shown,
     table::Table,
 };
-use crate::cli::RecordingArgs;
+use crate::cli::{ClipArgs, RecordingArgs};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -101,6 +101,7 @@ pub(crate) async fn download(
     client: &mut ApiClient,
     recording: &RecordingArgs,
     file: Option<PathBuf>,
+    clip: &ClipArgs,
     quiet: bool,
 ) -> Result<Shown, ClientError> {
     let RecordingArgs { stream, recording: id } = recording;
@@ -109,14 +110,32 @@ pub(crate) async fn download(
     // Edges know no accounts: who may play a private stream has a token for it.
     let asked = json!({ "action": "play", "ttl_seconds": TOKEN_SECONDS });
     let issued = client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?;
-    let bytes = download::save(&text(&found, &["/mp4"]), &text(&issued, &["/token"]), &file, quiet).await?;
+    let bytes =
+        download::save(&clip_url(text(&found, &["/mp4"]), clip), &text(&issued, &["/token"]), &file, quiet).await?;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
     Ok(Shown::line(line, json!({ "file": file, "bytes": bytes })))
+}
+
+fn clip_url(mut url: String, clip: &ClipArgs) -> String {
+    for (name, seconds) in [("from", clip.from), ("to", clip.to)] {
+        let separator = if url.contains('?') { '&' } else { '?' };
+        url.extend(seconds.map(|seconds| format!("{separator}{name}={seconds}")));
+    }
+    url
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_clip_becomes_query_parameters() {
+        let url = |from, to| clip_url("a.mp4".to_owned(), &ClipArgs { from, to });
+        assert_eq!(
+            [url(None, None), url(None, Some(9.0)), url(Some(1.5), Some(9.0))],
+            ["a.mp4", "a.mp4?to=9", "a.mp4?from=1.5&to=9"]
+        );
+    }
 
     #[test]
     fn a_recording_has_its_length_and_size_once_it_is_ready() {
