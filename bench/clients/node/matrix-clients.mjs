@@ -1,5 +1,6 @@
-/** Bare WHEP and HLS players and a WHIP publisher that share no code with Keystone's page. Bundled by matrix.mjs. */
+/** Bare WHEP and HLS players and a WHIP publisher. Bundled by matrix.mjs. */
 import { WHIPClient } from "whip-whep/whip.js";
+import { holdLatency, LIVE_CONFIG } from "../../../web/src/play/hls-tuning.ts";
 
 /** Pixels per cell of the pattern, in each direction. */
 const SCALE = 10;
@@ -28,13 +29,22 @@ export async function whep(url) {
   stop = () => fetch(new URL(response.headers.get("location"), url), { method: "DELETE" }).finally(() => pc.close());
 }
 
+/** @type {{opened?: number, errors: string[]}} When hls.js was started, and its fatal errors and failed requests. */
+export const report = { errors: [] };
+
 /**
- * Plays with the defaults of hls.js and no error handling. matrix.mjs loads the library first.
+ * Plays with hls.js and no error handling. matrix.mjs loads the library first.
  * @param {string} url
+ * @param {boolean} [tuned] whether to use the watch page's settings instead of the defaults
  */
-export function hls(url) {
+export function hls(url, tuned) {
+  report.opened = performance.now();
   const video = document.body.appendChild(Object.assign(document.createElement("video"), { autoplay: true, width: 64 }));
-  const player = new window.Hls();
+  const player = new window.Hls(tuned ? LIVE_CONFIG : {});
+  if (tuned) holdLatency(player, video);
+  player.on(window.Hls.Events.ERROR, (_, { fatal, details, response }) => {
+    if (fatal || response?.code >= 400) report.errors.push(`${details} ${response?.code ?? ""}`);
+  });
   player.loadSource(url);
   player.attachMedia(video);
   stop = async () => player.destroy();

@@ -123,7 +123,7 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
   }
 };
 
-setInterval(() => {
+function scan() {
   for (const element of document.querySelectorAll("video, audio")) {
     element.muted = false;
     if (element instanceof HTMLVideoElement && !observed.has(element)) observeVideo(element);
@@ -131,7 +131,10 @@ setInterval(() => {
     if (track?.readyState === "live" && !observed.has(track)) void observeAudio(element, track);
     observed.add(element).add(track ?? element);
   }
-}, SCAN_INTERVAL_MS);
+}
+setInterval(scan, SCAN_INTERVAL_MS);
+// The first frame can come sooner than the next scan.
+document.addEventListener("loadstart", scan, true);
 
 /** @type {() => string} What was recorded since the last call, as JSON. */
 window.takeSamples = () => {
@@ -140,6 +143,8 @@ window.takeSamples = () => {
     frames: frames.splice(0),
     audio: audio.splice(0).map(({ timestamp, clock, samples }) => [timestamp + clock.offset, samples]),
     skews: skews.splice(0),
+    time_origin: performance.timeOrigin,
+    ...window.clients?.report,
     player: {
       hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
       notice: Array.from(messages, (message) => message.textContent).join(" "),

@@ -68,16 +68,25 @@ async function createTab() {
   return tabs.push(tab) - 1;
 }
 
+/** @type {(tab: import("playwright-core").Page) => Promise<void>} */
+async function clearCache(tab) {
+  const session = await tab.context().newCDPSession(tab);
+  await session.send("Network.clearBrowserCache");
+  await session.detach();
+}
+
 const commands = {
   /**
-   * @param {{role: "page" | "whep" | "hls" | "whip", url: string, token?: string, signal?: object}} request
+   * @param {{role: "page" | "whep" | "hls" | "whip", url: string, token?: string, signal?: object, tuned?: boolean}} request
    * @returns {Promise<number>} the tab's id
    */
-  async open({ role, url, token, signal }) {
+  async open({ role, url, token, signal, tuned }) {
     const id = idle.pop() ?? (await createTab());
     try {
+      if (role === "hls") await clearCache(tabs[id]);
       if (role === "hls") await tabs[id].addScriptTag({ path: here("../../../web/node_modules/hls.js/dist/hls.min.js") });
       if (role === "page") await tabs[id].goto(url, { waitUntil: "commit" });
+      else if (role === "hls") await tabs[id].evaluate((args) => window.clients.hls(...args), [url, tuned]);
       else await tabs[id].evaluate(([name, ...args]) => window.clients[name](...args), [role, url, token, signal]);
     } catch (error) {
       await commands.close({ id });

@@ -1,7 +1,7 @@
 //! The command line.
 
 use crate::{chaos::Kind, hostile::Attack};
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, Parser, Subcommand, ValueEnum};
 use local::{args::seconds, config::Media};
 use std::{path::PathBuf, time::Duration};
 
@@ -21,6 +21,8 @@ pub enum Command {
     Chaos(Chaos),
     /// Publish what encoders send to a cluster of real SRS nodes, and judge every output as a viewer would (`make matrix`).
     Matrix(Matrix),
+    /// Play a stream live and recorded in third-party HLS players (bench/clients/README.md).
+    Players(Players),
     /// Attack an edge beside live streams and measure what their viewers notice (`make hostile`).
     Hostile(Hostile),
 }
@@ -81,6 +83,40 @@ pub struct Matrix {
     /// Keep the clusters' folders, with all logs and captures.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
+}
+
+/// `keystone-trials players`.
+#[derive(Debug, Clone, Args)]
+pub struct Players {
+    /// Only these players.
+    #[arg(long, value_name = "PLAYER", value_delimiter = ',')]
+    pub only: Vec<HlsPlayer>,
+    /// Only these inputs.
+    #[arg(long, value_name = "INPUT", value_delimiter = ',')]
+    pub input: Vec<HlsInput>,
+    /// Keep the cluster's folder, with all logs and traces.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum HlsPlayer {
+    HlsJs,
+    Shaka,
+    Chromium,
+    Firefox,
+    Webkit,
+    Ffmpeg,
+    Playbin,
+    Playbin3,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum HlsInput {
+    /// B-frames, and a keyframe every 2 s.
+    ShortGop,
+    /// x264's defaults: B-frames, and a keyframe every 250 frames.
+    X264,
 }
 
 /// `keystone-trials hostile`.

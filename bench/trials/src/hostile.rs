@@ -6,6 +6,7 @@
 mod attack;
 mod bytes;
 mod page;
+mod playlists;
 pub mod row;
 mod viewer;
 mod watch;
@@ -69,7 +70,7 @@ pub async fn command(args: cli::Hostile, config: Config) -> anyhow::Result<ExitC
 }
 
 /// Lets this process and its children open as many files as the system allows, [`FILES`] at most.
-fn raise_files() -> anyhow::Result<()> {
+pub fn raise_files() -> anyhow::Result<()> {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let limit = getrlimit(Resource::Nofile);
     let most = limit.maximum.unwrap_or(u64::MAX);
@@ -168,7 +169,8 @@ impl Stage {
         tokio::time::sleep(REST).await;
         let title = attack.map_or("none", Attack::title).to_owned();
         let idle = attack.is_some() && !done.any();
-        Row { title, done: text, idle, webrtc, flv, memory: (before, most, self.memory()), stall }
+        let fault = done.fault.get().cloned();
+        Row { title, done: text, idle, fault, webrtc, flv, memory: (before, most, self.memory()), stall }
     }
 
     /// Resident memory of the edge, bytes; 0 when it is gone.

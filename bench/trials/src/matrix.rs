@@ -16,20 +16,26 @@ mod flv;
 mod judge;
 mod knock;
 mod lab;
+mod low_latency;
 mod page;
+pub mod players;
+mod programme;
 mod publish;
 mod round;
+mod screen;
 mod signal;
 mod viewers;
 
+pub use browser::Browser;
 pub use clients::Source;
+pub use programme::Programme;
+pub use screen::{PlayerSettings, Presented, Screen};
 
 use crate::{
     cli,
     trial::{self, Place},
 };
 use anyhow::{Context as _, ensure};
-use browser::Browser;
 use case::{Case, Publisher, Setting};
 use cell::{Row, Status};
 use clients::EdgeAddress;

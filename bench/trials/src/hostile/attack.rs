@@ -5,13 +5,16 @@ use super::{
         Dice, announce, chunk_size, message, nested_connect, nested_metadata, rtmp_hello, srt, stream_request, stun,
         two_faced,
     },
+    playlists,
     viewer::{self, Behind},
 };
+use crate::trial::locked;
 use std::{
+    collections::BTreeMap,
     io,
     net::{Ipv4Addr, SocketAddr, UdpSocket},
     sync::{
-        Arc,
+        Arc, Mutex, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
     time::{Duration, Instant},
@@ -74,6 +77,8 @@ pub enum Attack {
     TwoFaced,
     /// A publisher whose metadata is nested 20,000 deep.
     Metadata,
+    /// Blocking requests for an HLS playlist.
+    Playlists,
 }
 
 /// Where the edge listens, and what may be played and published there.
@@ -100,9 +105,19 @@ pub struct Done {
     opened: AtomicU64,
     /// Connections that the edge closed or did not take.
     ended: AtomicU64,
+    /// HTTP responses by status.
+    pub(super) responses: Mutex<BTreeMap<u16, u64>>,
+    pub(super) fault: OnceLock<String>,
 }
 
 impl Done {
+    /// Keeps the first error, which fails the run.
+    pub(super) fn fail_on(&self, result: anyhow::Result<()>) {
+        if let Err(error) = result {
+            self.fault.get_or_init(|| format!("{error:#}"));
+        }
+    }
+
     pub(super) fn sent(&self) {
         self.datagrams.fetch_add(1, Ordering::Relaxed);
     }
@@ -114,7 +129,9 @@ impl Done {
 
     pub fn text(&self, during: Duration) -> String {
         let of = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let responses: Vec<_> = locked(&self.responses).iter().map(|(status, n)| format!("{n} × {status}")).collect();
         match of(&self.datagrams) {
+            0 if !responses.is_empty() => format!("responses: {}", responses.join(", ")),
             0 => format!("{} connections, {} ended by the edge", of(&self.opened), of(&self.ended)),
             sent => format!("{} datagrams a second", (u128::from(sent) * 1_000) / during.as_millis().max(1)),
         }
@@ -137,6 +154,7 @@ impl Attack {
             Self::TwoNames => "ICE checks with two USERNAMEs",
             Self::TwoFaced => "RTMP command with two meanings",
             Self::Metadata => "RTMP metadata nested 20,000 deep",
+            Self::Playlists => "2,000 blocked playlist requests",
         }
     }
 
@@ -162,6 +180,7 @@ impl Attack {
             Self::ShortStunTcp => report(viewer::by_tcp(target, done, stop).await),
             Self::Joined => report(viewer::by_udp(target, Behind::Joined, done, stop).await),
             Self::TwoNames => report(viewer::two_names(target, done, stop).await),
+            Self::Playlists => done.fail_on(playlists::block(target, Arc::clone(&done), stop).await),
             Self::TwoFaced => {
                 let play = stream_request("play", &target.live);
                 crowd(PLAYERS, done, stop, |n| send_after_start(target.rtmp, n, play.clone(), two_faced())).await;
@@ -218,7 +237,7 @@ async fn flood(target: SocketAddr, make: fn(&mut Dice) -> Vec<u8>, done: Arc<Don
 }
 
 /// Many connections at the same time, until `stop`.
-async fn crowd<F>(count: usize, done: Arc<Done>, stop: CancellationToken, one: impl Fn(usize) -> F)
+pub(super) async fn crowd<F>(count: usize, done: Arc<Done>, stop: CancellationToken, one: impl Fn(usize) -> F)
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {

@@ -54,6 +54,8 @@ pub struct Row {
     pub done: String,
     /// It was to be an attack, and nothing came of it.
     pub idle: bool,
+    /// A wrong response of the edge.
+    pub fault: Option<String>,
     pub webrtc: Flow,
     pub flv: Flow,
     /// Resident memory of the edge, bytes: before, most, after.
@@ -65,7 +67,7 @@ pub struct Row {
 impl Row {
     /// What a viewer would notice.
     pub fn broken(&self) -> Vec<String> {
-        let mut broken = Vec::new();
+        let mut broken = Vec::from_iter(self.fault.clone());
         if self.idle {
             broken.push("the attack itself did not begin".to_owned());
         }
@@ -157,6 +159,7 @@ mod tests {
         let grown = Row { memory: (50 << 20, 500 << 20, 60 << 20), ..row(33, 0) };
         assert_eq!(grown.broken(), ["the edge grew by 450 MiB"]);
         assert_eq!(row(33, 0).cells().len(), HEAD.len());
+        assert_eq!(Row { fault: Some("500".into()), ..row(33, 0) }.broken(), ["500"]);
         assert_eq!(Row { idle: true, ..row(33, 0) }.broken().len(), 1);
         assert_eq!(Row { stall: Duration::from_secs(1), ..row(33, 0) }.broken().len(), 1);
     }

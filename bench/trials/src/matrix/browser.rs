@@ -17,7 +17,8 @@ use tokio::{
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(crate) struct Browser {
+#[derive(Debug)]
+pub struct Browser {
     /// Closes Chromium and exits when its standard input is closed.
     driver: Child,
     url: String,
@@ -25,7 +26,7 @@ pub(crate) struct Browser {
 }
 
 impl Browser {
-    pub(crate) async fn start(root: &Path, log: &Path, tabs: u16) -> anyhow::Result<Self> {
+    pub async fn start(root: &Path, log: &Path, tabs: u16) -> anyhow::Result<Self> {
         let mut command = ffmpeg::program("node", &format!("bench/clients/node/matrix.mjs {tabs}"));
         command.current_dir(root).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(false);
         let mut driver = ffmpeg::spawn(&mut command, log)?;
@@ -35,7 +36,7 @@ impl Browser {
         Ok(Self { driver, url, http: reqwest::Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()? })
     }
 
-    pub(crate) async fn stop(mut self) -> anyhow::Result<()> {
+    pub async fn stop(mut self) -> anyhow::Result<()> {
         tokio::time::timeout(REQUEST_TIMEOUT, self.driver.wait()).await??;
         Ok(())
     }
@@ -51,6 +52,7 @@ impl Browser {
     }
 }
 
+#[derive(Debug)]
 pub(crate) struct Tab<'a> {
     browser: &'a Browser,
     id: u32,
@@ -78,6 +80,14 @@ pub(crate) struct Samples {
     skews: Vec<(f64, f64)>,
     #[serde(default)]
     pub(crate) player: Player,
+    /// The Unix time from which the other milliseconds count.
+    #[serde(default)]
+    pub(crate) time_origin: f64,
+    /// When the bare HLS player was opened, and all its errors so far.
+    #[serde(default)]
+    pub(crate) opened: f64,
+    #[serde(default)]
+    pub(crate) errors: Vec<String>,
 }
 
 /// The state of the watch page's player.
@@ -90,6 +100,10 @@ pub(crate) struct Player {
 }
 
 impl Samples {
+    pub(crate) fn without_audio(self) -> Self {
+        Self { audio: Vec::new(), ..self }
+    }
+
     pub(crate) fn append_to(&self, playback: &mut Playback) -> anyhow::Result<()> {
         playback.skews.extend(&self.skews);
         for &(at_ms, uninspected, ref pixels) in &self.frames {

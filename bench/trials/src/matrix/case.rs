@@ -64,6 +64,7 @@ pub(crate) enum Setting {
 pub(crate) enum Output {
     Page,
     Whep,
+    LlHls,
     Hls,
     Flv,
     Rtmp,
@@ -74,9 +75,10 @@ pub(crate) enum Output {
 }
 
 impl Output {
-    pub(crate) const ALL: [Self; 9] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::Page,
         Self::Whep,
+        Self::LlHls,
         Self::Hls,
         Self::Flv,
         Self::Rtmp,
@@ -90,6 +92,7 @@ impl Output {
         match self {
             Self::Page => "Page",
             Self::Whep => "WHEP",
+            Self::LlHls => "LL-HLS",
             Self::Hls => "HLS",
             Self::Flv => "FLV",
             Self::Rtmp => "RTMP",

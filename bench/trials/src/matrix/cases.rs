@@ -3,7 +3,7 @@
 use super::{
     case::{
         Case, Check, Credential, Limit,
-        Output::{self, Flv, Hls, Mp4, Page, Recording, Restream, Rtmp, Whep},
+        Output::{self, Flv, Hls, LlHls, Mp4, Page, Recording, Restream, Rtmp, Whep},
         Publisher, Scope, Setting,
     },
     clip::Clip,
@@ -24,10 +24,6 @@ const VIDEO_CODEC: Limit = limit(Scope::Video, "Video other than H.264 is not co
 const AUDIO_CODEC: Limit = limit(Scope::Audio, "Audio other than AAC is not converted when it arrives by RTMP or SRT.");
 const NO_KEYFRAMES: Limit =
     limit(Scope::Video, "Players start at a keyframe, and none are inserted into video with intra refresh.");
-const LONG_GOP: Limit = limit(
-    Scope::Everything,
-    "With keyframes more than 4 s apart, some HLS segments have none at their start, and no thumbnail.",
-);
 const REPEATED_GOP: Limit = limit(
     Scope::Latency,
     "A backup starts at its last keyframe, so up to one GOP can repeat. Players that do not catch up stay that much behind.",
@@ -36,24 +32,21 @@ const DROPPED_CODEC: Limit = limit(
     Scope::Everything,
     "By SRT, a video codec that the media node drops looks like no video, so the watch page says only \"Audio only\".",
 );
-const SEGMENTS: Limit =
-    limit(Scope::Everything, "An edge may answer 404 for a segment that another edge has just listed.");
 const AUDIO_BATCHES: Limit = limit(
     Scope::Sync,
     "FFmpeg sends SRT audio in batches, which are not smoothed out, so by WebRTC audio can start up to 450 ms late. `-pes_payload_size 0` avoids this.",
 );
 const SRT_JUMP: Limit = limit(
     Scope::Video,
-    "SRT reaches the media node with the encoder's timestamps, and a large jump can cost a few frames, or one HLS segment.",
+    "SRT reaches the media node with the encoder's timestamps, and a large jump can cost a few frames.",
 );
-const CAPTIONS: Limit = limit(Scope::Everything, "The watch page does not offer embedded captions.");
 const AUDIO_TRACKS: Limit = limit(
     Scope::Everything,
     "SRT reaches the media node unparsed, and audio tracks with different layouts can crash it.",
 );
 
 /// Everything but SRT, which passes the publisher's transport stream on as it is.
-const REMUXED: &[Output] = &[Page, Whep, Hls, Flv, Rtmp, Restream, Recording, Mp4];
+const REMUXED: &[Output] = &[Page, Whep, LlHls, Hls, Flv, Rtmp, Restream, Recording, Mp4];
 const HOUR_MS: i32 = 3_600_000;
 
 fn rtmp(name: &str, title: &str) -> Case {
@@ -127,7 +120,7 @@ fn video() -> Vec<Case> {
     };
     let video_only = |case: Case| case.clip(Clip { audio: None, ..Clip::CLEAN });
     vec![
-        defaults(rtmp("x264", "x264's defaults: B-frames, keyframes 250 frames apart")).limited_check(Check::Thumbnails, LONG_GOP),
+        defaults(rtmp("x264", "x264's defaults: B-frames, keyframes 250 frames apart")).check(Check::Thumbnails),
         defaults(srt("x264", "x264's defaults")).publisher(Publisher::Ffmpeg("-pes_payload_size 2930")),
         rtmp("portrait", "portrait, High profile, 25 fps")
             .clip(Clip { frame_rate: 25, ..Clip::CLEAN })
@@ -143,7 +136,7 @@ fn video() -> Vec<Case> {
             .check(Check::NalSize),
         rtmp("50-mbit", "50 Mbit/s with keyframes of 1.3 MB")
             .publisher(Publisher::Edited(Edit::Pad { keyframe: 1_300_000, other: 170_000 }))
-            .only(&[Hls, Flv, Rtmp, Restream])
+            .only(&[LlHls, Hls, Flv, Rtmp, Restream])
             .check(Check::Bitrate)
             .setting(Setting::Alone),
         rtmp("new-sps", "players connect first; SPS and PPS change after ten frames")
@@ -152,7 +145,7 @@ fn video() -> Vec<Case> {
         rtmp("captions", "CEA-608 captions")
             .publisher(Publisher::Edited(Edit::Captions))
             .check(Check::Captions)
-            .limited_check(Check::CaptionsButton, CAPTIONS),
+            .check(Check::CaptionsButton),
         rtmp("intra-refresh", "intra refresh instead of keyframes")
             .video("-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0 -intra-refresh 1")
             .warns(&["no_keyframes"]).check(Check::Notice)
@@ -206,7 +199,7 @@ fn timestamps() -> Vec<Case> {
         edited("jump-back", "timestamps jump an hour back", Edit::Jump { from: HOUR_MS.unsigned_abs(), by: -HOUR_MS }),
         srt("jump", "timestamps jump an hour forward")
             .publisher(Publisher::Ffmpeg(r"-bsf setts=ts=TS+gte(TS*TB\,10)*3600/TB"))
-            .limit(&[Hls, Flv, Rtmp, Restream, Recording, Mp4], SRT_JUMP),
+            .limit(&[LlHls, Hls, Flv, Rtmp, Restream, Recording, Mp4], SRT_JUMP),
     ]
 }
 
@@ -233,7 +226,7 @@ fn dropouts() -> Vec<Case> {
         fails("reconnect-lost", "it is killed, and returns through another edge", killed).check(Check::HlsJs),
         fails("reconnect-stale", "it returns while its old connection is open", frozen),
         fails("backup", "it is killed, and a backup on another edge takes over", Dropout { backup: true, ..killed })
-            .limit(&[Hls, Flv, Rtmp, Restream, Recording, Mp4], REPEATED_GOP)
+            .limit(&[LlHls, Hls, Flv, Rtmp, Restream, Recording, Mp4], REPEATED_GOP)
             .check(Check::HlsJs),
         fails("backup-stale", "it freezes, and the backup takes over", Dropout { backup: true, ..frozen }),
     ]
@@ -249,7 +242,7 @@ fn connections() -> Vec<Case> {
         key(srt("key-space", "a space after the key"), Credential::TrailingSpace),
         key(srt("key-encoded", "a percent-encoded stream ID"), Credential::PercentEncoded),
         whip("whip-lossy", "four DTLS ClientHellos are lost").publisher(Publisher::Str0m { lost_hellos: 4 }),
-        rtmp("round-robin", "HLS requests alternate between edges").limited_check(Check::Segments, SEGMENTS),
+        rtmp("round-robin", "HLS requests alternate between edges").check(Check::Segments),
     ];
     cases.map(|case| case.only(&[Flv]).window(4..8)).into()
 }

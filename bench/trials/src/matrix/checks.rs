@@ -6,15 +6,16 @@ use super::{
     ffmpeg, flv,
     judge::{self, Expected, Fault, Playback, Verdict},
     lab::{Stream, poll},
+    low_latency,
     viewers::{Capture, Schedule, capture_file, finish_recording, in_browser, trace},
 };
 use crate::media::{self, PlayOptions};
 use anyhow::{Context as _, ensure};
 use proto::session::{Protocol, Role};
-use reqwest::{Method, Url};
+use reqwest::Method;
 use serde_json::{Value, json};
 use std::{collections::BTreeSet, time::Duration};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(8);
@@ -23,7 +24,6 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The first viewer joins this long after a keyframe, so that waiting for the next one would fail.
 const STARTUP_PHASE: Duration = Duration::from_millis(300);
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
-const PLAYLIST_INTERVAL: Duration = Duration::from_millis(100);
 /// SRS sends a NAL unit of this size as one FU-A fragment with both the start and the end bit.
 const SINGLE_FRAGMENT_NAL_BYTES: usize = 1_201;
 const HIGH_BITRATE_MIN: u64 = 48_000_000;
@@ -48,7 +48,9 @@ pub(crate) async fn while_live(
         Check::Sessions => {
             eventually(schedule.end - SESSIONS_TIMEOUT, SESSIONS_TIMEOUT, async || sessions(stream).await).await
         }
-        Check::Segments => segments(stream, schedule).await,
+        Check::Segments => {
+            tokio::try_join!(segments(stream, "fmp4", schedule), segments(stream, "ts", schedule)).map(drop)
+        }
         Check::Notice
         | Check::Cleanup
         | Check::Thumbnails
@@ -67,7 +69,7 @@ pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Playe
         Check::Notice => ensure!(player.notice.to_lowercase().contains("video"), "the player says {:?}", player.notice),
         Check::CaptionsButton => ensure!(player.captions_button, "the player has no captions button"),
         Check::Captions => {
-            for output in [Output::Flv, Output::Hls, Output::Restream, Output::Mp4] {
+            for output in [Output::Flv, Output::LlHls, Output::Hls, Output::Restream, Output::Mp4] {
                 let bytes = std::fs::read(stream.dir.join(capture_file(output)))?;
                 ensure!(bytes.windows(4).any(|bytes| bytes == flv::CAPTIONS_IDENTIFIER), "none in {}", output.title());
             }
@@ -150,7 +152,7 @@ async fn sessions(stream: &Stream<'_>) -> anyhow::Result<()> {
     if case.checks(Check::Aiortc) {
         expected.extend([
             (Role::Play, Protocol::Webrtc, 4),
-            (Role::Play, Protocol::Hls, 1),
+            (Role::Play, Protocol::Hls, 2),
             (Role::Play, Protocol::HttpFlv, 1 + usize::from(case.checks(Check::Cleanup))),
             (Role::Play, Protocol::Rtmp, 1),
             (Role::Play, Protocol::Srt, usize::from(case.protocol == Protocol::Srt)),
@@ -223,32 +225,18 @@ pub(crate) async fn linger(stream: &Stream<'_>, offline: &CancellationToken) -> 
     Ok(())
 }
 
-/// Requests each segment from one edge as soon as the other lists it.
-async fn segments(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
-    let (http, edges) = (&stream.lab.http, [&stream.lab.ingest.http, &stream.lab.egress.http]);
-    let at = |turn: usize, url: &Url| format!("{}{}?{}", edges[turn % 2], url.path(), url.query().unwrap_or_default());
-    let mut playlist = Url::parse(&format!("{}/live/{}.m3u8", edges[0], stream.id))?;
+/// Requests each part, segment and initialization section from both edges as soon as one lists it.
+async fn segments(stream: &Stream<'_>, format: &str, schedule: Schedule) -> anyhow::Result<()> {
+    let mut follower = low_latency::open(stream, &format!("?format={format}"), schedule.end).await?;
     let mut requested = BTreeSet::new();
-    sleep_until(schedule.start).await;
-    for turn in (0..).take_while(|_| Instant::now() < schedule.deadline()) {
-        let text = http
-            .get(at(turn, &playlist))
-            .send()
-            .await?
-            .error_for_status()
-            .map_err(reqwest::Error::without_url)?
-            .text()
-            .await?;
-        for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
-            let url = playlist.join(line)?;
-            if url.path().ends_with(".m3u8") {
-                playlist = url;
-            } else if requested.insert(url.path().to_owned()) {
-                let status = http.get(at(turn + 1, &url)).send().await?.status();
-                ensure!(status.is_success(), "{status} for a listed segment");
+    while Instant::now() < schedule.deadline() {
+        let parts = follower.reload().await?;
+        let listed = parts.iter().chain(follower.playlist().segments());
+        for uri in listed.flat_map(|media| media.init.iter().chain([&media.uri])) {
+            if requested.insert(uri.clone()) {
+                ensure!(follower.is_identical(uri).await?, "the edges serve different bytes for {uri}");
             }
         }
-        sleep(PLAYLIST_INTERVAL).await;
     }
     ensure!(!requested.is_empty(), "no segment was listed");
     Ok(())

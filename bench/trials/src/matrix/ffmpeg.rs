@@ -11,7 +11,7 @@ use tokio::process::{Child, Command};
 const BATCH_TIMEOUT: Duration = Duration::from_secs(180);
 const MESSAGE_CHARS_MAX: usize = 160;
 const QUIET: &str = "-hide_banner -loglevel error -nostdin -y";
-/// The tracks that a player picks. SRS declares audio and video in every segment; like `ffplay`, this skips an empty track.
+/// The tracks that a player picks. Like `ffplay`, this skips an empty track.
 pub(crate) const TRACKS: &str = "-map 0:v:u? -map 0:a:u? -map -0:a:1?";
 /// With these options FFmpeg speaks the protocol but leaves the bytes alone, so it cannot repair timestamps or headers.
 pub(crate) const RAW_INPUT: &str = "-nofind_stream_info -f data -raw_packet_size 65536 -i";

@@ -22,7 +22,15 @@ pub(crate) struct Tag {
 }
 
 impl Tag {
-    fn is_video_frame(&self) -> bool {
+    pub(crate) fn is_audio(&self) -> bool {
+        self.kind == AUDIO
+    }
+
+    pub(crate) fn is_keyframe(&self) -> bool {
+        self.is_video_frame() && self.body.first() == Some(&AVC_KEYFRAME)
+    }
+
+    pub(crate) fn is_video_frame(&self) -> bool {
         self.kind == VIDEO && self.body.get(1) == Some(&1)
     }
 

@@ -147,7 +147,7 @@ mod tests {
         let page = Outcome { rows: vec![Row { page_used_hls: true, ..row }], overloaded: true, ..Outcome::default() }
             .markdown();
         for expected in [
-            "| 99% -12 (HLS) | L1 | – | – | **failed** | L2 |",
+            "| 99% -12 (HLS) | L1 | – | – | – | **failed** | L2 |",
             "| L1 | No B-frames. |",
             "1 cells passed, 2 are known limits, 1 failed. The clean control",
             "did not occur in this run\n\n- `control`, WHEP: no fault\n",

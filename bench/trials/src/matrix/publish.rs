@@ -37,6 +37,7 @@ const BACKUP_START: Duration = Duration::from_secs(3);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 const DATAGRAM_BYTES_MAX: usize = 2_048;
+pub(crate) const CLIP_CACHE: &str = ".keystone/matrix-clips";
 const LOG: &str = "publisher.log";
 
 /// The files that a case publishes, encoded now if they are not cached.
@@ -53,7 +54,7 @@ pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBu
     };
     let mut files = Vec::new();
     for (clip, extension) in wanted {
-        let file = clip.file(&root.join(".keystone/matrix-clips"), extension).await;
+        let file = clip.file(&root.join(CLIP_CACHE), extension).await;
         files.push(file.with_context(|| format!("encoding the clip of {}", case.name))?);
     }
     Ok(files)

@@ -9,6 +9,7 @@ use super::{
     judge::{self, Expected, FREEZE_MAX_MS, Fault, Playback, Verdict},
     knock::knock,
     lab::{Stream, poll},
+    low_latency::Sections,
     publish::HESITATION,
     signal::{self, Layout},
 };
@@ -69,6 +70,7 @@ pub(crate) enum Capture {
     Played(Playback, Player),
     /// [`capture_file`] holds the bytes. These are the longest waits for them in the lead-in and in the window.
     Saved([Duration; 2]),
+    Parts(Sections),
     Failed(Fault),
     /// The output exists only afterwards.
     Later,
@@ -102,6 +104,10 @@ pub(crate) async fn watch(stream: &Stream<'_>, output: Output, schedule: Schedul
         Output::Whep => {
             in_browser(stream, output, &json!({ "role": "whep", "url": stream.whep_url() }), schedule).await
         }
+        Output::LlHls => Ok(match Sections::capture(stream, schedule.deadline()).await {
+            Ok(sections) => Capture::Parts(sections),
+            Err(error) => Capture::Failed(Fault::Other(format!("{error:#}"))),
+        }),
         Output::Hls => hls(stream, schedule).await,
         Output::Flv => raw("", format!("{}/live/{id}.flv", edge.http)).await,
         Output::Rtmp => raw("", format!("rtmp://{}/live/{id}", edge.rtmp)).await,
@@ -212,6 +218,7 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
     let playback = match capture {
         Capture::Failed(fault) => return Ok(fault.into()),
         Capture::Played(playback, _) => playback,
+        Capture::Parts(sections) => sections.decode(stream, &name).await?,
         Capture::Saved(longest_waits) => {
             let (bytes, log) = (
                 tokio::fs::read(&path).await.unwrap_or_default(),

@@ -1,0 +1,74 @@
+/** The page of hls-player.mjs. Plays `?url=` with `?library=`, and posts what it presents. Runs in every browser engine. */
+const [WIDTH, HEIGHT] = [32, 18];
+const POST_INTERVAL_MS = 500;
+
+const query = new URLSearchParams(location.search);
+const video = document.querySelector("video");
+const canvas = Object.assign(document.createElement("canvas"), { width: WIDTH, height: HEIGHT });
+const context = canvas.getContext("2d", { willReadFrequently: true });
+context.imageSmoothingEnabled = false;
+
+/** @type {[number, number, string][]} */
+const frames = [];
+/** @type {string[]} */
+const log = [];
+/** @type {string | undefined} */
+let failure;
+let presented = Infinity;
+
+/** @param {unknown} error */
+function fail(error) {
+  failure ??= String(error);
+}
+
+/** @type {VideoFrameRequestCallback} */
+function onFrame(now, { presentedFrames }) {
+  video.requestVideoFrameCallback(onFrame);
+  context.drawImage(video, 0, 0, WIDTH, HEIGHT);
+  const green = context.getImageData(0, 0, WIDTH, HEIGHT).data.filter((_, index) => index % 4 === 1);
+  const [pixels, count] = [btoa(String.fromCharCode(...green)), Math.max(1, presentedFrames - presented)];
+  presented = presentedFrames;
+  // The previous callback ran so late that it got this frame instead of its own.
+  if (frames.at(-1)?.[2] === pixels) frames.at(-1)[1] += count;
+  else frames.push([performance.timeOrigin + now, count - 1, pixels]);
+}
+
+/** @type {Record<string, (url: string) => Promise<void>>} */
+const libraries = {
+  async hls(url) {
+    const player = new window.Hls();
+    player.on(window.Hls.Events.ERROR, (_, { fatal, details, error }) => {
+      log.push(`${details}: ${error.message}`);
+      if (fatal) fail(details);
+    });
+    player.loadSource(url);
+    player.attachMedia(video);
+  },
+  async shaka(url) {
+    window.shaka.polyfill.installAll();
+    const player = new window.shaka.Player();
+    player.addEventListener("error", ({ detail }) => fail(JSON.stringify(detail)));
+    await player.attach(video);
+    await player.load(url);
+  },
+  async native(url) {
+    video.src = url;
+  },
+};
+
+new PerformanceObserver((list) => {
+  const requests = list.getEntries().filter(({ name }) => !name.startsWith(location.origin));
+  for (const { startTime, name, responseStatus } of requests) log.push(`${Math.round(startTime)} ${responseStatus} ${name}`);
+}).observe({ type: "resource" });
+window.addEventListener("error", ({ message }) => fail(message));
+video.addEventListener("error", () => fail(`media error ${video.error.code}: ${video.error.message}`));
+for (const type of ["playing", "waiting", "seeking"]) {
+  video.addEventListener(type, () => log.push(`${Math.round(performance.now())} ${type} at ${video.currentTime}`));
+}
+video.requestVideoFrameCallback(onFrame);
+libraries[query.get("library")](query.get("url")).catch((error) => fail(error.message));
+for (;;) {
+  await new Promise((resolve) => setTimeout(resolve, POST_INTERVAL_MS));
+  const body = JSON.stringify({ frames: frames.splice(0, frames.length - 1), log: log.splice(0), failure });
+  await fetch("/report", { method: "POST", body });
+}

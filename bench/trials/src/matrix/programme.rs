@@ -1,0 +1,111 @@
+//! The test signal as an endless live source, whose frames tell when they were sent.
+
+use super::{
+    clip::{self, Clip},
+    ffmpeg::{self, RAW_INPUT, RAW_OUTPUT},
+    flv::{self, Tag},
+    judge::Frame,
+    publish::CLIP_CACHE,
+};
+use anyhow::Context as _;
+use std::{
+    path::Path,
+    process::Stdio,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
+use tokio::{
+    io::AsyncWriteExt as _,
+    process::{Child, ChildStdin},
+    time::{Instant, sleep_until},
+};
+
+const LOOP_MS: u32 = clip::SECONDS * 1_000;
+const FRAME_RATE: u32 = Clip::CLEAN.frame_rate;
+
+/// A clip that loops in real time, as a camera runs whether or not an encoder is connected.
+#[derive(Debug, Clone)]
+pub struct Programme {
+    headers: Arc<[u8]>,
+    frames: Arc<[Tag]>,
+    start: Instant,
+    first_video_unix_ms: f64,
+}
+
+impl Programme {
+    /// `video` are FFmpeg's options for H.264. The clip is cached in the repository `root`.
+    pub async fn start(root: &Path, video: &'static str) -> anyhow::Result<Self> {
+        let clip = Clip { video: Some(video), ..Clip::CLEAN };
+        let file = tokio::fs::read(clip.file(&root.join(CLIP_CACHE), "flv").await?).await?;
+        let (headers, mut frames): (Vec<_>, Vec<_>) = flv::tags(&file).partition(Tag::is_header);
+        let first = |track: fn(&Tag) -> bool| frames.iter().find(|tag| track(tag)).map_or(0, |tag| tag.timestamp);
+        let (video_ms, audio_ms) = (first(Tag::is_video_frame), first(Tag::is_audio));
+        // The AAC encoder's delay adds a frame, which would overlap the next loop.
+        frames.retain(|tag| tag.is_video_frame() || tag.is_audio() && tag.timestamp < audio_ms + LOOP_MS - 1);
+        Ok(Self {
+            headers: file
+                .iter()
+                .copied()
+                .take(flv::HEADER_BYTES)
+                .chain(headers.iter().flat_map(Tag::to_bytes))
+                .collect(),
+            frames: frames.into(),
+            start: Instant::now(),
+            first_video_unix_ms: SystemTime::UNIX_EPOCH.elapsed()?.as_secs_f64() * 1_000.0 + f64::from(video_ms),
+        })
+    }
+
+    /// Publishes by RTMP from the nearest coming keyframe, with timestamps from zero, until the child exits or is dropped.
+    pub fn publish(&self, url: &str) -> anyhow::Result<Child> {
+        let mut command = ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} -tcp_nodelay 1 {url}"));
+        let mut child = command.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().context("starting FFmpeg")?;
+        tokio::spawn(self.clone().send(child.stdin.take().context("no pipe to FFmpeg")?));
+        Ok(child)
+    }
+
+    async fn send(self, mut pipe: ChildStdin) -> std::io::Result<()> {
+        pipe.write_all(&self.headers).await?;
+        let (joined, mut origin) = (Instant::now(), None);
+        for offset in (0..u32::MAX - 2 * LOOP_MS).step_by(LOOP_MS as usize) {
+            for tag in self.frames.iter() {
+                let timestamp = offset + tag.timestamp;
+                let due = self.start + Duration::from_millis(timestamp.into());
+                origin = origin.or((due >= joined && tag.is_keyframe()).then_some(timestamp));
+                let Some(origin) = origin else { continue };
+                let mut tag = tag.clone();
+                tag.timestamp = timestamp.saturating_sub(origin);
+                sleep_until(due).await;
+                pipe.write_all(&tag.to_bytes()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// How long before `unix_ms` the frame with this number was last sent.
+    pub(crate) fn age_ms(&self, number: u32, unix_ms: f64) -> f64 {
+        let sent = self.first_video_unix_ms + f64::from(number) * 1_000.0 / f64::from(FRAME_RATE);
+        (unix_ms - sent).rem_euclid(LOOP_MS.into())
+    }
+}
+
+/// Makes frame numbers count on where the clip starts over.
+pub(crate) fn unroll(frames: &mut [Frame]) {
+    let (length, mut previous) = (clip::SECONDS * FRAME_RATE, 0);
+    for number in frames.iter_mut().flat_map(|frame| &mut frame.number) {
+        *number += (previous + length / 2).saturating_sub(*number) / length * length;
+        previous = *number;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unrolling_removes_the_loop_but_not_disorder() {
+        let mut frames =
+            [1_438, 0, 1_439, 2, 1].map(|number| Frame { at_ms: 0.0, number: Some(number), uninspected: 0 });
+        unroll(&mut frames);
+        assert_eq!(frames.map(|frame| frame.number.unwrap()), [1_438, 1_440, 1_439, 1_442, 1_441]);
+    }
+}
