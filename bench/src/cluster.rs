@@ -25,6 +25,17 @@ pub(crate) async fn with_cluster<T>(
     shape: Shape,
     measure: impl AsyncFnOnce(&mut Cluster, &Api) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
+    with_settings(shape, &[], measure).await
+}
+
+/// The same, with further environment variables for the services.
+pub(crate) async fn with_settings<T>(
+    shape: Shape,
+    settings: &[(&str, &str)],
+    measure: impl AsyncFnOnce(&mut Cluster, &Api) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let mut config = Config::from_process()?;
+    config.passed_on.extend(settings.iter().map(|(name, value)| (name.into(), value.into())));
     let dir = Scratch::new("cluster")?;
     let options = Options {
         shape,
@@ -34,7 +45,7 @@ pub(crate) async fn with_cluster<T>(
         rate_limits: false,
         ..Options::in_repository(&std::env::current_dir()?)
     };
-    let mut cluster = Cluster::start(options, &Config::from_process()?, &CancellationToken::new()).await?;
+    let mut cluster = Cluster::start(options, &config, &CancellationToken::new()).await?;
     let admin = cluster.admin();
     let result = match Api::new(&admin.api).sign_in(&admin.email, &admin.password).await {
         Ok(api) => Box::pin(measure(&mut cluster, &api)).await,

@@ -1,87 +1,139 @@
-//! HLS: playlists and segments through the edge beside nginx with `proxy_cache`, in front of the same node.
+//! LL-HLS beside MediaMTX and nginx. `docs/performance.md` describes each method.
+
+mod cdn;
+mod failover;
+mod latency;
+mod packaging;
+mod requests;
+
+pub use failover::soak;
 
 use crate::{
-    load::{Run, Source, Target, Until, closed},
-    nginx,
-    report::{Report, median},
-    wire::{Conn, get},
-    world::{HLS_SEGMENT_BYTES, World, ready},
+    cluster::{public_stream, until_live},
+    process::Scratch,
+    report::Report,
 };
 use anyhow::{Context as _, ensure};
-use kit::testing::free_port;
+use local::{api::Api, cluster::Cluster, paths::repository};
+use proto::api::NewStream;
 use std::{
     net::{Ipv4Addr, SocketAddr},
-    sync::{Arc, atomic::Ordering},
-    time::Duration,
+    path::PathBuf,
+    time::{Duration, Instant},
+};
+use tokio::process::Child;
+use trials::{
+    hls::Follower,
+    matrix::{Browser, PlayerSettings, Presented, Programme, Screen, edge_address},
 };
 
-/// Each front's turn, and how often they take turns.
-const TURN: Duration = Duration::from_secs(5);
-const ROUNDS: u64 = 3;
-const CONNECTIONS: usize = 64;
-/// Viewers that ask for the same new segment at once.
-const VIEWERS: usize = 1_000;
-/// Wanted: nginx's requests for a CPU second, at most this many times the edge's (1 / 0.8).
-const CPU_RATIO: f64 = 1.25;
+/// 2 Mbit/s with the audio, and a keyframe every 2 s. The noise makes the encoder use that rate.
+const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset ultrafast -g 60 \
+                     -b:v 1870k -maxrate 1870k -bufsize 1870k";
+const PLAYERS: [(&str, PlayerSettings); 2] =
+    [("watch page's settings", PlayerSettings::WatchPage), ("hls.js defaults", PlayerSettings::Defaults)];
+/// How long a stream has run when its viewers join.
+const WARM_UP: Duration = Duration::from_secs(8);
+const FRAME_TIMEOUT: Duration = Duration::from_secs(30);
+const REFRESH_INTERVAL: Duration = Duration::from_millis(300);
 
-/// Measures.
-pub async fn run() -> anyhow::Result<Report> {
-    let mut report = Report::new("HLS");
-    let (world, streams) = World::start(1, true).await?;
-    let stream = &streams.first().context("one stream")?.stream;
-    let at = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
-    let workers = std::thread::available_parallelism()?.get();
-    let nginx = nginx::start_cache(at.port(), world.node, workers, world.dir.path())?;
-    ready(at, &world.dir.path().join("nginx.log")).await?;
-    let own = viewer(world.edge, stream).await?;
-    let by_edge = source(format!("/live/{own}"), format!("/live/{stream}.1.0.ts"));
-    let by_nginx = source(format!("/live/{stream}.m3u8"), format!("/live/{stream}-0.ts"));
-    let (mut edge, mut peer) = (Vec::new(), Vec::new());
-    for _ in 0..ROUNDS {
-        let before = nginx.cpu_seconds()?;
-        let run = closed(target(at, CONNECTIONS), Until::Time(TURN), 0, &by_nginx).await;
-        peer.push(rate(&run, nginx.cpu_seconds()? - before, "nginx")?);
-        let before = world.process.cpu_seconds()?;
-        let run = closed(target(world.edge, CONNECTIONS), Until::Time(TURN), 0, &by_edge).await;
-        edge.push(rate(&run, world.process.cpu_seconds()? - before, "the edge")?);
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Part {
+    /// Encoder to screen, and the first frame, beside MediaMTX.
+    Latency,
+    /// The packaging edge is killed.
+    EdgeLoss,
+    /// Requests per CPU second, beside nginx.
+    Requests,
+    /// Requests that reach the edge from 1,000 viewers behind nginx.
+    Cdn,
+    /// CPU and memory of unwatched streams, beside MediaMTX.
+    Packaging,
+}
+
+pub async fn run(part: Part) -> anyhow::Result<Report> {
+    match part {
+        Part::Latency => Box::pin(latency::run()).await,
+        Part::EdgeLoss => Box::pin(failover::edge_loss()).await,
+        Part::Requests => Box::pin(requests::run()).await,
+        Part::Cdn => Box::pin(cdn::run()).await,
+        Part::Packaging => Box::pin(packaging::run()).await,
     }
-    let size = HLS_SEGMENT_BYTES / 1024;
-    report.add(format!("edge: requests for a CPU second, half of them segments of {size} KiB"), median(&edge), "");
-    report.add("nginx, proxy_cache: the same", median(&peer), "");
-    let ratio = median(&peer) / median(&edge);
-    report.add_wanted("requests for a CPU second, nginx to edge", ratio, "times", CPU_RATIO);
-    let before = world.segments.load(Ordering::Relaxed);
-    let fresh = source(format!("/live/{own}"), format!("/live/{stream}.1.1.ts"));
-    let odd: Source = Arc::new(move |_| fresh(1));
-    let viewers = u64::try_from(VIEWERS).unwrap_or(0);
-    closed(target(world.edge, VIEWERS), Until::Count(viewers), 0, &odd).await.all_good("the edge")?;
-    let fetches = u32::try_from(world.segments.load(Ordering::Relaxed) - before)?;
-    report.add_wanted(format!("fetches of a segment at the node, {VIEWERS} viewers"), f64::from(fetches), "", 1.0);
-    Ok(report)
 }
 
-#[expect(clippy::cast_precision_loss, reason = "counts are far below 2^52")]
-fn rate(run: &Run, cpu: f64, who: &str) -> anyhow::Result<f64> {
-    run.all_good(who)?;
-    Ok(run.done as f64 / cpu.max(0.01))
+fn root() -> anyhow::Result<PathBuf> {
+    Ok(repository(&std::env::current_dir()?))
 }
 
-/// The viewer's own playlist, named by the first.
-async fn viewer(edge: SocketAddr, stream: &str) -> anyhow::Result<String> {
-    let mut conn = Conn::new(edge);
-    let answer = conn.ask(&get(&format!("/live/{stream}.m3u8"))).await?;
-    let text = std::str::from_utf8(answer.body)?;
-    ensure!(answer.status == 200, "the first playlist: {} {text}", answer.status);
-    Ok(text.lines().last().context("it names one")?.to_owned())
+async fn with_browser<T>(tabs: u16, measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let (root, dir) = (root()?, Scratch::new("browser")?);
+    ensure!(
+        root.join("bench/clients/node/node_modules").exists(),
+        "the browser's driver is missing: run `bench/clients/setup node`"
+    );
+    let browser = match Browser::start(&root, &dir.path().join("browser.log"), tabs).await {
+        Ok(browser) => browser,
+        Err(error) => return Err(error.context(format!("logs are in {}", dir.keep().display()))),
+    };
+    let result = Box::pin(measure(&browser)).await;
+    browser.stop().await?;
+    result
 }
 
-/// A playlist, a segment, a playlist, and so on.
-fn source(playlist: String, segment: String) -> Source {
-    Arc::new(move |number| get(if number % 2 == 0 { &playlist } else { &segment }))
+/// Waits until `find` finds a frame among those presented.
+async fn until_frame(
+    screen: &mut Screen<'_>,
+    find: impl Fn(&[Presented]) -> Option<&Presented>,
+) -> anyhow::Result<Presented> {
+    let deadline = Instant::now() + FRAME_TIMEOUT;
+    loop {
+        tokio::time::sleep(REFRESH_INTERVAL).await;
+        screen.refresh().await?;
+        if let Some(frame) = find(&screen.frames) {
+            return Ok(*frame);
+        }
+        ensure!(Instant::now() < deadline, "no video within {FRAME_TIMEOUT:?}; hls.js reports {:?}", screen.errors);
+    }
 }
 
-fn target(to: SocketAddr, connections: usize) -> Target {
-    let wanted =
-        |status, body: &[u8]| status == 200 && (body.starts_with(b"#EXTM3U") || body.len() == HLS_SEGMENT_BYTES);
-    Target { to, connections, wanted }
+fn first_edge(cluster: &Cluster) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, cluster.plan().ports.edge_http(0)).into()
+}
+
+fn pid(cluster: &mut Cluster, name: &str) -> anyhow::Result<u32> {
+    let running = cluster.children().running();
+    Ok(running.iter().find(|(child, _)| *child == name).with_context(|| format!("{name} is not running"))?.1)
+}
+
+/// A public stream, published and therefore packaged at the first edge.
+struct Broadcast {
+    created: NewStream,
+    encoder: Child,
+}
+
+impl Broadcast {
+    async fn start(cluster: &Cluster, api: &Api, programme: &Programme) -> anyhow::Result<Self> {
+        let created = public_stream(api).await?;
+        let encoder = programme.publish(&ingest_url(cluster, 0, &created))?;
+        until_live(api, &created.stream.id).await?;
+        Ok(Self { created, encoder })
+    }
+
+    fn playlist(&self) -> String {
+        format!("{}.m3u8", self.created.stream.id)
+    }
+
+    /// At Caddy, which sends each request to the next edge.
+    fn url(&self, cluster: &Cluster) -> String {
+        format!("{}/live/{}", cluster.origin(), self.playlist())
+    }
+
+    async fn follow(&self, cluster: &Cluster) -> anyhow::Result<Follower> {
+        let edges = (0..cluster.plan().options.shape.edges).map(|edge| edge_address(cluster, edge).http);
+        Follower::open(edges.collect(), &self.playlist()).await
+    }
+}
+
+fn ingest_url(cluster: &Cluster, edge: u16, created: &NewStream) -> String {
+    format!("rtmp://{}/live/{}", edge_address(cluster, edge).rtmp, created.stream_key)
 }

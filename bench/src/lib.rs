@@ -13,6 +13,7 @@ pub mod hls;
 pub mod hooks;
 pub mod line;
 pub mod load;
+mod mediamtx;
 pub mod nginx;
 pub mod process;
 pub mod replace;

@@ -20,14 +20,22 @@ struct Cli {
     /// The edge-gateway binary that `compare` measures against.
     #[arg(long, value_name = "FILE", required_if_eq("what", "compare"))]
     baseline: Option<PathBuf>,
+    /// Only these parts of `hls`.
+    #[arg(long, value_name = "PART", value_delimiter = ',')]
+    only: Vec<hls::Part>,
+    /// The length of `hls-soak`.
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=1_440))]
+    minutes: u32,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum What {
     /// WHIP POST through the edge and through nginx.
     Whip,
-    /// HLS through the edge and through nginx with a cache.
+    /// LL-HLS beside MediaMTX and nginx; needs SRS.
     Hls,
+    /// HLS viewers while a media node is killed every minute; needs SRS.
+    HlsSoak,
     /// Hook decisions of control-api; needs `TEST_DATABASE_URL`.
     Hooks,
     /// Media nodes that are killed, frozen, restarted and drained: how long nobody has a picture; needs SRS.
@@ -60,9 +68,6 @@ async fn main() -> anyhow::Result<ExitCode> {
     if wants(What::Whip) {
         tell(whip::run().await?)?;
     }
-    if wants(What::Hls) {
-        tell(hls::run().await?)?;
-    }
     if wants(What::Hooks) {
         tell(hooks::run().await?)?;
     }
@@ -91,5 +96,21 @@ async fn main() -> anyhow::Result<ExitCode> {
     if let Some(baseline) = cli.baseline.as_ref().filter(|_| wants(What::Compare)) {
         tell(Box::pin(compare::run(baseline)).await?)?;
     }
-    Ok(if within_bounds || !cli.strict { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    let mut complete = true;
+    if cli.what == What::Hls || (cli.what == What::All && has_srs()?) {
+        for part in if cli.only.is_empty() { hls::Part::value_variants() } else { &cli.only } {
+            // A missing peer must not keep the other parts from running.
+            match hls::run(*part).await {
+                Ok(report) => tell(report)?,
+                Err(error) => {
+                    local::say::note(&format!("\nHLS, {part:?}: FAILED: {error:#}"));
+                    complete = false;
+                }
+            }
+        }
+    }
+    if cli.what == What::HlsSoak || (cli.what == What::All && has_srs()?) {
+        tell(Box::pin(hls::soak(cli.minutes)).await?)?;
+    }
+    Ok(if complete && (within_bounds || !cli.strict) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

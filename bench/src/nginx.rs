@@ -1,36 +1,62 @@
 //! The peer: nginx passing the same requests to the same node, and checking nothing.
 
 use crate::process::Process;
+use anyhow::{Context as _, ensure};
+use local::config::Config;
 use std::{
     fs,
     net::SocketAddr,
     path::{Path, PathBuf},
 };
 
+const CDN_CONFIG: &str = "deploy/nginx/hls-cache.conf";
+
 /// Starts nginx on `port` in front of `node`. As many workers as the edge has threads here; connections of clients are kept, each
 /// request to the node has its own, as SRS needs it.
 pub fn start(port: u16, node: SocketAddr, workers: usize, dir: &Path) -> anyhow::Result<Process> {
     let location = format!("location / {{ proxy_pass http://{node}; proxy_set_header X-Forwarded-For $remote_addr; }}");
-    launch(port, workers, dir, "", &location)
+    launch(workers, dir, &server(port, &location))
 }
 
-/// Starts nginx on `port` as a cache in front of `node`: playlists for a second, segments for an hour, one fetch at a time of each.
-pub fn start_cache(port: u16, node: SocketAddr, workers: usize, dir: &Path) -> anyhow::Result<Process> {
+/// Starts nginx on `port` as the cheapest cache of `origin`: playlists for a second and media for an hour, whatever their headers say.
+pub fn start_cache(port: u16, origin: SocketAddr, workers: usize, dir: &Path) -> anyhow::Result<Process> {
     let cached = |pattern: &str, valid: &str| {
         format!(
-            "location ~ {pattern} {{ proxy_pass http://{node}; proxy_cache hls; proxy_cache_lock on; proxy_cache_valid 200 {valid};
-            add_header Access-Control-Allow-Origin *; }}"
+            "location ~ {pattern} {{ proxy_pass http://{origin}; proxy_cache hls; proxy_cache_valid 200 {valid}; }}"
         )
     };
     let cache = format!(
-        "sendfile on; tcp_nopush on; proxy_cache_path {}/cache keys_zone=hls:10m max_size=256m;",
+        "proxy_cache_path {}/cache keys_zone=hls:10m max_size=256m; proxy_cache_lock on; proxy_cache_use_stale updating;
+        proxy_ignore_headers Cache-Control Vary; proxy_cache_key $request_uri$http_accept_encoding;",
         dir.display()
     );
-    let other = format!("location / {{ proxy_pass http://{node}; }}");
-    launch(port, workers, dir, &cache, &[other, cached("[.]m3u8$", "1s"), cached("[.]ts$", "1h")].join("\n"))
+    let other = format!("location / {{ proxy_pass http://{origin}; }}");
+    launch(
+        workers,
+        dir,
+        &(cache + &server(port, &[other, cached("[.]m3u8$", "1s"), cached("[.]m4s$", "1h")].join("\n"))),
+    )
 }
 
-fn launch(port: u16, workers: usize, dir: &Path, more: &str, locations: &str) -> anyhow::Result<Process> {
+/// Starts nginx in front of `edge` with the cache configuration that the repository `root` ships.
+pub fn start_cdn(listen: SocketAddr, edge: SocketAddr, root: &Path, dir: &Path) -> anyhow::Result<Process> {
+    let mut config = fs::read_to_string(root.join(CDN_CONFIG)).context(CDN_CONFIG)?;
+    for (shipped, local) in [
+        ("server 127.0.0.1:8082;", format!("server {edge};")),
+        ("listen 8090;", format!("listen {listen};")),
+        ("/var/lib/nginx/keystone-hls", dir.join("cache").display().to_string()),
+    ] {
+        ensure!(config.contains(shipped), "{CDN_CONFIG} does not contain `{shipped}`");
+        config = config.replace(shipped, &local);
+    }
+    launch(std::thread::available_parallelism()?.get(), dir, &config)
+}
+
+fn server(port: u16, locations: &str) -> String {
+    format!("server {{ listen 127.0.0.1:{port} backlog=1024; {locations} }}")
+}
+
+fn launch(workers: usize, dir: &Path, http: &str) -> anyhow::Result<Process> {
     let prefix = dir.display().to_string();
     let temporary: String = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
         .map(|of| format!("{of}_temp_path {prefix}/{of};"))
@@ -44,13 +70,11 @@ events {{ worker_connections 4096; }}
 http {{
     access_log off;
     {temporary}
-    {more}
+    sendfile on;
+    tcp_nopush on;
     client_body_buffer_size 64k;
     keepalive_requests 100000000;
-    server {{
-        listen 127.0.0.1:{port} backlog=1024;
-        {locations}
-    }}
+    {http}
 }}
 "
     );
@@ -58,6 +82,7 @@ http {{
     fs::write(&file, config)?;
     // Debian keeps it where only root looks.
     let sbin = PathBuf::from("/usr/sbin/nginx");
-    let program = if sbin.exists() { sbin } else { PathBuf::from("nginx") };
+    let program = if sbin.exists() { Some(sbin) } else { Config::from_process()?.on_path("nginx") };
+    let program = program.context("nginx is missing: run `apt-get install nginx-light`")?;
     Process::start(&program, &["-p", &prefix, "-c", &file], &[], &dir.join("nginx.log"))
 }

@@ -61,25 +61,16 @@ impl Process {
 
     /// CPU time in nanoseconds, for intervals in which the 10 ms ticks of [`Self::cpu_seconds`] are too coarse.
     pub fn thread_times(&self) -> anyhow::Result<ThreadTimes> {
-        let read = |thread: fs::DirEntry| {
-            let nanoseconds =
-                fs::read_to_string(thread.path().join("schedstat")).ok()?.split(' ').next()?.parse().ok()?;
-            Some((thread.path(), Duration::from_nanos(nanoseconds)))
-        };
-        let times: HashMap<_, _> =
-            fs::read_dir(format!("/proc/{}/task", self.child.id()))?.flatten().filter_map(read).collect();
-        if times.values().all(Duration::is_zero) {
-            bail!("this kernel has no scheduler statistics (CONFIG_SCHED_INFO)");
-        }
-        Ok(ThreadTimes(times))
+        thread_times(self.id())
     }
 
     /// Resident memory in bytes.
     pub fn resident(&self) -> anyhow::Result<u64> {
-        let status = fs::read_to_string(format!("/proc/{}/status", self.child.id())).context("it is gone")?;
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).context("no VmRSS")?;
-        let kib: u64 = line.trim().trim_end_matches(" kB").parse()?;
-        Ok(kib * 1024)
+        resident(self.id())
+    }
+
+    pub fn id(&self) -> u32 {
+        self.child.id()
     }
 }
 
@@ -115,7 +106,26 @@ impl ThreadTimes {
     }
 }
 
-fn cpu_seconds(pid: u32) -> anyhow::Result<f64> {
+pub(crate) fn thread_times(pid: u32) -> anyhow::Result<ThreadTimes> {
+    let read = |thread: fs::DirEntry| {
+        let nanoseconds = fs::read_to_string(thread.path().join("schedstat")).ok()?.split(' ').next()?.parse().ok()?;
+        Some((thread.path(), Duration::from_nanos(nanoseconds)))
+    };
+    let times: HashMap<_, _> = fs::read_dir(format!("/proc/{pid}/task"))?.flatten().filter_map(read).collect();
+    if times.values().all(Duration::is_zero) {
+        bail!("this kernel has no scheduler statistics (CONFIG_SCHED_INFO)");
+    }
+    Ok(ThreadTimes(times))
+}
+
+pub(crate) fn resident(pid: u32) -> anyhow::Result<u64> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).context("it is gone")?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).context("no VmRSS")?;
+    let kib: u64 = line.trim().trim_end_matches(" kB").parse()?;
+    Ok(kib * 1024)
+}
+
+pub(crate) fn cpu_seconds(pid: u32) -> anyhow::Result<f64> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).context("it is gone")?;
     // The name in parentheses may hold anything; fields are counted behind it, from the third.
     let (_, fields) = stat.rsplit_once(") ").context("no stat")?;

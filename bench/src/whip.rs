@@ -53,7 +53,7 @@ struct Fronts {
 impl Fronts {
     /// Fresh ones: an edge asks after its sessions a minute after it opened them, which is another thing than opening.
     async fn start() -> anyhow::Result<Self> {
-        let (world, streams) = World::start(STREAMS, false).await?;
+        let (world, streams) = World::start(STREAMS).await?;
         let nginx_at = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         let workers = std::thread::available_parallelism()?.get();
         let nginx = nginx::start(nginx_at.port(), world.node, workers, world.dir.path())?;

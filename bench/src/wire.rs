@@ -8,7 +8,7 @@ use tokio::{
 };
 
 /// Longest head or body that is read, in bytes.
-const LIMIT: usize = 256 * 1024;
+const LIMIT: usize = 1024 * 1024;
 const END_OF_HEAD: &[u8] = b"\r\n\r\n";
 
 #[derive(Debug)]
@@ -75,7 +75,12 @@ pub fn post(path: &str, kind: &str, headers: &str, body: &[u8]) -> Vec<u8> {
 
 /// A `GET` as bytes.
 pub fn get(path: &str) -> Vec<u8> {
-    format!("GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").into_bytes()
+    get_with(path, "")
+}
+
+/// `headers` are whole lines, each with its CRLF.
+pub fn get_with(path: &str, headers: &str) -> Vec<u8> {
+    format!("GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\n{headers}\r\n").into_bytes()
 }
 
 /// Reads up to the end of a head into `buffer` and gives its length. More may have been read behind it.

@@ -28,17 +28,12 @@ use serde_json::json;
 use std::{
     net::{Ipv4Addr, SocketAddr},
     path::Path,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::atomic::{AtomicU64, Ordering},
     time::{Duration, Instant},
 };
 
 pub const NODE: &str = "node-0";
 pub const SERVICE: &str = "9j51a805";
-/// Bytes of a segment: 2 s at 1 Mbit/s.
-pub const HLS_SEGMENT_BYTES: usize = 250_000;
 /// How long a service may take until it is ready.
 const READY_WITHIN: Duration = Duration::from_secs(30);
 const WHIP_ANSWER: &str = include_str!("../fixtures/srs5-whip-answer.sdp");
@@ -53,8 +48,6 @@ pub struct World {
     pub process: Process,
     /// The node, for those who go around the edge.
     pub node: SocketAddr,
-    /// Segments that were asked of the node.
-    pub segments: Arc<AtomicU64>,
     /// Where children keep their files.
     pub dir: Scratch,
     _redis: TestRedis,
@@ -79,9 +72,9 @@ pub struct Published {
 }
 
 impl World {
-    /// Starts everything with `count` public streams, each with a publish token. With `live`, each is published already.
-    pub async fn start(count: usize, live: bool) -> anyhow::Result<(Self, Vec<Published>)> {
-        Self::with(count, live.then_some(SERVICE), None, "off".to_owned()).await
+    /// Starts everything with `count` public streams, each with a publish token.
+    pub async fn start(count: usize) -> anyhow::Result<(Self, Vec<Published>)> {
+        Self::with(count, None, None, "off".to_owned()).await
     }
 
     /// The same with an edge that listens for RTMP and has a node that does.
@@ -141,8 +134,7 @@ impl World {
         for some in pairs.chunks(1_000) {
             kv.run(some.iter().map(|(key, value)| Cmd::set(key, value, None)).collect()).await?;
         }
-        let segments = Arc::new(AtomicU64::new(0));
-        let node = serve(node(Arc::clone(&segments))).await?;
+        let node = serve(node()).await?;
         let control = serve(control()).await?;
         let [edge, media] = [free_port(), free_port()].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let played = format!("http://{node}?id={NODE}&http={}", node.port());
@@ -172,7 +164,7 @@ impl World {
             _ => Process::start(&beside("edge-gateway")?, &[], &env, &log),
         }?;
         ready(edge, &log).await?;
-        Ok((Self { edge, media, process, node, segments, dir, _redis: redis }, published))
+        Ok((Self { edge, media, process, node, dir, _redis: redis }, published))
     }
 }
 
@@ -249,7 +241,7 @@ fn stream(
 }
 
 /// A node that takes everybody, in SRS 5's words.
-fn node(segments: Arc<AtomicU64>) -> impl Fn(&Request<'_>) -> Reply + Send + Sync + 'static {
+fn node() -> impl Fn(&Request<'_>) -> Reply + Send + Sync + 'static {
     let opened = AtomicU64::new(0);
     move |request| match (request.method, request.path) {
         ("POST", "/rtc/v1/whip/") => open(request, WHIP_ANSWER, opened.fetch_add(1, Ordering::Relaxed)),
@@ -258,22 +250,9 @@ fn node(segments: Arc<AtomicU64>) -> impl Fn(&Request<'_>) -> Reply + Send + Syn
         ("GET", "/api/v1/versions") => {
             says(&json!({"data": {"major": 5, "minor": 0, "revision": 216, "version": "5.0.216"}}))
         }
-        ("GET", path) if path.starts_with("/live/") => file(path, &segments),
         ("GET", path) if path.starts_with("/api/v1/clients/") => says(&json!({"client": {"alive": 1.0}})),
         _ => says(&json!({"data": {"ok": true}, "streams": []})),
     }
-}
-
-/// A playlist of four segments, and any segment.
-fn file(path: &str, segments: &AtomicU64) -> Reply {
-    let name = path.trim_start_matches("/live/");
-    if let Some(stream) = name.strip_suffix(".m3u8") {
-        let mut list = "#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-MEDIA-SEQUENCE:0\n#EXT-X-TARGETDURATION:2\n".to_owned();
-        (0..4).for_each(|number| list.push_str(&format!("#EXTINF:2.000, no desc\n{stream}-{number}.ts\n")));
-        return (200, "Content-Type: application/vnd.apple.mpegurl\r\n".to_owned(), list.into_bytes());
-    }
-    segments.fetch_add(1, Ordering::Relaxed);
-    (200, "Content-Type: video/MP2T\r\n".to_owned(), vec![0x47; HLS_SEGMENT_BYTES])
 }
 
 /// An answer of SRS's API with `more` in it.
