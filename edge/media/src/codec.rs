@@ -1,7 +1,11 @@
 //! Codecs, and what their bitstreams reveal without decoding.
 
+pub(crate) mod aac;
 pub mod audio;
 pub mod h264;
+pub(crate) mod h265;
+pub(crate) mod mp3;
+pub(crate) mod nal;
 
 /// The codec of a track.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,6 +21,8 @@ pub enum Codec {
 
 impl Codec {
     pub(crate) const UNKNOWN: Self = Self::Unsupported("an unknown codec");
+    /// HLS carries it if the media node does, but WebRTC does not.
+    pub(crate) const HEVC: Self = Self::Unsupported("HEVC");
 
     /// The name shown to users.
     pub const fn name(self) -> &'static str {

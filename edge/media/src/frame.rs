@@ -70,6 +70,11 @@ impl Frame {
         self.payload.body.get(self.payload.header_len..).unwrap_or_default()
     }
 
+    /// [`Self::data`] as a reference-counted slice.
+    pub(crate) fn shared_data(&self) -> Bytes {
+        self.payload.body.slice_ref(self.data())
+    }
+
     /// The codec and configuration that decode this frame.
     pub fn format(&self) -> Option<&Track> {
         self.payload.catalog.tracks[self.track].as_ref()

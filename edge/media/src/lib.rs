@@ -5,7 +5,7 @@
 //! [`rtp::Receiver`] connect these steps for RTMP and WebRTC.
 //!
 //! [`mod@format`] handles containers and [`codec`] bitstreams. An [`Inspector`] uses both to measure what a publisher sends, and [`health`] turns the
-//! measurements into warnings. Arguments named `now` are the time since any fixed instant.
+//! measurements into warnings. [`hls`] packages frames as segments and playlists. Arguments named `now` are the time since any fixed instant.
 
 #![cfg_attr(not(test), warn(clippy::indexing_slicing))]
 
@@ -14,6 +14,7 @@ pub mod codec;
 pub mod format;
 mod frame;
 pub mod health;
+pub mod hls;
 mod inspect;
 pub mod rtp;
 pub mod source;

@@ -2,7 +2,7 @@
 
 use h264_reader::rbsp::{BitRead as _, BitReader};
 
-const AAC_SAMPLE_RATES: [u32; 13] =
+pub(super) const AAC_SAMPLE_RATES: [u32; 13] =
     [96_000, 88_200, 64_000, 48_000, 44_100, 32_000, 24_000, 22_050, 16_000, 12_000, 11_025, 8_000, 7_350];
 const MPEG1_SAMPLE_RATES: [u32; 3] = [44_100, 48_000, 32_000];
 
@@ -60,7 +60,7 @@ impl AudioConfig {
         let element =
             |&(header, zeros): &(u8, usize)| (0..7).rev().map(move |bit| header >> bit & 1).chain(vec![0; zeros]);
         let bits: Vec<u8> = elements.iter().flat_map(element).chain(END).collect();
-        Some(bits.chunks(8).map(|bits| bits.iter().zip((0..8).rev()).map(|(bit, shift)| bit << shift).sum()).collect())
+        Some(pack_bits(&bits))
     }
 
     /// Reads the header of an MPEG audio frame. The FLV tag header cannot express 48 kHz.
@@ -83,7 +83,12 @@ impl AudioConfig {
     }
 }
 
-fn aac_sample_rate(bits: &mut BitReader<&[u8]>) -> Option<u32> {
+/// Packs bits into bytes, and fills the last byte with zeros.
+pub(super) fn pack_bits(bits: &[u8]) -> Vec<u8> {
+    bits.chunks(8).map(|bits| bits.iter().zip((0..8).rev()).map(|(bit, shift)| bit << shift).sum()).collect()
+}
+
+pub(super) fn aac_sample_rate(bits: &mut BitReader<&[u8]>) -> Option<u32> {
     match bits.read_var::<u8>(4, "samplingFrequencyIndex").ok()? {
         15 => bits.read_var(24, "samplingFrequency").ok(),
         index => AAC_SAMPLE_RATES.get(usize::from(index)).copied(),

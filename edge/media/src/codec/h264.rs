@@ -13,10 +13,10 @@ use h264_reader::{
 };
 
 const NON_IDR_SLICE: u8 = 1;
-const IDR_SLICE: u8 = 5;
-const SEI: u8 = 6;
-const SPS: u8 = 7;
-const PPS: u8 = 8;
+pub(super) const IDR_SLICE: u8 = 5;
+pub(super) const SEI: u8 = 6;
+pub(super) const SPS: u8 = 7;
+pub(super) const PPS: u8 = 8;
 const RECOVERY_POINT: u8 = 6;
 /// Longer sequence parameter sets are not parsed. Real ones have less than 1 KiB, including scaling matrices.
 const SPS_LEN_MAX: usize = 4096;

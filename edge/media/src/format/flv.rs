@@ -102,7 +102,7 @@ fn legacy_video(id: u8, rest: &[u8]) -> Option<Split<'_>> {
         // The remaining IDs are conventions outside the specification.
         8 => Codec::Unsupported("H.263"),
         9 => Codec::Unsupported("MPEG-4 Part 2"),
-        12 => Codec::Unsupported("HEVC"),
+        12 => Codec::HEVC,
         13 => Codec::Unsupported("AV1"),
         _ => Codec::UNKNOWN,
     };
@@ -116,7 +116,8 @@ fn legacy_video(id: u8, rest: &[u8]) -> Option<Split<'_>> {
 fn enhanced(packet_type: u8, rest: &[u8]) -> Option<Split<'_>> {
     let (four_cc, data) = rest.split_first_chunk::<4>()?;
     let name = match four_cc {
-        b"hvc1" => "HEVC",
+        // Packet type 1 starts with a composition time.
+        b"hvc1" => return Some((Codec::HEVC, packet_type, if packet_type == 1 { data.get(3..)? } else { data })),
         b"av01" => "AV1",
         b"vp08" => "VP8",
         b"vp09" => "VP9",

@@ -2,8 +2,10 @@
 //!
 //! Payloads are never changed. Program tables and PES headers must each fit one packet, as they do in the output of SRS and FFmpeg.
 
+mod muxer;
 mod writer;
 
+pub(crate) use muxer::{AccessUnit, mux};
 pub use writer::Writer;
 
 use crate::{MediaTime, Timeline, TrackKind, Transport};
@@ -14,7 +16,7 @@ pub const PACKET_LEN: usize = 188;
 const SYNC_BYTE: u8 = 0x47;
 /// Timestamps have 33 bits and count at 90 kHz.
 const TIMESTAMP_RANGE: i64 = 1 << 33;
-const TIMESCALE: u32 = 90_000;
+pub(crate) const TIMESCALE: u32 = 90_000;
 /// How much of a video frame is searched for a sequence parameter set.
 const PARAMETER_SET_SEARCH_LEN: usize = 4096;
 

@@ -50,6 +50,11 @@ impl<'a> DecoderConfig<'a> {
         Some(Self { length_size: 4, sps: vec![find(SPS)?], pps: vec![find(PPS)?] })
     }
 
+    pub(crate) fn from_sets(sets: &[&'a [u8]]) -> Self {
+        let of_type = |wanted| sets.iter().copied().filter(|unit| unit_type(unit) == wanted).collect();
+        Self { length_size: 4, sps: of_type(SPS), pps: of_type(PPS) }
+    }
+
     /// `None` if the SPS is missing or truncated, or a parameter set exceeds 64 KiB.
     pub fn to_record(&self) -> Option<Vec<u8>> {
         let [_, profile, compatibility, level, ..] = **self.sps.first()? else { return None };

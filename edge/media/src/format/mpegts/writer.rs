@@ -5,9 +5,9 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// All PIDs are those of SRS, so that a rewritten segment fits between untouched ones.
-const PMT_PID: u16 = 0x1001;
+pub(super) const PMT_PID: u16 = 0x1001;
 
-const fn stream_type_and_pid(codec: Codec) -> (u8, u16) {
+pub(super) const fn stream_type_and_pid(codec: Codec) -> (u8, u16) {
     match codec {
         Codec::H264 => (0x1b, 0x100),
         Codec::H265 => (0x24, 0x100),
@@ -26,7 +26,6 @@ pub struct Writer {
 impl Writer {
     /// Starts with the program tables.
     pub fn new(codecs: &BTreeSet<Codec>) -> Self {
-        let pid_field = |pid: u16| (0xe000 | pid).to_be_bytes();
         let mut writer = Self::default();
         let pcr_pid = codecs.first().map_or(0x1fff, |codec| stream_type_and_pid(*codec).1);
         let mut pmt = [pid_field(pcr_pid), [0xf0, 0]].concat();
@@ -43,11 +42,8 @@ impl Writer {
     }
 
     fn write_table(&mut self, pid: u16, table_id: u8, body: &[u8]) {
-        let section_len = u8::try_from(body.len() + 9).unwrap_or(u8::MAX);
-        let section = [&[table_id, 0xb0, section_len, 0, 1, 0xc1, 0, 0], body].concat();
         let [high, low] = pid.to_be_bytes();
-        let mut packet =
-            [&[SYNC_BYTE, 0x40 | high, low, 0x10, 0], &section[..], &crc32(&section).to_be_bytes()].concat();
+        let mut packet = [vec![SYNC_BYTE, 0x40 | high, low, 0x10], section(table_id, 0, body)].concat();
         packet.resize(PACKET_LEN, 0xff);
         self.output.extend(packet);
     }
@@ -80,14 +76,30 @@ impl Writer {
     }
 }
 
+pub(super) const fn pid_field(pid: u16) -> [u8; 2] {
+    (0xe000 | pid).to_be_bytes()
+}
+
+/// A table section after its pointer field.
+pub(super) fn section(table_id: u8, version: u8, body: &[u8]) -> Vec<u8> {
+    let section_len = u8::try_from(body.len() + 9).unwrap_or(u8::MAX);
+    let section = [&[table_id, 0xb0, section_len, 0, 1, 0xc1 | version << 1, 0, 0], body].concat();
+    [&[0], &section[..], &crc32(&section).to_be_bytes()].concat()
+}
+
+pub(super) const fn pcr_field(value: i64) -> [u8; 6] {
+    let [_, _, field @ ..] = ((value.rem_euclid(TIMESTAMP_RANGE) << 15) | 0x7e00).to_be_bytes();
+    field
+}
+
 /// Replaces the program clock reference, if the packet has one.
 fn write_pcr(packet: &mut Packet, value: i64) {
     if packet[3] & 0x20 != 0 && packet[4] >= 7 && packet[5] & 0x10 != 0 {
-        packet[6..12].copy_from_slice(&((value.rem_euclid(TIMESTAMP_RANGE) << 15) | 0x7e00).to_be_bytes()[2..]);
+        packet[6..12].copy_from_slice(&pcr_field(value));
     }
 }
 
-fn write_timestamp(field: &mut [u8; 5], value: i64) {
+pub(super) fn write_timestamp(field: &mut [u8; 5], value: i64) {
     let byte = |shift: u32| (value.rem_euclid(TIMESTAMP_RANGE) >> shift).to_le_bytes()[0];
     *field = [(field[0] & 0xf0) | byte(29) | 1, byte(22), byte(14) | 1, byte(7), (byte(0) << 1) | 1];
 }

@@ -1,0 +1,95 @@
+//! Frame durations, silence and ADTS framing of AAC (ISO/IEC 14496-3, 1.6.2.1, 1.A.2 and 4.4.1).
+
+use super::audio::{AAC_SAMPLE_RATES, AudioConfig, aac_sample_rate, pack_bits};
+use crate::MediaTime;
+use h264_reader::rbsp::{BitRead as _, BitReader};
+
+const LC: u8 = 2;
+const ADTS_HEADER_LEN: usize = 7;
+/// ADTS has 13 bits for the length, which includes its header and a program config element.
+pub(crate) const FRAME_LEN_MAX: usize = 8_000;
+const CONFIG_LEN_MAX: usize = 512;
+
+/// An `AudioSpecificConfig` that ADTS can express. For HE-AAC, the private fields describe the core codec.
+#[derive(Debug, Clone)]
+pub(crate) struct Config {
+    pub(crate) output_rate: u32,
+    pub(crate) frame_duration: MediaTime,
+    object_type: u8,
+    rate_index: u8,
+    channel_configuration: u8,
+    /// The element that describes a layout without a channel configuration.
+    program_config: Vec<u8>,
+}
+
+impl Config {
+    pub(crate) fn parse(config: &[u8]) -> Option<Self> {
+        let mut bits = BitReader::new(config);
+        let mut object_type: u8 = bits.read_var(5, "audioObjectType").ok()?;
+        let core_rate = aac_sample_rate(&mut bits)?;
+        let rate_index = AAC_SAMPLE_RATES.iter().position(|rate| *rate == core_rate)?.try_into().ok()?;
+        let channel_configuration = bits.read_var(4, "channelConfiguration").ok()?;
+        let mut output_rate = core_rate;
+        if matches!(object_type, 5 | 29) {
+            output_rate = aac_sample_rate(&mut bits).filter(|rate| AAC_SAMPLE_RATES.contains(rate))?;
+            object_type = bits.read_var(5, "audioObjectType").ok()?;
+        }
+        // SRS cuts the configuration off here when it converts ADTS.
+        let flags: u8 = bits.read_var(3, "GASpecificConfig").unwrap_or(0);
+        let frame_duration = MediaTime::from_ticks(if flags & 4 == 0 { 1_024 } else { 960 }, core_rate);
+        // Without the element here, the frames have it.
+        let program_config = (channel_configuration == 0).then(|| program_config(&mut bits)).flatten().unwrap_or_default();
+        let fits = (1..=4).contains(&object_type) && channel_configuration < 8 && config.len() <= CONFIG_LEN_MAX;
+        fits.then_some(Self { output_rate, frame_duration, object_type, rate_index, channel_configuration, program_config })
+    }
+
+    /// HE-AAC decoders upsample a frame that has only the core.
+    pub(crate) fn silent_frame(&self) -> Option<Vec<u8>> {
+        let core = [LC << 3 | self.rate_index >> 1, self.rate_index << 7 | self.channel_configuration << 3];
+        AudioConfig::from_aac(&core)?.silent_aac_frame()
+    }
+
+    pub(crate) fn to_adts(&self, frame: &[u8]) -> Option<Vec<u8>> {
+        /// The sync word, no CRC, and the buffer fullness of a variable bitrate.
+        const FIXED: u64 = 0x00FF_F100_0000_1FFC;
+        let len = (ADTS_HEADER_LEN + self.program_config.len() + frame.len()) as u64;
+        let [profile, rate, channels] = [self.object_type - 1, self.rate_index, self.channel_configuration].map(u64::from);
+        let [_, header @ ..] = (FIXED | profile << 38 | rate << 34 | channels << 30 | len << 13).to_be_bytes();
+        (frame.len() <= FRAME_LEN_MAX).then(|| [&header, &*self.program_config, frame].concat())
+    }
+}
+
+/// Copies a `program_config_element` as the first element of a frame, without its comment.
+fn program_config(bits: &mut BitReader<&[u8]>) -> Option<Vec<u8>> {
+    const ELEMENT_ID: [u8; 3] = [1, 0, 1];
+    let mut element = ELEMENT_ID.to_vec();
+    let mut copy = |count: u32| {
+        (0..count).try_fold(0_u32, |value, _| {
+            let bit = bits.read_bit("program_config_element").ok()?;
+            element.push(bit.into());
+            Some(value << 1 | u32::from(bit))
+        })
+    };
+    copy(10)?;
+    // The numbers of front, side, back, LFE, data and coupling elements, each times the size of an entry.
+    let lists = 5 * (copy(4)? + copy(4)? + copy(4)?) + 4 * (copy(2)? + copy(3)?) + 5 * copy(4)?;
+    for mixdown_len in [4, 4, 3] {
+        let present = copy(1)?;
+        copy(present * mixdown_len)?;
+    }
+    copy(lists)?;
+    Some([pack_bits(&element), vec![0]].concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn he_aac_is_framed_as_its_core() {
+        let config = Config::parse(&[0xEB, 0x09, 0x88, 0x00]).unwrap();
+        assert_eq!((config.output_rate, config.frame_duration.ticks(48_000)), (48_000, 2_048));
+        let mono_lc_at_24_khz = [0xFF, 0xF1, 0x58, 0x40, 0x01, 0x7F, 0xFC, 0, 0, 0, 0x07];
+        assert_eq!(config.to_adts(&config.silent_frame().unwrap()).unwrap(), mono_lc_at_24_khz);
+    }
+}

@@ -1,0 +1,68 @@
+//! What H.264 and H.265 have in common: frames of NAL units, and parameter sets.
+
+use super::{h264, h265};
+use mp4_atom::{Atom as _, Hvcc};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Syntax {
+    H264,
+    H265,
+}
+
+impl Syntax {
+    /// The size of NAL unit lengths and the parameter sets in a decoder configuration record.
+    pub(crate) fn read_record(self, mut record: &[u8]) -> Option<(usize, Vec<Vec<u8>>)> {
+        if self == Self::H264 {
+            let config = h264::DecoderConfig::parse(record)?;
+            return Some((config.length_size(), config.units(&[], true).map(<[u8]>::to_vec).collect()));
+        }
+        let hvcc = Hvcc::decode_body(&mut record).ok()?;
+        let sets = hvcc.arrays.into_iter().flat_map(|array| array.nalus).filter(|unit| self.is_parameter_set(unit));
+        Some((usize::from(hvcc.length_size_minus_one) + 1, sets.collect()))
+    }
+
+    /// An access unit delimiter that allows all slice types.
+    pub(crate) const fn delimiter(self) -> &'static [u8] {
+        match self {
+            Self::H264 => &[0x09, 0xF0],
+            Self::H265 => &[0x46, 0x01, 0x50],
+        }
+    }
+
+    pub(crate) fn unit_type(self, unit: &[u8]) -> u8 {
+        match self {
+            Self::H264 => h264::unit_type(unit),
+            Self::H265 => h265::unit_type(unit),
+        }
+    }
+
+    pub(crate) fn is_delimiter(self, unit: &[u8]) -> bool {
+        self.unit_type(unit) == self.unit_type(self.delimiter())
+    }
+
+    pub(crate) fn is_sps(self, unit: &[u8]) -> bool {
+        matches!((self, self.unit_type(unit)), (Self::H264, h264::SPS) | (Self::H265, h265::SPS))
+    }
+
+    pub(crate) fn is_parameter_set(self, unit: &[u8]) -> bool {
+        matches!((self, self.unit_type(unit)), (Self::H264, h264::SPS | h264::PPS) | (Self::H265, h265::VPS..=h265::PPS))
+    }
+
+    /// Whether a slice is the first of its frame. `None` for other units.
+    pub(crate) fn starts_frame(self, unit: &[u8]) -> Option<bool> {
+        let (is_slice, header_len) = match self {
+            Self::H264 => (h264::is_slice(self.unit_type(unit)), 1),
+            Self::H265 => (self.unit_type(unit) < h265::VPS, 2),
+        };
+        unit.get(header_len..).filter(|_| is_slice).map(h264::is_first_slice)
+    }
+
+    /// Whether decoding can start at the frame with this unit. After a recovery point, it may take more frames to get a complete image.
+    pub(crate) fn is_random_access(self, unit: &[u8]) -> bool {
+        match (self, self.unit_type(unit)) {
+            (Self::H264, h264::SEI) => h264::Nal::parse(unit) == Some(h264::Nal::RecoveryPoint),
+            (Self::H264, unit_type) => unit_type == h264::IDR_SLICE,
+            (Self::H265, unit_type) => h265::RANDOM_ACCESS.contains(&unit_type),
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! Fragmented MP4 (ISO/IEC 14496-12) with at most one audio and one video track, and its conversion to MPEG-TS.
+
+mod fragment;
+mod init;
+mod remux;
+mod track;
+
+pub(crate) use fragment::{Sample, fragment};
+pub use fragment::{SampleInfo, samples};
+pub use init::Init;
+pub use remux::to_mpegts;
+pub use track::{Format, Track};
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("invalid MP4 box: {0}")]
+    Box(#[from] mp4_atom::Error),
+    #[error("invalid fragmented MP4: {0}")]
+    Invalid(&'static str),
+}
+
+/// Takes one box from the front of `data`, and returns its type and body.
+fn take_box<'a>(data: &mut &'a [u8]) -> Result<(mp4_atom::FourCC, &'a [u8]), Error> {
+    let header: mp4_atom::Header = mp4_atom::Decode::decode(data)?;
+    let body = data.split_off(..header.size.unwrap_or(data.len())).ok_or(Error::Invalid("truncated box"))?;
+    Ok((header.kind, body))
+}

@@ -1,0 +1,94 @@
+//! The initialization section.
+
+use super::{Error, Format, Track, take_box};
+use crate::{PerTrack, TrackKind};
+use bytes::Bytes;
+use mp4_atom::{Atom as _, Encode as _, Ftyp, Hdlr, Mdhd, Mdia, Minf, Moov, Mvex, Mvhd, Tkhd, Trak, Trex, Url};
+
+const SIZE_MAX: usize = 64 * 1024;
+const VIDEO_ONLY_TIMESCALE: u32 = 90_000;
+const TRACK_IDS: PerTrack<u32> = PerTrack { video: 1, audio: 2 };
+
+/// An `ftyp` and a `moov` box.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Init {
+    pub data: Bytes,
+    pub tracks: PerTrack<Option<Track>>,
+}
+
+impl Init {
+    /// Both tracks count in audio samples. With two timescales, hls.js shifts its timeline at every part that lacks a track.
+    pub(crate) fn new(formats: PerTrack<Option<&Format>>) -> Result<Self, Error> {
+        let timescale = formats.audio.and_then(|audio| audio.sample_rate).unwrap_or(VIDEO_ONLY_TIMESCALE);
+        let trak: Vec<_> = formats.video.iter().chain(&formats.audio).map(|format| trak(format, timescale)).collect();
+        let trex = |trak: &Trak| Trex { track_id: trak.tkhd.track_id, default_sample_description_index: 1, ..Trex::default() };
+        let mvex = Some(Mvex { mehd: None, trex: trak.iter().map(trex).collect() });
+        let mvhd = Mvhd { rate: 1.into(), volume: 1.into(), next_track_id: 3, ..Mvhd::default() };
+        let compatible_brands = vec![b"iso6".into(), b"mp41".into()];
+        let mut data = Vec::new();
+        Ftyp { major_brand: b"iso6".into(), minor_version: 0, compatible_brands }.encode(&mut data)?;
+        Moov { mvhd, mvex, trak, ..Moov::default() }.encode(&mut data)?;
+        Self::parse(data.into())
+    }
+
+    pub fn parse(data: Bytes) -> Result<Self, Error> {
+        if data.len() > SIZE_MAX {
+            return Err(Error::Invalid("initialization section too large"));
+        }
+        let mut rest = &*data;
+        let moov = loop {
+            let (kind, mut body) = take_box(&mut rest)?;
+            if kind == Moov::KIND {
+                break Moov::decode_body(&mut body)?;
+            }
+        };
+        let (mut tracks, trex) = (PerTrack::<Option<Track>>::default(), moov.mvex.unwrap_or_default().trex);
+        for Trak { tkhd, mdia, .. } in moov.trak {
+            let entry = mdia.minf.stbl.stsd.codecs.into_iter().next();
+            let format = entry.and_then(Format::from_entry).ok_or(Error::Invalid("unsupported codec"))?;
+            let (id, timescale, kind) = (tkhd.track_id, mdia.mdhd.timescale, format.kind());
+            let defaults = trex.iter().find(|trex| trex.track_id == id).cloned().unwrap_or_default();
+            if timescale == 0 {
+                return Err(Error::Invalid("zero timescale"));
+            }
+            if tracks[kind].replace(Track { id, timescale, format, defaults }).is_some() {
+                return Err(Error::Invalid("two tracks of one kind"));
+            }
+        }
+        if tracks == PerTrack::default() {
+            return Err(Error::Invalid("no tracks"));
+        }
+        Ok(Self { data, tracks })
+    }
+
+    /// The tracks that are present, video first.
+    pub fn iter(&self) -> impl Iterator<Item = &Track> {
+        self.tracks.video.iter().chain(&self.tracks.audio)
+    }
+
+    /// The value of the `CODECS` attribute.
+    pub fn codecs(&self) -> String {
+        self.iter().map(|track| track.format.codec_string.as_str()).collect::<Vec<_>>().join(",")
+    }
+}
+
+fn trak(format: &Format, timescale: u32) -> Trak {
+    let (is_video, (width, height)) = (format.kind() == TrackKind::Video, format.dimensions.unwrap_or_default());
+    let tkhd = Tkhd {
+        track_id: TRACK_IDS[format.kind()],
+        enabled: true,
+        in_movie: true,
+        volume: u8::from(!is_video).into(),
+        width: width.into(),
+        height: height.into(),
+        ..Tkhd::default()
+    };
+    let mut minf = Minf { vmhd: is_video.then(Default::default), smhd: (!is_video).then(Default::default), ..Minf::default() };
+    minf.dinf.dref.entries.push(Url::default().into());
+    minf.stbl.stsd.codecs.push(format.entry.clone());
+    minf.stbl.stco = Some(Default::default());
+    let mdhd = Mdhd { timescale, language: "und".into(), ..Mdhd::default() };
+    let (handler, name) = if is_video { (b"vide", "Video") } else { (b"soun", "Audio") };
+    let hdlr = Hdlr { handler: handler.into(), name: name.into() };
+    Trak { tkhd, mdia: Mdia { mdhd, hdlr, minf }, ..Trak::default() }
+}

@@ -1,0 +1,164 @@
+//! Changes to a window, and their encoding between edges.
+//!
+//! An event is a 32-bit length, a kind and big-endian fields. Decoders skip unknown kinds and trailing fields, so later versions can add both.
+
+use super::{Error, PART_SIZE_MAX};
+use crate::{MediaTime, format::cmaf::Init, time::ms};
+use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
+use std::sync::Arc;
+
+const PART: u8 = 1;
+const COMPLETE: u8 = 2;
+const END: u8 = 3;
+const RESTORE: u8 = 4;
+const LENGTH_LEN: usize = 4;
+const EVENT_LEN_MAX: usize = PART_SIZE_MAX + 128 * 1024;
+/// Counters and milliseconds are far below this, so sums of them cannot overflow.
+const NUMBER_MAX: u64 = 1 << 43;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Event {
+    /// Appends a part. With a header, it completes the open segment and starts the next. If `last`, it completes its own segment.
+    Part { header: Option<Header>, part: Part, last: bool },
+    /// Completes the open segment.
+    Complete,
+    /// Completes the open segment and ends the playlist. Any edge may apply it.
+    End,
+    /// The state in a snapshot that depends on expired segments.
+    Restore { listed_from: u64, keyframe: Bytes },
+}
+
+/// What is known about a segment when it starts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Header {
+    pub(super) run: u32,
+    pub(super) epoch: u64,
+    pub(super) first_epoch: u64,
+    pub(super) sequence: u64,
+    /// Counts the segment's own discontinuity.
+    pub(super) discontinuity_sequence: u64,
+    pub(super) init_number: u64,
+    pub(super) unix_ms: u64,
+    pub(super) start: MediaTime,
+    pub(super) init: Arc<Init>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Part {
+    pub(super) number: u64,
+    pub(super) duration: MediaTime,
+    pub(super) independent: bool,
+    pub(super) data: Bytes,
+}
+
+impl Event {
+    /// An event without content, which [`Self::decode`] skips.
+    pub const KEEPALIVE: &[u8] = &[0; LENGTH_LEN];
+
+    pub fn encode(&self) -> Bytes {
+        let mut out = Self::KEEPALIVE.to_vec();
+        match self {
+            Self::Part { header, part, last } => {
+                out.extend([PART, (*last).into(), header.is_some().into()]);
+                header.iter().for_each(|header| header.write(&mut out));
+                out.put_u64(part.number);
+                out.put_i64(part.duration.millis());
+                out.put_u8(part.independent.into());
+                put_bytes(&mut out, &part.data);
+            }
+            Self::Complete => out.put_u8(COMPLETE),
+            Self::End => out.put_u8(END),
+            Self::Restore { listed_from, keyframe } => {
+                out.put_u8(RESTORE);
+                out.put_u64(*listed_from);
+                put_bytes(&mut out, keyframe);
+            }
+        }
+        let len = u32::try_from(out.len() - LENGTH_LEN).unwrap_or(u32::MAX);
+        out.as_mut_slice().put_u32(len);
+        out.into()
+    }
+
+    /// Takes the next event from `input`. `None` if more input is needed.
+    pub fn decode(input: &mut BytesMut) -> Result<Option<Self>, Error> {
+        while let Some(len) = input.first_chunk().map(|len| u32::from_be_bytes(*len) as usize) {
+            if len > EVENT_LEN_MAX {
+                return Err(Error::TooLarge);
+            }
+            if input.len() < LENGTH_LEN + len {
+                break;
+            }
+            input.advance(LENGTH_LEN);
+            let body = &mut input.split_to(len).freeze();
+            return Ok(Some(match body.try_get_u8() {
+                Ok(PART) => Self::Part {
+                    last: flag(body)?,
+                    header: flag(body)?.then(|| Header::read(body)).transpose()?,
+                    part: Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? },
+                },
+                Ok(COMPLETE) => Self::Complete,
+                Ok(END) => Self::End,
+                Ok(RESTORE) => Self::Restore { listed_from: number(body)?, keyframe: detached(body)? },
+                _ => continue,
+            }));
+        }
+        Ok(None)
+    }
+}
+
+impl Header {
+    /// Every initialization section but the very first follows a discontinuity.
+    pub(super) const fn is_discontinuity(&self) -> bool {
+        self.init_number == self.sequence && self.discontinuity_sequence > 0
+    }
+
+    fn write(&self, out: &mut Vec<u8>) {
+        out.put_u32(self.run);
+        for field in [self.epoch, self.first_epoch, self.sequence, self.discontinuity_sequence, self.init_number, self.unix_ms] {
+            out.put_u64(field);
+        }
+        out.put_i64(self.start.millis());
+        put_bytes(out, &self.init.data);
+    }
+
+    fn read(body: &mut Bytes) -> Result<Self, Error> {
+        Ok(Self {
+            run: body.try_get_u32()?,
+            epoch: body.try_get_u64()?,
+            first_epoch: body.try_get_u64()?,
+            sequence: number(body)?,
+            discontinuity_sequence: number(body)?,
+            init_number: number(body)?,
+            unix_ms: number(body)?,
+            start: time(body)?,
+            init: Arc::new(Init::parse(detached(body)?)?),
+        })
+    }
+}
+
+fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    out.put_u32(bytes.len().try_into().unwrap_or(u32::MAX));
+    out.extend_from_slice(bytes);
+}
+
+fn flag(body: &mut Bytes) -> Result<bool, Error> {
+    Ok(body.try_get_u8()? != 0)
+}
+
+fn number(body: &mut Bytes) -> Result<u64, Error> {
+    Some(body.try_get_u64()?).filter(|number| *number <= NUMBER_MAX).ok_or(Error::Malformed)
+}
+
+fn time(body: &mut Bytes) -> Result<MediaTime, Error> {
+    Ok(ms(number(body)?.cast_signed()))
+}
+
+fn bytes(body: &mut Bytes) -> Result<Bytes, Error> {
+    let len = body.try_get_u32()? as usize;
+    (len <= body.len()).then(|| body.split_to(len)).ok_or(Error::Malformed)
+}
+
+/// Copies a long-lived field, which would otherwise keep the whole input buffer allocated.
+fn detached(body: &mut Bytes) -> Result<Bytes, Error> {
+    Ok(Bytes::copy_from_slice(&bytes(body)?))
+}

@@ -1,0 +1,66 @@
+//! Makes samples of AAC and MP3 frames.
+
+use crate::{
+    Frame, MediaTime,
+    codec::{Codec, aac, audio::AudioConfig, mp3},
+    format::{
+        cmaf::{Format, Sample},
+        mpegts,
+    },
+};
+use bytes::Bytes;
+use std::sync::Arc;
+
+/// An RTMP message can hold all MP3 frames of a PES packet.
+const MESSAGE_FRAMES_MAX: usize = 256;
+
+/// Keeps the current format, so that its samples share it.
+#[derive(Debug, Default)]
+pub(super) struct Reader {
+    aac: Option<(Arc<Format>, MediaTime)>,
+    mp3: Option<(Arc<Format>, AudioConfig)>,
+}
+
+impl Reader {
+    pub(super) fn read(&mut self, frame: &Frame) -> Vec<Sample> {
+        let (mut data, mut dts) = (frame.shared_data(), frame.dts);
+        let next = || {
+            let track = frame.format().filter(|_| !data.is_empty())?;
+            let (format, duration, len) = match track.codec {
+                Codec::Aac => self.read_aac(&track.config, &data)?,
+                Codec::Mp3 => self.read_mp3(&data)?,
+                Codec::H264 | Codec::Opus | Codec::Unsupported(_) => return None,
+            };
+            let (composition_offset, parameter_sets) = Default::default();
+            let sample = Sample { format, dts, duration, composition_offset, keyframe: true, parameter_sets, data: data.split_to(len) };
+            dts = sample.end();
+            Some(sample)
+        };
+        std::iter::from_fn(next).take(MESSAGE_FRAMES_MAX).collect()
+    }
+
+    fn read_aac(&mut self, config: &Bytes, data: &[u8]) -> Option<(Arc<Format>, MediaTime, usize)> {
+        if self.aac.as_ref().is_none_or(|(format, _)| format.config != config) {
+            let duration = aac::Config::parse(config)?.frame_duration;
+            self.aac = Some((Arc::new(Format::aac(config)?), duration));
+        }
+        let (format, duration) = self.aac.clone()?;
+        (data.len() <= aac::FRAME_LEN_MAX).then_some((format, duration, data.len()))
+    }
+
+    fn read_mp3(&mut self, data: &[u8]) -> Option<(Arc<Format>, MediaTime, usize)> {
+        let header = mp3::Header::parse(data).filter(|header| header.frame_len <= data.len())?;
+        if self.mp3.as_ref().is_none_or(|(_, config)| *config != header.config) {
+            self.mp3 = Some((Arc::new(Format::mp3(header.config)?), header.config));
+        }
+        Some((self.mp3.clone()?.0, header.frame_duration, header.frame_len))
+    }
+}
+
+/// A silent frame in the format of `sample`. `None` for unusual channel layouts.
+pub(super) fn silence(sample: &Sample) -> Option<Bytes> {
+    if sample.format.codec == mpegts::Codec::Mp3 {
+        return Some(mp3::Header::parse(&sample.data)?.silent_frame().into());
+    }
+    Some(aac::Config::parse(&sample.format.config)?.silent_frame()?.into())
+}

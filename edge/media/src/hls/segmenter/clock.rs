@@ -1,0 +1,57 @@
+//! Estimates the wall-clock time of timestamps.
+//!
+//! Transit is a frame's arrival time minus its timestamp. Frames can be late but not early, so the least recent transit is the best estimate.
+
+use crate::MediaTime;
+
+/// A source starts or resumes with a burst of old frames, which is over after this long.
+const SETTLE_MS: i64 = 150;
+/// A pause in arrivals that is this much longer than the step of the timestamps is a dropout.
+const DROPOUT_MS: i64 = 1_000;
+/// Transits are remembered for one to two of these, so the estimate follows drift but not brief congestion.
+const INTERVAL_MS: i64 = 10_000;
+/// Dates continue without a gap while they are at most this far behind the estimate.
+const BEHIND_MAX_MS: u64 = 100;
+/// Dates that are further ahead lose a millisecond per segment. That is their resolution, and outweighs the drift of an encoder's clock.
+const AHEAD_MAX_MS: u64 = 500;
+
+#[derive(Debug, Default)]
+pub(super) struct WallClock {
+    now: i64,
+    transit: Option<i64>,
+    started_at: i64,
+    interval_start: i64,
+    /// The least transit in the previous interval and in this one.
+    least: [i64; 2],
+}
+
+impl WallClock {
+    pub(super) fn observe(&mut self, unix_ms: u64, timestamp: MediaTime) {
+        self.now = unix_ms.cast_signed();
+        let transit = self.now - timestamp.millis();
+        if self.transit.replace(transit).is_none_or(|previous| transit - previous >= DROPOUT_MS) {
+            (self.started_at, self.interval_start, self.least) = (self.now, self.now, [transit; 2]);
+        } else if (self.now - self.interval_start).abs() >= INTERVAL_MS {
+            (self.interval_start, self.least) = (self.now, [self.least[1], transit]);
+        }
+        self.least[1] = self.least[1].min(transit);
+    }
+
+    pub(super) const fn is_settled(&self) -> bool {
+        (self.now - self.started_at).abs() >= SETTLE_MS
+    }
+
+    pub(super) const fn now(&self) -> u64 {
+        self.now.cast_unsigned()
+    }
+
+    /// The date of a segment that starts at `timestamp`, after one that ended at the date `previous_end`.
+    pub(super) fn date(&self, timestamp: MediaTime, previous_end: Option<u64>) -> u64 {
+        let estimate = u64::try_from(timestamp.millis() + self.least[0].min(self.least[1])).unwrap_or(0);
+        match previous_end {
+            Some(end) if end > estimate + AHEAD_MAX_MS => end - 1,
+            Some(end) if end + BEHIND_MAX_MS >= estimate => end,
+            _ => estimate,
+        }
+    }
+}

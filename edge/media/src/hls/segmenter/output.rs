@@ -1,0 +1,145 @@
+//! Numbers, dates and writes parts.
+
+use super::{
+    clock::WallClock,
+    cut::{Cut, Draft, Formats},
+    tracks::Tracks,
+};
+use crate::{
+    MediaTime, PerTrack,
+    format::cmaf::{self, Init, Sample},
+    hls::{
+        Event, Window,
+        event::{Header, Part},
+        window::Entry,
+    },
+    time::ms,
+};
+use std::sync::Arc;
+
+/// The first timestamp. It leaves room for a track that lags and for negative composition offsets.
+const ORIGIN: MediaTime = ms(10_000);
+/// A first media sequence number counts half seconds since 2026, which is faster than segments are made. Some players keep it in 31 bits.
+const SEQUENCE_ORIGIN_MS: u64 = 1_767_225_600_000;
+const SEQUENCE_INTERVAL_MS: u64 = 500;
+const SEQUENCE_RANGE: u64 = 2_000_000_000;
+/// A segment that has reached this size gets no further part.
+const SEGMENT_SIZE_MAX: usize = 32 * 1024 * 1024;
+
+#[derive(Debug)]
+pub(super) struct Output {
+    run: u32,
+    pub(super) epoch: u64,
+    first_epoch: Option<u64>,
+    /// The newest segment, which may be a predecessor's, and the date of its end.
+    header: Option<Header>,
+    end_unix_ms: Option<u64>,
+    /// The formats of this run's newest segment.
+    formats: Formats,
+    open: Option<Draft>,
+    segment_size: usize,
+    segment_has_video: bool,
+    position: MediaTime,
+    next_part: u64,
+}
+
+impl Output {
+    pub(super) fn new(run: u32, window: &Window) -> Self {
+        let newest = window.newest();
+        Self {
+            run,
+            epoch: 0,
+            first_epoch: newest.filter(|_| !window.is_ended()).map(|entry| entry.header.first_epoch),
+            header: newest.map(|entry| entry.header.clone()),
+            end_unix_ms: newest.map(|entry| entry.segment.unix_ms + entry.segment.duration.millis().cast_unsigned()),
+            formats: Formats::default(),
+            open: None,
+            segment_size: 0,
+            segment_has_video: false,
+            position: window.entries().rev().take(2).map(media_end).max().unwrap_or(ORIGIN),
+            next_part: newest.map_or(0, Entry::next_part),
+        }
+    }
+
+    /// Where the next part starts.
+    pub(super) const fn position(&self) -> MediaTime {
+        self.position
+    }
+
+    /// Writes the parts whose samples are all queued.
+    pub(super) fn write(&mut self, tracks: &mut Tracks, clock: &WallClock, events: &mut Vec<Event>) {
+        while self.open.is_some() || !tracks.queues.audio.is_empty() || !tracks.queues.video.is_empty() {
+            let draft = self.open.clone().unwrap_or_else(|| Draft::new(self.position, &self.formats, tracks));
+            let Some(cut) = draft.cut(self.position, tracks) else { return };
+            let is_full = self.open.is_some() && self.segment_size >= SEGMENT_SIZE_MAX;
+            let event = if cut.end == self.position || is_full {
+                Event::Complete
+            } else {
+                let unix_ms = clock.date(self.position - tracks.offset, self.end_unix_ms);
+                let header = self.open.is_none().then(|| self.next_header(&draft, unix_ms, clock.now())).transpose();
+                let samples = draft.take(cut, tracks);
+                let part = header.and_then(|header| self.part(&draft, header, cut, samples));
+                // The limits on samples keep them within what MP4 can express.
+                debug_assert!(part.is_ok(), "{part:?}");
+                self.position = cut.end;
+                part.unwrap_or(Event::Complete)
+            };
+            self.open = matches!(event, Event::Part { last: false, .. }).then_some(draft);
+            events.push(event);
+        }
+    }
+
+    fn next_header(&self, draft: &Draft, unix_ms: u64, now: u64) -> Result<Header, cmaf::Error> {
+        let (run, epoch, start, previous) = (self.run, self.epoch, draft.start, self.header.as_ref());
+        let by_clock = now.saturating_sub(SEQUENCE_ORIGIN_MS) / SEQUENCE_INTERVAL_MS % SEQUENCE_RANGE;
+        let sequence = previous.map_or(by_clock, |previous| previous.sequence + 1);
+        if let Some(previous) = previous.filter(|_| draft.formats == self.formats) {
+            return Ok(Header { epoch, sequence, start, unix_ms, ..previous.clone() });
+        }
+        Ok(Header {
+            run,
+            epoch,
+            first_epoch: self.first_epoch.unwrap_or(epoch),
+            sequence,
+            discontinuity_sequence: previous.map_or(0, |previous| previous.discontinuity_sequence + 1),
+            init_number: sequence,
+            unix_ms,
+            start,
+            init: Arc::new(Init::new(PerTrack::from_fn(|kind| draft.formats[kind].as_deref()))?),
+        })
+    }
+
+    fn part(&mut self, draft: &Draft, header: Option<Header>, cut: Cut, mut samples: PerTrack<Vec<Sample>>) -> Result<Event, cmaf::Error> {
+        self.segment_has_video &= header.is_none();
+        // FFmpeg reads only the first initialization section, and needs parameter sets in whichever segment it starts with.
+        for sample in &mut samples.video {
+            if std::mem::replace(&mut self.segment_has_video, true) && !sample.keyframe {
+                sample.parameter_sets.clear();
+            }
+        }
+        let init = &header.as_ref().or(self.header.as_ref()).ok_or(cmaf::Error::Invalid("no tracks"))?.init;
+        let part = Part {
+            number: self.next_part,
+            duration: cut.end - self.position,
+            independent: samples.video.first().map_or(init.tracks.video.is_none(), |sample| sample.keyframe),
+            data: cmaf::fragment(init, self.next_part, &samples)?,
+        };
+        if let Some(header) = &header {
+            (self.first_epoch, self.end_unix_ms) = (Some(header.first_epoch), Some(header.unix_ms));
+            (self.header, self.formats, self.segment_size) = (Some(header.clone()), draft.formats.clone(), 0);
+        }
+        self.end_unix_ms = self.end_unix_ms.map(|date| date + part.duration.millis().cast_unsigned());
+        self.segment_size += part.data.len();
+        self.next_part += 1;
+        Ok(Event::Part { header, part, last: cut.last })
+    }
+}
+
+/// The end of a segment, or of a sample that extends beyond it.
+fn media_end(entry: &Entry) -> MediaTime {
+    let ends = entry.samples().filter_map(|sample| {
+        let timescale = entry.header.init.tracks[sample.track].as_ref()?.timescale;
+        Some(ms(((sample.dts + u64::from(sample.duration)) * 1_000).div_ceil(timescale.into()).cast_signed()))
+    });
+    ends.fold(entry.segment.end(), MediaTime::max)
+}

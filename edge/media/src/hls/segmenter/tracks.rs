@@ -1,0 +1,196 @@
+//! Queues samples on a timeline without gaps or overlaps, which browsers need.
+//!
+//! A video frame lasts until the next one. Audio is timed by its sample count: if that falls behind the timestamps, silence is inserted, and if it
+//! runs ahead, video is delayed to match. No frame is dropped for either.
+
+use super::{audio::silence, whole_ms};
+use crate::{MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, format::cmaf::Sample, time::ms, timeline::STEP_MIN};
+use std::collections::VecDeque;
+
+/// Video has paused when the stream advances this far without it.
+pub(super) const FRAME_DURATION_MAX: MediaTime = ms(2_200);
+const FRAME_DURATION_DEFAULT: MediaTime = ms(33);
+/// The same for audio, which FFmpeg sends in batches of up to 700 ms in MPEG-TS.
+const AUDIO_TIMEOUT: MediaTime = ms(1_000);
+/// Timestamps that are this far ahead are a gap and not jitter.
+const GAP_MIN: MediaTime = ms(80);
+/// Audio timestamps that are this far behind are an overlap. Some encoders give a batch of frames the same one.
+const OVERLAP_MIN: MediaTime = ms(250);
+/// A smaller error is corrected when this many audio frames in a row exceed [`DRIFT_MAX`].
+const DRIFT_FRAMES: u32 = 16;
+const DRIFT_MAX: MediaTime = ms(15);
+
+#[derive(Debug, Default)]
+pub(super) struct Tracks {
+    /// The duration of the last video sample is zero until it is known.
+    pub(super) queues: PerTrack<VecDeque<Sample>>,
+    /// Added to the source's timestamps.
+    pub(super) offset: MediaTime,
+    /// No sample has arrived since [`Self::finish`].
+    pub(super) finished: bool,
+    newest: MediaTime,
+    audio: Option<Audio>,
+    video: Option<Video>,
+}
+
+#[derive(Debug)]
+struct Audio {
+    previous: Sample,
+    /// The stream's newest timestamp when `previous` arrived.
+    seen_at: MediaTime,
+    /// Where `previous` and any silence after it end.
+    end: MediaTime,
+    /// The number of consecutive frames with an error in one direction, and the least of these errors.
+    drift: (u32, MediaTime),
+}
+
+/// The previous video frame.
+#[derive(Debug, Clone, Copy)]
+struct Video {
+    dts: MediaTime,
+    /// Set when it had to be written before the next frame arrived.
+    end: Option<MediaTime>,
+    seen_at: MediaTime,
+    /// Its timestamp at the source, and the distance from the frame before it.
+    source_dts: MediaTime,
+    step: MediaTime,
+}
+
+impl Tracks {
+    /// Starts both tracks at `position`. If one begins later, silence or its first frame covers the difference.
+    pub(super) fn start(&mut self, samples: Vec<Sample>, position: MediaTime) {
+        self.rebase(samples.iter().map(|sample| sample.dts).min().unwrap_or_default(), position);
+        samples.into_iter().for_each(|sample| self.push(sample, position));
+        if let Some(first) = self.queues.video.front_mut().filter(|first| first.dts - position >= GAP_MIN) {
+            if first.duration > MediaTime::ZERO {
+                first.duration = first.end() - position;
+            }
+            first.dts = position;
+        }
+        if let Some(first) = self.queues.audio.front().filter(|first| first.dts - position >= GAP_MIN) {
+            let mut silent = silence(first).map(|data| Sample { data, ..first.clone() });
+            while let Some(sample) = silent.as_mut().filter(|sample| sample.dts - sample.duration >= position) {
+                sample.dts = sample.dts - sample.duration;
+                self.queues.audio.push_front(sample.clone());
+            }
+        }
+    }
+
+    /// Maps the source's timestamp `dts` to `position`.
+    pub(super) fn rebase(&mut self, dts: MediaTime, position: MediaTime) {
+        self.offset = position - whole_ms(dts);
+    }
+
+    /// `position` is where the next part starts.
+    pub(super) fn push(&mut self, sample: Sample, position: MediaTime) {
+        if std::mem::take(&mut self.finished) && sample.dts + self.offset - position >= GAP_MIN {
+            self.rebase(sample.dts, position);
+        }
+        let dts = (sample.dts + self.offset).max(MediaTime::ZERO);
+        if sample.format.kind() == TrackKind::Audio {
+            self.push_audio(Sample { dts, ..sample });
+            self.time_out_video();
+        } else if sample.keyframe || self.video.is_some() {
+            self.push_video(sample, dts);
+            if let Some(audio) = &mut self.audio {
+                audio.fill(audio.previous.end() + (self.newest - audio.seen_at) - AUDIO_TIMEOUT, &mut self.queues.audio);
+            }
+        }
+    }
+
+    fn push_audio(&mut self, mut sample: Sample) {
+        let mut drift = Default::default();
+        if let Some(audio) = &mut self.audio {
+            let error = audio.error(&sample);
+            if error > MediaTime::ZERO {
+                audio.fill(audio.end + error + DRIFT_MAX, &mut self.queues.audio);
+            } else {
+                self.offset = self.offset - whole_ms(error);
+            }
+            (sample.dts, drift) = (audio.end, audio.drift);
+        }
+        self.newest = self.newest.max(sample.dts);
+        self.audio = Some(Audio { previous: sample.clone(), seen_at: self.newest, end: sample.end(), drift });
+        self.queues.audio.push_back(sample);
+    }
+
+    fn push_video(&mut self, sample: Sample, wanted: MediaTime) {
+        let dts = match self.video {
+            None => wanted,
+            Some(Video { dts, end: None, .. }) => wanted.max(dts + STEP_MIN),
+            Some(Video { end: Some(end), .. }) if wanted - end < GAP_MIN => end,
+            Some(_) if sample.keyframe => wanted,
+            // After a step of more than twice a frame's duration, Media Source Extensions drop all frames up to the next keyframe.
+            Some(Video { dts, end: Some(end), .. }) => wanted.min(end + (end - dts) - STEP_MIN),
+        };
+        self.end_frame(dts);
+        self.newest = self.newest.max(wanted);
+        let step = self.video.map(|previous| sample.dts - previous.source_dts).filter(|step| *step >= STEP_MIN);
+        let step = step.unwrap_or(FRAME_DURATION_DEFAULT).min(FRAME_DURATION_MAX);
+        self.video = Some(Video { dts, end: None, seen_at: self.newest, source_dts: sample.dts, step });
+        self.queues.video.push_back(Sample { dts, ..sample });
+    }
+
+    fn end_frame(&mut self, end: MediaTime) {
+        if let (Some(video @ Video { end: None, .. }), Some(sample)) = (&mut self.video, self.queues.video.back_mut()) {
+            (video.end, sample.duration) = (Some(end), end - sample.dts);
+        }
+    }
+
+    fn time_out_video(&mut self) {
+        let Some(video) = self.video.filter(|video| self.has_paused(video)) else { return };
+        self.end_frame(whole_ms(self.newest).min(video.source_dts + self.offset + FRAME_DURATION_MAX).max(video.dts + STEP_MIN));
+        if self.newest - video.seen_at > TRACK_TIMEOUT {
+            self.video = None;
+        }
+    }
+
+    fn has_paused(&self, video: &Video) -> bool {
+        self.newest - video.seen_at > FRAME_DURATION_MAX
+    }
+
+    /// Gives the last video frame the duration of the one before it.
+    pub(super) fn finish(&mut self) {
+        if let Some(video) = self.video {
+            self.end_frame(video.dts + video.step);
+        }
+        self.finished = true;
+    }
+
+    /// Audio never ends while there is video: silence continues it.
+    pub(super) fn has_video(&self) -> bool {
+        self.video.is_some() || !self.queues.video.is_empty()
+    }
+
+    /// The time before which all samples and their durations are known.
+    pub(super) fn horizon(&self) -> MediaTime {
+        let video = self.video.filter(|video| self.finished || !self.has_paused(video));
+        let pending = || self.queues.video.back().map(|sample| sample.dts);
+        let ends = video.and_then(|video| video.end.or_else(pending)).into_iter().chain(self.audio.as_ref().map(|audio| audio.end));
+        whole_ms(if self.finished { ends.max() } else { ends.min() }.unwrap_or_default())
+    }
+}
+
+impl Audio {
+    /// How far the timestamps are ahead of the sample count. Zero while that may be jitter.
+    fn error(&mut self, sample: &Sample) -> MediaTime {
+        let (error, (count, least)) = (sample.dts - self.end, std::mem::take(&mut self.drift));
+        if error >= GAP_MIN || self.end - sample.dts >= OVERLAP_MIN {
+            return error;
+        }
+        if error.abs() > DRIFT_MAX {
+            let continues = count > 0 && (error > MediaTime::ZERO) == (least > MediaTime::ZERO);
+            self.drift = if continues { (count + 1, std::cmp::min_by_key(error, least, |error| error.abs())) } else { (1, error) };
+        }
+        if self.drift.0 == DRIFT_FRAMES { std::mem::take(&mut self.drift).1 } else { MediaTime::ZERO }
+    }
+
+    /// Appends the silent frames that end by `until`. A format without a silent frame gets a gap.
+    fn fill(&mut self, until: MediaTime, queue: &mut VecDeque<Sample>) {
+        let silent = std::cell::LazyCell::new(|| silence(&self.previous));
+        while self.end + self.previous.duration <= until {
+            queue.extend((*silent).clone().map(|data| Sample { dts: self.end, data, ..self.previous.clone() }));
+            self.end = self.end + self.previous.duration;
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Makes samples of H.264 and H.265 frames, and tracks their parameter sets.
+
+use super::whole_ms;
+use crate::{
+    Frame, MediaTime,
+    codec::{Codec, h264::length_prefixed, nal::Syntax},
+    format::cmaf::{Format, Sample},
+};
+use bytes::Bytes;
+use std::sync::Arc;
+
+/// The only size of NAL unit lengths with which hls.js finds captions.
+const LENGTH_SIZE: usize = 4;
+const SETS_MAX: usize = 30;
+const SET_LEN_MAX: usize = 1_024;
+const FRAME_UNITS_MAX: usize = 8_192;
+const PREFIX_LEN_MAX: usize = 64 * 1024;
+
+pub(super) enum Read {
+    Frame(Sample),
+    /// More slices of the previous frame.
+    Slices(Bytes),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Reader {
+    /// The sequence header in effect, and the size of lengths that it announces.
+    record: Option<(Syntax, Bytes)>,
+    length_size: usize,
+    /// The parameter sets in effect, ordered by type and then by age, and the same with length prefixes.
+    sets: Vec<Vec<u8>>,
+    joined_sets: Bytes,
+    /// `sets` has changed since the last frame, and since the last keyframe.
+    unsent: bool,
+    undescribed: bool,
+    /// `None` until the first keyframe.
+    format: Option<Arc<Format>>,
+    /// Units that arrived without a slice, such as SEI. They belong to the next frame.
+    prefix: Vec<u8>,
+    previous_dts: Option<MediaTime>,
+}
+
+impl Reader {
+    pub(super) fn read(&mut self, frame: &Frame) -> Option<Read> {
+        let syntax = self.configure(frame)?;
+        let units = length_prefixed(frame.data(), self.length_size).take(FRAME_UNITS_MAX);
+        let (sets, units): (Vec<_>, Vec<_>) =
+            units.filter(|unit| !unit.is_empty() && !syntax.is_delimiter(unit)).partition(|unit| syntax.is_parameter_set(unit));
+        let keyframe = frame.keyframe || units.iter().any(|unit| syntax.is_random_access(unit));
+        self.update_sets(syntax, &sets, keyframe);
+        let mut data = self.share(frame, &units).unwrap_or_else(|| join(&units));
+        let Some(starts_frame) = units.iter().find_map(|unit| syntax.starts_frame(unit)) else {
+            if self.prefix.len() + data.len() <= PREFIX_LEN_MAX {
+                self.prefix.extend_from_slice(&data);
+            }
+            return None;
+        };
+        if self.previous_dts.replace(frame.dts) == Some(frame.dts) && !starts_frame {
+            return self.format.as_ref().map(|_| Read::Slices(data));
+        }
+        if keyframe && std::mem::take(&mut self.undescribed) {
+            self.describe(syntax, !sets.is_empty());
+        }
+        if !self.prefix.is_empty() {
+            data = [&std::mem::take(&mut self.prefix), &*data].concat().into();
+        }
+        let mut parameter_sets = self.joined_sets.clone();
+        if std::mem::take(&mut self.unsent) && !keyframe {
+            data = [std::mem::take(&mut parameter_sets), data].concat().into();
+        }
+        let (format, dts, composition_offset) = (self.format.clone()?, whole_ms(frame.dts), frame.pts - frame.dts);
+        Some(Read::Frame(Sample { format, dts, duration: MediaTime::ZERO, composition_offset, keyframe, parameter_sets, data }))
+    }
+
+    fn configure(&mut self, frame: &Frame) -> Option<Syntax> {
+        let track = frame.format()?;
+        let syntax = match track.codec {
+            Codec::H264 => Syntax::H264,
+            Codec::HEVC => Syntax::H265,
+            Codec::Aac | Codec::Mp3 | Codec::Opus | Codec::Unsupported(_) => return None,
+        };
+        match &self.record {
+            Some((known, _)) if *known != syntax => *self = Self::default(),
+            Some((_, record)) if std::ptr::eq(&**record, &*track.config) => return Some(syntax),
+            _ => {}
+        }
+        let record = Some((syntax, track.config.clone()));
+        if std::mem::replace(&mut self.record, record) != self.record {
+            // Without a usable sequence header, keyframes may still have the parameter sets.
+            let (length_size, sets) = syntax.read_record(&track.config).unwrap_or((LENGTH_SIZE, Vec::new()));
+            self.length_size = length_size;
+            self.update_sets(syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
+        }
+        Some(syntax)
+    }
+
+    /// At a keyframe, sets that include an SPS replace all of their types. Others are added, and override earlier ones with their ID in the decoder.
+    fn update_sets(&mut self, syntax: Syntax, new: &[&[u8]], keyframe: bool) {
+        if new.is_empty() {
+            return;
+        }
+        if keyframe && new.iter().any(|set| syntax.is_sps(set)) {
+            self.sets.retain(|old| new.iter().all(|set| syntax.unit_type(set) != syntax.unit_type(old)));
+        }
+        for set in new.iter().filter(|set| set.len() <= SET_LEN_MAX) {
+            self.sets.retain(|old| old != set);
+            if self.sets.len() == SETS_MAX {
+                let oldest = self.sets.iter().position(|old| syntax.unit_type(old) == syntax.unit_type(set));
+                self.sets.remove(oldest.unwrap_or(0));
+            }
+            self.sets.push(set.to_vec());
+        }
+        self.sets.sort_by_key(|set| syntax.unit_type(set));
+        let joined = join(&self.sets);
+        if joined != self.joined_sets {
+            (self.joined_sets, self.unsent, self.undescribed) = (joined, true, true);
+        }
+    }
+
+    /// Some encoders renumber their in-band sets at every keyframe, which is not worth a discontinuity.
+    fn describe(&mut self, syntax: Syntax, in_band: bool) {
+        let sets: Vec<_> = self.sets.iter().map(Vec::as_slice).collect();
+        let format = if syntax == Syntax::H264 { Format::h264(&sets) } else { Format::h265(&sets) };
+        let is_similar = |(old, new): (&Format, &Format)| old.dimensions == new.dimensions && old.codec_string == new.codec_string;
+        if !(in_band && self.format.as_deref().zip(format.as_ref()).is_some_and(is_similar)) {
+            self.format = format.map(Arc::new);
+        }
+    }
+
+    /// `units` without a copy, if they are the end of the frame as it arrived.
+    fn share(&self, frame: &Frame, units: &[&[u8]]) -> Option<Bytes> {
+        let len: usize = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum();
+        let tail = frame.shared_data().slice(frame.data().len().checked_sub(len)?..);
+        let is_tail = length_prefixed(&tail, LENGTH_SIZE).map(<[u8]>::as_ptr_range).eq(units.iter().map(|unit| unit.as_ptr_range()));
+        (self.length_size == LENGTH_SIZE && is_tail).then_some(tail)
+    }
+}
+
+fn join(units: &[impl AsRef<[u8]>]) -> Bytes {
+    let mut out = Vec::new();
+    for unit in units.iter().map(AsRef::as_ref) {
+        out.extend(u32::try_from(unit.len()).unwrap_or(u32::MAX).to_be_bytes());
+        out.extend_from_slice(unit);
+    }
+    out.into()
+}
