@@ -1,6 +1,5 @@
 //! Pure parsers of what others put on the wire.
 
-pub mod m3u8;
 mod pasted;
 pub mod proxy;
 pub mod rtcp;

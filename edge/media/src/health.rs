@@ -102,6 +102,7 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         webrtc: !(video == Some(true) && needs_hls),
         unplayable_video: video == Some(false),
         unplayable_audio: audio == Some(false),
+        captions: inspector.captions,
     }
 }
 
@@ -130,8 +131,7 @@ fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning>
         warnings.push(Code::UnsupportedVideoFormat.warning(Severity::Warning, message));
     }
     if inspector.gop.b_frames {
-        let message =
-            "The video has B-frames, which WebRTC cannot play. Viewers get HLS, with several seconds of latency.";
+        let message = "The video has B-frames, which WebRTC cannot play. Viewers get HLS, with 1 to 2 s of latency.";
         warnings.push(Code::BFrames.warning(Severity::Warning, message));
     }
     warnings.extend(keyframe_warning(inspector));
@@ -145,7 +145,7 @@ fn keyframe_warning(Inspector { gop, .. }: &Inspector) -> Option<HealthWarning> 
         }
         RandomAccess::OpenGop => {
             let message =
-                "The video has no IDR keyframes, which WebRTC needs. Viewers get HLS, with several seconds of latency.";
+                "The video has no IDR keyframes, which WebRTC needs. Viewers get HLS, with 1 to 2 s of latency.";
             (Code::NoKeyframes, Severity::Warning, message.into())
         }
         RandomAccess::Keyframes => {

@@ -43,6 +43,7 @@ pub struct Inspector {
     pub(crate) audio_config: Option<AudioConfig>,
     pub(crate) gop: GopMeter,
     pub(crate) stalls: Stalls,
+    pub(crate) captions: bool,
     timeline: Timeline,
     nal_length_size: Option<usize>,
     first_frame: Option<Duration>,
@@ -126,6 +127,7 @@ impl Inspector {
     }
 
     fn nal(&mut self, nal: Nal) {
+        self.captions |= nal == Nal::Captions;
         if let Nal::Sps(config) = nal {
             self.video_config = Some(config);
         }

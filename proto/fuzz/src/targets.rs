@@ -31,10 +31,12 @@ pub(crate) type Target = (&'static str, fn(&[u8]));
 
 /// Every target.
 pub(crate) const ALL: &[Target] = &[
+    ("cmaf", hls::fragments),
     ("gossip", gossip::run),
     ("h264", media::h264),
     ("handle", handle::run),
-    ("m3u8", hls::playlist),
+    ("hls_events", hls::events),
+    ("hls_segmenter", hls::segmenter),
     ("media", media::inspect),
     ("mpegts", media::segment),
     ("rtcp", rtp::reports),

@@ -127,6 +127,9 @@ pub struct LiveMedia {
     pub unplayable_video: bool,
     /// The encoder sends audio that browsers cannot play.
     pub unplayable_audio: bool,
+    /// The video carries CEA-608 captions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub captions: bool,
 }
 
 /// How a stream's last broadcast ended.

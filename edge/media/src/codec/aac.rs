@@ -38,9 +38,17 @@ impl Config {
         let flags: u8 = bits.read_var(3, "GASpecificConfig").unwrap_or(0);
         let frame_duration = MediaTime::from_ticks(if flags & 4 == 0 { 1_024 } else { 960 }, core_rate);
         // Without the element here, the frames have it.
-        let program_config = (channel_configuration == 0).then(|| program_config(&mut bits)).flatten().unwrap_or_default();
+        let program_config =
+            (channel_configuration == 0).then(|| program_config(&mut bits)).flatten().unwrap_or_default();
         let fits = (1..=4).contains(&object_type) && channel_configuration < 8 && config.len() <= CONFIG_LEN_MAX;
-        fits.then_some(Self { output_rate, frame_duration, object_type, rate_index, channel_configuration, program_config })
+        fits.then_some(Self {
+            output_rate,
+            frame_duration,
+            object_type,
+            rate_index,
+            channel_configuration,
+            program_config,
+        })
     }
 
     /// HE-AAC decoders upsample a frame that has only the core.
@@ -53,7 +61,8 @@ impl Config {
         /// The sync word, no CRC, and the buffer fullness of a variable bitrate.
         const FIXED: u64 = 0x00FF_F100_0000_1FFC;
         let len = (ADTS_HEADER_LEN + self.program_config.len() + frame.len()) as u64;
-        let [profile, rate, channels] = [self.object_type - 1, self.rate_index, self.channel_configuration].map(u64::from);
+        let [profile, rate, channels] =
+            [self.object_type - 1, self.rate_index, self.channel_configuration].map(u64::from);
         let [_, header @ ..] = (FIXED | profile << 38 | rate << 34 | channels << 30 | len << 13).to_be_bytes();
         (frame.len() <= FRAME_LEN_MAX).then(|| [&header, &*self.program_config, frame].concat())
     }

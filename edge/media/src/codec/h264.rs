@@ -71,6 +71,8 @@ pub(crate) enum Nal {
     BSlice,
     /// An SEI that marks a random access point without an IDR frame: an open GOP, or the start of an intra refresh cycle.
     RecoveryPoint,
+    /// An SEI with CEA-608 or CEA-708 captions.
+    Captions,
 }
 
 impl Nal {
@@ -88,6 +90,7 @@ impl Nal {
         match unit_type {
             IDR_SLICE => Some(Self::IdrSlice),
             SEI if body.first() == Some(&RECOVERY_POINT) => Some(Self::RecoveryPoint),
+            SEI if has_captions(body) => Some(Self::Captions),
             NON_IDR_SLICE => {
                 let mut bits = BitReader::new(ByteReader::without_skip(body));
                 bits.read_ue("first_mb_in_slice").ok()?;
@@ -100,6 +103,12 @@ impl Nal {
             _ => None,
         }
     }
+}
+
+/// Whether any message of an SEI is registered user data with `cc_data` (ATSC A/72 part 1).
+pub(super) fn has_captions(sei: &[u8]) -> bool {
+    const SIGNATURE: &[u8] = b"\xB5\x00\x31GA94\x03";
+    sei.windows(SIGNATURE.len()).any(|bytes| bytes == SIGNATURE)
 }
 
 pub(crate) fn unit_type(nal: &[u8]) -> u8 {

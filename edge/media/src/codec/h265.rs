@@ -8,6 +8,7 @@ pub(super) const RANDOM_ACCESS: RangeInclusive<u8> = 16..=21;
 pub(super) const VPS: u8 = 32;
 pub(super) const SPS: u8 = 33;
 pub(super) const PPS: u8 = 34;
+pub(super) const SEI: u8 = 39;
 
 pub(super) fn unit_type(unit: &[u8]) -> u8 {
     unit.first().map_or(0, |header| header >> 1 & 0x3F)
@@ -35,7 +36,8 @@ fn read_profile(bits: &mut impl BitRead, hvcc: &mut Hvcc) -> Result<(), BitReade
     hvcc.general_profile_space = bits.read_var(2, "general_profile_space")?;
     hvcc.general_tier_flag = bits.read_bit("general_tier_flag")?;
     hvcc.general_profile_idc = bits.read_var(5, "general_profile_idc")?;
-    for flags in hvcc.general_profile_compatibility_flags.iter_mut().chain(&mut hvcc.general_constraint_indicator_flags) {
+    for flags in hvcc.general_profile_compatibility_flags.iter_mut().chain(&mut hvcc.general_constraint_indicator_flags)
+    {
         *flags = bits.read_var(8, "general flags")?;
     }
     hvcc.general_level_idc = bits.read_var(8, "general_level_idc")?;

@@ -20,7 +20,8 @@ pub(crate) struct Header {
 impl Header {
     pub(crate) fn parse(frame: &[u8]) -> Option<Self> {
         let (config, bytes) = (AudioConfig::from_mp3(frame)?, *frame.first_chunk::<4>()?);
-        let (samples, bitrates) = if config.sample_rate < 32_000 { (576_u32, MPEG2_BITRATES) } else { (1_152, MPEG1_BITRATES) };
+        let (samples, bitrates) =
+            if config.sample_rate < 32_000 { (576_u32, MPEG2_BITRATES) } else { (1_152, MPEG1_BITRATES) };
         let bitrate = bitrates.get(usize::from(bytes[2] >> 4).checked_sub(1)?)? * 1_000;
         let frame_len = (samples / 8 * bitrate / config.sample_rate) as usize + usize::from(bytes[2] >> 1 & 1);
         let frame_duration = MediaTime::from_ticks(samples.into(), config.sample_rate);

@@ -45,7 +45,15 @@ impl Syntax {
     }
 
     pub(crate) fn is_parameter_set(self, unit: &[u8]) -> bool {
-        matches!((self, self.unit_type(unit)), (Self::H264, h264::SPS | h264::PPS) | (Self::H265, h265::VPS..=h265::PPS))
+        matches!(
+            (self, self.unit_type(unit)),
+            (Self::H264, h264::SPS | h264::PPS) | (Self::H265, h265::VPS..=h265::PPS)
+        )
+    }
+
+    pub(crate) fn has_captions(self, unit: &[u8]) -> bool {
+        matches!((self, self.unit_type(unit)), (Self::H264, h264::SEI) | (Self::H265, h265::SEI))
+            && h264::has_captions(unit)
     }
 
     /// Whether a slice is the first of its frame. `None` for other units.

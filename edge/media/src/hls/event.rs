@@ -94,7 +94,12 @@ impl Event {
                 Ok(PART) => Self::Part {
                     last: flag(body)?,
                     header: flag(body)?.then(|| Header::read(body)).transpose()?,
-                    part: Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? },
+                    part: Part {
+                        number: number(body)?,
+                        duration: time(body)?,
+                        independent: flag(body)?,
+                        data: bytes(body)?,
+                    },
                 },
                 Ok(COMPLETE) => Self::Complete,
                 Ok(END) => Self::End,
@@ -114,7 +119,9 @@ impl Header {
 
     fn write(&self, out: &mut Vec<u8>) {
         out.put_u32(self.run);
-        for field in [self.epoch, self.first_epoch, self.sequence, self.discontinuity_sequence, self.init_number, self.unix_ms] {
+        for field in
+            [self.epoch, self.first_epoch, self.sequence, self.discontinuity_sequence, self.init_number, self.unix_ms]
+        {
             out.put_u64(field);
         }
         out.put_i64(self.start.millis());

@@ -67,7 +67,8 @@ mod tests {
         for text in ["i0000000a-0.mp4", "s0000000a-10.m4s", "s0000000a-10.ts", "pffffffff-7.m4s"] {
             assert_eq!(Name::parse(text).unwrap().to_string(), text);
         }
-        for text in ["sa-1.ts", "s0000000A-1.ts", "s0000000a-01.ts", "s0000000a-+1.ts", "p0000000a-1.ts", "7-1.ts", ""] {
+        for text in ["sa-1.ts", "s0000000A-1.ts", "s0000000a-01.ts", "s0000000a-+1.ts", "p0000000a-1.ts", "7-1.ts", ""]
+        {
             assert_eq!(Name::parse(text), None, "{text}");
         }
     }

@@ -1,11 +1,16 @@
 //! Writes a window's playlists.
 
 use super::{
-    Container, HOLD_BACK, Name, PART_TARGET, Window,
+    Container, HOLD_BACK, Name, PART_TARGET, Segment, Window,
     name::Kind,
     window::{Entry, total_duration},
 };
-use crate::{MediaTime, TrackKind, time::ms};
+use crate::{
+    MediaTime, TrackKind,
+    codec::{h264::length_prefixed, nal::Syntax},
+    format::{cmaf, mpegts::Codec},
+    time::ms,
+};
 use std::fmt::{self, Display, Formatter};
 use time::OffsetDateTime;
 
@@ -52,16 +57,24 @@ impl Window {
         };
         let spans = listed.windows(1).chain(listed.windows(2)).filter(|span| duration(span) >= PEAK_DURATION_MIN);
         let average = bitrate(&listed);
-        let mut attributes = format!("BANDWIDTH={},AVERAGE-BANDWIDTH={average}", spans.map(bitrate).fold(average, u64::max));
+        let mut attributes =
+            format!("BANDWIDTH={},AVERAGE-BANDWIDTH={average}", spans.map(bitrate).fold(average, u64::max));
+        let mut renditions = "";
         if let Some(init) = self.newest().map(|entry| &entry.header.init) {
             attributes += &format!(",CODECS=\"{}\"", init.codecs());
             if let Some((width, height)) = init.iter().find_map(|track| track.format.dimensions) {
                 attributes += &format!(",RESOLUTION={width}x{height}");
-                let longest = listed.iter().rev().take(2).max_by_key(|entry| entry.segment.duration);
-                attributes.extend(longest.and_then(|entry| frame_rate(entry)).map(|rate| format!(",FRAME-RATE={rate:.3}")));
             }
         }
-        format!("#EXTM3U\n#EXT-X-STREAM-INF:{attributes}\n{uri}\n")
+        let recent = listed.iter().rev().take(2).map(|entry| &entry.segment).max_by_key(|segment| segment.duration);
+        if let Some((frame_rate, has_captions)) = recent.and_then(inspect_video) {
+            attributes += &format!(",FRAME-RATE={frame_rate:.3}");
+            if has_captions {
+                attributes += ",CLOSED-CAPTIONS=\"cc\"";
+                renditions = "#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID=\"cc\",NAME=\"CC1\",INSTREAM-ID=\"CC1\",AUTOSELECT=YES\n";
+            }
+        }
+        format!("#EXTM3U\n{renditions}#EXT-X-STREAM-INF:{attributes}\n{uri}\n")
     }
 }
 
@@ -69,11 +82,16 @@ fn duration(entries: &[&Entry]) -> MediaTime {
     total_duration(entries.iter().map(|entry| &entry.segment))
 }
 
-fn frame_rate(entry: &Entry) -> Option<f64> {
-    let timescale = f64::from(entry.header.init.tracks.video.as_ref()?.timescale);
-    let video = entry.samples().filter(|sample| sample.track == TrackKind::Video);
-    let (frames, ticks) = video.fold((0.0, 0.0), |(frames, ticks), sample| (frames + 1.0, ticks + f64::from(sample.duration)));
-    (ticks > 0.0).then(|| frames * timescale / ticks)
+/// The frame rate, and whether there are captions.
+fn inspect_video(segment: &Segment) -> Option<(f64, bool)> {
+    let track = segment.init.tracks.video.as_ref()?;
+    let syntax = if track.format.codec == Codec::H264 { Syntax::H264 } else { Syntax::H265 };
+    let mut samples = cmaf::samples(&segment.init, &segment.data).ok()?;
+    samples.retain(|sample| sample.track == TrackKind::Video);
+    let ticks: f64 = samples.iter().map(|sample| f64::from(sample.duration)).sum();
+    let frames = samples.iter().filter_map(|sample| segment.data.get(sample.range.clone()));
+    let has_captions = frames.flat_map(|frame| length_prefixed(frame, 4)).any(|unit| syntax.has_captions(unit));
+    (ticks > 0.0).then(|| (samples.len() as f64 * f64::from(track.timescale) / ticks, has_captions))
 }
 
 struct MediaPlaylist<'a> {

@@ -11,7 +11,9 @@ mod tracks;
 mod video;
 
 use super::{Event, Window};
-use crate::{Frame, MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, codec::Codec, format::cmaf::Sample, time::ms};
+use crate::{
+    Frame, MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, codec::Codec, format::cmaf::Sample, time::ms,
+};
 use clock::WallClock;
 use output::Output;
 use tracks::{FRAME_DURATION_MAX, Tracks};

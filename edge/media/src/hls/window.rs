@@ -1,7 +1,8 @@
 //! The most recent segments of a stream.
 
 use super::{
-    Container, Error, Event, HOLD_BACK, Name, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX, Segment, TARGET_DURATION,
+    Container, Error, Event, HOLD_BACK, Name, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX, Segment,
+    TARGET_DURATION,
     event::{Header, Part},
     name::Kind,
 };
@@ -62,7 +63,8 @@ impl Entry {
         let Header { run, sequence, epoch, start, unix_ms, .. } = header;
         let (init, discontinuity) = (header.init.clone(), header.is_discontinuity());
         let (duration, data) = Default::default();
-        let segment = Segment { run, sequence, epoch, init, discontinuity, independent, start, duration, unix_ms, data };
+        let segment =
+            Segment { run, sequence, epoch, init, discontinuity, independent, start, duration, unix_ms, data };
         Self { header, segment, parts: Vec::new() }
     }
 
@@ -148,7 +150,9 @@ impl Window {
     fn check(&self, header: Option<&Header>, part: &Part) -> Result<(), Error> {
         let follows = |newest: &Entry| {
             part.number == newest.next_part()
-                && header.is_none_or(|next| next.sequence == newest.header.sequence + 1 && next.start >= newest.segment.end())
+                && header.is_none_or(|next| {
+                    next.sequence == newest.header.sequence + 1 && next.start >= newest.segment.end()
+                })
         };
         if !self.newest().is_none_or(follows) {
             return Err(Error::OutOfOrder);
@@ -223,7 +227,11 @@ impl Window {
         let mut events = Vec::new();
         for entry in self.entries() {
             let mut header = Some(entry.header.clone());
-            events.extend(entry.parts.iter().map(|part| Event::Part { header: header.take(), part: part.clone(), last: false }));
+            events.extend(entry.parts.iter().map(|part| Event::Part {
+                header: header.take(),
+                part: part.clone(),
+                last: false,
+            }));
         }
         if !events.is_empty() {
             events.extend(self.open.is_none().then_some(if self.ended { Event::End } else { Event::Complete }));
@@ -287,8 +295,12 @@ impl Window {
         let segment = || self.segments().rfind(|segment| (segment.run, segment.sequence) == (run, number));
         let ready = |data: &Bytes| Found::Ready(data.clone());
         let found = match kind {
-            Kind::Init => of_run.find(|entry| entry.header.init_number == number).map(|entry| ready(&entry.header.init.data)),
-            Kind::Part => of_run.flat_map(|entry| &entry.parts).find(|part| part.number == number).map(|part| ready(&part.data)),
+            Kind::Init => {
+                of_run.find(|entry| entry.header.init_number == number).map(|entry| ready(&entry.header.init.data))
+            }
+            Kind::Part => {
+                of_run.flat_map(|entry| &entry.parts).find(|part| part.number == number).map(|part| ready(&part.data))
+            }
             Kind::Segment => segment().map(|segment| ready(&segment.data)),
             Kind::TsSegment => segment().cloned().map(Found::Remux),
         };
@@ -303,18 +315,21 @@ impl Window {
             Kind::Part => (newest.next_part(), PARTS_AHEAD_MAX.into()),
             Kind::Init | Kind::Segment | Kind::TsSegment => (sequence, SEGMENTS_AHEAD_MAX),
         };
-        (next..=next + ahead).contains(&name.number) && (is_running || self.entries().all(|entry| entry.header.run != name.run))
+        (next..=next + ahead).contains(&name.number)
+            && (is_running || self.entries().all(|entry| entry.header.run != name.run))
     }
 
     /// Whether the playlist has what `_HLS_msn` and `_HLS_part` ask for (6.2.5.2).
     pub fn reload(&self, msn: u64, part: Option<u32>) -> Reload {
         let Some((sequence, parts)) = self.position() else { return Reload::Pending };
-        let is_past = |last: &Entry| last.header.sequence == msn && part.is_some_and(|part| part as usize >= last.parts.len());
+        let is_past =
+            |last: &Entry| last.header.sequence == msn && part.is_some_and(|part| part as usize >= last.parts.len());
         let (msn, part) = if self.complete.back().is_some_and(is_past) { (sequence, Some(0)) } else { (msn, part) };
         let present = if msn == sequence { parts } else { 0 };
         if self.ended || msn < sequence || part.is_some_and(|part| part < present) {
             Reload::Ready
-        } else if msn >= sequence + SEGMENTS_AHEAD_MAX + u64::from(parts > 0) || part >= Some(present + PARTS_AHEAD_MAX) {
+        } else if msn >= sequence + SEGMENTS_AHEAD_MAX + u64::from(parts > 0) || part >= Some(present + PARTS_AHEAD_MAX)
+        {
             Reload::TooFar
         } else {
             Reload::Pending
@@ -333,7 +348,9 @@ impl Window {
         }
         // The refresh that began at the previous recovery point has finished.
         let (first, mut size) = (&candidates.next().unwrap_or(newest).header, 0);
-        let entries = self.entries().filter(|entry| entry.header.sequence >= first.sequence && entry.header.init_number == first.init_number);
+        let entries = self
+            .entries()
+            .filter(|entry| entry.header.sequence >= first.sequence && entry.header.init_number == first.init_number);
         let chunks = entries.flat_map(Entry::chunks).take_while(|chunk| {
             size += chunk.len();
             size <= RECOVERY_SIZE_MAX

@@ -58,7 +58,7 @@ impl GopMeter {
                 self.last_intra_frame = Some(self.newest);
                 self.intra_frames = self.intra_frames.saturating_add(1);
             }
-            Nal::ISlice | Nal::Sps(_) => {}
+            Nal::ISlice | Nal::Sps(_) | Nal::Captions => {}
         }
     }
 

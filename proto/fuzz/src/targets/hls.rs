@@ -1,12 +1,18 @@
-//! Playlists of nodes, names of segments, and viewer values.
+//! HLS packaging, its events between edges, stored segments, file names and viewer values.
 
 use super::any;
 use data_encoding::BASE64URL_NOPAD;
+use media::{
+    format::{
+        cmaf,
+        flv::{Demuxer, Tag},
+    },
+    hls::{Container, Event, Name, PlaylistOptions, Segmenter, Window},
+};
 use proto::{
     StreamId,
     secret::{ClusterSecret, Keyring, Purpose, mac},
     viewer::Viewer,
-    wire::m3u8::{Playlist, SegmentName, View},
 };
 use std::sync::LazyLock;
 
@@ -14,24 +20,68 @@ static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::parse("cam").expe
 static KEYS: LazyLock<Keyring> =
     LazyLock::new(|| Keyring { current: ClusterSecret::from_setting("fuzz"), previous: None });
 
-/// A playlist that is read is written with names of ours only, and not much longer than it was.
-pub(crate) fn playlist(data: &[u8]) {
-    let Ok(list) = Playlist::parse(data, &STREAM) else { return };
-    let view = View { stream: &STREAM, epoch: 7, age_ms: 60_000, stale_upto: None, viewer: Some("v") };
-    let Some(from) = list.begins_at(&view) else { return };
-    let Some(text) = list.render(&view, from) else { return };
-    for line in text.lines().filter(|line| !line.starts_with('#')) {
-        let name = line.split('?').next().unwrap_or_default();
-        let name = SegmentName::parse(name).unwrap_or_else(|| panic!("{line} is none of our names"));
-        assert_eq!((&name.stream, name.epoch), (&*STREAM, 7));
+/// Reads the input as FLV tags. A tag of type 0 flushes, and one of type 1 starts a successor. A window accepts all that comes out.
+pub(crate) fn segmenter(mut data: &[u8]) {
+    /// The work per frame grows until the segmenter's limits are reached.
+    const TAGS_MAX: usize = 256;
+    let (mut demuxer, mut window, mut events) = (Demuxer::default(), Window::default(), Vec::new());
+    let (mut segmenter, mut now) = (Segmenter::new(0, &window), 0);
+    let tags = std::iter::from_fn(|| Tag::take(&mut data)).take(TAGS_MAX);
+    for (run, tag) in (1..).zip(tags.chain([Tag { tag_type: 0, timestamp: 0, body: &[][..] }])) {
+        now += tag.body.len() as u64 % 128 * 10;
+        match demuxer.push(Tag::new(tag.tag_type, tag.timestamp, tag.body.to_vec())) {
+            Some(frame) => segmenter.push(now, 1, &frame, &mut events),
+            None if tag.tag_type == 0 => segmenter.flush(&mut events),
+            None if tag.tag_type == 1 => segmenter = Segmenter::new(run, &window),
+            None => {}
+        }
+        events.drain(..).for_each(|event| window.apply(event).expect("a valid event"));
     }
-    assert!(text.len() <= 512 + 64 * data.len(), "{} bytes from {}", text.len(), data.len());
+    for segment in window.segments() {
+        cmaf::to_mpegts(&segment.init, &segment.data).expect("a valid segment");
+    }
+    serve(&window);
+}
+
+/// Reads the input as events from another edge. An event that is written reads back the same.
+pub(crate) fn events(data: &[u8]) {
+    let (mut input, mut window) = (data.into(), Window::default());
+    while let Ok(Some(event)) = Event::decode(&mut input) {
+        assert_eq!(Event::decode(&mut event.encode().into()).ok().flatten().as_ref(), Some(&event));
+        any(window.apply(event));
+    }
+    serve(&window);
+}
+
+fn serve(window: &Window) {
+    for container in [Container::Fmp4, Container::Ts] {
+        let options = PlaylistOptions {
+            prefix: "",
+            suffix: "",
+            container,
+            skip: true,
+            sequence_offset: 0,
+            discontinuity_offset: 0,
+        };
+        any((window.media_playlist(&options), window.multivariant_playlist("", container)));
+    }
+    any((window.keyframe(), window.reload(u64::MAX, Some(u32::MAX)), window.snapshot(), Segmenter::new(0, window)));
+}
+
+/// Reads the input as an initialization section followed by fragments.
+pub(crate) fn fragments(data: &[u8]) {
+    const INIT_LEN_MAX: usize = 4_096;
+    let Ok(init) = cmaf::Init::parse(data.iter().copied().take(INIT_LEN_MAX).collect()) else { return };
+    assert!(cmaf::samples(&init, data).into_iter().flatten().all(|sample| data.get(sample.range).is_some()));
+    if let Ok(stream) = cmaf::to_mpegts(&init, &data.to_vec().into()) {
+        assert!(stream.chunks(188).all(|packet| packet.len() == 188 && packet.starts_with(&[0x47])));
+    }
 }
 
 /// A segment's name has one spelling.
 pub(crate) fn segment(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
-    if let Some(name) = SegmentName::parse(text) {
+    if let Some(name) = Name::parse(text) {
         assert_eq!(name.to_string(), text);
     }
 }

@@ -106,7 +106,8 @@ pub fn samples(init: &Init, data: &[u8]) -> Result<Vec<SampleInfo>, Error> {
             continue;
         }
         for traf in Moof::decode_body(&mut body)?.traf {
-            let track = init.iter().find(|track| track.id == traf.tfhd.track_id).ok_or(Error::Invalid("unknown track"))?;
+            let track =
+                init.iter().find(|track| track.id == traf.tfhd.track_id).ok_or(Error::Invalid("unknown track"))?;
             read_traf(track, &traf, &bounds, &mut samples).ok_or(OUT_OF_RANGE)?;
         }
     }
@@ -131,7 +132,14 @@ fn read_traf(track: &Track, traf: &Traf, bounds: &Range<usize>, samples: &mut Ve
                 return None;
             }
             let (composition_offset, keyframe) = (entry.cts.unwrap_or(0).try_into().ok()?, flags & NON_SYNC == 0);
-            samples.push(SampleInfo { track: track.format.kind(), dts, duration, composition_offset, keyframe, range: offset..end });
+            samples.push(SampleInfo {
+                track: track.format.kind(),
+                dts,
+                duration,
+                composition_offset,
+                keyframe,
+                range: offset..end,
+            });
             (dts, offset) = (dts + u64::from(duration), end);
         }
     }

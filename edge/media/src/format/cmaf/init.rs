@@ -21,7 +21,8 @@ impl Init {
     pub(crate) fn new(formats: PerTrack<Option<&Format>>) -> Result<Self, Error> {
         let timescale = formats.audio.and_then(|audio| audio.sample_rate).unwrap_or(VIDEO_ONLY_TIMESCALE);
         let trak: Vec<_> = formats.video.iter().chain(&formats.audio).map(|format| trak(format, timescale)).collect();
-        let trex = |trak: &Trak| Trex { track_id: trak.tkhd.track_id, default_sample_description_index: 1, ..Trex::default() };
+        let trex =
+            |trak: &Trak| Trex { track_id: trak.tkhd.track_id, default_sample_description_index: 1, ..Trex::default() };
         let mvex = Some(Mvex { mehd: None, trex: trak.iter().map(trex).collect() });
         let mvhd = Mvhd { rate: 1.into(), volume: 1.into(), next_track_id: 3, ..Mvhd::default() };
         let compatible_brands = vec![b"iso6".into(), b"mp41".into()];
@@ -83,7 +84,8 @@ fn trak(format: &Format, timescale: u32) -> Trak {
         height: height.into(),
         ..Tkhd::default()
     };
-    let mut minf = Minf { vmhd: is_video.then(Default::default), smhd: (!is_video).then(Default::default), ..Minf::default() };
+    let mut minf =
+        Minf { vmhd: is_video.then(Default::default), smhd: (!is_video).then(Default::default), ..Minf::default() };
     minf.dinf.dref.entries.push(Url::default().into());
     minf.stbl.stsd.codecs.push(format.entry.clone());
     minf.stbl.stco = Some(Default::default());

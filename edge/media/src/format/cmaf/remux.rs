@@ -35,7 +35,11 @@ fn access_unit(track: &Track, sample: &SampleInfo, data: Option<Vec<u8>>) -> Opt
 /// What an elementary stream has in-band, and MP4 in the sample entry.
 enum Framing {
     /// `sets` precede the first frame, unless it has its own.
-    AnnexB { syntax: Syntax, length_size: usize, sets: Vec<Vec<u8>> },
+    AnnexB {
+        syntax: Syntax,
+        length_size: usize,
+        sets: Vec<Vec<u8>>,
+    },
     Adts(aac::Config),
     Raw,
 }

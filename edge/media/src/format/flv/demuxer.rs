@@ -50,9 +50,10 @@ impl Demuxer {
         let header_len = tag.body.len() - packet.map_or(0, |packet| packet.data.len());
         let composition_time = match (codec, tag.body.get(..header_len)) {
             // A legacy header, or an enhanced one that continues after its FourCC.
-            (Some(Codec::H264 | Codec::HEVC), Some(&[0..0x80, _, high, middle, low] | &[_, _, _, _, _, high, middle, low])) => {
-                i32::from_be_bytes([high, middle, low, 0]) >> 8
-            }
+            (
+                Some(Codec::H264 | Codec::HEVC),
+                Some(&[0..0x80, _, high, middle, low] | &[_, _, _, _, _, high, middle, low]),
+            ) => i32::from_be_bytes([high, middle, low, 0]) >> 8,
             _ => 0,
         };
         let catalog_size = if std::mem::take(&mut self.changed) { self.catalog.size() } else { 0 };

@@ -97,7 +97,8 @@ fn write_header(pid: u16, unit_start: bool, counter: u8, adaptation: &[u8], len:
 impl<'a> Layout<'a> {
     fn new(unit: &'a AccessUnit, has_pcr: bool) -> Self {
         let flags = if unit.keyframe { RANDOM_ACCESS } else { 0 };
-        let adaptation = if has_pcr { [&[flags | HAS_PCR][..], &pcr_field(unit.dts - PCR_LEAD)].concat() } else { vec![flags] };
+        let adaptation =
+            if has_pcr { [&[flags | HAS_PCR][..], &pcr_field(unit.dts - PCR_LEAD)].concat() } else { vec![flags] };
         let (flags, fields_len, timestamps): (u8, u8, &[_]) = if unit.pts == unit.dts {
             (0x80, 5, &[(0x20, unit.pts)])
         } else {

@@ -32,7 +32,15 @@ impl Reader {
                 Codec::H264 | Codec::Opus | Codec::Unsupported(_) => return None,
             };
             let (composition_offset, parameter_sets) = Default::default();
-            let sample = Sample { format, dts, duration, composition_offset, keyframe: true, parameter_sets, data: data.split_to(len) };
+            let sample = Sample {
+                format,
+                dts,
+                duration,
+                composition_offset,
+                keyframe: true,
+                parameter_sets,
+                data: data.split_to(len),
+            };
             dts = sample.end();
             Some(sample)
         };

@@ -45,7 +45,8 @@ pub(super) struct Cut {
 impl Draft {
     pub(super) fn new(start: MediaTime, previous: &Formats, tracks: &Tracks) -> Self {
         let first = |kind| tracks.queues[kind].front().filter(|sample: &&Sample| sample.dts < start + CHANGE_SKEW_MAX);
-        let mut formats = PerTrack::from_fn(|kind| first(kind).map(|sample| &sample.format).or(previous[kind].as_ref()).cloned());
+        let mut formats =
+            PerTrack::from_fn(|kind| first(kind).map(|sample| &sample.format).or(previous[kind].as_ref()).cloned());
         formats.video.take_if(|_| !tracks.has_video());
         Self { start, formats, independent: first(TrackKind::Video).is_some_and(|sample| sample.keyframe) }
     }
@@ -64,7 +65,8 @@ impl Draft {
         };
         match boundary(PART_DURATION) {
             Some(end) => is_known(end).then_some(Cut { end, last: false }),
-            None => is_known(limit + STEP_MIN).then(|| Cut { end: boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION), last: false }),
+            None => is_known(limit + STEP_MIN)
+                .then(|| Cut { end: boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION), last: false }),
         }
     }
 

@@ -109,7 +109,13 @@ impl Output {
         })
     }
 
-    fn part(&mut self, draft: &Draft, header: Option<Header>, cut: Cut, mut samples: PerTrack<Vec<Sample>>) -> Result<Event, cmaf::Error> {
+    fn part(
+        &mut self,
+        draft: &Draft,
+        header: Option<Header>,
+        cut: Cut,
+        mut samples: PerTrack<Vec<Sample>>,
+    ) -> Result<Event, cmaf::Error> {
         self.segment_has_video &= header.is_none();
         // FFmpeg reads only the first initialization section, and needs parameter sets in whichever segment it starts with.
         for sample in &mut samples.video {

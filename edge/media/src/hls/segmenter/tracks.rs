@@ -4,7 +4,9 @@
 //! runs ahead, video is delayed to match. No frame is dropped for either.
 
 use super::{audio::silence, whole_ms};
-use crate::{MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, format::cmaf::Sample, time::ms, timeline::STEP_MIN};
+use crate::{
+    MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, format::cmaf::Sample, time::ms, timeline::STEP_MIN,
+};
 use std::collections::VecDeque;
 
 /// Video has paused when the stream advances this far without it.
@@ -93,7 +95,8 @@ impl Tracks {
         } else if sample.keyframe || self.video.is_some() {
             self.push_video(sample, dts);
             if let Some(audio) = &mut self.audio {
-                audio.fill(audio.previous.end() + (self.newest - audio.seen_at) - AUDIO_TIMEOUT, &mut self.queues.audio);
+                audio
+                    .fill(audio.previous.end() + (self.newest - audio.seen_at) - AUDIO_TIMEOUT, &mut self.queues.audio);
             }
         }
     }
@@ -139,7 +142,9 @@ impl Tracks {
 
     fn time_out_video(&mut self) {
         let Some(video) = self.video.filter(|video| self.has_paused(video)) else { return };
-        self.end_frame(whole_ms(self.newest).min(video.source_dts + self.offset + FRAME_DURATION_MAX).max(video.dts + STEP_MIN));
+        self.end_frame(
+            whole_ms(self.newest).min(video.source_dts + self.offset + FRAME_DURATION_MAX).max(video.dts + STEP_MIN),
+        );
         if self.newest - video.seen_at > TRACK_TIMEOUT {
             self.video = None;
         }
@@ -166,7 +171,10 @@ impl Tracks {
     pub(super) fn horizon(&self) -> MediaTime {
         let video = self.video.filter(|video| self.finished || !self.has_paused(video));
         let pending = || self.queues.video.back().map(|sample| sample.dts);
-        let ends = video.and_then(|video| video.end.or_else(pending)).into_iter().chain(self.audio.as_ref().map(|audio| audio.end));
+        let ends = video
+            .and_then(|video| video.end.or_else(pending))
+            .into_iter()
+            .chain(self.audio.as_ref().map(|audio| audio.end));
         whole_ms(if self.finished { ends.max() } else { ends.min() }.unwrap_or_default())
     }
 }
@@ -180,7 +188,11 @@ impl Audio {
         }
         if error.abs() > DRIFT_MAX {
             let continues = count > 0 && (error > MediaTime::ZERO) == (least > MediaTime::ZERO);
-            self.drift = if continues { (count + 1, std::cmp::min_by_key(error, least, |error| error.abs())) } else { (1, error) };
+            self.drift = if continues {
+                (count + 1, std::cmp::min_by_key(error, least, |error| error.abs()))
+            } else {
+                (1, error)
+            };
         }
         if self.drift.0 == DRIFT_FRAMES { std::mem::take(&mut self.drift).1 } else { MediaTime::ZERO }
     }

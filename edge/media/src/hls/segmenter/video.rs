@@ -44,8 +44,9 @@ impl Reader {
     pub(super) fn read(&mut self, frame: &Frame) -> Option<Read> {
         let syntax = self.configure(frame)?;
         let units = length_prefixed(frame.data(), self.length_size).take(FRAME_UNITS_MAX);
-        let (sets, units): (Vec<_>, Vec<_>) =
-            units.filter(|unit| !unit.is_empty() && !syntax.is_delimiter(unit)).partition(|unit| syntax.is_parameter_set(unit));
+        let (sets, units): (Vec<_>, Vec<_>) = units
+            .filter(|unit| !unit.is_empty() && !syntax.is_delimiter(unit))
+            .partition(|unit| syntax.is_parameter_set(unit));
         let keyframe = frame.keyframe || units.iter().any(|unit| syntax.is_random_access(unit));
         self.update_sets(syntax, &sets, keyframe);
         let mut data = self.share(frame, &units).unwrap_or_else(|| join(&units));
@@ -69,7 +70,15 @@ impl Reader {
             data = [std::mem::take(&mut parameter_sets), data].concat().into();
         }
         let (format, dts, composition_offset) = (self.format.clone()?, whole_ms(frame.dts), frame.pts - frame.dts);
-        Some(Read::Frame(Sample { format, dts, duration: MediaTime::ZERO, composition_offset, keyframe, parameter_sets, data }))
+        Some(Read::Frame(Sample {
+            format,
+            dts,
+            duration: MediaTime::ZERO,
+            composition_offset,
+            keyframe,
+            parameter_sets,
+            data,
+        }))
     }
 
     fn configure(&mut self, frame: &Frame) -> Option<Syntax> {
@@ -121,7 +130,8 @@ impl Reader {
     fn describe(&mut self, syntax: Syntax, in_band: bool) {
         let sets: Vec<_> = self.sets.iter().map(Vec::as_slice).collect();
         let format = if syntax == Syntax::H264 { Format::h264(&sets) } else { Format::h265(&sets) };
-        let is_similar = |(old, new): (&Format, &Format)| old.dimensions == new.dimensions && old.codec_string == new.codec_string;
+        let is_similar =
+            |(old, new): (&Format, &Format)| old.dimensions == new.dimensions && old.codec_string == new.codec_string;
         if !(in_band && self.format.as_deref().zip(format.as_ref()).is_some_and(is_similar)) {
             self.format = format.map(Arc::new);
         }
@@ -131,7 +141,9 @@ impl Reader {
     fn share(&self, frame: &Frame, units: &[&[u8]]) -> Option<Bytes> {
         let len: usize = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum();
         let tail = frame.shared_data().slice(frame.data().len().checked_sub(len)?..);
-        let is_tail = length_prefixed(&tail, LENGTH_SIZE).map(<[u8]>::as_ptr_range).eq(units.iter().map(|unit| unit.as_ptr_range()));
+        let is_tail = length_prefixed(&tail, LENGTH_SIZE)
+            .map(<[u8]>::as_ptr_range)
+            .eq(units.iter().map(|unit| unit.as_ptr_range()));
         (self.length_size == LENGTH_SIZE && is_tail).then_some(tail)
     }
 }
