@@ -177,26 +177,16 @@ impl Drop for Channel {
 #[derive(Debug)]
 pub(crate) struct Subscription {
     channel: Arc<Channel>,
-    changed: watch::Receiver<()>,
+    /// A channel with a receiver is not idle.
+    _receiver: watch::Receiver<()>,
 }
 
 impl Subscription {
     pub(super) fn new(channel: Arc<Channel>) -> Self {
-        Self { changed: channel.changed.subscribe(), channel }
+        Self { _receiver: channel.changed.subscribe(), channel }
     }
 
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Window) -> T) -> T {
         self.channel.read(|state| read(&state.window))
-    }
-
-    /// Whether the first search for the window has finished.
-    pub(crate) fn is_settled(&self) -> bool {
-        self.channel.read(|state| state.settled)
-    }
-
-    /// Returns when something has changed since the previous call. Cancel safe.
-    pub(crate) async fn changed(&mut self) {
-        // The sender lives in `self.channel`, so this cannot fail.
-        self.changed.changed().await.ok();
     }
 }

@@ -121,11 +121,6 @@ impl FakeRtmp {
         }));
     }
 
-    /// New players get none of the media so far.
-    pub(crate) fn clear_cache(&self) {
-        self.state().clear_cache();
-    }
-
     /// Stream names as they came, in every command that has one.
     pub(crate) fn names(&self) -> Vec<String> {
         self.state().names.clone()
