@@ -1,0 +1,10 @@
+//! HLS packaging, from FLV tags to playlists and segments.
+#![expect(clippy::unwrap_used, reason = "helpers of tests")]
+
+mod decoding;
+mod packager;
+mod properties;
+mod rules;
+mod source;
+mod timing;
+mod window;

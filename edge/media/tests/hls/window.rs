@@ -1,0 +1,113 @@
+//! What a window serves.
+
+use crate::{
+    packager::{OPTIONS, Packager},
+    source::{arriving, both, ms, video},
+};
+use bytes::BytesMut;
+use media::{
+    codec::h264::annex_b_to_sample,
+    format::flv::Tag,
+    hls::{Container, Error, Event, Found, Name, PlaylistOptions, Reload, Window},
+};
+
+fn find(window: &Window, name: &str) -> Found {
+    window.find(&Name::parse(name).unwrap())
+}
+
+#[test]
+fn a_reload_blocks_until_its_part_exists() {
+    let window = Packager::new(both(0..2_500, 50)).window;
+    let open = window.position().unwrap().0;
+    for (msn, part, expected) in [
+        (0, None, Reload::Ready),
+        (open - 1, Some(10), Reload::Ready),
+        (open, Some(1), Reload::Ready),
+        (open, Some(2), Reload::Pending),
+        (open, None, Reload::Pending),
+        (open + 1, Some(0), Reload::Pending),
+        (open, Some(17), Reload::TooFar),
+        (open + 3, None, Reload::TooFar),
+    ] {
+        assert_eq!(window.reload(msn, part), expected, "{msn} {part:?}");
+    }
+    let mut window = Packager::new(both(0..2_100, 50)).window;
+    assert_eq!([9, 10].map(|part| window.reload(open - 1, Some(part))), [Reload::Ready, Reload::Pending]);
+    window.apply(Event::End).unwrap();
+    assert_eq!(window.reload(open + 3, None), Reload::Ready);
+}
+
+#[test]
+fn a_successor_continues_the_playlist_and_a_new_broadcast_replaces_it() {
+    let mut packager = Packager::new(both(0..2_500, 50));
+    assert_eq!(find(&packager.window, "p00000002-12.m4s"), Found::Pending);
+    packager.hand_over();
+    packager.push(arriving(both(0..2_100, 50), |at| at + 3_000));
+    assert_eq!(find(&packager.window, "p00000001-12.m4s"), Found::Absent);
+    assert_eq!((packager.durations(), packager.discontinuities()), (vec![2_000, 400, 2_000], 1));
+    assert_eq!(packager.window.first_epoch(), 1);
+    packager.end();
+    packager.hand_over();
+    packager.push(arriving(both(0..500, 50), |at| at + 9_000));
+    let window = &packager.window;
+    assert_eq!((window.first_epoch(), window.is_ended(), window.is_playable(Container::Fmp4)), (3, false, false));
+    assert!(matches!(find(window, "p00000002-12.m4s"), Found::Ready(_)));
+}
+
+#[test]
+fn segments_outlive_their_listing_unless_memory_is_short() {
+    let mut window = Packager::new(video(0..40_500, &[200], 10)).window;
+    let listed = |window: &Window, skip| window.media_playlist(&PlaylistOptions { skip, ..OPTIONS });
+    assert_eq!((listed(&window, false).matches("#EXTINF").count(), window.segments().count()), (7, 16));
+    let delta = listed(&window, true);
+    assert!(delta.contains("SKIPPED-SEGMENTS=1\n") && delta.matches("#EXTINF").count() == 6, "{delta}");
+    window.shrink(0);
+    assert_eq!((listed(&window, false).matches("#EXTINF").count(), window.segments().count()), (3, 3));
+}
+
+#[test]
+fn new_viewers_of_a_long_gop_are_sent_to_its_keyframe() {
+    assert!(!Packager::new(both(0..9_000, 50)).window.media_playlist(&OPTIONS).contains("#EXT-X-START"));
+    let packager = Packager::new(video(0..29_000, &[200], 150));
+    let playlist = packager.window.media_playlist(&OPTIONS);
+    assert!(playlist.contains(&format!("MEDIA-SEQUENCE:{}\n", packager.recording[0].sequence)), "{playlist}");
+    assert!(playlist.contains("#EXT-X-START:TIME-OFFSET=2.190\n"), "{playlist}");
+    let mut endless = Packager::new(video(0..45_000, &[200], 9_999));
+    assert!(endless.window.segments().all(|segment| !segment.independent));
+    assert_eq!(endless.window.keyframe().unwrap(), packager.window.keyframe().unwrap());
+    endless.resubscribe();
+}
+
+#[test]
+fn the_multivariant_playlist_is_measured_and_declares_captions() {
+    let mut tags = both(0..2_100, 50);
+    let window = Packager::new(tags.clone()).window;
+    let rate = window.size() * 8 / 2;
+    let expected = format!(
+        "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH={rate},AVERAGE-BANDWIDTH={rate},CODECS=\"avc1.42c01e,mp4a.40.2\",\
+         RESOLUTION=640x360,FRAME-RATE=25.000\nmedia.m3u8\n"
+    );
+    assert_eq!(window.multivariant_playlist("media.m3u8", Container::Fmp4), expected);
+    let sei = annex_b_to_sample(b"\0\0\x01\x06\x04\x0e\xb5\0\x31GA94\x03\xc1\xff\xfc\x94\x20\xff\x80");
+    tags.insert(1, (0, Tag::avc_frame(ms(0), ms(0), false, &sei)));
+    let playlist = Packager::new(tags).window.multivariant_playlist("", Container::Fmp4);
+    assert!(
+        playlist.contains("INSTREAM-ID=\"CC1\"") && playlist.contains("25.000,CLOSED-CAPTIONS=\"cc\""),
+        "{playlist}"
+    );
+}
+
+#[test]
+fn events_are_decoded_from_any_chunks_and_applied_only_in_order() {
+    let mut window = Packager::new(both(0..900, 50)).window;
+    let (events, mut input, mut decoded) = (window.snapshot(), BytesMut::new(), Vec::new());
+    let unknown = [0, 0, 0, 2, 99, 1];
+    for byte in events.iter().flat_map(|event| [Event::KEEPALIVE, &unknown, &event.encode()].concat()) {
+        input.extend([byte]);
+        decoded.extend(Event::decode(&mut input).unwrap());
+    }
+    assert_eq!(decoded, events);
+    assert!(matches!(Event::decode(&mut BytesMut::from(&[0xff; 4][..])), Err(Error::TooLarge)));
+    assert!(matches!(window.apply(events[1].clone()), Err(Error::OutOfOrder)));
+    assert_eq!(window.snapshot(), events);
+}
