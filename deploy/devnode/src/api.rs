@@ -6,7 +6,7 @@
 use super::{
     heartbeat::memory_kib,
     http::{Answer, Call, reply},
-    identity::{Identity, VERSION, version},
+    identity::{Identity, VERSION},
     query::Query,
     registry::{Client, Registry, Stream},
     shared::Node,
@@ -52,8 +52,8 @@ pub(crate) async fn handle(node: Node, call: Call) -> Answer {
 }
 
 fn versions() -> Value {
-    let (major, minor, revision) = VERSION;
-    json!({"major": major, "minor": minor, "revision": revision, "version": version(),
+    // The numbers name the SRS API that the node implements.
+    json!({"major": 5, "minor": 0, "revision": 0, "version": VERSION,
            "software": concat!("keystone-devnode/", env!("CARGO_PKG_VERSION"))})
 }
 
@@ -64,12 +64,11 @@ fn metrics(node: &Node) -> String {
     let streams = registry.streams.values().filter(|stream| stream.active).count();
     let Identity { server_id, service_id, pid } = &node.identity;
     format!(
-        "# TYPE srs_build_info gauge\nsrs_build_info{{server=\"{server_id}\",service=\"{service_id}\",pid=\"{pid}\",version=\"{}\"}} 1\n\
+        "# TYPE srs_build_info gauge\nsrs_build_info{{server=\"{server_id}\",service=\"{service_id}\",pid=\"{pid}\",version=\"{VERSION}\"}} 1\n\
          # TYPE srs_cpu_percent gauge\nsrs_cpu_percent 0\n# TYPE srs_memory gauge\nsrs_memory {}\n\
          # TYPE srs_streams gauge\nsrs_streams {streams}\n# TYPE srs_clients gauge\nsrs_clients {}\n\
          # TYPE srs_receive_bytes_total counter\nsrs_receive_bytes_total {received}\n\
          # TYPE srs_send_bytes_total counter\nsrs_send_bytes_total {sent}\n",
-        version(),
         memory_kib(),
         registry.clients.len(),
     )

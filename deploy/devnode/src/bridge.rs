@@ -1,8 +1,8 @@
-//! Bridges a publisher to viewers of the other protocol. Video is only repackaged; audio is transcoded while there are such viewers.
+//! Bridges a publisher to viewers of the other protocol. Video is only repackaged; audio is transcoded.
 
 use super::{
     frame::{self, Frame},
-    mp4::{self, AudioFormat},
+    mp4,
     transcode::{Conversion, Transcoder},
 };
 use bytes::Bytes;
@@ -15,11 +15,9 @@ use std::time::Duration;
 
 /// AAC-LC, 48 kHz, stereo.
 const AAC_CONFIG: &[u8] = &[0x11, 0x90];
-/// The usual duration. The decoder takes the real one from the packet.
-const OPUS_PACKET_DURATION: MediaTime = MediaTime::from_millis(20);
 const SAMPLE_RATE: u32 = TrackKind::Audio.clock_rate();
 
-/// The audio of an RTMP publisher as Opus.
+/// The audio of an RTMP publisher as Opus, while it has WebRTC viewers.
 #[derive(Debug)]
 pub(crate) struct RtmpToRtc {
     sequence_header: Bytes,
@@ -53,6 +51,8 @@ impl RtmpToRtc {
 }
 
 /// The frames of a WebRTC publisher as FLV tags with H.264 and AAC.
+///
+/// Conversion starts with the first frame, before an edge pulls the stream for HLS and recordings.
 #[derive(Debug)]
 pub(crate) struct RtcToRtmp {
     started: Duration,
@@ -65,27 +65,21 @@ pub(crate) struct RtcToRtmp {
 
 impl RtcToRtmp {
     pub(crate) fn new(now: Duration) -> Self {
-        let audio = Transcoder::new(Conversion::Mp4ToAac, mp4::audio_init_segment(AudioFormat::Opus));
+        let audio = Transcoder::new(Conversion::Mp4ToAac, mp4::init_segment());
         Self { started: now, offsets: PerTrack::default(), video_config: Vec::new(), audio }
     }
 
-    pub(crate) fn push(&mut self, frame: &Frame, has_viewers: bool, now: Duration) -> Vec<Tag> {
+    pub(crate) fn push(&mut self, frame: &Frame, now: Duration) -> Vec<Tag> {
         let is_first = self.offsets[frame.track].is_none();
         let arrival = MediaTime::from(now.saturating_sub(self.started));
         let dts = (frame.dts + *self.offsets[frame.track].get_or_insert(arrival - frame.dts)).max(MediaTime::ZERO);
         if frame.track == TrackKind::Video {
             return self.video(frame, dts);
         }
-        // Without viewers there are no AAC frames. Repeating the header keeps the track from timing out.
-        let mut tags = Vec::from_iter((is_first || !has_viewers).then(|| Tag::aac_config(dts, AAC_CONFIG)));
-        if has_viewers {
-            let input = mp4::fragment(1, frame, frame.dts + OPUS_PACKET_DURATION, SAMPLE_RATE);
-            for packet in self.audio.push(dts.millis().cast_unsigned(), input, now) {
-                let dts = MediaTime::from_ticks(packet.timestamp.cast_signed(), SAMPLE_RATE);
-                tags.push(Tag::aac_frame(dts, &packet.data));
-            }
-        } else {
-            self.audio.stop();
+        let mut tags = Vec::from_iter(is_first.then(|| Tag::aac_config(dts, AAC_CONFIG)));
+        for packet in self.audio.push(dts.millis().cast_unsigned(), mp4::fragment(frame), now) {
+            let dts = MediaTime::from_ticks(packet.timestamp.cast_signed(), SAMPLE_RATE);
+            tags.push(Tag::aac_frame(dts, &packet.data));
         }
         tags
     }
@@ -112,10 +106,10 @@ mod tests {
 
     #[test]
     fn late_track_starts_at_its_arrival_and_ignores_jitter() {
-        let mut bridge = RtcToRtmp::new(Duration::ZERO);
-        let timestamps = [(480_000, 500), (481_920, 900)].map(|(timestamp, arrival_ms)| {
-            let frame = frame::from_rtp(TrackKind::Audio, timestamp, false, [].into());
-            bridge.push(&frame, false, Duration::from_millis(arrival_ms))[0].timestamp
+        let mut bridge = RtcToRtmp { video_config: vec![1], ..RtcToRtmp::new(Duration::ZERO) };
+        let timestamps = [(480_000, 500), (483_600, 900)].map(|(timestamp, arrival_ms)| {
+            let frame = frame::from_rtp(TrackKind::Video, timestamp, false, [].into());
+            bridge.push(&frame, Duration::from_millis(arrival_ms))[0].timestamp
         });
         assert_eq!(timestamps, [500, 540]);
     }

@@ -18,9 +18,9 @@ pub struct Devnode {
     /// Port of the HTTP API, WHIP and WHEP.
     #[arg(long, default_value_t = 1985)]
     pub api: u16,
-    /// HLS port.
-    #[arg(long, default_value_t = 8080)]
-    pub http: u16,
+    /// Ignored. Accepted so that existing command lines keep working.
+    #[arg(long, hide = true)]
+    pub http: Option<u16>,
     /// WebRTC port, UDP.
     #[arg(long, default_value_t = 8000)]
     pub rtc: u16,

@@ -11,7 +11,7 @@ const BUFFER_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 pub(crate) type Frame = media::Frame<Bitstream>;
 
-/// An H.264 access unit in Annex B form, or an Opus or AAC packet.
+/// An H.264 access unit in Annex B form, or an Opus packet.
 #[derive(Debug, Clone)]
 pub(crate) struct Bitstream(pub(crate) Arc<[u8]>);
 
@@ -32,14 +32,11 @@ pub(crate) fn from_rtp(track: TrackKind, timestamp: u64, keyframe: bool, data: A
     Frame { track, dts: pts, pts, keyframe, payload: Bitstream(data) }
 }
 
-/// `None` unless the frame is H.264 or AAC.
+/// `None` unless the frame is H.264.
 pub(crate) fn from_flv(frame: &media::Frame) -> Option<Frame> {
-    let (format, &media::Frame { track, dts, pts, keyframe, .. }) = (frame.format()?, frame);
-    let data = match format.codec {
-        Codec::H264 => DecoderConfig::parse(&format.config)?.to_annex_b(frame.data(), keyframe).into(),
-        Codec::Aac => frame.data().into(),
-        Codec::Mp3 | Codec::Opus | Codec::Unsupported(_) => return None,
-    };
+    let format = frame.format().filter(|format| format.codec == Codec::H264)?;
+    let &media::Frame { track, dts, pts, keyframe, .. } = frame;
+    let data = DecoderConfig::parse(&format.config)?.to_annex_b(frame.data(), keyframe).into();
     Some(Frame { track, dts, pts, keyframe, payload: Bitstream(data) })
 }
 

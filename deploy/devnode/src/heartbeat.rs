@@ -1,6 +1,6 @@
 //! The heartbeat: one POST an interval with load and ports. First beat after one interval, none at the end.
 
-use super::{identity::version, shared::Node};
+use super::{identity::VERSION, shared::Node};
 use reqwest::header;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -27,10 +27,10 @@ fn body(node: &Node) -> Value {
         "device_id": identity.server_id, "ip": ends.rtc.ip().to_string(),
         "server": identity.server_id, "service": identity.service_id, "pid": identity.pid.to_string(),
         "summaries": {"data": {
-            "self": {"version": version(), "mem_kbyte": memory_kib(), "srs_uptime": node.started.elapsed().as_secs()},
+            "self": {"version": VERSION, "mem_kbyte": memory_kib(), "srs_uptime": node.started.elapsed().as_secs()},
             "system": {"conn_srs": clients},
         }},
-        "rtmp": [ends.rtmp.port().to_string()], "http": [ends.http.to_string()], "api": [ends.api.to_string()],
+        "rtmp": [ends.rtmp.port().to_string()], "api": [ends.api.to_string()],
         "rtc": [format!("udp://{}", ends.rtc)],
     })
 }

@@ -1,6 +1,6 @@
 //! HTTP hooks in SRS's form: bodies, headers, the strict rule of what counts as yes.
 //!
-//! `on_connect`, `on_publish` and `on_play` are asked and awaited; ends of WebRTC sessions and `on_hls` are told by one
+//! `on_connect`, `on_publish` and `on_play` are asked and awaited; ends of WebRTC sessions are told by one
 //! serial worker, so a slow receiver delays the ones behind it, as it does at SRS. No retry, ever.
 //!
 //! Source: SRS 5.0.216 `srs_app_http_hooks.cpp`; bodies and reply matrix captured from it.

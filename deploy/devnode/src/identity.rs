@@ -1,12 +1,7 @@
 //! How the node identifies itself in hooks, heartbeats and its API.
 
-/// Reported as SRS's version: 5.x in shape, and never a number SRS had.
-pub(crate) const VERSION: (u32, u32, u32) = (5, 0, 900);
-
-pub(crate) fn version() -> String {
-    let (major, minor, revision) = VERSION;
-    format!("{major}.{minor}.{revision}")
-}
+/// Reported in place of an SRS version.
+pub(crate) const VERSION: &str = "built-in";
 
 /// Who this node says it is.
 #[derive(Debug, Clone)]
@@ -23,6 +18,6 @@ impl Identity {
 
     /// `Server` and `User-Agent`.
     pub(crate) fn software(&self) -> String {
-        format!("keystone-devnode/{}", version())
+        format!("keystone-devnode/{}", env!("CARGO_PKG_VERSION"))
     }
 }

@@ -1,15 +1,15 @@
 //! `keystone-devnode`: a small stand-in for an SRS media node that carries real media, for evaluation, development and tests.
 //!
-//! It speaks SRS 5's WHIP and WHEP, RTMP in and out, HLS out, HTTP hooks, heartbeat and the part of the
+//! It speaks SRS 5's WHIP and WHEP, RTMP in and out, HTTP hooks, heartbeat and the part of the
 //! HTTP API that services use, with SRS's orders and oddities (`docs/srs.md`): errors are connections closed without a
 //! word, a publisher takes its name before the hook is asked, queries are read as loosely. It names itself in the
-//! `Server` header and in `data.software` of `/api/v1/versions`; no service ever branches on that.
+//! `Server` header and in `data.software` of `/api/v1/versions`, and its version is `built-in`.
 //!
 //! What it lacks, on purpose or not:
-//! - SRT, HTTP-TS, DVR, forward, edge and origin clusters, HTTPS, Basic auth, CORS;
-//! - video codecs other than H.264, and HLS without video;
+//! - SRT, HLS, HTTP-FLV, HTTP-TS, DVR, forward, edge and origin clusters, HTTPS, Basic auth, CORS;
+//! - video codecs other than H.264;
 //! - B-frames over WHEP (the stream is then not shown there), simulcast, TURN, ICE-TCP, trickle ICE and ICE restart;
-//! - the JSON API `/rtc/v1/publish/` and `/play/`, more candidates (`eip`), virtual hosts other than the default, `hls_ctx`;
+//! - the JSON API `/rtc/v1/publish/` and `/play/`, more candidates (`eip`), virtual hosts other than the default;
 //! - one publish per RTMP connection; a refused WHIP never carries media here, at SRS it can.
 //!
 //! One task owns all WebRTC sessions and one UDP socket, so it serves tens of viewers, not thousands.
@@ -21,14 +21,12 @@ mod config;
 mod fanout;
 mod frame;
 mod heartbeat;
-mod hls;
 mod hooks;
 mod http;
 mod identity;
 mod mp4;
 mod peer;
 mod query;
-mod recorder;
 mod registry;
 mod rtmp;
 mod rtmp_wire;
@@ -50,7 +48,6 @@ use anyhow::Context as _;
 use kit::telemetry::LogFormat;
 use local::{config::Config, up::cancel_on_signal};
 use std::{
-    future::ready,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     process::ExitCode,
     sync::{Arc, Mutex},
@@ -75,8 +72,6 @@ pub struct DevNodeConfig {
     pub rtmp: u16,
     /// HTTP API, WHIP and WHEP.
     pub api: u16,
-    /// HLS.
-    pub http: u16,
     pub rtc: u16,
     /// One URL for all hooks; `None` allows everything. It holds a secret.
     pub hook_url: Option<String>,
@@ -97,7 +92,6 @@ impl DevNodeConfig {
             host: Ipv4Addr::LOCALHOST.into(),
             rtmp: 0,
             api: 0,
-            http: 0,
             rtc: 0,
             hook_url: None,
             heartbeat_url: None,
@@ -125,11 +119,6 @@ impl DevNode {
         format!("http://{}", self.node.endpoints.api)
     }
 
-    /// `http://` and the HLS address, without a slash at the end.
-    pub fn http_url(&self) -> String {
-        format!("http://{}", self.node.endpoints.http)
-    }
-
     /// Stops at once. Like SRS it sends no hook for those still connected.
     pub async fn stop(mut self) {
         self.tasks.shutdown().await;
@@ -140,9 +129,9 @@ impl DevNode {
 pub async fn run(args: Devnode, config: Config) -> anyhow::Result<ExitCode> {
     kit::telemetry::start(LogFormat::Text, config.log_filter.as_deref(), None).map_err(anyhow::Error::msg)?;
     let cancel = cancel_on_signal()?;
-    let (Devnode { id, host, rtmp, api, http, rtc }, urls) = (args, HookUrls::from_process());
+    let (Devnode { id, host, rtmp, api, rtc, .. }, urls) = (args, HookUrls::from_process());
     let (hook_url, heartbeat_url) = (urls.hooks, urls.heartbeats);
-    let settings = DevNodeConfig { host, rtmp, api, http, rtc, hook_url, heartbeat_url, ..DevNodeConfig::local(id) };
+    let settings = DevNodeConfig { host, rtmp, api, rtc, hook_url, heartbeat_url, ..DevNodeConfig::local(id) };
     let node = start(settings).await?;
     tracing::info!(listens = ?node.endpoints(), "media node is up");
     cancel.cancelled().await;
@@ -152,18 +141,13 @@ pub async fn run(args: Devnode, config: Config) -> anyhow::Result<ExitCode> {
 
 /// Binds everything, then serves.
 pub async fn start(config: DevNodeConfig) -> anyhow::Result<DevNode> {
-    let [api, http, rtmp] = [bind(config.api).await?, bind(config.http).await?, bind(config.rtmp).await?];
+    let [api, rtmp] = [bind(config.api).await?, bind(config.rtmp).await?];
     let rtc = SocketAddr::new(config.host, config.rtc);
     let rtc = UdpSocket::bind(rtc).await.with_context(|| format!("cannot listen on {rtc}"))?;
     let raw = socket2::SockRef::from(&rtc);
     raw.set_recv_buffer_size(SOCKET_BUFFER_BYTES)?;
     raw.set_send_buffer_size(SOCKET_BUFFER_BYTES)?;
-    let endpoints = Endpoints {
-        api: api.local_addr()?,
-        http: http.local_addr()?,
-        rtmp: rtmp.local_addr()?,
-        rtc: rtc.local_addr()?,
-    };
+    let endpoints = Endpoints { api: api.local_addr()?, rtmp: rtmp.local_addr()?, rtc: rtc.local_addr()? };
     let certificate = str0m::crypto::from_feature_flags().dtls_provider.generate_certificate();
     let identity = Identity::new(config.node_id);
     let client = hooks::client(&identity)?;
@@ -176,18 +160,16 @@ pub async fn start(config: DevNodeConfig) -> anyhow::Result<DevNode> {
         session_timeout: config.session_timeout,
         hooks,
         sfu,
-        hls: hls::HlsStore::default(),
         taps: tap::Taps::default(),
         certificate: Certificate(certificate.context("no DTLS certificate could be made")?),
         registry: Mutex::default(),
     });
     let mut tasks = JoinSet::new();
     let at = || Arc::clone(&node);
-    let (hooked, swept, served, listed) = (at(), at(), at(), at());
+    let (hooked, swept, served) = (at(), at(), at());
     tasks.spawn(async move { hooked.hooks.tell_in_order(jobs).await });
     tasks.spawn(sfu::Sfu::new(at(), rtc).run(commands));
     tasks.spawn(http::serve(api, node.identity.software(), move |call| api_call(Arc::clone(&served), call)));
-    tasks.spawn(http::serve(http, node.identity.software(), move |call| ready(listed.hls.answer(&call))));
     tasks.spawn(rtmp::serve(at(), rtmp));
     tasks.spawn(async move {
         let mut seconds = tokio::time::interval(Duration::from_secs(1));

@@ -1,4 +1,4 @@
-//! RTMP in and out: hooks in SRS's order, H.264 to the media task, H.264 and AAC to HLS and to RTMP players.
+//! RTMP in and out: hooks in SRS's order, H.264 to the media task, H.264 and AAC to RTMP players.
 //!
 //! Publish: connect, publish (asked), the name is taken, ..., unpublish, close. A busy name therefore ends with close
 //! alone, as at SRS. Play: connect, the client is told that it plays, play (asked), ..., stop, close. A viewer of a
@@ -9,14 +9,12 @@ use super::{
     command::Command as ToMedia,
     frame,
     http::accept,
-    mp4::AudioFormat,
     query::stream_url,
-    recorder::Recorder,
     registry::{Client, Kind, Subject, Traffic},
     rtmp_wire::{Fault, Wire},
     shared::Node,
 };
-use media::{TrackKind, format::flv::Tag};
+use media::format::flv::Tag;
 use proto::{
     srs::hook::Action,
     wire::rtmp::{
@@ -150,7 +148,6 @@ impl Session {
         self.node.taps.begin(&subject.url);
         self.node.sfu.send(ToMedia::FeedBegin { url: subject.url.clone() }).await.map_err(|_| Fault::Refused)?;
         wire.begin(&["NetStream.Publish.Start"]);
-        let mut hls = Recorder::new(subject.clone(), None);
         let (mut patience, mut reordered) = (FIRST_MESSAGE_TIMEOUT, false);
         loop {
             wire.flush().await?;
@@ -169,12 +166,10 @@ impl Session {
             }
             let Some(sample) = self.node.taps.push(&subject.url, tag) else { continue };
             let Some(frame) = frame::from_flv(&sample) else { continue };
-            hls.audio = sample.payload.catalog.tracks.audio.as_ref().and_then(AudioFormat::aac);
-            hls.push(&self.node, &frame);
             if frame.pts != frame.dts && !std::mem::replace(&mut reordered, true) {
                 tracing::warn!(stream = %subject.url, "B-frames: this stream is not shown over WHEP");
             }
-            if frame.track == TrackKind::Video && !reordered {
+            if !reordered {
                 let feed = ToMedia::Feed { url: subject.url.clone(), frame };
                 self.node.sfu.send(feed).await.map_err(|_| Fault::Refused)?;
             }

@@ -10,9 +10,7 @@ use super::{
     command::{Command, Joining},
     fanout::Fanout,
     frame::Frame,
-    mp4::AudioFormat,
     peer::{Peer, frame_of},
-    recorder::Recorder,
     shared::Node,
 };
 use media::TrackKind;
@@ -63,14 +61,13 @@ struct Stream {
     viewers: Vec<String>,
     keyframe_asked: Option<Instant>,
     last_keyframe: Duration,
-    hls: Option<Recorder>,
     to_rtmp: Option<RtcToRtmp>,
     to_rtc: Option<RtmpToRtc>,
 }
 
 impl Stream {
     fn unpublish(&mut self) {
-        (self.publisher, self.hls, self.to_rtmp, self.to_rtc) = (None, None, None, None);
+        (self.publisher, self.to_rtmp, self.to_rtc) = (None, None, None);
         self.fanout.begin();
     }
 }
@@ -135,12 +132,10 @@ impl Sfu {
         if kicked.is_cancelled() {
             return;
         }
-        let subject = self.node.registry().clients.get(&client_id).map(|client| client.subject.clone());
         let stream = self.streams.entry(url.clone()).or_default();
         match role {
             Role::Publish => {
                 stream.publisher = Some(client_id.clone());
-                stream.hls = subject.map(|subject| Recorder::new(subject, Some(AudioFormat::Opus)));
                 stream.to_rtmp = Some(RtcToRtmp::new(self.node.now()));
                 self.node.taps.begin(&url);
                 stream.fanout.begin();
@@ -280,11 +275,8 @@ impl Sfu {
             stream.last_keyframe = now;
         }
         let wanted = now.saturating_sub(stream.last_keyframe) >= KEYFRAME_EVERY;
-        if let Some(hls) = &mut stream.hls {
-            hls.push(&self.node, &frame);
-        }
         if let Some(bridge) = &mut stream.to_rtmp {
-            for tag in bridge.push(&frame, self.node.taps.has_viewers(url), now) {
+            for tag in bridge.push(&frame, now) {
                 self.node.taps.push(url, tag);
             }
         }

@@ -2,7 +2,6 @@
 
 use super::{
     command::Command,
-    hls::HlsStore,
     hooks::Hooks,
     identity::Identity,
     registry::{Kind, Registry},
@@ -22,7 +21,6 @@ use tokio::sync::mpsc;
 pub struct Endpoints {
     /// HTTP API, WHIP and WHEP.
     pub api: SocketAddr,
-    pub http: SocketAddr,
     pub rtmp: SocketAddr,
     /// Also the candidate in answers.
     pub rtc: SocketAddr,
@@ -37,7 +35,6 @@ pub(crate) struct Shared {
     pub(crate) session_timeout: Duration,
     pub(crate) hooks: Hooks,
     pub(crate) sfu: mpsc::Sender<Command>,
-    pub(crate) hls: HlsStore,
     pub(crate) taps: Taps,
     pub(crate) certificate: Certificate,
     pub(crate) registry: Mutex<Registry>,
@@ -94,7 +91,7 @@ impl Shared {
         self.ended(client_id);
     }
 
-    /// Once a second: refused publishers whose time is up, byte counts, playlists nobody feeds any more.
+    /// Once a second: refused publishers whose time is up, byte counts, unused streams.
     pub(crate) fn sweep(&self) {
         let expired = {
             let mut registry = self.registry();
@@ -104,7 +101,6 @@ impl Shared {
         for client_id in expired {
             self.ended(&client_id);
         }
-        self.hls.dispose(self.now());
         self.taps.sweep();
     }
 }

@@ -59,18 +59,21 @@ impl Taps {
     }
 
     /// Adds a viewer, even if the stream is offline.
+    ///
+    /// The first viewer is normally the edge that packages HLS. It starts at the publisher's first frame while that is buffered.
     pub(crate) fn watch(&self, url: &str) -> Watch {
         let mut taps = self.lock();
         let tap = taps.entry(url.to_owned()).or_default();
         let (mut muxer, mut pending) = (Muxer::absolute(), VecDeque::new());
-        for frame in tap.publisher.iter().flat_map(|(_, buffer)| frame::newest_gop(buffer)) {
-            muxer.push(frame, &mut pending);
+        if let Some((_, buffer)) = &tap.publisher {
+            let send = |frame| muxer.push(frame, &mut pending);
+            if tap.viewers.receiver_count() == 0 && buffer.get(0).is_some() {
+                buffer.frames_from(0).for_each(send);
+            } else {
+                frame::newest_gop(buffer).for_each(send);
+            }
         }
         Watch { muxer, pending, frames: tap.viewers.subscribe() }
-    }
-
-    pub(crate) fn has_viewers(&self, url: &str) -> bool {
-        self.lock().get(url).is_some_and(|tap| tap.viewers.receiver_count() > 0)
     }
 
     /// Removes streams without a publisher or viewer.
@@ -128,6 +131,7 @@ mod tests {
     #[tokio::test]
     async fn late_viewer_gets_headers_and_starts_at_a_keyframe() {
         let taps = started();
+        let _first = taps.watch(URL);
         let mut late = taps.watch(URL);
         taps.push(URL, Tag::new(kind::VIDEO, 47, KEY));
         for expected in [b"meta", AUDIO_HEADER, VIDEO_HEADER, KEY, INTER, KEY] {
@@ -136,6 +140,18 @@ mod tests {
         taps.end(URL);
         taps.begin(URL);
         assert!(taps.watch(URL).pending.is_empty(), "the previous publisher's frames are gone");
+    }
+
+    #[test]
+    fn first_viewer_starts_at_the_first_frame_of_a_new_stream() {
+        for (age_ms, start_ms) in [(2_000, 0), (9_000, 9_000)] {
+            let taps = Taps::default();
+            taps.begin(URL);
+            for timestamp in (0..=age_ms).step_by(1_000) {
+                taps.push(URL, Tag::new(kind::VIDEO, timestamp, KEY));
+            }
+            assert_eq!(taps.watch(URL).pending[0].timestamp, start_ms);
+        }
     }
 
     #[tokio::test]

@@ -115,11 +115,10 @@ impl Node {
             MediaChoice::Builtin { program, .. } => (
                 program,
                 format!(
-                    "devnode --id {} --host 127.0.0.1 --rtmp {} --api {} --http {} --rtc {}",
+                    "devnode --id {} --host 127.0.0.1 --rtmp {} --api {} --rtc {}",
                     self.id(),
                     p.node_rtmp(k),
                     p.node_api(k),
-                    p.node_http(k),
                     p.node_rtc(k)
                 ),
                 // The secret is in these URLs, so they are not arguments.

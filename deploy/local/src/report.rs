@@ -58,7 +58,7 @@ pub fn notices(plan: &Plan, config: &Config) -> Vec<String> {
     }
     if config.on_path("ffmpeg").is_none() {
         notices.push(
-            "ffmpeg is not on the PATH. Thumbnails, MP4 downloads and the built-in node's audio conversion need it."
+            "ffmpeg is not on the PATH. Thumbnails, SRT restreams and the built-in node's audio conversion need it."
                 .into(),
         );
         notices.push("On Debian or Ubuntu, run `sudo apt install ffmpeg`.".into());
@@ -74,17 +74,11 @@ fn nodes(plan: &Plan, rows: &mut Vec<(String, String)>) {
     rows.push(("media nodes".into(), kind));
     for node in &plan.nodes {
         let (p, k) = (plan.ports, node.index);
-        rows.push((
-            format!("  {}", node.id()),
-            format!(
-                "{}   rtmp {}, http {}, webrtc {}, srt {}",
-                node.api_url(),
-                p.node_rtmp(k),
-                p.node_http(k),
-                p.node_rtc(k),
-                p.node_srt(k)
-            ),
-        ));
+        let mut ports = vec![format!("rtmp {}", p.node_rtmp(k)), format!("webrtc {}", p.node_rtc(k))];
+        if matches!(plan.media, MediaChoice::Srs { .. }) {
+            ports.extend([format!("http {}", p.node_http(k)), format!("srt {}", p.node_srt(k))]);
+        }
+        rows.push((format!("  {}", node.id()), format!("{}   {}", node.api_url(), ports.join(", "))));
     }
 }
 

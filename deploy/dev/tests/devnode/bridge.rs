@@ -2,7 +2,7 @@
 
 use crate::{
     play::{enough, probe},
-    support::{PATIENCE, eventually},
+    support::PATIENCE,
 };
 use devnode::{DevNode, DevNodeConfig};
 use tokio::{
@@ -53,10 +53,22 @@ async fn audio_only_rtmp_plays_by_whep_for_successive_viewers() {
 }
 
 #[tokio::test]
-async fn video_only_rtmp_with_b_frames_plays_by_hls() {
+async fn late_first_viewer_gets_both_tracks_of_a_whip_stream_from_the_start() {
+    let node = devnode::start(DevNodeConfig::local("node-a")).await.unwrap();
+    let url = format!("{}/rtc/v1/whip/?app=live&stream=cam", node.api_url());
+    let publisher = media::publish(PublishOptions { url, ..Default::default() }).await.unwrap();
+    publisher.until(PATIENCE, |stats| stats.frames_audio >= 40).await.unwrap();
+    let args = format!("-v error -show_entries stream=start_time -of csv=p=0 {}", rtmp_url(&node));
+    let probed = timeout(PATIENCE, Command::new("ffprobe").args(args.split(' ')).kill_on_drop(true).output()).await;
+    let text = String::from_utf8(probed.unwrap().unwrap().stdout).unwrap();
+    let starts: Vec<f64> = text.lines().map(|line| line.parse().unwrap()).collect();
+    assert!(starts.len() == 2 && (starts[0] - starts[1]).abs() < 0.5, "{starts:?}");
+    publisher.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn video_only_rtmp_with_b_frames_plays_by_rtmp() {
     let node = devnode::start(DevNodeConfig::local("node-a")).await.unwrap();
     let _encoder = publish(&node, "testsrc2=size=160x90:rate=30 -c:v libx264 -preset superfast -g 30");
-    let playlist = format!("{}/live/cam.m3u8", node.http_url());
-    eventually("a segment", || async { reqwest::get(&playlist).await.ok()?.error_for_status().ok() }).await;
-    enough(&timeout(PATIENCE, probe(&playlist)).await.unwrap(), "h264", 30);
+    enough(&timeout(PATIENCE, probe(&rtmp_url(&node))).await.unwrap(), "h264", 30);
 }

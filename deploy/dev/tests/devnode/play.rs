@@ -1,4 +1,4 @@
-//! What RTMP and HLS viewers of the built-in media node get, counted by ffprobe, and the hooks of their coming and going.
+//! What RTMP viewers of the built-in media node get, counted by ffprobe, and the hooks of their coming and going.
 
 use std::process::Output;
 
@@ -7,7 +7,6 @@ use crate::support::{PATIENCE, encoder, eventually, need};
 use devnode::{DevNode, DevNodeConfig};
 use serde_json::Value;
 use tokio::process::Command;
-use trials::media::{self, PublishOptions};
 
 async fn node(hooks: &HookServer) -> DevNode {
     devnode::start(DevNodeConfig { hook_url: Some(hooks.url.clone()), ..DevNodeConfig::local("node-a") }).await.unwrap()
@@ -89,25 +88,4 @@ async fn a_refused_or_kicked_viewer_is_cut_off() {
     tokio::time::timeout(PATIENCE, viewer.wait()).await.unwrap().unwrap();
     hooks.until("on_stop", |body| body["action"] == "on_stop" && body["client_id"] == id.as_str()).await;
     encoder.start_kill().unwrap();
-}
-
-#[tokio::test]
-async fn a_whip_stream_has_hls_with_its_own_picture_and_sound() {
-    need("ffprobe");
-    let hooks = HookServer::yes().await;
-    let node = node(&hooks).await;
-    let url = format!("{}/rtc/v1/whip/?app=live&stream=web", node.api_url());
-    let publisher = media::publish(PublishOptions { url, ..Default::default() }).await.unwrap();
-    let playlist = format!("{}/live/web.m3u8", node.http_url());
-    eventually("two segments", || async {
-        let text = reqwest::get(&playlist).await.ok()?.text().await.ok()?;
-        (text.matches("#EXTINF").count() >= 2).then_some(())
-    })
-    .await;
-    let found = probe(&playlist).await;
-    enough(&found, "h264", 30);
-    enough(&found, "opus", 60);
-    let segment = hooks.until("on_hls", |body| body["action"] == "on_hls").await;
-    assert_eq!(segment["stream_url"], "/live/web");
-    publisher.stop().await.unwrap();
 }

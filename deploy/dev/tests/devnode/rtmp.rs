@@ -1,9 +1,8 @@
-//! RTMP into the built-in media node: HLS that ffprobe can decode, H.264 over WHEP, hooks in SRS's order.
+//! RTMP into the built-in media node: H.264 over WHEP, hooks in SRS's order.
 
 use crate::support::hooks::HookServer;
-use crate::support::{PATIENCE, encoder, eventually, need};
+use crate::support::{PATIENCE, encoder, eventually};
 use devnode::{DevNode, DevNodeConfig};
-use tokio::process::Command;
 use trials::media::{self, PlayOptions};
 
 async fn node(hooks: &HookServer) -> DevNode {
@@ -17,8 +16,7 @@ fn rtmp(node: &DevNode) -> String {
 }
 
 #[tokio::test]
-async fn rtmp_plays_by_hls_and_whep() {
-    need("ffprobe");
+async fn rtmp_plays_by_whep() {
     let hooks = HookServer::yes().await;
     let node = node(&hooks).await;
     let mut encoder = encoder(&rtmp(&node), "cam?token=T&x=1");
@@ -34,34 +32,6 @@ async fn rtmp_plays_by_hls_and_whep() {
     println!("whep viewer of rtmp: {seen:?}");
     assert_eq!(seen.frames_bad, 0);
 
-    let playlist = format!("{}/live/cam.m3u8", node.http_url());
-    let text = eventually("two segments", || async {
-        let text = reqwest::get(&playlist).await.ok()?.text().await.ok()?;
-        (text.matches("#EXTINF").count() >= 2).then_some(text)
-    });
-    println!("{}", text.await);
-    let probe = Command::new("ffprobe")
-        .args([
-            "-v",
-            "error",
-            "-count_frames",
-            "-show_entries",
-            "stream=codec_name,nb_read_frames,width",
-            "-of",
-            "json",
-        ])
-        .args(["-read_intervals", "%+2", &playlist])
-        .output()
-        .await
-        .unwrap();
-    let found: serde_json::Value = serde_json::from_slice(&probe.stdout).unwrap();
-    println!("{found}");
-    let streams = found["streams"].as_array().unwrap();
-    let of = |codec: &str| streams.iter().find(|stream| stream["codec_name"] == codec).unwrap();
-    let frames = |codec: &str| of(codec)["nb_read_frames"].as_str().unwrap().parse::<u32>().unwrap();
-    assert!(frames("h264") >= 30 && frames("aac") >= 40, "{found}");
-    assert!(probe.stderr.is_empty(), "{}", String::from_utf8_lossy(&probe.stderr));
-
     let stream: serde_json::Value =
         reqwest::get(format!("{}/api/v1/streams", node.api_url())).await.unwrap().json().await.unwrap();
     let stream = &stream["streams"][0];
@@ -71,10 +41,8 @@ async fn rtmp_plays_by_hls_and_whep() {
     hooks.until("on_close", |body| body["action"] == "on_close").await;
     let publisher = publish["client_id"].clone();
     let own: Vec<_> = hooks.bodies().into_iter().filter(|body| body["client_id"] == publisher).collect();
-    let actions: Vec<_> = own.iter().map(|body| body["action"].as_str().unwrap()).filter(|a| *a != "on_hls").collect();
+    let actions: Vec<_> = own.iter().map(|body| body["action"].as_str().unwrap()).collect();
     assert_eq!(actions, ["on_connect", "on_publish", "on_unpublish", "on_close"]);
-    let segment = hooks.until("on_hls", |body| body["action"] == "on_hls").await;
-    assert_eq!(segment["stream_url"], "/live/cam", "{segment}");
     viewer.stop().await.unwrap();
 }
 

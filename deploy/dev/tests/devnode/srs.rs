@@ -86,8 +86,7 @@ fn reported(hooks: &HookServer) -> Vec<String> {
         let has = !hook.tc_url.is_empty();
         format!("{action:?} {app} {stream} {stream_url} {param} {vhost} {ip} {has}")
     };
-    // Segments of HLS, which the SRS of these tests does not make, come when a keyframe does.
-    hooks.bodies().into_iter().filter(|body| body["action"] != "on_hls").map(line).collect()
+    hooks.bodies().into_iter().map(line).collect()
 }
 
 /// Names and types of everything in an answer; what depends on transcoding, or only the stand-in says, is left out.

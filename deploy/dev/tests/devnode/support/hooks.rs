@@ -47,10 +47,9 @@ impl HookServer {
         self.seen.borrow().clone()
     }
 
-    /// Actions of the bodies so far; without those of HLS segments, which come whenever a keyframe does.
+    /// Actions of the bodies so far.
     pub fn actions(&self) -> Vec<String> {
-        let actions = self.bodies().into_iter().map(|body| body["action"].as_str().unwrap_or("beat").to_owned());
-        actions.filter(|action| action != "on_hls").collect()
+        self.bodies().into_iter().map(|body| body["action"].as_str().unwrap_or("beat").to_owned()).collect()
     }
 
     /// Waits until a body fits.
