@@ -124,6 +124,12 @@ pub struct Service {
     pub version: String,
     /// Statuses of `/healthz`, `/readyz`, `/metrics`, or why none came.
     pub answers: Vec<(&'static str, Answer<u16>)>,
+    /// False for an edge that serves the HLS of SRS. `None` if control-api is too old to report it.
+    pub packages_hls: Option<bool>,
+    /// IDs of the edges that this edge cannot reach.
+    pub unreachable_edges: Vec<String>,
+    /// Whether an edge has found ffmpeg, if its metrics were read and say so.
+    pub has_ffmpeg: Option<bool>,
 }
 
 /// The certificate that a public address showed, verified.

@@ -134,6 +134,9 @@ fn service(kind: &'static str, item: &Value) -> Service {
         url: text(&item["url"]),
         version: text(&item["version"]),
         answers: Vec::new(),
+        packages_hls: item["packages_hls"].as_bool(),
+        unreachable_edges: item["unreachable_edges"].as_array().into_iter().flatten().map(text).collect(),
+        has_ffmpeg: None,
     }
 }
 

@@ -1,6 +1,7 @@
 //! The checklist. Pure: facts in, findings out.
 
 mod addresses;
+mod edges;
 mod features;
 mod parts;
 mod secrets;
@@ -84,6 +85,7 @@ pub fn judge(facts: &Facts) -> Vec<Finding> {
     all.extend(tls(facts));
     all.extend(addresses::judge(facts));
     all.extend(parts::judge(facts));
+    all.extend(edges::judge(facts));
     all.extend(features::judge(facts));
     all.extend(storage::judge(facts));
     all.extend(clocks(facts));

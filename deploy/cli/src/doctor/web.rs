@@ -67,7 +67,14 @@ pub(super) async fn service(http: &reqwest::Client, mut service: Service) -> (Se
         if let Ok(answer) = &answer {
             ahead = ahead.or_else(|| date(answer));
         }
-        service.answers.push((path, answer.map(|answer| answer.status().as_u16()).map_err(|error| root_cause(&error))));
+        service
+            .answers
+            .push((path, answer.as_ref().map(|answer| answer.status().as_u16()).map_err(|error| root_cause(error))));
+        if let ("/metrics", Ok(response)) = (path, answer) {
+            let metrics = response.text().await.unwrap_or_default();
+            let value = metrics.lines().find_map(|line| line.strip_prefix("keystone_edge_ffmpeg_available "));
+            service.has_ffmpeg = value.map(|value| value != "0");
+        }
     }
     (service, ahead)
 }

@@ -80,8 +80,11 @@ pub(crate) async fn finds_ten_planted_faults() {
     })
     .await;
     let unsound: Vec<_> = findings.iter().filter(|f| f["verdict"] == "FAIL" || f["verdict"] == "warn").collect();
-    // A local cluster has open registration and no quotas.
-    assert!(healthy && unsound.len() == 1 && unsound[0]["check"] == "quotas", "{unsound:#?}");
+    // This cluster has built-in nodes, open registration and no quotas.
+    assert!(healthy && unsound.iter().map(|f| &f["check"]).eq(["srs-version", "quotas"]), "{unsound:#?}");
+    for check in ["hls", "ffmpeg"] {
+        assert!(findings.iter().any(|f| f["check"] == check && f["verdict"] == "ok"), "{check}: {findings:#?}");
+    }
 
     let with = |name, value| [right[0], right[1], (name, value)];
     finds(&data, "secrets", "JWT_SECRET", &with("JWT_SECRET", "change-me-change-me-change-me-change-me")).await;

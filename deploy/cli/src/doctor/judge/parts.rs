@@ -86,6 +86,13 @@ fn version(nodes: &[Node]) -> Finding {
             "use a tested version, such as 5.0.213 (docs/srs.md)",
         );
     }
+    if known.contains("built-in") {
+        return warn(
+            "srs-version",
+            "the built-in media node is in use: it has no SRT and is not for production",
+            "install SRS 5 or later (docs/install.md)",
+        );
+    }
     let listed = known.iter().copied().collect::<Vec<_>>().join(", ");
     let warnings: BTreeSet<&String> = nodes.iter().flat_map(|node| &node.warnings).collect();
     if warnings.is_empty() {

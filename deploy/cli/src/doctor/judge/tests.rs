@@ -29,6 +29,9 @@ fn well() -> Facts {
         id: id.to_owned(),
         version: "0.1.0".to_owned(),
         answers: vec![("/healthz", Ok(200)), ("/readyz", Ok(200)), ("/metrics", Ok(200))],
+        url: format!("http://{id}:8082"),
+        packages_hls: Some(true),
+        has_ffmpeg: Some(true),
         ..Service::default()
     };
     let node = Node {
@@ -95,6 +98,10 @@ fn node(facts: &mut Facts) -> &mut Node {
     facts.nodes.as_mut().unwrap().as_mut().unwrap().first_mut().unwrap()
 }
 
+fn edge(facts: &mut Facts) -> &mut Service {
+    facts.services.as_mut().unwrap().as_mut().unwrap().last_mut().unwrap()
+}
+
 fn report(facts: &mut Facts) -> &mut Diagnostics {
     facts.diagnostics.as_mut().unwrap().as_mut().unwrap()
 }
@@ -154,6 +161,27 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
         let found = findings.iter().find(|finding| finding.check == check && finding.verdict == verdict);
         let found = found.unwrap_or_else(|| panic!("{check} was not found: {findings:#?}"));
         assert!(!found.remedy.is_empty() && !STRONG.iter().any(|secret| found.reason.contains(secret)), "{found:?}");
+    }
+}
+
+#[test]
+fn edge_and_node_findings_name_their_cause() {
+    let cases: [(&str, Verdict, &str, Damage); 7] = [
+        ("hls", Verdict::Fail, "http://e1:8082 is unreachable from e2", |f| {
+            edge(f).unreachable_edges.push("e1".into())
+        }),
+        ("hls", Verdict::Ok, "Low-Latency", |f| edge(f).unreachable_edges.push("stopped".into())),
+        ("hls", Verdict::Warn, "normal latency", |f| edge(f).packages_hls = Some(false)),
+        ("hls", Verdict::Skipped, "newer control-api", |f| edge(f).packages_hls = None),
+        ("ffmpeg", Verdict::Warn, "no ffmpeg on e2:", |f| edge(f).has_ffmpeg = Some(false)),
+        ("ffmpeg", Verdict::Skipped, "metrics", |f| edge(f).has_ffmpeg = None),
+        ("srs-version", Verdict::Warn, "built-in media node", |f| node(f).version = "built-in".into()),
+    ];
+    for (check, verdict, reason, damage) in cases {
+        let mut facts = well();
+        damage(&mut facts);
+        let found = finding_of(&facts, check);
+        assert!(found.verdict == verdict && found.reason.contains(reason), "{found:?}");
     }
 }
 
