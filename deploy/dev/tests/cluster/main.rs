@@ -6,6 +6,7 @@
 
 mod all_only;
 mod balancer;
+mod cdn;
 mod chaos;
 mod clients;
 mod command;
@@ -17,6 +18,7 @@ mod failover;
 mod faults;
 mod files;
 mod front;
+mod hls;
 mod lost_edge;
 mod observe;
 mod operator;

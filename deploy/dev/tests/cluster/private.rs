@@ -77,7 +77,7 @@ pub(crate) async fn becomes_private(up: &Up, (format, address): (&str, &str), ki
     })
     .await;
     let list = reqwest::get(&own).await.unwrap().text().await.unwrap();
-    let segment = format!("{}/live/{}", up.cluster.origin(), list.lines().last().unwrap());
+    let segment = format!("{}/live/{}", up.cluster.origin(), crate::hls::tag_uri(&list, "#EXT-X-PART:").unwrap());
     assert_eq!(reqwest::get(&segment).await.unwrap().status(), 200);
 
     let token = up.token(&id, Role::Play).await.token;

@@ -88,7 +88,11 @@ impl Up {
         Self::launch(media, &[], change).await
     }
 
-    async fn launch(media: Media, settings: &[(&str, &str)], change: impl FnOnce(Options) -> Options) -> Self {
+    pub(crate) async fn launch(
+        media: Media,
+        settings: &[(&str, &str)],
+        change: impl FnOnce(Options) -> Options,
+    ) -> Self {
         let dir = Scratch::new("cluster");
         let options = Options {
             ports: PortBase::Free,
