@@ -116,6 +116,7 @@ x-edge: &edge
   AZURE_STORAGE_ACCOUNT_KEY: ${AZURE_STORAGE_ACCOUNT_KEY:-}
   RECORDINGS_MIN_FREE_MB: ${RECORDINGS_MIN_FREE_MB:-}
   EDGE_HLS_CACHE: ${EDGE_HLS_CACHE:-}
+  EDGE_HLS_CDN: ${EDGE_HLS_CDN:-}
   EDGE_BUFFER_MEMORY: ${EDGE_BUFFER_MEMORY:-}
   EDGE_AUTH: ${EDGE_AUTH:-token}
   TOKEN_ISSUERS: ${TOKEN_ISSUERS:-}
@@ -234,7 +235,7 @@ services:
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]
-    deploy: { resources: { limits: { memory: 512m } } }
+    deploy: { resources: { limits: { memory: 1g } } }
 
   edge-1:
     <<: *app
@@ -259,7 +260,7 @@ services:
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]
-    deploy: { resources: { limits: { memory: 512m } } }
+    deploy: { resources: { limits: { memory: 1g } } }
 
   srs-0:
     <<: *common
@@ -396,7 +397,7 @@ services:
       interval: 5s
       timeout: 3s
       retries: 6
-    deploy: { resources: { limits: { memory: 256m } } }
+    deploy: { resources: { limits: { memory: 512m } } }
 
   # The production checklist against all of the above: --profile doctor run --rm doctor
   doctor:

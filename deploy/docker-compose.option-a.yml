@@ -195,6 +195,7 @@ services:
       AZURE_STORAGE_ACCOUNT_KEY: ${AZURE_STORAGE_ACCOUNT_KEY:-}
       RECORDINGS_MIN_FREE_MB: ${RECORDINGS_MIN_FREE_MB:-}
       EDGE_HLS_CACHE: ${EDGE_HLS_CACHE:-}
+      EDGE_HLS_CDN: ${EDGE_HLS_CDN:-}
       EDGE_BUFFER_MEMORY: ${EDGE_BUFFER_MEMORY:-}
       EDGE_AUTH: ${EDGE_AUTH:-token}
       TOKEN_ISSUERS: ${TOKEN_ISSUERS:-}
@@ -219,7 +220,7 @@ services:
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]
-    deploy: { resources: { limits: { memory: 512m } } }
+    deploy: { resources: { limits: { memory: 1g } } }
 
   srs:
     <<: *common
@@ -292,7 +293,7 @@ services:
       interval: 5s
       timeout: 3s
       retries: 6
-    deploy: { resources: { limits: { memory: 256m } } }
+    deploy: { resources: { limits: { memory: 512m } } }
 
   # The production checklist against all of the above: --profile doctor run --rm doctor
   doctor:

@@ -34,7 +34,7 @@ install -D -m 644 -t "$tree/usr/lib/systemd/system" deploy/systemd/keystone-*.se
 install -D -m 644 deploy/systemd/sysusers.conf "$tree/usr/lib/sysusers.d/keystone.conf"
 install -D -m 644 -t "$doc" docs/*.md CHANGELOG.md web/openapi.json
 install -D -m 644 -t "$doc/runbooks" docs/runbooks/*.md
-install -D -m 644 -t "$doc/examples" deploy/systemd/*.env.example deploy/systemd/srs.service deploy/srs.conf.container
+install -D -m 644 -t "$doc/examples" deploy/systemd/*.env.example deploy/systemd/srs.service deploy/srs.conf.container deploy/nginx/hls-cache.conf
 deploy/systemd/caddyfile.sh >"$doc/examples/Caddyfile"
 chmod 644 "$doc/examples/Caddyfile"
 install -D -m 644 LICENSE "$doc/copyright"

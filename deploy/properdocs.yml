@@ -27,6 +27,7 @@ nav:
       - Hosting: hosting.md
       - Settings: config.md
       - Operations: operations.md
+      - HLS through a CDN: cdn.md
       - How the cluster works: cluster.md
       - Security: security.md
       - Metrics: metrics.md

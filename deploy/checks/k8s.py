@@ -79,6 +79,9 @@ def main(file):
                     if "ingress" in spec and rule in spec["ingress"] and isinstance(port["port"], str):
                         if not any(port["port"] in ports[n] for n in targets):
                             fault(f"{kind}/{name}: no port is called {port['port']}")
+    edges = by_kind["NetworkPolicy"]["edge-gateway"]["spec"]
+    if not any({"podSelector": edges["podSelector"]} in rule.get("from", []) and {"port": "http"} in rule["ports"] for rule in edges["ingress"]):
+        fault("NetworkPolicy/edge-gateway: edges cannot replicate HLS from each other")
     for name, scaler in by_kind.get("HorizontalPodAutoscaler", {}).items():
         target = scaler["spec"]["scaleTargetRef"]
         if target["name"] not in by_kind.get(target["kind"], {}):

@@ -3,7 +3,7 @@
 set -eu
 caddyfile=$(sed -e '1,/^{$/{/^#/d}' -e '/^# The one address of the media nodes/,$d' -e '/{$BIND}/,+1d' \
     -e 's/{$SITE}/keystone.example.com/' -e 's/{$CONTROLS}/10.0.0.4:8081/' -e 's/{$EDGES}/127.0.0.1:8082/' \
-    -e 's|{$WEB_ROOT}|/usr/share/keystone/web|' -e "s/img-src 'self'/& https:/" -e 's/{$ORIGIN}/https:/g' \
+    -e 's|{$WEB_ROOT}|/usr/share/keystone/web|' -e 's/{$ORIGIN}/https:/g' \
     -e 's/grace_period 3s/grace_period 10s/' -e 's/health_interval 500ms/health_interval 2s/' "$(dirname "$0")/../Caddyfile.local")
 case $caddyfile in *'{$'*) echo "deploy/Caddyfile.local has a variable that is not known here" >&2 && exit 1 ;; esac
 cat <<CADDYFILE

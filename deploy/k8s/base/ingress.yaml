@@ -1,4 +1,5 @@
-# Everything that is HTTP. Event streams and HTTP-FLV stay open for long: raise your controller's timeouts, as here for ingress-nginx.
+# Everything that is HTTP. Event streams and HTTP-FLV stay open for long, and HLS requests block for seconds:
+# raise your controller's timeouts, as here for ingress-nginx.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

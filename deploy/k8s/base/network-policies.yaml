@@ -58,6 +58,8 @@ spec:
     - from:
         - podSelector: { matchLabels: { app.kubernetes.io/name: caddy } }
         - podSelector: { matchLabels: { app.kubernetes.io/name: srs } }
+        # Edges replicate HLS from each other.
+        - podSelector: { matchLabels: { app.kubernetes.io/name: edge-gateway } }
         - podSelector: { matchLabels: { app.kubernetes.io/name: control-api } }
         - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }
       ports: [{ port: http }]

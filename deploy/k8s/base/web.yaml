@@ -89,7 +89,7 @@ spec:
             - { name: tmp, mountPath: /tmp }
           resources:
             requests: { cpu: 100m, memory: 64Mi }
-            limits: { memory: 256Mi }
+            limits: { memory: 512Mi }
           # The program in the image does not start without the one it keeps.
           securityContext:
             allowPrivilegeEscalation: false

@@ -40,6 +40,9 @@ fn caddyfile(options: &Options, ports: Ports) -> Result<String, TemplateError> {
         None => (format!("http://:{}", ports.caddy()), format!("bind {loopback}{others}")),
     };
     let edges = on_loopback(options.shape.edges, |i| ports.edge_http(i), " ");
+    let mut origins = vec![options.origin(ports)];
+    let hls = options.public.as_ref().and_then(|public| public.settings.get("HLS_BASE_URL"));
+    origins.extend(hls.and_then(|url| reqwest::Url::parse(url).ok()).map(|url| url.origin().ascii_serialization()));
     fill(
         TEMPLATE,
         &[
@@ -50,7 +53,7 @@ fn caddyfile(options: &Options, ports: Ports) -> Result<String, TemplateError> {
             ("CONTROLS", on_loopback(options.shape.controls, |i| ports.control(i), " ")),
             ("EDGES", edges),
             ("WEB_ROOT", options.web_root.to_string_lossy().into_owned()),
-            ("ORIGIN", options.origin(ports)),
+            ("ORIGIN", origins.join(" ")),
         ],
     )
 }
@@ -97,6 +100,16 @@ mod tests {
         let (named, any) = (at(Some("media.example")), at(None));
         assert!(named.contains("\nmedia.example {\n") && named.contains("connect-src 'self' https://media.example;"));
         assert!(any.contains("\n:80 {\n") && !any.contains("bind 127.0.0.1\n\n"), "{any}");
+    }
+
+    #[test]
+    fn content_security_policy_allows_the_cdn() {
+        let settings = [("HLS_BASE_URL".to_owned(), "https://cdn.example/".to_owned())].into();
+        let public = Public { domain: Some("media.example".to_owned()), settings, ..Public::default() };
+        let text = written(&Options { public: Some(public), ..options() });
+        for directive in ["img-src 'self'", "media-src 'self' blob:", "connect-src 'self'"] {
+            assert_eq!(text.matches(&format!("{directive} https://media.example https://cdn.example;")).count(), 2);
+        }
     }
 
     #[test]

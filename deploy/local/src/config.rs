@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that children get from us, besides all SSO settings; the rest of our environment stays here.
-const PASSED_ON: [&str; 16] = [
+const PASSED_ON: [&str; 18] = [
     "PATH",
     "HOME",
     "LANG",
@@ -26,6 +26,8 @@ const PASSED_ON: [&str; 16] = [
     "TOKEN_ISSUERS",
     "RECORDINGS_MIN_FREE_MB",
     "RECONNECT_WINDOW_SECONDS",
+    "EDGE_HLS_CACHE",
+    "EDGE_HLS_CDN",
 ];
 
 /// What `keystone doctor` compares a cluster with (docs/config.md).
