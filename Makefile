@@ -22,8 +22,9 @@ DEMO_ARGS ?=
 UP_ARGS ?=
 # Passed to `keystone-trials chaos`: make chaos CHAOS_ARGS="--only node --runs 30 --publishers 8 --viewers 16"
 CHAOS_ARGS ?=
-# Passed to `keystone-trials matrix` and `keystone-trials hostile`
+# Passed to `keystone-trials matrix`, `players` and `hostile`
 MATRIX_ARGS ?=
+PLAYERS_ARGS ?=
 HOSTILE_ARGS ?=
 # Passed to nextest: make test TEST_ARGS="-p edge whip"
 TEST_ARGS ?=
@@ -33,7 +34,7 @@ COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
 
-.PHONY: help setup build web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-prepare test-setup test-build test test-all test-deploy test-containers chaos matrix hostile bench sim fuzz docs
+.PHONY: help setup build web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-prepare test-setup test-build test test-all test-deploy test-containers chaos matrix players hostile bench sim fuzz docs
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
@@ -144,6 +145,10 @@ chaos: setup ## Inject failures into a loaded cluster and write docs/chaos.md (C
 matrix: build web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
 	@bench/clients/setup matrix
 	@exec $(TRIALS) matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
+
+players: build ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
+	@bench/clients/setup players
+	@exec $(TRIALS) players $(PLAYERS_ARGS)
 
 hostile: build ## Test a local edge under floods and malformed input and write docs/hostile.md (HOSTILE_ARGS="--only stun")
 	@exec $(TRIALS) hostile $(if $(HOSTILE_ARGS),$(HOSTILE_ARGS),--write docs/hostile.md)

@@ -194,6 +194,19 @@ tests:
         exp_alerts:
           - exp_labels: {"job": "edge-gateway", "severity": "warning"}
             exp_annotations: {"summary": "More than 5 % of requests fail with 5xx.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneErrors.html"}
+  - name: KeystoneErrors beside many HLS requests
+    interval: 15s
+    input_series:
+      - series: 'keystone_edge_http_requests_total{job="edge-gateway",route="hls-playlist",status="200"}'
+        values: '0+50000x80'
+      - series: 'keystone_edge_http_requests_total{job="edge-gateway",route="whip",status="502"}'
+        values: '0+10x80'
+    alert_rule_test:
+      - alertname: KeystoneErrors
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "edge-gateway"}
+            exp_annotations: {"summary": "More than 5 % of requests fail with 5xx.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneErrors.html"}
   - name: KeystoneSlow
     interval: 15s
     input_series:

@@ -127,6 +127,7 @@ spec:
         - alert: KeystoneErrors
           expr: >-
             sum by (job) (rate({__name__=~"keystone_(control|edge)_http_requests_total", status=~"5..", route!~"readyz|/readyz"}[5m])) / sum by (job) (rate({__name__=~"keystone_(control|edge)_http_requests_total"}[5m])) > 0.05
+            or sum by (job) (rate(keystone_edge_http_requests_total{status=~"5..", route!~"readyz|hls-.*"}[5m])) / sum by (job) (rate(keystone_edge_http_requests_total{route!~"hls-.*"}[5m])) > 0.05
           for: 2m
           labels: { severity: warning }
           annotations:
