@@ -66,7 +66,9 @@ impl Taps {
         let tap = taps.entry(url.to_owned()).or_default();
         let (mut muxer, mut pending) = (Muxer::absolute(), VecDeque::new());
         if let Some((_, buffer)) = &tap.publisher {
-            let send = |frame| muxer.push(frame, &mut pending);
+            let send = |frame| {
+                muxer.push(frame, &mut pending);
+            };
             if tap.viewers.receiver_count() == 0 && buffer.get(0).is_some() {
                 buffer.frames_from(0).for_each(send);
             } else {
