@@ -123,7 +123,8 @@ async fn every_frame_plays_in_both_containers_and_the_playlist_ends() {
         let list = world.reload_until(0, path, List::is_ended).await;
         assert!(list.uris.iter().all(|uri| uri.ends_with(extension)), "{}", list.text);
         let decoded = decode(world.concatenate(0, &list).await);
-        assert!(decoded.0 == 60 && decoded.1.abs_diff(audio) <= 4, "{decoded:?} of {audio}");
+        // Silence fills the 200 ms by which B-frames make the video start earlier.
+        assert!(decoded.0 == 60 && (audio..=audio + 10).contains(&decoded.1), "{decoded:?} of {audio}");
     }
     let offline = world.get(0, "/live/cam.m3u8").await;
     assert_eq!(header(&offline, "retry-after"), "2");
@@ -141,8 +142,8 @@ async fn ffmpeg_and_mp3_get_mpegts_by_default() {
     }
     refused(world.get(0, "/live/cam.m3u8?format=dash").await, 400, "bad-request").await;
     let (world, _nodes) = World::with_media(1, &[]).await;
-    let mut publisher = world.publish_rtmp().await;
-    publisher.send_tags(&clip(6, "-c:a libmp3lame -ar 44100")).await;
+    let (tags, mut publisher) = (clip(6, "-c:a libmp3lame -ar 44100"), world.publish_rtmp().await);
+    publisher.send_tags(&tags).await;
     assert!(world.viewer(0, "").await.starts_with("/live/cam.ts.m3u8"));
 }
 

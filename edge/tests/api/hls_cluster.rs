@@ -82,8 +82,8 @@ async fn playlist_continues_when_the_encoder_returns_through_another_edge() {
 async fn next_broadcast_lists_nothing_of_the_previous_one() {
     let (world, _nodes) = World::with_media(1, &[]).await;
     for seconds in [6_u8, 4] {
-        let mut publisher = world.publish_rtmp().await;
-        publisher.send_tags(&clip(seconds.into(), "")).await;
+        let (tags, mut publisher) = (clip(seconds.into(), ""), world.publish_rtmp().await);
+        publisher.send_tags(&tags).await;
         let own = world.viewer(0, "").await;
         world.reload_until(0, &own, |list| list.seconds() > f64::from(seconds) - 0.5).await;
         drop(publisher);

@@ -182,7 +182,13 @@ impl World {
         ];
         all.retain(|(name, _)| settings.iter().all(|(other, _)| name != other));
         all.extend(settings.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())));
-        let http = Client::builder().redirect(Policy::none()).timeout(Duration::from_secs(20)).build().unwrap();
+        // While a test blocks on ffmpeg, the client does not notice that the edge has closed an idle connection.
+        let http = Client::builder()
+            .pool_idle_timeout(Duration::from_secs(2))
+            .redirect(Policy::none())
+            .timeout(Duration::from_secs(20))
+            .build()
+            .unwrap();
         Self {
             redis,
             truth,
