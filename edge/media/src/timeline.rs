@@ -175,13 +175,8 @@ impl Timeline {
     }
 
     /// When the last frame of any track ends.
-    pub(crate) fn end(&self) -> Option<MediaTime> {
+    fn end(&self) -> Option<MediaTime> {
         self.track_end(TrackKind::Audio).max(self.track_end(TrackKind::Video))
-    }
-
-    /// The number of discontinuities so far.
-    pub const fn jumps(&self) -> u64 {
-        self.jumps
     }
 
     fn track_end(&self, track: TrackKind) -> Option<MediaTime> {

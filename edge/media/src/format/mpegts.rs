@@ -1,4 +1,4 @@
-//! Reads the frames of an MPEG-TS segment (ISO/IEC 13818-1) and rewrites their timestamps. No I/O.
+//! Reads the frames of an MPEG-TS segment (ISO/IEC 13818-1) and rewrites their timestamps, or packetizes new ones. No I/O.
 //!
 //! Payloads are never changed. Program tables and PES headers must each fit one packet, as they do in the output of SRS and FFmpeg.
 
@@ -8,8 +8,7 @@ mod writer;
 pub(crate) use muxer::{AccessUnit, mux};
 pub use writer::Writer;
 
-use crate::{MediaTime, Timeline, TrackKind, Transport};
-use bytes::Bytes;
+use crate::{MediaTime, Timeline, TrackKind};
 use std::{collections::HashMap, time::Duration};
 
 pub const PACKET_LEN: usize = 188;
@@ -126,25 +125,6 @@ pub fn frames(segment: &[u8]) -> Vec<Pes> {
     frames
 }
 
-/// Closes the timestamp jumps inside a segment, which players cannot cross. A segment without one is returned unchanged.
-pub fn close_jumps(segment: Bytes) -> Bytes {
-    let (frames, mut timeline) = (frames(&segment), Timeline::new(Transport::MpegTs));
-    let timestamps: Vec<i64> = frames.iter().map(|frame| frame.place(&mut timeline)).collect();
-    if timeline.jumps() == 0 {
-        return segment;
-    }
-    let mut writer = Writer::new(&frames.iter().map(|frame| frame.codec).collect());
-    frames.iter().zip(timestamps).for_each(|(frame, dts)| writer.write(frame, dts));
-    writer.take()
-}
-
-/// How long these frames play, without timestamp jumps.
-pub fn duration_ms(frames: &[Pes]) -> Option<u64> {
-    let mut timeline = Timeline::new(Transport::MpegTs);
-    let start = frames.iter().map(|frame| frame.place(&mut timeline)).min()?;
-    u64::try_from((timeline.end()? - MediaTime::from_ticks(start, TIMESCALE)).millis()).ok()
-}
-
 fn pid(high: u8, low: u8) -> u16 {
     u16::from_be_bytes([high & 0x1f, low])
 }
@@ -195,6 +175,7 @@ fn read_timestamp(bytes: &[u8]) -> Option<i64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use bytes::Bytes;
     use proptest::{prelude::*, test_runner::RngSeed};
 
     /// One video frame per timestamp, each presented 80 ms after it is decoded.
@@ -207,14 +188,11 @@ mod tests {
         writer.take()
     }
 
-    #[test]
-    fn a_jump_inside_a_segment_is_closed_and_a_wrap_is_left_alone() {
-        let closed = frames(&close_jumps(segment(&[0, 3_600, 324_000_000, 324_003_600])));
-        let timestamps: Vec<_> = closed.iter().map(|frame| (frame.dts, frame.pts)).collect();
-        assert_eq!(timestamps, [(0, 7_200), (3_600, 10_800), (7_200, 14_400), (10_800, 18_000)]);
-        let wrapping = segment(&[TIMESTAMP_RANGE - 3_600, 0, 3_600]);
-        assert_eq!(close_jumps(wrapping.clone()), wrapping);
-        assert_eq!(duration_ms(&frames(&wrapping)), Some(120));
+    fn rewrite(segment: &[u8]) -> Bytes {
+        let frames = frames(segment);
+        let mut writer = Writer::new(&frames.iter().map(|frame| frame.codec).collect());
+        frames.iter().for_each(|frame| writer.write(frame, frame.dts + 90_000));
+        writer.take()
     }
 
     proptest! {
@@ -233,7 +211,7 @@ mod tests {
             let offsets = |bytes: &[u8]| -> Vec<_> {
                 frames(bytes).iter().map(|frame| (frame.pts - frame.dts).rem_euclid(TIMESTAMP_RANGE)).collect()
             };
-            prop_assert_eq!(offsets(&bytes), offsets(&close_jumps(bytes.clone().into())));
+            prop_assert_eq!(offsets(&bytes), offsets(&rewrite(&bytes)));
         }
     }
 }

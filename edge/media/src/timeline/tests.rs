@@ -56,7 +56,7 @@ fn mpegts_stays_in_sync_when_audio_crosses_a_jump_after_video() {
             let input = MediaTime::from_ticks((start + n * frame + if n < 50 { 0 } else { jump }) % period, 90_000);
             assert_eq!(timeline.map(Duration::ZERO, track, input).ticks(90_000), start + n * frame);
         }
-        assert_eq!(timeline.jumps(), u64::from(jump != 0));
+        assert_eq!(timeline.jumps, u64::from(jump != 0));
     }
 }
 

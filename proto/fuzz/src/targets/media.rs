@@ -80,6 +80,5 @@ pub(crate) fn segment(data: &[u8]) {
         any((frame.is_entry_point(), frame.aac_format()));
         writer.write(frame, frame.place(&mut timeline));
     }
-    any(mpegts::duration_ms(&frames));
     assert!(writer.take().len().is_multiple_of(mpegts::PACKET_LEN));
 }
