@@ -122,3 +122,13 @@ fn rtp_is_inspected_across_a_timestamp_wrap() {
     assert_eq!((video.width, video.frame_rate, video.keyframe_interval_ms), (Some(320), Some(25.0), Some(2_000)));
     assert_eq!(health.audio.unwrap().channels, Some(2));
 }
+
+#[test]
+fn captions_are_reported_once_seen() {
+    let mut inspector = inspect(&format!("{VIDEO} -an"), |timestamp| timestamp);
+    let has_captions = |inspector: &Inspector| assess(inspector, END, Vantage::Ingest).unwrap().1.captions;
+    assert!(!has_captions(&inspector));
+    let sei = b"\x27\x01\0\0\0\0\0\0\x12\x06\x04\x0e\xb5\0\x31GA94\x03\xc1\xff\xfc\x94\x20\xff\x80";
+    inspector.flv(END, 9_000, Packet::parse(9, sei).unwrap());
+    assert!(has_captions(&inspector));
+}

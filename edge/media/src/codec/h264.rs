@@ -18,6 +18,8 @@ pub(super) const SEI: u8 = 6;
 pub(super) const SPS: u8 = 7;
 pub(super) const PPS: u8 = 8;
 const RECOVERY_POINT: u8 = 6;
+/// An SEI with a `recovery_frame_cnt` of 0 and no `exact_match_flag` (D.1.8).
+pub(crate) const IMMEDIATE_RECOVERY: &[u8] = &[SEI, RECOVERY_POINT, 1, 0x84, 0x80];
 /// Longer sequence parameter sets are not parsed. Real ones have less than 1 KiB, including scaling matrices.
 const SPS_LEN_MAX: usize = 4096;
 
@@ -103,6 +105,11 @@ impl Nal {
             _ => None,
         }
     }
+}
+
+/// Whether the unit is a recovery point with a `recovery_frame_cnt` above 0, as in intra refresh.
+pub(crate) const fn is_gradual_recovery(nal: &[u8]) -> bool {
+    matches!(nal, [SEI, RECOVERY_POINT, _, 0..0x80, ..])
 }
 
 /// Whether any message of an SEI is registered user data with `cc_data` (ATSC A/72 part 1).

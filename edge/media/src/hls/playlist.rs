@@ -167,9 +167,12 @@ impl MediaPlaylist<'_> {
             let (hour, minute, second, milli) = at.to_hms_milli();
             writeln!(f, "#EXT-X-PROGRAM-DATE-TIME:{}T{hour:02}:{minute:02}:{second:02}.{milli:03}Z", at.date())?;
         }
-        if self.has_parts && self.end - segment.end() < PARTS_LISTED {
+        // With parts in an ended playlist, hls.js waits forever if one track ends before the middle of the last.
+        if self.has_parts && !self.window.is_ended() && self.end - segment.end() < PARTS_LISTED {
             for part in &entry.parts {
-                let (duration, uri) = (seconds(part.duration), self.uri(Kind::Part, entry, part.number));
+                // A single frame can outlast the target, which no listed duration may (4.4.4.9).
+                let (duration, uri) =
+                    (seconds(part.duration.min(PART_TARGET)), self.uri(Kind::Part, entry, part.number));
                 let independent = if part.independent { ",INDEPENDENT=YES" } else { "" };
                 writeln!(f, "#EXT-X-PART:DURATION={duration},URI=\"{uri}\"{independent}")?;
             }

@@ -162,7 +162,7 @@ impl Window {
                 && open.segment.duration + part.duration <= SEGMENT_DURATION_MAX
                 && open.size() + part.data.len() <= SIZE_MAX
         };
-        let is_valid = (ms(1)..=PART_TARGET).contains(&part.duration) && part.data.len() <= PART_SIZE_MAX;
+        let is_valid = (ms(1)..=SEGMENT_DURATION_MAX).contains(&part.duration) && part.data.len() <= PART_SIZE_MAX;
         (is_valid && (header.is_some() || self.open.as_ref().is_none_or(has_room))).then_some(()).ok_or(Error::TooLarge)
     }
 

@@ -86,9 +86,17 @@ impl Rules {
             }
             fetch(window, segment.map.unwrap());
             let parts: Vec<_> = segment.parts.iter().map(|(_, name)| fetch(window, *name)).collect();
+            assert!(!parts.iter().any(|part| part.ends_with(b"mdat")), "an empty part\n{text}");
             if let Some(data) = segment.uri.map(|uri| fetch(window, uri)).filter(|_| !parts.is_empty()) {
                 assert_eq!(data, parts.concat());
-                assert_eq!(segment.duration, segment.parts.iter().map(|(duration, _)| duration).sum());
+                // A part with a very long frame is listed with the target duration.
+                let unlisted = segment.duration - segment.parts.iter().map(|(duration, _)| duration).sum::<i128>();
+                assert!(
+                    unlisted == 0
+                        || (unlisted > 0
+                            && segment.parts.iter().any(|(duration, _)| *duration == playlist.part_target)),
+                    "{text}"
+                );
             }
             if let Some(previous) = previous.replace(segment) {
                 assert!(segment.date + 1 >= previous.date + previous.duration, "6.2.1\n{text}");

@@ -97,6 +97,12 @@ fn bursts_do_not_move_the_dates() {
 }
 
 #[test]
+fn a_source_that_always_sends_in_bursts_is_not_held_back() {
+    let packager = Packager::new(arriving(both(0..9_000, 50), |at| (at / 1_500 + 1) * 1_500));
+    assert_eq!(packager.durations(), [2_000; 4]);
+}
+
+#[test]
 fn dates_follow_a_slow_encoder_clock() {
     let packager = Packager::new(arriving(video(0..103_000, &[200], 10), |at| at + at / 100));
     assert!((100_700..=101_000).contains(dates(&packager).last().unwrap()));
@@ -123,4 +129,19 @@ fn in_band_parameter_sets_start_a_discontinuity_only_for_another_format() {
     let (level, pps) = (6, SETS.len() - 1);
     assert_eq!(changed(level), (1, "avc1.42c01f".into()));
     assert_eq!(changed(pps), (0, "avc1.42c01e".into()));
+}
+
+#[test]
+fn a_gradual_recovery_point_starts_a_segment_after_an_immediate_one() {
+    let mut tags = video(0..3_000, &[40], 9_999);
+    tags[51].1 = frame(2_000, false, b"\0\0\x01\x06\x06\x01\x51\x80");
+    let segment = Packager::record(tags).recording.remove(1);
+    let both = b"\x06\x06\x01\x84\x80\0\0\0\x05\x06\x06\x01\x51\x80";
+    assert!(segment.independent && segment.data.windows(both.len()).any(|bytes| bytes == both));
+}
+
+#[test]
+fn a_frame_without_audio_is_one_part_however_long() {
+    let playlist = Packager::new(video(0..3_001, &[1_000], 2)).window.media_playlist(&OPTIONS);
+    assert_eq!(["#EXT-X-PART:", "DURATION=0.210", "#EXTINF:1.000"].map(|text| playlist.matches(text).count()), [3; 3]);
 }

@@ -35,6 +35,7 @@ fn a_reload_blocks_until_its_part_exists() {
     assert_eq!([9, 10].map(|part| window.reload(open - 1, Some(part))), [Reload::Ready, Reload::Pending]);
     window.apply(Event::End).unwrap();
     assert_eq!(window.reload(open + 3, None), Reload::Ready);
+    assert!(!window.media_playlist(&OPTIONS).contains("#EXT-X-PART:"));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Estimates the wall-clock time of timestamps.
 //!
-//! Transit is a frame's arrival time minus its timestamp. Frames can be late but not early, so the least recent transit is the best estimate.
+//! Transit is a frame's arrival time minus its timestamp. Frames can be late but not early, so the lowest of the recent transits is the best estimate.
 
 use crate::MediaTime;
 
@@ -20,6 +20,7 @@ pub(super) struct WallClock {
     now: i64,
     transit: Option<i64>,
     started_at: i64,
+    dropout_at: Option<i64>,
     interval_start: i64,
     /// The least transit in the previous interval and in this one.
     least: [i64; 2],
@@ -29,8 +30,13 @@ impl WallClock {
     pub(super) fn observe(&mut self, unix_ms: u64, timestamp: MediaTime) {
         self.now = unix_ms.cast_signed();
         let transit = self.now - timestamp.millis();
-        if self.transit.replace(transit).is_none_or(|previous| transit - previous >= DROPOUT_MS) {
-            (self.started_at, self.interval_start, self.least) = (self.now, self.now, [transit; 2]);
+        let previous = self.transit.replace(transit);
+        if previous.is_none_or(|previous| transit - previous >= DROPOUT_MS) {
+            // A source that always sends in bursts would never settle.
+            if previous.is_none() || self.dropout_at.replace(self.now).is_none_or(|at| self.now - at >= INTERVAL_MS) {
+                self.started_at = self.now;
+            }
+            (self.interval_start, self.least) = (self.now, [transit; 2]);
         } else if (self.now - self.interval_start).abs() >= INTERVAL_MS {
             (self.interval_start, self.least) = (self.now, [self.least[1], transit]);
         }

@@ -1,7 +1,7 @@
 //! Decides where parts and segments end.
 //!
 //! A part is an interval of decode time. It ends at a frame boundary if its permitted durations include one. Otherwise a frame extends into the next
-//! part, so that the targets hold at any frame rate.
+//! part, so that the targets hold at any frame rate. A part is longer only if the next would be empty, as with slow video without audio.
 
 use super::{tracks::Tracks, whole_ms};
 use crate::{
@@ -63,11 +63,20 @@ impl Draft {
             let mut boundaries = tracks.queues[self.leading_track()].iter().map(|sample| whole_ms(sample.dts));
             boundaries.find(|dts| *dts >= position + least).filter(|dts| *dts <= limit)
         };
-        match boundary(PART_DURATION) {
-            Some(end) => is_known(end).then_some(Cut { end, last: false }),
-            None => is_known(limit + STEP_MIN)
-                .then(|| Cut { end: boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION), last: false }),
+        if let Some(end) = boundary(PART_DURATION) {
+            return is_known(end).then_some(Cut { end, last: false });
         }
+        let cut = Cut { end: boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION), last: false };
+        let remaining = TrackKind::ALL.map(|kind| tracks.queues[kind].get(self.count(kind, cut, tracks)));
+        let next = remaining.into_iter().flatten().map(|sample| whole_ms(sample.dts)).fold(segment_end, MediaTime::min);
+        if next < segment_end.min(cut.end + PART_DURATION_MIN) {
+            // The duration of the next sample decides whether it still fits the segment.
+            return is_known(limit.max(next) + STEP_MIN).then_some(cut);
+        }
+        // hls.js loads an empty part again and again, so this one extends to the next sample. Playlists understate its duration,
+        // and the segment ends before such errors add up to the second that hls.js tolerates.
+        is_known(next)
+            .then_some(Cut { end: next, last: next == segment_end || next - self.start >= SEGMENT_DURATION_MIN })
     }
 
     /// Where the segment ends, as far as the queued samples tell.
@@ -89,18 +98,22 @@ impl Draft {
 
     /// Removes a part's samples from the queues.
     pub(super) fn take(&self, cut: Cut, tracks: &mut Tracks) -> PerTrack<Vec<Sample>> {
-        PerTrack::from_fn(|kind| {
-            let queue = &mut tracks.queues[kind];
+        let counts = PerTrack::from_fn(|kind| self.count(kind, cut, tracks));
+        PerTrack::from_fn(|kind| tracks.queues[kind].drain(..counts[kind]).collect())
+    }
+
+    /// How many of a track's queued samples belong to the part.
+    fn count(&self, kind: TrackKind, cut: Cut, tracks: &Tracks) -> usize {
+        let queue = &tracks.queues[kind];
+        let count = queue.partition_point(|sample| sample.dts < cut.end);
+        if cut.last {
             let mut near = queue.iter().take_while(|sample| sample.dts < cut.end + CHANGE_SKEW_MAX);
-            let change = near.position(|sample| !self.accepts(sample)).filter(|_| cut.last);
-            let mut count = change.unwrap_or_else(|| queue.partition_point(|sample| sample.dts < cut.end));
-            // The next part may be too short to have a sample of its own.
-            let may_defer = !cut.last && count > 1 && (kind == TrackKind::Video || tracks.finished);
-            if may_defer && queue.get(count - 1).is_some_and(|sample| whole_ms(sample.end()) > cut.end) {
-                count -= 1;
-            }
-            queue.drain(..count).collect()
-        })
+            return near.position(|sample| !self.accepts(sample)).unwrap_or(count);
+        }
+        // A sample that extends into the next part is left to it, because that part may be too short to have another.
+        let leaves_video = !tracks.finished && tracks.queues.video.get(1).is_some_and(|sample| sample.dts <= cut.end);
+        let extends = count > 1 && queue.get(count - 1).is_some_and(|sample| whole_ms(sample.end()) > cut.end);
+        count - usize::from(extends && (kind == TrackKind::Video || !leaves_video))
     }
 
     const fn leading_track(&self) -> TrackKind {

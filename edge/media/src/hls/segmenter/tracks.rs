@@ -154,10 +154,13 @@ impl Tracks {
         self.newest - video.seen_at > FRAME_DURATION_MAX
     }
 
-    /// Gives the last video frame the duration of the one before it.
+    /// Gives the last video frame the duration of the one before it, and continues any silence to its end.
     pub(super) fn finish(&mut self) {
         if let Some(video) = self.video {
             self.end_frame(video.dts + video.step);
+            if let Some(audio) = self.audio.as_mut().filter(|audio| audio.end > audio.previous.end()) {
+                audio.fill(video.dts + video.step, &mut self.queues.audio);
+            }
         }
         self.finished = true;
     }

@@ -3,7 +3,11 @@
 use super::whole_ms;
 use crate::{
     Frame, MediaTime,
-    codec::{Codec, h264::length_prefixed, nal::Syntax},
+    codec::{
+        Codec,
+        h264::{self, length_prefixed},
+        nal::Syntax,
+    },
     format::cmaf::{Format, Sample},
 };
 use bytes::Bytes;
@@ -44,11 +48,15 @@ impl Reader {
     pub(super) fn read(&mut self, frame: &Frame) -> Option<Read> {
         let syntax = self.configure(frame)?;
         let units = length_prefixed(frame.data(), self.length_size).take(FRAME_UNITS_MAX);
-        let (sets, units): (Vec<_>, Vec<_>) = units
+        let (sets, mut units): (Vec<_>, Vec<_>) = units
             .filter(|unit| !unit.is_empty() && !syntax.is_delimiter(unit))
             .partition(|unit| syntax.is_parameter_set(unit));
         let keyframe = frame.keyframe || units.iter().any(|unit| syntax.is_random_access(unit));
         self.update_sets(syntax, &sets, keyframe);
+        // Chromium starts only at an immediate recovery point. FFmpeg obeys the last one, and still waits for the refresh to finish.
+        if let Some(index) = units.iter().position(|unit| syntax == Syntax::H264 && h264::is_gradual_recovery(unit)) {
+            units.insert(index, h264::IMMEDIATE_RECOVERY);
+        }
         let mut data = self.share(frame, &units).unwrap_or_else(|| join(&units));
         let Some(starts_frame) = units.iter().find_map(|unit| syntax.starts_frame(unit)) else {
             if self.prefix.len() + data.len() <= PREFIX_LEN_MAX {
