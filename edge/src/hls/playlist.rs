@@ -6,6 +6,7 @@ use flate2::{Compression, write::GzEncoder};
 use media::hls::{Container, PlaylistOptions, Window};
 use proto::{StreamId, viewer};
 use std::{
+    borrow::Cow,
     io::Write as _,
     sync::{Arc, OnceLock},
 };
@@ -109,8 +110,12 @@ impl Template {
 impl Playlists {
     pub(super) fn get(&self, window: &Window, stream: &StreamId, variant: Variant, skip: bool) -> Arc<Template> {
         let render = || {
-            let epoch =
-                if variant == Variant::Legacy { window.first_epoch().saturating_add(LEGACY_EPOCH_LEAD) } else { 0 };
+            let (mut window, mut epoch) = (Cow::Borrowed(window), 0);
+            if variant == Variant::Legacy {
+                // A player that comes from an edge of 0.1 restarts at the oldest segment, so a short playlist repeats less.
+                window.to_mut().shrink(0);
+                epoch = window.first_epoch().saturating_add(LEGACY_EPOCH_LEAD);
+            }
             let text = window.media_playlist(&PlaylistOptions {
                 prefix: &format!("{stream}."),
                 suffix: PLACEHOLDER,

@@ -36,9 +36,10 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         Some("ts") => Some(Container::Ts),
         Some(_) => return Err(ApiError::BadRequest("format must be fmp4 or ts".into())),
     };
-    // FFmpeg ignores every initialization section after the first, so only MPEG-TS takes it through a change of encoder.
-    let is_ffmpeg = req.headers().get(header::USER_AGENT).is_some_and(|agent| agent.as_bytes().starts_with(b"Lavf"));
-    Ok(Format { requested, preferred: is_ffmpeg.then_some(Container::Ts) })
+    // FFmpeg ignores every initialization section after the first, and GStreamer's hlsdemux waits for the first timestamp of an MP4 to come due.
+    let agent = req.headers().get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
+    let needs_ts = agent.starts_with("Lavf") || agent.contains("GStreamer");
+    Ok(Format { requested, preferred: needs_ts.then_some(Container::Ts) })
 }
 
 fn number<T: FromStr>(query: &str, name: &str) -> Result<Option<T>, ApiError> {

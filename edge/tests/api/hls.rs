@@ -133,11 +133,14 @@ async fn every_frame_plays_in_both_containers_and_the_playlist_ends() {
 }
 
 #[actix_web::test]
-async fn ffmpeg_and_mp3_get_mpegts_by_default() {
+async fn ffmpeg_gstreamer_and_mp3_get_mpegts_by_default() {
     let world = World::with_segments(1, &[]).await;
-    for (query, playlist) in [("", "cam.ts.m3u8"), ("?format=fmp4", "cam.fmp4.m3u8")] {
-        let request =
-            world.http.get(world.url(&format!("/live/cam.m3u8{query}"))).header("user-agent", "Lavf/59.27.100");
+    for (agent, query, playlist) in [
+        ("Lavf/59.27.100", "", "cam.ts.m3u8"),
+        ("GStreamer souphttpsrc 1.22.0 libsoup/3.2.2", "", "cam.ts.m3u8"),
+        ("Lavf/59.27.100", "?format=fmp4", "cam.fmp4.m3u8"),
+    ] {
+        let request = world.http.get(world.url(&format!("/live/cam.m3u8{query}"))).header("user-agent", agent);
         assert!(List::of(request.send().await.unwrap()).await.uris[0].starts_with(playlist));
     }
     refused(world.get(0, "/live/cam.m3u8?format=dash").await, 400, "bad-request").await;

@@ -128,7 +128,7 @@ async fn viewers_of_an_old_edge_are_relayed_and_then_continue_here() {
     refused(world.get(0, "/live/cam.1.%2e%2e%2fmetrics.ts").await, 404, "segment-not-found").await;
 
     old_edge.abort();
-    let native = world.reload_until(0, &own, |list| list.seconds() > 7.5).await;
+    let native = world.reload_until(0, &own, |list| list.seconds() > 5.5).await;
     assert!(native.number("#EXT-X-MEDIA-SEQUENCE") > relayed.number("#EXT-X-MEDIA-SEQUENCE"));
-    assert_eq!(decode(world.concatenate(0, &native).await).0, 80);
+    assert_eq!(decode(world.concatenate(0, &native).await).0, 60);
 }
