@@ -84,9 +84,9 @@ async fn has_numbers(up: &Up, stream: &StreamId, role: &str, names: &[&str]) {
         names.iter().all(|name| session[name].is_number()).then_some(session)
     })
     .await;
-    // Client and edge are one machine.
+    // Catches a wrong unit. The viewer has had its frames within `PATIENCE`.
     let least = names.iter().map(|name| session[name].as_f64().unwrap());
-    assert!(least.fold(0.0, f64::max) < 5_000.0, "{session}");
+    assert!(least.fold(0.0, f64::max) < PATIENCE.as_secs_f64() * 1_000.0, "{session}");
     println!("{role}: {}", names.iter().map(|name| format!("{name} {}", session[name])).collect::<Vec<_>>().join(", "));
 }
 
