@@ -23,6 +23,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const CONFLICT_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// How long the last frames of a stream take to come back from the media node.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(600);
+/// hls.js stops fetching a segment's parts when it sees `EXT-X-ENDLIST`.
+const ENDLIST_DELAY: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct Supervisor {
@@ -127,10 +129,12 @@ impl Supervisor {
             let drain = superseded.run_until_cancelled(packager.run(ours));
             result = timeout(DRAIN_TIMEOUT, drain).await.ok().flatten().unwrap_or(result);
         }
-        // A publisher that has connected during the drain continues the playlist.
-        let resumed = self.observe().await.term().is_some_and(|term| term.at_ingest);
-        result = result.and_then(|()| packager.finish());
-        if ended && !resumed {
+        result = result.and(packager.finish());
+        // A publisher that connects meanwhile continues the playlist.
+        if ended
+            && superseded.run_until_cancelled(sleep(ENDLIST_DELAY)).await.is_some()
+            && self.observe().await == Presence::Ended
+        {
             result = result.and_then(|()| self.end_playlist());
         }
         channel.touch();
