@@ -8,7 +8,7 @@ use super::{
     segments::{Details, Entry},
     spool,
 };
-use crate::hls::Subscription;
+use crate::{error::ApiError, hls::Subscription};
 use media::{
     MediaTime, TrackKind,
     format::{cmaf, mpegts::Codec},
@@ -59,7 +59,8 @@ impl Capture {
             self.subscription = None;
             return Ok(());
         }
-        if let Ok(at) = self.shared.hls.placement(&work.stream).await {
+        let placement = self.shared.hls.placement(&work.stream).await;
+        if let Ok(at) = &placement {
             self.cursor.observe_publish(at.epoch, at.since_ms);
         }
         let is_overdue = self.deadline.is_some_and(|deadline| deadline < Instant::now());
@@ -77,6 +78,8 @@ impl Capture {
         if self.progress.0 != position {
             self.progress = (position, Instant::now());
         }
+        let is_gone = position.is_none() && matches!(placement, Err(ApiError::StreamNotLive));
+        self.is_complete |= is_gone && self.deadline.is_some() && self.progress.1.elapsed() > IDLE_TIMEOUT;
         let Some(last) = self.cursor.last else { return Ok(()) };
         let is_drained = open.is_none() && (is_ended || self.progress.1.elapsed() > IDLE_TIMEOUT);
         let is_past_stop = open.as_ref().or(segments.last()).is_some_and(|new| self.cursor.is_after_stop(&listed(new)));
@@ -117,7 +120,8 @@ impl Capture {
             if self.shared.monitor.is_disk_full() {
                 return Err(io::ErrorKind::StorageFull.into());
             }
-            let entry = entry(segment, self.cursor.follows_loss(&listed(segment)));
+            let mut entry = entry(segment, self.cursor.follows_loss(&listed(segment)));
+            entry.discontinuity |= self.cursor.last.is_some_and(|last| last.run != segment.run);
             self.batch.push(&self.shared.spool, entry, spool::join(&segment.init.data, &segment.data)).await?;
             // A failover or reconnect is not a missing end.
             self.batch.set_captured(segment.epoch.saturating_sub(1));

@@ -17,6 +17,13 @@ pub(super) struct Listed {
     pub(super) independent: bool,
 }
 
+impl Listed {
+    /// The sequence alone can step back: an edge that cannot reach the packager makes its own window until it can.
+    const fn order(&self) -> (u64, u64, u64) {
+        (self.epoch, self.unix_ms, self.sequence)
+    }
+}
+
 /// All times are Unix milliseconds.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Cursor {
@@ -49,7 +56,7 @@ impl Cursor {
     /// The index of the segment to capture next.
     pub(super) fn next(&self, window: &[Listed]) -> Option<usize> {
         let index = match self.last {
-            Some(last) => window.iter().position(|next| (next.epoch, next.sequence) > (last.epoch, last.sequence)),
+            Some(last) => window.iter().position(|next| next.order() > last.order()),
             None => self.first(window),
         };
         index.filter(|index| window.get(*index).is_some_and(|segment| !self.is_after_stop(segment)))
@@ -151,6 +158,13 @@ mod tests {
         assert_eq!(capture(&mut cursor, &window(1, 10..11)), (vec![10], false));
         cursor.observe_publish(2, 39_000);
         assert_eq!(capture(&mut cursor, &[Listed { run: 2, ..window(2, 20..21)[0] }]), (vec![20], false));
+    }
+
+    #[test]
+    fn capturing_continues_in_a_window_with_lower_numbers() {
+        let mut cursor = started(0, 1, 0);
+        capture(&mut cursor, &[Listed { run: 2, sequence: 900, ..window(1, 5..6)[0] }]);
+        assert_eq!(capture(&mut cursor, &window(1, 3..8)).0, [6, 7]);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::fmt;
 pub(super) const TS_NUMBER_BITS: u32 = 26;
 
 /// The CRC-32 of a fragmented MP4 segment and of its init section. They are part of the name, so a name never changes its content.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Checksums {
     pub(super) init: u32,
     pub(super) data: u32,
@@ -18,8 +18,8 @@ pub(super) fn checksum(bytes: &[u8]) -> u32 {
     crc.sum()
 }
 
-/// Names sort in playback order, and are the same at every edge.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+/// A segment has the same name at every edge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct SegmentName {
     pub(super) epoch: u64,
     pub(super) number: u64,

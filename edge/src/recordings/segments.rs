@@ -25,6 +25,12 @@ impl Entry {
         self.details?.part
     }
 
+    /// Two packagers of one epoch may number differently, so the date decides. Version 0.1 sorts MPEG-TS by name.
+    pub(super) fn order(&self) -> (u64, u64, u64) {
+        let details = self.details.filter(|_| self.name.fmp4.is_some());
+        (self.name.epoch, details.map_or(0, |details| details.unix_ms), self.name.number)
+    }
+
     fn follows_gap(&self, previous: Option<&Self>) -> bool {
         let numbering = |entry: &Self| (entry.name.epoch, entry.details.is_some());
         match previous {
@@ -70,15 +76,15 @@ impl fmt::Display for Details {
     }
 }
 
-/// All segments of a recording, by epoch and number. Several edges may have saved the same ones.
+/// All segments of a recording, in playback order. Several edges may have saved the same ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Segments(BTreeMap<(u64, u64), Entry>);
+pub(crate) struct Segments(BTreeMap<(u64, u64, u64), Entry>);
 
 impl Segments {
     /// The result does not depend on the order. Of two versions of a segment, the longer one is kept.
     pub(super) fn add(&mut self, entries: impl IntoIterator<Item = Entry>) {
         for entry in entries {
-            let known = self.0.entry((entry.name.epoch, entry.name.number)).or_insert(entry);
+            let known = self.0.entry(entry.order()).or_insert(entry);
             *known = Entry {
                 discontinuity: known.discontinuity || entry.discontinuity,
                 follows_loss: known.follows_loss || entry.follows_loss,

@@ -111,7 +111,7 @@ impl Directory {
                 entries.push(name.to_str().and_then(parse_entry).ok_or_else(unknown)?);
             }
         }
-        entries.sort_by_key(|entry| entry.name);
+        entries.sort_by_key(Entry::order);
         Ok(Some((Self { path, _lock: lock }, entries)))
     }
 

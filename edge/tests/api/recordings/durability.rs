@@ -46,12 +46,13 @@ async fn spool_is_emptied(folder: &Folder) {
 async fn a_new_edge_completes_it(mut world: World, bucket: &Bucket, folder: &Folder) {
     bucket.state().hangs = false;
     let edge = world.add_edge().await;
+    let is_uploaded = || world.truth.recordings(|all| all.batches.values().any(|batch| batch.late && batch.closed));
+    until("the spool is uploaded", || async { is_uploaded() }).await;
     until("it is finished", || async { world.truth.recorded() }).await;
     let finished = world.truth.finished().unwrap();
     assert_eq!((finished.duration_ms, finished.gaps), (8_000, 0));
     let mp4 = Decoded::from_url(world.at(edge, &format!("/live/cam/{ID}.mp4")), &[]).await;
     assert_eq!(mp4.video(), Decoded::from_tags(&clip(8, "-an")).video());
-    assert!(world.truth.recordings(|all| all.batches.values().any(|batch| batch.late && batch.closed)));
     spool_is_emptied(folder).await;
 }
 

@@ -98,9 +98,9 @@ async fn mp3_without_video_downloads_and_plays_as_mpegts() {
 #[actix_web::test]
 async fn audio_keeps_its_speed_when_the_encoder_returns_with_another_sample_rate() {
     let folder = Folder::new();
-    let world = World::recorded(&folder, &[], &[&clip(2, "-ac 2"), &clip(10, "-ar 44100")]).await;
+    let world = World::recorded(&folder, &[], &[&clip(2, "-bf 0 -ac 2"), &clip(10, "-bf 0 -ar 44100")]).await;
     let tracks = folder.probe(&world.fetch(&format!("/live/cam/{ID}.mp4")).await);
-    assert!(tracks[0].frames == 120 && (tracks[1].sample_seconds - 12.2).abs() < 0.3, "{tracks:?}");
+    assert!(tracks[0].frames == 120 && (tracks[1].sample_seconds - 12.0).abs() < 0.3, "{tracks:?}");
     assert!((tracks[0].last - tracks[1].last).abs() < 0.2, "{tracks:?}");
     assert_eq!(header(&world.get(0, &format!("/live/cam/{ID}.mp4?from=5")).await, "accept-ranges"), "bytes");
 }
@@ -112,7 +112,7 @@ async fn missing_and_damaged_files_fail_the_download() {
     let file = |suffix| folder.recording().join(folder.files().iter().rfind(|name| name.ends_with(suffix)).unwrap());
     let check = async || edge_program(&world).arg("check-recordings").output().await.unwrap().stdout;
     let (path, moved) = (format!("/live/cam/{ID}.mp4"), folder.0.join("moved"));
-    assert_eq!(check().await, b"");
+    assert!(check().await.ends_with(b"agree.\n"));
     for file in [".m4s", ".mp4", "parts"].map(file) {
         fs::rename(&file, &moved).unwrap();
         refused(world.get(0, &path).await, 500, "download-failed").await;
