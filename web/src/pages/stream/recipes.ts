@@ -37,7 +37,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
   const srt = ingest.srt.replace(/streamid=[^&]*/, `streamid=${shown}`);
   const whipBackup = { label: text.backupUrl("WHIP"), value: ingest.whip_backup };
   const rtmpBackup = { label: text.backupUrl("RTMP"), value: `${rtmp}?backup=1`, secret };
-  return [
+  const all: Recipe[] = [
     {
       id: "obs-whip",
       name: "OBS (WHIP)",
@@ -128,6 +128,11 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       qr: { text: larix(rtmp, title), label: text.larix },
     },
   ];
+  if (ingest.srt !== "") return all;
+  // Built-in media nodes have no SRT.
+  return all
+    .filter(({ id }) => id !== "srt")
+    .map((recipe) => ({ ...recipe, fields: recipe.fields.filter(({ label }) => label !== "SRT") }));
 }
 
 /** Larix Broadcaster's own link ("Larix Grove"): one connection, video and sound. */

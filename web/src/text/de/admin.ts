@@ -32,7 +32,7 @@ export const admin: typeof english = {
     sessions: "Sitzungen",
     traffic: "Traffic",
     nodesTraffic: "Node-Traffic",
-    version: (version, span) => `SRS ${version}, läuft seit ${span}`,
+    version: (version, span) => `${version === "built-in" ? "Eingebaut" : `SRS ${version}`}, läuft seit ${span}`,
     noHeartbeat: "Noch kein Heartbeat",
     issues: counted("bekanntes Problem", "bekannte Probleme"),
     issuesIn: (issues, version) => `${issues} in SRS ${version}`,

@@ -36,7 +36,8 @@ export const admin = {
     sessions: "Sessions",
     traffic: "Traffic",
     nodesTraffic: "Node traffic",
-    version: (version: string, span: string) => `SRS ${version}, up ${span}`,
+    version: (version: string, span: string) =>
+      `${version === "built-in" ? "Built-in node" : `SRS ${version}`}, up ${span}`,
     noHeartbeat: "No heartbeat yet",
     issues: counted("known issue", "known issues"),
     issuesIn: (issues: string, version: string) => `${issues} in SRS ${version}`,
