@@ -23,11 +23,13 @@ export async function recording({ browser, base, said, step, shot }) {
   await shot(guest, "recording");
 
   step("go back to live, and rewind");
-  await guest.getByRole("link", { name: "Back to live" }).click();
+  await guest.getByRole("region", { name: "Player" }).hover({ position: { x: 20, y: 20 } });
+  await guest.getByRole("button", { name: "Back to live" }).click();
+  await guest.locator('.stage[data-way="webrtc"][data-flowing="true"]').waitFor();
   await plays(guest);
   await guest.getByRole("region", { name: "Player" }).hover();
   await guest.getByRole("button", { name: "Rewind" }).click();
-  await guest.waitForURL(/\/watch\/[^/]+\/[0-9a-f]{32}/);
+  await guest.locator('.stage[data-way="recording"][data-flowing="true"]').waitFor();
   await plays(guest);
   const file = await guest.request.get(await guest.getByRole("link", { name: "Download" }).getAttribute("href"));
   if (file.headers()["content-type"] !== "video/mp4" || (await file.body()).length < 10_000)

@@ -18,6 +18,7 @@ import { startCluster } from "./cluster.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
 import { encoder } from "./encoder.mjs";
 import { newcomer } from "./newcomer.mjs";
+import { player, tracks } from "./player.mjs";
 import { recording } from "./recording.mjs";
 import { rtc } from "./rtc.mjs";
 import { away, devices, hls, live, looks, nodes, share } from "./scenarios.mjs";
@@ -30,6 +31,8 @@ const SCENARIOS = new Map(
     newcomer,
     share,
     recording,
+    player,
+    tracks,
     takeover,
     accounts,
     devices,

@@ -6,6 +6,7 @@ import { App } from "./app";
 import "./styles/tokens.css";
 import "./styles/base.css";
 import "./styles/parts.css";
+import "./styles/player.css";
 import "./styles/pages.css";
 import { preferred, speak } from "./text/language";
 import { loadSite } from "./ui/site";

@@ -55,6 +55,7 @@ beforeEach(async () => {
     readyState: 4,
     HAVE_FUTURE_DATA: 3,
     played,
+    buffered: { length: 0 },
   }) as unknown as HTMLVideoElement;
   player = playHls(
     video,
@@ -90,19 +91,30 @@ test("an edge that stops responding during a dropout is replaced", async () => {
   expect(sessions).toHaveLength(2);
 });
 
+async function restarts(): Promise<boolean> {
+  await pass(1_100);
+  await vi.dynamicImportSettled();
+  return sessions.length > 1;
+}
+
 test.each([
-  [20, 18, 16],
-  [20, 12, 10],
-  [14, 14, 10],
-])(
-  "after a dropout, with the live edge at %d s and %d s buffered, playback continues at %d s",
-  async (edge, end, position) => {
-    await dropout(5);
-    playlist(edge);
-    emit("FRAG_BUFFERED", { frag: { end } });
-    expect(video.currentTime).toBe(position);
-  },
-);
+  [101, false],
+  [99, false],
+  [5_000, true],
+  [0, true],
+])("the media sequence goes from 100 to %d: restart %s", async (next, expected) => {
+  for (const startSN of [100, next]) playlist(10, { startSN, endSN: startSN + 5 });
+  expect(await restarts()).toBe(expected);
+});
+
+test.each([
+  [{ audiovideo: { codec: "mp4a.40.5,avc1.640028" } }, false],
+  [{ audiovideo: { codec: "mp4a.40.2,hvc1.1.6.L93" } }, true],
+  [{ video: { codec: "avc1.42c01e" } }, true],
+])("the tracks change to %j: restart %s", async (next, expected) => {
+  for (const tracks of [{ audiovideo: { codec: "mp4a.40.2,avc1.42c01e" } }, next]) emit("BUFFER_CODECS", tracks);
+  expect(await restarts()).toBe(expected);
+});
 
 test("a pause is not a stall", async () => {
   Object.assign(video, { paused: true });

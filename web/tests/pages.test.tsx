@@ -51,7 +51,8 @@ beforeEach(() => {
   answers = {};
   localStorage.clear();
   queries.clear();
-  vi.stubGlobal("fetch", async ({ method, url }: Request) => {
+  vi.stubGlobal("fetch", async (input: Request | string) => {
+    const { method, url } = typeof input === "string" ? new Request(input) : input;
     const answer = answers[`${method} ${url.slice(location.origin.length)}`];
     if (!answer) throw new TypeError(`nothing at ${method} ${url}`);
     return answer();
@@ -215,10 +216,11 @@ test("pictures lead to their places in a recording", async () => {
   };
   answers[`GET /api/v1/streams/cam1/recordings/${id}`] = () =>
     Response.json({ ...recording, started_at: "2026-01-01T00:00:00Z" });
+  answers[`GET /live/cam1/${id}.m3u8`] = () => new Response("#EXTINF:400,\na.m4s\n#EXT-X-ENDLIST");
   at(`/watch/cam1/${id}`);
   const scene = await screen.findByRole("button", { name: "Play from 2:30" });
   expect(screen.getAllByRole("button", { name: /^Play from/ })).toHaveLength(8);
   expect(scene.querySelector("img")?.getAttribute("src")).toMatch(/cam1\/0+1\.jpg\?at=150$/);
   fireEvent.click(scene);
-  expect(document.querySelector("video")?.currentTime).toBe(150);
+  expect((await screen.findByRole("slider", { name: "Seek" })).getAttribute("aria-valuetext")).toBe("2:30 of 6:40");
 });

@@ -7,7 +7,8 @@ import { loudness } from "../src/pages/live/meter";
 import { reasonName } from "../src/pages/stream/history";
 import { larix, NO_KEY, recipes } from "../src/pages/stream/recipes";
 import { open } from "../src/pages/stream/share";
-import { addressed, asWhep } from "../src/play/hls";
+import { asWhep } from "../src/play/hls";
+import { addressed } from "../src/play/urls";
 import { common } from "../src/text/common";
 import { columns } from "../src/ui/charts";
 import { adviceFor } from "../src/ui/notice";
@@ -79,6 +80,10 @@ describe("recipes", () => {
     expect(all).toContain("srt://live.example:10080?streamid=sk_cam1_x");
     expect(all.join()).not.toMatch(/[?,]token=/);
     expect(all.some((text) => text.includes('-f flv "rtmp://live.example/live/sk_cam1_x"'))).toBe(true);
+  });
+  test("a cluster without SRT offers none", () => {
+    const offered = recipes({ ...ingest, srt: "" }, "Show", undefined).flatMap(({ fields }) => fields);
+    expect(JSON.stringify(offered)).not.toMatch(/srt|mpegts/i);
   });
   test("without the key there is no secret, and a word that stands for it", () => {
     expect(texts(undefined).join("\n")).toContain(NO_KEY);

@@ -181,6 +181,7 @@ export const recording = (stream: string, id: string, who: string) =>
       const path = { stream, recording: id };
       return call("GET /v1/streams/{stream}/recordings/{recording}", { path, query: { token }, signal });
     },
+    refetchInterval: ({ state }) => ["recording", "saving"].includes(state.data?.state ?? "") && SOON_MS,
   });
 
 /** Of every stream, the latest first. */

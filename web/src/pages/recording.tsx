@@ -1,21 +1,22 @@
 /** `/watch/{stream}/{recording}`: a past broadcast, or one that is live, from its start. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { useWho } from "../api/keystone";
-import { recording as recordingQuery } from "../api/queries";
-import { behind } from "../play/given";
-import { playRecording, recordingAt } from "../play/recording";
+import { recording as recordingQuery, stream as streamQuery } from "../api/queries";
+import type { Recording } from "../api/schema";
+import { behind, givenToken } from "../play/given";
+import { setPaused } from "../play/pause";
+import { Stage } from "../play/stage";
+import { recordingAt } from "../play/urls";
+import { type Choice, usePlayer } from "../play/use-player";
 import { useTitle } from "../router";
 import { common } from "../text/common";
 import { Note, Refusal } from "../ui/notice";
 import { Waiting } from "../ui/parts";
 import { Length, usePlayToken } from "../ui/recordings";
-import { day, position } from "../ui/time";
-
-/** One that has just begun has nothing to play for some seconds: it is tried again, so many times and after so long, ms. */
-const FIRST_TRIES = 10;
-const AGAIN_MS = 2_000;
+import { between, day, position } from "../ui/time";
+import { Clip } from "./clip";
 
 /** How far `?rewind` goes back from what is live, s. */
 const REWIND_S = 20;
@@ -34,28 +35,7 @@ export function RecordingPage({ stream, id }: { stream: string; id: string }): J
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : "";
   const { data, error, refetch } = useQuery(recordingQuery(stream, id, me));
-  const token = usePlayToken(stream, data?.private);
-  const video = useRef<HTMLVideoElement>(null);
-  const [failed, setFailed] = useState(false);
-  const [turn, setTurn] = useState(0);
   useTitle(data?.title);
-  const playable = data !== undefined && token.ready;
-  useEffect(() => {
-    if (!playable || !video.current) return;
-    setFailed(false);
-    const url = recordingAt({ stream, id }, "m3u8", token.value);
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const rewound = data.state === "recording" && new URLSearchParams(location.search).has("rewind");
-    const refused = () => {
-      if (data.state === "ready" || turn % FIRST_TRIES === FIRST_TRIES - 1) setFailed(true);
-      else timer = setTimeout(() => setTurn(turn + 1), AGAIN_MS);
-    };
-    const end = playRecording(video.current, url, refused, rewound ? REWIND_S : undefined);
-    return () => {
-      clearTimeout(timer);
-      void end.then((stop) => stop());
-    };
-  }, [playable, turn]);
   if (data === undefined)
     return error ? (
       <Refusal problem={error} again={() => void refetch()} />
@@ -63,61 +43,103 @@ export function RecordingPage({ stream, id }: { stream: string; id: string }): J
       <Waiting what={common.recordings.loading} />
     );
   if (data.state === "failed") return <Note tone="bad">{common.recordings.lost}</Note>;
+  return <Playback recording={data} me={me} />;
+}
+
+function Playback({ recording, me }: { recording: Recording; me: string }): JSX.Element {
+  const { id, stream, state } = recording;
+  const growing = state === "recording";
+  const token = usePlayToken(stream, recording.private);
+  const latestToken = useRef(token);
+  latestToken.current = token;
+  // The "Live" button of a growing recording plays the stream on this page.
+  const [wasGrowing] = useState(growing);
+  const status = useQuery({ ...streamQuery(stream, me, () => givenToken(stream)), enabled: wasGrowing });
+  const video = useRef<HTMLVideoElement>(null);
+  const [choice, setChoice] = useState<Choice>("auto");
+  const [turn, setTurn] = useState(0);
+  const [wide, setWide] = useState(false);
+  const rewound = growing && new URLSearchParams(location.search).has("rewind");
+  const playing = usePlayer(video, {
+    id: stream,
+    choice,
+    turn,
+    ready: token.ready,
+    token: async () => latestToken.current.value,
+    stream: status.data,
+    refresh: () => status.refetch({ cancelRefetch: false }),
+    running: growing ? id : undefined,
+    start: { id, position: rewound ? -REWIND_S : 0, pending: state !== "ready" },
+  });
+  const { replay, play } = playing.seeking;
+  const playFrom = (at: number): void => {
+    play(at);
+    if (video.current) setPaused(video.current, false);
+  };
+  const playhead = () => Math.max(0, replay?.position ?? between(recording.started_at, undefined));
   return (
-    <article class="watch">
-      <div class="stage">
-        {/* biome-ignore lint/a11y/useMediaCaption: there are none */}
-        <video
-          ref={video}
-          controls
-          autoPlay
-          playsInline
-          poster={token.ready ? recordingAt({ stream, id }, "jpg", token.value) : undefined}
-        />
-      </div>
-      {data.state === "ready" && token.ready && (
+    <article class={wide ? "watch theatre" : "watch"}>
+      <Stage
+        video={video}
+        playing={playing}
+        choice={choice}
+        onChoose={setChoice}
+        again={() => setTurn(turn + 1)}
+        theatre={() => setWide(!wide)}
+      />
+      {state === "ready" && token.ready && (
         <div class="scenes">
-          {scenes(data.duration_ms / 1000).map((at) => (
+          {scenes(recording.duration_ms / 1000).map((at) => (
             <button
               key={at}
               type="button"
               aria-label={common.recordings.playFrom(position(at))}
-              onClick={() => {
-                if (!video.current) return;
-                video.current.currentTime = at;
-                void video.current.play();
-              }}
+              onClick={() => playFrom(at)}
             >
-              <img src={recordingAt({ stream, id }, "jpg", token.value, at)} alt="" loading="lazy" />
+              <img src={recordingAt(recording, "jpg", token.value, at)} alt="" loading="lazy" />
               {position(at)}
             </button>
           ))}
         </div>
       )}
-      {failed && (
-        <Note tone="warn">
-          <p>{common.recordings.failed}</p>
-          <button type="button" class="small" onClick={() => setTurn(turn + 1)}>
-            {common.tryAgain}
-          </button>
-        </Note>
-      )}
+      <Details recording={recording} mp4={recordingAt(recording, "mp4", token.value)} playhead={playhead} />
+    </article>
+  );
+}
+
+function Details({
+  recording,
+  mp4,
+  playhead,
+}: {
+  recording: Recording;
+  mp4: string;
+  playhead: () => number;
+}): JSX.Element {
+  const [clipping, setClipping] = useState(false);
+  const length = recording.state === "ready" ? recording.duration_ms / 1000 : Number.POSITIVE_INFINITY;
+  return (
+    <>
       <header class="watch-head">
         <div>
-          <h1>{data.title}</h1>
+          <h1>{recording.title}</h1>
           <p class="meta soft">
-            {day(data.started_at)} · <Length of={data} />
+            {day(recording.started_at)} · <Length of={recording} />
           </p>
         </div>
         <div class="actions">
-          <a class="button" href={`/watch/${stream}${behind()}`}>
-            {data.state === "recording" ? common.recordings.toLive : common.recordings.toStream}
+          <a class="button" href={`/watch/${recording.stream}${behind()}`}>
+            {common.recordings.toStream}
           </a>
-          <a class="button" href={recordingAt({ stream, id }, "mp4", token.value)} download>
+          <a class="button" href={mp4} download>
             {common.recordings.download}
           </a>
+          <button type="button" aria-expanded={clipping} onClick={() => setClipping(!clipping)}>
+            {common.recordings.clip.title}
+          </button>
         </div>
       </header>
-    </article>
+      {clipping && <Clip mp4={mp4} length={length} playhead={playhead} />}
+    </>
   );
 }

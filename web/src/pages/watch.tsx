@@ -9,7 +9,7 @@ import { credential } from "../play/credential";
 import { behind, givenToken } from "../play/given";
 import { Stage } from "../play/stage";
 import { type Choice, type Playing, usePlayer } from "../play/use-player";
-import { go, useTitle } from "../router";
+import { useTitle } from "../router";
 import { common } from "../text/common";
 import { Icon } from "../ui/icons";
 import { lazy } from "../ui/lazy";
@@ -36,6 +36,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
     id,
     choice,
     stream,
+    running,
     refresh: () => refetch({ cancelRefetch: false }),
     ready: who.phase !== "starting",
     turn: `${turn} ${me}`,
@@ -75,7 +76,6 @@ export function Watch({ id }: { id: string }): JSX.Element {
         picture={stream?.picture}
         again={() => setTurn(turn + 1)}
         theatre={() => setWide(!wide)}
-        rewind={running === undefined ? undefined : () => rewind(id, running)}
       />
       {playing.blocked && (
         <Note tone="warn">
@@ -88,7 +88,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
       <header class="watch-head">
         <div>
           <h1>{title}</h1>
-          {(stream || !refused) && <About stream={stream} live={playing.flowing} />}
+          {(stream || !refused) && <About stream={stream} live={playing.flowing && playing.way !== "recording"} />}
         </div>
         {!refused && (stream?.visibility !== "private" || stream.owner === me) && (
           <button type="button" onClick={share}>
@@ -108,13 +108,6 @@ export function Watch({ id }: { id: string }): JSX.Element {
       )}
     </article>
   );
-}
-
-/** Goes to the recording of what is live, a little before its end. */
-function rewind(stream: string, recording: string): void {
-  const { pathname, searchParams, hash } = new URL(`/watch/${stream}/${recording}${behind()}`, location.origin);
-  searchParams.set("rewind", "");
-  go(`${pathname}?${searchParams}${hash}`);
 }
 
 /** A page of the installation's own, such as a chat, which is told who watches what. */

@@ -2,20 +2,18 @@
 import type Hls from "hls.js/light";
 import { Problem } from "../../rtc/src/problem";
 import { common } from "../text/common";
-import { findKeyframe, startAt } from "./keyframe";
+import { decodeCaptions } from "./captions";
+import { holdBack, holdLatency, LIVE_CONFIG } from "./hls-tuning";
+import { findKeyframe, isFragmentedMp4, LIVE_EDGE, startAt } from "./keyframe";
 import { dropVideo } from "./mpegts";
 
 const NATIVE = "application/vnd.apple.mpegurl";
-/** Distance from the live edge in target durations: one until the next segment is complete, one until a playlist reload shows it. */
-const HOLD_BACK = 2;
-/** The bitrate is averaged over this many segments. */
-const BITRATE_SEGMENTS = 4;
-/** After a dropout, an encoder may take this long to upload its backlog. */
-const CATCH_UP_PERIOD_MS = 30_000;
+/** The bitrate is averaged over this much media. */
+const BITRATE_PERIOD_S = 8;
 
 export interface Feed {
   /** Resolves when playback can start without running out of media. */
-  ready: Promise<void>;
+  ready: Promise<unknown>;
   /** The playlist is complete or gone; what is buffered still plays. */
   ended: boolean;
   /** When the edge last served a playlist with nothing left to play (`performance.now()`): the session works, and the encoder is silent. */
@@ -32,10 +30,25 @@ export async function loadFeed(): Promise<
 > {
   const { default: Library } = await import("hls.js/light");
   return (video, url, audioOnly, lost) =>
-    Library.isSupported() ? libraryFeed(Library, video, url, audioOnly, lost) : nativeFeed(video, url, lost);
+    Library.isSupported() ? libraryFeed(Library, video, url, audioOnly, lost) : nativeLiveFeed(video, url, lost);
 }
 
-function nativeFeed(video: HTMLVideoElement, url: string, lost: () => void): Feed {
+/** Returns to the live edge after a pause. The seekable range already leaves out the playlist's hold-back. */
+function nativeLiveFeed(video: HTMLVideoElement, url: string, lost: () => void): Feed {
+  const feed = nativeFeed(video, url, lost);
+  const resume = () => {
+    const { played, seekable } = video;
+    if (played.length > 0 && seekable.length > 0) video.currentTime = seekable.end(seekable.length - 1);
+  };
+  video.addEventListener("play", resume);
+  const destroy = () => {
+    video.removeEventListener("play", resume);
+    feed.destroy();
+  };
+  return { ...feed, destroy };
+}
+
+export function nativeFeed(video: HTMLVideoElement, url: string, lost: () => void): Feed {
   if (video.canPlayType(NATIVE) === "") throw new Problem(415, "no-hls", common.player.noHls);
   video.addEventListener("error", lost, { once: true });
   video.src = url;
@@ -55,10 +68,8 @@ function libraryFeed(
   lost: () => void,
 ): Feed {
   const hls = new Library({
-    enableWorker: false,
+    ...LIVE_CONFIG,
     autoStartLoad: false,
-    liveSyncDurationCount: HOLD_BACK,
-    backBufferLength: 10,
     ...(audioOnly && { loader: audioOnlyLoader(Library) }),
   });
   const feed: Feed = {
@@ -77,19 +88,42 @@ function libraryFeed(
       details === Library.ErrorDetails.LEVEL_LOAD_ERROR && response?.code === 404 && video.buffered.length > 0;
     if (!feed.ended) lost();
   });
-  // The playlist's BANDWIDTH is a constant, so the bitrate is measured.
-  let recent: { bytes: number; seconds: number }[] = [];
-  hls.on(Library.Events.FRAG_LOADED, (_, { frag }) => {
-    feed.bytes += frag.stats.total;
-    recent = [...recent, { bytes: frag.stats.total, seconds: frag.duration }].slice(-BITRATE_SEGMENTS);
-    const sum = (field: "bytes" | "seconds") => recent.reduce((total, segment) => total + segment[field], 0);
-    if (sum("seconds") > 0) feed.kbps = Math.round((sum("bytes") * 8) / sum("seconds") / 1000);
-  });
+  measureBitrate(hls, feed);
+  onTrackChange(hls, lost);
+  // hls.js replaces its MediaSource after some errors, and leaves the element paused.
+  hls.on(Library.Events.MEDIA_DETACHED, () => queueMicrotask(lost));
+  decodeCaptions(hls, video);
+  holdLatency(hls, video);
   followLiveEdge(Library, hls, video, lost);
-  followDropouts(Library, hls, video, feed);
+  followPlaylist(Library, hls, video, feed, lost);
   hls.loadSource(url);
   hls.attachMedia(video);
   return feed;
+}
+
+export function measureBitrate(hls: Hls, feed: Feed): void {
+  const recent: { bytes: number; seconds: number }[] = [];
+  const sum = (field: "bytes" | "seconds") => recent.reduce((total, loaded) => total + loaded[field], 0);
+  hls.on((hls.constructor as typeof Hls).Events.FRAG_LOADED, (_, { frag, part }) => {
+    const { stats, duration } = part ?? frag;
+    if (duration <= 0) return;
+    while (sum("seconds") >= BITRATE_PERIOD_S) recent.shift();
+    recent.push({ bytes: stats.total, seconds: duration });
+    feed.bytes += stats.total;
+    feed.kbps = Math.round((sum("bytes") * 8) / sum("seconds") / 1000);
+  });
+}
+
+/** Calls `changed` when the media gains or loses a track or changes its codec, which needs a new MediaSource. */
+export function onTrackChange(hls: Hls, changed: () => void): void {
+  let first: string | undefined;
+  hls.on((hls.constructor as typeof Hls).Events.BUFFER_CODECS, (_, { audio, video, audiovideo }) => {
+    // Without profile and level, which may change.
+    const codecs = [audio, video, audiovideo].map((track) => track?.codec?.replace(/\.[^,]*/g, "")).join();
+    first ??= codecs;
+    // Deferred, because hls.js continues with this segment after the event.
+    if (codecs !== first) queueMicrotask(changed);
+  });
 }
 
 /** hls.js skips segments whose video has no keyframe, audio included, so unplayable video is removed before it sees them. */
@@ -119,7 +153,8 @@ function audioOnlyLoader({ DefaultConfig }: typeof Hls): Hls["config"]["loader"]
 /** Returns to the live edge after a pause, and rejoins when segments were skipped, because the next one may lack a keyframe. */
 function followLiveEdge({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElement, lost: () => void): void {
   const resume = () => {
-    const position = hls.liveSyncPosition ?? 0;
+    const playlist = hls.latestLevelDetails;
+    const position = playlist ? playlist.edge - holdBack(playlist) : 0;
     if (video.played.length > 0 && position > video.currentTime) video.currentTime = position;
   };
   video.addEventListener("play", resume);
@@ -133,31 +168,27 @@ function followLiveEdge({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElemen
   });
 }
 
-/** Notices that the playlist has stopped growing, and afterwards skips whatever latency the dropout has added. */
-function followDropouts({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElement, feed: Feed): void {
-  hls.on(Events.LEVEL_UPDATED, (_, { details: { live, advanced, edge, targetduration } }) => {
+/** Notices when the playlist ends, stops growing, or has no segment in common with the previous one. */
+function followPlaylist({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElement, feed: Feed, lost: () => void): void {
+  let previous: { startSN: number; endSN: number } | undefined;
+  hls.on(Events.LEVEL_UPDATED, (_, { details: { live, advanced, edge, targetduration, startSN, endSN } }) => {
     feed.ended ||= !live;
     if (!advanced && edge - video.currentTime < targetduration) feed.starvedAt = performance.now();
-  });
-  hls.on(Events.FRAG_BUFFERED, (_, { frag }) => {
-    const playlist = hls.latestLevelDetails;
-    const recent = feed.starvedAt !== undefined && performance.now() - feed.starvedAt < CATCH_UP_PERIOD_MS;
-    if (!playlist || !recent || video.paused) return;
-    const target = playlist.edge - HOLD_BACK * playlist.targetduration;
-    // Only into buffered media: a segment that is loaded out of order may lack a keyframe.
-    if (frag.end > target && target - video.currentTime > playlist.targetduration) video.currentTime = target;
+    if (previous && (startSN > previous.endSN + 1 || endSN < previous.startSN)) queueMicrotask(lost);
+    previous = { startSN, endSN };
   });
 }
 
-/** Starts loading at a keyframe. If that is too close to the live edge, as when a broadcast begins, waits for the difference. */
+/** Starts loading. If MPEG-TS has its first keyframe too close to the live edge, as when a broadcast begins, waits for the difference. */
 async function join(hls: Hls, audioOnly: boolean): Promise<void> {
   let target = 0;
   let loadedAt = 0;
-  const position = await startAt(hls, async ({ fragments, fragmentStart, edge, targetduration, live }) => {
-    if (!live) throw new Problem(409, "stream-not-live", "the playlist has ended");
-    target = edge - HOLD_BACK * targetduration;
+  const position = await startAt(hls, async (playlist) => {
+    if (!playlist.live) throw new Problem(409, "stream-not-live", "the playlist has ended");
+    if (isFragmentedMp4(playlist)) return LIVE_EDGE;
+    target = playlist.edge - holdBack(playlist);
     loadedAt = performance.now();
-    return audioOnly ? Math.max(fragmentStart, target) : findKeyframe(fragments, target);
+    return audioOnly ? Math.max(playlist.fragmentStart, target) : findKeyframe(playlist.fragments, target);
   });
   const waitMs = (position - target) * 1000 - (performance.now() - loadedAt);
   if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));

@@ -35,7 +35,7 @@ const SKIP_THRESHOLD = 1.5;
 /** Buffer counts as unused after this long. Each stall doubles the time, so unsteady connections keep their larger buffer. */
 const OBSERVATION_MIN = 2;
 const OBSERVATION_MAX = 60;
-/** Stalls are forgotten after this long without one. */
+/** Stalls are forgotten when the buffer has not run low for this long. */
 const STALL_MEMORY = 90;
 
 type Targets = Pick<LevelDetails, "partHoldBack" | "partTarget" | "targetduration">;
@@ -47,18 +47,19 @@ export const holdBack = ({ partHoldBack, targetduration }: Targets): number => p
 export class Pacer {
   #levels: { at: number; buffered: number }[] = [];
   #observation = OBSERVATION_MIN;
-  #stalledAt = 0;
+  #drainedAt = 0;
   #rate = 1;
 
   stalled(now: number): void {
     this.#observation = Math.min(2 * this.#observation, OBSERVATION_MAX);
-    this.#stalledAt = now;
+    this.#drainedAt = now;
   }
 
   /** Takes the media buffered ahead of the playhead. Returns the playback rate, and how far to skip. */
   sample(now: number, buffered: number, targets: Targets): { rate: number; skip: number } {
-    if (now - this.#stalledAt > STALL_MEMORY) this.#observation = OBSERVATION_MIN;
     const step = targets.partTarget || targets.targetduration;
+    if (buffered < CATCH_UP_THRESHOLD) this.#drainedAt = now;
+    if (now - this.#drainedAt > STALL_MEMORY) this.#observation = OBSERVATION_MIN;
     const since = now - Math.max(this.#observation, 2 * step);
     this.#levels = [...this.#levels.filter(({ at }) => at > since), { at: now, buffered }];
     const unused = Math.min(...this.#levels.map((level) => level.buffered)) - (holdBack(targets) - step);

@@ -3,6 +3,7 @@ import { type Player, type PlayerState, pause } from "../../rtc/src/player";
 import { networkProblem, Problem, problemOf } from "../../rtc/src/problem";
 import { type Rates, type Reading, rates } from "../../rtc/src/stats";
 import { type Feed, loadFeed } from "./hls-feed";
+import { addressed } from "./urls";
 
 /** The library tries again by itself; what it reports as fatal is begun anew after this time, s. */
 const AGAIN_S = 1;
@@ -15,14 +16,6 @@ const STALL_TIMEOUT_MS = 500;
 export interface HlsRates extends Rates {
   /** How much was played, s. */
   played: number;
-}
-
-/** A playlist with its token; `undefined` for none. */
-export function addressed(playlist: string, token: string | undefined): string {
-  if (token === undefined) return playlist;
-  const url = new URL(playlist, location.href);
-  url.searchParams.set("token", token);
-  return url.href;
 }
 
 export function playHls(
@@ -117,7 +110,7 @@ export function asWhep(problem: Problem): Problem {
 }
 
 /** Asks for the playlist first: the library's own errors do not say why. By HEAD, because every GET of it is a viewer who comes. */
-async function look(url: string): Promise<void> {
+export async function look(url: string): Promise<void> {
   const ask = (method: string): Promise<Response> =>
     fetch(url, { method, cache: "no-store" }).catch(() => {
       throw networkProblem();
@@ -155,17 +148,10 @@ function watchStalls(video: HTMLVideoElement, onStall: (stalled: boolean) => voi
   };
 }
 
-/** Reports statistics once a second, and calls `lost` when playback has stopped for good. */
-function followVideo(
-  video: HTMLVideoElement,
-  feed: Feed,
-  lost: () => void,
-  tell: (rates: HlsRates) => void,
-): () => void {
-  const { hls } = feed;
+/** Returns a function that reads the statistics since its previous call. */
+export function meter(video: HTMLVideoElement, feed: Feed): () => HlsRates {
   let before: Reading | undefined;
-  let progress = { played: 0, at: performance.now() };
-  const timer = setInterval(() => {
+  return () => {
     const now: Reading = {
       at: performance.now(),
       frames: video.getVideoPlaybackQuality?.().totalVideoFrames ?? 0,
@@ -175,18 +161,34 @@ function followVideo(
       width: video.videoWidth,
       height: video.videoHeight,
     };
-    const behind = hls && Number.isFinite(hls.latency) ? Math.round(hls.latency * 1000) : undefined;
-    const played = seconds(video.played);
-    if (played > progress.played) progress = { played, at: now.at };
-    else if (feed.ended || (now.at - Math.max(progress.at, feed.starvedAt ?? 0) > STILL_MS && !video.paused))
-      return lost();
-    tell({
-      ...rates(now, before),
-      played,
-      kbps: feed.kbps,
-      ...(behind === undefined || behind <= 0 ? {} : { latency: behind }),
-    });
+    const result = { ...rates(now, before), played: seconds(video.played), kbps: feed.kbps };
     before = now;
+    return result;
+  };
+}
+
+/** Reports statistics once a second, and calls `lost` when playback has stopped for good. */
+function followVideo(
+  video: HTMLVideoElement,
+  feed: Feed,
+  lost: () => void,
+  tell: (rates: HlsRates) => void,
+): () => void {
+  const { hls } = feed;
+  const read = meter(video, feed);
+  let progress = { played: 0, at: performance.now() };
+  const timer = setInterval(() => {
+    const now = read();
+    const behind = hls && Number.isFinite(hls.latency) ? Math.round(hls.latency * 1000) : undefined;
+    const { played } = now;
+    if (played > progress.played) progress = { played, at: now.at };
+    else if (
+      feed.ended ||
+      video.ended ||
+      (now.at - Math.max(progress.at, feed.starvedAt ?? 0) > STILL_MS && !video.paused)
+    )
+      return lost();
+    tell(behind === undefined || behind <= 0 ? now : { ...now, latency: behind });
   }, 1000);
   return () => clearInterval(timer);
 }

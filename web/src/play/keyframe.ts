@@ -1,5 +1,5 @@
 /**
- * Starts HLS playback at a keyframe. With a long keyframe interval SRS cuts segments that contain none. If hls.js starts on such a segment it finds
+ * Starts HLS playback at a keyframe. With a long keyframe interval some segments contain none. If hls.js starts on one in MPEG-TS it finds
  * no SPS, creates an audio buffer only, and fails when video appears.
  */
 import type Hls from "hls.js/light";
@@ -33,6 +33,12 @@ export async function findKeyframe(segments: readonly Segment[], target: number)
 
 export type Playlist = NonNullable<Hls["latestLevelDetails"]>;
 
+/** Its init section declares the tracks, so hls.js can go back to a keyframe by itself. */
+export const isFragmentedMp4 = ({ fragments }: Playlist): boolean => Boolean(fragments[0]?.initSegment);
+
+/** The start position that leaves the choice to hls.js. */
+export const LIVE_EDGE = -1;
+
 /**
  * Loads playlists but no media until `choose` returns a position, then starts there. It is called again when the playlist changes.
  * `hls` must have `autoStartLoad: false`. Never settles if `hls` is destroyed first.
@@ -55,7 +61,9 @@ export function startAt(hls: Hls, choose: (playlist: Playlist) => Promise<number
       state = position === undefined ? "idle" : "done";
       if (position === undefined) return;
       hls.config.initialLiveManifestSize = 1;
-      hls.startLoad(position);
+      // `startLoad` would cancel the blocking playlist reload.
+      if (position === LIVE_EDGE) hls.resumeBuffering();
+      else hls.startLoad(position);
       resolve(position);
     };
     hls.on(Events.LEVEL_UPDATED, (_, { details }) => {

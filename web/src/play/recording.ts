@@ -1,59 +1,166 @@
-/** Plays a recording by HLS, with the browser's own controls. It can be watched while it still grows. */
-import { LIVE_BASE } from "../config";
-import { addressed } from "./hls";
-import { findKeyframe, startAt } from "./keyframe";
+/** Plays a recording by HLS, also while it grows, with the same states as the live players. Times are in seconds. */
+import type Hls from "hls.js/light";
+import { type Player, type PlayerState, pause } from "../../rtc/src/player";
+import { Problem } from "../../rtc/src/problem";
+import { common } from "../text/common";
+import { decodeCaptions } from "./captions";
+import { type HlsRates, look, meter } from "./hls";
+import { type Feed, measureBitrate, nativeFeed } from "./hls-feed";
+import { holdBack } from "./hls-tuning";
+import { findKeyframe, isFragmentedMp4, startAt } from "./keyframe";
+import { autoplay, setPaused } from "./pause";
+import { BOUNDARY_MARGIN_S, Periods } from "./periods";
+import { recordingAt } from "./urls";
 
-const NATIVE = "application/vnd.apple.mpegurl";
-/** How often a picture that cannot be decoded is begun anew before it is given up: sound that comes later than the picture takes one. */
-const REPAIRS_MAX = 5;
-/** A growing recording of this length without a keyframe is played anyway, for its audio. */
+/** Consecutive failures without progress before playback is given up. An unreachable server is retried without limit. */
+const ATTEMPTS_MAX = 8;
+const RETRY_INTERVAL_S = 2;
+/** A growing MPEG-TS recording of this length without a keyframe is played anyway, for its audio. */
 const KEYFRAME_TIMEOUT_S = 15;
+const BUFFER_S = 60;
 
-/** An address of a recording: its playlist (`m3u8`), file (`mp4`) or the picture (`jpg`) of a second. */
-export const recordingAt = (
-  { stream, id }: { stream: string; id: string },
-  kind: "m3u8" | "mp4" | "jpg",
-  token: string | undefined,
-  second?: number,
-): string => addressed(`${LIVE_BASE}/${stream}/${id}.${kind}${second === undefined ? "" : `?at=${second}`}`, token);
+/** A viewer's place in a recording. The player keeps it current, so a new session continues there. */
+export interface Replay {
+  readonly id: string;
+  /** A negative position counts from the end. */
+  position: number;
+  /** The recording is unfinished, and may not have a playlist yet. */
+  readonly pending?: boolean;
+}
 
-/**
- * Attaches a playlist to an element, and gives the way to end it. `failed` hears when it cannot be played. It is played from its start, or from so many
- * seconds before the present end.
- */
-export async function playRecording(
-  video: HTMLVideoElement,
-  url: string,
-  failed: () => void,
-  beforeEnd?: number,
-): Promise<() => void> {
-  const { default: Library } = await import("hls.js/light");
-  if (!Library.isSupported()) {
-    video.addEventListener("error", failed, { once: true });
-    if (video.canPlayType(NATIVE) === "") failed();
-    else video.src = url;
-    const seek = (seconds: number) => {
-      const { seekable } = video;
-      if (seekable.length > 0) video.currentTime = Math.max(0, seekable.end(0) - seconds);
-    };
-    if (beforeEnd !== undefined) video.addEventListener("loadedmetadata", () => seek(beforeEnd), { once: true });
-    return () => video.removeAttribute("src");
+interface Options {
+  token: () => Promise<string | undefined>;
+  onState: (state: PlayerState) => void;
+  onRates: (rates: HlsRates) => void;
+}
+
+export class RecordingPlayer implements Player {
+  #session = new AbortController();
+  #attempts = 0;
+  #loaded = false;
+  #periods = new Periods();
+
+  constructor(
+    private readonly video: HTMLVideoElement,
+    private readonly stream: string,
+    private readonly replay: Replay,
+    private readonly options: Options,
+  ) {
+    this.#restart();
   }
-  const hls = new Library({ enableWorker: false, backBufferLength: 60, autoStartLoad: false });
-  let repairs = 0;
-  hls.on(Library.Events.ERROR, (_, { fatal, type }) => {
-    if (!fatal) return;
-    if (type === Library.ErrorTypes.MEDIA_ERROR && repairs++ < REPAIRS_MAX) hls.recoverMediaError();
-    else failed();
-  });
-  const started = startAt(hls, async ({ fragments, edge, live, totalduration }) => {
-    const target = beforeEnd === undefined ? 0 : Math.max(0, edge - beforeEnd);
-    const keyframe = await findKeyframe(fragments, target);
-    return keyframe ?? (live && totalduration < KEYFRAME_TIMEOUT_S ? undefined : target);
-  });
-  hls.loadSource(url);
-  hls.attachMedia(video);
-  // The library skips what is missing at the start only once it is to play. Where the browser wants a click first, there is the play button.
-  started.then(() => video.play().catch(() => undefined), failed);
-  return () => hls.destroy();
+
+  stop(): void {
+    this.#session.abort();
+  }
+
+  wake(): void {}
+
+  /** Moves to `replay.position`. */
+  seek(): void {
+    this.#attempts = 0;
+    if (this.#loaded) this.video.currentTime = this.replay.position;
+    else this.#restart();
+  }
+
+  #restart(delay = 0): void {
+    this.stop();
+    this.#session = new AbortController();
+    this.#loaded = false;
+    const { signal } = this.#session;
+    this.options.onState({ state: "connecting" });
+    const open = () => this.#open(signal).catch((cause) => signal.aborted || this.#fail(cause));
+    const timer = setTimeout(open, delay * 1000);
+    signal.addEventListener("abort", () => clearTimeout(timer));
+  }
+
+  #fail(cause?: unknown): void {
+    const problem = cause instanceof Problem ? cause : new Problem(0, "player", common.recordings.failed);
+    const delay = problem.status === 404 && this.replay.pending ? RETRY_INTERVAL_S : pause(problem, this.#attempts);
+    if (delay !== undefined && (++this.#attempts < ATTEMPTS_MAX || problem.code === "network")) {
+      this.#restart(Math.min(delay, problem.retryAfter ?? RETRY_INTERVAL_S));
+      return;
+    }
+    this.stop();
+    this.#loaded = false;
+    this.options.onState({ state: "refused", problem });
+  }
+
+  async #open(signal: AbortSignal): Promise<void> {
+    const { video, replay, stream, options } = this;
+    const url = recordingAt({ stream, id: replay.id }, "m3u8", await options.token());
+    const [{ default: Library }] = await Promise.all([import("hls.js/light"), look(url)]);
+    if (signal.aborted) return;
+    const feed = Library.isSupported() ? this.#libraryFeed(Library, url, signal) : this.#nativeFeed(url, signal);
+    const read = meter(video, feed);
+    const report = (): void => {
+      if (!this.#loaded) return;
+      const rates = read();
+      if (rates.played > RETRY_INTERVAL_S) this.#attempts = 0;
+      options.onRates(rates);
+    };
+    const timer = setInterval(report, 1000);
+    signal.addEventListener("abort", () => {
+      clearInterval(timer);
+      feed.destroy();
+    });
+    const on = (event: string, listener: () => void) => video.addEventListener(event, listener, { signal });
+    on("loadeddata", () => {
+      this.#loaded = true;
+      report();
+    });
+    on("timeupdate", () => {
+      if (this.#loaded && video.readyState > 0) replay.position = video.currentTime;
+    });
+    // The end of the recording, media keys and picture-in-picture pause too.
+    for (const event of ["pause", "play"]) on(event, () => video.error || setPaused(video, video.paused));
+    await feed.ready;
+    if (!signal.aborted) options.onState({ state: "playing" });
+  }
+
+  #nativeFeed(url: string, signal: AbortSignal): Feed {
+    const { video } = this;
+    const { position } = this.replay;
+    const seek = (): void => {
+      const end = video.seekable.length > 0 ? video.seekable.end(0) : 0;
+      video.currentTime = position < 0 ? Math.max(0, end + position) : position;
+    };
+    video.addEventListener("loadeddata", seek, { once: true, signal });
+    return nativeFeed(video, url, () => this.#fail());
+  }
+
+  #libraryFeed(Library: typeof Hls, url: string, signal: AbortSignal): Feed {
+    const { video, replay } = this;
+    const hls = new Library({
+      enableWorker: false,
+      autoStartLoad: false,
+      backBufferLength: BUFFER_S,
+      maxMaxBufferLength: BUFFER_S,
+    });
+    const ready = startAt(hls, async (playlist) => {
+      const { fragments, edge, live } = playlist;
+      const wanted = replay.position < 0 ? edge + replay.position : replay.position;
+      const target = Math.max(0, Math.min(wanted, edge - (live ? holdBack(playlist) : BOUNDARY_MARGIN_S)));
+      if (isFragmentedMp4(playlist)) return target;
+      const keyframe = await findKeyframe(this.#periods.around(fragments, target), target);
+      const advance = (): void => {
+        video.currentTime = Math.max(video.currentTime, target);
+      };
+      video.addEventListener("loadeddata", advance, { once: true, signal });
+      return keyframe ?? (live && edge < KEYFRAME_TIMEOUT_S ? undefined : target);
+    });
+    const feed: Feed = { hls, ready, ended: false, bytes: 0, kbps: 0, destroy: () => hls.destroy() };
+    hls.on(Library.Events.ERROR, (_, { fatal }) => fatal && this.#fail());
+    // hls.js replaces its MediaSource after some errors, which pauses the element.
+    hls.on(Library.Events.MEDIA_ATTACHED, () => this.#loaded && autoplay(video));
+    this.#periods.confine(hls, video, (position = replay.position) => {
+      if (signal.aborted) return;
+      replay.position = position;
+      this.#restart();
+    });
+    measureBitrate(hls, feed);
+    decodeCaptions(hls, video);
+    hls.loadSource(url);
+    hls.attachMedia(video);
+    return feed;
+  }
 }

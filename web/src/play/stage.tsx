@@ -3,13 +3,16 @@ import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { common } from "../text/common";
 import { Icon } from "../ui/icons";
+import { lazy } from "../ui/lazy";
 import { adviceFor, words } from "../ui/notice";
-import { Countdown, Figure } from "../ui/parts";
+import { Countdown } from "../ui/parts";
 import { pictureAt } from "../ui/picture";
-import { bitrate, day, delay } from "../ui/time";
-import { Bar, useControls, useKeys } from "./controls";
+import { day } from "../ui/time";
+import { useControls } from "./controls";
 import { negotiationFailed } from "./status";
 import type { Choice, Playing } from "./use-player";
+
+const Bar = lazy(() => import("./bar").then((module) => module.Bar), null);
 
 /** Two taps within this time are one double tap, ms. */
 const DOUBLE_MS = 300;
@@ -28,8 +31,6 @@ interface Props {
   again: () => void;
   /** Makes the picture wider, where there is room. */
   theatre?: () => void;
-  /** Shows what was a moment ago, where the broadcast is recorded. */
-  rewind?: (() => void) | undefined;
   /** The owner's preview, which does not prompt to unmute: that could feed back into the microphone. */
   preview?: boolean;
   /** More buttons. */
@@ -37,26 +38,15 @@ interface Props {
 }
 
 export function Stage(props: Props): JSX.Element {
-  const { video, playing, choice, onChoose, theatre, rewind, children } = props;
+  const { video, playing, choice, onChoose, theatre, children } = props;
   const stage = useRef<HTMLElement>(null);
-  const controls = useControls(video, stage);
-  const [stats, setStats] = useState(false);
-  /** The viewer has chosen whether to hear it. */
-  const [heard, setHeard] = useState(Boolean(props.preview));
+  const { state, flowing, frozen, way } = playing;
+  const controls = useControls(video, stage, props.preview ? "preview" : way === "recording" ? way : "live");
   const [buffering, setBuffering] = useState(false);
   const tapped = useRef(0);
-  useKeys(controls, stage, { theatre, rewind });
-  const { state, flowing, frozen, rates, way, phase } = playing;
-  /** The picture comes soon: an open menu stays open meanwhile. */
-  const expected =
-    !["refused", "blocked"].includes(state.state) && ["loading", "reconnecting", "interrupted"].includes(phase);
   const { sound, paused } = controls;
-  const size = rates && rates.width > 0 ? `${rates.width} × ${rates.height}` : undefined;
-  const unmute = () => {
-    setHeard(true);
-    controls.setSound({ muted: false });
-  };
-  const pressed = ({ pointerType }: PointerEvent) => {
+  const pressed = ({ pointerType, button }: PointerEvent) => {
+    if (button !== 0) return;
     if (pointerType === "mouse") return controls.togglePause();
     const now = performance.now();
     if (now - tapped.current < DOUBLE_MS) controls.fullScreen();
@@ -67,6 +57,7 @@ export function Stage(props: Props): JSX.Element {
     <section
       ref={stage}
       class="stage"
+      tabIndex={-1}
       aria-label={common.player.player}
       data-state={state.state}
       data-way={way}
@@ -74,7 +65,7 @@ export function Stage(props: Props): JSX.Element {
       data-frozen={frozen}
       data-idle={flowing && !paused && !controls.shown}
       onPointerMove={({ pointerType }) => pointerType === "mouse" && controls.wake()}
-      onFocusIn={controls.wake}
+      onFocusIn={({ target }) => target !== stage.current && controls.wake()}
     >
       <video
         ref={video}
@@ -84,7 +75,6 @@ export function Stage(props: Props): JSX.Element {
         onPlaying={() => setBuffering(false)}
         onPointerUp={pressed}
         onDblClick={controls.fullScreen}
-        onVolumeChange={({ currentTarget }) => currentTarget.muted || setHeard(true)}
       />
       {!flowing && props.picture && <img class="backdrop" src={pictureAt(props.picture)} alt="" />}
       {!flowing && <Curtain {...props} />}
@@ -94,17 +84,12 @@ export function Stage(props: Props): JSX.Element {
           <Icon name="play" /> {common.player.play}
         </button>
       )}
-      {flowing && !frozen && !paused && sound.muted && !heard && !playing.silent && (
-        <button type="button" class="centre" onClick={unmute}>
+      {flowing && !frozen && !paused && sound.muted && !controls.soundChosen && !playing.silent && (
+        <button type="button" class="centre" onClick={() => controls.setSound({ muted: false })}>
           <Icon name="mute" /> {common.player.unmute}
         </button>
       )}
-      <Stats playing={playing} shown={stats && flowing} />
-      {(flowing || expected) && (
-        <Bar {...{ controls, choice, onChoose, size, stats, theatre, rewind }} onStats={setStats}>
-          {children}
-        </Bar>
-      )}
+      <Bar {...{ video, playing, controls, choice, onChoose, theatre, children }} />
     </section>
   );
 }
@@ -121,27 +106,6 @@ function Banner({ playing, buffering }: { playing: Playing; buffering: boolean }
       {(buffering || frozen || limitation === "awaitingVideo") && <span class="spinner" />}
       {limitation ? common.player.limitations[limitation] : waiting}
     </p>
-  );
-}
-
-/** What this browser measures, for those who want to know. */
-function Stats({ playing: { rates, flowing, way }, shown }: { playing: Playing; shown: boolean }): JSX.Element {
-  const { figures } = common.player;
-  const now = flowing ? rates : undefined;
-  const figure = (value: number | undefined, text: (known: number) => string) =>
-    value === undefined ? "–" : text(value);
-  return (
-    <dl class="stats" hidden={!shown}>
-      <Figure id="way" label={figures.way} value={way === "hls" ? "HLS" : "WebRTC"} />
-      <Figure id="size" label={figures.size} value={now && now.width > 0 ? `${now.width} × ${now.height}` : "–"} />
-      <Figure id="fps" label={figures.fps} value={now?.fps ?? 0} />
-      <Figure id="kbps" label={figures.kbps} value={now && now.kbps > 0 ? bitrate(now.kbps) : "–"} />
-      <Figure id="latency" label={figures.latency} value={figure(now?.latency, delay)} />
-      <Figure id="rtt" label={figures.rtt} value={figure(now?.rtt, delay)} />
-      <Figure id="lost" label={figures.lost} value={now?.lost ?? 0} />
-      <Figure id="frames" label={figures.frames} value={now?.frames ?? 0} />
-      <Figure id="audio" label={figures.audio} value={now?.audioPackets ?? 0} />
-    </dl>
   );
 }
 

@@ -51,7 +51,11 @@ export function phaseOf(
   return timedOut ? "ended" : pending;
 }
 
-export function limitationOf(media: Live["media"], hasVideo: boolean, byWebrtc: boolean): Limitation | undefined {
+export function limitationOf(
+  media: Partial<Live["media"]>,
+  hasVideo: boolean,
+  byWebrtc: boolean,
+): Limitation | undefined {
   if (!hasVideo && media?.unplayable_video) return "unplayableVideo";
   if (!hasVideo) return media?.video === false ? "audioOnly" : "awaitingVideo";
   if (media?.unplayable_audio) return "unplayableAudio";

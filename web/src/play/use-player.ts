@@ -1,4 +1,7 @@
-/** One player in a page. "Automatic" uses WebRTC, and HLS where the network, the browser or the encoder rules that out. */
+/**
+ * One player in a page. "Automatic" uses WebRTC, and HLS where the network, the browser or the encoder rules that out, and for captions.
+ * Rewinding plays the recording in the same element.
+ */
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Player, type PlayerState, play } from "../../rtc/src/player";
@@ -6,7 +9,9 @@ import { Problem } from "../../rtc/src/problem";
 import type { Rates } from "../../rtc/src/stats";
 import { LIVE_BASE, RTC_BASE } from "../config";
 import { common } from "../text/common";
-import type { HlsRates, playHls } from "./hls";
+import type { HlsRates } from "./hls";
+import { autoplay } from "./pause";
+import type { Replay } from "./recording";
 import {
   isUnplayable,
   type Limitation,
@@ -21,12 +26,14 @@ import {
 
 export type Way = "webrtc" | "hls";
 export type Choice = "auto" | Way;
+type Source = Way | "recording";
+type Session = Player & { seek?: () => void };
 
 export interface Playing {
   state: PlayerState;
   rates: Rates | undefined;
   /** How it is played, or tried, now. */
-  way: Way;
+  way: Source;
   /** The element has media to show. */
   flowing: boolean;
   /** It shows the last frame while the session waits for more. */
@@ -38,7 +45,26 @@ export interface Playing {
   silent: boolean;
   /** "Automatic" uses HLS because the network blocks WebRTC. */
   blocked: boolean;
+  /** `reported`: the edge has seen captions in the live stream. */
+  captions: { reported: boolean; wanted: boolean; setWanted: (wanted: boolean) => void };
+  seeking: Seeking;
 }
+
+interface Seeking {
+  stream: string;
+  running: string | undefined;
+  /** `undefined` while the live stream plays. */
+  replay: Replay | undefined;
+  /** The player was opened for a recording. */
+  standalone: boolean;
+  /** `token` may be called. */
+  ready: boolean;
+  token: () => Promise<string | undefined>;
+  /** Plays the recording from a position in seconds, or the live stream for `undefined`. */
+  play: (position: number | undefined) => void;
+}
+
+const CAPTIONS_KEY = "keystone.captions";
 
 /** A stream that was live may be on its way to another media node, or its streamer to another network, for this long, ms. */
 const COMES_BACK_MS = 8_000;
@@ -70,25 +96,62 @@ export interface Wanted {
   stream: StreamStatus | undefined;
   /** Reads `stream` again. */
   refresh: () => unknown;
+  /** The ID of the recording that is being made of the live stream. */
+  running?: string | undefined;
+  /** Starts with this recording instead of the live stream. */
+  start?: Replay | undefined;
 }
 
 export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wanted): Playing {
+  const { id, running, start, ready, token, stream } = wanted;
+  const [replay, setReplay] = useState(start);
+  const [captions, setCaptions] = useState(() => localStorage.getItem(CAPTIONS_KEY) === "true");
+  const { seek, ...playback } = usePlayback(
+    video,
+    replay ? { ...wanted, stream: undefined } : wanted,
+    replay,
+    captions,
+  );
+  const play = (position: number | undefined): void => {
+    const recording = replay?.id ?? running ?? start?.id;
+    if (position === undefined || recording === undefined) setReplay(undefined);
+    else if (replay) seek(position);
+    else setReplay({ id: recording, position });
+  };
+  const setWanted = (on: boolean): void => {
+    localStorage.setItem(CAPTIONS_KEY, String(on));
+    setCaptions(on);
+  };
+  const reported = Boolean(stream?.live?.media?.captions) && (!replay || replay.id === running);
+  return {
+    ...playback,
+    captions: { reported, wanted: captions, setWanted },
+    seeking: { stream: id, running, replay, standalone: Boolean(start), ready, token: () => token("hls"), play },
+  };
+}
+
+function usePlayback(
+  video: RefObject<HTMLVideoElement | null>,
+  wanted: Wanted,
+  replay: Replay | undefined,
+  captions: boolean,
+): Omit<Playing, "captions" | "seeking"> & { seek: (position: number) => void } {
   const { choice, turn, stream, refresh } = wanted;
   const live = stream?.live;
   // Kept after the broadcast, so that an HLS viewer sees the seconds that are still buffered.
   const lastMedia = useRef(live?.media);
   lastMedia.current = live?.media ?? lastMedia.current;
-  const media = lastMedia.current;
+  const media = replay ? undefined : lastMedia.current;
   const [failure, setFailure] = useState<"network" | "negotiation">();
   useEffect(() => setFailure(undefined), [choice, turn]);
-  const automatic = failure || !suitsWebrtc(media) ? "hls" : "webrtc";
-  const way = choice === "auto" ? automatic : choice;
+  const automatic = failure || !suitsWebrtc(media) || (captions && media?.captions) ? "hls" : "webrtc";
+  const way = replay ? "recording" : choice === "auto" ? automatic : choice;
 
   const statusOverdue = useElapsed(true, STATUS_TIMEOUT_MS);
-  const ready = wanted.ready && (stream !== undefined || statusOverdue) && !isUnplayable(live?.media);
+  const ready = wanted.ready && Boolean(replay || stream || statusOverdue) && !isUnplayable(live?.media);
   // WebRTC keeps its video track where it can, so that video which starts late needs no new session.
   const audioOnly = media?.video === false && (way === "hls" || !supportsWebrtcVideo());
-  const { state, rates, stalled } = useSession(video, { ...wanted, ready }, way, audioOnly);
+  const { state, rates, stalled, seek } = useSession(video, { ...wanted, ready }, way, audioOnly, replay);
   useEffect(() => {
     if (state.state === "blocked") setFailure("network");
     if (negotiationFailed(state)) setFailure("negotiation");
@@ -99,8 +162,8 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
   // Video from an encoder stays covered until it is known to be free of B-frames.
   const inspecting = useInspection(wanted) && way === "webrtc" && live?.protocol !== "webrtc";
   const played = useRef(false);
-  const hasFrame = rates !== undefined && hasMedia(rates) && (played.current || !inspecting);
-  played.current ||= hasFrame;
+  const hasFrame = rates !== undefined && (Boolean(replay) || hasMedia(rates)) && (played.current || !inspecting);
+  played.current = !replay && (played.current || hasFrame);
   const moving = hasFrame && !stalled;
   const dropout = useRef(false);
   dropout.current = !live && (dropout.current || Boolean(stream?.reconnecting));
@@ -119,8 +182,11 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
     frozen: flowing && stalled && noticeDue,
     phase,
     silent: media?.audio === false,
-    limitation: flowing ? limitationOf(media, rates.frames + rates.width > 0, way === "webrtc") : undefined,
-    blocked: choice === "auto" && failure === "network",
+    limitation: flowing
+      ? limitationOf(replay ? { video: false } : media, rates.frames + rates.width > 0, way === "webrtc")
+      : undefined,
+    blocked: choice === "auto" && failure === "network" && !replay,
+    seek,
   };
 }
 
@@ -128,14 +194,15 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
 function useSession(
   video: RefObject<HTMLVideoElement | null>,
   { id, ready, turn, token, stream }: Wanted,
-  way: Way,
+  way: Source,
   audioOnly: boolean,
+  replay: Replay | undefined,
 ) {
   const [state, setState] = useState<PlayerState>({ state: "connecting" });
   const [rates, setRates] = useState<Rates | HlsRates>();
   const [stalled, onStall] = useState(false);
   const ends = useEndCount(stream, stalled && way === "webrtc");
-  const current = useRef<{ player: Player; way: Way } | undefined>(undefined);
+  const current = useRef<{ player: Session; way: Source } | undefined>(undefined);
   useEffect(() => {
     const element = video.current;
     if (!ready || !element) return;
@@ -143,9 +210,16 @@ function useSession(
       setState(next);
       if ("interrupted" in next) return;
       if (next.state !== "playing") return setRates(undefined);
-      if (element.dataset.paused === undefined) void element.play().catch(() => undefined);
+      autoplay(element);
     };
-    const player: Player =
+    // Statistics come once a second, which is too late to uncover the first frame.
+    const onFrame = () => {
+      const { videoWidth: width, videoHeight: height } = element;
+      if (width > 0) setRates({ at: 0, frames: 1, audioPackets: 0, bytes: 0, lost: 0, kbps: 0, fps: 0, width, height });
+    };
+    element.addEventListener("loadeddata", onFrame);
+    const hlsToken = () => token("hls");
+    const player: Session =
       way === "webrtc"
         ? play(element, `${RTC_BASE}/v1/whep/${id}`, {
             token: () => token(way),
@@ -155,19 +229,33 @@ function useSession(
             onRates: setRates,
             onStall,
           })
-        : lazyHls(element, `${LIVE_BASE}/${id}.m3u8`, () => token(way), onState, setRates, audioOnly, onStall);
+        : replay
+          ? lazySession(
+              import("./recording"),
+              onState,
+              ({ RecordingPlayer }) =>
+                new RecordingPlayer(element, id, replay, { token: hlsToken, onState, onRates: setRates }),
+            )
+          : lazySession(import("./hls"), onState, ({ playHls }) =>
+              playHls(element, `${LIVE_BASE}/${id}.m3u8`, hlsToken, onState, setRates, audioOnly, onStall),
+            );
     current.current = { player, way };
     return () => {
+      element.removeEventListener("loadeddata", onFrame);
       player.stop();
       current.current = undefined;
       onState({ state: "connecting" });
     };
-  }, [id, ready, way, audioOnly, turn, ends]);
+  }, [id, ready, way, audioOnly, turn, ends, replay]);
   useEffect(() => {
     if (stream?.live && !stream.live.stalled) current.current?.player.wake();
   }, [stream?.live?.epoch, stream?.live?.stalled]);
+  const seek = (position: number): void => {
+    if (replay) replay.position = position;
+    current.current?.player.seek?.();
+  };
   // After a switch, the previous player lasts until the effect above runs.
-  return { state, stalled, rates: current.current?.way === way ? rates : undefined };
+  return { state, stalled, seek, rates: current.current?.way === way ? rates : undefined };
 }
 
 /** Grows when a stalled session has outlived its broadcast. Left open, it would count as a viewer and as watch time. */
@@ -231,14 +319,17 @@ function useElapsed(condition: boolean, ms: number): boolean {
 const hasMedia = (rates: Rates | HlsRates): boolean =>
   rates.frames + rates.audioPackets > 0 || ("played" in rates && rates.played > 0);
 
-/** The HLS player, whose script is loaded on first use. */
-function lazyHls(...args: Parameters<typeof playHls>): Player {
-  const [, , , onState] = args;
+/** A player whose script is loaded on first use. */
+function lazySession<M>(
+  script: Promise<M>,
+  onState: (state: PlayerState) => void,
+  start: (module: M) => Session,
+): Session {
   let stopped = false;
-  let present: Player | undefined;
-  import("./hls").then(
+  let present: Session | undefined;
+  script.then(
     (module) => {
-      if (!stopped) present = module.playHls(...args);
+      if (!stopped) present = start(module);
     },
     () => stopped || onState({ state: "refused", problem: new Problem(0, "player", common.frame.notLoaded) }),
   );
@@ -248,5 +339,6 @@ function lazyHls(...args: Parameters<typeof playHls>): Player {
       present?.stop();
     },
     wake: () => present?.wake(),
+    seek: () => present?.seek?.(),
   };
 }

@@ -5,9 +5,12 @@ import { Refusal } from "./notice";
 import { Waiting } from "./parts";
 
 /** A page whose script is loaded when it is first shown. One that cannot be loaded offers to reload: after an update its file has another name. */
-export function lazy<P extends object>(load: () => Promise<ComponentType<P>>): ComponentType<P> {
+export function lazy<P extends object>(
+  load: () => Promise<ComponentType<P>>,
+  placeholder: JSX.Element | null = <Waiting />,
+): ComponentType<P> {
   let ready: ComponentType<P> | undefined;
-  return function Lazy(props: P): JSX.Element {
+  return function Lazy(props: P): JSX.Element | null {
     const [, set] = useState(0);
     const [problem, setProblem] = useState<unknown>();
     useEffect(() => {
@@ -22,6 +25,6 @@ export function lazy<P extends object>(load: () => Promise<ComponentType<P>>): C
     }, []);
     if (problem !== undefined) return <Refusal problem={problem} again={() => location.reload()} />;
     const Page = ready;
-    return Page ? <Page {...props} /> : <Waiting />;
+    return Page ? <Page {...props} /> : placeholder;
   };
 }

@@ -7,7 +7,7 @@ import { recordings as recordingsQuery } from "../api/queries";
 import type { Recording } from "../api/schema";
 import { credential } from "../play/credential";
 import { behind } from "../play/given";
-import { recordingAt } from "../play/recording";
+import { recordingAt } from "../play/urls";
 import { common } from "../text/common";
 import { Lamp, More, Ticking, VisibilityTag } from "./parts";
 import { Cover, Picture } from "./picture";

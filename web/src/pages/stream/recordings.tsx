@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { call, useWho } from "../../api/keystone";
 import { queries, recordings } from "../../api/queries";
 import type { Recording, Stream } from "../../api/schema";
-import { recordingAt } from "../../play/recording";
+import { recordingAt } from "../../play/urls";
 import { common } from "../../text/common";
 import { studio } from "../../text/studio";
 import { Confirm, Dialog, FormEnd } from "../../ui/dialog";

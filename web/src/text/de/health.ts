@@ -23,7 +23,7 @@ export const health: typeof english = {
   channels: (count) => ["Mono", "Stereo"][count - 1] ?? `${count} Kanäle`,
   translations: {
     b_frames: {
-      message: "Das Video hat B-Frames. Zuschauer sehen es deshalb per HLS, mit mehreren Sekunden Verzögerung.",
+      message: "Das Video hat B-Frames. Zuschauer sehen es deshalb per HLS, mit 1 bis 2 Sekunden Verzögerung.",
       remedy:
         "Schalte B-Frames aus (OBS: Einstellungen → Ausgabe, Modus Erweitert, Tune zerolatency oder B-Frames 0; ffmpeg: -bf 0).",
     },

@@ -1,0 +1,239 @@
+/** The player's controls and statistics. Loaded separately, so that they do not delay the first frame. */
+import type { ComponentChildren, JSX, RefObject } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { common } from "../text/common";
+import { locale } from "../text/language";
+import { Icon, type IconName } from "../ui/icons";
+import { Figure } from "../ui/parts";
+import { usePopover } from "../ui/popover";
+import { bitrate, delay } from "../ui/time";
+import { type Controls, canFloat } from "./controls";
+import { useKeys } from "./keys";
+import { SeekBar } from "./seek-bar";
+import { SKIP_S, useTimeline } from "./timeline";
+import type { Choice, Playing } from "./use-player";
+
+interface Props {
+  video: RefObject<HTMLVideoElement | null>;
+  playing: Playing;
+  controls: Controls;
+  choice: Choice;
+  onChoose: (choice: Choice) => void;
+  theatre: (() => void) | undefined;
+  children: ComponentChildren;
+}
+
+export function Bar(props: Props): JSX.Element {
+  const { video, playing, controls, theatre, children } = props;
+  const { paused, togglePause, fullScreen, float } = controls;
+  const { state, phase, flowing, way } = playing;
+  const { player } = common;
+  const [stats, setStats] = useState(false);
+  const shown = controls.shown || paused || !flowing;
+  const timeline = useTimeline(video.current, playing, paused, shown);
+  const captions = useCaptions(props);
+  useKeys({ controls, timeline, theatre, toggleCaptions: captions?.toggle });
+  /** Video is about to play, so an open menu stays open. */
+  const expected =
+    !["refused", "blocked"].includes(state.state) && ["loading", "reconnecting", "interrupted"].includes(phase);
+  return (
+    <>
+      <Stats playing={playing} shown={stats && flowing} />
+      {(flowing || expected || (way === "recording" && timeline)) && (
+        <div class="controls" data-shown={shown} onPointerUp={controls.wake}>
+          {timeline && <SeekBar timeline={timeline} />}
+          <Press
+            icon={paused ? "play" : "pause"}
+            label={paused ? player.play : player.pause}
+            keys="k"
+            act={togglePause}
+          />
+          {timeline && <Press icon="rewind" label={player.rewind} keys="j" act={() => timeline.skip(-SKIP_S)} />}
+          {timeline && (
+            <Press
+              icon="forward"
+              label={player.forward}
+              keys="l"
+              act={() => timeline.skip(SKIP_S)}
+              aria-disabled={timeline.live}
+            />
+          )}
+          <Volume {...controls} />
+          <span class="spring" />
+          {children}
+          {captions && (
+            <Press icon="captions" label={player.captions} keys="c" act={captions.toggle} aria-pressed={captions.on} />
+          )}
+          <Settings {...props} stats={stats} onStats={setStats} />
+          {canFloat() && <Press icon="float" label={player.float} keys="i" act={float} />}
+          {theatre && <Press icon="theatre" label={player.theatre} keys="t" act={theatre} />}
+          <Press icon="full" label={player.fullScreen} keys="f" act={fullScreen} />
+        </div>
+      )}
+    </>
+  );
+}
+
+/** `undefined` without captions. Runs with every report of the player's statistics, which picks up new tracks. */
+function useCaptions({ video, playing, choice, onChoose }: Props): { on: boolean; toggle: () => void } | undefined {
+  const { reported, wanted, setWanted } = playing.captions;
+  const on = wanted && playing.way !== "webrtc";
+  const track = Array.from(video.current?.textTracks ?? []).find(({ kind }) => kind === "captions");
+  useEffect(() => {
+    if (track) track.mode = on ? "showing" : "hidden";
+  }, [track, on]);
+  // Safari lists a caption track whether or not the video has any.
+  if (!reported && !track?.cues?.length) return undefined;
+  return {
+    on,
+    toggle() {
+      setWanted(!on);
+      if (!on && choice === "webrtc") onChoose("auto");
+    },
+  };
+}
+
+function Volume({ sound, setSound }: Controls): JSX.Element {
+  const { player } = common;
+  const silent = sound.muted || sound.volume === 0;
+  return (
+    <span class="volume">
+      <Press
+        icon={silent ? "mute" : "sound"}
+        label={silent ? player.unmute : player.mute}
+        keys="m"
+        act={() => setSound({ muted: !sound.muted, ...(sound.volume === 0 ? { volume: 1 } : {}) })}
+      />
+      <input
+        type="range"
+        aria-label={player.volume}
+        min={0}
+        max={1}
+        step={0.05}
+        value={silent ? 0 : sound.volume}
+        onInput={({ currentTarget }) => setSound({ volume: Number(currentTarget.value) })}
+      />
+    </span>
+  );
+}
+
+function Press({
+  icon,
+  label,
+  keys,
+  act,
+  ...state
+}: {
+  icon: IconName;
+  label: string;
+  keys: string;
+  act: () => void;
+  "aria-pressed"?: boolean;
+  "aria-disabled"?: boolean;
+}): JSX.Element {
+  return (
+    <button
+      type="button"
+      class={`press ${icon}`}
+      aria-label={label}
+      title={`${label} (${keys})`}
+      onClick={act}
+      {...state}
+    >
+      <Icon name={icon} />
+    </button>
+  );
+}
+
+const CHOICES: readonly Choice[] = ["auto", "webrtc", "hls"];
+const SPEEDS = [0.5, 0.75, 1, 1.25, 1.5, 2];
+
+function Speed({ video }: { video: HTMLVideoElement }): JSX.Element {
+  return (
+    <label class="speed">
+      {common.player.speed}
+      <select
+        value={video.playbackRate}
+        onInput={({ currentTarget }) => {
+          video.playbackRate = Number(currentTarget.value);
+        }}
+      >
+        {SPEEDS.map((speed) => (
+          <option key={speed} value={speed}>
+            {speed.toLocaleString(locale())}×
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => void }): JSX.Element {
+  const { video, choice, onChoose, stats, onStats } = props;
+  const { rates, way } = props.playing;
+  const size = rates && rates.width > 0 ? `${rates.width} × ${rates.height}` : undefined;
+  const { root, open, set } = usePopover();
+  const { player } = common;
+  return (
+    <div class="settings" ref={root}>
+      <button type="button" class="press" aria-label={common.settings} aria-expanded={open} onClick={() => set(!open)}>
+        <Icon name="gear" />
+      </button>
+      {open && (
+        <div class="options">
+          {way === "recording" && video.current ? (
+            <Speed video={video.current} />
+          ) : (
+            <fieldset>
+              <legend>{player.playback}</legend>
+              {CHOICES.map((value) => (
+                <label key={value}>
+                  <input
+                    type="radio"
+                    name="playback"
+                    value={value}
+                    checked={value === choice}
+                    onChange={() => onChoose(value)}
+                  />
+                  <span>
+                    {player.choices[value].label} <small>{player.choices[value].means}</small>
+                  </span>
+                </label>
+              ))}
+            </fieldset>
+          )}
+          {size !== undefined && (
+            <p>
+              {player.quality} <small>{player.original(size)}</small>
+            </p>
+          )}
+          <label>
+            <input type="checkbox" checked={stats} onChange={({ currentTarget }) => onStats(currentTarget.checked)} />
+            <span>{player.stats}</span>
+          </label>
+        </div>
+      )}
+    </div>
+  );
+}
+
+/** What this browser measures, for those who want to know. */
+function Stats({ playing: { rates, flowing, way }, shown }: { playing: Playing; shown: boolean }): JSX.Element {
+  const { figures } = common.player;
+  const now = flowing ? rates : undefined;
+  const figure = (value: number | undefined, text: (known: number) => string) =>
+    value === undefined ? "–" : text(value);
+  return (
+    <dl class="stats" hidden={!shown}>
+      <Figure id="way" label={figures.way} value={way === "webrtc" ? "WebRTC" : "HLS"} />
+      <Figure id="size" label={figures.size} value={now && now.width > 0 ? `${now.width} × ${now.height}` : "–"} />
+      <Figure id="fps" label={figures.fps} value={now?.fps ?? 0} />
+      <Figure id="kbps" label={figures.kbps} value={now && now.kbps > 0 ? bitrate(now.kbps) : "–"} />
+      <Figure id="latency" label={figures.latency} value={figure(now?.latency, delay)} />
+      <Figure id="rtt" label={figures.rtt} value={figure(now?.rtt, delay)} />
+      <Figure id="lost" label={figures.lost} value={now?.lost ?? 0} />
+      <Figure id="frames" label={figures.frames} value={now?.frames ?? 0} />
+      <Figure id="audio" label={figures.audio} value={now?.audioPackets ?? 0} />
+    </dl>
+  );
+}

@@ -1,0 +1,114 @@
+/** Pause, sound, picture-in-picture and full screen. They belong to the element, so they outlast a change of source. */
+import type { RefObject } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { isPaused, PAUSE_CHANGE, setPaused } from "./pause";
+
+/** The bar fades when nothing was moved or pressed for this long, ms. */
+const FADES_MS = 3_000;
+const VOLUME = "keystone.volume";
+
+/** Carries over to the next page, until the tab is reloaded. */
+let startsMuted: boolean | undefined;
+
+export interface Sound {
+  muted: boolean;
+  /** 0 to 1. */
+  volume: number;
+}
+
+export interface Controls {
+  sound: Sound;
+  setSound: (sound: Partial<Sound>) => void;
+  /** The viewer has chosen whether to hear it. */
+  soundChosen: boolean;
+  paused: boolean;
+  togglePause: () => void;
+  fullScreen: () => void;
+  float: () => void;
+  /** The bar can be seen. */
+  shown: boolean;
+  /** Shows it for a while. */
+  wake: () => void;
+  /** Hides it, or shows it: what a tap does. */
+  tap: () => void;
+}
+
+/** Safari on an iPhone shows nothing but the video itself in full screen. */
+type AppleVideo = HTMLVideoElement & { webkitEnterFullscreen?: () => void };
+
+/** Firefox has its own button over every video, and no such function. */
+export const canFloat = (): boolean => "pictureInPictureEnabled" in document && document.pictureInPictureEnabled;
+
+function storedVolume(): number {
+  const stored = Number.parseFloat(localStorage.getItem(VOLUME) ?? "");
+  return stored > 0 && stored <= 1 ? stored : 1;
+}
+
+/** Until the viewer chooses, only recordings outside a frame start with sound. A preview always starts muted. */
+export function useControls(
+  video: RefObject<HTMLVideoElement | null>,
+  stage: RefObject<HTMLElement | null>,
+  source: "live" | "recording" | "preview",
+): Controls {
+  const [sound, set] = useState<Sound>(() => {
+    if (source === "recording" && window === top) startsMuted ??= false;
+    return { muted: source === "preview" || (startsMuted ?? true), volume: storedVolume() };
+  });
+  const [soundChosen, setSoundChosen] = useState(source === "preview");
+  const [paused, showPaused] = useState(false);
+  const [shown, show] = useState(true);
+  const fading = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
+  const wake = () => {
+    show(true);
+    clearTimeout(fading.current);
+    fading.current = setTimeout(() => show(false), FADES_MS);
+  };
+  useEffect(() => {
+    wake();
+    return () => clearTimeout(fading.current);
+  }, []);
+  useLayoutEffect(() => {
+    const element = video.current;
+    if (!element) return;
+    element.muted = sound.muted;
+    element.volume = sound.volume;
+  }, [sound]);
+  useEffect(() => {
+    const element = video.current;
+    element?.addEventListener(PAUSE_CHANGE, () => showPaused(isPaused(element)));
+    element?.addEventListener("volumechange", () =>
+      set((now) => (now.muted === element.muted ? now : { ...now, muted: element.muted })),
+    );
+  }, []);
+  return {
+    sound,
+    setSound: (change) => {
+      const next = { ...sound, ...change };
+      if (change.volume !== undefined) {
+        next.muted = change.volume === 0;
+        if (change.volume > 0) localStorage.setItem(VOLUME, String(change.volume));
+      }
+      if (source !== "preview") startsMuted = next.muted;
+      setSoundChosen(true);
+      set(next);
+    },
+    soundChosen,
+    paused,
+    togglePause: () => {
+      if (video.current) setPaused(video.current, !isPaused(video.current));
+      wake();
+    },
+    fullScreen: () => {
+      if (document.fullscreenElement) void document.exitFullscreen();
+      else if (stage.current?.requestFullscreen) void stage.current.requestFullscreen().catch(() => undefined);
+      else (video.current as AppleVideo | null)?.webkitEnterFullscreen?.();
+    },
+    float: () => {
+      if (document.pictureInPictureElement) void document.exitPictureInPicture();
+      else void video.current?.requestPictureInPicture().catch(() => undefined);
+    },
+    shown,
+    wake,
+    tap: () => (shown ? show(false) : wake()),
+  };
+}

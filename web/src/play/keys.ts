@@ -1,0 +1,67 @@
+/** The player's keyboard shortcuts. */
+import { useEffect, useRef } from "preact/hooks";
+import { type Controls, canFloat } from "./controls";
+import { SKIP_S, type Timeline } from "./timeline";
+
+const VOLUME_STEP = 0.1;
+const ARROW_STEP_S = 5;
+
+type Action = (() => void) | undefined;
+
+interface Targets {
+  controls: Controls;
+  timeline: Timeline | undefined;
+  theatre: Action;
+  toggleCaptions: Action;
+}
+
+/** Letters work on the whole page. Keys that would scroll it need the focus in the player. */
+function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions }: Targets): Record<string, Action> {
+  const inside = focus.closest(".stage") !== null;
+  if (focus.closest(inside ? "select" : "input, select, textarea, [contenteditable]")) return {};
+  const { sound, setSound } = controls;
+  const skip = (seconds: number) => timeline && (() => timeline.skip(seconds));
+  const louder = (by: number) => () => setSound({ volume: Math.max(0, Math.min(1, sound.volume + by)) });
+  const onSeekBar = focus.closest(".seek") !== null;
+  const navigation = {
+    arrowleft: skip(-ARROW_STEP_S),
+    arrowright: skip(ARROW_STEP_S),
+    arrowup: onSeekBar ? skip(ARROW_STEP_S) : louder(VOLUME_STEP),
+    arrowdown: onSeekBar ? skip(-ARROW_STEP_S) : louder(-VOLUME_STEP),
+    home: timeline && (() => timeline.seek(0)),
+    end: timeline && (() => timeline.seek(timeline.length)),
+  };
+  return {
+    " ": focus.closest("button, a, summary, label") ? undefined : controls.togglePause,
+    k: controls.togglePause,
+    m: () => setSound({ muted: !sound.muted }),
+    f: controls.fullScreen,
+    i: canFloat() ? controls.float : undefined,
+    t: theatre,
+    c: toggleCaptions,
+    j: skip(-SKIP_S),
+    l: skip(SKIP_S),
+    ...((onSeekBar || (inside && !focus.matches("input"))) && navigation),
+  };
+}
+
+export function useKeys(targets: Targets): void {
+  const latest = useRef(targets);
+  latest.current = targets;
+  useEffect(() => {
+    const pressed = (event: KeyboardEvent): void => {
+      if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
+      const target = event.target instanceof Element ? event.target : document.body;
+      // In full screen, the focus can be left on the page behind the player.
+      const { fullscreenElement } = document;
+      const focus = fullscreenElement && !fullscreenElement.contains(target) ? fullscreenElement : target;
+      const action = shortcuts(focus, latest.current)[event.key?.toLowerCase()];
+      if (!action) return;
+      event.preventDefault();
+      action();
+      latest.current.controls.wake();
+    };
+    addEventListener("keydown", pressed);
+    return () => removeEventListener("keydown", pressed);
+  }, []);
+}

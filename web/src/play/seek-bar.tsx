@@ -1,0 +1,95 @@
+/** The time, the seek bar with its thumbnails, and the "Live" button. */
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { common } from "../text/common";
+import { position as clock } from "../ui/time";
+import type { Timeline } from "./timeline";
+
+export function SeekBar({ timeline }: { timeline: Timeline }): JSX.Element {
+  const { position, length, live, goLive } = timeline;
+  const track = useRef<HTMLDivElement>(null);
+  /** The pointer's place on the bar, from 0 to 1. */
+  const [pointer, setPointer] = useState<number>();
+  const dragging = useRef(false);
+  const locate = ({ clientX }: PointerEvent): number => {
+    const { left, width } = (track.current as HTMLElement).getBoundingClientRect();
+    return Math.max(0, Math.min(1, (clientX - left) / width));
+  };
+  const press = (event: PointerEvent): void => {
+    if (event.button !== 0) return;
+    track.current?.setPointerCapture(event.pointerId);
+    dragging.current = true;
+    setPointer(locate(event));
+  };
+  const leave = (): void => {
+    dragging.current = false;
+    setPointer(undefined);
+  };
+  const release = (event: PointerEvent): void => {
+    if (dragging.current) timeline.seek(locate(event) * length);
+    leave();
+  };
+  const played = dragging.current ? pointer : position / length;
+  return (
+    <div class="seek-row">
+      <span class="time" aria-hidden="true">
+        {clock(position)} / {clock(length)}
+      </span>
+      <div
+        ref={track}
+        class="seek"
+        style={{ "--played": played, "--buffered": Math.min(1, timeline.buffered / length), "--pointer": pointer }}
+        onPointerDown={press}
+        onPointerMove={(event) => setPointer(locate(event))}
+        onPointerUp={release}
+        onPointerCancel={leave}
+        onPointerLeave={leave}
+      >
+        {/* For keyboards and screen readers only, because iOS ignores taps on the track of a range input. */}
+        <input
+          type="range"
+          aria-label={common.player.seek}
+          aria-valuetext={live ? common.live : common.player.position(clock(position), clock(length))}
+          max={Math.floor(length)}
+          value={Math.floor(position)}
+          onInput={({ currentTarget }) => timeline.skip(Number(currentTarget.value) - position)}
+        />
+        {pointer !== undefined && (
+          <div class="seek-preview" aria-hidden="true">
+            <Thumbnail url={timeline.thumbnail(pointer * length)} />
+            {clock(pointer * length)}
+          </div>
+        )}
+      </div>
+      {goLive && (
+        <button
+          type="button"
+          class="press to-live"
+          aria-label={live ? common.live : common.recordings.toLive}
+          aria-disabled={live}
+          onClick={goLive}
+        >
+          {common.live}
+        </button>
+      )}
+    </div>
+  );
+}
+
+/** Requests one image at a time, because the edge decodes a frame for each. The previous one stays meanwhile. */
+function Thumbnail({ url }: { url: string }): JSX.Element {
+  const [src, setSrc] = useState(url);
+  const [settled, setSettled] = useState<{ src: string; ok: boolean }>();
+  useEffect(() => {
+    if (settled?.src === src) setSrc(url);
+  }, [url, settled]);
+  return (
+    <img
+      src={src}
+      alt=""
+      hidden={!settled?.ok}
+      onLoad={() => setSettled({ src, ok: true })}
+      onError={() => setSettled({ src, ok: false })}
+    />
+  );
+}

@@ -1,0 +1,56 @@
+import { expect, test } from "vitest";
+import { Pacer } from "../src/play/hls-tuning";
+
+const PARTS = { partTarget: 0.25, partHoldBack: 0.75, targetduration: 2 };
+const SEGMENTS = { partTarget: 0, partHoldBack: 0, targetduration: 2 };
+const TICK = 0.1;
+
+/** Plays for `seconds` from the hold-back. `delay` is how late media arrives at a given time. */
+function simulate(targets: typeof PARTS, seconds: number, delay: (now: number) => number) {
+  const pacer = new Pacer();
+  const step = targets.partTarget || targets.targetduration;
+  const result = { stalls: 0, skips: 0, rateChanges: 0, latency: 0 };
+  let [position, end, previousRate, stalled] = [-(targets.partHoldBack || 4), 0, 1, false];
+  pacer.sample(0, 0, targets);
+  for (let now = 0; now < seconds; now += TICK) {
+    end = Math.max(end, Math.floor((now - delay(now)) / step) * step);
+    const { rate, skip } = pacer.sample(now, end - position, targets);
+    result.skips += Number(skip > 0);
+    result.rateChanges += Number(rate !== previousRate);
+    result.latency = now - position;
+    const starved = end - position < TICK / 2;
+    position = Math.min(end, position + skip + rate * TICK);
+    if (starved && !stalled) {
+      result.stalls++;
+      pacer.stalled(now);
+    }
+    [previousRate, stalled] = [rate, starved];
+  }
+  return result;
+}
+const outage = (now: number, seconds: number) => (now > 10 && now < 10 + seconds ? now - 10 : 0);
+
+test.each([PARTS, SEGMENTS])("jitter never changes the rate (%j)", (targets) => {
+  const jitter = (now: number) => 0.2 * Math.abs(Math.sin(now * 7));
+  expect(simulate(targets, 600, jitter)).toMatchObject({ stalls: 0, skips: 0, rateChanges: 0 });
+});
+
+test.each([
+  [1.5, { skips: 0, rateChanges: 2 }],
+  [8, { skips: 1, rateChanges: 0 }],
+])("the latency of a %d s outage is removed in one go", (seconds, expected) => {
+  const result = simulate(PARTS, 30, (now) => outage(now, seconds));
+  expect(result).toMatchObject({ stalls: 1, ...expected });
+  expect(result.latency).toBeLessThan(0.8);
+});
+
+test("a playlist without parts catches up too", () => {
+  expect(simulate(SEGMENTS, 40, (now) => outage(now, 12)).latency).toBeLessThan(4.2);
+});
+
+test("a connection with an outage every 15 s keeps a larger buffer", () => {
+  const result = simulate(PARTS, 600, (now) => outage(now % 15, 2));
+  // It catches up after the first two of 40 outages only.
+  expect(result).toMatchObject({ skips: 0, rateChanges: 4 });
+  expect(result.stalls).toBeLessThan(5);
+});

@@ -1,0 +1,152 @@
+import { act, cleanup, fireEvent, render, screen, waitFor } from "@testing-library/preact";
+import { useRef, useState } from "preact/hooks";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Clip } from "../src/pages/clip";
+import { autoplay, isPaused } from "../src/play/pause";
+import { Stage } from "../src/play/stage";
+import { thumbnailTime } from "../src/play/timeline";
+import { type Choice, type Playing, usePlayer, type Wanted } from "../src/play/use-player";
+
+vi.mock("../rtc/src/player", () => ({ play: () => ({ stop() {}, wake() {} }) }));
+vi.mock("../src/play/hls", () => ({ playHls: () => ({ stop() {}, wake() {} }) }));
+vi.mock("../src/play/recording", () => ({
+  RecordingPlayer: class {
+    stop() {}
+    wake() {}
+  },
+}));
+
+let playing: Playing;
+let now: number;
+
+function Player({ captions = false, ...wanted }: Partial<Wanted> & { captions?: boolean }) {
+  const video = useRef<HTMLVideoElement>(null);
+  const [choice, setChoice] = useState<Choice>(wanted.choice ?? "auto");
+  const media = { video: true, audio: true, webrtc: true, unplayable_video: false, unplayable_audio: false, captions };
+  const stream = { live: { epoch: 1, protocol: "rtmp", since: "", viewers: 0, media } } as const;
+  const token = async () => "secret";
+  playing = usePlayer(video, { id: "cam1", ready: true, turn: 0, token, stream, refresh() {}, ...wanted, choice });
+  return <Stage video={video} playing={playing} choice={choice} onChoose={setChoice} again={vi.fn()} />;
+}
+
+const place = () => playing.seeking.replay?.position ?? playing.way;
+
+/** Renders a player whose recording is 100 s long, and returns its seek bar. */
+async function open(wanted: Partial<Wanted> = { running: "r1" }): Promise<HTMLElement> {
+  render(<Player {...wanted} />);
+  return screen.findByRole("slider", { name: "Seek" });
+}
+
+beforeEach(() => {
+  now = 0;
+  localStorage.clear();
+  vi.spyOn(performance, "now").mockImplementation(() => now);
+  vi.stubGlobal("RTCPeerConnection", class {});
+  vi.stubGlobal("RTCRtpReceiver", {});
+  vi.stubGlobal("fetch", async () => new Response("#EXTINF:2.500,\na.m4s\n".repeat(40)));
+});
+afterEach(cleanup);
+
+test.each([
+  ["j", 90],
+  ["j j ArrowRight", 85],
+  ["ArrowLeft", 90],
+  ["Home j", 0],
+  ["l", "webrtc"],
+  ["j l", "webrtc"],
+  ["Home End", "webrtc"],
+])("from live, the keys %j lead to %s", async (keys, expected) => {
+  const bar = await open();
+  for (const key of keys.split(" ")) fireEvent.keyDown(bar, { key });
+  expect(place()).toBe(expected);
+});
+
+test("screen readers can leave live by one step, hear the position, and return", async () => {
+  const bar = await open();
+  expect(bar.getAttribute("aria-valuetext")).toBe("Live");
+  fireEvent.input(bar, { target: { value: "99" } });
+  expect(bar.getAttribute("aria-valuetext")).toBe("1:30 of 1:40");
+  fireEvent.click(screen.getByRole("button", { name: "Back to live" }));
+  expect(place()).toBe("webrtc");
+});
+
+test.each([
+  [2, "webrtc"],
+  [20, 100],
+])("a pause of %d s resumes at %s", async (seconds, expected) => {
+  const bar = await open();
+  fireEvent.keyDown(bar, { key: "k" });
+  now += seconds * 1000;
+  fireEvent.keyDown(bar, { key: "k" });
+  expect(place()).toBe(expected);
+});
+
+test("a finished recording never goes live", async () => {
+  fireEvent.keyDown(await open({ start: { id: "r0", position: 0 } }), { key: "End" });
+  expect(place()).toBe(100);
+  expect(screen.queryByText("Live")).toBeNull();
+});
+
+test("a rewound viewer stays in the recording when it stops", async () => {
+  const { rerender } = render(<Player running="r1" />);
+  fireEvent.click(await screen.findByRole("button", { name: "Rewind" }));
+  rerender(<Player stream={{ ended: { at: "", reason: "kicked" } }} />);
+  expect(place()).toBe(90);
+  expect(screen.queryByText("The stream has ended")).toBeNull();
+});
+
+test("a drag loads one thumbnail at a time, and seeks on release", async () => {
+  const track = (await open()).parentElement as HTMLElement;
+  Object.assign(track, { getBoundingClientRect: () => ({ left: 0, width: 100 }), setPointerCapture() {} });
+  const point = (type: string, clientX: number) =>
+    act(() => void track.dispatchEvent(new PointerEvent(type, { clientX })));
+  await point("pointerdown", 21);
+  await point("pointermove", 50);
+  const image = track.querySelector("img") as HTMLImageElement;
+  expect(image.src).toMatch(/cam1\/r1\.jpg\?at=20&token=secret$/);
+  fireEvent.error(image);
+  expect([image.src, place()]).toEqual([expect.stringContaining("at=50"), "webrtc"]);
+  await point("pointerup", 50);
+  expect(place()).toBe(50);
+});
+
+test.each([1, 100, 86_400])("a recording of %d s has a bounded set of thumbnails, all within it", (length) => {
+  const times = new Set(Array.from({ length: 1001 }, (_, index) => thumbnailTime((index * length) / 1000, length)));
+  expect(times.size).toBeLessThanOrEqual(128);
+  expect([...times].filter((time) => time < 0 || time >= length)).toEqual([]);
+});
+
+test.each(["auto", "webrtc"] as const)("captions move a viewer from %s to HLS, and are remembered", async (choice) => {
+  render(<Player captions choice={choice} />);
+  fireEvent.click(await screen.findByRole("button", { name: "Captions", pressed: false }));
+  expect(place()).toBe("hls");
+  cleanup();
+  const { rerender } = render(<Player captions />);
+  expect(place()).toBe("hls");
+  rerender(<Player />);
+  expect([place(), screen.queryByRole("button", { name: "Captions" })]).toEqual(["webrtc", null]);
+});
+
+test("a refused autoplay is retried muted, and then shown as a pause", async () => {
+  const video = document.createElement("video");
+  const muted: boolean[] = [];
+  video.play = async () => {
+    muted.push(video.muted);
+    throw new DOMException("", "NotAllowedError");
+  };
+  autoplay(video);
+  await waitFor(() => expect(isPaused(video)).toBe(true));
+  expect(muted).toEqual([false, true]);
+});
+
+test.each([
+  ["1:05", "?token=t&from=65&to=100"],
+  ["7", "?token=t&from=7&to=100"],
+  ["1:40", undefined],
+  ["0:75", undefined],
+  ["", undefined],
+])("a clip from %j downloads %s", (value, query) => {
+  render(<Clip mp4="/live/cam1/r1.mp4?token=t" length={100} playhead={() => 80} />);
+  fireEvent.input(screen.getByLabelText("Start"), { target: { value } });
+  expect(screen.queryByRole<HTMLAnchorElement>("link")?.search).toBe(query);
+});
