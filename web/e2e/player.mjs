@@ -131,7 +131,8 @@ export async function player(run) {
   await shows(page, "recording", near(first + 15, 2));
   await page.locator(".seek").hover(await pointAt(page, 5));
   await page.locator(".seek-preview img").waitFor();
-  await shot(page, "player-rewound");
+  // A full-page screenshot would end the hover.
+  await page.screenshot({ path: `${run.folder}/player-rewound.png` });
   assert.deepEqual(await violations(page), []);
 
   step("seek by touch in the embedded player, in German");

@@ -8,6 +8,7 @@ type Listener = (event: string, data: object) => void;
 class Library {
   static Events = new Proxy({}, { get: (_, name) => name });
   static isSupported = () => true;
+  static DefaultConfig = { streamController: class {} };
   listeners: [string, Listener][] = [];
   config = {};
   latestLevelDetails = {};

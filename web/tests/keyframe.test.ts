@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { findKeyframe } from "../src/play/keyframe";
+import { startsWithKeyframe } from "../src/play/mp4";
 import { dropVideo, keyframeOffset } from "../src/play/mpegts";
 
 const [VIDEO, AUDIO, IDR, SLICE] = [0xe0, 0xc0, 0x65, 0x41];
@@ -65,4 +66,23 @@ test.each([
   );
   const segments = names.split(" ").map((url, index) => ({ url, start: index * 4, duration: 4 }));
   expect(await findKeyframe(segments, target)).toBe(position);
+});
+
+function fragment(sampleFlags: number): Uint8Array<ArrayBuffer> {
+  const words = (...values: number[]) => values.flatMap((value) => [value >> 24, value >> 16, value >> 8, value]);
+  const box = (type: string, body: number[]) => [...words(body.length + 8), ...new TextEncoder().encode(type), ...body];
+  const audio = box("traf", box("trun", words(0x301, 1, 0, 0x1_0000, 0x1_0000)));
+  const video = box("traf", box("trun", words(0xf01, 1, 0, 3600, 0x1_0000, sampleFlags, 0)));
+  return new Uint8Array(box("moof", [...box("mfhd", words(0, 1)), ...audio, ...video]));
+}
+
+test("an MP4 segment starts with a keyframe if its first video sample is a sync sample", () => {
+  expect([0x200_0000, 0x101_0000].map((flags) => startsWithKeyframe(fragment(flags).buffer))).toEqual([true, false]);
+});
+
+test("truncated or corrupt MP4 does not make the parser throw", () => {
+  const valid = fragment(0);
+  for (const at of valid.keys())
+    for (const { buffer } of [valid.slice(0, at), valid.with(at, 0), valid.with(at, 255)])
+      expect(() => startsWithKeyframe(buffer)).not.toThrow();
 });

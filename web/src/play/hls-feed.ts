@@ -5,6 +5,7 @@ import { common } from "../text/common";
 import { decodeCaptions } from "./captions";
 import { holdBack, holdLatency, LIVE_CONFIG } from "./hls-tuning";
 import { findKeyframe, isFragmentedMp4, LIVE_EDGE, startAt } from "./keyframe";
+import { liveController } from "./long-gop";
 import { dropVideo } from "./mpegts";
 
 const NATIVE = "application/vnd.apple.mpegurl";
@@ -70,6 +71,7 @@ function libraryFeed(
   const hls = new Library({
     ...LIVE_CONFIG,
     autoStartLoad: false,
+    streamController: liveController(Library),
     ...(audioOnly && { loader: audioOnlyLoader(Library) }),
   });
   const feed: Feed = {

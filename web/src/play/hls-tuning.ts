@@ -81,13 +81,20 @@ export function bufferedAhead({ buffered, currentTime }: HTMLMediaElement): numb
 /** Keeps playback near the live edge until `hls` is destroyed. */
 export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
   const pacer = new Pacer();
+  /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
+  let joined = false;
   const stalled = (): void => {
-    if (!video.seeking && video.played.length > 0) pacer.stalled(performance.now() / 1000);
+    if (joined && !video.seeking) pacer.stalled(performance.now() / 1000);
   };
   const timer = setInterval(() => {
     const playlist = hls.latestLevelDetails;
     if (!playlist) return;
     const playing = playlist.live && !video.paused && !video.seeking;
+    const behind = playlist.edge - holdBack(playlist) - video.currentTime;
+    if (!joined && playing && bufferedAhead(video) > Math.max(0, behind)) {
+      joined = true;
+      if (behind > holdBack(playlist)) video.currentTime += behind;
+    }
     const { rate, skip } = pacer.sample(performance.now() / 1000, playing ? bufferedAhead(video) : 0, playlist);
     if (video.playbackRate !== rate) video.playbackRate = rate;
     if (skip > 0) video.currentTime += skip;

@@ -33,7 +33,7 @@ export async function findKeyframe(segments: readonly Segment[], target: number)
 
 export type Playlist = NonNullable<Hls["latestLevelDetails"]>;
 
-/** Its init section declares the tracks, so hls.js can go back to a keyframe by itself. */
+/** Its init section declares the tracks, so it needs no search for a keyframe (see `long-gop.ts`). */
 export const isFragmentedMp4 = ({ fragments }: Playlist): boolean => Boolean(fragments[0]?.initSegment);
 
 /** The start position that leaves the choice to hls.js. */

@@ -8,6 +8,7 @@ import { type HlsRates, look, meter } from "./hls";
 import { type Feed, measureBitrate, nativeFeed } from "./hls-feed";
 import { holdBack } from "./hls-tuning";
 import { findKeyframe, isFragmentedMp4, startAt } from "./keyframe";
+import { recordingController } from "./long-gop";
 import { autoplay, setPaused } from "./pause";
 import { BOUNDARY_MARGIN_S, Periods } from "./periods";
 import { recordingAt } from "./urls";
@@ -133,6 +134,7 @@ export class RecordingPlayer implements Player {
     const hls = new Library({
       enableWorker: false,
       autoStartLoad: false,
+      streamController: recordingController(Library),
       backBufferLength: BUFFER_S,
       maxMaxBufferLength: BUFFER_S,
     });

@@ -1,0 +1,64 @@
+/** Corrections to hls.js for fragmented MP4 whose GOPs span several segments. */
+import type Hls from "hls.js/light";
+import type { HlsConfig, LevelDetails, MediaFragment } from "hls.js/light";
+import { startsWithKeyframe } from "./mp4";
+
+/** Segments searched for a keyframe: over 30 s. */
+const SEARCH_SEGMENTS_MAX = 16;
+const PROBE_RANGE = "bytes=0-4095";
+const PROBE_TIMEOUT_MS = 5_000;
+
+/** A segment that cannot be read counts as independent, so that hls.js loads it and handles the error. */
+const isIndependent = (url: string): Promise<boolean> =>
+  fetch(url, { headers: { Range: PROBE_RANGE }, cache: "no-store", signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) })
+    .then((response) => response.arrayBuffer())
+    .then(startsWithKeyframe, () => true);
+
+/** After a seek, loads every segment from the previous keyframe on. hls.js 1.7 would skip to the next keyframe. */
+export function recordingController({ DefaultConfig }: typeof Hls): HlsConfig["streamController"] {
+  return class extends DefaultConfig.streamController {
+    /** By media sequence number; `undefined` while it is being read. */
+    #independent = new Map<number, boolean | undefined>();
+
+    protected override getNextFragment(position: number, playlist: LevelDetails): MediaFragment | null {
+      const wanted = super.getNextFragment(position, playlist);
+      const previous = this.fragPrevious?.sn;
+      if (!wanted?.initSegment || wanted.sn === previous) return wanted;
+      const end = wanted.sn + 1 - playlist.startSN;
+      for (const segment of playlist.fragments.slice(Math.max(0, end - SEARCH_SEGMENTS_MAX), end).reverse()) {
+        if (segment.cc !== wanted.cc) break;
+        const decodable = segment.sn - 1 === previous || this.#probe(segment);
+        // hls.js asks again at its next tick.
+        if (decodable === undefined) return null;
+        if (!decodable) continue;
+        if (segment !== wanted) this.fragmentTracker.removeFragment(segment);
+        return segment;
+      }
+      return wanted;
+    }
+
+    #probe({ sn, url }: MediaFragment): boolean | undefined {
+      if (!this.#independent.has(sn)) {
+        this.#independent.set(sn, undefined);
+        void isIndependent(url).then((independent) => this.#independent.set(sn, independent));
+      }
+      return this.#independent.get(sn);
+    }
+  };
+}
+
+/**
+ * For live streams, which start at a keyframe by EXT-X-START. With B-frames, the buffer ends slightly before a segment does. If the segment's parts
+ * have left the playlist by then, hls.js would load it again, and the browser would drop video until the next keyframe.
+ */
+export function liveController({ DefaultConfig }: typeof Hls): HlsConfig["streamController"] {
+  return class extends DefaultConfig.streamController {
+    protected override getNextFragment(position: number, playlist: LevelDetails): MediaFragment | null {
+      const next = super.getNextFragment(position, playlist);
+      if (!next || next.sn !== this.fragPrevious?.sn) return next;
+      const partsGone = next.sn < (playlist.partList?.[0]?.fragment.sn ?? 0);
+      const buffered = next.end - position < this.config.maxFragLookUpTolerance;
+      return partsGone && buffered ? (playlist.fragments[next.sn + 1 - playlist.startSN] ?? next) : next;
+    }
+  };
+}
