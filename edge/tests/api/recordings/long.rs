@@ -5,8 +5,8 @@ use crate::helpers::{World, header, live::clip, until};
 use std::{fs, io::Read as _};
 
 const SEGMENTS: usize = 43_200;
-/// The edge's caches and the list of segments.
-const MEMORY_GROWTH_MAX_KB: u64 = 128 * 1024;
+/// For the list of segments, the playlist and the caches. The MP4 has several gigabytes.
+const MEMORY_GROWTH_MAX_KB: u64 = 96 * 1024;
 
 /// Replaces the recording by a day of hard links to its first segment.
 fn repeat_first_segment(folder: &Folder) {
@@ -53,7 +53,7 @@ async fn a_day_is_served_within_bounded_memory() {
     let (mut download, mut received) =
         (http.get(format!("{url}.mp4")).header("range", "bytes=100000000-").send().await.unwrap(), 0);
     assert!(download.content_length() > Some(u32::MAX.into()), "offsets need 64 bits");
-    while received < 2 * MEMORY_GROWTH_MAX_KB * 1024 {
+    while received < 4_000_000 {
         received += download.chunk().await.unwrap().unwrap().len() as u64;
     }
     let last_gop = Decoded::from_url(format!("{url}.mp4"), &["-ss", "86398"]).await;

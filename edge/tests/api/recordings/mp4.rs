@@ -12,7 +12,7 @@ const NO_FFMPEG: &[(&str, &str)] = &[("EDGE_FFMPEG", "off")];
 
 #[actix_web::test]
 async fn any_edge_serves_any_range_of_the_same_file() {
-    let (folder, tags) = (Folder::new(), clip(8, ""));
+    let (folder, tags) = (Folder::new(), clip(8, "-bf 0"));
     let mut world = World::recorded(&folder, NO_FFMPEG, &[&tags]).await;
     let (other, path) = (world.add_edge().await, format!("/live/cam/{ID}.mp4"));
     let response = world.get(0, &path).await;
