@@ -59,6 +59,5 @@ async fn a_day_is_served_within_bounded_memory() {
     let last_gop = Decoded::from_url(format!("{url}.mp4"), &["-ss", "86398"]).await;
     assert_eq!(last_gop.video(), Decoded::from_tags(&tags).video()[..20]);
     let growth_kb = peak_memory_kb(edge.id().unwrap()) - idle_kb;
-    println!("memory grew by {growth_kb} kB");
-    assert!(growth_kb < MEMORY_GROWTH_MAX_KB);
+    assert!(growth_kb < MEMORY_GROWTH_MAX_KB, "memory grew by {growth_kb} kB");
 }
