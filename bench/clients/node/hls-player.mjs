@@ -118,7 +118,7 @@ async function servePage(library) {
 
 /** @param {URL} page */
 function chromium(page) {
-  const flags = ["--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--autoplay-policy=no-user-gesture-required"];
+  const flags = ["--headless", "--disable-gpu", "--window-size=300,200", "--no-first-run", "--disable-background-networking", "--autoplay-policy=no-user-gesture-required"];
   if (process.getuid() === 0) flags.push("--no-sandbox");
   start(process.env.CHROMIUM ?? "chromium", [...flags, `--proxy-server=${page.host}`, `--user-data-dir=${home}/profile`, page.href]);
 }

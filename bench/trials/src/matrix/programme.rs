@@ -21,6 +21,8 @@ use tokio::{
 };
 
 const LOOP_MS: u32 = clip::SECONDS * 1_000;
+/// An encoder that starts together with the programme gets its first keyframe.
+const JOIN_TOLERANCE: Duration = Duration::from_millis(200);
 const FRAME_RATE: u32 = Clip::CLEAN.frame_rate;
 
 /// A clip that loops in real time, as a camera runs whether or not an encoder is connected.
@@ -55,7 +57,7 @@ impl Programme {
         })
     }
 
-    /// Publishes by RTMP from the nearest coming keyframe, with timestamps from zero, until the child exits or is dropped.
+    /// Publishes by RTMP from the next keyframe, with timestamps from zero, until the child exits or is dropped.
     pub fn publish(&self, url: &str) -> anyhow::Result<Child> {
         let mut command = ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} -tcp_nodelay 1 {url}"));
         let mut child = command.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().context("starting FFmpeg")?;
@@ -70,7 +72,7 @@ impl Programme {
             for tag in self.frames.iter() {
                 let timestamp = offset + tag.timestamp;
                 let due = self.start + Duration::from_millis(timestamp.into());
-                origin = origin.or((due >= joined && tag.is_keyframe()).then_some(timestamp));
+                origin = origin.or((due + JOIN_TOLERANCE >= joined && tag.is_keyframe()).then_some(timestamp));
                 let Some(origin) = origin else { continue };
                 let mut tag = tag.clone();
                 tag.timestamp = timestamp.saturating_sub(origin);
