@@ -127,7 +127,8 @@ function scan() {
   for (const element of document.querySelectorAll("video, audio")) {
     element.muted = false;
     if (element instanceof HTMLVideoElement && !observed.has(element)) observeVideo(element);
-    const track = audioTrack(element);
+    // The bare HLS player is judged by its video, and capturing audio would slow it down.
+    const track = "Hls" in window ? undefined : audioTrack(element);
     if (track?.readyState === "live" && !observed.has(track)) void observeAudio(element, track);
     observed.add(element).add(track ?? element);
   }

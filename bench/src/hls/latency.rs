@@ -8,7 +8,6 @@ use crate::{
     report::{Latencies, Report, median},
 };
 use anyhow::{Context as _, ensure};
-use futures_util::future::try_join_all;
 use local::ports::Shape;
 use std::time::Duration;
 use tokio::{time::sleep, try_join};
@@ -16,8 +15,9 @@ use trials::matrix::{Browser, PlayerSettings, Programme, Screen};
 
 const SHAPE: Shape = Shape { controls: 1, edges: 2, nodes: 1 };
 const SESSIONS: usize = 3;
-/// After its first frame, a player may catch up for this long before its latency counts.
-const SETTLE: Duration = Duration::from_secs(10);
+/// How long a player runs before its latency counts. Only the watch page's settings catch up.
+const SETTLE: Duration = Duration::from_secs(2);
+const CATCH_UP: Duration = Duration::from_secs(10);
 const MEASURED: Duration = Duration::from_secs(3);
 const JOINS: usize = 20;
 const LATENCY_MAX_MS: f64 = 1_500.0;
@@ -31,7 +31,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
         let broadcast = Broadcast::start(cluster, api, programme).await?;
         let urls = [broadcast.url(cluster), format!("http://{}{}", peer.hls, MediaMtx::playlist_path(0))];
         let warm = sleep(WARM_UP);
-        with_browser(4, async |browser| {
+        with_browser(2, async |browser| {
             warm.await;
             measure(&urls.map(|url| Viewer { browser, programme, url })).await
         })
@@ -48,9 +48,8 @@ async fn measure([keystone, peer]: &[Viewer<'_>; 2]) -> anyhow::Result<Report> {
     report.add_wanted("first frame, p95", ours.percentile(95), "ms", FIRST_FRAME_MAX_MS);
     report.add("first frame from MediaMTX, p50", theirs.percentile(50), "ms");
     report.add("first frame from MediaMTX, p95", theirs.percentile(95), "ms");
-    let pairs =
-        PLAYERS.iter().map(async |(_, settings)| try_join!(keystone.latency(*settings), peer.latency(*settings)));
-    for ((name, _), (ours, theirs)) in PLAYERS.iter().zip(try_join_all(pairs).await?) {
+    for (name, settings) in PLAYERS {
+        let (ours, theirs) = try_join!(keystone.latency(settings), peer.latency(settings))?;
         report.add_wanted(format!("{name}: encoder to screen, median"), ours, "ms", LATENCY_MAX_MS);
         report.add(format!("{name}: MediaMTX, median"), theirs, "ms");
         report.add_wanted(format!("{name}: Keystone / MediaMTX"), ours / theirs, "×", 1.0);
@@ -89,7 +88,7 @@ impl Viewer<'_> {
         let mut latencies = Vec::new();
         for _ in 0..SESSIONS {
             let (mut screen, _) = self.join(settings).await?;
-            for period in [SETTLE, MEASURED] {
+            for period in [if settings == PlayerSettings::WatchPage { CATCH_UP } else { SETTLE }, MEASURED] {
                 screen.frames.clear();
                 sleep(period).await;
                 screen.refresh().await?;

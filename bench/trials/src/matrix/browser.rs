@@ -100,10 +100,6 @@ pub(crate) struct Player {
 }
 
 impl Samples {
-    pub(crate) fn without_audio(self) -> Self {
-        Self { audio: Vec::new(), ..self }
-    }
-
     pub(crate) fn append_to(&self, playback: &mut Playback) -> anyhow::Result<()> {
         playback.skews.extend(&self.skews);
         for &(at_ms, uninspected, ref pixels) in &self.frames {

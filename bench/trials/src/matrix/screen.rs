@@ -47,7 +47,7 @@ impl<'a> Screen<'a> {
 
     /// Updates the public fields.
     pub async fn refresh(&mut self) -> anyhow::Result<()> {
-        let (samples, mut playback) = (self.tab.take().await?.without_audio(), Playback::default());
+        let (samples, mut playback) = (self.tab.take().await?, Playback::default());
         samples.append_to(&mut playback)?;
         self.frames.extend(playback.frames.iter().filter_map(|frame| {
             let unix_ms = samples.time_origin + frame.at_ms;
