@@ -38,7 +38,8 @@ async fn a_day_is_served_within_bounded_memory() {
     let (folder, tags) = (Folder::new(), clip(3, "-an -bf 0 -s 128x96 -vf noise=alls=60:allf=t -qp 10"));
     let world = World::recorded(&folder, &[], &[&tags]).await;
     repeat_first_segment(&folder);
-    let (address, http) = (format!("127.0.0.1:{}", kit::testing::free_port()), reqwest::Client::new());
+    let address = format!("127.0.0.1:{}", kit::testing::free_port());
+    let http = reqwest::Client::builder().pool_max_idle_per_host(0).build().unwrap();
     let edge = edge_program(&world).env("EDGE_LISTEN", &address).spawn().unwrap();
     let is_ready = async || http.get(format!("http://{address}/readyz")).send().await?.error_for_status();
     until("the edge is ready", || async { is_ready().await.is_ok() }).await;
