@@ -30,6 +30,8 @@ const VIEWERS: u32 = 1_000;
 /// Viewers join evenly during the first half.
 const PERIOD: Duration = Duration::from_secs(12);
 const RATIO_MAX: f64 = 2.0;
+/// Beyond this, nginx or the load generator did not keep up, and the ratio says little.
+const MISSED_MAX_PERCENT: f64 = 10.0;
 const REQUESTS_METRIC: &str = "keystone_edge_http_requests_total";
 
 /// Parsing each response once keeps the load generator from being the bottleneck.
@@ -57,14 +59,16 @@ pub(super) async fn run() -> anyhow::Result<Report> {
                 parts_per_second,
                 "per second",
             );
-            totals.push(requests);
+            totals.push((requests, parts_per_second));
         }
         report.add_wanted(
             format!("requests at the edge, {VIEWERS} viewers / one"),
-            totals[1] / totals[0],
+            totals[1].0 / totals[0].0,
             "×",
             RATIO_MAX,
         );
+        let shortfall = (1.0 - totals[1].1 / totals[0].1).max(0.0) * 100.0;
+        report.add_wanted("parts that the slowest viewer missed", shortfall, "%", MISSED_MAX_PERCENT);
         Ok(report)
     })
     .await
@@ -109,7 +113,8 @@ impl Viewer {
         let (mut position, mut parts, joined) = (first.end(), 0_u32, Instant::now());
         while Instant::now() < end {
             let playlist = self.playlist(&position.blocking(&uri)).await?;
-            for part in playlist.since(Some(position))? {
+            // A viewer whose next part is not listed any more skips to the live edge, which lowers its rate.
+            for part in playlist.since(Some(position)).unwrap_or_default() {
                 fetch(&mut self.conn, &part.uri).await?;
                 parts += 1;
             }
