@@ -83,8 +83,12 @@ export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
   const pacer = new Pacer();
   /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
   let joined = false;
+  let stallPosition = Number.NEGATIVE_INFINITY;
   const stalled = (): void => {
-    if (joined && !video.seeking) pacer.stalled(performance.now() / 1000);
+    // One outage often causes several events in a row.
+    if (!joined || video.seeking || video.currentTime - stallPosition < OBSERVATION_MIN) return;
+    stallPosition = video.currentTime;
+    pacer.stalled(performance.now() / 1000);
   };
   const timer = setInterval(() => {
     const playlist = hls.latestLevelDetails;
