@@ -71,10 +71,10 @@ async fn a_broadcast_that_ends_before_the_lease_is_recorded_whole_and_without_it
     for tags in &clips {
         let mut publisher = world.publish_rtmp().await;
         publisher.send_tags(tags).await;
-        world.viewer(0, "").await;
+        let playlist = world.viewer(0, "").await;
         last = current();
         drop(publisher);
-        until("it has ended", || async { current().is_none() }).await;
+        world.reload_until(0, &playlist, crate::hls::List::is_ended).await;
     }
     let placement = last.unwrap();
     world.truth.record(ID, "cam", RecordingTask::Finish);
