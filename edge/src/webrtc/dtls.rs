@@ -218,7 +218,12 @@ impl Connection {
             self.flight.retransmit(now, send);
         } else {
             // Only a response from the peer restarts the backoff; OpenSSL's timer does not.
-            let retransmissions = if datagram.is_some() { 0 } else { self.flight.retransmissions };
+            let retransmissions = match datagram {
+                // FFmpeg stops sending if a copy of the client's last flight arrives after its handshake, so that flight is left to OpenSSL's timer.
+                Some(_) if self.active => RETRANSMIT_BACKOFF_MS.len(),
+                Some(_) => 0,
+                None => self.flight.retransmissions,
+            };
             self.flight = Flight { datagrams, sent_at: now, retransmissions };
         }
         progress
@@ -347,7 +352,7 @@ mod tests {
                     let progress = side.advance(now, datagram, |bytes| in_flight.push(bytes.to_vec()));
                     assert!(!matches!(progress, Progress::Over(_)));
                 }
-                if at == lossy && !in_flight.is_empty() && !side.done {
+                if at == lossy && !in_flight.is_empty() && !side.done && copies < 5 {
                     copies += 1;
                     in_flight.retain(|_| copies % 5 == 0);
                 }
@@ -359,6 +364,22 @@ mod tests {
     #[test]
     fn lost_flights_are_retransmitted_early_in_both_roles() {
         assert_eq!([0, 1].map(connected_despite_loss), [2, 2]);
+    }
+
+    #[test]
+    fn last_client_flight_is_not_retransmitted_early() {
+        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
+        let (start, mut hello, mut response, mut sent) = (Mono::from_millis(0), Vec::new(), Vec::new(), 0);
+        client.advance(start, None, |bytes| hello.push(bytes.to_vec()));
+        for datagram in &hello {
+            server.advance(start, Some(datagram), |bytes| response.push(bytes.to_vec()));
+        }
+        for datagram in &response {
+            client.advance(start, Some(datagram), |_| sent += 1);
+        }
+        assert!(sent > 0);
+        client.flight.retransmit(Mono::from_millis(900), |_| panic!("FFmpeg would hang"));
     }
 
     #[test]
