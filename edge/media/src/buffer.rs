@@ -56,6 +56,13 @@ impl<P: Payload> Buffer<P> {
 
     /// Appends a frame and returns its position.
     pub fn push(&mut self, frame: Frame<P>) -> u64 {
+        let position = self.append(frame);
+        self.evict();
+        position
+    }
+
+    /// Leaves eviction to the next push, so that a reader can take a whole batch.
+    pub(crate) fn append(&mut self, frame: Frame<P>) -> u64 {
         let position = self.first + self.frames.len() as u64;
         self.newest[frame.track] = self.newest[frame.track].max(Some(frame.dts));
         self.audio_only_since = (frame.track == TrackKind::Audio).then(|| self.audio_only_since.unwrap_or(frame.dts));
@@ -71,7 +78,6 @@ impl<P: Payload> Buffer<P> {
         self.size += size(&frame);
         self.share.set_used(self.size);
         self.frames.push_back(frame);
-        self.evict();
         position
     }
 

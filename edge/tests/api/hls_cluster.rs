@@ -79,6 +79,18 @@ async fn playlist_continues_when_the_encoder_returns_through_another_edge() {
 }
 
 #[actix_web::test]
+async fn burst_from_the_next_node_loses_no_frame() {
+    let clips = [clip(2, ""), clip(10, "-vf hflip -af volume=2")];
+    let (world, nodes) = World::with_media(2, &[]).await;
+    nodes.iter().zip(&clips).for_each(|(node, tags)| node.feed(tags));
+    world.truth.live_on(&world.nodes[0], "cam", 1);
+    let own = world.viewer(0, "").await;
+    world.truth.live_on(&world.nodes[1], "cam", 2);
+    let list = world.reload_until(0, &own, |list| list.seconds() > 11.5).await;
+    assert_eq!(decode(world.concatenate(0, &list).await).0, 120);
+}
+
+#[actix_web::test]
 async fn next_broadcast_lists_nothing_of_the_previous_one() {
     let (world, _nodes) = World::with_media(1, &[]).await;
     for seconds in [6_u8, 4] {

@@ -40,7 +40,10 @@ impl Receiver {
         let Some(frame) = self.demuxer.push(tag.rebase(now, &mut self.timeline)) else { return };
         match &mut self.splicer {
             Some(splicer) => splicer.push(now, frame),
-            None => self.write(now, frame, buffer),
+            None => {
+                self.write(now, frame, buffer);
+                buffer.evict();
+            }
         }
         self.poll(now, buffer);
     }
@@ -58,6 +61,7 @@ impl Receiver {
         let Some(splice) = splice else { return };
         (self.splicer, self.mapping) = (None, splice.mapping);
         self.repeated = PerTrack::from_fn(|track| buffer.newest(track));
+        buffer.evict();
         splice.frames.into_iter().for_each(|frame| self.write(now, frame, buffer));
     }
 
@@ -71,7 +75,7 @@ impl Receiver {
             self.dropped.duplicate += 1;
         } else {
             self.written_at = Some(now);
-            buffer.push(frame.at(dts));
+            buffer.append(frame.at(dts));
         }
     }
 }
