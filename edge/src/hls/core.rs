@@ -46,6 +46,8 @@ pub(super) struct Candidate<'a> {
     pub(super) stream: &'a StreamId,
     /// The term that it would have; `None` unless the stream is live.
     pub(super) term: Option<Term>,
+    /// It has admitted the publisher, who may still be connecting.
+    pub(super) has_publisher: bool,
     /// How long the stream has been live without a known packager.
     pub(super) orphaned_for: Duration,
     /// The publisher's edge has disappeared, so the placement is probably stale and the node has only media that was packaged already.
@@ -100,7 +102,10 @@ impl Survey {
             return Decision::Package(term);
         }
         let delay = if self.timed_out { UNRESPONSIVE_DELAY } else { ASSIGN_DELAY };
-        if own.ingest_lost || own.orphaned_for < delay || self.responses.iter().any(|(_, status)| status.has_publisher)
+        if own.has_publisher
+            || own.ingest_lost
+            || own.orphaned_for < delay
+            || self.responses.iter().any(|(_, status)| status.has_publisher)
         {
             return Decision::Wait;
         }
@@ -122,7 +127,14 @@ mod tests {
     const AT_INGEST: Term = Term { epoch: 2, at_ingest: true };
 
     fn candidate(edge: &EdgeId, term: Term) -> Candidate<'_> {
-        Candidate { edge, stream: &CAM, term: Some(term), orphaned_for: ASSIGN_DELAY, ingest_lost: false }
+        Candidate {
+            edge,
+            stream: &CAM,
+            term: Some(term),
+            has_publisher: false,
+            orphaned_for: ASSIGN_DELAY,
+            ingest_lost: false,
+        }
     }
 
     fn survey_by(edge: &EdgeId, status: &Status) -> Survey {
@@ -170,6 +182,7 @@ mod tests {
         for (survey, own) in [
             (survey_by(own.edge, &Status { has_publisher: true, ..Status::default() }), own),
             (Survey { timed_out: true, ..Survey::default() }, own),
+            (Survey::default(), Candidate { has_publisher: true, ..own }),
             (Survey::default(), Candidate { ingest_lost: true, ..own }),
         ] {
             assert_eq!(survey.decide(own), Decision::Wait);

@@ -2,7 +2,7 @@
 
 use super::{channel::Channel, channels::Channels, core::Term};
 use crate::{error::ApiError, sessions::Session};
-use proto::{SessionId, fleet::Placement, session::Protocol};
+use proto::{SessionId, StreamId, fleet::Placement, session::Protocol};
 use std::time::{Duration, Instant};
 
 /// How often the placement is looked up while events do not supply it.
@@ -79,6 +79,10 @@ impl Observer {
 }
 
 impl Channels {
+    pub(super) fn has_publisher(&self, stream: &StreamId) -> bool {
+        !self.cluster.replica.sessions.of_stream(stream, Session::is_on_air).is_empty()
+    }
+
     /// Whether this publisher's media arrives here. A WHIP client may connect to another edge than the one that answered it.
     pub(super) fn ingests(&self, publisher: SessionId) -> bool {
         let is_connected =

@@ -14,7 +14,6 @@ use super::{
 use crate::{
     error::ApiError,
     peers::{self, Peer},
-    sessions::Session,
     srs::{self, SrsError},
 };
 use anyhow::Context as _;
@@ -51,7 +50,7 @@ pub(crate) struct StatusQuery {
 /// The responding side.
 impl Channels {
     pub(crate) async fn status(self: &Arc<Self>, stream: &StreamId, query: StatusQuery) -> Result<Status, ApiError> {
-        let has_publisher = !self.cluster.replica.sessions.of_stream(stream, Session::is_on_air).is_empty();
+        let has_publisher = self.has_publisher(stream);
         let channel = if query.assign { Some(self.open(stream)?) } else { self.get(stream) };
         let Some(channel) = channel else { return Ok(Status { has_publisher, ..Status::default() }) };
         let caller = query.takeover.map(|epoch| Term { epoch, at_ingest: true });

@@ -65,6 +65,7 @@ impl Supervisor {
             edge: &channels.cluster.edge,
             stream,
             term,
+            has_publisher: channels.has_publisher(stream),
             orphaned_for: self.orphaned_since.map_or(Duration::ZERO, |since| since.elapsed()),
             ingest_lost: matches!(presence, Presence::Live(publisher, _) if self.followed == Some(publisher)),
         });

@@ -4,8 +4,9 @@ use super::{
     Target, Transport, Upstream,
     failover::{self, Event, Link},
 };
+use crate::srs::SrsError;
 use media::source::{Instance, Route, Source};
-use proto::StreamId;
+use proto::{StreamId, session::Protocol};
 use std::{cell::RefCell, rc::Rc, sync::Arc};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -56,7 +57,13 @@ impl<T: Transport> Link for Pull<T> {
             Ok(()) => tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node"),
             Err(error) => {
                 tracing::warn!(stream.id = %stream, %node, protocol, %error, "cannot pull from a media node");
-                upstream.keeper.erred(node, service, error);
+                // Every stream is pulled by RTMP for HLS, so a closed RTMP port must not take the node away from WebRTC. It only prompts a check.
+                let is_closed = matches!(error, SrsError::NotListening | SrsError::Unreachable);
+                upstream.keeper.erred(
+                    node,
+                    service,
+                    if is_closed && T::PROTOCOL == Protocol::Rtmp { SrsError::HungUp } else { error },
+                );
             }
         }
         result.is_ok()
