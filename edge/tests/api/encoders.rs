@@ -68,8 +68,9 @@ impl FlvViewer {
 async fn viewer_gets_every_frame_after_the_encoder_reconnects() {
     let (world, node, mut publisher) = start().await;
     send_gop(&mut publisher, 30, 0).await;
-    send_gop(&mut publisher, 30, 400).await;
     let mut viewer = FlvViewer::join(&world, "").await;
+    viewer.read_until(|viewer| viewer.frame_timestamps().len() == 10).await;
+    send_gop(&mut publisher, 30, 400).await;
     viewer.read_until(|viewer| viewer.frame_timestamps().len() == 20).await;
     drop(publisher);
     until("the stream is free", || async { !world.truth.claimed(&StreamId::parse("cam").unwrap()) }).await;
@@ -92,12 +93,13 @@ async fn node_gets_one_timeline_across_wraps_and_jumps() {
 }
 
 #[actix_web::test]
-async fn first_viewer_gets_both_sequence_headers_and_then_keepalives() {
+async fn viewer_gets_both_sequence_headers_and_then_keepalives() {
     let (world, node, mut publisher) = start().await;
     send_gop(&mut publisher, 30, 0).await;
+    let mut viewer = FlvViewer::join(&world, "").await;
+    viewer.read_until(|viewer| viewer.frame_timestamps().len() == 10).await;
     send_gop(&mut publisher, 31, 400).await;
     until("the node has every tag", || async { node.media().len() == 22 }).await;
-    let mut viewer = FlvViewer::join(&world, "").await;
     viewer.read_until(|viewer| viewer.tags().count() >= 23).await;
     let headers = viewer.tags().enumerate().filter(|(_, tag)| tag.body[1] == 0).take(3);
     let headers: Vec<_> = headers.map(|(index, tag)| (index, tag.body[8], tag.timestamp)).collect();

@@ -62,8 +62,8 @@ async fn a_private_stream_takes_a_token_that_the_node_never_sees() {
 async fn what_is_not_live_is_not_found_and_what_says_nothing_is_late() {
     let (world, nodes) = World::with_rtmp(1, &[]).await;
     refused(world.get(0, "/live/cam.flv").await, 404, "stream-not-live").await;
-    let _publisher = world.publish_rtmp().await;
     nodes[0].manner(Manner::Silent);
+    let _publisher = world.publish_rtmp().await;
     let answer = world.get(0, "/live/cam.flv").await;
     assert!(!header(&answer, "retry-after").is_empty());
     refused(answer, 504, "media-late").await;
