@@ -34,9 +34,10 @@ impl Core {
             let over = slot.is_some_and(|slot| slot.life != Life::Open);
             // What an edge carried alone may be taken up by another edge once it ended there, and a publisher may move to another node.
             let taken_up = over && matches!((&other.run, &key.run), (Run::Edge(_), Run::Edge(_)));
+            // The claim decides who publishes, so a higher epoch also counts after the previous connection has ended.
             let moves =
                 known.session.role == Role::Publish && slot.is_some_and(|slot| slot.epoch < known.session.epoch);
-            if !taken_up && (over || !moves) {
+            if !taken_up && !moves {
                 return Opened::OtherClient;
             }
         }

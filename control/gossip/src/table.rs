@@ -73,7 +73,9 @@ impl Table {
             return Some(*at);
         }
         let hash = hash_of(id.as_bytes(), self.seed);
-        self.closed.find(hash, |at| self.slots.get(*at).is_some_and(|slot| slot.session == id)).copied()
+        // A publisher that failed over can have several ended connections.
+        let ended = self.closed.iter_hash(hash).filter_map(|at| Some((*at, self.slots.get(*at)?)));
+        ended.filter(|(_, slot)| slot.session == id).max_by_key(|(_, slot)| slot.epoch).map(|(at, _)| at)
     }
 
     /// Adds an open session of a new connection; its run is taken already.

@@ -233,7 +233,8 @@ impl Homes {
                 known.saturating_add(1)
             }
             _ if late => return Err(Refusal::NotReserved),
-            Some(Hold::Reserved { session: s, .. }) if *s == session => known,
+            // Another control-api may have confirmed the reservation, and the publisher may have failed over since.
+            Some(Hold::Reserved { session: s, .. }) if *s == session => known.max(epoch),
             Some(_) if epoch <= known => return Err(Refusal::NotReserved),
             Some(Hold::Live { .. } | Hold::Reserved { .. } | Hold::Free { .. }) | None => epoch,
         };

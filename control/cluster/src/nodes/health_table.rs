@@ -48,6 +48,8 @@ struct Entry {
     /// When this process last heard it by a hook, and which of that the other control nodes know.
     hooked_ms: u64,
     shared_ms: u64,
+    /// The last hook timestamp read from Redis, on the clock of the control-api that wrote it.
+    relayed_ms: Option<u64>,
     /// When what it carried was last ended.
     ended_ms: u64,
 }
@@ -166,10 +168,14 @@ impl HealthTable {
     /// Another control node heard a hook at `at_ms` by its own clock.
     pub fn relayed_hook(&self, node: &NodeId, service: &ServiceId, at_ms: u64, now_ms: u64) {
         let mut nodes = self.nodes.lock();
-        let Some(entry) = nodes.get_mut(node).filter(|entry| entry.ours && at_ms > entry.shared_ms) else { return };
-        // Clocks differ: that its time grew counts, and the first one read tells at most its own time.
-        let received_ms = if entry.shared_ms == 0 { at_ms.min(now_ms) } else { now_ms };
-        entry.shared_ms = at_ms;
+        let Some(entry) = nodes.get_mut(node) else { return };
+        let previous = entry.relayed_ms.replace(at_ms);
+        // The writers' clocks differ, so a newer hook can have a lower timestamp: any change is a new hook.
+        if previous == Some(at_ms) {
+            return;
+        }
+        // The first value read can be of any age.
+        let received_ms = if previous.is_none() { at_ms.min(now_ms).max(entry.health.sign_ms()) } else { now_ms };
         entry.health.step(Input::Hook(service.clone()), received_ms);
     }
 

@@ -170,7 +170,8 @@ impl<P: ReconcilePorts> Reconciler<P> {
         for entry in sessions.iter().filter(|entry| entry.service == *run.service) {
             let old = now_ms.saturating_sub(entry.opened_ms) >= GRACE_MS;
             if old && !present.contains(entry.client.as_str()) {
-                self.ports.close_session(entry.session, EndReason::Reconciled).await;
+                // By connection: after a failover or a replayed ticket, the session id can resolve to another one.
+                self.ports.close_client(&run.client(entry.client.clone()), EndReason::Reconciled).await;
             } else if !entry.sure {
                 self.ports.confirm_session(entry.session);
             }

@@ -73,6 +73,11 @@ impl Ports {
     fn table<T>(&self, work: impl FnOnce(&mut gossip::Core, gossip::Now) -> T) -> T {
         table::with(&self.sim, self.c, work)
     }
+
+    async fn announce_closed(&self, Known { session, owner, .. }: Known, reason: EndReason) {
+        let event = Event::SessionClosed { id: session.id, stream: session.stream, owner, reason };
+        self.sim.tell(Proc::C(self.c), event).await;
+    }
 }
 
 impl cluster::claims::ports::Ports for Ports {
@@ -215,13 +220,21 @@ impl Sessions for Ports {
         if self.sim.w().broken == Broken::ForgetEarlyClose && reason == EndReason::Reconciled {
             return;
         }
-        if let Some(Known { session, owner, .. }) = self.table(|table, now| table.close(now, id, reason)) {
-            self.sim.tell(Proc::C(self.c), Event::SessionClosed { id, stream: session.stream, owner, reason }).await;
+        if let Some(known) = self.table(|table, now| table.close(now, id, reason)) {
+            self.announce_closed(known, reason).await;
         }
     }
 
     async fn close_client(&self, client: &ConnectionId, reason: EndReason) -> bool {
-        table::close_client(&self.sim, self.c, client, reason)
+        let reconciled = reason == EndReason::Reconciled;
+        if self.sim.w().broken == Broken::ForgetEarlyClose && reconciled {
+            return false;
+        }
+        let Some(known) = table::close_client(&self.sim, self.c, client, reason) else { return false };
+        if reconciled {
+            self.announce_closed(known, reason).await;
+        }
+        true
     }
 
     fn close_run(&self, node: &NodeId, service: &ServiceId) {

@@ -193,14 +193,14 @@ pub(crate) fn open_known(sim: &Sim, c: usize, known: &Known) -> bool {
     opened != Opened::OtherClient
 }
 
-/// True if one was open.
-pub(crate) fn close_client(sim: &Sim, c: usize, owner: &ConnectionId, reason: EndReason) -> bool {
+/// Returns the session that was open.
+pub(crate) fn close_client(sim: &Sim, c: usize, owner: &ConnectionId, reason: EndReason) -> Option<Known> {
     let key = key(owner);
     {
         let mut w = sim.w();
         if w.broken == Broken::ForgetEarlyClose && w.controls[c].table.of_client(&key).is_none() {
             // Broken on purpose: an end that comes before its beginning is nothing.
-            return false;
+            return None;
         }
         let now = w.now;
         w.controls[c].watched.closed.insert(key.clone(), now);
@@ -216,7 +216,7 @@ pub(crate) fn close_client(sim: &Sim, c: usize, owner: &ConnectionId, reason: En
     if was.is_none() {
         sim.w().seen("close before open");
     }
-    was.is_some()
+    was
 }
 
 /// The open viewers of a stream.
