@@ -282,7 +282,6 @@ services:
       SRS_VHOST_HTTP_HOOKS_ON_UNPUBLISH: *hook0
       SRS_VHOST_HTTP_HOOKS_ON_PLAY: *hook0
       SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook0
-      SRS_VHOST_HTTP_HOOKS_ON_HLS: *hook0
     networks: { keystone: { ipv4_address: 172.28.65.30 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
     # The last 24 s of each stream, as files of HLS.
@@ -314,7 +313,6 @@ services:
       SRS_VHOST_HTTP_HOOKS_ON_UNPUBLISH: *hook1
       SRS_VHOST_HTTP_HOOKS_ON_PLAY: *hook1
       SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook1
-      SRS_VHOST_HTTP_HOOKS_ON_HLS: *hook1
     networks: { keystone: { ipv4_address: 172.28.65.31 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
     tmpfs: ["/tmp:size=16m", "/usr/local/srs/objs/nginx/html:size=1g,uid=10003,gid=10003"]
@@ -345,7 +343,6 @@ services:
       SRS_VHOST_HTTP_HOOKS_ON_UNPUBLISH: *hook2
       SRS_VHOST_HTTP_HOOKS_ON_PLAY: *hook2
       SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook2
-      SRS_VHOST_HTTP_HOOKS_ON_HLS: *hook2
     networks: { keystone: { ipv4_address: 172.28.65.32 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
     tmpfs: ["/tmp:size=16m", "/usr/local/srs/objs/nginx/html:size=1g,uid=10003,gid=10003"]

@@ -242,7 +242,6 @@ services:
       SRS_VHOST_HTTP_HOOKS_ON_UNPUBLISH: *hook
       SRS_VHOST_HTTP_HOOKS_ON_PLAY: *hook
       SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook
-      SRS_VHOST_HTTP_HOOKS_ON_HLS: *hook
     networks: { keystone: { ipv4_address: 172.28.64.30 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
     # The last 24 s of each stream, as files of HLS.

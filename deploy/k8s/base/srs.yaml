@@ -39,7 +39,7 @@ spec:
               secret=$(cat /run/keystone/secret)
               base="http://${EDGE_HOOKS_SERVICE_HOST}:8082/v1/hooks"
               export SRS_HEARTBEAT_URL="$base/heartbeat/$SRS_SERVER_ID/$secret"
-              for event in CONNECT CLOSE PUBLISH UNPUBLISH PLAY STOP HLS; do
+              for event in CONNECT CLOSE PUBLISH UNPUBLISH PLAY STOP; do
                   export "SRS_VHOST_HTTP_HOOKS_ON_$event=$base/srs/$SRS_SERVER_ID/$secret"
               done
               if [ -f /run/keystone/candidate ]; then CANDIDATE=$(cat /run/keystone/candidate); export CANDIDATE; fi
