@@ -170,8 +170,8 @@ def check(files):
             elif f"/{environment['SRS_SERVER_ID']}/" not in value:
                 fault(f"{name}: {variable} names another node")
         if "SRS_SERVER_ID" in environment:
-            if sum("_ON_" in key for key in environment) != 7:
-                fault(f"{name}: not all seven hooks are set")
+            if sum("_ON_" in key for key in environment) != 6:
+                fault(f"{name}: not all six hooks are set")
             if environment["SRS_DEVICE_IP"] != str(fixed.get(name)):
                 fault(f"{name}: SRS_DEVICE_IP is not its own address")
             if environment["SRS_HEARTBEAT_DEVICE_ID"] != f"{environment['SRS_SERVER_ID']}@{fixed.get(name)}":

@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn hooks_are_numeric_and_one_per_event() {
         let text = node(1).srs_conf().unwrap();
-        assert_eq!(text.matches("http://127.0.0.1:8881/v1/hooks/srs/node-1/s3cret;").count(), 7);
+        assert_eq!(text.matches("http://127.0.0.1:8881/v1/hooks/srs/node-1/s3cret;").count(), 6);
         assert!(text.contains("http://127.0.0.1:8881/v1/hooks/heartbeat/node-1/s3cret;"));
         assert!(
             text.contains("server_id               node-1;")
