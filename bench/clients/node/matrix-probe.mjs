@@ -87,16 +87,17 @@ function stereo(chunk) {
   return [0, 1].map((side) => planes[side].map((front, i) => front + Math.SQRT1_2 * (planes[2][i] + planes[4 + side][i])));
 }
 
-/** @type {(element: HTMLMediaElement) => MediaStreamTrack | undefined} */
-function audioTrack(element) {
-  if (element.srcObject) return element.srcObject.getAudioTracks()[0];
-  if (element.readyState < element.HAVE_METADATA) return undefined;
-  if (!captures.has(element.currentSrc)) {
-    const capture = element.captureStream();
-    for (const track of capture.getVideoTracks()) track.stop();
-    captures.set(element.currentSrc, capture);
-  }
-  return captures.get(element.currentSrc).getAudioTracks()[0];
+/**
+ * Every `loadedmetadata` event adds tracks to a capture, and only the newest one gets the element's audio.
+ * @type {(element: HTMLMediaElement) => MediaStreamTrack[]}
+ */
+function audioTracks(element) {
+  if (element.srcObject) return element.srcObject.getAudioTracks();
+  if (element.readyState < element.HAVE_METADATA) return [];
+  if (!captures.has(element.currentSrc)) captures.set(element.currentSrc, element.captureStream());
+  const capture = captures.get(element.currentSrc);
+  for (const track of capture.getVideoTracks()) track.stop();
+  return capture.getAudioTracks();
 }
 
 /**
@@ -128,9 +129,11 @@ function scan() {
     element.muted = false;
     if (element instanceof HTMLVideoElement && !observed.has(element)) observeVideo(element);
     // The bare HLS player is judged by its video, and capturing audio would slow it down.
-    const track = "Hls" in window ? undefined : audioTrack(element);
-    if (track?.readyState === "live" && !observed.has(track)) void observeAudio(element, track);
-    observed.add(element).add(track ?? element);
+    for (const track of "Hls" in window ? [] : audioTracks(element)) {
+      if (track.readyState === "live" && !observed.has(track)) void observeAudio(element, track);
+      observed.add(track);
+    }
+    observed.add(element);
   }
 }
 setInterval(scan, SCAN_INTERVAL_MS);
