@@ -200,9 +200,10 @@ impl<P: Payload + Clone> Splicer<P> {
         overlap::find(known(), self.held().filter(|frame| frame.track == track), estimate)
     }
 
-    /// Discards the frames before the first one of `track` that a decoder can start with, and returns its timestamp.
+    /// Discards the frames before the first keyframe or independent frame of `track`, and returns its timestamp.
     fn seek_entry_point(&mut self, track: TrackKind) -> Option<MediaTime> {
-        let entry_point = self.held().position(|frame| frame.track == track && frame.is_independent());
+        let entry_point =
+            self.held().position(|frame| frame.keyframe || (frame.track == track && frame.is_independent()));
         let kept = if self.is_full() { 0 } else { UNDECODABLE_FRAMES_MAX };
         self.discard(entry_point.unwrap_or(self.held.len().saturating_sub(kept)));
         entry_point.and(self.held().next()).map(|frame| frame.dts)

@@ -107,6 +107,15 @@ fn audio_plays_when_video_has_no_keyframes() {
 }
 
 #[test]
+fn video_that_follows_an_audio_only_source_keeps_its_first_keyframe() {
+    let mut pull = Pull::new();
+    pull.push([Tag::aac_frame(ms(0), &[1])]);
+    pull.receiver.switch_source();
+    pull.push(media(0..400, 0));
+    assert_eq!(pull.buffer.frames_from(0).filter(|frame| frame.keyframe).count(), 1);
+}
+
+#[test]
 fn absent_track_is_not_announced_and_resumes_with_its_header() {
     let mut pull = Pull::new();
     pull.push(tags(&[(0, AVC_HEADER), (0, KEY)]));
