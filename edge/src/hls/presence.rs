@@ -2,7 +2,7 @@
 
 use super::{channel::Channel, channels::Channels, core::Term};
 use crate::{error::ApiError, sessions::Session};
-use proto::{SessionId, StreamId, fleet::Placement, session::Protocol};
+use proto::{SessionId, StreamId, fleet::Placement};
 use std::time::{Duration, Instant};
 
 /// How often the placement is looked up while events do not supply it.
@@ -83,11 +83,9 @@ impl Channels {
         !self.cluster.replica.sessions.of_stream(stream, Session::is_on_air).is_empty()
     }
 
-    /// Whether this publisher's media arrives here. A WHIP client may connect to another edge than the one that answered it.
+    /// Whether this publisher's media arrives here.
     pub(super) fn ingests(&self, publisher: SessionId) -> bool {
-        let is_connected =
-            |session: &Session| session.record.protocol != Protocol::Webrtc || session.probe.is_started();
         let session = self.cluster.replica.sessions.get(&publisher);
-        session.is_some_and(|session| !session.ended.is_cancelled() && is_connected(&session))
+        session.is_some_and(|session| !session.ended.is_cancelled() && session.is_connected())
     }
 }

@@ -25,6 +25,7 @@ const CONFLICT_CHECK_INTERVAL: Duration = Duration::from_secs(3);
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(600);
 /// hls.js stops fetching a segment's parts when it sees `EXT-X-ENDLIST`.
 const ENDLIST_DELAY: Duration = Duration::from_secs(1);
+const SURVEY_INTERVAL_MAX: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(super) struct Supervisor {
@@ -83,7 +84,9 @@ impl Supervisor {
             (_, Presence::Ended) => self.end_playlist()?,
             (_, Presence::Live(..) | Presence::Interrupted) => {}
         }
-        self.wait_until(|now| now != presence || now.term().is_some()).await;
+        // A survey is a request to every edge, so a stream that stays without a packager backs off.
+        let retry_at = self.orphaned_since.map(|since| Instant::now() + since.elapsed().min(SURVEY_INTERVAL_MAX));
+        self.wait_until(|now| now != presence || retry_at.is_some_and(|at| at <= Instant::now())).await;
         Ok(())
     }
 

@@ -31,7 +31,7 @@ impl Probe {
         self.with(|inspector, now| inspector.flv(now, timestamp, packet));
     }
 
-    pub(crate) fn is_started(&self) -> bool {
+    pub(super) fn is_started(&self) -> bool {
         self.0.get().is_some()
     }
 

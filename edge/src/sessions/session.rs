@@ -79,6 +79,11 @@ impl Session {
         self.is_publisher() && !self.standby.load(Ordering::Relaxed)
     }
 
+    /// False for a WHIP publisher until its first frame, because it may connect to another edge than the one that answered it.
+    pub(crate) fn is_connected(&self) -> bool {
+        self.record.protocol != Protocol::Webrtc || self.probe.is_started()
+    }
+
     /// SRT is relayed to one node, so it cannot fail over.
     pub(crate) fn is_relayed(&self) -> bool {
         self.record.protocol == Protocol::Srt

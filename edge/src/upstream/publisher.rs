@@ -2,6 +2,7 @@
 
 use super::{Claim, RtmpPush, Transport, Upstream, WebrtcPush, push::Push, rtmp::inspect};
 use crate::{cluster::Cluster, error::ApiError, sessions::Session};
+use futures_util::FutureExt as _;
 use kit::kv::Cmd;
 use media::source::{Silence, SilenceChange};
 use proto::{
@@ -18,6 +19,8 @@ use std::{
     time::Duration,
 };
 use tokio::{sync::watch, time::sleep};
+
+const CONNECT_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How a publisher's media reaches its node.
 pub(crate) enum Uplink {
@@ -59,7 +62,7 @@ impl Publisher {
                 Uplink::Rtmp(transport) => task.push(transport).await,
                 Uplink::Webrtc(transport) => task.push(transport).await,
                 Uplink::Relay => {
-                    task.announce();
+                    task.announce().await;
                     task.session.ended.run_until_cancelled(inspect(&task.upstream.cluster, &task.session)).await;
                 }
             }
@@ -85,12 +88,18 @@ impl Task {
         if let Some(standby) = self.standby {
             self.stand_by(standby, &mut push).await;
         }
-        self.announce();
-        push.run().await;
+        tokio::select! {
+            () = push.run() => {}
+            () = self.announce().then(|()| std::future::pending()) => {}
+        }
         push.transport.close().await;
     }
 
-    fn announce(&self) {
+    /// Starts HLS packaging once media can arrive.
+    async fn announce(&self) {
+        while !self.session.is_connected() {
+            sleep(CONNECT_POLL_INTERVAL).await;
+        }
         if self.session.is_on_air() {
             // Nobody listens during shutdown.
             self.upstream.on_air.send(self.session.record.stream.clone()).ok();
