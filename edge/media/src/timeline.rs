@@ -114,7 +114,7 @@ impl Timeline {
     /// Maps the timestamp of a frame that arrived at `now`.
     pub fn map(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> MediaTime {
         let choice = match self.tracks[track] {
-            None => self.choose_first(track, timestamp),
+            None => self.choose_first(now, track, timestamp),
             Some(previous) if self.transport == Transport::Rtp => {
                 self.choose_by_arrival(&previous, now, track, timestamp)
             }
@@ -183,11 +183,20 @@ impl Timeline {
         self.tracks[track].map(|previous| previous.mapped + previous.duration())
     }
 
-    fn choose_first(&mut self, track: TrackKind, timestamp: MediaTime) -> Choice {
+    fn choose_first(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> Choice {
+        // A new encoder may begin with a track that the previous one did not have.
+        let (adopted, backward) = (self.with_newest_offset(track, timestamp), self.transport.tolerance().backward);
+        if let (Transport::Rtmp, Some(other)) = (self.transport, &mut self.tracks[track.other()])
+            && now.saturating_sub(other.arrival) >= OUTAGE
+            && adopted.is_none_or(|adopted| other.mapped - adopted > backward)
+        {
+            other.follows = true;
+            return Choice::Rebase(other.mapped + other.duration());
+        }
         match (self.transport, self.offset) {
             (Transport::Rtmp, None) => Choice::Rebase(timestamp.min(START_MAX)),
             (Transport::MpegTs, None) | (Transport::Rtp, _) => Choice::Rebase(timestamp),
-            _ if self.with_newest_offset(track, timestamp).is_some() => Choice::Adopt,
+            _ if adopted.is_some() => Choice::Adopt,
             _ => {
                 self.independent = true;
                 Choice::Rebase(self.newest().unwrap_or(timestamp))

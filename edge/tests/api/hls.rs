@@ -77,8 +77,15 @@ impl World {
 
     /// Reloads a media playlist, which must never fail, until it meets a condition.
     pub(crate) async fn reload_until(&self, edge: usize, path: &str, condition: impl Fn(&List) -> bool) -> List {
-        until("the playlist is as expected", || async { condition(&List::of(self.get(edge, path).await).await) }).await;
-        List::of(self.get(edge, path).await).await
+        let deadline = std::time::Instant::now() + super::helpers::WITHIN;
+        loop {
+            let list = List::of(self.get(edge, path).await).await;
+            if condition(&list) {
+                return list;
+            }
+            assert!(std::time::Instant::now() < deadline, "unexpected playlist:\n{}", list.text);
+            tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        }
     }
 
     /// The first initialization section and all segments of a playlist.

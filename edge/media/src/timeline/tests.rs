@@ -48,6 +48,22 @@ fn both_tracks_resume_with_one_offset_wherever_the_next_encoder_starts() {
 }
 
 #[test]
+fn an_encoder_that_returns_with_other_tracks_is_in_sync() {
+    let layouts: [&[TrackKind]; 4] = [&[Audio], &[Video], &[Audio, Video], &[Video, Audio]];
+    let sequences = (0..16).flat_map(|n| [2, 3].map(|last| [n % 4, n / 4, last].map(|index| layouts[index])));
+    for (sequence, length) in sequences.flat_map(|sequence| [700, 2_000, 30_000].map(|length| (sequence, length))) {
+        let mut frames = Vec::new();
+        for (start, tracks) in (0..).step_by(length as usize + 3_000).zip(sequence) {
+            for timestamp in (0..length).step_by(20) {
+                frames.extend(tracks.iter().map(|track| (start + u64::from(timestamp), *track, timestamp)));
+            }
+        }
+        let mapped = map(&frames);
+        assert!(mapped[mapped.len() - 1].abs_diff(mapped[mapped.len() - 2]) <= 10, "{sequence:?} {length}");
+    }
+}
+
+#[test]
 fn mpegts_stays_in_sync_when_audio_crosses_a_jump_after_video() {
     let (frame, hour, period) = (3_600, 324_000_000, 1 << 33);
     for (start, jump) in [(0, hour), (hour, -hour), (hour, -75 * frame), (period - 50 * frame, 0)] {

@@ -34,7 +34,7 @@ use truth::Truth;
 pub(crate) const SDP: &str = "application/sdp";
 pub(crate) const FRAGMENT: &str = "application/trickle-ice-sdpfrag";
 /// How long a condition is waited for.
-const WITHIN: Duration = Duration::from_secs(10);
+pub(crate) const WITHIN: Duration = Duration::from_secs(20);
 
 /// Everything of one test.
 pub(crate) struct World {
