@@ -113,8 +113,11 @@ impl Timeline {
 
     /// Maps the timestamp of a frame that arrived at `now`.
     pub fn map(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> MediaTime {
+        if let Some(start) = self.start_with_new_track(now, track, timestamp) {
+            return self.apply(now, track, timestamp, &Choice::Rebase(start));
+        }
         let choice = match self.tracks[track] {
-            None => self.choose_first(now, track, timestamp),
+            None => self.choose_first(track, timestamp),
             Some(previous) if self.transport == Transport::Rtp => {
                 self.choose_by_arrival(&previous, now, track, timestamp)
             }
@@ -183,20 +186,24 @@ impl Timeline {
         self.tracks[track].map(|previous| previous.mapped + previous.duration())
     }
 
-    fn choose_first(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> Choice {
-        // A new encoder may begin with a track that the previous one did not have.
-        let (adopted, backward) = (self.with_newest_offset(track, timestamp), self.transport.tolerance().backward);
-        if let (Transport::Rtmp, Some(other)) = (self.transport, &mut self.tracks[track.other()])
-            && now.saturating_sub(other.arrival) >= OUTAGE
-            && adopted.is_none_or(|adopted| other.mapped - adopted > backward)
-        {
-            other.follows = true;
-            return Choice::Rebase(other.mapped + other.duration());
+    /// Where a new encoder starts, if its first frame belongs to a track that the previous encoder did not send.
+    fn start_with_new_track(&mut self, now: Duration, track: TrackKind, timestamp: MediaTime) -> Option<MediaTime> {
+        let is_silent = |previous: &Previous| now.saturating_sub(previous.arrival) >= OUTAGE;
+        let other = self.tracks[track.other()].filter(|other| self.transport == Transport::Rtmp && is_silent(other))?;
+        let is_new = self.tracks[track].is_none_or(|own| is_silent(&own) && own.generation < other.generation);
+        let earliest = other.mapped - self.transport.tolerance().backward;
+        if !is_new || self.independent || self.with_newest_offset(track, timestamp) >= Some(earliest) {
+            return None;
         }
+        self.tracks[track.other()] = Some(Previous { follows: true, ..other });
+        self.end()
+    }
+
+    fn choose_first(&mut self, track: TrackKind, timestamp: MediaTime) -> Choice {
         match (self.transport, self.offset) {
             (Transport::Rtmp, None) => Choice::Rebase(timestamp.min(START_MAX)),
             (Transport::MpegTs, None) | (Transport::Rtp, _) => Choice::Rebase(timestamp),
-            _ if adopted.is_some() => Choice::Adopt,
+            _ if self.with_newest_offset(track, timestamp).is_some() => Choice::Adopt,
             _ => {
                 self.independent = true;
                 Choice::Rebase(self.newest().unwrap_or(timestamp))
