@@ -13,25 +13,26 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && install -D -t /out target/release/control-api target/release/edge-gateway target/release/keystone \
     && strip --strip-debug /out/*
 
-# ffmpeg cuts thumbnails out of segments, makes MP4s of recordings and sends SRT (edge-gateway): from Debian's source, with what that takes and no more, 6 MB with its libraries instead of 500, and far less for a hostile stream to reach.
+# The edge runs ffmpeg for thumbnails and for MP4s of MPEG-TS recordings. A minimal build from Debian's source takes a few MB instead
+# of 500, and exposes far less code to a hostile stream.
 FROM debian:bookworm-slim AS ffmpeg
 # No versions are pinned: Debian stable moves only by security fixes, and those are wanted.
 # hadolint ignore=DL3003,DL3008
 RUN sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.sources \
     && apt-get update \
-    && apt-get install -y --no-install-recommends dpkg-dev gcc libc6-dev libsrt-openssl-dev make pkg-config \
+    && apt-get install -y --no-install-recommends dpkg-dev gcc libc6-dev make pkg-config \
     && apt-get source ffmpeg \
     && cd ffmpeg-*/ \
     && ./configure --disable-everything --disable-autodetect --disable-doc --disable-debug --disable-x86asm \
     --enable-small --disable-ffplay --disable-ffprobe --enable-decoder=h264,hevc,aac --enable-parser=h264,hevc,aac \
     --enable-demuxer=mpegts,mov,flv --enable-encoder=mjpeg --enable-muxer=image2pipe,mp4,mpegts --enable-bsf=aac_adtstoasc,extract_extradata --enable-filter=scale \
-    --enable-libsrt --enable-protocol=pipe,libsrt \
+    --enable-protocol=pipe \
     && make -j"$(nproc)" ffmpeg \
     && strip ffmpeg \
     && install -D -t /out ffmpeg
 
 FROM debian:bookworm-slim
-# Certificates verify managed Postgres and Redis; OpenSSL is for WebRTC's handshakes.
+# Certificates verify managed Postgres and Redis; OpenSSL is for WebRTC's handshakes. The edge loads libsrt (MPL-2.0) at startup.
 # hadolint ignore=DL3008
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates libsrt1.5-openssl libssl3 \

@@ -176,6 +176,8 @@ services:
       RTMP_TLS_CERT: ${RTMP_TLS_CERT:-}
       RTMP_TLS_KEY: ${RTMP_TLS_KEY:-}
       EDGE_SRT_LISTEN: ${EDGE_SRT_LISTEN:-[::]:10080}
+      EDGE_SRT_PASSPHRASE: ${EDGE_SRT_PASSPHRASE:-}
+      EDGE_SRT_REQUIRE_ENCRYPTION: ${EDGE_SRT_REQUIRE_ENCRYPTION:-}
       EDGE_RTC_LISTEN: ${EDGE_RTC_LISTEN:-[::]:8000}
       WEBRTC_TCP: ${WEBRTC_TCP:-}
       # Without PUBLIC_IP, for this machine alone: browsers drop UDP that Docker forwards from 127.0.0.1, and reach the container itself.

@@ -52,7 +52,7 @@ Package: keystone
 Version: $version
 Architecture: $arch
 Maintainer: The Keystone developers <noreply@invalid>
-Depends: libc6 (>= $libc), libssl3, ca-certificates, systemd
+Depends: libc6 (>= $libc), libssl3, libsrt1.5-openssl | libsrt1.5-gnutls, ca-certificates, systemd
 Recommends: ffmpeg, caddy
 Suggests: postgresql, redis-server
 Section: video

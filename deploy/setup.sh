@@ -30,6 +30,7 @@ case ${1:-} in demo | test) goal=$1 && shift ;; esac
 
 have_postgres() { { have initdb && have postgres; } || ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1; }
 have_venv() { have python3 && python3 -c 'import ensurepip, venv' 2>/dev/null; }
+have_libsrt() { ldconfig -p 2>/dev/null | grep -Eq 'libsrt(-gnutls)?\.so\.1\.5 '; }
 have_chromium() { have chromium || have chromium-browser || have google-chrome; }
 node_version() { have node && node -p process.versions.node 2>/dev/null || echo 0; }
 have_node() { [ -x "$KS/bin/node" ] || { at_least "$NODE_MIN" "$(node_version)" && have npm; }; }
@@ -49,6 +50,7 @@ missing_required() {
     have redis-server || echo redis-server
     have caddy || echo caddy
     have ffmpeg || echo ffmpeg
+    have_libsrt || echo libsrt1.5-openssl
     have setpriv || echo util-linux
 }
 # What some tests and measurements need; they say so without.

@@ -120,6 +120,7 @@ def questions(front, inner, hooks):
         (front, "POST", "/api//v1/hooks/srs/n/s", 404, ""),
         (front, "GET", "/api/internal/v1/route/abc", 404, ""),
         (front, "GET", "/internal/v1/hls/abc", 404, ""),
+        (front, "GET", "/internal/v1/srt/abc", 404, ""),
         (front, "GET", "/api/metrics", 404, ""),
         (front, "GET", "/api/readyz", 404, ""),
         (front, "POST", "/api/v1/srs/register", 404, ""),

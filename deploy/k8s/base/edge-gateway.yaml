@@ -37,6 +37,7 @@ spec:
             - configMapRef: { name: keystone }
             - secretRef: { name: keystone-redis }
             - secretRef: { name: keystone-recordings, optional: true }
+            - secretRef: { name: keystone-srt, optional: true }
           env:
             - { name: EDGE_LISTEN, value: "0.0.0.0:8082" }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that children get from us, besides all SSO settings; the rest of our environment stays here.
-const PASSED_ON: [&str; 18] = [
+const PASSED_ON: [&str; 20] = [
     "PATH",
     "HOME",
     "LANG",
@@ -28,6 +28,8 @@ const PASSED_ON: [&str; 18] = [
     "RECONNECT_WINDOW_SECONDS",
     "EDGE_HLS_CACHE",
     "EDGE_HLS_CDN",
+    "EDGE_SRT_PASSPHRASE",
+    "EDGE_SRT_REQUIRE_ENCRYPTION",
 ];
 
 /// What `keystone doctor` compares a cluster with (docs/config.md).

@@ -173,7 +173,7 @@ impl Plan {
         if options.host.is_unspecified() || options.host.is_multicast() {
             return Err(ClusterError::Host(options.host));
         }
-        check_prerequisites(config, options.scope)?;
+        check_prerequisites(config, &options)?;
         let media = choose_media(&options, config)?;
         let (postgres_bin, redis) =
             (tools::postgres_bin(config)?, tools::system(config, "redis-server", "redis-server")?);
@@ -265,15 +265,23 @@ fn choose_media(options: &Options, config: &Config) -> Result<MediaChoice, ToolE
     }
 }
 
-/// Reports all missing system programs at once.
-fn check_prerequisites(config: &Config, scope: Scope) -> Result<(), ToolError> {
+/// Reports all missing system programs and libraries at once.
+fn check_prerequisites(config: &Config, options: &Options) -> Result<(), ToolError> {
     let stores = [
         tools::postgres_bin(config),
         tools::system(config, "redis-server", "redis-server"),
         tools::system(config, "setpriv", "util-linux"),
     ];
-    let caddy = (scope == Scope::All).then(|| tools::system(config, "caddy", "caddy"));
-    tools::require_all(stores.into_iter().chain(caddy))
+    let caddy = (options.scope == Scope::All).then(|| tools::system(config, "caddy", "caddy"));
+    let libsrt = needs_system_libsrt(config, options).then(|| tools::libsrt(config)).flatten();
+    tools::require_all(stores.into_iter().chain(caddy).chain(libsrt))
+}
+
+/// Public edges inherit the whole environment, which can turn SRT off or add library directories.
+fn needs_system_libsrt(config: &Config, options: &Options) -> bool {
+    let mut inherited = config.all.iter().filter(|_| options.public.is_some());
+    options.scope == Scope::All
+        && !inherited.any(|(name, value)| name == "LD_LIBRARY_PATH" || (name == "EDGE_SRT_LISTEN" && value == "off"))
 }
 
 fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortError> {
@@ -339,6 +347,16 @@ pub fn store_users(plan: &Plan) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn libsrt_is_required_only_for_edges_with_srt() {
+        let local = Options::in_repository(Path::new("/"));
+        let public = Options { public: Some(Public::default()), ..local.clone() };
+        let off = Config::read(&[("EDGE_SRT_LISTEN".into(), "off".into())].into()).unwrap();
+        assert!(needs_system_libsrt(&Config::default(), &public) && needs_system_libsrt(&off, &local));
+        assert!(!needs_system_libsrt(&off, &public));
+        assert!(!needs_system_libsrt(&Config::default(), &Options { scope: Scope::Deps, ..local }));
+    }
 
     #[test]
     fn public_cluster_requires_srs() {

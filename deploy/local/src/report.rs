@@ -33,6 +33,8 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     let rtmp = std::net::SocketAddr::new(plan.options.host, ports.edge_rtmp(0));
     rows.push(("RTMP".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY")));
     rows.push(("RTMP backup".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY&backup=1")));
+    let srt = std::net::SocketAddr::new(plan.options.host, ports.edge_srt(0));
+    rows.push(("SRT".into(), format!("srt://{srt}?streamid=STREAM_KEY")));
     for i in 0..shape.controls {
         rows.push((format!("control-{i}"), format!("http://127.0.0.1:{}", ports.control(i))));
     }
@@ -50,17 +52,14 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
 pub fn notices(plan: &Plan, config: &Config) -> Vec<String> {
     let mut notices = Vec::new();
     if let MediaChoice::Builtin { why, .. } = &plan.media {
-        notices.push(format!("Using the built-in media node ({why}). It has no SRT and is not for production."));
+        notices.push(format!("Using the built-in media node ({why}). It is not for production."));
         notices.push(format!("{GET_SRS}."));
     }
     if plan.options.scope == Scope::All && !plan.options.web_root.join("index.html").exists() {
         notices.push(format!("The web UI is not in {}. {GET_KEYSTONE}.", plan.options.web_root.display()));
     }
     if config.on_path("ffmpeg").is_none() {
-        notices.push(
-            "ffmpeg is not on the PATH. Thumbnails, SRT restreams and the built-in node's audio conversion need it."
-                .into(),
-        );
+        notices.push("ffmpeg is not on the PATH. Thumbnails and the built-in node's audio conversion need it.".into());
         notices.push("On Debian or Ubuntu, run `sudo apt install ffmpeg`.".into());
     }
     notices

@@ -9,6 +9,8 @@ const DEBIAN_POSTGRES: &str = "/usr/lib/postgresql";
 const SRS_MAJOR_MIN: u32 = 5;
 /// Executables that contain the built-in media node: that of a checkout, and that of an installation. The production image has neither.
 const BUILTIN_NODES: [&str; 2] = ["keystone-dev", "keystone-devnode"];
+/// The names under which an edge loads libsrt.
+const LIBSRT_SONAMES: [&str; 2] = ["libsrt.so.1.5", "libsrt-gnutls.so.1.5"];
 pub(crate) const GET_SRS: &str =
     "Get SRS from https://github.com/ossrs/srs/releases and put `srs` on the PATH, or set SRS_BIN";
 pub(crate) const GET_KEYSTONE: &str =
@@ -97,6 +99,22 @@ pub fn system(config: &Config, program: &'static str, package: &'static str) -> 
         .on_path(program)
         .or_else(elsewhere)
         .ok_or_else(|| ToolError::Missing { programs: vec![program], packages: vec![package] })
+}
+
+/// libsrt in the dynamic linker's cache. `None` on a system without such a cache, where the edge reports a missing library itself.
+pub(crate) fn libsrt(config: &Config) -> Option<Result<PathBuf, ToolError>> {
+    let ldconfig = system(config, "ldconfig", "libc-bin").ok()?;
+    let listed = std::process::Command::new(ldconfig).arg("-p").output().ok().filter(|out| out.status.success())?;
+    Some(libsrt_in(&String::from_utf8_lossy(&listed.stdout)))
+}
+
+/// Reads the `SONAME (ABI) => PATH` lines of `ldconfig -p`.
+fn libsrt_in(cache: &str) -> Result<PathBuf, ToolError> {
+    cache
+        .lines()
+        .filter(|line| line.split_whitespace().next().is_some_and(|name| LIBSRT_SONAMES.contains(&name)))
+        .find_map(|line| Some(line.split_once(" => ")?.1.into()))
+        .ok_or_else(|| ToolError::Missing { programs: vec!["libsrt 1.5"], packages: vec!["libsrt1.5-openssl"] })
 }
 
 /// One of Keystone's executables. `cargo install` installs them with the prefix `keystone-`.
@@ -223,6 +241,18 @@ mod tests {
     fn a_named_srs_that_is_not_there_is_an_error_even_in_auto() {
         let config = Config { srs_bin: Some("/nowhere/srs".into()), ..Config::default() };
         assert!(matches!(media(&config, Media::Auto), Err(ToolError::NoSrs { .. })));
+    }
+
+    #[test]
+    fn either_build_of_libsrt_1_5_is_accepted() {
+        let cache = |name: &str| format!("1 libs found in cache\n\t{name} (libc6,x86-64) => /lib/{name}\n");
+        for name in LIBSRT_SONAMES {
+            assert_eq!(libsrt_in(&cache(name)), Ok(Path::new("/lib").join(name)));
+        }
+        for name in ["libsrt.so.1.4", "libsrt.so", "libsrtp2.so.1"] {
+            let error = libsrt_in(&cache(name)).unwrap_err().to_string();
+            assert!(error.ends_with("`sudo apt install libsrt1.5-openssl`"), "{error}");
+        }
     }
 
     #[test]

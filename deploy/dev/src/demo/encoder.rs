@@ -41,7 +41,7 @@ impl Encoder {
                 Ok(None) => return,
                 Ok(Some(status)) => {
                     self.reported &= self.since.elapsed() < BRIEF;
-                    if !std::mem::replace(&mut self.reported, true) {
+                    if !std::mem::replace(&mut self.reported) {
                         say::note(&format!("keystone: {} ended ({status}), again", self.source.title()));
                     }
                 }
@@ -54,18 +54,18 @@ impl Encoder {
     }
 }
 
-/// Which publishers the ffmpeg of this machine makes possible: RTMP, and SRT where the media nodes take it.
-pub(super) async fn possible(nodes_take_srt: bool) -> Vec<Source> {
+/// Which publishers the ffmpeg of this machine makes possible.
+pub(super) async fn possible() -> Vec<Source> {
     let listed = Command::new("ffmpeg").args(["-hide_banner", "-protocols"]).stdin(Stdio::null()).output().await;
     let Ok(listed) = listed else { return Vec::new() };
-    of(&String::from_utf8_lossy(&listed.stdout), nodes_take_srt)
+    of(&String::from_utf8_lossy(&listed.stdout))
 }
 
 /// From the list of protocols that ffmpeg prints, one a line.
-fn of(listed: &str, nodes_take_srt: bool) -> Vec<Source> {
+fn of(listed: &str) -> Vec<Source> {
     let outputs = listed.split("Output:").nth(1).unwrap_or_default();
     let has = |name: &str| outputs.lines().any(|line| line.trim() == name);
-    let wanted = [(Source::Rtmp, has("rtmp")), (Source::Srt, has("srt") && nodes_take_srt)];
+    let wanted = [(Source::Rtmp, has("rtmp")), (Source::Srt, has("srt"))];
     wanted.into_iter().filter_map(|(source, can)| can.then_some(source)).collect()
 }
 
@@ -76,9 +76,9 @@ mod tests {
     #[test]
     fn only_what_ffmpeg_can_send_is_sent() {
         let listed = "Supported file protocols:\nInput:\n  rtmp\n  srt\nOutput:\n  rtmp\n  rtmps\n  srt\n";
-        assert_eq!(of(listed, true), [Source::Rtmp, Source::Srt]);
-        assert_eq!(of(listed, false), [Source::Rtmp]);
-        assert_eq!(of("Input:\n  rtmp\n  srt\nOutput:\n  file\n", true), []);
-        assert_eq!(of("", true), []);
+        assert_eq!(of(listed), [Source::Rtmp, Source::Srt]);
+        assert_eq!(of("Output:\n  rtmp\n  srtp\n"), [Source::Rtmp]);
+        assert_eq!(of("Input:\n  rtmp\n  srt\nOutput:\n  file\n"), []);
+        assert_eq!(of(""), []);
     }
 }

@@ -45,8 +45,7 @@ impl Stage {
             .filter_map(|edge| Some((edge.id.to_string(), edge_name(cluster, &edge.listen)?)))
             .collect();
         let mut shows = vec![Show::whip(cluster, &api).await?];
-        let nodes_take_srt = matches!(cluster.plan().media, MediaChoice::Srs { .. });
-        for source in encoder::possible(nodes_take_srt).await {
+        for source in encoder::possible().await {
             shows.extend(Show::encoder(cluster, &api, source).await?);
         }
         Ok(Self { shows, edges })
