@@ -105,6 +105,8 @@ pub struct Node {
     pub cordoned: bool,
     /// Addresses that its heartbeat or enrolment names.
     pub addresses: Vec<String>,
+    /// Its SRT port has a passphrase.
+    pub srt_encrypted: bool,
 }
 
 impl Node {
@@ -130,6 +132,8 @@ pub struct Service {
     pub unreachable_edges: Vec<String>,
     /// Whether an edge has found ffmpeg, if its metrics were read and say so.
     pub has_ffmpeg: Option<bool>,
+    /// Whether an edge has `EDGE_SRT_PASSPHRASE`. `None` if control-api is too old to report it.
+    pub has_srt_passphrase: Option<bool>,
 }
 
 /// The certificate that a public address showed, verified.

@@ -124,6 +124,7 @@ fn node(item: &Value, now: i64) -> Node {
         failed: failed.map(|check| (text(&check["check"]), text(&check["why"]))).collect(),
         cordoned: item["cordoned"] == true,
         addresses: item["public"].as_array().into_iter().flatten().map(text).collect(),
+        srt_encrypted: item["at"]["srt_encrypted"] == true,
     }
 }
 
@@ -137,6 +138,7 @@ fn service(kind: &'static str, item: &Value) -> Service {
         packages_hls: item["packages_hls"].as_bool(),
         unreachable_edges: item["unreachable_edges"].as_array().into_iter().flatten().map(text).collect(),
         has_ffmpeg: None,
+        has_srt_passphrase: item["has_srt_passphrase"].as_bool(),
     }
 }
 

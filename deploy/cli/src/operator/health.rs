@@ -34,6 +34,7 @@ pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
             format!("stalls  {}", text(health, &["/stalls"])),
         ],
     };
+    lines.extend(health.get("srt").into_iter().flat_map(srt));
     lines.extend(health["active_encoder"].as_str().map(|encoder| format!("encoder {encoder}")));
     if let Some(standby) = health.get("standby") {
         let [encoder, state, protocol, session] =
@@ -67,6 +68,19 @@ pub(crate) fn needs_attention(health: &Value) -> bool {
 
 fn warnings(health: &Value) -> impl Iterator<Item = &Value> {
     health["warnings"].as_array().into_iter().flatten()
+}
+
+/// The link of an SRT publisher, and its packet counts since it connected.
+fn srt(link: &Value) -> [String; 2] {
+    let [latency, received, lost, retransmitted, dropped] =
+        ["/latency_ms", "/packets_received", "/packets_lost", "/packets_retransmitted", "/packets_dropped"]
+            .map(|field| text(link, &[field]));
+    let rtt = link["rtt_ms"].as_f64().unwrap_or_default();
+    let encryption = if link["encrypted"] == true { "encrypted" } else { "not encrypted" };
+    [
+        format!("srt     round trip {rtt:.1} ms, latency {latency} ms, {encryption}"),
+        format!("packets {received} received, {lost} lost, {retransmitted} retransmitted, {dropped} dropped"),
+    ]
 }
 
 /// Lists the properties that were measured.
@@ -119,6 +133,17 @@ warning b_frames: The video has B-frames.
             "standby": { "encoder": "primary", "state": "silent", "protocol": "rtmp", "session": "s1" } });
         assert_eq!(lines("cam1", &health)[5..], ["encoder backup", "standby primary, silent, rtmp, session s1"]);
         assert_eq!(summary(&health), "good (on backup, standby silent)");
+    }
+
+    #[test]
+    fn shows_the_srt_link() {
+        let health = json!({ "status": "good", "srt": { "rtt_ms": 40.26, "latency_ms": 120, "encrypted": true,
+            "packets_received": 9_000, "packets_lost": 12, "packets_retransmitted": 11, "packets_dropped": 1 } });
+        let expected = [
+            "srt     round trip 40.3 ms, latency 120 ms, encrypted",
+            "packets 9000 received, 12 lost, 11 retransmitted, 1 dropped",
+        ];
+        assert_eq!(lines("cam1", &health)[5..], expected);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What edges need for HLS and thumbnails: each other, and ffmpeg.
+//! What edges need for HLS, thumbnails and encrypted SRT: each other, ffmpeg and the passphrase.
 
 use super::{Finding, fail, ok, skipped, warn};
 use crate::doctor::facts::{Facts, Service};
@@ -6,10 +6,10 @@ use crate::doctor::facts::{Facts, Service};
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let edges: Vec<_> = facts.services.iter().flatten().flatten().filter(|service| service.kind == "edge").collect();
     if edges.is_empty() {
-        return ["hls", "ffmpeg"].map(|check| skipped(check, "needs the edge list")).into();
+        return ["hls", "ffmpeg", "srt"].map(|check| skipped(check, "needs the edge list")).into();
     }
     let mut findings = hls(&edges);
-    findings.push(ffmpeg(&edges));
+    findings.extend([ffmpeg(&edges), srt(facts, &edges)]);
     findings
 }
 
@@ -44,13 +44,38 @@ fn ffmpeg(edges: &[&Service]) -> Finding {
     if let Some(lacking) = ids(edges, |edge| edge.has_ffmpeg == Some(false)) {
         warn(
             "ffmpeg",
-            format!("no ffmpeg on {lacking}: thumbnails, SRT restreams and downloads of MPEG-TS recordings fail"),
+            format!("no ffmpeg on {lacking}: thumbnails and downloads of MPEG-TS recordings fail"),
             "install ffmpeg or set EDGE_FFMPEG to its path, then restart the edge",
         )
     } else if edges.iter().all(|edge| edge.has_ffmpeg.is_some()) {
         ok("ffmpeg", "installed on all edges")
     } else {
         skipped("ffmpeg", "needs the metrics of up-to-date edges, which are read only on a server")
+    }
+}
+
+fn srt(facts: &Facts, edges: &[&Service]) -> Finding {
+    let Some(Ok(nodes)) = &facts.nodes else { return skipped("srt", "needs the node list") };
+    if edges.iter().any(|edge| edge.has_srt_passphrase.is_none()) {
+        return skipped("srt", "needs a newer control-api");
+    }
+    let Some(lacking) = ids(edges, |edge| edge.has_srt_passphrase == Some(false)) else {
+        return ok("srt", "all edges have EDGE_SRT_PASSPHRASE");
+    };
+    if nodes.iter().any(|node| node.srt_encrypted) {
+        warn(
+            "srt",
+            format!("the deprecated relay to SRS, which has no failover, carries encrypted SRT at {lacking}"),
+            "set EDGE_SRT_PASSPHRASE on every edge to the passphrase in srs.conf (docs/srt.md)",
+        )
+    } else if edges.iter().any(|edge| edge.has_srt_passphrase == Some(true)) {
+        warn(
+            "srt",
+            format!("only some edges have EDGE_SRT_PASSPHRASE; its clients are refused at {lacking}"),
+            "set the same EDGE_SRT_PASSPHRASE on every edge",
+        )
+    } else {
+        ok("srt", "no node needs the deprecated relay")
     }
 }
 

@@ -89,7 +89,7 @@ fn version(nodes: &[Node]) -> Finding {
     if known.contains("built-in") {
         return warn(
             "srs-version",
-            "the built-in media node is in use: it has no SRT and is not for production",
+            "the built-in media node is in use: it is not for production",
             "install SRS 5 or later (docs/install.md)",
         );
     }

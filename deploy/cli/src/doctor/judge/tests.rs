@@ -32,6 +32,7 @@ fn well() -> Facts {
         url: format!("http://{id}:8082"),
         packages_hls: Some(true),
         has_ffmpeg: Some(true),
+        has_srt_passphrase: Some(true),
         ..Service::default()
     };
     let node = Node {
@@ -166,7 +167,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
 
 #[test]
 fn edge_and_node_findings_name_their_cause() {
-    let cases: [(&str, Verdict, &str, Damage); 7] = [
+    let cases: [(&str, Verdict, &str, Damage); 12] = [
         ("hls", Verdict::Fail, "http://e1:8082 is unreachable from e2", |f| {
             edge(f).unreachable_edges.push("e1".into())
         }),
@@ -175,6 +176,16 @@ fn edge_and_node_findings_name_their_cause() {
         ("hls", Verdict::Skipped, "newer control-api", |f| edge(f).packages_hls = None),
         ("ffmpeg", Verdict::Warn, "no ffmpeg on e2:", |f| edge(f).has_ffmpeg = Some(false)),
         ("ffmpeg", Verdict::Skipped, "metrics", |f| edge(f).has_ffmpeg = None),
+        ("srt", Verdict::Warn, "deprecated relay to SRS, which has no failover, carries encrypted SRT at e2", |f| {
+            node(f).srt_encrypted = true;
+            edge(f).has_srt_passphrase = Some(false);
+        }),
+        ("srt", Verdict::Ok, "all edges", |f| node(f).srt_encrypted = true),
+        ("srt", Verdict::Ok, "no node", |f| {
+            f.services.iter_mut().flatten().flatten().for_each(|service| service.has_srt_passphrase = Some(false));
+        }),
+        ("srt", Verdict::Warn, "refused at e2", |f| edge(f).has_srt_passphrase = Some(false)),
+        ("srt", Verdict::Skipped, "newer control-api", |f| edge(f).has_srt_passphrase = None),
         ("srs-version", Verdict::Warn, "built-in media node", |f| node(f).version = "built-in".into()),
     ];
     for (check, verdict, reason, damage) in cases {
