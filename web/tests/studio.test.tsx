@@ -119,11 +119,62 @@ test.each([
   ["OBS (WHIP)", "https://live.example/rtc/v1/whip/cam1?backup=1"],
   ["OBS (RTMP)", "rtmp://live.example/live?backup=1"],
   ["ffmpeg", "rtmp://live.example/live/YOUR_STREAM_KEY?backup=1"],
-  ["SRT", "A backup encoder has to use RTMP or WHIP."],
+  ["SRT", "srt://live.example:10080?streamid=%23!::r=live/cam1,m=publish,token=YOUR_STREAM_KEY,backup=1"],
+  ["SRT", "#!::r=live/cam1,m=publish,token=YOUR_STREAM_KEY,backup=1"],
 ])("the backup settings for %s are %j", async (name, text) => {
   await visit("/streams/cam1/encoder");
   fireEvent.click(await screen.findByRole("radio", { name }));
   await screen.findByText(text);
+});
+
+const PASSPHRASE = "/v1/streams/cam1/srt-passphrase";
+
+test.each([
+  ["", {}, "generated-passphrase"],
+  [" my-own-passphrase ", { passphrase: "my-own-passphrase" }, "my-own-passphrase"],
+])("entering the SRT passphrase %j sends %j, and the result is shown", async (typed, body, passphrase) => {
+  responses[`PUT ${PASSPHRASE}`] = { passphrase };
+  await visit("/streams/cam1/encoder");
+  fireEvent.click(await screen.findByRole("radio", { name: "SRT" }));
+  const dialog = await openDialog("Set passphrase");
+  fill(dialog.getByLabelText(/^Passphrase/), typed);
+  await dialog.findByRole("button", { name: typed ? "Save" : "Generate" });
+  submit();
+  await sent(`PUT ${PASSPHRASE}`, body);
+  await screen.findByText(passphrase);
+  screen.getByText(`srt://live.example:10080?streamid=YOUR_STREAM_KEY&passphrase=${passphrase}`);
+});
+
+test("the SRT passphrase is removed after a confirmation", async () => {
+  const route = "GET /v1/streams/cam1/ingest";
+  responses[route] = { ...fixtures[route], srt_passphrase_set: true };
+  responses[`DELETE ${PASSPHRASE}`] = new Response(null, { status: 204 });
+  await visit("/streams/cam1/encoder");
+  fireEvent.click(await screen.findByRole("radio", { name: "SRT" }));
+  const dialog = await openDialog("Remove passphrase");
+  expect(requests.has(`DELETE ${PASSPHRASE}`)).toBe(false);
+  fireEvent.click(dialog.getByRole("button", { name: "Remove passphrase" }));
+  await screen.findByText("Not set");
+  expect(screen.queryByText(/&passphrase=/)).toBeNull();
+});
+
+test("control-api 0.1 gets no SRT passphrase or backup settings", async () => {
+  const route = "GET /v1/streams/cam1/ingest";
+  responses[route] = { ...fixtures[route], srt_backup: undefined, srt_passphrase_set: undefined };
+  await visit("/streams/cam1/encoder");
+  fireEvent.click(await screen.findByRole("radio", { name: "SRT" }));
+  await screen.findByText("SRT URL");
+  expect(screen.queryByText(/passphrase|backup/i)).toBeNull();
+});
+
+test("the control room shows an SRT publisher's connection", async () => {
+  const route = "GET /v1/streams/cam1/health";
+  const packets = { packets_received: 990, packets_lost: 50, packets_retransmitted: 44, packets_dropped: 10 };
+  responses[route] = { ...fixtures[route], srt: { rtt_ms: 40.2, latency_ms: 120, encrypted: true, ...packets } };
+  await visit("/streams/cam1");
+  const values = (await screen.findByText("SRT connection")).parentElement?.querySelectorAll("dd") ?? [];
+  const expected = ["Encrypted", "40 ms", "120 ms", "50 · 5%", "44", "10 · 1%"];
+  expect([...values].map((value) => value.textContent)).toEqual(expected);
 });
 
 test("End broadcast can revoke the key that the encoder uses", async () => {

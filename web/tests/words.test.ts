@@ -68,6 +68,8 @@ describe("recipes", () => {
     whip_backup: "https://live.example/rtc/v1/whip/cam1?backup=1",
     rtmp_server_backup: "rtmp://live.example/live?backup=1",
     srt: "srt://live.example:10080?streamid=%23!::r=live/cam1,m=publish,token={key}",
+    srt_backup: "srt://live.example:10080?streamid=%23!::r=live/cam1,m=publish,token={key},backup=1",
+    srt_passphrase_set: false,
   };
   const texts = (key: string | undefined) =>
     recipes(ingest, "Show", key).flatMap(({ fields, qr }) => [...fields.map(({ value }) => value), qr?.text ?? ""]);
@@ -80,6 +82,18 @@ describe("recipes", () => {
     expect(all).toContain("srt://live.example:10080?streamid=sk_cam1_x");
     expect(all.join()).not.toMatch(/[?,]token=/);
     expect(all.some((text) => text.includes('-f flv "rtmp://live.example/live/sk_cam1_x"'))).toBe(true);
+  });
+  test.each([
+    [undefined, "YOUR_PASSPHRASE", false],
+    ["letters-and-123", "letters-and-123", true],
+    ["a&b+c$(date)%20", "YOUR_PASSPHRASE", false],
+  ])("SRT URLs with the passphrase %j end in %j", (passphrase, shown, secret) => {
+    const urls = recipes({ ...ingest, srt_passphrase_set: true }, "Show", undefined, passphrase)
+      .flatMap(({ fields, backup }) => [...fields, ...backup])
+      .filter(({ value }) => value.includes("?streamid="));
+    expect(urls).toHaveLength(4);
+    for (const url of urls)
+      expect(url).toMatchObject({ value: expect.stringContaining(`&passphrase=${shown}`), secret });
   });
   test("a cluster without SRT offers none", () => {
     const offered = recipes({ ...ingest, srt: "" }, "Show", undefined).flatMap(({ fields }) => fields);

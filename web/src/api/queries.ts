@@ -101,7 +101,6 @@ export const ingest = (stream: string) =>
   queryOptions({
     queryKey: ["ingest", stream],
     queryFn: ({ signal }) => call("GET /v1/streams/{stream}/ingest", { path: { stream }, signal }),
-    staleTime: Number.POSITIVE_INFINITY,
   });
 
 /** Of the encoder that is on air: another session starts with no figures. */

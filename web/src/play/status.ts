@@ -11,7 +11,7 @@ export type Phase = "loading" | "reconnecting" | "interrupted" | "offline" | "en
 export type Limitation = "awaitingVideo" | "audioOnly" | "unplayableVideo" | "unplayableAudio" | "choppy";
 
 /** `connection_lost` is reported only after the reconnect window. After other reasons, a new broadcast often follows within seconds. */
-const FINAL_ENDS: readonly EndReason[] = ["client_left", "kicked", "revoked", "connection_lost"];
+const FINAL_ENDS: readonly EndReason[] = ["client_left", "kicked", "revoked", "connection_lost", "invalid_media"];
 const NEGOTIATION_ERRORS = ["sdp-unsupported", "sdp-malformed", "bad-answer"];
 
 /** False in Firefox without the OpenH264 plugin, and on an iPhone in Lockdown Mode. */

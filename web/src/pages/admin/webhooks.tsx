@@ -18,6 +18,13 @@ import type { Tone } from "./shares";
 
 /** Those that a webhook can ask for. */
 const TYPES = (Object.keys(admin.webhooks.types) as EventType[]).filter((type) => type !== "webhook.test");
+const OPT_IN: readonly EventType[] = [
+  "session.started",
+  "session.ended",
+  "stream.health",
+  "stream.encoder_changed",
+  "stream.crash_suspected",
+];
 const TONES: Record<Delivery["state"], Tone> = { pending: "warn", delivered: "good", failed: "bad" };
 const DAY_MS = 86_400_000;
 
@@ -79,14 +86,7 @@ function Create({ onSecret }: { onSecret: (secret: string | undefined) => void }
         <legend>{text.events}</legend>
         {TYPES.map((type) => (
           <label key={type} class="check">
-            <input
-              type="checkbox"
-              name="events"
-              value={type}
-              defaultChecked={
-                !type.startsWith("session.") && type !== "stream.health" && type !== "stream.encoder_changed"
-              }
-            />{" "}
+            <input type="checkbox" name="events" value={type} defaultChecked={!OPT_IN.includes(type)} />{" "}
             {text.types[type]}
           </label>
         ))}

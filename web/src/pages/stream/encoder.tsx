@@ -2,7 +2,7 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { ingest } from "../../api/queries";
+import { ingest, queries } from "../../api/queries";
 import type { Stream } from "../../api/schema";
 import { studio } from "../../text/studio";
 import { Copy } from "../../ui/copy";
@@ -11,6 +11,7 @@ import { Note, Refusal } from "../../ui/notice";
 import { Waiting } from "../../ui/parts";
 import { useKey } from "./keys";
 import { NO_KEY, type Recipe, recipes } from "./recipes";
+import { SrtPassphrase } from "./srt-passphrase";
 
 const Qr = lazy(() => import("../../ui/qr").then((module) => module.Qr));
 
@@ -18,9 +19,16 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
   const { data, error, refetch } = useQuery(ingest(stream.id));
   const key = useKey(stream.id);
   const [chosen, setChosen] = useState("obs-whip");
+  const [lastSet, setLastSet] = useState<{ stream: string; passphrase: string | undefined }>();
+  const passphrase = lastSet?.stream === stream.id && data?.srt_passphrase_set ? lastSet.passphrase : undefined;
+  const changePassphrase = (passphrase?: string) => {
+    setLastSet({ stream: stream.id, passphrase });
+    const srt_passphrase_set = passphrase !== undefined;
+    queries.setQueryData(ingest(stream.id).queryKey, (old) => old && { ...old, srt_passphrase_set });
+  };
   if (data === undefined)
     return error ? <Refusal problem={error} again={() => void refetch()} /> : <Waiting what={studio.encoder.loading} />;
-  const all = recipes(data, stream.title, key);
+  const all = recipes(data, stream.title, key, passphrase);
   const recipe = all.find(({ id }) => id === chosen) ?? (all[0] as Recipe);
   return (
     <div class="stack">
@@ -60,10 +68,18 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
             <Qr text={recipe.qr.text} label={recipe.qr.label} />
           ))}
       </div>
-      {data.whip_backup && (
+      {recipe.usesSrt && data.srt_backup && (
+        <SrtPassphrase
+          stream={stream.id}
+          isSet={data.srt_passphrase_set}
+          passphrase={passphrase}
+          onChange={changePassphrase}
+        />
+      )}
+      {data.whip_backup && recipe.backup.length > 0 && (
         <section class="panel stack">
           <h2>{studio.health.encoders.backup}</h2>
-          <p class="soft">{recipe.backup.length > 0 ? studio.encoder.backupMeans : studio.encoder.noBackup}</p>
+          <p class="soft">{studio.encoder.backupMeans}</p>
           {recipe.backup.map((field) => (
             <Copy key={`${recipe.id} ${field.label}`} {...field} />
           ))}

@@ -2,12 +2,12 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { health } from "../../api/queries";
-import type { Stream, StreamHealth } from "../../api/schema";
+import type { SrtConnection, Stream, StreamHealth } from "../../api/schema";
 import { number } from "../../text/language";
 import { studio } from "../../text/studio";
 import { Note, Refusal } from "../../ui/notice";
 import { State } from "../../ui/parts";
-import { bitrate, delay } from "../../ui/time";
+import { bitrate, delay, percent } from "../../ui/time";
 import { protocolName } from "../../ui/words";
 
 const STATUS_TONES = { offline: "plain", pending: "plain", good: "good", warning: "warn", error: "bad" } as const;
@@ -39,6 +39,7 @@ export function Health({ stream }: { stream: Stream }): JSX.Element {
       })}
       {data && <Encoders stream={stream} health={data} />}
       {(data?.video || data?.audio) && <Tracks health={data} />}
+      {data?.srt && <Srt link={data.srt} />}
     </div>
   );
 }
@@ -105,6 +106,30 @@ function Tracks({ health: { video, audio, stalls } }: { health: StreamHealth }):
       <dd>{video?.keyframe_interval_ms ? text.every(delay(video.keyframe_interval_ms)) : "–"}</dd>
       <dt>{text.stalls}</dt>
       <dd>{number(stalls)}</dd>
+    </dl>
+  );
+}
+
+/** Packets are counted from the start of the encoder's connection. */
+function Srt({ link }: { link: SrtConnection }): JSX.Element {
+  const text = studio.health.srt;
+  // Retransmissions count as received, so only packets that were never recovered are added.
+  const sent = link.packets_received + link.packets_dropped;
+  const share = (packets: number) => list(number(packets), packets > 0 && sent > 0 && percent(packets / sent, 2));
+  return (
+    <dl class="facts">
+      <dt>{text.title}</dt>
+      <dd>{link.encrypted ? text.encrypted : text.unencrypted}</dd>
+      <dt>{text.roundTrip}</dt>
+      <dd>{delay(link.rtt_ms)}</dd>
+      <dt>{text.latency}</dt>
+      <dd>{delay(link.latency_ms)}</dd>
+      <dt>{text.lost}</dt>
+      <dd>{share(link.packets_lost)}</dd>
+      <dt>{text.retransmitted}</dt>
+      <dd>{number(link.packets_retransmitted)}</dd>
+      <dt>{text.dropped}</dt>
+      <dd>{share(link.packets_dropped)}</dd>
     </dl>
   );
 }

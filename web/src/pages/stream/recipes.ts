@@ -15,26 +15,42 @@ export interface Recipe {
   name: string;
   steps: string[];
   fields: Field[];
-  /** What a backup encoder uses instead. SRT cannot stand by. */
+  /** What a backup encoder uses instead. */
   backup: Field[];
+  /** Whether it includes SRT, so that the stream's passphrase applies. */
+  usesSrt?: boolean;
   /** What a phone's camera reads. */
   qr?: { text: string; label: string };
 }
 
 /** Stands where the key would, while this window does not know it. */
 export const NO_KEY = "YOUR_STREAM_KEY";
+const NO_PASSPHRASE = "YOUR_PASSPHRASE";
+/** Encoders disagree about percent-decoding, so other passphrases are not put into URLs. */
+const URL_SAFE = /^[\w.~-]+$/;
 
 const TEST_PICTURE = "-re -f lavfi -i testsrc2=size=1280x720:rate=30 -re -f lavfi -i sine";
 const H264 =
   "-c:v libx264 -preset veryfast -profile:v baseline -tune zerolatency -bf 0 -g 60 -b:v 2500k -pix_fmt yuv420p";
 
-export function recipes(ingest: Ingest, title: string, key: string | undefined): Recipe[] {
+export function recipes(ingest: Ingest, title: string, key: string | undefined, passphrase?: string): Recipe[] {
   const text = studio.encoder;
   const secret = key !== undefined;
   const shown = key ?? NO_KEY;
   // The key names its stream. Alone it also fits fields that take at most 64 characters or reject "?" and "#".
   const rtmp = `${ingest.rtmp_server}/${shown}`;
-  const srt = ingest.srt.replace(/streamid=[^&]*/, `streamid=${shown}`);
+  const inUrl = passphrase !== undefined && URL_SAFE.test(passphrase) ? passphrase : undefined;
+  const encryption = ingest.srt_passphrase_set ? `&passphrase=${inUrl ?? NO_PASSPHRASE}` : "";
+  const srtSecret = secret || inUrl !== undefined;
+  const srt = ingest.srt.replace(/streamid=[^&]*/, `streamid=${shown}`) + encryption;
+  // control-api 0.1 has no SRT backup.
+  const backupUrl = ingest.srt_backup?.replace("{key}", shown);
+  const srtBackup = backupUrl
+    ? [
+        { label: text.backupUrl("SRT"), value: backupUrl + encryption, secret: srtSecret },
+        { label: text.backupStreamId, value: new URL(backupUrl).searchParams.get("streamid") ?? "", secret },
+      ]
+    : [];
   const whipBackup = { label: text.backupUrl("WHIP"), value: ingest.whip_backup };
   const rtmpBackup = { label: text.backupUrl("RTMP"), value: `${rtmp}?backup=1`, secret };
   const all: Recipe[] = [
@@ -62,9 +78,10 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       id: "srt",
       name: "SRT",
       steps: text.srt,
-      backup: [],
+      backup: srtBackup,
+      usesSrt: true,
       fields: [
-        { label: text.srtUrl, value: srt, secret },
+        { label: text.srtUrl, value: srt, secret: srtSecret },
         { label: text.server, value: srt.replace(/\?.*/, "") },
         { label: studio.outputs.streamId, value: shown, secret },
       ],
@@ -73,7 +90,8 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
       id: "ffmpeg",
       name: "ffmpeg",
       steps: text.ffmpeg,
-      backup: [whipBackup, rtmpBackup],
+      backup: [whipBackup, rtmpBackup, ...srtBackup.slice(0, 1)],
+      usesSrt: true,
       fields: [
         {
           label: text.ffmpegWhip,
@@ -90,7 +108,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
         {
           label: "SRT",
           value: `ffmpeg ${TEST_PICTURE} \\\n  ${H264} -c:a aac -b:a 128k \\\n  -f mpegts "${srt}"`,
-          secret,
+          secret: srtSecret,
           block: true,
         },
       ],
@@ -129,7 +147,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined):
     },
   ];
   if (ingest.srt !== "") return all;
-  // Built-in media nodes have no SRT.
+  // control-api 0.1 offers no SRT with built-in media nodes.
   return all
     .filter(({ id }) => id !== "srt")
     .map((recipe) => ({ ...recipe, fields: recipe.fields.filter(({ label }) => label !== "SRT") }));

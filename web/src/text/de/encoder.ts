@@ -30,10 +30,30 @@ export const encoder: typeof english = {
   ],
   backupMeans:
     "Optional: Ein zweiter Encoder, der mit demselben Schlüssel hierher sendet, übernimmt, wenn der erste ausfällt.",
-  noBackup: "Ein Backup-Encoder muss RTMP oder WHIP nutzen.",
+  backupStreamId: "Backup-Stream-ID",
   backupServer: "Backup-Server",
   backupUrl: (protocol) => `Backup-URL (${protocol})`,
   srtUrl: "SRT-URL",
+  passphrase: {
+    title: "SRT-Passphrase",
+    required: "Erforderlich",
+    notSet: "Nicht gesetzt",
+    requiredMeans:
+      "SRT-Encoder und SRT-Player brauchen die Passphrase dieses Streams. Andere Protokolle betrifft das nicht.",
+    notSetMeans:
+      "Optional: Eine Passphrase verschlüsselt SRT. Jeder SRT-Encoder und SRT-Player dieses Streams braucht sie dann.",
+    copyNow: "Kopiere die Passphrase jetzt. Sie wird nur dieses eine Mal angezeigt.",
+    set: "Passphrase festlegen",
+    replace: "Passphrase ersetzen",
+    remove: "Passphrase entfernen",
+    hint: "10 bis 79 ASCII-Zeichen, keine Leerzeichen",
+    setMeans:
+      "Lass das Feld leer, um eine zu erzeugen. Verbundene Encoder und Player brauchen sie ab der nächsten Verbindung.",
+    save: "Speichern",
+    generate: "Erzeugen",
+    removeAsk: "SRT-Passphrase entfernen?",
+    removeMeans: "Encoder und Player, die sie noch verwenden, werden bei der nächsten Verbindung abgewiesen.",
+  },
   ffmpeg: ["Ein bewegtes Testbild mit Ton. Setz an seine Stelle deine eigene Quelle."],
   ffmpegWhip: "WHIP (ab FFmpeg 8)",
   gstreamer: ["WHIP braucht gst-plugins-rs (ab 1.22), RTMP ist in gst-plugins-bad enthalten."],

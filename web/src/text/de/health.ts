@@ -21,6 +21,16 @@ export const health: typeof english = {
   every: (interval) => `alle ${interval}`,
   stalls: "Aussetzer",
   channels: (count) => ["Mono", "Stereo"][count - 1] ?? `${count} Kanäle`,
+  srt: {
+    title: "SRT-Verbindung",
+    encrypted: "Verschlüsselt",
+    unencrypted: "Unverschlüsselt",
+    roundTrip: "Umlaufzeit",
+    latency: "Latenz",
+    lost: "Pakete verloren",
+    retransmitted: "Neu gesendet",
+    dropped: "Nicht ersetzt",
+  },
   translations: {
     b_frames: {
       message: "Das Video hat B-Frames. Zuschauer sehen es deshalb per HLS, mit 1 bis 2 Sekunden Verzögerung.",
@@ -48,6 +58,18 @@ export const health: typeof english = {
     stalls: {
       message: "Der Stream kommt mit Aussetzern an.",
       remedy: "Senke die Bitrate oder nutze eine stabilere Verbindung.",
+    },
+    packet_loss: {
+      message: "In der letzten Minute gingen Pakete des Encoders verloren. Die Wiedergabe war gestört.",
+      remedy: "Erhöhe die SRT-Latenz im Encoder auf mindestens das Vierfache der Umlaufzeit, oder senke die Bitrate.",
+    },
+    invalid_audio: {
+      message: "AAC-Frames wurden verworfen, weil sich ihre Kanäle oder ihr Profil nicht sicher decodieren lassen.",
+      remedy: "Sende AAC-LC oder HE-AAC, und starte den Encoder neu, wenn du die Kanäle änderst.",
+    },
+    track_not_found: {
+      message: "Das gewählte Programm oder die gewählte Tonspur fehlt im Transportstrom.",
+      remedy: "Korrigiere oder entferne program= und audio= in der SRT-Stream-ID.",
     },
   },
 };

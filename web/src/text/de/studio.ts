@@ -323,6 +323,7 @@ export const studio: typeof english = {
       stream_moved: "Serverwartung",
       reconciled: "Unerwartet beendet",
       connection_lost: "Verbindung abgerissen",
+      invalid_media: "Format nicht unterstützt",
     },
     why: {
       client_left: "Der Stream wurde auf dem Gerät des Streamers beendet.",
@@ -336,6 +337,8 @@ export const studio: typeof english = {
       reconciled: "Der Grund ist unbekannt: Ein Server ist ausgefallen, oder das Gerät des Streamers kam nie durch.",
       connection_lost:
         "Das Gerät des Streamers hat die Verbindung verloren oder ist abgestürzt und kam nicht rechtzeitig zurück.",
+      invalid_media:
+        "Der Encoder hat kein MPEG-TS gesendet, das SRT voraussetzt. Stell sein Format auf MPEG-TS (ffmpeg: -f mpegts).",
     },
     last: "Letzte Übertragung",
   },

@@ -24,5 +24,15 @@ export const health = {
   every: (interval: string) => `every ${interval}`,
   stalls: "Stalls",
   channels: (count: number) => ["mono", "stereo"][count - 1] ?? `${count} channels`,
+  srt: {
+    title: "SRT connection",
+    encrypted: "Encrypted",
+    unencrypted: "Not encrypted",
+    roundTrip: "Round trip",
+    latency: "Latency",
+    lost: "Packets lost",
+    retransmitted: "Retransmitted",
+    dropped: "Not recovered",
+  },
   translations,
 };

@@ -325,6 +325,7 @@ export const studio = {
       stream_moved: "Server maintenance",
       reconciled: "Ended unexpectedly",
       connection_lost: "Connection lost",
+      invalid_media: "Unsupported format",
     } satisfies Record<EndReason, string>,
     why: {
       client_left: "The stream was ended on the streaming device.",
@@ -336,6 +337,8 @@ export const studio = {
         "The server went into maintenance. Browsers and most encoders reconnect automatically and continue as a new broadcast.",
       reconciled: "The reason is unknown: a server failed, or the streaming device never connected.",
       connection_lost: "The streaming device lost its connection or crashed, and did not reconnect in time.",
+      invalid_media:
+        "The encoder did not send MPEG-TS, which SRT requires. Set its format to MPEG-TS (ffmpeg: -f mpegts).",
     } satisfies Record<EndReason, string>,
     last: "Last broadcast",
   },
