@@ -1,6 +1,6 @@
 //! Codecs, and what their bitstreams reveal without decoding.
 
-pub(crate) mod aac;
+pub mod aac;
 pub mod audio;
 pub mod h264;
 pub(crate) mod h265;

@@ -1,11 +1,13 @@
 //! Turns an [`Inspector`]'s measurements into warnings for the streamer and hints for players (docs/health.md).
 
-use crate::{Inspector, inspect::gop::RandomAccess};
+use crate::{Fault, Inspector, inspect::gop::RandomAccess};
 use proto::api::{AudioTrack, HealthStatus, HealthWarning, LiveMedia, Severity, StreamHealth, VideoTrack};
 use std::{cmp::Reverse, time::Duration};
 
 /// Beyond this, the media node cuts HLS segments that do not start with a keyframe.
 const KEYFRAME_INTERVAL_MAX_MS: u64 = 4_200;
+/// How long a warning outlasts its fault.
+const FAULT_WINDOW: Duration = Duration::from_secs(60);
 
 proto::labels! {
     /// The stable codes of warnings.
@@ -22,6 +24,9 @@ proto::labels! {
         NoVideo = "no_video",
         NoAudio = "no_audio",
         Stalls = "stalls",
+        PacketLoss = "packet_loss",
+        InvalidAudio = "invalid_audio",
+        TrackNotFound = "track_not_found",
     }
 }
 
@@ -49,6 +54,11 @@ impl Code {
             Self::NoVideo => "If this is not intended, add a video source to the encoder.",
             Self::NoAudio => "If this is not intended, add an audio source to the encoder.",
             Self::Stalls => "Lower the bitrate, use a wired connection, and check the encoder's CPU load.",
+            Self::PacketLoss => {
+                "Raise the encoder's SRT latency to at least four times the round trip, or lower the bitrate."
+            }
+            Self::InvalidAudio => "Send AAC-LC or HE-AAC, and restart the encoder after changing its channels.",
+            Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
         }
     }
 
@@ -78,6 +88,8 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
         let message = "Media stopped arriving from the encoder in the last minute, so playback froze.";
         warnings.push(Code::Stalls.warning(Severity::Warning, message));
     }
+    let recent = inspector.faults.iter().filter(|(_, at)| now.saturating_sub(**at) < FAULT_WINDOW);
+    warnings.extend(recent.map(|(fault, _)| fault_warning(*fault)));
     warnings.sort_by_key(|warning| Reverse(warning.severity));
     let status = match warnings.first().map(|warning| warning.severity) {
         Some(Severity::Error) => HealthStatus::Error,
@@ -86,9 +98,32 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
     };
     let (video, audio) = (video_track(inspector), audio_track(inspector));
     Some((
-        StreamHealth { status, video, audio, stalls: stalls.count, warnings, ..StreamHealth::default() },
+        StreamHealth {
+            status,
+            video,
+            audio,
+            stalls: stalls.count,
+            warnings,
+            srt: inspector.srt,
+            ..StreamHealth::default()
+        },
         live_media(inspector),
     ))
+}
+
+fn fault_warning(fault: Fault) -> HealthWarning {
+    match fault {
+        Fault::PacketLoss => Code::PacketLoss.warning(
+            Severity::Warning,
+            "Packets from the encoder were lost in the last minute, so playback was damaged.",
+        ),
+        Fault::InvalidAudio => Code::InvalidAudio.warning(
+            Severity::Error,
+            "AAC frames were dropped because their channels or profile cannot be decoded safely.",
+        ),
+        Fault::TrackNotFound => Code::TrackNotFound
+            .warning(Severity::Error, "The transport stream does not have the selected program or audio track."),
+    }
 }
 
 fn live_media(inspector: &Inspector) -> LiveMedia {
@@ -165,7 +200,8 @@ fn audio_warning(inspector: &Inspector, vantage: Vantage) -> Option<HealthWarnin
     Some(match (&inspector.audio, vantage) {
         (Some(track), _) if track.codec.is_supported() => return None,
         (Some(track), _) => {
-            let message = format!("The audio is {}, which is not supported by RTMP ingest.", track.codec.name());
+            let message =
+                format!("The audio is {}, which is not supported by RTMP and SRT ingest.", track.codec.name());
             Code::UnsupportedAudioCodec.warning(Severity::Error, message)
         }
         (None, Vantage::Ingest) => Code::NoAudio.warning(Severity::Info, "The encoder sends no audio."),

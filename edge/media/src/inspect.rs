@@ -18,7 +18,8 @@ use crate::{
 };
 use gop::GopMeter;
 use meter::{RateMeter, Stalls};
-use std::time::Duration;
+use proto::api::SrtConnection;
+use std::{collections::BTreeMap, time::Duration};
 
 /// Enough video to find B-frames and estimate the frame rate.
 const VIDEO_PROBE_MS: u64 = 500;
@@ -26,6 +27,16 @@ const VIDEO_PROBE_MS: u64 = 500;
 const TRACK_TIMEOUT: Duration = Duration::from_secs(3);
 /// A publisher that delivers no frame for this long has no usable track. Encoder lookahead delays the first frame by about 2 s.
 const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Something wrong with a publisher's media that only its ingest can see.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fault {
+    PacketLoss,
+    /// AAC was dropped because it could crash the media node.
+    InvalidAudio,
+    /// The selected program or audio track is not in the transport stream.
+    TrackNotFound,
+}
 
 /// A track that has delivered a frame.
 #[derive(Debug)]
@@ -44,6 +55,10 @@ pub struct Inspector {
     pub(crate) gop: GopMeter,
     pub(crate) stalls: Stalls,
     pub(crate) captions: bool,
+    /// When each fault last occurred.
+    pub(crate) faults: BTreeMap<Fault, Duration>,
+    /// The state of an SRT publisher's connection.
+    pub srt: Option<SrtConnection>,
     timeline: Timeline,
     nal_length_size: Option<usize>,
     first_frame: Option<Duration>,
@@ -75,6 +90,15 @@ impl Inspector {
                 }
             }
         }
+    }
+
+    /// Counts a frame whose codec cannot be inspected.
+    pub fn unsupported(&mut self, now: Duration, track: TrackKind, codec: &'static str, dts: MediaTime, len: usize) {
+        self.frame(now, track, Codec::Unsupported(codec), dts.wrapping_ticks(1_000), len);
+    }
+
+    pub fn fault(&mut self, now: Duration, fault: Fault) {
+        self.faults.insert(fault, now);
     }
 
     /// Inspects each packet of a frame.

@@ -16,6 +16,7 @@ mod frame;
 pub mod health;
 pub mod hls;
 mod inspect;
+mod pacer;
 pub mod rtp;
 pub mod source;
 mod splice;
@@ -25,7 +26,8 @@ mod track;
 
 pub use buffer::{Budget, Buffer, Cursor, Share};
 pub use frame::{Frame, Payload, Sample};
-pub use inspect::Inspector;
+pub use inspect::{Fault, Inspector};
+pub use pacer::Pacer;
 pub use time::MediaTime;
 pub use timeline::{Timeline, Transport};
 pub use track::{Catalog, PerTrack, Track, TrackKind};

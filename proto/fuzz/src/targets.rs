@@ -31,6 +31,7 @@ pub(crate) type Target = (&'static str, fn(&[u8]));
 
 /// Every target.
 pub(crate) const ALL: &[Target] = &[
+    ("aac", media::aac),
     ("cmaf", hls::fragments),
     ("gossip", gossip::run),
     ("h264", media::h264),
@@ -39,6 +40,7 @@ pub(crate) const ALL: &[Target] = &[
     ("hls_segmenter", hls::segmenter),
     ("media", media::inspect),
     ("mpegts", media::segment),
+    ("mpegts_live", media::live_stream),
     ("rtcp", rtp::reports),
     ("rtmp_amf0", rtmp::amf0),
     ("rtmp_chunk", rtmp::chunk),

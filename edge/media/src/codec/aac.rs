@@ -1,4 +1,10 @@
-//! Frame durations, silence and ADTS framing of AAC (ISO/IEC 14496-3, 1.6.2.1, 1.A.2 and 4.4.1).
+//! Frame durations, silence, channel checks and ADTS framing of AAC (ISO/IEC 14496-3, 1.6.2.1, 1.A.2 and 4.4.1).
+
+mod elements;
+mod guard;
+mod tables;
+
+pub use guard::ChannelGuard;
 
 use super::audio::{AAC_SAMPLE_RATES, AudioConfig, aac_sample_rate, pack_bits};
 use crate::MediaTime;
@@ -65,6 +71,30 @@ impl Config {
             [self.object_type - 1, self.rate_index, self.channel_configuration].map(u64::from);
         let [_, header @ ..] = (FIXED | profile << 38 | rate << 34 | channels << 30 | len << 13).to_be_bytes();
         (frame.len() <= FRAME_LEN_MAX).then(|| [&header, &*self.program_config, frame].concat())
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct AdtsHeader {
+    /// The `AudioSpecificConfig`. `None` if the layout is in a program config element, or the frame has several blocks.
+    pub(crate) config: Option<[u8; 2]>,
+    pub(crate) len: usize,
+    /// Includes the header.
+    pub(crate) frame_len: usize,
+    pub(crate) duration: MediaTime,
+}
+
+impl AdtsHeader {
+    pub(crate) fn parse(frame: &[u8]) -> Option<Self> {
+        let &[0xFF, flags @ (0xF0 | 0xF1 | 0xF8 | 0xF9), a, b, c, d, e] = frame.first_chunk()? else { return None };
+        let (object_type, rate_index, channels) = ((a >> 6) + 1, a >> 2 & 0x0F, (a & 1) << 2 | b >> 6);
+        let (blocks, crc_len) = (i64::from(e & 3) + 1, if flags & 1 == 0 { 2 } else { 0 });
+        let frame_len = usize::from(b & 3) << 11 | usize::from(c) << 3 | usize::from(d >> 5);
+        let duration = MediaTime::from_ticks(1_024 * blocks, *AAC_SAMPLE_RATES.get(usize::from(rate_index))?);
+        let config = (channels != 0 && blocks == 1)
+            .then_some([object_type << 3 | rate_index >> 1, rate_index << 7 | channels << 3]);
+        let len = ADTS_HEADER_LEN + crc_len;
+        (frame_len > len).then_some(Self { config, len, frame_len, duration })
     }
 }
 

@@ -6,6 +6,8 @@ use crate::MediaTime;
 /// In kbit/s, by bitrate index from 1.
 const MPEG1_BITRATES: [u32; 14] = [32, 40, 48, 56, 64, 80, 96, 112, 128, 160, 192, 224, 256, 320];
 const MPEG2_BITRATES: [u32; 14] = [8, 16, 24, 32, 40, 48, 56, 64, 80, 96, 112, 128, 144, 160];
+const MPEG1_LAYER_II_BITRATES: [u32; 14] = [32, 48, 56, 64, 80, 96, 112, 128, 160, 192, 224, 256, 320, 384];
+const LAYER_II: u8 = 2;
 const LAYER_III: u8 = 1;
 const NO_CRC: u8 = 1;
 
@@ -19,13 +21,24 @@ pub(crate) struct Header {
 
 impl Header {
     pub(crate) fn parse(frame: &[u8]) -> Option<Self> {
+        Self::parse_any_layer(frame).and_then(|(header, is_layer_3)| is_layer_3.then_some(header))
+    }
+
+    /// Also reads layer II, which shares its MPEG-TS stream type. Returns whether the frame is layer III.
+    pub(crate) fn parse_any_layer(frame: &[u8]) -> Option<(Self, bool)> {
         let (config, bytes) = (AudioConfig::from_mp3(frame)?, *frame.first_chunk::<4>()?);
-        let (samples, bitrates) =
-            if config.sample_rate < 32_000 { (576_u32, MPEG2_BITRATES) } else { (1_152, MPEG1_BITRATES) };
+        let layer = bytes[1] >> 1 & 3;
+        let (samples, bitrates) = match (layer, config.sample_rate < 32_000) {
+            (LAYER_III, false) => (1_152_u32, MPEG1_BITRATES),
+            (LAYER_III, true) => (576, MPEG2_BITRATES),
+            (LAYER_II, false) => (1_152, MPEG1_LAYER_II_BITRATES),
+            (LAYER_II, true) => (1_152, MPEG2_BITRATES),
+            _ => return None,
+        };
         let bitrate = bitrates.get(usize::from(bytes[2] >> 4).checked_sub(1)?)? * 1_000;
         let frame_len = (samples / 8 * bitrate / config.sample_rate) as usize + usize::from(bytes[2] >> 1 & 1);
         let frame_duration = MediaTime::from_ticks(samples.into(), config.sample_rate);
-        (bytes[1] >> 1 & 3 == LAYER_III).then_some(Self { bytes, config, frame_len, frame_duration })
+        Some((Self { bytes, config, frame_len, frame_duration }, layer == LAYER_III))
     }
 
     /// A frame whose side information announces no data.

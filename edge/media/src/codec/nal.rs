@@ -21,6 +21,22 @@ impl Syntax {
         Some((usize::from(hvcc.length_size_minus_one) + 1, sets.collect()))
     }
 
+    /// The decoder configuration record of these parameter sets. `None` unless they include an SPS and a PPS.
+    pub(crate) fn write_record(self, sets: &[&[u8]]) -> Option<Vec<u8>> {
+        let pps = if self == Self::H264 { h264::PPS } else { h265::PPS };
+        sets.iter().find(|set| self.unit_type(set) == pps)?;
+        if self == Self::H264 {
+            return h264::DecoderConfig::from_sets(sets).to_record();
+        }
+        let mut record = Vec::new();
+        h265::describe(sets)?.0.encode_body(&mut record).ok().map(|()| record)
+    }
+
+    /// Padding of a constant bitrate.
+    pub(crate) fn is_filler(self, unit: &[u8]) -> bool {
+        matches!((self, self.unit_type(unit)), (Self::H264, 12) | (Self::H265, 38))
+    }
+
     /// An access unit delimiter that allows all slice types.
     pub(crate) const fn delimiter(self) -> &'static [u8] {
         match self {

@@ -1,11 +1,25 @@
-//! Reads the frames of an MPEG-TS segment (ISO/IEC 13818-1) and rewrites their timestamps, or packetizes new ones. No I/O.
+//! MPEG transport streams (ISO/IEC 13818-1).
 //!
-//! Payloads are never changed. Program tables and PES headers must each fit one packet, as they do in the output of SRS and FFmpeg.
+//! A live stream passes an [`Aligner`], and then a [`Demuxer`] for its frames or a [`Slicer`] to be forwarded whole. [`LiveMuxer`] writes one.
+//! [`frames`] and [`Writer`] change only the timestamps of stored segments, whose tables and PES headers each fit one packet.
 
+mod aligner;
+mod audio;
+mod demuxer;
+mod framing;
+mod live;
 mod muxer;
+mod slicer;
+mod tables;
+mod video;
 mod writer;
 
+pub use aligner::{Aligner, NotTransportStream};
+pub use demuxer::{Demuxed, Demuxer};
+pub(crate) use framing::Framing;
+pub use live::LiveMuxer;
 pub(crate) use muxer::{AccessUnit, mux};
+pub use slicer::{Chunk, Slicer};
 pub use writer::Writer;
 
 use crate::{MediaTime, Timeline, TrackKind};

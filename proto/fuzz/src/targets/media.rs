@@ -82,3 +82,33 @@ pub(crate) fn segment(data: &[u8]) {
     }
     assert!(writer.take().len().is_multiple_of(mpegts::PACKET_LEN));
 }
+
+/// Reads the input as an SRT publisher's datagrams, and takes it to a node and to both kinds of SRT viewer.
+pub(crate) fn live_stream(data: &[u8]) {
+    let (mut aligner, mut slicer, mut demuxed) = (mpegts::Aligner::default(), mpegts::Slicer::default(), Vec::new());
+    let mut demuxer = mpegts::Demuxer::new(Default::default());
+    for (now, datagram) in (0..).map(|tick| Duration::from_millis(tick * 40)).zip(data.chunks(1_000)) {
+        let Ok(packets) = aligner.push(datagram) else { break };
+        demuxer.push(now, &packets, &mut demuxed);
+        let forwarded = slicer.push(now, packets.clone()).into_iter().flat_map(|chunk| chunk.payload.packets);
+        assert!(forwarded.eq(packets));
+    }
+    demuxer.finish(&mut demuxed);
+    let (mut timeline, mut pacer) = (Timeline::new(Transport::Rtmp), media::Pacer::default());
+    let (mut frames, mut muxer, mut out) = (flv::Demuxer::default(), mpegts::LiveMuxer::default(), Vec::new());
+    for item in demuxed {
+        let mpegts::Demuxed::Tag(tag) = item else { continue };
+        pacer.push(Duration::ZERO, tag.rebase(Duration::ZERO, &mut timeline));
+        if let Some(frame) = pacer.pop(Duration::ZERO).or_else(|| pacer.pop_any()).and_then(|tag| frames.push(tag)) {
+            muxer.push(&frame, &mut out);
+        }
+    }
+    assert!(out.len().is_multiple_of(mpegts::PACKET_LEN));
+}
+
+/// Reads the input as a two-byte `AudioSpecificConfig` and a frame.
+pub(crate) fn aac(data: &[u8]) {
+    let (mut guard, (config, frame)) = (media::codec::aac::ChannelGuard::default(), data.split_at(data.len().min(2)));
+    guard.configure(config);
+    assert_eq!(guard.accepts(frame), guard.accepts(frame));
+}

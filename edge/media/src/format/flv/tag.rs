@@ -1,7 +1,7 @@
 //! The FLV tag and file header (FLV specification 10.1, E.2 to E.4).
 
 use super::Packet;
-use crate::{MediaTime, Timeline, TrackKind};
+use crate::{MediaTime, Timeline, TrackKind, codec::nal::Syntax};
 use bytes::Bytes;
 use proto::wire::rtmp::{media::Frame as FrameType, message::kind};
 use std::time::Duration;
@@ -34,13 +34,27 @@ impl Tag {
 
     /// The sequence header with an `AVCDecoderConfigurationRecord`.
     pub fn avc_config(dts: MediaTime, record: &[u8]) -> Self {
-        Self::from_parts(kind::VIDEO, dts, &[0x17, 0, 0, 0, 0], record)
+        Self::video_config(Syntax::H264, dts, record)
     }
 
     /// An H.264 frame of length-prefixed NAL units.
     pub fn avc_frame(dts: MediaTime, pts: MediaTime, keyframe: bool, sample: &[u8]) -> Self {
+        Self::video_frame(Syntax::H264, dts, pts, keyframe, sample)
+    }
+
+    pub(crate) fn video_config(syntax: Syntax, dts: MediaTime, record: &[u8]) -> Self {
+        Self::from_parts(kind::VIDEO, dts, &[0x10 | codec_id(syntax), 0, 0, 0, 0], record)
+    }
+
+    pub(crate) fn video_frame(syntax: Syntax, dts: MediaTime, pts: MediaTime, keyframe: bool, sample: &[u8]) -> Self {
         let [.., high, middle, low] = (pts.millis() - dts.millis()).to_be_bytes();
-        Self::from_parts(kind::VIDEO, dts, &[if keyframe { 0x17 } else { 0x27 }, 1, high, middle, low], sample)
+        let first = if keyframe { 0x10 } else { 0x20 } | codec_id(syntax);
+        Self::from_parts(kind::VIDEO, dts, &[first, 1, high, middle, low], sample)
+    }
+
+    /// Decoders take the format from the frame, not from the tag.
+    pub(crate) fn mp3_frame(dts: MediaTime, frame: &[u8]) -> Self {
+        Self::from_parts(kind::AUDIO, dts, &[0x2F], frame)
     }
 
     /// The sequence header with an `AudioSpecificConfig`.
@@ -91,6 +105,14 @@ impl Tag {
         out.extend_from_slice(&[self.tag_type, s2, s1, s0, t2, t1, t0, t3, 0, 0, 0]);
         out.extend_from_slice(&self.body);
         out.extend_from_slice(&len.saturating_add(HEADER_LEN).to_be_bytes());
+    }
+}
+
+/// HEVC gets the ID that SRS uses for it.
+const fn codec_id(syntax: Syntax) -> u8 {
+    match syntax {
+        Syntax::H264 => 7,
+        Syntax::H265 => 12,
     }
 }
 

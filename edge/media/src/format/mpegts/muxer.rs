@@ -1,6 +1,6 @@
-//! Packetizes one segment without knowledge of the others.
+//! Packetizes frames, as a segment or as a continuous stream.
 //!
-//! Every track fills a multiple of 16 packets, so its continuity counter starts each segment at zero.
+//! A segment is written without knowledge of the others. Every track fills a multiple of 16 packets, so its continuity counter starts at zero.
 
 use super::{
     Codec, PACKET_LEN, SYNC_BYTE,
@@ -44,12 +44,35 @@ pub(crate) fn mux(codecs: &[Codec], units: &[AccessUnit]) -> Bytes {
         pad(layouts.iter_mut().filter(|layout| layout.unit.codec == *codec).collect());
     }
     let mut out = Vec::with_capacity((2 + layouts.iter().map(|layout| layout.packets).sum::<usize>()) * PACKET_LEN);
-    write_tables(codecs, &mut out);
-    let (mut video, mut audio) = (0, 0);
+    write_tables(codecs, 0, &[DISCONTINUITY], &mut out);
+    let mut packetizer = Packetizer::default();
     for layout in &layouts {
-        layout.write(if layout.unit.codec.is_video() { &mut video } else { &mut audio }, &mut out);
+        layout.write(packetizer.counter(layout.unit.codec), &mut out);
     }
     out.into()
+}
+
+/// The continuity counters of a stream.
+#[derive(Debug, Default)]
+pub(super) struct Packetizer {
+    tables: u8,
+    video: u8,
+    audio: u8,
+}
+
+impl Packetizer {
+    pub(super) fn write_tables(&mut self, codecs: &[Codec], out: &mut Vec<u8>) {
+        write_tables(codecs, self.tables, &[0], out);
+        self.tables = (self.tables + 1) & 0x0f;
+    }
+
+    pub(super) fn write(&mut self, unit: &AccessUnit, has_pcr: bool, out: &mut Vec<u8>) {
+        Layout::new(unit, has_pcr).write(self.counter(unit.codec), out);
+    }
+
+    const fn counter(&mut self, codec: Codec) -> &mut u8 {
+        if codec.is_video() { &mut self.video } else { &mut self.audio }
+    }
 }
 
 /// Spreads a track's frames over more packets. A packet without payload would not advance the counter.
@@ -65,7 +88,7 @@ fn pad(mut track: Vec<&mut Layout<'_>>) {
     }
 }
 
-fn write_tables(codecs: &[Codec], out: &mut Vec<u8>) {
+fn write_tables(codecs: &[Codec], counter: u8, adaptation: &[u8], out: &mut Vec<u8>) {
     let pcr_pid = codecs.first().map_or(0x1fff, |codec| stream_type_and_pid(*codec).1);
     let mut pmt = [pid_field(pcr_pid), [0xf0, 0]].concat();
     for (stream_type, pid) in codecs.iter().copied().map(stream_type_and_pid) {
@@ -77,7 +100,7 @@ fn write_tables(codecs: &[Codec], out: &mut Vec<u8>) {
     let pat = [[0, 1], pid_field(PMT_PID)].concat();
     for (pid, mut table) in [(0, section(0, 0, &pat)), (PMT_PID, section(2, version, &pmt))] {
         table.resize(PAYLOAD_LEN - 2, 0xff);
-        write_header(pid, true, 0, &[DISCONTINUITY], table.len(), out);
+        write_header(pid, true, counter, adaptation, table.len(), out);
         out.extend(table);
     }
 }

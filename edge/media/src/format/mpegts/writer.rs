@@ -105,7 +105,7 @@ pub(super) fn write_timestamp(field: &mut [u8; 5], value: i64) {
 }
 
 /// CRC-32/MPEG-2.
-fn crc32(bytes: &[u8]) -> u32 {
+pub(super) fn crc32(bytes: &[u8]) -> u32 {
     let shift = |crc: u32, _| if crc & 0x8000_0000 == 0 { crc << 1 } else { (crc << 1) ^ 0x04c1_1db7 };
     bytes.iter().fold(u32::MAX, |crc, byte| (0..8).fold(crc ^ (u32::from(*byte) << 24), shift))
 }

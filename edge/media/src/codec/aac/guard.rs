@@ -1,0 +1,125 @@
+//! Keeps AAC frames whose channels contradict their configuration away from media nodes.
+//!
+//! SRS sets up its resampler for the channels of the first decoded frame, and crashes on a later frame with fewer. Its decoder follows the
+//! elements in each frame, so checking the configuration is not enough.
+
+use super::{
+    Config,
+    elements::{Error, layout},
+};
+
+/// Checks the AAC of one publisher.
+#[derive(Debug, Default)]
+pub struct ChannelGuard {
+    /// `Some(None)` after a configuration whose frames cannot be checked.
+    config: Option<Option<Config>>,
+    /// The most channels that a decoder has output.
+    decoded: usize,
+}
+
+impl ChannelGuard {
+    /// Takes an `AudioSpecificConfig`.
+    pub fn configure(&mut self, config: &[u8]) {
+        self.config = Some(Config::parse(config));
+    }
+
+    /// Whether a node may get this raw frame.
+    pub fn accepts(&mut self, frame: &[u8]) -> bool {
+        // Nodes ignore frames before the first configuration.
+        let Some(config) = &self.config else { return true };
+        let Some(config) = config else { return false };
+        let layout = match layout(config, frame) {
+            Ok(layout) => layout,
+            Err(error) => return error == Error::Damaged,
+        };
+        let matches_config = match config.channel_configuration {
+            0 => layout.channels > 0,
+            // Decoders tolerate encoders that confuse mono and stereo.
+            1 | 2 => matches!(layout.channels, 1 | 2),
+            7 => layout.channels == 8,
+            channels => layout.channels == usize::from(channels),
+        };
+        // SBR may hide parametric stereo, so decoders output two channels.
+        let decoded = layout.channels.max(if layout.has_sbr { 2 } else { 0 });
+        let accepted =
+            matches_config && layout.announced.is_none_or(|count| count == layout.channels) && decoded >= self.decoded;
+        if accepted {
+            self.decoded = decoded;
+        }
+        accepted
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{codec::audio::pack_bits, format::flv::Tag};
+    use std::process::Command;
+
+    /// The configuration and frames of a second of noise with clicks and a tone, which uses every codebook and window.
+    fn encode(options: &str) -> (Vec<u8>, Vec<Vec<u8>>) {
+        let source = "aevalsrc=random(0)*lt(mod(t\\,0.3)\\,0.1)*0.6+sin(t*3000)/3|sin(t*3000)/4+random(1)/40:d=1";
+        let arguments = format!("-v error -f lavfi -i {source} -c:a aac -strict -2 {options} -f flv -");
+        let output = Command::new("ffmpeg").args(arguments.split(' ')).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let mut file = &output.stdout[13..];
+        let tags = std::iter::from_fn(|| Tag::take(&mut file)).filter(|tag| tag.tag_type == 8);
+        let mut bodies = tags.map(|tag| tag.body[2..].to_vec());
+        (bodies.next().unwrap(), bodies.collect())
+    }
+
+    fn guard(config: &[u8]) -> ChannelGuard {
+        let mut guard = ChannelGuard::default();
+        guard.configure(config);
+        guard
+    }
+
+    fn bits(text: &str) -> Vec<u8> {
+        pack_bits(&text.bytes().filter(|digit| *digit != b' ').map(|digit| digit - b'0').collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn every_frame_of_ffmpeg_is_read_to_its_end() {
+        let rates = [96_000, 64_000, 44_100, 32_000, 24_000, 16_000, 8_000].map(|rate| (format!("-ar {rate}"), 2));
+        let layouts = [1, 3, 4, 6, 8].map(|channels| (format!("-ac {channels}"), channels));
+        let tools = ["-b:a 16k", "-b:a 400k", "-profile:a aac_main", "-profile:a aac_ltp", "-aac_pce 1"];
+        for (options, channels) in rates.into_iter().chain(layouts).chain(tools.map(|tool| (tool.to_owned(), 2))) {
+            let (config, frames) = encode(&options);
+            let (parsed, mut guard) = (Config::parse(&config).unwrap(), guard(&config));
+            for frame in frames {
+                assert_eq!(layout(&parsed, &frame).map(|layout| layout.channels), Ok(channels), "{options}");
+                assert_eq!(layout(&parsed, &frame[..frame.len() - 1]), Err(Error::Damaged), "{options}");
+                assert!(guard.accepts(&frame), "{options}");
+            }
+        }
+    }
+
+    #[test]
+    fn frames_with_other_channels_are_refused() {
+        let [mono, stereo, surround] = ["-ac 1", "-ac 2", "-ac 6"].map(encode);
+        let mut of_stereo = guard(&stereo.0);
+        assert!(of_stereo.accepts(&stereo.1[5]));
+        assert!(!of_stereo.accepts(&mono.1[5]) && !of_stereo.accepts(&surround.1[5]));
+        assert!(!of_stereo.accepts(&Config::parse(&mono.0).unwrap().to_adts(&mono.1[5]).unwrap()));
+        assert!(of_stereo.accepts(&stereo.1[6]));
+        assert!(!guard(&surround.0).accepts(&stereo.1[5]));
+        let mut mislabelled = guard(&mono.0);
+        assert!(mislabelled.accepts(&stereo.1[5]) && !mislabelled.accepts(&mono.1[5]));
+    }
+
+    #[test]
+    fn program_config_after_the_channels_must_agree_with_them() {
+        let silent_pair = format!("001 0000 {}", "0".repeat(45));
+        for (is_pair, accepted) in [(1, true), (0, false)] {
+            let front = format!("101 0000 01 0011 0001 0000 0000 00 000 0000 000 {is_pair}0000 0000 00000000");
+            assert_eq!(guard(&[0x11, 0x90]).accepts(&bits(&format!("{silent_pair} {front} 111"))), accepted);
+        }
+    }
+
+    #[test]
+    fn mono_with_sbr_counts_as_stereo() {
+        let (mut guard, silent) = (guard(&[0xEB, 0x09, 0x88, 0x00]), format!("000 0000 {}", "0".repeat(22)));
+        assert!(guard.accepts(&bits(&format!("{silent} 110 0001 1101 0000 111"))));
+        assert!(!guard.accepts(&bits(&format!("{silent} 111"))));
+    }
+}

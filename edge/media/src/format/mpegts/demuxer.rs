@@ -1,0 +1,220 @@
+//! Turns a live transport stream into the FLV tags of one video and one audio track.
+
+use super::{
+    Codec, PACKET_LEN, Packet, TIMESCALE, TIMESTAMP_RANGE,
+    audio::AudioFramer,
+    payload, pid, read_timestamp,
+    tables::{Entry, Tables},
+    video::VideoFramer,
+};
+use crate::{MediaTime, PerTrack, TrackKind, codec::nal::Syntax, format::flv::Tag};
+use proto::wire::srt::TrackSelection;
+use std::time::Duration;
+
+/// A larger frame is dropped as damaged.
+const FRAME_LEN_MAX: usize = 8 * 1024 * 1024;
+/// A video frame normally ends where the next one starts. After this pause, one that looks complete is taken as it is.
+const FRAME_END_TIMEOUT: Duration = Duration::from_millis(100);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Demuxed {
+    Tag(Tag),
+    /// Media in a codec that nodes cannot carry.
+    Unsupported {
+        track: TrackKind,
+        codec: &'static str,
+        dts: MediaTime,
+        len: usize,
+    },
+    /// Packets of a selected track are missing.
+    Loss,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Timestamps {
+    pub(super) dts: MediaTime,
+    pub(super) pts: MediaTime,
+}
+
+#[derive(Debug)]
+enum Framer {
+    Video(VideoFramer),
+    Audio(AudioFramer),
+    Unsupported(&'static str),
+}
+
+/// The payload of a PES packet. For video, it includes later packets of the same frame.
+#[derive(Debug)]
+struct Unit {
+    timestamps: Option<Timestamps>,
+    data: Vec<u8>,
+    /// The bytes that the PES packet still lacks, if it has a length.
+    missing: Option<usize>,
+    /// When a packet arrived that may be the last.
+    ended_at: Option<Duration>,
+}
+
+#[derive(Debug)]
+struct Track {
+    kind: TrackKind,
+    entry: Entry,
+    framer: Framer,
+    previous: Option<Packet>,
+    unit: Option<Unit>,
+}
+
+#[derive(Debug)]
+pub struct Demuxer {
+    tables: Tables,
+    tracks: PerTrack<Option<Track>>,
+    /// The latest decode timestamp, without wraps.
+    clock: Option<MediaTime>,
+}
+
+impl Demuxer {
+    pub fn new(selection: TrackSelection) -> Self {
+        Self { tables: Tables::new(selection), tracks: PerTrack::default(), clock: None }
+    }
+
+    /// Whether the stream lacks the program or audio track that was asked for.
+    pub const fn is_selection_missing(&self) -> bool {
+        self.tables.selection_missing
+    }
+
+    /// Reads the output of an [`Aligner`](super::Aligner). Call it during pauses too, without packets.
+    pub fn push(&mut self, now: Duration, packets: &[u8], out: &mut Vec<Demuxed>) {
+        for packet in packets.as_chunks::<PACKET_LEN>().0 {
+            let (packet_pid, has_error) = (pid(packet[1], packet[2]), packet[1] & 0x80 != 0);
+            let tracks = [&mut self.tracks.video, &mut self.tracks.audio];
+            let track = tracks.into_iter().flatten().find(|track| track.entry.pid == packet_pid);
+            match track {
+                _ if has_error => {}
+                Some(track) if packet_pid != 0 => track.push(now, packet, &mut self.clock, out),
+                Some(_) | None => {
+                    self.tables.push(packet_pid, packet[1] & 0x40 != 0, payload(packet));
+                    self.follow_tables(out);
+                }
+            }
+        }
+        if let Some(track) = &mut self.tracks.video
+            && track.unit.as_ref().and_then(|unit| unit.ended_at).is_some_and(|at| now >= at + FRAME_END_TIMEOUT)
+        {
+            track.emit(out);
+        }
+    }
+
+    /// Emits the frames that were waiting for their end.
+    pub fn finish(&mut self, out: &mut Vec<Demuxed>) {
+        for track in [&mut self.tracks.video, &mut self.tracks.audio].into_iter().flatten() {
+            track.finish(out);
+        }
+    }
+
+    fn follow_tables(&mut self, out: &mut Vec<Demuxed>) {
+        for kind in TrackKind::ALL {
+            let (track, entry) = (&mut self.tracks[kind], self.tables.tracks[kind]);
+            if track.as_ref().map(|track| track.entry) != entry {
+                track.iter_mut().for_each(|track| track.finish(out));
+                *track = entry.map(|entry| Track::new(kind, entry));
+            }
+        }
+    }
+}
+
+impl Track {
+    fn new(kind: TrackKind, entry: Entry) -> Self {
+        let framer = match entry.codec {
+            Ok(Codec::H264) => Framer::Video(VideoFramer::new(Syntax::H264)),
+            Ok(Codec::H265) => Framer::Video(VideoFramer::new(Syntax::H265)),
+            Ok(codec @ (Codec::Aac | Codec::Mp3)) => Framer::Audio(AudioFramer::new(codec)),
+            Err(name) => Framer::Unsupported(name),
+        };
+        Self { kind, entry, framer, previous: None, unit: None }
+    }
+
+    fn push(&mut self, now: Duration, packet: &Packet, clock: &mut Option<MediaTime>, out: &mut Vec<Demuxed>) {
+        let (mut data, unit_start) = (payload(packet), packet[1] & 0x40 != 0);
+        if data.is_empty() || !self.check_continuity(packet, out) {
+            return;
+        }
+        if unit_start {
+            let Some((timestamps, len, rest)) = read_pes_header(data, clock) else { return self.lose(out) };
+            let is_same_frame = |unit: &Unit| timestamps.is_none() || timestamps == unit.timestamps;
+            if self.kind == TrackKind::Audio || !self.unit.as_ref().is_some_and(is_same_frame) {
+                self.emit(out);
+            }
+            self.unit.get_or_insert(Unit { timestamps, data: Vec::new(), missing: None, ended_at: None }).missing = len;
+            data = rest;
+        }
+        let Some(unit) = &mut self.unit else { return };
+        let data = unit.missing.and_then(|missing| data.get(..missing)).unwrap_or(data);
+        unit.data.extend_from_slice(data);
+        unit.missing = unit.missing.map(|missing| missing - data.len());
+        let is_stuffed = packet[3] & 0x20 != 0 && (packet[4] == 0 || packet[5] == 0 || unit_start);
+        unit.ended_at = unit.missing.map_or(is_stuffed, |missing| missing == 0).then_some(now);
+        if unit.data.len() > FRAME_LEN_MAX {
+            self.lose(out);
+        } else if self.kind == TrackKind::Audio && unit.missing == Some(0) {
+            self.emit(out);
+        }
+    }
+
+    /// Returns false for a duplicate packet.
+    fn check_continuity(&mut self, packet: &Packet, out: &mut Vec<Demuxed>) -> bool {
+        let Some(previous) = self.previous.replace(*packet) else { return true };
+        let step = packet[3].wrapping_sub(previous[3]) & 0x0f;
+        if step == 0 && payload(packet) == payload(&previous) {
+            return false;
+        }
+        let is_announced = packet[3] & 0x20 != 0 && packet[4] > 0 && packet[5] & 0x80 != 0;
+        if step != 1 && !is_announced {
+            self.lose(out);
+        }
+        true
+    }
+
+    /// Drops what may be incomplete. Later video frames still pass, and decoders conceal the damage until the next keyframe.
+    fn lose(&mut self, out: &mut Vec<Demuxed>) {
+        self.finish(out);
+        out.push(Demuxed::Loss);
+    }
+
+    /// Ends the current unit early. Audio keeps its whole frames.
+    fn finish(&mut self, out: &mut Vec<Demuxed>) {
+        self.unit.take_if(|unit| self.kind == TrackKind::Video && unit.ended_at.is_none());
+        self.emit(out);
+        if let Framer::Audio(framer) = &mut self.framer {
+            framer.reset();
+        }
+    }
+
+    fn emit(&mut self, out: &mut Vec<Demuxed>) {
+        let Some(Unit { timestamps, data, .. }) = self.unit.take() else { return };
+        match (&mut self.framer, timestamps) {
+            (Framer::Audio(framer), _) => framer.push(timestamps.map(|at| at.pts), &data, out),
+            (Framer::Video(framer), Some(at)) => framer.push(at, &data, out),
+            (Framer::Unsupported(codec), Some(at)) => {
+                out.push(Demuxed::Unsupported { track: self.kind, codec, dts: at.dts, len: data.len() });
+            }
+            (Framer::Video(_) | Framer::Unsupported(_), None) => {}
+        }
+    }
+}
+
+/// The timestamps, the length of the payload if it is given, and its start.
+fn read_pes_header<'a>(
+    data: &'a [u8],
+    clock: &mut Option<MediaTime>,
+) -> Option<(Option<Timestamps>, Option<usize>, &'a [u8])> {
+    let [0, 0, 1, _, high, low, _, flags, header_len, rest @ ..] = data else { return None };
+    let (fields, rest) = rest.split_at_checked(usize::from(*header_len))?;
+    let len = usize::from(u16::from_be_bytes([*high, *low])).checked_sub(3 + fields.len());
+    if flags & 0x80 == 0 {
+        return Some((None, len, rest));
+    }
+    let time = |field: &[u8]| read_timestamp(field).map(|ticks| MediaTime::from_ticks(ticks, TIMESCALE));
+    let (pts, period) = (time(fields)?, MediaTime::from_ticks(TIMESTAMP_RANGE, TIMESCALE));
+    let dts = if flags & 0x40 == 0 { pts } else { time(fields.get(5..)?)? };
+    let dts = *clock.insert(dts.unwrap_near(clock.unwrap_or(dts), period));
+    Some((Some(Timestamps { dts, pts: pts.unwrap_near(dts, period) }), len, rest))
+}
