@@ -1,6 +1,7 @@
 //! Streams and their keys: the rules carried out on Postgres, then told to Redis and to live sessions.
 
 pub mod keys;
+mod srt;
 
 use crate::{
     domain::{
@@ -18,6 +19,7 @@ use crate::{
         pg::{
             Db, Pg, StoreError, StoreResult,
             audit::{self, Actor},
+            srt_passphrases,
             stream_keys::{self, Which},
             streams::{self as store, StreamRow},
             tokens, users,
@@ -201,6 +203,7 @@ pub async fn delete(db: &impl Db, facts: &Facts, by: &Actor) -> Result<Option<De
     if !store::delete(db, &facts.id).await? {
         return Ok(None);
     }
+    srt_passphrases::delete(db, &facts.id).await?;
     let keys = stream_keys::retire(db, &facts.id, Which::All, 0).await?;
     let tokens = tokens::revoke_all(db, &facts.id).await?;
     audit::log(db, by, "stream.delete", ("stream", &facts.id), json!({})).await?;

@@ -133,7 +133,7 @@ fn shown(secret: &[u8]) -> String {
 fn events(wanted: &[EventType]) -> Result<Vec<EventType>, Invalid> {
     let found: Vec<_> = EventType::ALL.into_iter().filter(|of| wanted.contains(of)).collect();
     if found.is_empty() || wanted.contains(&EventType::WebhookTest) {
-        let rule = "must be one or more of stream.live, stream.ended, stream.health, stream.encoder_changed, session.started, session.ended, recording.ready, recording.failed, node.up, node.down";
+        let rule = "must be one or more of stream.live, stream.ended, stream.health, stream.encoder_changed, stream.crash_suspected, session.started, session.ended, recording.ready, recording.failed, node.up, node.down";
         return Err(Invalid { field: "events", rule });
     }
     Ok(found)

@@ -21,6 +21,7 @@ mod outputs;
 mod quotas;
 mod recordings;
 mod route;
+mod srt;
 mod streams;
 pub mod timestamp;
 mod views;
@@ -46,6 +47,7 @@ pub use recordings::{
     EdgeStorage, Recording, RecordingProblem, RecordingState, RecordingStorage, StorageProblem, UpdateRecording,
 };
 pub use route::{Route, RouteNode, RoutePlacement, RouteVerdict};
+pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};
 pub use streams::{
     Broadcast, CreateKey, CreateStream, CreateToken, Embed, Ingest, IssuedToken, KeyInfo, Live, NewKey, NewStream,
     OpenLink, Playback, RotateKey, RotatedKey, Sample, Stream, Token, UpdateStream,

@@ -107,6 +107,9 @@ pub struct EdgeInfo {
     /// Whether it packages HLS itself. Edges of 0.1 serve the playlists of SRS.
     #[serde(default)]
     pub packages_hls: bool,
+    /// Whether it has `EDGE_SRT_PASSPHRASE`. Without it, clients of nodes with their own passphrase are relayed.
+    #[serde(default)]
+    pub has_srt_passphrase: bool,
     /// Other edges that it cannot reach at their `url`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable_edges: Vec<EdgeId>,

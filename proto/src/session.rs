@@ -74,6 +74,8 @@ crate::labels! {
         Reconciled = "reconciled",
         /// A broadcast's publisher was gone without having ended its stream.
         ConnectionLost = "connection_lost",
+        /// A broadcast's publisher sent something other than MPEG-TS by SRT.
+        InvalidMedia = "invalid_media",
     }
 }
 
@@ -82,7 +84,12 @@ impl EndReason {
     pub const fn is_final(self) -> bool {
         match self {
             Self::Kicked | Self::Revoked | Self::TakenOver => true,
-            Self::ClientLeft | Self::NodeLost | Self::StreamMoved | Self::Reconciled | Self::ConnectionLost => false,
+            Self::ClientLeft
+            | Self::NodeLost
+            | Self::StreamMoved
+            | Self::Reconciled
+            | Self::ConnectionLost
+            | Self::InvalidMedia => false,
         }
     }
 }
@@ -129,9 +136,10 @@ pub struct Session {
 }
 
 impl Session {
-    /// Whether only its edge knows it: no media node has a client for it.
-    pub const fn is_edge_only(&self) -> bool {
-        matches!(self.role, Role::Play) && !matches!(self.protocol, Protocol::Srt) && self.edge.is_some()
+    /// Whether only its edge knows it. An SRT viewer that is relayed to a media node has that node's client id instead of its own.
+    pub fn is_edge_only(&self) -> bool {
+        let is_relayed = || self.protocol == Protocol::Srt && self.client_id.as_str() != self.id.to_string();
+        self.role == Role::Play && self.edge.is_some() && !is_relayed()
     }
 }
 

@@ -2,12 +2,10 @@
 
 use cluster::Invalid;
 use proto::api::UpdateOutput;
-use std::ops::RangeInclusive;
 use url::Url;
 
 const TEXT_LEN_MAX: usize = 500;
 /// What SRT allows.
-const PASSPHRASE_LEN: RangeInclusive<usize> = 10..=79;
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Destination {
@@ -29,7 +27,7 @@ impl Destination {
             let rule = "must have 1 to 500 letters, digits and signs, and no spaces";
             return Err(Invalid { field: "stream_key", rule });
         }
-        if passphrase.is_some_and(|text| !is_srt || !PASSPHRASE_LEN.contains(&text.len()) || !is_printable(text)) {
+        if passphrase.is_some_and(|text| !is_srt || !proto::wire::srt::is_valid_passphrase(text)) {
             let rule = "is for SRT only, and must have 10 to 79 letters, digits and signs, and no spaces";
             return Err(Invalid { field: "passphrase", rule });
         }

@@ -49,6 +49,7 @@ pub struct ProblemBody {
         http::recordings::delete, http::recordings::storage,
         http::outputs::list, http::outputs::create, http::outputs::update, http::outputs::delete,
         http::pictures::get, http::pictures::put, http::pictures::delete, http::pictures::put_own, http::pictures::delete_own,
+        http::srt::set_passphrase, http::srt::remove_passphrase,
         http::keys::create, http::keys::list, http::keys::revoke,
         http::preview::page, http::preview::oembed,
         http::streamers::get, http::streamers::own, http::streamers::change,

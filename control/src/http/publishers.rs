@@ -7,7 +7,7 @@ use super::{
 use crate::{
     error::ApiError,
     ports::Ports,
-    store::pg::{Pg, audit},
+    store::pg::{Pg, audit, node_failures},
 };
 use actix_web::{
     HttpResponse,
@@ -15,7 +15,7 @@ use actix_web::{
 };
 use cluster::claims::{Claims, SessionSelector};
 use proto::{
-    internal::{EndedSession, SilenceReport, StandbyAnswer, StandbyRequest},
+    internal::{EndedSession, NodeFailure, SilenceReport, StandbyAnswer, StandbyRequest},
     session::EndReason,
 };
 
@@ -56,4 +56,14 @@ pub async fn standby(
         return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
     }
     Ok(web::Json(claims.standby(&body.value).await?))
+}
+
+/// `POST /internal/v1/publishers:node-failed`: 204. Names a publisher that successive failures have in common.
+pub async fn node_failed(_: Edge, body: Json<NodeFailure>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
+    let (nodes, NodeFailure { stream, session, .. }) = (node_failures::record(&**pg, &body.value).await?, &body.value);
+    if !nodes.is_empty() {
+        let nodes = nodes.iter().map(proto::NodeId::as_str).collect::<Vec<_>>().join(", ");
+        tracing::warn!(%stream, %session, nodes, "media nodes failed in succession while carrying this stream; its media may crash them");
+    }
+    Ok(HttpResponse::NoContent().finish())
 }

@@ -33,7 +33,6 @@ use cluster::{
     },
     hooks::Hooks,
     monitor::fleet::Fleet,
-    nodes::heartbeat::BUILT_IN_VERSION,
 };
 use kit::clock;
 use proto::{
@@ -209,25 +208,30 @@ pub async fn rotate_key(
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 
-/// Where to publish. `srt` is empty if all media nodes are built in.
+/// Where to publish.
 #[utoipa::path(get, path = "/v1/streams/{stream}/ingest", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Ingest), (status = 404, description = "stream-not-found")))]
-pub async fn ingest(owner: Owner, req: HttpRequest, config: Data<Config>, nodes: Data<Nodes>) -> web::Json<Ingest> {
+pub async fn ingest(
+    owner: Owner,
+    req: HttpRequest,
+    config: Data<Config>,
+    pg: Data<Pg>,
+) -> Result<web::Json<Ingest>, ApiError> {
     let bases = public::bases(&req, &config);
     let id = &owner.stream.0.id;
-    let reported: Vec<_> = nodes.all().into_iter().filter_map(|(_, info)| info).collect();
-    let has_srt = reported.is_empty() || reported.iter().any(|info| info.version != BUILT_IN_VERSION);
     // `#` would begin a fragment: URLs of SRT are read by URL parsers.
     let srt = format!("{}?streamid=%23!::r=live/{id},m=publish,token={{key}}", bases.srt);
-    web::Json(Ingest {
+    Ok(web::Json(Ingest {
         whip: format!("{}/rtc/v1/whip/{id}", bases.edge),
         rtmp_server: format!("{}/live", bases.rtmp),
         rtmp_stream_key: format!("{id}?token={{key}}"),
-        srt: if has_srt { srt } else { String::new() },
+        srt_backup: format!("{srt},backup=1"),
+        srt,
+        srt_passphrase_set: crate::store::pg::srt_passphrases::get(&**pg, id).await?.is_some(),
         whip_backup: format!("{}/rtc/v1/whip/{id}?backup=1", bases.edge),
         rtmp_server_backup: format!("{}/live?backup=1", bases.rtmp),
-    })
+    }))
 }
 
 /// Where to watch. 404 also for a private stream of somebody else.
@@ -286,9 +290,10 @@ pub async fn route(
     if !explain {
         return Ok(web::Json(answer));
     }
-    // Whoever publishes over SRT came with or without a passphrase: the port it is at says which.
+    // Only a relayed SRT publisher needs a port at its node, and that port is encrypted.
     let ports = claims.nodes().map_err(ApiError::internal)?;
     let port = home.as_ref().filter(|_| over_srt).and_then(|home| ports.srt.as_ref()?.get(home).copied());
+    let port = port.filter(|port| *port == proto::node::SrtPort::Encrypted);
     let mut decided = claims.decide(&answer.stream, port).await?;
     if let Some(home) = &home {
         without(&mut decided.loads, home);

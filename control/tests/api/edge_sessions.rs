@@ -40,6 +40,7 @@ async fn sign(scene: &Scene) {
         load: proto::fleet::EdgeLoad::default(),
         state: proto::fleet::EdgeState::Ready,
         packages_hls: true,
+        has_srt_passphrase: false,
         unreachable_edges: Vec::new(),
         seen_at_ms: kit::clock::unix_ms(),
     };

@@ -52,6 +52,7 @@ mod secrets;
 mod sessions;
 mod sign_ins;
 mod site;
+mod srt;
 mod stores_down;
 mod stream_health;
 mod streamers;

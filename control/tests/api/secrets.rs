@@ -129,6 +129,7 @@ async fn resealing_finishes_despite_a_blocked_cleanup_and_a_damaged_value() {
     }
     test.database.run("UPDATE outputs SET stream_key = 'x' WHERE name = 'damaged'").await;
     control.post("/v1/webhooks", Some(&root), json!({ "url": control.url })).await.is(201);
+    control.put(&outputs.replace("outputs", "srt-passphrase"), Some(&root), json!({})).await.is(200);
     let secret = [1; totp::SECRET_BYTES];
     let code = totp::code_of(&secret, kit::clock::unix() / 30);
     let body = json!({ "current_password": crate::helpers::PASSWORD, "secret": totp::shown(&secret), "code": code });
@@ -139,7 +140,7 @@ async fn resealing_finishes_despite_a_blocked_cleanup_and_a_damaged_value() {
         let counts = reseal::scan(&control.parts.ports.pg, &Sealer::new(&next, previous), reseal::Mode::Count).await;
         counts.map(|counts| (counts.stale, counts.unreadable)).unwrap()
     };
-    assert_eq!(count(Some(JWT_SECRET)).await, (6, 1), "three cluster secrets and three values");
+    assert_eq!(count(Some(JWT_SECRET)).await, (7, 1), "three cluster secrets and four values");
     let blocker = test.database.client().await;
     blocker.batch_execute("BEGIN; LOCK TABLE samples IN EXCLUSIVE MODE").await.unwrap();
     let rotated = test.another(&[("JWT_SECRET", &next), ("JWT_SECRET_PREVIOUS", JWT_SECRET)]).await;

@@ -1,6 +1,6 @@
 //! Stream health: what the encoder sends, and what to change (docs/health.md).
 
-use super::{EncoderRole, Standby};
+use super::{EncoderRole, SrtConnection, Standby};
 use crate::{SessionId, session::EndReason};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -19,6 +19,9 @@ pub struct StreamHealth {
     pub stalls: u32,
     /// The most severe first.
     pub warnings: Vec<HealthWarning>,
+    /// Present for an SRT publisher.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub srt: Option<SrtConnection>,
     /// The encoder that viewers see; present while the stream is live.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub active_encoder: Option<EncoderRole>,

@@ -303,6 +303,14 @@ pub struct Ingest {
     #[serde(default)]
     #[schema(required)]
     pub rtmp_server_backup: String,
+    /// SRT for a backup encoder.
+    #[serde(default)]
+    #[schema(required)]
+    pub srt_backup: String,
+    /// The stream has its own SRT passphrase.
+    #[serde(default)]
+    #[schema(required)]
+    pub srt_passphrase_set: bool,
 }
 
 /// `GET /v1/streams/{id}/playback`: where to watch. A private stream wants `?token=` or a Bearer besides.

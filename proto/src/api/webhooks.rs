@@ -19,6 +19,9 @@ pub enum EventType {
     /// A broadcast switched between its primary and backup encoder.
     #[serde(rename = "stream.encoder_changed")]
     StreamEncoderChanged,
+    /// Several media nodes failed in succession while they carried this stream.
+    #[serde(rename = "stream.crash_suspected")]
+    StreamCrashSuspected,
     /// A viewer came.
     #[serde(rename = "session.started")]
     SessionStarted,
@@ -44,11 +47,12 @@ pub enum EventType {
 
 impl EventType {
     /// Those that a webhook can ask for.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::StreamLive,
         Self::StreamEnded,
         Self::StreamHealth,
         Self::StreamEncoderChanged,
+        Self::StreamCrashSuspected,
         Self::SessionStarted,
         Self::SessionEnded,
         Self::RecordingReady,
@@ -59,7 +63,14 @@ impl EventType {
 
     /// Whether a webhook gets it only by naming it.
     pub const fn is_opt_in(self) -> bool {
-        matches!(self, Self::SessionStarted | Self::SessionEnded | Self::StreamHealth | Self::StreamEncoderChanged)
+        matches!(
+            self,
+            Self::SessionStarted
+                | Self::SessionEnded
+                | Self::StreamHealth
+                | Self::StreamEncoderChanged
+                | Self::StreamCrashSuspected
+        )
     }
 
     pub const fn as_str(self) -> &'static str {
@@ -68,6 +79,7 @@ impl EventType {
             Self::StreamEnded => "stream.ended",
             Self::StreamHealth => "stream.health",
             Self::StreamEncoderChanged => "stream.encoder_changed",
+            Self::StreamCrashSuspected => "stream.crash_suspected",
             Self::SessionStarted => "session.started",
             Self::SessionEnded => "session.ended",
             Self::RecordingReady => "recording.ready",

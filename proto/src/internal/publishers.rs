@@ -1,7 +1,7 @@
 //! What edges report about silent publishers and standby encoders (docs/reconnect.md).
 
 use crate::{
-    ids::{EdgeId, SessionId, StreamId},
+    ids::{EdgeId, NodeId, ServiceId, SessionId, StreamId},
     session::{Credential, Protocol},
 };
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,15 @@ pub struct SilenceReport {
     pub session: SessionId,
     /// The time since its last media; `None` when media has resumed.
     pub silent_ms: Option<u32>,
+}
+
+/// `POST /internal/v1/publishers:node-failed`: a node failed while it carried this publisher. The response is 204.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeFailure {
+    pub stream: StreamId,
+    pub session: SessionId,
+    pub node: NodeId,
+    pub service: ServiceId,
 }
 
 /// `POST /internal/v1/publishers:standby`: takes or renews a stream's standby lease. The response is a [`StandbyAnswer`].

@@ -1,9 +1,9 @@
-//! SRT as far as a relay between callers and media nodes needs it: the handshake that names the stream, and nothing of the media.
+//! SRT's handshake, which names the stream. Retransmission, timing and encryption are left to libsrt.
 //!
-//! A caller (handshake version 5) sends an *induction*, gets a cookie, and repeats itself as a *conclusion* that carries the stream id. The relay answers the
-//! induction itself ([`listener`]), reads the conclusion ([`Handshake`], [`StreamRequest`]), and leads the same two steps towards a node with
-//! the stream id replaced ([`session`]). From the node's answer on, datagrams pass unchanged: socket ids, sequence numbers, timestamps and
-//! encryption are between caller and node.
+//! A caller (handshake version 5) sends an *induction*, gets a cookie, and repeats itself as a *conclusion* that carries the stream id. The edge answers the
+//! induction itself ([`listener`]), reads the conclusion ([`Handshake`], [`StreamRequest`]), and repeats both steps towards a backend with
+//! the stream id replaced ([`session`]). After the backend's response, datagrams pass unchanged. The backend, called the node here, is the
+//! edge's own libsrt listener or a media node.
 //!
 //! Source: draft-sharabayko-srt-01 sections 3.2 and 4.3, the SRT access control document of libsrt 1.5, and captures of libsrt 1.5.1 against
 //! SRS 5.0.216 (`proto/tests/vectors/`); read 2026-11-26.
@@ -18,14 +18,22 @@ pub use handshake::{
     CIF_BYTES, Extension, ExtensionKind, Extensions, HANDSHAKE_BYTES, HANDSHAKE_LEN_MAX, Handshake, HandshakeError,
     Kind, STREAM_ID_LEN_MAX, conclude, induction_reply, rejection,
 };
-pub use streamid::{StreamIdError, StreamRequest, canonical};
+pub use streamid::{StreamIdError, StreamRequest, TrackSelection, canonical};
 
 /// Bytes of the header.
 pub const HEADER_BYTES: usize = 16;
 
+/// The lengths of a passphrase that libsrt takes.
+pub const PASSPHRASE_LEN: std::ops::RangeInclusive<usize> = 10..=79;
+
 /// Bytes of a shutdown or keep-alive as libsrt sends them: a header and an empty word, which older receivers want to see.
 const BARE_CONTROL_BYTES: usize = 20;
 const CONTROL_BIT: u16 = 0x8000;
+
+/// Whether libsrt takes this passphrase, and it survives being pasted into an encoder.
+pub fn is_valid_passphrase(text: &str) -> bool {
+    PASSPHRASE_LEN.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
+}
 
 /// What a control packet is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

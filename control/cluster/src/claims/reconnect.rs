@@ -35,10 +35,10 @@ proto::labels! {
 pub const fn waits(reason: EndReason, protocol: Protocol, has_successor: bool) -> Waits {
     match reason {
         EndReason::Kicked | EndReason::Revoked => Waits::Nothing,
-        EndReason::ClientLeft if has_successor => Waits::Broadcast,
-        EndReason::ClientLeft if matches!(protocol, Protocol::Webrtc) => Waits::Nothing,
+        EndReason::ClientLeft | EndReason::InvalidMedia if has_successor => Waits::Broadcast,
+        EndReason::ClientLeft | EndReason::InvalidMedia if matches!(protocol, Protocol::Webrtc) => Waits::Nothing,
         // RTMP and SRT encoders also stop cleanly when they restart with new settings.
-        EndReason::ClientLeft | EndReason::TakenOver => Waits::Outputs,
+        EndReason::ClientLeft | EndReason::InvalidMedia | EndReason::TakenOver => Waits::Outputs,
         EndReason::ConnectionLost | EndReason::NodeLost | EndReason::StreamMoved | EndReason::Reconciled => {
             Waits::Broadcast
         }

@@ -70,7 +70,7 @@ impl Fault {
 }
 
 /// The version that the built-in media node reports.
-pub const BUILT_IN_VERSION: &str = "built-in";
+const BUILT_IN_VERSION: &str = "built-in";
 
 /// What is known of a version, with a line per fault for the operator. A major nobody has tried is refused unless `allow_unknown`.
 pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>) {

@@ -268,6 +268,7 @@ impl Head {
     }
 }
 
+const AT_TIMESTAMP: usize = 8;
 const AT_DESTINATION: usize = 12;
 const AT_VERSION: usize = 16;
 const AT_ENCRYPTION: usize = 20;
@@ -294,6 +295,15 @@ pub fn rejection(request: &Handshake<'_>, reason: u32) -> [u8; HANDSHAKE_BYTES] 
         .put(AT_ENCRYPTION, &[0, 0, 0, 0])
         .put(AT_KIND, &REJECTED.saturating_add(reason).to_be_bytes())
         .fixed()
+}
+
+/// Advances the timestamp of a handshake that was held back. Its receiver sets its clock by it, and would add the delay to its latency.
+pub(super) fn delayed(handshake: &[u8], by: std::time::Duration) -> Vec<u8> {
+    let mut out = handshake.to_vec();
+    if let Some(field) = out.get_mut(AT_TIMESTAMP..).and_then(<[u8]>::first_chunk_mut) {
+        *field = u32::from_be_bytes(*field).wrapping_add(by.as_micros().try_into().unwrap_or(0)).to_be_bytes();
+    }
+    out
 }
 
 /// Writes a caller's conclusion anew for a node: with the node's cookie and our stream id, everything else as it came.

@@ -4,6 +4,8 @@
 
 /// SRT's own: the caller speaks an older handshake, which carries no stream id.
 pub const VERSION: u32 = 8;
+/// SRT's own: the passphrase is wrong.
+pub const BAD_SECRET: u32 = 10;
 /// SRT's own: a passphrase is needed and was not given, or was given and is not expected.
 pub const UNSECURE: u32 = 11;
 /// The stream id cannot be read.
@@ -20,8 +22,6 @@ pub const NOT_FOUND: u32 = 1404;
 pub const BAD_MODE: u32 = 1405;
 /// Somebody else publishes the stream.
 pub const CONFLICT: u32 = 1409;
-/// The stream is not to be had over SRT.
-pub const NOT_SUPPORTED_MEDIA: u32 = 1415;
 /// A bug of ours.
 pub const INTERNAL: u32 = 1500;
 /// The media node did not do its part.

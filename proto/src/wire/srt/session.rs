@@ -6,7 +6,7 @@
 
 use super::{
     Packet,
-    handshake::{HANDSHAKE_BYTES, Handshake, HandshakeError, Kind, conclude, rejection},
+    handshake::{HANDSHAKE_BYTES, Handshake, HandshakeError, Kind, conclude, delayed, rejection},
     shutdown,
 };
 use crate::session::Role;
@@ -106,6 +106,7 @@ pub struct Session {
     socket: u32,
     /// The caller's conclusion, as it came.
     asked: Vec<u8>,
+    asked_at: Mono,
     /// How long the caller may be silent.
     idle_max: Duration,
     state: State,
@@ -119,7 +120,7 @@ impl Session {
         let socket = Handshake::read(conclusion)?.socket;
         let until = now.saturating_add(DECIDE_MAX);
         let idle_max = if role == Role::Publish { PUBLISHER_IDLE_MAX } else { IDLE_MAX };
-        Ok(Self { socket, asked: conclusion.to_vec(), idle_max, state: State::Deciding { until } })
+        Ok(Self { socket, asked: conclusion.to_vec(), asked_at: now, idle_max, state: State::Deciding { until } })
     }
 
     /// The caller's socket id.
@@ -155,7 +156,7 @@ impl Session {
             Input::Node(datagram) => self.node(now, datagram, out),
             Input::Dial(stream_id) => self.dial(now, stream_id, out),
             Input::Refuse(reason) => self.refuse(now, reason, out),
-            Input::Accept => self.accept(out),
+            Input::Accept => self.accept(now, out),
             Input::NodeGone => self.gone(now, out),
             Input::End => self.end(now, out),
             Input::Tick => self.tick(now, out),
@@ -223,6 +224,7 @@ impl Session {
                 let written =
                     Handshake::read(&self.asked).and_then(|asked| conclude(&asked, handshake.cookie, stream_id));
                 let Ok(conclusion) = written else { return self.undecided(now, Output::NodeSilent, out) };
+                let conclusion = delayed(&conclusion, now.saturating_sub(self.asked_at));
                 out.push(Output::ToNode(conclusion.clone()));
                 self.state = State::Concluding { conclusion, again_at: now.saturating_add(RESEND), until: *until };
             }
@@ -264,7 +266,7 @@ impl Session {
     }
 
     fn refuse(&mut self, now: Mono, reason: u32, out: &mut Vec<Output>) {
-        if matches!(self.state, State::Over { .. } | State::Open { .. }) {
+        if matches!(self.state, State::Over { .. } | State::Open { held: None, .. }) {
             return;
         }
         let answer = self.rejection(reason);
@@ -276,9 +278,12 @@ impl Session {
         Handshake::read(&self.asked).map(|asked| rejection(&asked, reason).to_vec()).unwrap_or_default()
     }
 
-    fn accept(&mut self, out: &mut Vec<Output>) {
-        if let State::Open { held, .. } = &mut self.state {
-            out.extend(held.take().map(Output::ToCaller));
+    fn accept(&mut self, now: Mono, out: &mut Vec<Output>) {
+        if let State::Open { held, caller_at, node_at, .. } = &mut self.state
+            && let Some(response) = held.take()
+        {
+            out.push(Output::ToCaller(delayed(&response, now.saturating_sub(*caller_at))));
+            (*caller_at, *node_at) = (now, now);
         }
     }
 

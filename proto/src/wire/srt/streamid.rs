@@ -12,6 +12,7 @@ use crate::{
     ticket,
     wire::pasted,
 };
+use std::num::{NonZeroU8, NonZeroU16};
 
 /// The app under which all streams are.
 const APP: &str = "live";
@@ -26,6 +27,18 @@ pub struct StreamRequest {
     pub credential: Option<String>,
     /// `takeover=1`: end a present publisher of the same owner.
     pub takeover: bool,
+    /// `backup=1`: wait on standby while another encoder is on air.
+    pub backup: bool,
+    pub tracks: TrackSelection,
+}
+
+/// Which part of a publisher's transport stream is used for protocols other than SRT.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TrackSelection {
+    /// `program=N`: a program number of the PAT.
+    pub program: Option<u16>,
+    /// `audio=N`: the position among the program's audio tracks.
+    pub audio: Option<NonZeroU8>,
 }
 
 crate::debug_fields!(StreamRequest { stream, role });
@@ -53,6 +66,8 @@ pub enum StreamIdError {
     /// A part that is not `name=value`.
     #[error("the stream id has a part that is not name=value")]
     Part,
+    #[error("the stream id's `{0}` must be a number from 1")]
+    Number(&'static str),
     /// The same thing twice.
     #[error("the stream id says `{0}` twice")]
     Twice(&'static str),
@@ -95,6 +110,8 @@ impl StreamRequest {
             role: parameters.role.unwrap_or(implied),
             credential: credential.map(str::to_owned),
             takeover: parameters.takeover.unwrap_or(false),
+            backup: parameters.backup.unwrap_or(false),
+            tracks: parameters.tracks,
         })
     }
 }
@@ -125,6 +142,8 @@ struct Parameters<'a> {
     role: Option<Role>,
     credential: Option<&'a str>,
     takeover: Option<bool>,
+    backup: Option<bool>,
+    tracks: TrackSelection,
 }
 
 fn once<T>(slot: &mut Option<T>, value: T, name: &'static str) -> Result<(), StreamIdError> {
@@ -141,7 +160,10 @@ impl<'a> Parameters<'a> {
                 "h" => once(&mut self.host, value, "h")?,
                 "m" => once(&mut self.role, mode(value)?, "m")?,
                 "token" | "key" | "secret" if !value.is_empty() => once(&mut self.credential, value, "token")?,
-                "takeover" => once(&mut self.takeover, value == "1", "takeover")?,
+                "takeover" => once(&mut self.takeover, matches!(value, "1" | "true"), "takeover")?,
+                "backup" => once(&mut self.backup, matches!(value, "1" | "true"), "backup")?,
+                "program" => once(&mut self.tracks.program, number::<NonZeroU16>(value, "program")?.get(), "program")?,
+                "audio" => once(&mut self.tracks.audio, number(value, "audio")?, "audio")?,
                 "t" if !value.eq_ignore_ascii_case("stream") => return Err(StreamIdError::Type),
                 // An empty credential, a user's name, a session's, and whatever else players add.
                 _ => {}
@@ -149,6 +171,10 @@ impl<'a> Parameters<'a> {
         }
         Ok(())
     }
+}
+
+fn number<T: std::str::FromStr>(value: &str, name: &'static str) -> Result<T, StreamIdError> {
+    value.parse().map_err(|_| StreamIdError::Number(name))
 }
 
 fn mode(value: &str) -> Result<Role, StreamIdError> {

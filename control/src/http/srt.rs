@@ -1,0 +1,49 @@
+//! `/v1/streams/{stream}/srt-passphrase`, and its lookup by edges.
+
+use super::{
+    body::MaybeJson,
+    caller::{Edge, Owner},
+};
+use crate::{error::ApiError, streams::Streams};
+use actix_web::{
+    HttpResponse,
+    web::{self, Data},
+};
+use proto::{
+    StreamId,
+    api::{SetSrtPassphrase, SrtPassphrase},
+};
+
+/// Requires a passphrase of the stream's SRT publishers and players. It is shown in this response only.
+#[utoipa::path(put, path = "/v1/streams/{stream}/srt-passphrase", tag = "streams", request_body = Option<SetSrtPassphrase>, security(("bearer" = [])),
+    params(("stream" = String, Path, description = "Stream id")),
+    responses((status = 200, body = SrtPassphrase), (status = 404, description = "stream-not-found"), (status = 422, description = "invalid-value")))]
+pub async fn set_passphrase(
+    owner: Owner,
+    body: MaybeJson<SetSrtPassphrase>,
+    streams: Data<Streams>,
+) -> Result<web::Json<SrtPassphrase>, ApiError> {
+    let given = body.value.unwrap_or_default().passphrase;
+    let passphrase = streams.set_srt_passphrase(&owner.stream.0.id, given.as_deref(), &owner.by).await?;
+    Ok(web::Json(SrtPassphrase { passphrase }))
+}
+
+/// Removes the stream's SRT passphrase.
+#[utoipa::path(delete, path = "/v1/streams/{stream}/srt-passphrase", tag = "streams", security(("bearer" = [])),
+    params(("stream" = String, Path, description = "Stream id")),
+    responses((status = 204), (status = 404, description = "stream-not-found")))]
+pub async fn remove_passphrase(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
+    streams.remove_srt_passphrase(&owner.stream.0.id, &owner.by).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// `GET /internal/v1/streams/{stream}/srt-passphrase`: 404 if the stream has none.
+pub async fn passphrase(
+    _: Edge,
+    path: web::Path<String>,
+    streams: Data<Streams>,
+) -> Result<web::Json<SrtPassphrase>, ApiError> {
+    let stream = StreamId::parse(&path).map_err(|_| ApiError::StreamNotFound)?;
+    let passphrase = streams.srt_passphrase(&stream).await?.ok_or(ApiError::StreamNotFound)?;
+    Ok(web::Json(SrtPassphrase { passphrase }))
+}
