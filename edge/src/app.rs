@@ -73,7 +73,7 @@ impl App {
             tracing::warn!("EDGE_AUTH=open: anybody publishes and plays any stream here");
         }
         let (services, background) = Background::wire(Arc::new(config)).await?;
-        let Services { config, broker, .. } = &**services;
+        let Services { config, broker, srt_feeds, .. } = &**services;
         let (data, listen) = (services.clone(), config.listen);
         let server = HttpServer::new(move || actix_web::App::new().app_data(data.clone()).configure(http::configure))
             .shutdown_timeout(REQUESTS_TIMEOUT_SECONDS)
@@ -87,7 +87,10 @@ impl App {
         let address = server.addrs().first().copied().context("a bound server has an address")?;
         let listener = Rtmp::bind(&config.media).await?;
         let (rtmp, webrtc) = (listener.bound, broker.upstream.gateway.addresses.clone());
-        let start = |at| srt::Listener::start(at, broker).with_context(|| format!("cannot listen for SRT on {at}"));
+        let start = |at| {
+            srt::Listener::start(at, broker, srt_feeds, &config.srt)
+                .with_context(|| format!("cannot listen for SRT on {at} (EDGE_SRT_LISTEN; `off` switches it off)"))
+        };
         let srt = config.media.srt.map(start).transpose()?;
         let tasks = background.run(&services, address).await;
         let mut ingest = Tasks::default();
@@ -190,7 +193,8 @@ impl Background {
             |to: &_| Recordings::new(to, config.ffmpeg.clone(), hls.clone(), cluster.metrics.clone()).map(Arc::new);
         let recordings = config.recordings.as_ref().map(open).transpose()?;
         let signaling = Signaling { broker: broker.clone() };
-        let services = Services { config, cluster, broker, signaling, hls, recordings, hooks };
+        let srt_feeds = Arc::new(srt::Feeds::new(cluster.clone(), broker.upstream.budget.clone()));
+        let services = Services { config, cluster, broker, signaling, hls, recordings, hooks, srt_feeds };
         Ok((web::Data::new(services), Self { courier, signs, inboxes }))
     }
 

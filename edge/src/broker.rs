@@ -41,7 +41,7 @@ pub struct SessionRequest {
     pub backup: bool,
     /// The publisher's own previous session.
     pub replaces: Option<SessionId>,
-    /// The kind of SRT port that a publisher's node must have.
+    /// The kind of SRT port that the node of a relayed publisher must have.
     pub srt: Option<SrtPort>,
 }
 

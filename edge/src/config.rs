@@ -3,11 +3,13 @@
 mod ffmpeg;
 mod issuers;
 mod recordings;
+mod srt;
 mod upstream;
 
 pub use ffmpeg::Ffmpeg;
 pub use issuers::TokenIssuer;
 pub use recordings::RecordingsConfig;
+pub use srt::SrtSettings;
 pub use upstream::Upstream;
 
 use kit::{
@@ -81,6 +83,7 @@ pub struct Config {
     /// `EDGE_DRAIN_SECONDS`: how long an edge that was told to end goes on for load balancers to notice, 0 to [`DRAIN_SECONDS_MAX`]; default 5.
     pub drain: Duration,
     pub media: MediaSettings,
+    pub srt: SrtSettings,
     /// `EDGE_HLS_CACHE`: MiB of memory for live HLS segments, [`HLS_CACHE_MIB`]; default 256.
     pub hls_cache_bytes: u64,
     /// `EDGE_HLS_CDN`: anonymous viewers share playlists and have no sessions; default false.
@@ -89,7 +92,7 @@ pub struct Config {
     pub hls_blocked_max: usize,
     /// `EDGE_BUFFER_MEMORY`: MiB for the media buffers of all streams, [`BUFFER_MEMORY_MIB`]; default 512.
     pub buffer_memory_bytes: usize,
-    /// `EDGE_FFMPEG`: the program that makes thumbnails, downloads of recordings and SRT outputs, or `off`; default `ffmpeg` from the `PATH`.
+    /// `EDGE_FFMPEG`: the program that makes thumbnails and downloads of MPEG-TS recordings, or `off`; default `ffmpeg` from the `PATH`.
     pub ffmpeg: Ffmpeg,
     pub recordings: Option<RecordingsConfig>,
     /// `OUTPUT_NETWORKS`: private networks that streams may be sent to as to other platforms; default none.
@@ -284,6 +287,7 @@ impl Config {
             advertise: env_mut.read("EDGE_ADVERTISE_URL", |text| origin(text).map_err(str::to_owned)),
             drain: env_mut.read("EDGE_DRAIN_SECONDS", drain).unwrap_or(Duration::from_secs(DRAIN_SECONDS)),
             media,
+            srt: SrtSettings::read(env_mut),
             hls_cache_bytes: env_mut.read("EDGE_HLS_CACHE", |text| mebibytes(text, HLS_CACHE_MIB)).unwrap_or(256 << 20),
             hls_cdn: env_mut.or("EDGE_HLS_CDN", false),
             hls_blocked_max: env_mut

@@ -11,10 +11,10 @@ use crate::{
 };
 use proto::{
     EdgeId, NodeId, RecordingId, SessionId, StreamId,
-    api::HealthReport,
+    api::{HealthReport, SrtPassphrase},
     fleet::{KeyCache, Placement},
     internal::{
-        EndedSession, InventoryEntry, InventoryRequest, OutputWork, OutputsRequest, RecordingAccess,
+        EndedSession, InventoryEntry, InventoryRequest, NodeFailure, OutputWork, OutputsRequest, RecordingAccess,
         RecordingAccessRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest, Reservation, ReserveRequest,
         RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport, StandbyAnswer, StandbyRequest,
         StreamAnswer, VerifyKeyRequest,
@@ -128,6 +128,16 @@ impl Control {
     /// Asks for a stream's visibility and owner.
     pub async fn stream(&self, stream: &StreamId) -> Result<Option<StreamAnswer>, ControlError> {
         found(self.get(&format!("/internal/v1/streams/{stream}")).await)
+    }
+
+    pub async fn srt_passphrase(&self, stream: &StreamId) -> Result<Option<String>, ControlError> {
+        let answer = found::<SrtPassphrase>(self.get(&format!("/internal/v1/streams/{stream}/srt-passphrase")).await)?;
+        Ok(answer.map(|answer| answer.passphrase))
+    }
+
+    /// Reports that a node failed while it carried a publisher.
+    pub async fn node_failed(&self, failure: &NodeFailure) -> Result<(), ControlError> {
+        self.tell("/internal/v1/publishers:node-failed", failure, LOOKUP_MAX).await
     }
 
     /// Asks where a stream is live; `None` when nobody publishes it, [`ControlError::NotFound`] when there is no such stream.

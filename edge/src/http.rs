@@ -10,6 +10,7 @@ mod media;
 mod recordings;
 mod request;
 mod signalling;
+mod srt;
 
 use crate::{
     broker::Broker,
@@ -56,6 +57,7 @@ pub(crate) struct Services {
     pub(crate) hls: Arc<Hls>,
     pub(crate) recordings: Option<Arc<Recordings>>,
     pub(crate) hooks: Arc<Hooks>,
+    pub(crate) srt_feeds: Arc<crate::srt::Feeds>,
 }
 
 /// Adds the routes. The app data holds [`Services`].
@@ -82,6 +84,7 @@ fn table(config: &mut ServiceConfig) {
     let versions = versions.name("versions").route(web::get().to(health::versions));
     config.service(versions.default_service(to(|| refuse("GET"))));
     config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(hls::peer));
+    config.service(resource(format!("{}/{{session}}", crate::srt::PEER_PATH)).name("srt-peer").to(srt::peer));
     for prefix in PREFIXES {
         config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
     }

@@ -19,6 +19,7 @@ pub mod metrics;
 pub mod nodes;
 mod outputs;
 mod peers;
+mod publishing;
 mod recordings;
 pub mod replica;
 mod reports;

@@ -37,6 +37,8 @@ proto::labels! {
         Provisional = "provisional",
         /// A viewer was sent to the stream's home on the ring, because nobody could be asked where it is.
         Ring = "ring",
+        /// A stream's SRT passphrase could not be looked up.
+        Passphrase = "passphrase",
     }
 }
 
@@ -266,6 +268,8 @@ proto::labels! {
         Refused = "refused",
         /// Bytes that could not be followed.
         Protocol = "protocol",
+        /// An SRT publisher sent something other than MPEG-TS.
+        InvalidMedia = "invalid_media",
         /// A side that took nothing any more, or a publisher that sent nothing.
         Slow = "slow",
         Stopping = "stopping",

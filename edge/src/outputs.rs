@@ -53,8 +53,8 @@ enum OutputError {
     Refused { code: String },
     #[error("the server did not accept the connection; check the address, the stream ID and the passphrase")]
     NotAccepted,
-    #[error("this edge has no ffmpeg to send SRT with: see EDGE_FFMPEG")]
-    NoFfmpeg,
+    #[error("this edge cannot send SRT: {0}")]
+    Srt(crate::srt::LibsrtError),
     #[error("the server does not speak RTMP as expected")]
     Protocol,
     #[error("the server did not answer in time")]

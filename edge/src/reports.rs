@@ -106,6 +106,7 @@ async fn sign(cluster: &Cluster, config: &Config, listen: SocketAddr, requests_p
         load,
         state: if cluster.draining.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
         packages_hls: true,
+        has_srt_passphrase: config.srt.passphrase.is_some(),
         unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
         seen_at_ms: kit::clock::unix_ms(),
     };

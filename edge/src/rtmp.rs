@@ -3,6 +3,7 @@
 //! [`Peer`] is a connection after its handshake, and [`open`] makes one to a media node. [`Intake`] writes a pull into a [`SharedBuffer`], and each
 //! viewer has a [`Reader`].
 
+mod ingest;
 mod intake;
 mod node;
 mod outgoing;
@@ -11,6 +12,7 @@ mod reader;
 mod shared;
 mod tap;
 
+pub(crate) use ingest::Ingest;
 pub(crate) use intake::Intake;
 pub(crate) use node::{Opened, Request, noise, open};
 pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};

@@ -1,7 +1,7 @@
 //! RTMP at the edge: publishers and players on 1935, with TLS on a port of its own.
 //!
 //! `listener` accepts and bounds, `conn` is one connection's life: read what the client wants, and have it granted. A publisher's stream is opened at a
-//! media node before the publisher hears of success; then `conn::publish` reads every message, sends it there, and to another node when that one is gone.
+//! media node before the publisher hears of success; then [`crate::publishing`] reads every message, sends it there, and to another node when that one is gone.
 //! Players are sent what this edge takes from the stream's node once for all of them ([`crate::rtmp`]). docs/rtmp.md says what is taken and what is
 //! answered.
 //!

@@ -1,26 +1,45 @@
-//! SRT: callers on one UDP port, each led to its stream's node.
+//! SRT publishers and viewers, on one UDP port (docs/srt.md).
 //!
-//! Some threads of their own, each with a socket on the port (the kernel keeps a caller at one of them), a runtime and the callers that arrive there
-//! (`listener`): nothing is shared and nothing is locked on a datagram's way. What comes from callers is passed on by the shard's one loop, what comes
-//! from nodes by a task a caller (`conn`), which sleeps in between. Either way a burst costs one `recvmmsg` and one `sendmsg`: the kernel joins
-//! datagrams of one sender (GRO) and takes them joined (GSO).
+//! A few threads share the port, and the kernel keeps each caller at one of them. A thread answers the handshake ([`proto::wire::srt`]), has the caller
+//! admitted, and relays its datagrams to libsrt on loopback. It also runs the caller's session.
 //!
-//! What is said by whom and when is decided in [`proto::wire::srt`]; here are sockets, time, admission and counters. Media is neither read nor
-//! copied more than into the thread's buffer and out of it.
+//! | Module | Job |
+//! |---|---|
+//! | `listener`, `conn`, `caller` | the port, one caller's handshake, and its relay |
+//! | `admission` | rights and passphrases |
+//! | `libsrt`, `loopback` | the library, and its listeners |
+//! | `session`, `ingest`, `egress`, `sender` | publishers and viewers |
+//! | `feeds` | publishers' original transport streams, also between edges |
 
+mod admission;
 mod caller;
 mod callers;
 mod conn;
 mod drops;
+mod egress;
+mod feeds;
+mod ingest;
+mod libsrt;
 mod listener;
+mod loopback;
 mod refusal;
+mod sender;
+mod session;
 mod shard;
 mod socket;
 
 pub use drops::{DropMetrics, DropReason};
+pub(crate) use feeds::{Feeds, PEER_PATH};
+pub(crate) use libsrt::{Error as LibsrtError, Socket};
 pub use listener::Listener;
+pub(crate) use sender::Sender;
 
-/// Callers of one edge at most, each with a socket of its own towards a node.
+use std::time::Duration;
+
+/// libsrt's sockets are polled at the interval of its own acknowledgements, which reads packets in batches.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Callers of one edge at most, each with a socket of its own towards libsrt.
 pub const CALLERS_MAX: usize = 8_192;
 /// Callers of one address at most: an audience behind one router.
 pub const CALLERS_PER_ADDRESS_MAX: usize = 1_024;

@@ -13,12 +13,11 @@ use crate::{
     stream::Watched,
     upstream::{Publisher, Standby, Target, Uplink},
 };
-use proto::{
-    SessionId, TokenId,
-    internal::EdgeSession,
-    session::{Protocol, Role},
+use proto::{SessionId, TokenId, fleet::Placement, internal::EdgeSession, session::Role};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
 };
-use std::{sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 /// Clients give up after 5 s.
@@ -57,7 +56,7 @@ pub struct Grant {
     broker: Arc<Broker>,
     pub(crate) request: SessionRequest,
     pub(crate) record: EdgeSession,
-    /// Where a publisher or an SRT viewer connects.
+    /// Where a publisher or a relayed SRT viewer connects.
     pub(crate) target: Target,
     place: Place,
     token: TokenUse,
@@ -101,9 +100,9 @@ impl Grant {
         if let Place::Standby(standby) = self.place { Some(standby) } else { None }
     }
 
-    /// For a viewer, the protocol by which the stream is published.
-    pub(crate) const fn published_by(&self) -> Option<Protocol> {
-        if let Place::Viewer(protocol) = self.place { protocol } else { None }
+    /// For a viewer, the stream's placement.
+    pub(crate) fn placement(&self) -> Option<&Placement> {
+        if let Place::Viewer(placement) = &self.place { placement.as_deref() } else { None }
     }
 
     /// The node did not accept. Returns a grant for another attempt if that can help, and otherwise counts the refusal.
@@ -139,10 +138,15 @@ impl Grant {
     /// Opens the session of an RTMP or HTTP-FLV viewer.
     pub(crate) async fn watch(self) -> Result<(Lease, Watched), ApiError> {
         let watched = self.broker.streams.watch(&self.record.stream).await?;
+        Ok((self.open_viewer(), watched))
+    }
+
+    /// Opens the session of a viewer that no node knows.
+    pub(crate) fn open_viewer(self) -> Lease {
         let lease = self.broker.lease(self.record.clone(), Role::Play, None);
         self.broker.cluster.replica.sessions.report_start(&lease.session);
         self.commit().spend();
-        Ok((lease, watched))
+        lease
     }
 
     /// Opens a session that the caller relays to the node, which has accepted it.
@@ -155,6 +159,7 @@ impl Grant {
         let (streams, standby) = (self.broker.streams.clone(), self.standby());
         let lease = self.broker.lease(self.record.clone(), self.request.role, None);
         let (token, session) = (self.commit(), lease.session.clone());
+        session.relayed.store(matches!(uplink, Uplink::Relay), Ordering::Relaxed);
         match session.role {
             Role::Publish => streams.publish(Publisher { session, uplink, standby }).await?,
             Role::Play => streams.attach(&session).await?,

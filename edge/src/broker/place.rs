@@ -11,13 +11,13 @@ use proto::{
     NodeId, SessionId,
     fleet::Placement,
     internal::{Credential, EdgeSession, Reservation, ReserveRequest, StandbyAnswer, StandbyState},
-    session::Protocol,
 };
+use std::sync::Arc;
 use tokio::sync::OwnedSemaphorePermit;
 
 pub(super) enum Place {
-    /// A viewer, with the publisher's protocol if that is known.
-    Viewer(Option<Protocol>),
+    /// A viewer, with the stream's placement if that is known.
+    Viewer(Option<Arc<Placement>>),
     Reserved(Claim, OwnedSemaphorePermit),
     Standby(Standby),
 }
@@ -40,7 +40,7 @@ impl Client<'_> {
         let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
         if let Some(placement) = self.broker.streams.locate(stream, known).await? {
             cluster.nodes.home_of(&placement)?;
-            return Ok((self.record(location(&placement)), Place::Viewer(Some(placement.protocol))));
+            return Ok((self.record(location(&placement)), Place::Viewer(Some(placement))));
         }
         // A publisher that arrived during the outage is at the node that every edge chooses then.
         let home = cluster.nodes.provisional(stream, &cluster.replica);
@@ -76,9 +76,9 @@ impl Client<'_> {
         Ok((self.record(location(&claim.placement)), Place::Reserved(claim, turn)))
     }
 
-    /// Asks control-api for the stream's standby lease. SRT is relayed to a node, so the edge cannot hold it.
+    /// Asks control-api for the stream's standby lease. The edge cannot hold a publisher that is relayed to a node.
     async fn stand_by(&self) -> Option<(EdgeSession, Place)> {
-        if self.request.protocol == Protocol::Srt {
+        if self.request.srt.is_some() {
             return None;
         }
         let (cluster, standby) = (&self.broker.cluster, Standby { backup: self.request.backup });

@@ -117,10 +117,9 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     Ok(response)
 }
 
-/// Requests of other edges. The port is public, so without a ticket the route does not exist.
+/// Requests of other edges.
 pub(super) async fn peer(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let ticket = request::bearer(&req).ok().flatten().filter(|_| req.method() == Method::GET);
-    let is_peer = ticket.is_some_and(|ticket| services.cluster.peers.accepts(&ticket, req.path()));
+    let is_peer = request::is_from_peer(&req, &services.cluster.peers);
     let stream =
         StreamId::parse(req.match_info().query("stream")).ok().filter(|_| is_peer).ok_or(ApiError::RouteNotFound)?;
     let channels = &services.hls.channels;

@@ -249,6 +249,12 @@ impl<'a> StreamUrl<'a> {
     }
 }
 
+/// Whether it is a GET with another edge's ticket. The port is public, so without one the routes between edges do not exist.
+pub(super) fn is_from_peer(req: &HttpRequest, peers: &crate::peers::Peers) -> bool {
+    let ticket = bearer(req).ok().flatten().filter(|_| req.method() == actix_web::http::Method::GET);
+    ticket.is_some_and(|ticket| peers.accepts(&ticket, req.path()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

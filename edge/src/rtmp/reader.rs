@@ -5,7 +5,7 @@ use crate::metrics::{DropReason, MediaMetrics, Metrics};
 use bytes::Bytes;
 use kit::metrics::IntCounter;
 use media::{
-    Buffer, Cursor, MediaTime, PerTrack,
+    Buffer, Cursor, Frame, MediaTime, PerTrack,
     format::flv::{self, Muxer, Tag},
 };
 use std::{collections::VecDeque, sync::Arc, time::Duration};
@@ -60,6 +60,25 @@ impl Reader {
         if rejected > 0 {
             self.metrics.dropped(DropReason::BeforeKeyframe, rejected);
         }
+        self.count_skipped();
+    }
+
+    /// The next frames, for a reader that takes no tags.
+    pub(crate) fn frames(&mut self) -> Vec<Frame> {
+        let (mut frames, mut len) = (Vec::new(), 0);
+        self.buffer.read(|buffer| {
+            while len < BATCH_LEN
+                && let Some(frame) = buffer.read(&mut self.cursor)
+            {
+                len += size_of::<Frame>() + frame.data().len();
+                frames.push(frame.clone());
+            }
+        });
+        self.count_skipped();
+        frames
+    }
+
+    fn count_skipped(&mut self) {
         if let skipped @ 1.. = self.cursor.take_skipped() {
             self.skips.inc();
             self.metrics.dropped(DropReason::SlowReader, skipped);
@@ -79,10 +98,14 @@ impl Reader {
         }
     }
 
+    /// Waits for a track that starts late. A stream that stalls meanwhile keeps the tracks it has.
+    pub(crate) async fn tracks_known(&self) {
+        tokio::time::timeout(TRACKS_TIMEOUT, self.buffer.wait_until(has_all_tracks)).await.ok();
+    }
+
     /// The FLV file header. Players ignore tracks that it omits and wait for tracks that it lists, and MP3 has no sequence header to announce it.
     pub(crate) async fn flv_header(&self) -> Bytes {
-        // A stream that stalls meanwhile is announced with the tracks it has.
-        tokio::time::timeout(TRACKS_TIMEOUT, self.buffer.wait_until(has_all_tracks)).await.ok();
+        self.tracks_known().await;
         let PerTrack { audio, video } = self.buffer.read(tracks);
         Bytes::copy_from_slice(&flv::file_header(audio, video))
     }

@@ -1,8 +1,7 @@
 //! One client's connection: a task that ends with it, or with the token.
 
-mod ingest;
+mod encoder;
 mod pending;
-mod publish;
 
 use super::{
     HANDSHAKE_WITHIN, refusal,
@@ -12,9 +11,10 @@ use crate::{
     broker::Broker,
     metrics::{Ended, Refused},
     rtmp::{self, Event, Parts, Peer},
-    sessions::Lease,
+    sessions::{Lease, Session},
     stream::Watched,
 };
+use encoder::RtmpEncoder;
 use kit::permits::Permit;
 use pending::{Granted, PendingClient, Stream};
 use proto::{
@@ -83,8 +83,8 @@ async fn run_inner(accepted: Accepted, stop: &CancellationToken) -> Ended {
     }
 }
 
-fn broken(lease: &Lease, error: &ChunkError) -> Ended {
-    tracing::info!(session.id = %lease.session.id(), %error, "an RTMP stream cannot be followed: {error}");
+fn broken(session: &Session, error: &ChunkError) -> Ended {
+    tracing::info!(session.id = %session.id(), %error, "an RTMP stream cannot be followed: {error}");
     Ended::Protocol
 }
 
@@ -94,7 +94,7 @@ const fn description(how: Ended) -> Option<&'static str> {
         Ended::Unpublished | Ended::Client | Ended::Refused => None,
         Ended::Node => Some("the media node ended the stream; try again"),
         Ended::Cluster => Some("the session was ended by the cluster: kicked, revoked, or its stream moved"),
-        Ended::Protocol => Some(
+        Ended::Protocol | Ended::InvalidMedia => Some(
             "a message could not be followed: chunk sizes, lengths and chunk streams have limits, and sound does not go on with fewer channels; connect again",
         ),
         Ended::Slow => Some("the connection was too slow for the stream, or silent"),
@@ -160,7 +160,11 @@ async fn carry(
     let metrics = &broker.cluster.metrics.rtmp;
     let open = metrics.stream(role);
     let how = match stream {
-        Stream::Publish(publishing) => Box::pin(publishing.run(&broker.upstream, &mut client, stop)).await,
+        Stream::Publish(publishing) => {
+            let mut encoder =
+                Box::new(RtmpEncoder { client: &mut client, ingest: publishing.ingest(&broker.upstream) });
+            Box::pin(publishing.run(&broker.upstream, &mut *encoder, stop)).await
+        }
         Stream::Play(lease, mut watched) => play(&mut client, &lease, &mut watched, stop).await,
     };
     drop(open);
@@ -217,7 +221,7 @@ async fn play(client: &mut Peer<Socket>, lease: &Lease, watched: &mut Watched, s
             Event::Progress => {}
             Event::Closed => return Ended::Client,
             Event::Stalled => return Ended::Slow,
-            Event::Broken(error) => return broken(lease, &error),
+            Event::Broken(error) => return broken(&lease.session, &error),
             Event::Message(message) if matches!(message.header.kind, kind::COMMAND | kind::COMMAND_AMF3) => {
                 match command(client, &message, Role::Play) {
                     Ok(After::Ended) => return Ended::Unpublished,
@@ -226,7 +230,7 @@ async fn play(client: &mut Peer<Socket>, lease: &Lease, watched: &mut Watched, s
                         media.restart();
                     }
                     Ok(After::Answered) => {}
-                    Err(error) => return broken(lease, &error),
+                    Err(error) => return broken(&lease.session, &error),
                 }
             }
             Event::Message(_) => {}

@@ -38,6 +38,8 @@ pub struct Session {
     pub(crate) activity: Activity,
     /// A publisher that is held ready and not pushed to a node.
     pub(crate) standby: AtomicBool,
+    /// An SRT connection that is relayed to one node, so it cannot fail over.
+    pub(crate) relayed: AtomicBool,
     pub(crate) polling: Polling,
     pub(super) reporting: Reporting,
     /// State that only the session's protocol understands, such as the thread that has its ICE connection.
@@ -57,6 +59,7 @@ impl Session {
             probe: Probe::default(),
             activity: Activity::default(),
             standby: AtomicBool::new(false),
+            relayed: AtomicBool::new(false),
             polling: Polling::default(),
             reporting: Reporting::default(),
             transport: OnceLock::new(),
@@ -84,9 +87,8 @@ impl Session {
         self.record.protocol != Protocol::Webrtc || self.probe.is_started()
     }
 
-    /// SRT is relayed to one node, so it cannot fail over.
     pub(crate) fn is_relayed(&self) -> bool {
-        self.record.protocol == Protocol::Srt
+        self.relayed.load(Ordering::Relaxed)
     }
 
     pub(crate) fn first_node(&self) -> Instance {

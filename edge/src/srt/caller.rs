@@ -33,7 +33,7 @@ impl Side {
     }
 }
 
-/// A socket that only a node sends to.
+/// A socket that only the backend sends to: libsrt, or a node.
 pub(super) struct Upstream {
     pub(super) socket: Socket,
     pub(super) node: SocketAddr,
@@ -45,7 +45,7 @@ pub(super) struct Caller {
     local: Option<IpAddr>,
     session: RefCell<Session>,
     upstream: RefCell<Option<Rc<Upstream>>>,
-    /// What passes is counted in it.
+    /// The session of a caller that is relayed to a node. What passes is counted in it.
     pub(super) lease: RefCell<Option<Lease>>,
     /// What the caller's task has to act on.
     pub(super) events: RefCell<Vec<Output>>,

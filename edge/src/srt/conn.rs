@@ -1,9 +1,11 @@
-//! One caller's task: admission, the way to the node, what the node sends, the end. It begins with the conclusion and ends when the machine is done.
+//! One caller's task, from its conclusion to its end: admission, the handshake with its backend, and the relay of what that sends.
 
 use super::{
+    admission::{Backend, refused},
     caller::{Caller, Side, Upstream},
     callers::Callers,
-    refusal::reason,
+    loopback::Invitation,
+    session,
     shard::Shard,
     socket::Socket,
 };
@@ -16,10 +18,9 @@ use crate::{
     srs::SrsError,
 };
 use proto::{
-    node::SrtPort,
-    session::{EndReason, Protocol, Role},
+    session::{EndReason, Protocol},
     wire::srt::{
-        StreamRequest, canonical, reject,
+        StreamRequest, TrackSelection, canonical, reject,
         session::{Ended, Input, Output},
     },
 };
@@ -31,6 +32,7 @@ use std::{
     rc::Rc,
     time::Duration,
 };
+use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
 /// How long a node's name may take to become an address.
@@ -38,7 +40,7 @@ const RESOLVE_WITHIN: Duration = Duration::from_millis(500);
 /// Calls to the kernel before the thread's other tasks get their turn.
 const ROUNDS: usize = 4;
 /// SRT's own reasons of a node that are the caller's doing: a wrong passphrase, and one too many or too few.
-const OF_PASSPHRASES: [u32; 2] = [10, reject::UNSECURE];
+const OF_PASSPHRASES: [u32; 2] = [reject::BAD_SECRET, reject::UNSECURE];
 
 /// Serves one caller to its end.
 pub(super) async fn run(
@@ -48,20 +50,26 @@ pub(super) async fn run(
     request: StreamRequest,
     encrypted: bool,
 ) {
-    let StreamRequest { role, stream, credential, takeover, .. } = request;
-    let port = if encrypted { SrtPort::Encrypted } else { SrtPort::Plain };
+    let StreamRequest { role, stream, credential, takeover, backup, tracks } = request;
     let wanted = SessionRequest::new(role, Protocol::Srt, stream, credential, caller.from.ip().to_canonical());
-    let wanted = SessionRequest { takeover, srt: Some(port), ..wanted };
-    let mut conn = Conn { shard, callers, caller, port, grant: None, ended: None, stopping: false };
-    let has = |port| shard.broker.cluster.nodes.look(|table| table.has_srt_port(port));
-    if has(port) {
-        let broker = shard.broker.clone();
-        let granted = shard.main.spawn(async move { broker.grant(wanted).await }).await;
-        conn.decided(granted.unwrap_or(Err(ApiError::Internal))).await;
-    } else {
-        // Where there are nodes for the other kind, a passphrase is what the caller got wrong.
-        let other = if encrypted { SrtPort::Plain } else { SrtPort::Encrypted };
-        conn.refuse(if has(other) { reject::UNSECURE } else { reject::DOWN });
+    let (wanted, shared) = (SessionRequest { takeover, backup, ..wanted }, shard.shared.clone());
+    let mut conn = Conn {
+        shard,
+        callers,
+        caller,
+        tracks,
+        encrypted,
+        grant: None,
+        invitation: None,
+        disconnect: None,
+        ended: None,
+        stopping: false,
+    };
+    let admitted = shard.shared.main.spawn(async move { shared.admission.admit(wanted, encrypted).await }).await;
+    match admitted.unwrap_or(Err(reject::INTERNAL)) {
+        Ok((grant, Backend::Edge { passphrase })) => conn.dial_loopback(grant, passphrase),
+        Ok((grant, Backend::Node)) => conn.dial_node(Ok(grant)).await,
+        Err(why) => conn.refuse(why),
     }
     conn.serve().await;
     conn.give_back();
@@ -71,10 +79,14 @@ struct Conn<'a> {
     shard: &'a Shard,
     callers: &'a Callers,
     caller: &'a Rc<Caller>,
-    /// The kind of port it needs at its node.
-    port: SrtPort,
-    /// Held until the node has accepted.
+    tracks: TrackSelection,
+    encrypted: bool,
+    /// Held until the backend has accepted.
     grant: Option<Grant>,
+    /// Set during the handshake with libsrt.
+    invitation: Option<Invitation>,
+    /// Set while the session ends at this edge.
+    disconnect: Option<oneshot::Sender<Ended>>,
     /// Cancelled when the session is over by events.
     ended: Option<CancellationToken>,
     stopping: bool,
@@ -105,7 +117,7 @@ impl Conn<'_> {
             let upstream = self.caller.upstream();
             tokio::select! {
                 biased;
-                () = self.shard.stop.cancelled() => {
+                () = self.shard.shared.stop.cancelled() => {
                     self.stopping = true;
                     self.step(Input::End);
                 }
@@ -148,9 +160,14 @@ impl Conn<'_> {
     async fn event(&mut self, event: Output) -> bool {
         match event {
             Output::Opened => self.opened().await,
-            Output::NodeRefused(why) if OF_PASSPHRASES.contains(&why) => {
+            Output::NodeRefused(why) if self.invitation.is_some() || OF_PASSPHRASES.contains(&why) => {
                 self.give_back();
                 self.refuse(why);
+            }
+            Output::NodeSilent | Output::NodeGone if self.invitation.is_some() => {
+                tracing::error!("libsrt did not respond to a handshake");
+                self.give_back();
+                self.refuse(reject::DOWN);
             }
             Output::NodeRefused(why) => {
                 tracing::warn!(reason = why, "a media node refused an SRT handshake");
@@ -158,6 +175,13 @@ impl Conn<'_> {
             }
             Output::NodeSilent => self.again(SrsError::Unreachable).await,
             Output::NodeGone => self.again(SrsError::NotListening).await,
+            // libsrt gets no shutdown, so that it still delivers the packets that it holds.
+            Output::Ended { why, .. } if self.disconnect.is_some() => {
+                self.shard.metrics.ended.with_label_values(&[why.as_str()]).inc();
+                self.disconnect.take().map(|session| session.send(why));
+                self.ended = None;
+                self.caller.set_upstream(None);
+            }
             Output::Ended { why, to_node } => {
                 self.give_back();
                 let may_close = self.ending(why).await;
@@ -182,7 +206,7 @@ impl Conn<'_> {
         false
     }
 
-    /// Reports why a publisher's broadcast is about to end. Returns false if another party closes its session at the node.
+    /// Reports why a relayed publisher's broadcast is about to end. Returns false if another party closes its session at the node.
     async fn ending(&self, why: Ended) -> bool {
         let publishes = |lease: &Lease| lease.session.is_publisher().then(|| lease.session.id());
         let Some(session) = self.caller.lease.borrow().as_ref().and_then(publishes) else { return true };
@@ -193,19 +217,35 @@ impl Conn<'_> {
             Ended::Cut => return false,
             Ended::NodeEnded | Ended::NodeSilent | Ended::NodeGone => return true,
         };
-        let broker = self.shard.broker.clone();
-        let announced = self.shard.main.spawn(async move { broker.cluster.announce_end(session, reason).await });
+        let broker = self.shard.shared.broker.clone();
+        let announced = self.shard.shared.main.spawn(async move { broker.cluster.announce_end(session, reason).await });
         announced.await.unwrap_or_else(|error| {
             tracing::error!(session.id = %session, %error, "cannot report why a broadcast ends");
             true
         })
     }
 
-    /// Admission and placement have come to something.
-    async fn decided(&mut self, granted: Result<Grant, ApiError>) {
+    fn dial_loopback(&mut self, grant: Grant, passphrase: Option<String>) {
+        let invitation = self.shard.shared.loopback.invite(passphrase);
+        self.grant = Some(grant);
+        match upstream(invitation.address) {
+            Ok(upstream) => {
+                self.caller.set_upstream(Some(upstream));
+                self.step(Input::Dial(&invitation.stream_id));
+                self.invitation = Some(invitation);
+            }
+            Err(error) => {
+                tracing::error!(%error, "cannot open a socket towards libsrt");
+                self.give_back();
+                self.refuse(reject::INTERNAL);
+            }
+        }
+    }
+
+    async fn dial_node(&mut self, granted: Result<Grant, ApiError>) {
         let grant = match granted {
             Ok(grant) => grant,
-            Err(error) => return self.refuse_for(&error),
+            Err(error) => return self.refuse(refused(error)),
         };
         match self.prepare(&grant).await {
             Ok(upstream) => {
@@ -224,15 +264,12 @@ impl Conn<'_> {
 
     /// A socket towards the node, or the reason why there is none.
     async fn prepare(&self, grant: &Grant) -> Result<Upstream, u32> {
-        if grant.request.role == Role::Play && grant.published_by() != Some(Protocol::Srt) {
-            return Err(reject::NOT_SUPPORTED_MEDIA);
-        }
         let node = grant.node();
         let Some(endpoint) = node.at.srt.as_deref() else {
             tracing::warn!(node = %node.id, "a media node has no SRT address");
             return Err(reject::DOWN);
         };
-        if node.at.srt_port() != Some(self.port) {
+        if !node.at.srt_encrypted {
             return Err(reject::UNSECURE);
         }
         let made = match nodes::resolve(endpoint, RESOLVE_WITHIN).await {
@@ -250,8 +287,8 @@ impl Conn<'_> {
         self.caller.set_upstream(None);
         let Some(grant) = self.grant.take() else { return };
         self.shard.metrics.shaken("again");
-        let next = self.shard.main.spawn(async move { grant.failed(error).await }).await;
-        self.decided(next.unwrap_or(Err(ApiError::Internal))).await;
+        let next = self.shard.shared.main.spawn(async move { grant.failed(error).await }).await;
+        self.dial_node(next.unwrap_or(Err(ApiError::Internal))).await;
     }
 
     async fn opened(&mut self) {
@@ -261,18 +298,23 @@ impl Conn<'_> {
             return self.step(Input::End);
         }
         let Some(grant) = self.grant.take() else { return };
-        let Ok(Ok(lease)) = self.shard.main.spawn(grant.relay()).await else {
-            return self.step(Input::End);
-        };
+        if let Some(mut invitation) = self.invitation.take() {
+            let Some(socket) = invitation.accepted().await else { return self.refuse(reject::INTERNAL) };
+            match Box::pin(session::start(self.shard.shared.clone(), grant, socket, (self.tracks, self.encrypted)))
+                .await
+            {
+                Ok(handle) => (self.disconnect, self.ended) = (Some(handle.disconnect), Some(handle.ended)),
+                Err(error) => return self.refuse(refused(error)),
+            }
+        } else {
+            let Ok(Ok(lease)) = self.shard.shared.main.spawn(grant.relay()).await else {
+                return self.step(Input::End);
+            };
+            self.ended = Some(lease.session.ended.clone());
+            self.caller.lease.replace(Some(lease));
+        }
         self.shard.metrics.shaken("opened");
-        self.ended = Some(lease.session.ended.clone());
-        self.caller.lease.replace(Some(lease));
         self.step(Input::Accept);
-    }
-
-    fn refuse_for(&self, error: &ApiError) {
-        tracing::info!(code = error.row().code, "an SRT caller is refused: {error}");
-        self.refuse(reason(error));
     }
 
     fn refuse(&self, why: u32) {
@@ -283,13 +325,13 @@ impl Conn<'_> {
 
     /// What the grant holds is given back by the runtime that admission runs on.
     fn give_back(&mut self) {
-        let _main = self.shard.main.enter();
-        self.grant = None;
+        let _main = self.shard.shared.main.enter();
+        (self.grant, self.invitation) = (None, None);
     }
 
     /// True if there was one.
     fn lease_over(&mut self) -> bool {
-        let _main = self.shard.main.enter();
+        let _main = self.shard.shared.main.enter();
         self.ended = None;
         self.caller.lease.take().is_some()
     }

@@ -2,14 +2,17 @@
 
 use super::{
     CALLERS_MAX, CALLERS_PER_ADDRESS_MAX,
+    admission::Admission,
     caller::{Caller, Side},
     callers::Callers,
     conn,
     drops::{DropMetrics, DropReason},
-    shard::Shard,
+    feeds::Feeds,
+    loopback::Loopback,
+    shard::{Shard, Shared},
     socket::{Room, Socket, Train},
 };
-use crate::{broker::Broker, replica::Secrets};
+use crate::{broker::Broker, config::SrtSettings, replica::Secrets};
 use kit::{
     permits::{Most, Permits},
     rate::{ClientRates, Rate},
@@ -46,24 +49,29 @@ pub struct Listener {
 
 impl Listener {
     /// Binds the port and starts the threads. Admission runs on the runtime that calls this.
-    pub fn start(at: SocketAddr, broker: &Arc<Broker>) -> io::Result<Self> {
+    pub(crate) fn start(
+        at: SocketAddr,
+        broker: &Arc<Broker>,
+        feeds: &Arc<Feeds>,
+        settings: &SrtSettings,
+    ) -> io::Result<Self> {
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
         let (sockets, address) = bind(at, threads)?;
         let most = |open| Most { open, pending: open };
         let permits = Permits::new(most(CALLERS_MAX), most(CALLERS_PER_ADDRESS_MAX));
         let (stop, main) = (CancellationToken::new(), Handle::current());
         let mut started = Self { address, threads: Vec::with_capacity(threads), stop: stop.clone().drop_guard() };
+        let loopback = Loopback::get(threads).map_err(io::Error::other)?;
+        let admission = Admission::new(broker.clone(), feeds.clone(), settings.clone());
+        let shared = Arc::new(Shared { broker: broker.clone(), admission, feeds: feeds.clone(), loopback, main, stop });
         let drops = DropMetrics::start(&broker.cluster.metrics.book);
         for socket in sockets {
-            let drops = drops.clone();
-            let (broker, main, permits, stop) = (broker.clone(), main.clone(), permits.clone(), stop.clone());
+            let (shared, drops, permits) = (shared.clone(), drops.clone(), permits.clone());
             let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build()?;
             let work = move || {
                 runtime.block_on(async {
                     match Socket::new(socket) {
-                        Ok(socket) => {
-                            Rc::new(Dispatcher::new(Shard::new(broker, main, socket, drops, stop), permits)).run().await
-                        }
+                        Ok(socket) => Rc::new(Dispatcher::new(Shard::new(shared, socket, drops), permits)).run().await,
                         Err(error) => tracing::error!(%error, "an SRT socket cannot be used"),
                     }
                 });
@@ -148,7 +156,7 @@ impl Dispatcher {
         loop {
             tokio::select! {
                 biased;
-                () = self.shard.stop.cancelled() => return,
+                () = self.shard.shared.stop.cancelled() => return,
                 ready = self.shard.socket.readable() => {
                     if let Err(error) = ready {
                         tracing::error!(%error, "the SRT socket failed: this thread takes no more callers");
@@ -255,7 +263,7 @@ impl Dispatcher {
 
     /// The keys of cookies; derived anew when the cluster's secret is another one.
     fn keys(&self) -> Option<Rc<CookieKeys>> {
-        let secrets = self.shard.broker.cluster.replica.secrets()?;
+        let secrets = self.shard.shared.broker.cluster.replica.secrets()?;
         let mut known = self.keys.borrow_mut();
         if let Some((of, keys)) = &*known
             && Arc::ptr_eq(of, &secrets)

@@ -1,7 +1,10 @@
-//! What the callers of one thread share.
+//! What callers share: those of all threads, and those of one.
 
 use super::{
+    admission::Admission,
     drops::DropMetrics,
+    feeds::Feeds,
+    loopback::Loopback,
     socket::{Room, Socket},
 };
 use crate::{broker::Broker, metrics::SrtMetrics};
@@ -10,14 +13,21 @@ use std::{cell::RefCell, sync::Arc};
 use tokio::{runtime::Handle, time::Instant};
 use tokio_util::sync::CancellationToken;
 
-pub(super) struct Shard {
+pub(super) struct Shared {
     pub(super) broker: Arc<Broker>,
-    /// The runtime for admission, whose connections outlive this thread.
+    pub(super) admission: Admission,
+    pub(super) feeds: Arc<Feeds>,
+    pub(super) loopback: &'static Loopback,
+    /// The runtime for admission, whose connections outlive the threads.
     pub(super) main: Handle,
+    pub(super) stop: CancellationToken,
+}
+
+pub(super) struct Shard {
+    pub(super) shared: Arc<Shared>,
     pub(super) socket: Socket,
     pub(super) metrics: SrtMetrics,
     pub(super) drops: DropMetrics,
-    pub(super) stop: CancellationToken,
     /// The receive buffer for datagrams from nodes.
     pub(super) room: RefCell<Room>,
     /// Reused by every step of a session.
@@ -26,15 +36,9 @@ pub(super) struct Shard {
 }
 
 impl Shard {
-    pub(super) fn new(
-        broker: Arc<Broker>,
-        main: Handle,
-        socket: Socket,
-        drops: DropMetrics,
-        stop: CancellationToken,
-    ) -> Self {
-        let (metrics, room) = (broker.cluster.metrics.srt.clone(), RefCell::new(Room::new()));
-        Self { broker, main, socket, metrics, drops, stop, room, outputs: RefCell::default(), started: Instant::now() }
+    pub(super) fn new(shared: Arc<Shared>, socket: Socket, drops: DropMetrics) -> Self {
+        let (metrics, room) = (shared.broker.cluster.metrics.srt.clone(), RefCell::new(Room::new()));
+        Self { shared, socket, metrics, drops, room, outputs: RefCell::default(), started: Instant::now() }
     }
 
     pub(super) fn now(&self) -> Mono {

@@ -108,6 +108,7 @@ impl World {
 
     async fn viewer(&self, record: EdgeSession) -> Arc<Session> {
         let session = self.replica.sessions.insert(Session::new(record, Role::Play));
+        session.relayed.store(session.record.protocol == Protocol::Srt, std::sync::atomic::Ordering::Relaxed);
         self.streams.attach(&session).await.unwrap();
         session
     }

@@ -26,7 +26,7 @@ const CONNECT_POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) enum Uplink {
     Rtmp(RtmpPush),
     Webrtc(WebrtcPush),
-    /// The SRT listener relays it.
+    /// The SRT listener relays it to a node that has the passphrase.
     Relay,
 }
 

@@ -6,7 +6,10 @@ use super::{
 };
 use crate::{sessions::Session, srs::SrsError};
 use media::source::{Instance, Route, Source, State};
-use proto::{internal::EdgeSession, session::Role};
+use proto::{
+    internal::{EdgeSession, NodeFailure},
+    session::Role,
+};
 use std::{cell::RefCell, time::Duration};
 use tokio::{sync::watch, time::Instant};
 
@@ -22,6 +25,8 @@ pub(super) struct Push<'a, T> {
     /// The epoch of the latest attempt.
     epoch: u64,
     nodes_changed: watch::Receiver<()>,
+    /// The latest node whose failure control-api was told.
+    reported: Option<Instance>,
 }
 
 impl<'a, T: Transport> Push<'a, T> {
@@ -34,6 +39,7 @@ impl<'a, T: Transport> Push<'a, T> {
             instance: session.first_node(),
             epoch: session.record.epoch,
             nodes_changed,
+            reported: None,
         }
     }
 
@@ -61,6 +67,22 @@ impl<'a, T: Transport> Push<'a, T> {
         })?;
         self.instance = instance.clone();
         Ok(())
+    }
+
+    /// Lets control-api find a publisher that crashes one node after another. A node that is only drained is still up.
+    fn report_failure(&mut self) {
+        let (cluster, Instance { node, service }) = (self.upstream.cluster.clone(), self.instance.clone());
+        let has_failed = cluster.nodes.get(&node).is_some_and(|at| !at.up || at.service.as_ref() != Some(&service));
+        if !has_failed || self.reported.replace(self.instance.clone()).as_ref() == Some(&self.instance) {
+            return;
+        }
+        let failure =
+            NodeFailure { stream: self.session.record.stream.clone(), session: self.session.id(), node, service };
+        self.upstream.cluster.clean_up(async move {
+            if let Err(error) = cluster.control.node_failed(&failure).await {
+                tracing::debug!(stream.id = %failure.stream, %error, "cannot report the failure of a publisher's node");
+            }
+        });
     }
 
     /// A healthy node also hangs up on a publisher that was kicked, and the event may arrive later. That is no reason to fail over.
@@ -93,6 +115,7 @@ impl<T: Transport> Link for Push<'_, T> {
 
     /// The session already has the claim, so a higher epoch is all that the node's hook needs.
     async fn connect(&mut self, instance: &Instance) -> bool {
+        self.report_failure();
         let (from, EdgeSession { id, stream, .. }) = (self.instance.node.clone(), &self.session.record);
         let result = self.publish(instance, self.epoch + 1).await;
         match result {

@@ -93,7 +93,7 @@ impl Transport for RtmpPull {
     }
 }
 
-/// Feeds the probe of an SRT publisher from its node, because the edge relays SRT without parsing it. Never returns.
+/// Feeds the probe of a relayed SRT publisher from its node, because the edge cannot decrypt it. Never returns.
 pub(super) async fn inspect(cluster: &Cluster, session: &Session) {
     let (stream, node) = (&session.record.stream, session.first_node());
     let open = async || Target::for_pull(cluster, stream, &node, Protocol::Rtmp)?.play_rtmp().await;

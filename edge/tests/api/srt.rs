@@ -1,4 +1,4 @@
-//! SRT through the edge, between played callers and played nodes. Real ones are in the tests of the whole system.
+//! SRT handshakes, and the relay to nodes that have their own passphrase, with fake callers and nodes. The cluster tests use libsrt.
 
 mod caller;
 mod hostile;
@@ -43,11 +43,11 @@ impl Srt {
     }
 
     async fn start() -> Self {
-        Self::with(&[(Behave::Accept, false)]).await
+        Self::with(&[(Behave::Accept, true)]).await
     }
 
     async fn call(&self, stream_id: &str) -> Result<Open, u32> {
-        Caller::call(self.world.srt(0), Call::plain(stream_id)).await
+        Caller::call(self.world.srt(0), Call::encrypted(stream_id)).await
     }
 
     /// One that is let in.
@@ -128,7 +128,7 @@ async fn a_burst_passes_whole_and_in_order() {
 }
 
 #[actix_web::test]
-async fn viewers_follow_what_came_by_srt_and_only_that() {
+async fn only_viewers_of_a_relayed_publisher_are_relayed() {
     let srt = Srt::start().await;
     assert_eq!(srt.refused("#!::r=live/cam,m=request").await, 1404, "nobody publishes");
     let _publisher = srt.open(&srt.publish("cam")).await;
@@ -142,7 +142,7 @@ async fn viewers_follow_what_came_by_srt_and_only_that() {
     let other = srt.world.truth.add_stream("other", Visibility::Public);
     let (node, service) = (srt.world.node().node.clone(), srt.world.node().run());
     srt.world.truth.go_live(&other, &node, &service, 1, proto::SessionId::from_bytes([9; 16]));
-    assert_eq!(srt.refused("live/other").await, 1415, "it came by WebRTC");
+    assert_eq!(srt.refused("live/other").await, 11, "the edge serves it, and has no passphrase");
 }
 
 #[actix_web::test]
@@ -212,7 +212,7 @@ async fn an_edge_that_ends_tells_its_callers() {
 
 #[actix_web::test]
 async fn a_node_that_does_not_answer_is_followed_by_the_next() {
-    let srt = Srt::with(&[(Behave::Accept, false), (Behave::Accept, false)]).await;
+    let srt = Srt::with(&[(Behave::Accept, true), (Behave::Accept, true)]).await;
     for name in ["a", "b", "c", "d"] {
         srt.world.truth.add_stream(name, Visibility::Public);
     }
@@ -232,17 +232,17 @@ async fn a_node_that_does_not_answer_is_followed_by_the_next() {
 
 #[actix_web::test]
 async fn a_node_s_own_refusal_reaches_the_caller_and_nothing_is_held() {
-    let srt = Srt::with(&[(Behave::Refuse(11), false)]).await;
+    let srt = Srt::with(&[(Behave::Refuse(11), true)]).await;
     assert_eq!(srt.refused(&srt.publish("cam")).await, 11);
     until("its reservation is released", || async { !srt.world.truth.claimed(&cam()) }).await;
-    let srt = Srt::with(&[(Behave::Silent, false)]).await;
+    let srt = Srt::with(&[(Behave::Silent, true)]).await;
     assert_eq!(srt.refused(&srt.publish("cam")).await, 1503);
     until("its reservation is released", || async { !srt.world.truth.claimed(&cam()) }).await;
 }
 
 #[actix_web::test]
 async fn a_lost_answer_is_asked_for_again_and_nothing_starts_twice() {
-    let srt = Srt::with(&[(Behave::Lose(2), false)]).await;
+    let srt = Srt::with(&[(Behave::Lose(2), true)]).await;
     let open = srt.open(&srt.publish("cam")).await;
     open.send(b"x").await;
     until("media arrives", || async { srt.nodes[0].seen().media == [b"x"] }).await;
@@ -254,26 +254,36 @@ async fn a_lost_answer_is_asked_for_again_and_nothing_starts_twice() {
 }
 
 #[actix_web::test]
-async fn callers_with_a_passphrase_go_to_nodes_with_one_and_others_do_not() {
+async fn callers_with_a_passphrase_go_to_nodes_with_one() {
     let srt = Srt::with(&[(Behave::Accept, false), (Behave::Accept, true)]).await;
-    for name in ["a", "b", "c", "d", "e", "f"] {
+    for name in ["a", "b", "c"] {
         srt.world.truth.add_stream(name, Visibility::Public);
-        let stream_id = srt.publish(name);
-        let encrypted = matches!(name, "a" | "c" | "e");
-        let call = Call { encrypted, ..Call::plain(&stream_id) };
-        assert!(Caller::call(srt.world.srt(0), call).await.is_ok(), "{name}");
+        srt.open(&srt.publish(name)).await;
     }
-    assert!(srt.nodes[0].seen().conclusions.iter().all(|(.., encrypted)| !encrypted));
     assert!(srt.nodes[1].seen().conclusions.iter().all(|(.., encrypted)| *encrypted));
-    assert_eq!((srt.nodes[0].seen().callers().len(), srt.nodes[1].seen().callers().len()), (3, 3));
-    assert_eq!(srt.refused("live/a").await, 11, "a viewer without the passphrase");
-    let viewer = Call { encrypted: true, ..Call::plain("live/a") };
-    assert!(Caller::call(srt.world.srt(0), viewer).await.is_ok());
+    assert_eq!((srt.nodes[0].seen().callers().len(), srt.nodes[1].seen().callers().len()), (0, 3));
+    let without_passphrase = Caller::call(srt.world.srt(0), Call::plain("live/a")).await;
+    assert_eq!(without_passphrase.err(), Some(11));
+    srt.open("live/a").await;
 
-    let plain = Srt::start().await;
-    let stream_id = plain.publish("cam");
-    let call = Call { encrypted: true, ..Call::plain(&stream_id) };
-    assert_eq!(Caller::call(plain.world.srt(0), call).await.err(), Some(11), "no node has a passphrase");
+    let plain = Srt::with(&[(Behave::Accept, false)]).await;
+    assert_eq!(plain.refused(&plain.publish("cam")).await, 11, "no node has a passphrase");
+    until("its reservation is released", || async { !plain.world.truth.claimed(&cam()) }).await;
+}
+
+#[actix_web::test]
+async fn encryption_can_be_required() {
+    let world =
+        World::of_members(1, &[("EDGE_SRT_LISTEN", "127.0.0.1:0"), ("EDGE_SRT_REQUIRE_ENCRYPTION", "true")]).await;
+    assert_eq!(Caller::call(world.srt(0), Call::plain("live/cam")).await.err(), Some(11));
+}
+
+#[actix_web::test]
+async fn transport_streams_are_served_only_to_edges() {
+    let srt = Srt::start().await;
+    let url = srt.world.url(&format!("/internal/v1/srt/{}", proto::SessionId::from_bytes([9; 16])));
+    let response = srt.world.http.get(url).bearer_auth("forged").send().await.unwrap();
+    assert_eq!(response.json::<serde_json::Value>().await.unwrap()["code"], "route-not-found");
 }
 
 #[actix_web::test]
@@ -287,7 +297,7 @@ async fn any_edge_concludes_what_another_induced() {
     let stream_id = srt.publish("cam");
     let deadline = tokio::time::Instant::now() + Duration::from_secs(5);
     loop {
-        caller.udp.send(&caller.conclusion(&Call::plain(&stream_id), cookie)).await.unwrap();
+        caller.udp.send(&caller.conclusion(&Call::encrypted(&stream_id), cookie)).await.unwrap();
         let Some(answer) = caller.hear(Duration::from_millis(250)).await else {
             assert!(tokio::time::Instant::now() < deadline, "no answer");
             continue;

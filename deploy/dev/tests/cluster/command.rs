@@ -155,10 +155,10 @@ async fn the_demo_counts_frames_a_second_and_ends_by_itself() {
     let lines: Vec<serde_json::Value> = stdout.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let total = lines.last().unwrap();
     let (totals, lines): (Vec<_>, Vec<_>) = lines.iter().partition(|line| line.get("total").is_some());
-    // One more stream, by RTMP, where there is an ffmpeg; SRT needs real SRS.
-    assert_eq!(totals.len(), 2, "{stdout}");
+    // FFmpeg publishes two more streams, by RTMP and SRT.
+    assert_eq!(totals.len(), 3, "{stdout}");
     assert_ne!(totals[0]["stream"], total["stream"], "{stdout}");
-    assert!(totals[0]["frames_video"].as_u64().unwrap() > 0, "{stdout}");
+    assert!(totals.iter().all(|total| total["frames_video"].as_u64().unwrap() > 0), "{stdout}");
     let lines: Vec<_> = lines.into_iter().filter(|line| line["stream"] == total["stream"]).collect();
     assert!(lines.len() >= 3, "{stdout}");
     let frames: Vec<_> = lines.iter().map(|line| line["frames_video"].as_u64().unwrap()).collect();

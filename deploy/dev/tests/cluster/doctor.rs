@@ -71,7 +71,6 @@ pub(crate) async fn finds_ten_planted_faults() {
     };
     let config = Config::from_process().unwrap();
     let mut cluster = Cluster::start(options, &config, &CancellationToken::new()).await.unwrap();
-    // The built-in node has no SRT; every edge has RTMP.
     let rtmp = format!("rtmp://127.0.0.1:{}", cluster.plan().ports.node_rtmp(0));
     let right = [("SRT_BASE_URL", ""), ("RTMP_BASE_URL", rtmp.as_str())];
     let (healthy, findings) = eventually("both edges have reported their recording store", async || {

@@ -1,7 +1,7 @@
 //! Why a broadcast ended, as its streamer reads it the day after: an encoder that stops says so, and one that is lost does not.
 use crate::{
     demo::kill,
-    support::{SHORT_RECONNECT_WINDOW, Up, eventually, has_srs, within},
+    support::{SHORT_RECONNECT_WINDOW, Up, eventually, within},
 };
 use futures_util::future::join_all;
 use proto::{
@@ -38,8 +38,8 @@ async fn history_tells_a_lost_streamer_from_one_who_stopped() {
         eventually("the stream is live", async || up.user.stream(&stream.id).await.ok()?.live).await;
         (stream.id, encoder)
     };
-    let protocols: &[&str] = if has_srs() { &["rtmp", "srt"] } else { &["rtmp"] };
-    join_all(protocols.iter().map(async |by| {
+    let protocols = ["rtmp", "srt"];
+    join_all(protocols.into_iter().map(async |by| {
         for (how, expected) in [
             ("-INT", EndReason::ClientLeft),
             ("-KILL", EndReason::ConnectionLost),

@@ -1,6 +1,7 @@
-//! A media node fails under an RTMP and a WebRTC stream. Publishers and viewers stay connected.
+//! A media node fails under RTMP, SRT and WebRTC streams. Publishers and viewers stay connected.
 use crate::{
     rtmp::{play_frames, publish},
+    srt,
     support::{PATIENCE, Up, eventually, keeps_playing},
 };
 use proto::{NodeId, StreamId, session::Role, stream::Visibility};
@@ -19,6 +20,45 @@ async fn sessions_survive_a_killed_node() {
 #[tokio::test]
 async fn sessions_survive_a_frozen_node() {
     Box::pin(fail_node(Signal::STOP)).await;
+}
+
+#[tokio::test]
+async fn srt_sessions_survive_both_nodes_and_the_stream_is_named() {
+    let mut up = Up::start_default(&[]).await;
+    let webhook = serde_json::json!({ "url": "https://webhooks.invalid/", "events": ["stream.crash_suspected"] });
+    let webhook = up.admin.value(Method::POST, "/v1/webhooks", Some(&webhook)).await.unwrap();
+    let stream = up.stream(Visibility::Public).await.id;
+    let token = up.token(&stream, Role::Publish).await.token;
+    let mut encoder =
+        srt::publish(&srt::url(srt::edge(&up, 0), "", &format!("#!::r=live/{stream},m=publish,token={token}")));
+    let first = up.live(&stream).await;
+    let players = [up.rtmp(1, &stream), srt::url(srt::edge(&up, 1), "", stream.as_str())]
+        .map(|url| tokio::spawn(async move { play_frames(&url, FRAMES).await }));
+    eventually("both viewers are connected", async || (up.live(&stream).await.viewers == 2).then_some(())).await;
+
+    let mut failed = Vec::new();
+    for _ in 0..2 {
+        let node = up.live(&stream).await.node.unwrap();
+        up.cluster.children().kill(node.as_str()).await.unwrap();
+        up.cluster.children().start_again(node.as_str()).await.unwrap();
+        let is_back = async || {
+            (up.admin.value(Method::GET, &format!("/v1/nodes/{node}"), None).await.ok()?["state"] == "up").then_some(())
+        };
+        let moved = async || up.user.stream(&stream).await.ok()?.live.filter(|live| live.node.as_ref() != Some(&node));
+        assert_eq!(eventually("the stream is on the other node", moved).await.session, first.session);
+        eventually("the node is back", is_back).await;
+        failed.push(node);
+    }
+
+    for player in players {
+        assert_continuous(&tokio::time::timeout(PATIENCE, player).await.expect("the player finishes").unwrap());
+    }
+    assert!(encoder.try_wait().unwrap().is_none(), "the SRT publisher was disconnected");
+    let path = format!("/v1/webhooks/{}/deliveries", webhook["webhook"]["id"].as_str().unwrap());
+    let delivery = async || up.admin.value(Method::GET, &path, None).await.unwrap()["items"].get(0).cloned();
+    let event = eventually("the stream is named", delivery).await["data"].clone();
+    assert_eq!((&event["stream"], &event["nodes"]), (&serde_json::json!(stream), &serde_json::json!(failed)));
+    up.stop().await;
 }
 
 async fn fail_node(signal: Signal) {
@@ -68,8 +108,10 @@ async fn stream_placed_on(up: &Up, node: &NodeId) -> StreamId {
 ///
 /// If a keyframe falls into the failover, the edge continues there, 20 ms after the last audio or video frame.
 fn assert_continuous(player: &Output) {
-    let pts_ms = |line: &str| line.strip_prefix("0,")?.split(',').nth(1)?.trim().parse().ok();
     let output = String::from_utf8_lossy(&player.stdout);
+    let ticks_per_ms = if output.contains("#tb 0: 1/90000") { 90 } else { 1 };
+    let pts_ms =
+        |line: &str| Some(line.strip_prefix("0,")?.split(',').nth(1)?.trim().parse::<i64>().ok()? / ticks_per_ms);
     let timestamps: Vec<i64> = output.lines().filter_map(pts_ms).collect();
     assert_eq!(timestamps.len(), FRAMES, "{}", String::from_utf8_lossy(&player.stderr));
     let checksums: HashSet<_> = output.lines().filter_map(|line| line.strip_prefix("0,")?.rsplit(',').next()).collect();

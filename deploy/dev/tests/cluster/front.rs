@@ -16,7 +16,6 @@ async fn the_front_lets_in_what_it_should_and_outlives_its_backends() {
     the_client_address_cannot_be_made_up(&up).await;
     pages_come_from_the_build(&up).await;
     robots_get_previews(&up).await;
-    builtin_nodes_offer_no_srt_url(&up).await;
     one_of_two_may_be_gone(&mut up).await;
     up.stop().await;
 }
@@ -33,12 +32,6 @@ async fn raw(up: &Up, method: &str, path: &str) -> (String, String) {
     socket.read_to_string(&mut answer).await.unwrap();
     let (head, body) = answer.split_once("\r\n\r\n").unwrap();
     (head.lines().next().unwrap().to_owned(), body.to_owned())
-}
-
-async fn builtin_nodes_offer_no_srt_url(up: &Up) {
-    let path = format!("/v1/streams/{}/ingest", up.stream(proto::stream::Visibility::Public).await.id);
-    let is_empty = async || up.user.value(reqwest::Method::GET, &path, None).await.unwrap()["srt"] == "";
-    eventually("the SRT URL is empty", async || is_empty().await.then_some(())).await;
 }
 
 async fn robots_get_previews(up: &Up) {

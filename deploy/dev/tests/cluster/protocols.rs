@@ -23,20 +23,28 @@ async fn rtmp_hls_and_http_flv() {
 }
 
 #[tokio::test]
-async fn srt_with_real_srs() {
-    let Some(up) = Up::start_srs("srt_with_real_srs").await else { return };
+async fn srt_publishers_and_players() {
+    let up = Up::start_default(&[]).await;
     let port = up.cluster.plan().ports.edge_srt(0);
     let url = format!("srt://127.0.0.1:{port}?streamid=%23!::r=live/ID,m=publish,token=KEY");
     let visibility = private::becomes_private(&up, ("mpegts", &url), &["rtmp", "flv", "srt", "webrtc"]);
     tokio::join!(Box::pin(srt::plain(&up)), Box::pin(visibility));
+    tokio::join!(Box::pin(srt::broadcast_feed(&up)), Box::pin(srt::other_container(&up)));
     up.stop().await;
 }
 
 #[tokio::test]
-async fn encrypted_srt_with_real_srs() {
+async fn encrypted_srt() {
+    let up = Up::start_default(&[("EDGE_SRT_PASSPHRASE", srt::PASSPHRASE)]).await;
+    tokio::join!(Box::pin(srt::own_passphrase(&up)), Box::pin(outputs::restreams_by_encrypted_srt(&up)));
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn relayed_srt_with_real_srs() {
     let encrypted = |options| Options { srt_passphrase: Some(srt::PASSPHRASE.to_owned()), ..options };
-    let Some(up) = Up::start_srs_with("encrypted_srt_with_real_srs", encrypted).await else { return };
-    tokio::join!(Box::pin(srt::encrypted(&up)), Box::pin(outputs::restreams_by_encrypted_srt(&up)));
+    let Some(up) = Up::start_srs_with("relayed_srt_with_real_srs", encrypted).await else { return };
+    Box::pin(srt::relayed(&up)).await;
     up.stop().await;
 }
 

@@ -1,4 +1,4 @@
-//! SRT end to end with real SRS and ffmpeg: publishes through one edge, plays through the other, and is refused and cut as it should be.
+//! SRT end to end with FFmpeg: publishes through one edge, plays through the other, and is refused and cut as it should be.
 use crate::support::{PATIENCE, Up, eventually};
 use proto::{
     NodeId, StreamId,
@@ -7,6 +7,8 @@ use proto::{
     stream::Visibility,
     wire::srt::{HANDSHAKE_BYTES, Handshake, Kind, conclude},
 };
+use reqwest::Method;
+use serde_json::{Value, json};
 use std::{
     net::SocketAddr,
     process::{Output, Stdio},
@@ -19,14 +21,14 @@ use tokio::{
 
 /// Pictures that a player counts.
 const FRAMES: usize = 50;
-/// Of the nodes of the encrypted cluster.
+/// Of the edges or nodes of an encrypted cluster.
 pub(crate) const PASSPHRASE: &str = "a-passphrase-of-the-test";
 
-fn edge(up: &Up, i: u16) -> SocketAddr {
+pub(crate) fn edge(up: &Up, i: u16) -> SocketAddr {
     ([127, 0, 0, 1], up.cluster.plan().ports.edge_srt(i)).into()
 }
 
-fn url(at: SocketAddr, query: &str, stream_id: &str) -> String {
+pub(crate) fn url(at: SocketAddr, query: &str, stream_id: &str) -> String {
     // `#` would begin a fragment.
     format!("srt://{at}?{query}streamid={}", stream_id.replace('#', "%23"))
 }
@@ -49,7 +51,7 @@ pub(crate) async fn plain(up: &Up) {
     let live = eventually("the stream is live", async || up.user.stream(&id).await.ok()?.live).await;
     assert_eq!(live.protocol, Protocol::Srt);
     let path = format!("/v1/streams/{id}/route?explain=1");
-    let route = up.admin.value(reqwest::Method::GET, &path, None).await.unwrap();
+    let route = up.admin.value(Method::GET, &path, None).await.unwrap();
     assert_eq!(
         route["placement"]["node"].as_str(),
         live.node.as_ref().map(NodeId::as_str),
@@ -61,10 +63,10 @@ pub(crate) async fn plain(up: &Up) {
     let token = up.token(&id, Role::Play).await.token;
     plays(&url(edge(up, 1), "", &playing(&token))).await;
 
-    not_by_srt(up).await;
+    plays_rtmp_publisher(up).await;
     let session = live.session.unwrap().to_string();
     let began = Instant::now();
-    up.admin.value(reqwest::Method::DELETE, &format!("/v1/sessions/{session}"), None).await.unwrap();
+    up.admin.value(Method::DELETE, &format!("/v1/sessions/{session}"), None).await.unwrap();
     tokio::time::timeout(PATIENCE, publisher.wait()).await.expect("it is cut").unwrap();
     let took = began.elapsed();
     println!("a kicked SRT publisher was gone after {took:?}");
@@ -72,17 +74,78 @@ pub(crate) async fn plain(up: &Up) {
     eventually("the stream has ended", async || up.user.stream(&id).await.ok()?.live.is_none().then_some(())).await;
 }
 
-/// SRS plays over SRT only what came by SRT.
-async fn not_by_srt(up: &Up) {
+async fn plays_rtmp_publisher(up: &Up) {
     let (id, key) = fresh(up, Visibility::Public).await;
     let at = format!("rtmp://127.0.0.1:{}/live/{id}?token={key}", up.cluster.plan().ports.edge_rtmp(0));
-    let mut publisher = publish_as("flv", &at);
+    let mut publisher = publish_as("-f flv", &at);
     eventually("it is live", async || up.user.stream(&id).await.ok()?.live).await;
-    assert_eq!(reason(edge(up, 1), &format!("#!::r=live/{id},m=request")).await, 1415);
+    plays(&url(edge(up, 1), "", &format!("#!::r=live/{id},m=request"))).await;
     publisher.kill().await.unwrap();
 }
 
-pub(crate) async fn encrypted(up: &Up) {
+/// Stereo and mono audio in one program, which crashes SRS if it reaches it.
+pub(crate) async fn broadcast_feed(up: &Up) {
+    let (id, key) = fresh(up, Visibility::Public).await;
+    let options = "-map 0 -map 1 -map 1 -ac:a:0 2 -ac:a:1 1 -muxrate 900k -f mpegts";
+    let _publisher = publish_as(options, &url(edge(up, 0), "latency=200000&", &format!("{key}?audio=2")));
+    let health = health(up, &id).await;
+    assert_eq!((&health["status"], &health["audio"]["channels"]), (&json!("good"), &json!(1)), "{health}");
+    assert_eq!((&health["srt"]["latency_ms"], &health["srt"]["encrypted"]), (&json!(200), &json!(false)), "{health}");
+    assert!(
+        health["srt"]["packets_received"].as_u64() > Some(10) && health["srt"]["rtt_ms"].as_f64() > Some(0.0),
+        "{health}"
+    );
+    for (source, tracks) in [(url(edge(up, 1), "", id.as_str()), &["stereo", "mono"][..]), (up.rtmp(1, &id), &["mono"])]
+    {
+        let decoded = decode(&source).await;
+        let layouts: Vec<_> =
+            decoded.lines().filter_map(|line| line.strip_prefix("#channel_layout_name")?.split(": ").nth(1)).collect();
+        assert_eq!(layouts, tracks, "{source}");
+    }
+}
+
+pub(crate) async fn other_container(up: &Up) {
+    let (id, key) = fresh(up, Visibility::Public).await;
+    let publisher = publish_as("-f flv", &url(edge(up, 0), "", &key));
+    tokio::time::timeout(PATIENCE, publisher.wait_with_output()).await.expect("it is disconnected").unwrap();
+    let ended = eventually("the broadcast has ended", async || up.user.stream(&id).await.ok()?.ended).await;
+    assert_eq!(ended.reason, proto::session::EndReason::InvalidMedia);
+}
+
+/// The edges have [`PASSPHRASE`], and the stream has another.
+pub(crate) async fn own_passphrase(up: &Up) {
+    let (id, key) = fresh(up, Visibility::Public).await;
+    let set = up.user.value(Method::PUT, &format!("/v1/streams/{id}/srt-passphrase"), Some(&json!({}))).await.unwrap();
+    let own = |key_len| {
+        format!(
+            "passphrase={}&pbkeylen={key_len}&kmrefreshrate=40&kmpreannounce=10&",
+            set["passphrase"].as_str().unwrap()
+        )
+    };
+    assert_eq!(reason(edge(up, 0), &key).await, 11, "no passphrase");
+    let wrong =
+        publish(&url(edge(up, 0), &format!("passphrase={PASSPHRASE}&"), &key)).wait_with_output().await.unwrap();
+    assert!(words(&wrong).contains("Incorrect passphrase"), "{}", words(&wrong));
+    let broadcasts = up.user.value(Method::GET, &format!("/v1/streams/{id}/broadcasts"), None).await.unwrap();
+    assert_eq!(broadcasts["items"], json!([]));
+
+    let _publisher = publish(&url(edge(up, 0), &own(32), &key));
+    assert_eq!(health(up, &id).await["srt"]["encrypted"], true);
+    assert_eq!(reason(edge(up, 1), id.as_str()).await, 11, "a player without the passphrase");
+    let players = [url(edge(up, 0), &own(16), id.as_str()), url(edge(up, 1), &own(24), id.as_str()), up.rtmp(1, &id)];
+    futures_util::future::join_all(players.iter().map(|url| plays(url))).await;
+}
+
+async fn health(up: &Up, stream: &StreamId) -> Value {
+    eventually("the stream is inspected", async || {
+        let health = up.user.value(Method::GET, &format!("/v1/streams/{stream}/health"), None).await.unwrap();
+        (health["status"] != "pending" && health["status"] != "offline").then_some(health)
+    })
+    .await
+}
+
+/// Only the nodes have [`PASSPHRASE`].
+pub(crate) async fn relayed(up: &Up) {
     let (id, key) = fresh(up, Visibility::Public).await;
     let publishing = format!("#!::r=live/{id},m=publish,token={key}");
     assert_eq!(reason(edge(up, 0), &publishing).await, 11, "every node wants a passphrase");
@@ -99,27 +162,45 @@ pub(crate) async fn encrypted(up: &Up) {
 
 /// ffmpeg with a moving picture and a tone, in real time, until it is ended.
 pub(crate) fn publish(url: &str) -> Child {
-    publish_as("mpegts", url)
+    publish_as("-f mpegts", url)
 }
 
-fn publish_as(format: &str, url: &str) -> Child {
+fn publish_as(options: &str, url: &str) -> Child {
     let args = "-hide_banner -loglevel error -re -f lavfi -i testsrc2=size=160x90:rate=25 -f lavfi -i sine=frequency=440 \
-                -c:v libx264 -preset ultrafast -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -aac_coder fast -f";
+                -c:v libx264 -preset ultrafast -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -aac_coder fast";
     let mut command = Command::new("ffmpeg");
-    command.args(args.split_whitespace()).args([format, url]);
+    command.args(args.split_whitespace()).args(options.split_whitespace()).arg(url);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true);
     command.spawn().expect("`make setup` installs ffmpeg")
 }
 
-/// ffmpeg as a player: decodes so many pictures and writes a line for each.
 async fn plays(url: &str) {
+    assert!(decode(url).await.contains("\n1,"), "no audio from {url}");
+}
+
+/// Decodes [`FRAMES`] video frames and all audio beside them, and returns a line for each.
+async fn decode(url: &str) -> String {
     let mut command = Command::new("ffmpeg");
-    command.args(["-hide_banner", "-loglevel", "error", "-i", url, "-map", "0:v", "-frames:v", &FRAMES.to_string()]);
+    command.args([
+        "-v",
+        "error",
+        "-analyzeduration",
+        "2M",
+        "-i",
+        url,
+        "-map",
+        "0:v",
+        "-map",
+        "0:a",
+        "-frames:v",
+        &FRAMES.to_string(),
+    ]);
     command.args(["-f", "framecrc", "-"]).stdin(Stdio::null()).kill_on_drop(true);
     let played = tokio::time::timeout(PATIENCE, command.output()).await.expect("it plays in time");
     let played = played.expect("`make setup` installs ffmpeg");
-    let counted = String::from_utf8_lossy(&played.stdout).lines().filter(|line| line.starts_with("0,")).count();
-    assert_eq!(counted, FRAMES, "{}", words(&played));
+    let lines = String::from_utf8_lossy(&played.stdout).into_owned();
+    assert_eq!(lines.matches("\n0,").count(), FRAMES, "{url}: {}", words(&played));
+    lines
 }
 
 fn words(output: &Output) -> String {

@@ -1,10 +1,10 @@
 //! From a client's first byte to what it wants, and from there to a node that has accepted it.
 
-use super::publish::Publishing;
 use crate::{
     broker::{Broker, SessionRequest},
     error::ApiError,
     metrics::{Ended, Refused},
+    publishing::Publishing,
     rtmp::{COMMANDS_READ_LEN, MEDIA_READ_LEN, Peer},
     rtmp_server::{
         COMMAND_WITHIN, EARLY_BYTES_MAX, HANDSHAKE_WITHIN,

@@ -21,6 +21,10 @@ impl<'a> Call<'a> {
     pub(crate) const fn plain(stream_id: &'a str) -> Self {
         Self { stream_id, encrypted: false, version: 5 }
     }
+
+    pub(crate) const fn encrypted(stream_id: &'a str) -> Self {
+        Self { encrypted: true, ..Self::plain(stream_id) }
+    }
 }
 
 /// One caller on a port of its own.

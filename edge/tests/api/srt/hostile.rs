@@ -72,7 +72,7 @@ async fn a_replayed_conclusion_starts_nothing_and_is_no_good_from_elsewhere() {
     let caller = Caller::new(srt.world.srt(0)).await;
     let cookie = caller.cookie().await;
     let stream_id = srt.publish("cam");
-    let conclusion = caller.conclusion(&Call::plain(&stream_id), cookie);
+    let conclusion = caller.conclusion(&Call::encrypted(&stream_id), cookie);
     for _ in 0..200 {
         caller.udp.send(&conclusion).await.unwrap();
     }

@@ -5,8 +5,9 @@ use crate::{
     sessions::Session,
 };
 use media::{
-    Timeline, Transport,
-    format::flv::{GapFiller, Tag},
+    Fault, MediaTime, Timeline, TrackKind, Transport,
+    codec::{Codec, aac::ChannelGuard},
+    format::flv::{Content, GapFiller, Packet, Tag},
 };
 use proto::wire::rtmp::{
     chunk::{ChunkError, Message},
@@ -15,21 +16,23 @@ use proto::wire::rtmp::{
 };
 use std::{sync::Arc, time::Instant};
 
-pub(super) struct Ingest {
-    session: Arc<Session>,
+pub(crate) struct Ingest {
+    pub(crate) session: Arc<Session>,
     metrics: MediaMetrics,
     filter: Publisher,
+    aac: ChannelGuard,
     timeline: Timeline,
     gaps: GapFiller,
     started: Instant,
 }
 
 impl Ingest {
-    pub(super) fn new(session: Arc<Session>, metrics: MediaMetrics) -> Self {
+    pub(crate) fn new(session: Arc<Session>, metrics: MediaMetrics) -> Self {
         Self {
             session,
             metrics,
             filter: Publisher::default(),
+            aac: ChannelGuard::default(),
             timeline: Timeline::new(Transport::Rtmp),
             gaps: GapFiller::default(),
             started: Instant::now(),
@@ -37,7 +40,7 @@ impl Ingest {
     }
 
     /// Calls `forward` with each tag of the message that the node should get.
-    pub(super) fn message(&mut self, message: Message, mut forward: impl FnMut(Tag)) -> Result<(), ChunkError> {
+    pub(crate) fn message(&mut self, message: Message, mut forward: impl FnMut(Tag)) -> Result<(), ChunkError> {
         let Message { header, payload } = message;
         self.session.traffic.received(header.len.into());
         let whole = Tag::new(header.kind, header.timestamp, payload);
@@ -55,7 +58,35 @@ impl Ingest {
         Ok(())
     }
 
-    fn tag(&mut self, tag: Tag, forward: &mut impl FnMut(Tag)) -> Result<(), ChunkError> {
+    /// Counts a frame that has no FLV form.
+    pub(crate) fn unsupported(&self, track: TrackKind, codec: &'static str, dts: MediaTime, len: usize) {
+        self.session.activity.media_received();
+        self.session.probe.with(|inspector, now| inspector.unsupported(now, track, codec, dts, len));
+        self.metrics.dropped(DropReason::UnsupportedCodec, 1);
+    }
+
+    pub(crate) fn fault(&self, fault: Fault) {
+        self.session.probe.with(|inspector, now| inspector.fault(now, fault));
+    }
+
+    /// False for AAC that could crash the node. SRS decodes a tag of any packet type but the sequence header.
+    fn check_audio(&mut self, tag: &Tag) -> bool {
+        let is_safe = match (tag.tag_type, tag.packet(), &*tag.body) {
+            (_, Some(Packet { codec: Codec::Aac, content: Content::SequenceHeader, data, .. }), _) => {
+                self.aac.configure(data);
+                true
+            }
+            (kind::AUDIO, _, [0xA0..=0xAF, _, frame @ ..]) => self.aac.accepts(frame),
+            _ => true,
+        };
+        if !is_safe {
+            self.fault(Fault::InvalidAudio);
+        }
+        is_safe
+    }
+
+    /// Calls `forward` with the tag if the node should get it, and with any silence that precedes it.
+    pub(crate) fn tag(&mut self, tag: Tag, forward: &mut impl FnMut(Tag)) -> Result<(), ChunkError> {
         let accepted = match tag.tag_type {
             kind::AUDIO | kind::VIDEO => {
                 let packet = tag.packet();
@@ -65,7 +96,7 @@ impl Ingest {
                 }
                 let unsupported = packet.is_some_and(|packet| !packet.codec.is_supported());
                 let reason = if unsupported { DropReason::UnsupportedCodec } else { DropReason::Malformed };
-                self.filter.accepts(tag.tag_type, &tag.body)?.then_some(tag).ok_or(reason)
+                (self.filter.accepts(tag.tag_type, &tag.body)? && self.check_audio(&tag)).then_some(tag).ok_or(reason)
             }
             kind::DATA | kind::DATA_AMF3 => {
                 let got = u32::try_from(tag.body.len()).unwrap_or(u32::MAX);

@@ -1,23 +1,25 @@
-//! Forwards a publisher's media to its node. The stream's actor decides which node that is, and whether there is one yet.
+//! Pushes the media of an RTMP or SRT publisher to its node, by RTMP. The stream's actor decides which node that is, and whether there is one yet.
 
-use super::{broken, command, ingest::Ingest};
 use crate::{
     broker::Grant,
     cluster::KICK_TIMEOUT,
     error::ApiError,
     metrics::Ended,
-    rtmp::{BUFFER_SIZE_MAX, Event, Opened, Parts, Peer},
-    rtmp_server::socket::Socket,
+    rtmp::{BUFFER_SIZE_MAX, Event, Ingest, Opened, Parts},
     sessions::Lease,
     upstream::{Reconnect, RtmpPush, Uplink, Upstream},
 };
 use futures_util::future::{Fuse, FusedFuture as _, FutureExt as _};
-use media::{MediaTime, format::flv::History, source::Instance};
+use media::{
+    MediaTime,
+    format::flv::{History, Tag},
+    source::Instance,
+};
 use proto::{
     session::{EndReason, Role},
     wire::rtmp::{
-        message::{self, kind},
-        session::{After, Client, Connect},
+        message,
+        session::{Client, Connect},
     },
 };
 use std::{pin::pin, time::Duration};
@@ -37,6 +39,15 @@ const STARTUP_GRACE: Duration = Duration::from_secs(2);
 /// The node cannot time a silent publisher out, because it keeps getting pings.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 const UNPUBLISH_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A publisher's connection.
+pub(crate) trait Encoder {
+    /// Waits for input, and appends the tags that the node should get, also when it fails. Cancel safe.
+    async fn receive(&mut self, tags: &mut Vec<Tag>) -> Result<(), Ended>;
+
+    /// The time since its last input.
+    fn idle(&self) -> Duration;
+}
 
 /// The connection to a node.
 struct Push {
@@ -108,11 +119,10 @@ impl Push {
     }
 }
 
-pub(super) struct Publishing {
+pub(crate) struct Publishing {
     lease: Lease,
     /// The publisher's `connect` command.
     connect: Connect,
-    ingest: Ingest,
     /// What the next node gets first.
     buffer: History,
     /// `None` on standby.
@@ -122,7 +132,7 @@ pub(super) struct Publishing {
 
 impl Publishing {
     /// Opens the stream at its node, unless the publisher is a standby.
-    pub(super) async fn open(upstream: &Upstream, mut grant: Grant, connect: Connect) -> Result<Self, ApiError> {
+    pub(crate) async fn open(upstream: &Upstream, mut grant: Grant, connect: Connect) -> Result<Self, ApiError> {
         let mut push = None;
         while push.is_none() && grant.standby().is_none() {
             match grant.target.publish_rtmp(connect.clone()).await {
@@ -133,22 +143,19 @@ impl Publishing {
         let (sender, commands) = mpsc::channel(1);
         let lost = push.as_ref().map(|push| push.lost.clone()).unwrap_or_default();
         let lease = grant.open(Uplink::Rtmp(RtmpPush { commands: sender, lost })).await?;
-        let ingest = Ingest::new(lease.session.clone(), upstream.cluster.metrics.media.clone());
-        Ok(Self {
-            lease,
-            connect,
-            ingest,
-            buffer: History::new(upstream.budget.share(BUFFER_SIZE_MAX)),
-            push,
-            commands,
-        })
+        Ok(Self { lease, connect, buffer: History::new(upstream.budget.share(BUFFER_SIZE_MAX)), push, commands })
+    }
+
+    /// What the encoder's media must pass.
+    pub(crate) fn ingest(&self, upstream: &Upstream) -> Ingest {
+        Ingest::new(self.lease.session.clone(), upstream.cluster.metrics.media.clone())
     }
 
     /// Forwards the stream until something ends it, and then ends it at the node.
-    pub(super) async fn run(
+    pub(crate) async fn run(
         mut self,
         upstream: &Upstream,
-        client: &mut Peer<Socket>,
+        encoder: &mut impl Encoder,
         stop: &CancellationToken,
     ) -> Ended {
         let session = self.lease.session.clone();
@@ -156,11 +163,12 @@ impl Publishing {
             biased;
             () = session.ended.cancelled() => Ended::Cluster,
             () = stop.cancelled() => Ended::Stopping,
-            how = self.forward(upstream, client) => how,
+            how = self.forward(upstream, encoder) => how,
         };
         let reason = match how {
             Ended::Unpublished => Some(EndReason::ClientLeft),
             Ended::Client | Ended::Protocol | Ended::Slow => Some(EndReason::ConnectionLost),
+            Ended::InvalidMedia => Some(EndReason::InvalidMedia),
             Ended::Stopping => Some(EndReason::StreamMoved),
             Ended::Node | Ended::Cluster | Ended::Refused => None,
         };
@@ -178,9 +186,10 @@ impl Publishing {
         how
     }
 
-    async fn forward(&mut self, upstream: &Upstream, client: &mut Peer<Socket>) -> Ended {
+    async fn forward(&mut self, upstream: &Upstream, encoder: &mut impl Encoder) -> Ended {
         let (mut ticks, mut probe) = (interval(2 * PING_INTERVAL), pin!(Fuse::terminated()));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut tags = Vec::new();
         loop {
             if let Some(node) = self.push.as_mut().and_then(|push| push.ping(&self.buffer))
                 && probe.is_terminated()
@@ -200,10 +209,13 @@ impl Publishing {
                     None => Some(Ended::Node),
                 },
                 // Reading first makes one write of the messages that arrived together.
-                event = client.next(), if !blocked => self.receive(client, event),
+                result = encoder.receive(&mut tags), if !blocked => {
+                    tags.drain(..).for_each(|tag| self.send(tag));
+                    result.err()
+                }
                 () = Push::exchange(self.push.as_mut()) => None,
                 () = &mut probe => None,
-                _ = ticks.tick() => (!blocked && client.received_at.elapsed() >= CLIENT_TIMEOUT).then_some(Ended::Slow),
+                _ = ticks.tick() => (!blocked && encoder.idle() >= CLIENT_TIMEOUT).then_some(Ended::Slow),
             };
             if let Some(how) = end {
                 return how;
@@ -211,26 +223,11 @@ impl Publishing {
         }
     }
 
-    fn receive(&mut self, client: &mut Peer<Socket>, event: Event) -> Option<Ended> {
-        let result = match event {
-            Event::Progress => Ok(()),
-            Event::Closed => return Some(Ended::Client),
-            Event::Stalled => return Some(Ended::Slow),
-            Event::Broken(error) => Err(error),
-            Event::Message(message) if matches!(message.header.kind, kind::COMMAND | kind::COMMAND_AMF3) => {
-                match command(client, &message, Role::Publish) {
-                    Ok(After::Ended) => return Some(Ended::Unpublished),
-                    result => result.map(drop),
-                }
-            }
-            Event::Message(message) => self.ingest.message(message, |tag| {
-                if let Some(push) = &mut self.push {
-                    push.opened.peer.send_tag(&tag);
-                }
-                self.buffer.push(tag);
-            }),
-        };
-        result.err().map(|error| broken(&self.lease, &error))
+    fn send(&mut self, tag: Tag) {
+        if let Some(push) = &mut self.push {
+            push.opened.peer.send_tag(&tag);
+        }
+        self.buffer.push(tag);
     }
 
     /// Pushes to another node, starting with the buffered frames that viewers may not have.

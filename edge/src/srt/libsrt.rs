@@ -1,0 +1,316 @@
+//! The system's libsrt 1.5, loaded at run time. This is the only module with `unsafe`.
+//!
+//! libsrt's sockets are integer handles, and all its functions are thread-safe. A handle that has been closed gives an error, not undefined behaviour.
+#![expect(unsafe_code, reason = "calls a C library")]
+
+use libloading::Library;
+use socket2::SockAddr;
+use std::{
+    ffi::{CStr, c_char, c_int, c_void},
+    net::{Ipv4Addr, SocketAddr},
+    ptr,
+    sync::OnceLock,
+    time::Duration,
+};
+
+/// The default of every sender: seven MPEG-TS packets.
+pub(crate) const PAYLOAD_LEN: usize = 1_316;
+/// More than any message, which fits one datagram.
+const MESSAGE_LEN_MAX: usize = 1_500;
+/// Upstream's name, and that of Debian's GnuTLS build.
+const NAMES: [&str; 2] = ["libsrt.so.1.5", "libsrt-gnutls.so.1.5"];
+const STREAM_ID_LEN_MAX: usize = 512;
+const BACKLOG: c_int = 1_024;
+/// libsrt writes to stderr, and reports every wrong passphrase as an error.
+const LOG_CRITICAL: c_int = 2;
+/// `SRT_EASYNCSND` and `SRT_EASYNCRCV`.
+const WOULD_BLOCK: [c_int; 2] = [6_001, 6_002];
+const STATE_CONNECTING: c_int = 4;
+const STATE_CONNECTED: c_int = 5;
+
+/// `SRT_SOCKOPT`.
+#[derive(Debug, Clone, Copy)]
+enum Flag {
+    SendBlocks = 1,
+    ReceiveBlocks = 2,
+    UnacknowledgedPackets = 19,
+    Passphrase = 26,
+    ReceiveLatency = 43,
+    StreamId = 46,
+    PeerIdleTimeout = 55,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Error {
+    #[error("libsrt 1.5 is not installed (Debian and Ubuntu: apt install libsrt1.5-gnutls)")]
+    NotInstalled,
+    #[error("libsrt: {0}")]
+    Call(String),
+}
+
+type Callback = unsafe extern "C" fn(*mut c_void, c_int, c_int, *const c_void, *const c_char) -> c_int;
+
+macro_rules! api {
+    ($($name:ident($($argument:ty),*) -> $result:ty;)+) => {
+        struct Api {
+            $($name: unsafe extern "C" fn($($argument),*) -> $result,)+
+            _library: Library,
+        }
+
+        impl Api {
+            fn load(name: &str) -> Result<Self, libloading::Error> {
+                // SAFETY: libsrt's initializers have no preconditions, the signatures are those of srt.h, and the pointers live as long as `_library`.
+                unsafe {
+                    let library = Library::new(name)?;
+                    Ok(Self { $($name: *library.get(stringify!($name))?,)+ _library: library })
+                }
+            }
+        }
+    };
+}
+
+api! {
+    srt_startup() -> c_int;
+    srt_setloglevel(c_int) -> ();
+    srt_getlasterror(*mut c_int) -> c_int;
+    srt_getlasterror_str() -> *const c_char;
+    srt_create_socket() -> c_int;
+    srt_close(c_int) -> c_int;
+    srt_setsockflag(c_int, c_int, *const c_void, c_int) -> c_int;
+    srt_getsockflag(c_int, c_int, *mut c_void, *mut c_int) -> c_int;
+    srt_getsockstate(c_int) -> c_int;
+    srt_getsockname(c_int, *mut c_void, *mut c_int) -> c_int;
+    srt_bind(c_int, *const c_void, c_int) -> c_int;
+    srt_listen(c_int, c_int) -> c_int;
+    srt_listen_callback(c_int, Callback, *mut c_void) -> c_int;
+    srt_accept(c_int, *mut c_void, *mut c_int) -> c_int;
+    srt_connect(c_int, *const c_void, c_int) -> c_int;
+    srt_sendmsg(c_int, *const u8, c_int, c_int, c_int) -> c_int;
+    srt_recvmsg(c_int, *mut u8, c_int) -> c_int;
+    srt_bstats(c_int, *mut RawStats, c_int) -> c_int;
+}
+
+fn api() -> Result<&'static Api, Error> {
+    static API: OnceLock<Result<Api, Error>> = OnceLock::new();
+    let load = || {
+        let api = NAMES.into_iter().find_map(|name| Api::load(name).ok()).ok_or(Error::NotInstalled)?;
+        // SAFETY: neither takes a pointer.
+        api.check(unsafe {
+            (api.srt_setloglevel)(LOG_CRITICAL);
+            (api.srt_startup)()
+        })?;
+        Ok(api)
+    };
+    API.get_or_init(load).as_ref().map_err(Error::clone)
+}
+
+impl Api {
+    fn check(&self, result: c_int) -> Result<c_int, Error> {
+        if result >= 0 {
+            return Ok(result);
+        }
+        // SAFETY: the text is NUL-terminated, and valid until this thread calls libsrt again.
+        Err(Error::Call(unsafe { CStr::from_ptr((self.srt_getlasterror_str)()) }.to_string_lossy().into_owned()))
+    }
+
+    /// `None` if the call would have blocked.
+    fn check_transfer(&self, result: c_int) -> Result<Option<usize>, Error> {
+        // SAFETY: the pointer is optional.
+        if result < 0 && WOULD_BLOCK.contains(&unsafe { (self.srt_getlasterror)(ptr::null_mut()) }) {
+            return Ok(None);
+        }
+        self.check(result).map(|len| usize::try_from(len).ok())
+    }
+
+    fn set(&self, socket: c_int, flag: Flag, value: &[u8]) -> Result<(), Error> {
+        // SAFETY: libsrt copies `value` and checks its length.
+        self.check(unsafe { (self.srt_setsockflag)(socket, flag as c_int, value.as_ptr().cast(), len(value)) })
+            .map(drop)
+    }
+}
+
+fn len(bytes: &[u8]) -> c_int {
+    bytes.len().try_into().unwrap_or(c_int::MAX)
+}
+
+/// `SRT_TRACEBSTATS`, to which new versions only append.
+#[repr(C)]
+struct RawStats {
+    _totals: [u64; 17],
+    _sent: i64,
+    received: i64,
+    _send_lost: c_int,
+    lost: c_int,
+    _send_retransmitted: c_int,
+    retransmitted: c_int,
+    _acknowledgements: [c_int; 4],
+    _rates_and_reordering: [u64; 6],
+    _send_dropped: c_int,
+    dropped: c_int,
+    _undecrypted: c_int,
+    _bytes_and_send_period: [u64; 8],
+    _windows: [c_int; 3],
+    rtt_ms: f64,
+    _rest: [u64; 128],
+}
+
+/// What a receiver has counted since the previous call.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Stats {
+    pub(super) received: u64,
+    pub(super) lost: u64,
+    pub(super) retransmitted: u64,
+    pub(super) dropped: u64,
+    pub(super) rtt_ms: f64,
+}
+
+/// Decides on a caller by its stream id, on one of libsrt's threads. `Some` accepts it, with the passphrase that it must have.
+pub(super) type Admit = fn(&str) -> Option<Option<String>>;
+
+unsafe extern "C" fn on_caller(
+    admit: *mut c_void,
+    socket: c_int,
+    _: c_int,
+    _: *const c_void,
+    id: *const c_char,
+) -> c_int {
+    if id.is_null() {
+        return -1;
+    }
+    // SAFETY: `admit` is the function that `listen` registered, and libsrt passes a NUL-terminated stream id.
+    let (admit, id) = unsafe { (std::mem::transmute::<*mut c_void, Admit>(admit), CStr::from_ptr(id)) };
+    let accepted = id.to_str().ok().and_then(admit).is_some_and(|passphrase| {
+        passphrase.is_none_or(|text| api().and_then(|api| api.set(socket, Flag::Passphrase, text.as_bytes())).is_ok())
+    });
+    if accepted { 0 } else { -1 }
+}
+
+/// A socket in live mode. Dropping it closes it.
+pub(crate) struct Socket {
+    api: &'static Api,
+    id: c_int,
+}
+
+proto::debug_fields!(Socket { id });
+
+impl Socket {
+    fn new() -> Result<Self, Error> {
+        let api = api()?;
+        // SAFETY: it takes no arguments.
+        Ok(Self { api, id: api.check(unsafe { (api.srt_create_socket)() })? })
+    }
+
+    /// Listens on a free loopback port.
+    pub(super) fn listen(admit: Admit, idle_timeout: Duration) -> Result<(Self, SocketAddr), Error> {
+        let (socket, any_port) = (Self::new()?, SockAddr::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))));
+        let (api, id) = (socket.api, socket.id);
+        let timeout = c_int::try_from(idle_timeout.as_millis()).unwrap_or(c_int::MAX);
+        api.set(id, Flag::PeerIdleTimeout, &timeout.to_ne_bytes())?;
+        // A `sockaddr_in`, whose second field is the port.
+        let (mut bound, mut bound_len) = ([0_u16; 8], 16);
+        // SAFETY: both addresses are valid for the lengths given, and `on_caller` converts its first argument back.
+        unsafe {
+            api.check((api.srt_bind)(id, any_port.as_ptr().cast(), any_port.len().cast_signed()))?;
+            api.check((api.srt_getsockname)(id, bound.as_mut_ptr().cast(), &raw mut bound_len))?;
+            api.check((api.srt_listen_callback)(id, on_caller, admit as *mut c_void))?;
+            api.check((api.srt_listen)(id, BACKLOG))?;
+        }
+        Ok((socket, SocketAddr::from((Ipv4Addr::LOCALHOST, u16::from_be(bound[1])))))
+    }
+
+    /// Blocks until there is a caller. Its socket does not block.
+    pub(super) fn accept(&self) -> Result<Self, Error> {
+        // SAFETY: the address is optional.
+        let id = self.api.check(unsafe { (self.api.srt_accept)(self.id, ptr::null_mut(), ptr::null_mut()) })?;
+        Self { api: self.api, id }.non_blocking()
+    }
+
+    /// Starts to connect, without blocking. [`Self::is_connected`] tells the outcome.
+    pub(crate) fn connect(to: SocketAddr, stream_id: &str, passphrase: Option<&str>) -> Result<Self, Error> {
+        let (socket, to) = (Self::new()?.non_blocking()?, SockAddr::from(to));
+        let (api, id) = (socket.api, socket.id);
+        api.set(id, Flag::StreamId, stream_id.as_bytes())?;
+        api.set(id, Flag::Passphrase, passphrase.unwrap_or_default().as_bytes())?;
+        // SAFETY: the address is valid for its length.
+        api.check(unsafe { (api.srt_connect)(id, to.as_ptr().cast(), to.len().cast_signed()) })?;
+        Ok(socket)
+    }
+
+    fn non_blocking(self) -> Result<Self, Error> {
+        [Flag::SendBlocks, Flag::ReceiveBlocks].into_iter().try_for_each(|flag| self.api.set(self.id, flag, &[0]))?;
+        Ok(self)
+    }
+
+    /// `None` while it is connecting.
+    pub(crate) fn is_connected(&self) -> Option<bool> {
+        // SAFETY: it takes no pointer.
+        let state = unsafe { (self.api.srt_getsockstate)(self.id) };
+        (state != STATE_CONNECTING).then_some(state == STATE_CONNECTED)
+    }
+
+    /// Appends the next message that is due. Returns false if there is none.
+    pub(super) fn receive(&self, out: &mut Vec<u8>) -> Result<bool, Error> {
+        let mut message = [0; MESSAGE_LEN_MAX];
+        // SAFETY: the buffer is valid for its length.
+        let result = unsafe { (self.api.srt_recvmsg)(self.id, message.as_mut_ptr(), len(&message)) };
+        let received = self.api.check_transfer(result)?.unwrap_or(0);
+        out.extend_from_slice(message.get(..received).unwrap_or_default());
+        Ok(received > 0)
+    }
+
+    /// Queues a message of at most [`PAYLOAD_LEN`] bytes. Returns false if the send buffer is full.
+    pub(super) fn send(&self, message: &[u8]) -> Result<bool, Error> {
+        // SAFETY: libsrt copies the message, which is valid for its length.
+        let result = unsafe { (self.api.srt_sendmsg)(self.id, message.as_ptr(), len(message), -1, 0) };
+        Ok(self.api.check_transfer(result)?.is_some())
+    }
+
+    fn number(&self, flag: Flag) -> Result<u32, Error> {
+        let (mut value, mut size): (c_int, c_int) = (0, 4);
+        // SAFETY: callers name flags of four bytes.
+        self.api.check(unsafe {
+            (self.api.srt_getsockflag)(self.id, flag as c_int, (&raw mut value).cast(), &raw mut size)
+        })?;
+        Ok(value.try_into().unwrap_or(0))
+    }
+
+    pub(super) fn unacknowledged_packets(&self) -> Result<u32, Error> {
+        self.number(Flag::UnacknowledgedPackets)
+    }
+
+    /// The negotiated time for which received packets are held.
+    pub(super) fn latency_ms(&self) -> Result<u32, Error> {
+        self.number(Flag::ReceiveLatency)
+    }
+
+    pub(super) fn stream_id(&self) -> Result<String, Error> {
+        let mut text = [0_u8; STREAM_ID_LEN_MAX + 1];
+        let mut size = len(&text);
+        // SAFETY: the buffer holds the longest stream id and its NUL.
+        let result = unsafe {
+            (self.api.srt_getsockflag)(self.id, Flag::StreamId as c_int, text.as_mut_ptr().cast(), &raw mut size)
+        };
+        self.api.check(result)?;
+        Ok(CStr::from_bytes_until_nul(&text).unwrap_or_default().to_string_lossy().into_owned())
+    }
+
+    pub(super) fn take_stats(&self) -> Result<Stats, Error> {
+        // SAFETY: all fields are numbers, and the structure is larger than libsrt's.
+        let raw = unsafe {
+            let mut raw: RawStats = std::mem::zeroed();
+            self.api.check((self.api.srt_bstats)(self.id, &raw mut raw, 1))?;
+            raw
+        };
+        let [received, lost, retransmitted, dropped] =
+            [raw.received, raw.lost.into(), raw.retransmitted.into(), raw.dropped.into()]
+                .map(|count| u64::try_from(count).unwrap_or(0));
+        Ok(Stats { received, lost, retransmitted, dropped, rtt_ms: raw.rtt_ms })
+    }
+}
+
+impl Drop for Socket {
+    fn drop(&mut self) {
+        // SAFETY: it takes no pointer. It fails only if libsrt has already removed a broken socket.
+        unsafe { (self.api.srt_close)(self.id) };
+    }
+}
