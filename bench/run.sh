@@ -1,6 +1,7 @@
 #!/bin/sh
 # `make bench`: prints tables on the terminal and writes JSON lines to .keystone/bench.jsonl.
-#   bench/run.sh [whip|hls|hls-soak|hooks|replace|rtmp|webrtc|crowds|startup|backup|compare|all] [--baseline FILE] [--only PART,…] [--minutes N] [--strict]
+#   bench/run.sh [whip|hls|hls-soak|hooks|replace|rtmp|srt|webrtc|crowds|startup|backup|compare|all] [--baseline FILE] [--only PART,…] [--minutes N]
+#                [--runs N] [--publishers N] [--strict]
 # Builds in release mode, unless KEYSTONE_BIN_DIR names a folder with bench, keystone-dev, control-api and edge-gateway.
 set -eu
 cd "$(dirname "$0")/.."

@@ -6,6 +6,7 @@ use local::{
     api::Api,
     cluster::Cluster,
     config::{Config, Media},
+    paths::repository,
     plan::{Options, PortBase},
     ports::Shape,
 };
@@ -14,7 +15,11 @@ use proto::{
     api::{CreateStream, NewStream},
     stream::Visibility,
 };
-use std::time::{Duration, Instant};
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    path::PathBuf,
+    time::{Duration, Instant},
+};
 use tokio_util::sync::CancellationToken;
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(40);
@@ -53,6 +58,19 @@ pub(crate) async fn with_settings<T>(
     };
     cluster.stop().await;
     result.with_context(|| format!("the benchmark failed; logs are in {}", dir.keep().display()))
+}
+
+pub(crate) fn root() -> anyhow::Result<PathBuf> {
+    Ok(repository(&std::env::current_dir()?))
+}
+
+pub(crate) fn first_edge(cluster: &Cluster) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, cluster.plan().ports.edge_http(0)).into()
+}
+
+pub(crate) fn pid(cluster: &mut Cluster, name: &str) -> anyhow::Result<u32> {
+    let running = cluster.children().running();
+    Ok(running.iter().find(|(child, _)| *child == name).with_context(|| format!("{name} is not running"))?.1)
 }
 
 pub(crate) async fn public_stream(api: &Api) -> anyhow::Result<NewStream> {

@@ -1,4 +1,4 @@
-//! FFmpeg as an RTMP publisher and viewer. Clips are encoded in advance, so that publishing takes little CPU.
+//! FFmpeg as an RTMP or SRT publisher and an RTMP viewer. Clips are encoded in advance, so that publishing takes little CPU.
 
 use crate::process::Scratch;
 use anyhow::{Context as _, ensure};
@@ -51,7 +51,16 @@ impl Clip {
 
     /// Publishes in a loop until the child is dropped.
     pub(crate) fn publish(&self, url: &str) -> anyhow::Result<Child> {
-        Ok(ffmpeg("-re -stream_loop -1 -i").arg(&self.0).args(["-c", "copy", "-f", "flv", url]).spawn()?)
+        let format = if url.starts_with("srt:") { "mpegts" } else { "flv" };
+        Ok(ffmpeg("-re -stream_loop -1 -i").arg(&self.0).args(["-c", "copy", "-f", format, url]).spawn()?)
+    }
+
+    /// The clip as MPEG-TS, padded to a constant rate in bit/s.
+    pub(crate) async fn transport_stream(&self, rate: usize) -> anyhow::Result<Vec<u8>> {
+        let options = format!("-c copy -muxrate {rate} -f mpegts pipe:1");
+        let output = ffmpeg("-i").arg(&self.0).args(options.split(' ')).output().await?;
+        ensure!(output.status.success(), "FFmpeg could not write MPEG-TS");
+        Ok(output.stdout)
     }
 
     pub(crate) async fn keyframes(&self) -> anyhow::Result<Vec<KeyframeTail>> {

@@ -9,18 +9,14 @@ mod requests;
 pub use failover::soak;
 
 use crate::{
-    cluster::{public_stream, until_live},
+    cluster::{first_edge, pid, public_stream, root, until_live},
     process::Scratch,
     report::Report,
 };
-use anyhow::{Context as _, ensure};
-use local::{api::Api, cluster::Cluster, paths::repository};
+use anyhow::ensure;
+use local::{api::Api, cluster::Cluster};
 use proto::api::NewStream;
-use std::{
-    net::{Ipv4Addr, SocketAddr},
-    path::PathBuf,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 use tokio::process::Child;
 use trials::{
     hls::Follower,
@@ -61,10 +57,6 @@ pub async fn run(part: Part) -> anyhow::Result<Report> {
     }
 }
 
-fn root() -> anyhow::Result<PathBuf> {
-    Ok(repository(&std::env::current_dir()?))
-}
-
 async fn with_browser<T>(tabs: u16, measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
     let (root, dir) = (root()?, Scratch::new("browser")?);
     ensure!(
@@ -94,15 +86,6 @@ async fn until_frame(
         }
         ensure!(Instant::now() < deadline, "no video within {FRAME_TIMEOUT:?}; hls.js reports {:?}", screen.errors);
     }
-}
-
-fn first_edge(cluster: &Cluster) -> SocketAddr {
-    (Ipv4Addr::LOCALHOST, cluster.plan().ports.edge_http(0)).into()
-}
-
-fn pid(cluster: &mut Cluster, name: &str) -> anyhow::Result<u32> {
-    let running = cluster.children().running();
-    Ok(running.iter().find(|(child, _)| *child == name).with_context(|| format!("{name} is not running"))?.1)
 }
 
 /// A public stream, published and therefore packaged at the first edge.

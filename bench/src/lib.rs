@@ -21,6 +21,7 @@ pub mod report;
 pub mod rtmp;
 pub mod serve;
 pub mod srs;
+pub mod srt;
 pub mod startup;
 pub mod webrtc;
 pub mod whip;

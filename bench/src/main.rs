@@ -1,6 +1,6 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{backup, compare, crowds, hls, hooks, replace, report::Report, rtmp, startup, webrtc, whip};
+use bench::{backup, compare, crowds, hls, hooks, replace, report::Report, rtmp, srt, startup, webrtc, whip};
 use clap::{Parser, ValueEnum};
 use local::{
     config::{Config, Media},
@@ -26,6 +26,12 @@ struct Cli {
     /// The length of `hls-soak`.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=1_440))]
     minutes: u32,
+    /// The runs of `srt` on a lossy link.
+    #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u16).range(1..=100))]
+    runs: u16,
+    /// The publishers of `srt`.
+    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=50))]
+    publishers: u16,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -42,6 +48,8 @@ enum What {
     Replace,
     /// RTMP publishers through the edge and through `HAProxy`, CPU for a gigabyte.
     Rtmp,
+    /// SRT ingest on a lossy link beside `srt-live-transmit`, and its cost beside MediaMTX; needs SRS.
+    Srt,
     /// WebRTC viewers through the edge and at SRS itself; needs SRS.
     Webrtc,
     /// 600 WebRTC viewers of 50 streams through one data thread and through all; needs SRS.
@@ -97,16 +105,22 @@ async fn main() -> anyhow::Result<ExitCode> {
         tell(Box::pin(compare::run(baseline)).await?)?;
     }
     let mut complete = true;
+    // A missing peer must not keep the other parts from running.
+    let mut tell_part = |name: &str, result: anyhow::Result<Report>| match result {
+        Ok(report) => tell(report),
+        Err(error) => {
+            local::say::note(&format!("\n{name}: FAILED: {error:#}"));
+            complete = false;
+            Ok(())
+        }
+    };
+    if cli.what == What::Srt || (cli.what == What::All && has_srs()?) {
+        tell_part("SRT, loss", Box::pin(srt::loss(cli.runs)).await)?;
+        tell_part("SRT, publishers", Box::pin(srt::publishers(cli.publishers)).await)?;
+    }
     if cli.what == What::Hls || (cli.what == What::All && has_srs()?) {
         for part in if cli.only.is_empty() { hls::Part::value_variants() } else { &cli.only } {
-            // A missing peer must not keep the other parts from running.
-            match hls::run(*part).await {
-                Ok(report) => tell(report)?,
-                Err(error) => {
-                    local::say::note(&format!("\nHLS, {part:?}: FAILED: {error:#}"));
-                    complete = false;
-                }
-            }
+            tell_part(&format!("HLS, {part:?}"), hls::run(*part).await)?;
         }
     }
     if cli.what == What::HlsSoak || (cli.what == What::All && has_srs()?) {

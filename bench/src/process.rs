@@ -5,6 +5,7 @@ use local::{config::Config, tools};
 use std::{
     collections::HashMap,
     fs,
+    net::{Ipv4Addr, SocketAddr, UdpSocket},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::{Duration, Instant},
@@ -99,8 +100,16 @@ pub struct ThreadTimes(HashMap<PathBuf, Duration>);
 impl ThreadTimes {
     /// Threads that have exited meanwhile are not counted.
     pub fn since(&self, earlier: &Self) -> Duration {
+        self.named_since("", earlier)
+    }
+
+    /// The same for the threads whose name starts with `prefix`. Call it while they are running.
+    pub fn named_since(&self, prefix: &str, earlier: &Self) -> Duration {
+        let is_named =
+            |thread: &Path| fs::read_to_string(thread.join("comm")).is_ok_and(|name| name.starts_with(prefix));
         self.0
             .iter()
+            .filter(|(thread, _)| prefix.is_empty() || is_named(thread))
             .map(|(thread, time)| time.saturating_sub(earlier.0.get(thread).copied().unwrap_or_default()))
             .sum()
     }
@@ -136,6 +145,11 @@ pub(crate) fn cpu_seconds(pid: u32) -> anyhow::Result<f64> {
 fn children(pid: u32) -> Vec<u32> {
     let listed = fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).unwrap_or_default();
     listed.split_whitespace().filter_map(|child| child.parse().ok()).collect()
+}
+
+/// A loopback address on which a child can listen for UDP.
+pub(crate) fn free_udp_address() -> std::io::Result<SocketAddr> {
+    UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
 /// A program in `KEYSTONE_BIN_DIR`, or else beside this one.
