@@ -11,10 +11,9 @@ pub mod clients;
 mod clip;
 mod documented;
 mod dropout;
-mod ffmpeg;
+pub(crate) mod ffmpeg;
 mod flv;
 mod judge;
-mod knock;
 mod lab;
 mod low_latency;
 mod page;
@@ -83,15 +82,13 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
     std::fs::create_dir_all(&place.data)?;
     let browser = Browser::start(&place.root, &place.data.join("browser.log"), args.jobs * 2 + 1).await?;
     let on = |settings: &[Setting]| cases.iter().filter(|case| settings.contains(&case.setting)).collect::<Vec<_>>();
-    let mut clusters =
-        vec![("plain", on(&[Setting::Shared, Setting::Alone])), ("encrypted", on(&[Setting::Encrypted]))];
-    clusters.extend(on(&[Setting::Isolated]).into_iter().map(|case| (case.name.as_str(), vec![case])));
+    let clusters = [("plain", on(&[Setting::Shared, Setting::Alone])), ("relayed", on(&[Setting::Relayed]))];
     for (folder, cases) in clusters.into_iter().filter(|(_, cases)| !cases.is_empty()) {
         let options = Options {
             shape: Shape { controls: 2, edges: 2, nodes: 3 },
             media: Some(Media::Srs),
             data: place.data.join(folder),
-            srt_passphrase: (cases[0].setting == Setting::Encrypted).then(|| lab::SRT_PASSPHRASE.to_owned()),
+            srt_passphrase: (cases[0].setting == Setting::Relayed).then(|| lab::SRT_PASSPHRASE.to_owned()),
             ..place.options()
         };
         let played = place.with_cluster(options, async |cluster| {
@@ -120,9 +117,13 @@ async fn prepare(only: &[String], place: &Place, outcome: &mut Outcome) -> anyho
     {
         ensure!(place.root.join(path).exists(), "{path} is missing: run `{remedy}`");
     }
-    if place.config.on_path("gst-launch-1.0").is_none() {
-        let skipped = cases.extract_if(.., |case| case.publisher == Publisher::Gstreamer);
-        outcome.skipped = skipped.map(|case| format!("`{}`: gst-launch-1.0 is not installed", case.name)).collect();
+    for (publisher, program) in
+        [(Publisher::Gstreamer, "gst-launch-1.0"), (Publisher::SrtLiveTransmit, "srt-live-transmit")]
+    {
+        if place.config.on_path(program).is_none() {
+            let skipped = cases.extract_if(.., |case| case.publisher == publisher);
+            outcome.skipped.extend(skipped.map(|case| format!("`{}`: {program} is not installed", case.name)));
+        }
     }
     say::note(&format!("matrix: preparing the clips of {} cases", cases.len()));
     let clips = stream::iter(&cases).map(|case| publish::clips(case, &place.root));

@@ -3,10 +3,11 @@
 use super::{
     clip::Clip,
     dropout::Dropout,
+    ffmpeg::TRACKS,
     flv::Edit,
     judge::{Expected, Fault},
 };
-use proto::{session::Protocol, wire::srt::reject};
+use proto::session::Protocol;
 use std::{ops::Range, time::Duration};
 
 /// The second of the clip at which an encoder that reconnects is interrupted, and resumes.
@@ -29,6 +30,8 @@ pub(crate) enum Publisher {
     /// The clean clip's encoder fails, and one with the case's clip continues.
     Failing(Dropout),
     Gstreamer,
+    /// It forwards the transport stream that FFmpeg sends it by UDP.
+    SrtLiveTransmit,
     /// This crate's WHIP client. It loses this many of the edge's `ClientHello` messages.
     Str0m {
         lost_hellos: u32,
@@ -45,6 +48,36 @@ pub(crate) enum Credential {
     KeyAlone,
     TrailingSpace,
     PercentEncoded,
+    /// The standard form. The stream also has its own SRT passphrase.
+    WithPassphrase,
+}
+
+/// The part of a transport stream that carries the test signal. Any other part fails when it is judged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Selection {
+    Default,
+    SecondAudio,
+    SecondProgram,
+}
+
+impl Selection {
+    /// What the publisher appends to its SRT stream ID.
+    pub(crate) const fn option(self) -> &'static str {
+        match self {
+            Self::Default => "",
+            Self::SecondAudio => ",audio=2",
+            Self::SecondProgram => ",program=2",
+        }
+    }
+
+    /// FFmpeg's options for the same tracks, for an SRT viewer, which receives all of them.
+    pub(crate) const fn tracks(self) -> &'static str {
+        match self {
+            Self::Default => TRACKS,
+            Self::SecondAudio => "-map 0:v -map 0:a:1",
+            Self::SecondProgram => "-map 0:p:2:v -map 0:p:2:a",
+        }
+    }
 }
 
 /// The cluster on which a case runs.
@@ -53,10 +86,8 @@ pub(crate) enum Setting {
     Shared,
     /// The shared cluster, with no other case running.
     Alone,
-    /// Nodes with an SRT passphrase.
-    Encrypted,
-    /// A cluster of its own, because the case may crash a node.
-    Isolated,
+    /// Only the nodes have an SRT passphrase, so the edges relay encrypted callers to them. This is deprecated.
+    Relayed,
 }
 
 /// The columns of the matrix.
@@ -169,7 +200,6 @@ pub(crate) enum Scope {
     Audio,
     Sync,
     Latency,
-    Refusal(u32),
     Everything,
 }
 
@@ -193,18 +223,12 @@ impl Limit {
             Fault::NoAudio | Fault::WrongTones(_) | Fault::Dropout(_) => Scope::Audio,
             Fault::Latency(_) => Scope::Latency,
             Fault::OutOfSync(_) => Scope::Sync,
-            Fault::Refused(code) => Scope::Refusal(*code),
             Fault::Stall(_) | Fault::Other(_) => Scope::Everything,
             Fault::Untested(_) => return false,
         };
         self.scope == scope || self.scope == Scope::Everything
     }
 }
-
-const SRT_FROM_SRT_ONLY: Limit = Limit {
-    scope: Scope::Refusal(reject::NOT_SUPPORTED_MEDIA),
-    reason: "Only streams published by SRT play by SRT. For others, the edge refuses the player with code 1415.",
-};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Case {
@@ -215,11 +239,12 @@ pub(crate) struct Case {
     pub(crate) clip: Clip,
     pub(crate) publisher: Publisher,
     pub(crate) credential: Credential,
+    pub(crate) selection: Selection,
     pub(crate) setting: Setting,
     /// The seconds of the clip that are judged.
     pub(crate) window: Range<u32>,
     pub(crate) subjects: Vec<Subject>,
-    /// The codes that stream health must report. `a|b` accepts either.
+    /// The codes that stream health must report.
     pub(crate) warnings: &'static [&'static str],
     pub(crate) limits: Vec<(Subject, Limit)>,
 }
@@ -234,6 +259,7 @@ impl Case {
             clip: Clip::CLEAN,
             publisher: Publisher::Ffmpeg(""),
             credential: Credential::Standard,
+            selection: Selection::Default,
             setting: Setting::Shared,
             // A restream may take 6 s to start.
             window: 7..13,
@@ -241,8 +267,7 @@ impl Case {
             warnings: &[],
             limits: Vec::new(),
         };
-        let refused: &[Output] = if protocol == Protocol::Srt { &[] } else { &[Output::Srt] };
-        case.check(Check::Health).check(Check::Sessions).limit(refused, SRT_FROM_SRT_ONLY)
+        case.check(Check::Health).check(Check::Sessions)
     }
 
     pub(crate) fn clip(self, clip: Clip) -> Self {
@@ -261,6 +286,14 @@ impl Case {
 
     pub(crate) fn publisher(self, publisher: Publisher) -> Self {
         Self { publisher, ..self }
+    }
+
+    pub(crate) fn credential(self, credential: Credential) -> Self {
+        Self { credential, ..self }
+    }
+
+    pub(crate) fn selection(self, selection: Selection) -> Self {
+        Self { selection, ..self }
     }
 
     pub(crate) fn setting(self, setting: Setting) -> Self {
@@ -290,15 +323,11 @@ impl Case {
         self
     }
 
-    pub(crate) fn limited_check(mut self, check: Check, limit: Limit) -> Self {
-        self.limits.push((Subject::Check(check), limit));
-        self.check(check)
-    }
-
-    /// For a limit that ends the broadcast.
-    pub(crate) fn limit_all(mut self, limit: Limit) -> Self {
-        self.limits.extend(self.subjects.iter().map(|subject| (*subject, limit)));
-        self
+    /// For a codec that is not converted. Only SRT from an SRT publisher carries it, in the original transport stream.
+    pub(crate) fn limit_remuxed(self, limit: Limit) -> Self {
+        let remuxed = |output: &Output| *output != Output::Srt || self.protocol != Protocol::Srt;
+        let outputs: Vec<_> = Output::ALL.into_iter().filter(remuxed).collect();
+        self.limit(&outputs, limit)
     }
 
     pub(crate) const fn dropout(&self) -> Option<Dropout> {
@@ -317,7 +346,9 @@ impl Case {
         // These players are connected when the encoder starts or returns, so they must get its first frame.
         let start = match (&self.publisher, output) {
             (Publisher::Hesitant, Output::Rtmp | Output::Flv) => 0,
-            (Publisher::Reconnecting { .. }, Output::Rtmp | Output::Flv | Output::Restream) => INTERRUPTION_SECOND + 1,
+            (Publisher::Reconnecting { .. }, Output::Rtmp | Output::Flv | Output::Srt | Output::Restream) => {
+                INTERRUPTION_SECOND + 1
+            }
             _ => self.window.start,
         };
         Expected {

@@ -3,8 +3,8 @@
 use super::{
     case::{
         Case, Check, Credential, Limit,
-        Output::{self, Flv, Hls, LlHls, Mp4, Page, Recording, Restream, Rtmp, Whep},
-        Publisher, Scope, Setting,
+        Output::{Flv, Hls, LlHls, Mp4, Page, Recording, Restream, Rtmp, Srt, Whep},
+        Publisher, Scope, Selection, Setting,
     },
     clip::Clip,
     documented::Command,
@@ -21,32 +21,15 @@ const fn limit(scope: Scope, reason: &'static str) -> Limit {
 const B_FRAMES: Limit =
     limit(Scope::Video, "WebRTC cannot carry B-frames, and video is not converted. The watch page uses HLS instead.");
 const VIDEO_CODEC: Limit = limit(Scope::Video, "Video other than H.264 is not converted.");
-const AUDIO_CODEC: Limit = limit(Scope::Audio, "Audio other than AAC is not converted when it arrives by RTMP or SRT.");
+const AUDIO_CODEC: Limit =
+    limit(Scope::Audio, "Audio other than AAC and MP3 is not converted when it arrives by RTMP or SRT.");
 const NO_KEYFRAMES: Limit =
     limit(Scope::Video, "Players start at a keyframe, and none are inserted into video with intra refresh.");
 const REPEATED_GOP: Limit = limit(
     Scope::Latency,
     "A backup starts at its last keyframe, so up to one GOP can repeat. Players that do not catch up stay that much behind.",
 );
-const DROPPED_CODEC: Limit = limit(
-    Scope::Everything,
-    "By SRT, a video codec that the media node drops looks like no video, so the watch page says only \"Audio only\".",
-);
-const AUDIO_BATCHES: Limit = limit(
-    Scope::Sync,
-    "FFmpeg sends SRT audio in batches, which are not smoothed out, so by WebRTC audio can start up to 450 ms late. `-pes_payload_size 0` avoids this.",
-);
-const SRT_JUMP: Limit = limit(
-    Scope::Video,
-    "SRT reaches the media node with the encoder's timestamps, and a large jump can cost a few frames.",
-);
-const AUDIO_TRACKS: Limit = limit(
-    Scope::Everything,
-    "SRT reaches the media node unparsed, and audio tracks with different layouts can crash it.",
-);
 
-/// Everything but SRT, which passes the publisher's transport stream on as it is.
-const REMUXED: &[Output] = &[Page, Whep, LlHls, Hls, Flv, Rtmp, Restream, Recording, Mp4];
 const HOUR_MS: i32 = 3_600_000;
 
 fn rtmp(name: &str, title: &str) -> Case {
@@ -70,16 +53,22 @@ pub(crate) fn control() -> Case {
 /// Every case but the control.
 pub(crate) fn all(commands: &[Command]) -> Vec<Case> {
     let documented = commands.iter().map(documented).collect();
-    [publishers(), documented, video(), audio(), timestamps(), reconnects(), dropouts(), connections()].concat()
+    [publishers(), documented, video(), audio(), multiplexes(), timestamps(), reconnects(), dropouts(), connections()]
+        .concat()
 }
 
 fn publishers() -> Vec<Case> {
     let cases = [
         Case::new(Protocol::Rtmp, "rtmp", "FFmpeg").check(Check::Cleanup),
         rtmp("gstreamer", "GStreamer").publisher(Publisher::Gstreamer),
-        Case::new(Protocol::Srt, "srt", "FFmpeg with `-pes_payload_size 0`"),
+        Case::new(Protocol::Srt, "srt", "FFmpeg"),
         srt("gstreamer", "GStreamer").publisher(Publisher::Gstreamer),
-        srt("encrypted", "FFmpeg with a passphrase").setting(Setting::Encrypted),
+        srt("live-transmit", "srt-live-transmit").publisher(Publisher::SrtLiveTransmit),
+        srt("encrypted", "FFmpeg with the stream's passphrase").credential(Credential::WithPassphrase),
+        // The edge cannot smooth batched audio that it only relays.
+        srt("relayed", "FFmpeg with the nodes' passphrase and `-pes_payload_size 0`")
+            .publisher(Publisher::Ffmpeg("-pes_payload_size 0"))
+            .setting(Setting::Relayed),
         whip("whip", "str0m"),
         whip("whip-browser", "Chromium").publisher(Publisher::Chromium).setting(Setting::Alone),
     ];
@@ -97,9 +86,6 @@ fn documented(command: &Command) -> Case {
     match (command.makes_b_frames(), case.clip.audio.is_some()) {
         (true, true) => case.warns(&["b_frames"]).limit(&[Whep], B_FRAMES),
         (true, false) => case.warns(&["b_frames", "no_audio"]).limit(&[Whep], B_FRAMES),
-        (false, true) if case.protocol == Protocol::Srt && !command.line.contains("-pes_payload_size 0") => {
-            case.limit(&[Page, Whep], AUDIO_BATCHES)
-        }
         (false, true) => case,
         (false, false) => case.warns(&["no_audio"]),
     }
@@ -110,18 +96,12 @@ fn video() -> Vec<Case> {
         let case = case.video("-c:v libx264 -preset veryfast").window(9..18);
         case.warns(&["b_frames", "long_keyframe_interval"]).limit(&[Whep], B_FRAMES)
     };
-    let unsupported = |case: Case| {
-        let case = if case.protocol == Protocol::Srt {
-            case.warns(&["unsupported_video_codec|no_playable_video"]).limited_check(Check::Notice, DROPPED_CODEC)
-        } else {
-            case.warns(&["unsupported_video_codec"]).check(Check::Notice)
-        };
-        case.limit(REMUXED, VIDEO_CODEC)
-    };
+    let unsupported =
+        |case: Case| case.warns(&["unsupported_video_codec"]).check(Check::Notice).limit_remuxed(VIDEO_CODEC);
     let video_only = |case: Case| case.clip(Clip { audio: None, ..Clip::CLEAN });
     vec![
         defaults(rtmp("x264", "x264's defaults: B-frames, keyframes 250 frames apart")).check(Check::Thumbnails),
-        defaults(srt("x264", "x264's defaults")).publisher(Publisher::Ffmpeg("-pes_payload_size 2930")),
+        defaults(srt("x264", "x264's defaults")),
         rtmp("portrait", "portrait, High profile, 25 fps")
             .clip(Clip { frame_rate: 25, ..Clip::CLEAN })
             .video("-s 192x324 -c:v libx264 -preset veryfast -bf 0 -g 50")
@@ -157,7 +137,7 @@ fn video() -> Vec<Case> {
         unsupported(srt("hevc", "HEVC").video("-c:v libx265 -preset ultrafast -g 30 -x265-params log-level=error")),
         unsupported(srt("mpeg2", "MPEG-2, FFmpeg's default").video("-c:v mpeg2video -q:v 4")),
         video_only(rtmp("video-only", "no audio track")).warns(&["no_audio"]),
-        video_only(srt("video-only", "no audio track")).warns(&["no_playable_audio"]),
+        video_only(srt("video-only", "no audio track")).warns(&["no_audio"]),
         video_only(whip("whip-video-only", "no audio is sent")).warns(&["no_audio"]),
     ]
 }
@@ -169,21 +149,38 @@ fn audio() -> Vec<Case> {
         case.clip.video = None;
         case
     };
-    let unsupported = |case: Case| case.limit(REMUXED, AUDIO_CODEC);
+    let unsupported = |case: Case| case.warns(&["unsupported_audio_codec"]).limit_remuxed(AUDIO_CODEC);
     vec![
         audio_only(rtmp("audio-only", "no video track")).warns(&["no_video"]),
-        audio_only(srt("audio-only", "no video track")).warns(&["no_playable_video"]),
+        audio_only(srt("audio-only", "no video track")).warns(&["no_video"]),
         audio_only(whip("whip-audio-only", "no video is sent")).warns(&["no_video"]),
         srt("mono", "44.1 kHz mono").clip(MONO),
         rtmp("surround", "5.1 channels").clip(Clip { layout: Layout::Surround, ..Clip::CLEAN }),
         rtmp("mp3", "MP3").audio("-c:a libmp3lame -ar 44100"),
-        unsupported(rtmp("g711", "G.711").clip(MONO).audio("-c:a pcm_alaw -ar 8000"))
-            .warns(&["unsupported_audio_codec"]),
-        unsupported(srt("mp2", "MP2, FFmpeg's default").audio("-c:a mp2")).warns(&["no_playable_audio"]),
+        srt("mp3", "MP3").audio("-c:a libmp3lame"),
+        unsupported(rtmp("g711", "G.711").clip(MONO).audio("-c:a pcm_alaw -ar 8000")),
+        unsupported(srt("mp2", "MP2, FFmpeg's default").audio("-c:a mp2")),
+    ]
+}
+
+/// Transport streams with further tracks. Those are mono or upside down, so they cannot pass for the signal.
+fn multiplexes() -> Vec<Case> {
+    vec![
         srt("two-audio-tracks", "a stereo and a mono track")
-            .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:1 1")
-            .setting(Setting::Isolated)
-            .limit_all(AUDIO_TRACKS),
+            .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:1 1"),
+        srt("second-audio", "a mono and a stereo track, with `audio=2`")
+            .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:0 1")
+            .selection(Selection::SecondAudio),
+        // MPEG-TS has no stream type for G.711, so FFmpeg writes it as private data.
+        srt("second-program", "two programs, a data PID and null packets, with `program=2`")
+            .audio(
+                "-map 0 -map 1 -map 1 -map 0 -map 1 -filter:v:0 vflip -c:a aac -aac_coder fast -ac:a:0 1 \
+                 -c:a:1 pcm_alaw -ac:a:1 1 -ar:a:1 8000",
+            )
+            .publisher(Publisher::Ffmpeg(
+                "-program program_num=1:st=0:st=1 -program program_num=2:st=2:st=3:st=4 -muxrate 2M",
+            ))
+            .selection(Selection::SecondProgram),
     ]
 }
 
@@ -198,8 +195,7 @@ fn timestamps() -> Vec<Case> {
         edited("jump", "timestamps jump an hour forward", Edit::Jump { from: 0, by: HOUR_MS }),
         edited("jump-back", "timestamps jump an hour back", Edit::Jump { from: HOUR_MS.unsigned_abs(), by: -HOUR_MS }),
         srt("jump", "timestamps jump an hour forward")
-            .publisher(Publisher::Ffmpeg(r"-bsf setts=ts=TS+gte(TS*TB\,10)*3600/TB"))
-            .limit(&[LlHls, Hls, Flv, Rtmp, Restream, Recording, Mp4], SRT_JUMP),
+            .publisher(Publisher::Ffmpeg(r"-bsf setts=ts=TS+gte(TS*TB\,10)*3600/TB")),
     ]
 }
 
@@ -213,34 +209,42 @@ fn reconnects() -> Vec<Case> {
 }
 
 fn dropouts() -> Vec<Case> {
-    let fails = |name, title, dropout: Dropout| {
+    let fails = |case: Case, dropout: Dropout| {
         // Two encoders do not produce the same bytes.
-        let case =
-            rtmp(name, title).video("-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0 -crf 21");
-        case.publisher(Publisher::Failing(dropout))
+        case.video("-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0 -crf 21")
+            .publisher(Publisher::Failing(dropout))
             .window(if dropout.backup { 14..19 } else { 16..21 })
             .check(Check::Continuity)
     };
     let (killed, frozen) = (Dropout { freezes: false, backup: false }, Dropout { freezes: true, backup: false });
+    let lost = |new: fn(&str, &str) -> Case| {
+        fails(new("reconnect-lost", "it is killed, and returns through another edge"), killed)
+    };
+    let backup = |new: fn(&str, &str) -> Case| {
+        fails(
+            new("backup", "it is killed, and a backup on another edge takes over"),
+            Dropout { backup: true, ..killed },
+        )
+        .limit(&[LlHls, Hls, Flv, Rtmp, Srt, Restream, Recording, Mp4], REPEATED_GOP)
+    };
     vec![
-        fails("reconnect-lost", "it is killed, and returns through another edge", killed).check(Check::HlsJs),
-        fails("reconnect-stale", "it returns while its old connection is open", frozen),
-        fails("backup", "it is killed, and a backup on another edge takes over", Dropout { backup: true, ..killed })
-            .limit(&[LlHls, Hls, Flv, Rtmp, Restream, Recording, Mp4], REPEATED_GOP)
-            .check(Check::HlsJs),
-        fails("backup-stale", "it freezes, and the backup takes over", Dropout { backup: true, ..frozen }),
+        lost(rtmp).check(Check::HlsJs),
+        lost(srt),
+        fails(rtmp("reconnect-stale", "it returns while its old connection is open"), frozen),
+        backup(rtmp).check(Check::HlsJs),
+        backup(srt),
+        fails(rtmp("backup-stale", "it freezes, and the backup takes over"), Dropout { backup: true, ..frozen }),
     ]
 }
 
 /// These differ from a clean case only in how clients connect, so one output suffices.
 fn connections() -> Vec<Case> {
-    let key = |case: Case, credential| Case { credential, ..case };
     let cases = [
-        key(rtmp("key-alone", "the key alone as stream name"), Credential::KeyAlone),
-        key(rtmp("key-space", "a space after the key"), Credential::TrailingSpace),
-        key(srt("key-alone", "the key alone as stream ID"), Credential::KeyAlone),
-        key(srt("key-space", "a space after the key"), Credential::TrailingSpace),
-        key(srt("key-encoded", "a percent-encoded stream ID"), Credential::PercentEncoded),
+        rtmp("key-alone", "the key alone as stream name").credential(Credential::KeyAlone),
+        rtmp("key-space", "a space after the key").credential(Credential::TrailingSpace),
+        srt("key-alone", "the key alone as stream ID").credential(Credential::KeyAlone),
+        srt("key-space", "a space after the key").credential(Credential::TrailingSpace),
+        srt("key-encoded", "a percent-encoded stream ID").credential(Credential::PercentEncoded),
         whip("whip-lossy", "four DTLS ClientHellos are lost").publisher(Publisher::Str0m { lost_hellos: 4 }),
         rtmp("round-robin", "HLS requests alternate between edges").check(Check::Segments),
     ];

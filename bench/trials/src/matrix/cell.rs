@@ -142,8 +142,6 @@ mod tests {
         assert!(row(Output::Whep, &[Fault::NoVideo, Fault::NoAudio]).failed());
         assert!(row(Output::Hls, &[Fault::NoVideo]).failed());
         assert!(row(Output::Mp4, &[Fault::Untested("no FFmpeg".into())]).failed());
-        assert!(row(Output::Srt, &[Fault::Refused(1404)]).failed());
-        assert!(!row(Output::Srt, &[Fault::Refused(1415)]).failed());
     }
 
     #[test]

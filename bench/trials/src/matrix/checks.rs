@@ -135,9 +135,8 @@ fn compare_warnings(health: &Value, expected: &[&str]) -> anyhow::Result<()> {
     let warnings = health["warnings"].as_array().into_iter().flatten();
     let codes: Vec<_> =
         warnings.filter_map(|warning| warning["code"].as_str()).filter(|code| *code != "stalls").collect();
-    let accepts = |alternatives: &str, code: &str| alternatives.split('|').any(|alternative| alternative == code);
-    let complete = expected.iter().all(|wanted| codes.iter().any(|code| accepts(wanted, code)));
-    let exact = codes.iter().all(|code| expected.iter().any(|wanted| accepts(wanted, code)));
+    let complete = expected.iter().all(|wanted| codes.contains(wanted));
+    let exact = codes.iter().all(|code| expected.contains(code));
     ensure!(complete && exact, "reports {codes:?} instead of {expected:?}");
     Ok(())
 }
@@ -155,7 +154,7 @@ async fn sessions(stream: &Stream<'_>) -> anyhow::Result<()> {
             (Role::Play, Protocol::Hls, 2),
             (Role::Play, Protocol::HttpFlv, 1 + usize::from(case.checks(Check::Cleanup))),
             (Role::Play, Protocol::Rtmp, 1),
-            (Role::Play, Protocol::Srt, usize::from(case.protocol == Protocol::Srt)),
+            (Role::Play, Protocol::Srt, 1),
         ]);
     }
     for (role, protocol, count) in expected {
@@ -290,7 +289,6 @@ mod tests {
     fn health_must_report_exactly_the_expected_warnings() {
         let health = json!({ "status": "warning", "warnings": [{ "code": "b_frames" }, { "code": "stalls" }] });
         assert!(compare_warnings(&health, &["b_frames"]).is_ok());
-        assert!(compare_warnings(&health, &["no_video|b_frames"]).is_ok());
         assert!(compare_warnings(&health, &[]).is_err());
         assert!(compare_warnings(&health, &["b_frames", "no_audio"]).is_err());
         assert!(compare_warnings(&json!({ "status": "pending", "warnings": [] }), &[]).is_err());

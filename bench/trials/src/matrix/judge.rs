@@ -76,8 +76,6 @@ pub(crate) enum Fault {
     OutOfSync(f64),
     #[error("no data arrives for {0:.0} ms")]
     Stall(f64),
-    #[error("refused with {0}")]
-    Refused(u32),
     /// The product did something else wrong.
     #[error("{0}")]
     Other(String),

@@ -2,7 +2,7 @@
 
 use super::{
     browser::Browser,
-    case::{Case, Output, Setting},
+    case::{Case, Credential, Output, Setting},
     clients::EdgeAddress,
     edge_address,
 };
@@ -10,7 +10,7 @@ use crate::trial;
 use local::{api::Api, cluster::Cluster};
 use proto::{api::CreateStream, stream::Visibility};
 use reqwest::Method;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -93,6 +93,10 @@ impl<'a> Stream<'a> {
         let accounts = lab.accounts().await?;
         let created = accounts.owner.create_stream(&body).await?;
         let id = created.stream.id.to_string();
+        if case.credential == Credential::WithPassphrase {
+            let body = json!({ "passphrase": SRT_PASSPHRASE });
+            accounts.owner.value(Method::PUT, &format!("/v1/streams/{id}/srt-passphrase"), Some(&body)).await?;
+        }
         let dir = lab.cluster.plan().data.join("cases").join(format!("{}.{id}", case.name));
         std::fs::create_dir_all(&dir)?;
         Ok(Self { lab, accounts, case, id, key: created.stream_key, dir })
@@ -123,7 +127,7 @@ impl<'a> Stream<'a> {
     }
 
     pub(crate) fn srt_url(&self, edge: &EdgeAddress) -> String {
-        let encrypted = self.case.setting == Setting::Encrypted;
+        let encrypted = self.case.setting == Setting::Relayed || self.case.credential == Credential::WithPassphrase;
         let secret = if encrypted { format!("&passphrase={SRT_PASSPHRASE}&pbkeylen=16") } else { String::new() };
         format!("srt://{}?mode=caller{secret}", edge.srt)
     }

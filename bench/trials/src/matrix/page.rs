@@ -135,13 +135,15 @@ mod tests {
 
     #[test]
     fn the_page_keeps_passes_limits_and_failures_apart() {
-        let case = control().limit(&[Output::Whep], Limit { scope: Scope::Video, reason: "No B-frames." });
+        let case = control()
+            .limit(&[Output::Whep], Limit { scope: Scope::Video, reason: "No B-frames." })
+            .limit(&[Output::Srt], Limit { scope: Scope::Video, reason: "Not converted." });
         let good = Verdict { faults: vec![], frames_percent: Some(99), sync_ms: Some(-12.3) };
         let verdicts = [
             (Output::Page, good.clone()),
             (Output::Whep, good),
             (Output::Rtmp, Fault::NoAudio.into()),
-            (Output::Srt, Fault::Refused(1415).into()),
+            (Output::Srt, Fault::NoVideo.into()),
         ];
         let row = Row::new(&case, verdicts.map(|(output, verdict)| (Subject::Output(output), verdict)));
         let page = Outcome { rows: vec![Row { page_used_hls: true, ..row }], overloaded: true, ..Outcome::default() }

@@ -2,6 +2,7 @@
 
 use super::{
     case::{Case, Credential, INTERRUPTION, INTERRUPTION_SECOND, Publisher},
+    clients::EdgeAddress,
     clip::Clip,
     documented,
     dropout::{Dropout, FAILURE, RETURN},
@@ -44,9 +45,11 @@ const LOG: &str = "publisher.log";
 pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let (clip, container) = (case.clip, if case.protocol == Protocol::Srt { "ts" } else { "flv" });
     let wanted = match &case.publisher {
-        Publisher::Ffmpeg(_) | Publisher::Edited(_) | Publisher::Hesitant => vec![(clip, container)],
+        Publisher::Ffmpeg(_) | Publisher::Edited(_) | Publisher::Hesitant | Publisher::SrtLiveTransmit => {
+            vec![(clip, container)]
+        }
         Publisher::Reconnecting { first } => vec![(*first, container), (clip, "mp4")],
-        Publisher::Failing(_) => vec![(Clip::CLEAN, container), (clip, container)],
+        Publisher::Failing(_) => vec![(Clip::CLEAN, "flv"), (clip, "flv")],
         Publisher::Chromium => Vec::new(),
         Publisher::Gstreamer | Publisher::Documented(_) | Publisher::Str0m { .. } => {
             vec![(clip, "mp4")]
@@ -80,6 +83,7 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
             run(copy(stream, &format!("-ss {INTERRUPTION_SECOND}"), &files[1], "")).await
         }
         Publisher::Gstreamer => run(gstreamer(stream, &files[0])).await,
+        Publisher::SrtLiveTransmit => srt_live_transmit(stream, &files[0], stop).await,
         Publisher::Documented(line) => run(documented_command(stream, line, &files[0]).await?).await,
         Publisher::Str0m { lost_hellos } => str0m(stream, &files[0], *lost_hellos, stop).await,
         Publisher::Chromium => {
@@ -122,13 +126,13 @@ fn last_message(stream: &Stream<'_>) -> String {
 fn identity(stream: &Stream<'_>) -> String {
     let Stream { id, key, case, .. } = stream;
     let standard = if case.protocol == Protocol::Srt {
-        format!("#!::r=live/{id},m=publish,token={key}")
+        format!("#!::r=live/{id},m=publish,token={key}{}", case.selection.option())
     } else {
         format!("{id}?token={key}")
     };
     let encode = |c: char| if "#!:=/,".contains(c) { format!("%{:02X}", u32::from(c)) } else { c.to_string() };
     match case.credential {
-        Credential::Standard => standard,
+        Credential::Standard | Credential::WithPassphrase => standard,
         Credential::KeyAlone => key.clone(),
         Credential::TrailingSpace => standard + " ",
         Credential::PercentEncoded => standard.chars().map(encode).collect(),
@@ -139,6 +143,20 @@ fn rtmp_url(stream: &Stream<'_>) -> String {
     format!("rtmp://{}/live/{}", stream.lab.ingest.rtmp, identity(stream))
 }
 
+/// An FFmpeg that publishes the FLV on its standard input. By RTMP, the tags are sent as they are.
+fn sender(stream: &Stream<'_>, edge: &EdgeAddress, backup: bool) -> Command {
+    let identity = identity(stream);
+    ffmpeg::command(&if stream.case.protocol == Protocol::Srt {
+        let (url, role) = (stream.srt_url(edge), if backup { ",backup=1" } else { "" });
+        format!(
+            "-analyzeduration 1 -fpsprobesize 0 -f flv -i pipe:0 -c copy -f mpegts -srt_streamid {identity}{role} {url}"
+        )
+    } else {
+        let role = if backup { "&backup=1" } else { "" };
+        format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} rtmp://{}/live/{identity}{role}", edge.rtmp)
+    })
+}
+
 fn whip_url(stream: &Stream<'_>) -> String {
     format!("{}/rtc/v1/whip/{}", stream.lab.ingest.http, stream.id)
 }
@@ -146,10 +164,6 @@ fn whip_url(stream: &Stream<'_>) -> String {
 fn copy(stream: &Stream<'_>, input_options: &str, file: &Path, output_options: &str) -> Command {
     let mut command = ffmpeg::command(&format!("-re {input_options} -i"));
     command.arg(file).args(["-map", "0", "-c", "copy"]);
-    if stream.case.protocol == Protocol::Srt {
-        // One audio frame per PES packet. The `docs-` and x264 cases keep FFmpeg's batches.
-        command.args(["-pes_payload_size", "0"]);
-    }
     command.args(output_options.split_whitespace());
     // As an option, the identity is sent byte for byte. In a URL, FFmpeg may trim or decode it.
     if stream.case.protocol == Protocol::Srt {
@@ -172,19 +186,19 @@ async fn send_tags(
         edit.inspect(|edit| edit.apply(&mut tag));
         Some(tag)
     };
-    supervise(stream, spawn_sender(stream, &rtmp_url(stream), file, Instant::now() + delay, edit, stop)?, stop).await
+    let command = sender(stream, &stream.lab.ingest, false);
+    supervise(stream, spawn_sender(stream, command, file, Instant::now() + delay, edit, stop)?, stop).await
 }
 
-/// Starts FFmpeg's RTMP client. Until `stop`, each tag of `file` passes `edit` and is sent at `start` plus its original timestamp.
+/// Starts a [`sender`]. Until `stop`, each tag of `file` passes `edit` and is sent at `start` plus its original timestamp.
 fn spawn_sender(
     stream: &Stream<'_>,
-    url: &str,
+    mut command: Command,
     file: &Path,
     start: Instant,
     edit: impl Fn(Tag) -> Option<Tag> + Send + 'static,
     stop: &CancellationToken,
 ) -> anyhow::Result<Child> {
-    let mut command = ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} {url}"));
     let mut child = ffmpeg::spawn(command.stdin(Stdio::piped()), &stream.dir.join(LOG))?;
     let (mut pipe, file) = (child.stdin.take().context("no pipe to FFmpeg")?, std::fs::read(file)?);
     let send = async move {
@@ -210,21 +224,21 @@ async fn fail_and_continue(
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
     let start = Instant::now();
-    let first = spawn_sender(stream, &rtmp_url(stream), &files[0], start, Some, stop)?;
+    let first = spawn_sender(stream, sender(stream, &stream.lab.ingest, false), &files[0], start, Some, stop)?;
     let fail = async {
         sleep_until(start + FAILURE).await;
         signal(&first, if dropout.freezes { Signal::STOP } else { Signal::KILL })
     };
     let second = async {
-        let (joins, query) = if dropout.backup { (BACKUP_START, "&backup=1") } else { (RETURN, "") };
-        let url = format!("rtmp://{}/live/{}{query}", stream.lab.egress.rtmp, identity(stream));
+        let joins = if dropout.backup { BACKUP_START } else { RETURN };
+        let command = sender(stream, &stream.lab.egress, dropout.backup);
         let skipped_ms = u32::try_from(joins.as_millis())?;
         let rebase = move |mut tag: Tag| {
             tag.timestamp = if tag.is_header() { 0 } else { tag.timestamp.checked_sub(skipped_ms)? };
             Some(tag)
         };
         sleep_until(start + joins).await;
-        supervise(stream, spawn_sender(stream, &url, &files[1], start, rebase, stop)?, stop).await
+        supervise(stream, spawn_sender(stream, command, &files[1], start, rebase, stop)?, stop).await
     };
     tokio::try_join!(fail, second).map(drop)
 }
@@ -240,6 +254,17 @@ fn gstreamer(stream: &Stream<'_>, file: &Path) -> Command {
     let mut command = ffmpeg::program("gst-launch-1.0", &format!("-q {sink} {tracks} filesrc"));
     command.arg(format!("location={}", file.display())).args(["!", "qtdemux", "name=demux"]);
     command
+}
+
+async fn srt_live_transmit(stream: &Stream<'_>, file: &Path, stop: &CancellationToken) -> anyhow::Result<()> {
+    let (udp, log) = (std::net::UdpSocket::bind("127.0.0.1:0")?.local_addr()?, stream.dir.join(LOG));
+    let url = format!("{}&streamid={}", stream.srt_url(&stream.lab.ingest), identity(stream));
+    let mut transmit = ffmpeg::program("srt-live-transmit", &format!("-q -autoreconnect:no udp://{udp} {url}"));
+    let transmit = ffmpeg::spawn(&mut transmit, &log)?;
+    let mut source = ffmpeg::command("-re -i");
+    source.arg(file).args(["-c", "copy", "-f", "mpegts", &format!("udp://{udp}?pkt_size=1316")]);
+    let _source = ffmpeg::spawn(&mut source, &log)?;
+    supervise(stream, transmit, stop).await
 }
 
 async fn documented_command(stream: &Stream<'_>, line: &str, file: &Path) -> anyhow::Result<Command> {

@@ -7,14 +7,12 @@ use super::{
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT, TRACKS},
     flv,
     judge::{self, Expected, FREEZE_MAX_MS, Fault, Playback, Verdict},
-    knock::knock,
     lab::{Stream, poll},
     low_latency::Sections,
     publish::HESITATION,
     signal::{self, Layout},
 };
 use anyhow::{Context as _, ensure};
-use proto::session::Protocol;
 use serde_json::{Value, json};
 use std::{io, net::SocketAddr, process::Stdio, time::Duration};
 use tokio::{
@@ -111,15 +109,7 @@ pub(crate) async fn watch(stream: &Stream<'_>, output: Output, schedule: Schedul
         Output::Hls => hls(stream, schedule).await,
         Output::Flv => raw("", format!("{}/live/{id}.flv", edge.http)).await,
         Output::Rtmp => raw("", format!("rtmp://{}/live/{id}", edge.rtmp)).await,
-        Output::Srt => {
-            // FFmpeg does not print the code of a refusal.
-            if stream.case.protocol != Protocol::Srt
-                && let Some(code) = knock(&edge.srt, id).await?
-            {
-                return Ok(Capture::Failed(Fault::Refused(code)));
-            }
-            raw("", format!("{}&streamid=%23!::r=live/{id},m=request", stream.srt_url(edge))).await
-        }
+        Output::Srt => raw("", format!("{}&streamid=%23!::r=live/{id},m=request", stream.srt_url(edge))).await,
         Output::Restream => raw("-listen 1", format!("rtmp://{}/live/copy", add_restream(stream).await?)).await,
         Output::Recording | Output::Mp4 => Ok(Capture::Later),
     }
@@ -214,7 +204,8 @@ pub(crate) async fn finish_recording(stream: &Stream<'_>) -> anyhow::Result<Valu
 pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Capture) -> anyhow::Result<Verdict> {
     let (name, mut faults) = (capture_file(output), Vec::new());
     let path = stream.dir.join(&name);
-    let decode = async |input: &str| ffmpeg::decode(input, &stream.dir, output.title()).await;
+    let tracks = if output == Output::Srt { stream.case.selection.tracks() } else { TRACKS };
+    let decode = async |input: &str| ffmpeg::decode_tracks(input, tracks, &stream.dir, output.title()).await;
     let playback = match capture {
         Capture::Failed(fault) => return Ok(fault.into()),
         Capture::Played(playback, _) => playback,
