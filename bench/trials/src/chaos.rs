@@ -3,17 +3,19 @@
 //!
 //! Clients are real WebRTC sessions over Caddy and the edges, with one small keyframe a second; whoever loses media POSTs again, as a player
 //! or an encoder would. Probes come anew all the time, so that the longest time without a good answer is known for each fault.
+//! A few FFmpeg processes also publish and play by RTMP and SRT.
 
 mod audience;
 mod client;
 mod eyes;
+mod feeds;
 mod page;
 mod row;
 mod scenario;
 mod tally;
 
 pub use row::{HEAD, Kind, Limits, Row, seconds};
-pub use tally::{At, ClientId, Doubles, Event, Losses, Try, What, longest_without, losses, percentile};
+pub use tally::{At, ClientId, Doubles, Event, FeedLosses, Losses, Try, What, longest_without, losses, percentile};
 
 use crate::{
     cli,
@@ -23,6 +25,7 @@ use crate::{
 use audience::{Audience, Keyed};
 use client::{Edges, Scene};
 use eyes::Eyes;
+use feeds::Feeds;
 use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say, tools};
 use scenario::Stage;
 use std::{
@@ -117,12 +120,15 @@ async fn play(
     };
     let mut streams = streams(cluster, usize::from(args.publishers + SPARE)).await?;
     let spare = streams.split_off(usize::from(args.publishers));
+    let feeds = Feeds::start(cluster).await?;
     let audience = Audience::start(scene, &streams, usize::from(args.viewers)).await;
     let seated = audience.settled(SEATED_WITHIN).await;
     let clock = audience.scene.began.elapsed();
     say::note(&format!("chaos: {seated} of {} clients have media after {}", audience.size(), seconds(clock)));
+    feeds.settled(SEATED_WITHIN).await;
     let eyes = Eyes::open(cluster).await?;
-    let mut stage = Stage { cluster, eyes, audience: &audience, spare, redis_outage: args.redis_outage, programs };
+    let mut stage =
+        Stage { cluster, eyes, audience: &audience, feeds, spare, redis_outage: args.redis_outage, programs };
     let mut rows = Vec::new();
     for kind in std::iter::repeat_n(trial::chosen(&args.only), usize::from(args.runs)).flatten() {
         let row = stage.play(*kind).await;

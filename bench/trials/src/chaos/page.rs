@@ -2,7 +2,7 @@
 
 use super::{
     Outcome,
-    row::{HEAD, Kind, Row, seconds},
+    row::{FEEDS_HEAD, HEAD, Kind, Row, seconds},
     tally::percentile,
 };
 use crate::{cli, trial};
@@ -11,8 +11,9 @@ use std::{collections::BTreeMap, time::Duration};
 /// One row for a terminal, one line a column, and what was broken.
 pub(crate) fn lines(row: &Row) -> Vec<String> {
     let more = [answers(&row.answers), answers(&row.losses.refused), row.losses.again.to_string()];
-    let head = [&HEAD[..], &["answers to probes", "refusals of the audience", "201 without media"]].concat();
-    let mut lines = trial::upright(&head, [row.cells(), more.to_vec()].concat());
+    let head =
+        [&HEAD[..], &["answers to probes", "refusals of the audience", "201 without media"], &FEEDS_HEAD[1..]].concat();
+    let mut lines = trial::upright(&head, [row.cells(), more.to_vec(), row.feed_cells().split_off(1)].concat());
     lines.extend(row.broken().into_iter().map(|why| format!("BROKEN: {why}")));
     lines.push(String::new());
     lines
@@ -76,7 +77,7 @@ pub(crate) fn markdown(args: &cli::Chaos, outcome: &Outcome, hardware: &str) -> 
     let broken: Vec<_> = outcome.rows.iter().flat_map(broken).collect();
     format!(
         "{TOP}{} control-api, {} edges, {} media nodes ({}), {} publishers and {} viewers, of whom {} had media before the first fault; {} in all.\n\n\
-         Hardware: {hardware}, shared by the cluster and its clients.\n\n{}\n## Broken promises\n\n{}\n{HOW}",
+         Hardware: {hardware}, shared by the cluster and its clients.\n\n{}\n## RTMP and SRT\n\n{}\n## Broken promises\n\n{}\n{HOW}",
         args.control,
         args.edge,
         args.nodes,
@@ -86,6 +87,7 @@ pub(crate) fn markdown(args: &cli::Chaos, outcome: &Outcome, hardware: &str) -> 
         outcome.seated,
         seconds(outcome.took),
         trial::table(&HEAD, outcome.rows.iter().map(Row::cells)),
+        trial::table(&FEEDS_HEAD, outcome.rows.iter().map(Row::feed_cells)),
         trial::list(&broken, "None."),
     )
 }

@@ -1,6 +1,6 @@
 //! One row of the table: what was done, what it cost, and which promises that broke. Pure.
 
-use super::tally::{Doubles, Losses, percentile};
+use super::tally::{Doubles, FeedLosses, Losses, percentile};
 use std::{collections::BTreeMap, time::Duration};
 
 /// What is done to the cluster.
@@ -44,22 +44,28 @@ impl Kind {
         }
     }
 
+    pub const fn hits_node(self) -> bool {
+        matches!(self, Self::Node | Self::Freeze | Self::Restart | Self::Drain)
+    }
+
     pub fn limits(self) -> Limits {
         let s = Duration::from_secs;
         // Caddy tries another process for 3 s, a client's own POST is answered by a node in well under 1 s.
-        let usual = Limits { publish: s(3), watch: s(3), reopened: s(10), equal: s(15), detect: None };
+        let usual =
+            Limits { publish: s(3), watch: s(3), reopened: s(10), equal: s(15), detect: None, video_gap: Some(s(5)) };
         match self {
             // Down within 3 s (docs/cluster.md); until then a new stream may be sent to the dead node, whose refusal moves it on.
             Self::Node => Limits { publish: s(5), detect: Some(s(3)), ..usual },
             // Nobody is refused there: what answers nothing is given up after a while only.
-            Self::Freeze => Limits { publish: s(8), watch: s(5), detect: Some(s(8)), ..usual },
+            Self::Freeze => Limits { publish: s(8), watch: s(5), detect: Some(s(8)), video_gap: Some(s(10)), ..usual },
             Self::Redis | Self::Partition => Limits { publish: s(5), watch: s(5), ..usual },
             // Its own restart takes 1 to 3 s, and a stream that was never live has no last home.
             Self::Postgres => Limits { publish: s(8), ..usual },
-            Self::Restart | Self::Prober | Self::Edge => usual,
+            Self::Restart | Self::Prober => usual,
+            Self::Edge => Limits { video_gap: None, ..usual },
             Self::Drain => Limits { detect: Some(s(2)), ..usual },
             // Publishers of an edge that ends find another within their own patience; who watches them waits for that.
-            Self::Upgrade => Limits { watch: s(8), ..usual },
+            Self::Upgrade => Limits { watch: s(8), video_gap: None, ..usual },
         }
     }
 }
@@ -77,6 +83,8 @@ pub struct Limits {
     pub equal: Duration,
     /// Until every control-api that lives says so.
     pub detect: Option<Duration>,
+    /// Longest time without video for an RTMP or SRT viewer. `None` if RTMP and SRT clients may have to reconnect.
+    pub video_gap: Option<Duration>,
 }
 
 /// Longest time for which two publishers of a stream are borne (docs/cluster.md).
@@ -94,6 +102,7 @@ pub struct Row {
     /// Why it could not be done, if so; the rest is then empty.
     pub failed: Option<String>,
     pub losses: Losses,
+    pub feeds: FeedLosses,
     /// Until it was known; `None` when it was not known in time.
     pub detect: Option<Duration>,
     /// Longest time without a good POST of new publishers.
@@ -120,6 +129,7 @@ impl Row {
             target,
             failed: Some(why),
             losses: Losses::default(),
+            feeds: FeedLosses::default(),
             detect: None,
             publish: None,
             watch: None,
@@ -174,7 +184,30 @@ impl Row {
         }
         let long = self.doubles.seen().iter().filter(|(_, time)| **time > DOUBLE_MAX);
         broken.extend(long.map(|(stream, time)| format!("{stream} had two publishers for {}", seconds(*time))));
+        broken.extend(self.broken_for_feeds(limits.video_gap));
         broken
+    }
+
+    fn broken_for_feeds(&self, gap_max: Option<Duration>) -> impl Iterator<Item = String> {
+        let FeedLosses { disconnected, longest_gap, out, .. } = &self.feeds;
+        let too_long = longest_gap.as_ref().zip(gap_max).filter(|((gap, _), max)| gap > max);
+        let broken = [
+            (gap_max.is_some() && !disconnected.is_empty())
+                .then(|| format!("disconnected: {}", disconnected.join(", "))),
+            too_long.map(|((gap, name), max)| {
+                format!("{name} had no video for {}, more than {}", seconds(*gap), seconds(max))
+            }),
+            (!out.is_empty()).then(|| format!("without video at the end: {}", out.join(", "))),
+        ];
+        broken.into_iter().flatten()
+    }
+
+    /// The cells of the table of RTMP and SRT clients, under [`FEEDS_HEAD`].
+    pub(crate) fn feed_cells(&self) -> Vec<String> {
+        let FeedLosses { clients, on_node, disconnected, longest_gap, .. } = &self.feeds;
+        let count = |count: usize| if self.failed.is_some() { "-".to_owned() } else { count.to_string() };
+        let gap = longest_gap.as_ref().map_or_else(|| "-".to_owned(), |(gap, _)| seconds(*gap));
+        vec![self.kind.title().to_owned(), count(*clients), count(*on_node), count(disconnected.len()), gap]
     }
 
     /// The cells of the table, under [`HEAD`].
@@ -221,6 +254,9 @@ pub const HEAD: [&str; 12] = [
     "two publishers",
     "stall",
 ];
+
+pub(crate) const FEEDS_HEAD: [&str; 5] =
+    ["fault", "RTMP and SRT clients", "on the node", "disconnected", "longest video gap"];
 
 /// Seconds with two digits.
 pub fn seconds(time: Duration) -> String {
@@ -278,6 +314,22 @@ mod tests {
             doubles.look(Duration::from_secs(at), &BTreeSet::from(["cam".to_owned()]));
         }
         assert!(broken(Row { doubles, ..row }).contains("cam had two publishers for 6.00 s"));
+    }
+
+    #[test]
+    fn rtmp_and_srt_clients_may_reconnect_only_when_edges_go() {
+        let (gap, viewer) = (Duration::from_secs(11), "viewer".to_owned());
+        let interrupted = FeedLosses {
+            disconnected: vec![viewer.clone()],
+            longest_gap: Some((gap, viewer.clone())),
+            ..FeedLosses::default()
+        };
+        let out = FeedLosses { out: vec![viewer], ..FeedLosses::default() };
+        for kind in Kind::value_variants() {
+            let broken = |feeds: &FeedLosses| Row { feeds: feeds.clone(), ..good(*kind) }.broken().len();
+            let expected = if matches!(kind, Kind::Edge | Kind::Upgrade) { 0 } else { 2 };
+            assert_eq!((broken(&interrupted), broken(&out)), (expected, 1), "{kind:?}");
+        }
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use super::{
     audience::{Audience, Keyed, probe},
     eyes::{Control, Eyes, watch},
+    feeds::Feeds,
     row::{Kind, Row},
     tally::{At, Try, longest_without, losses},
 };
@@ -39,6 +40,7 @@ pub(crate) struct Stage<'a> {
     pub(crate) cluster: &'a mut Cluster,
     pub(crate) eyes: Eyes,
     pub(crate) audience: &'a Audience,
+    pub(crate) feeds: Feeds,
     /// Streams that new publishers use.
     pub(crate) spare: Vec<Keyed>,
     pub(crate) redis_outage: Duration,
@@ -75,6 +77,12 @@ impl Stage<'_> {
                 kind.title()
             ));
         }
+        self.feeds.settled(QUIET_WITHIN).await;
+        if kind.hits_node()
+            && let Err(why) = self.feeds.gather(&self.eyes).await
+        {
+            return Row::failed(kind, "-".to_owned(), format!("{why:#}"));
+        }
         if self.eyes.until(QUIET_WITHIN, async |eyes| eyes.unequal().await.is_none()).await.is_none() {
             let why = self.eyes.unequal().await.unwrap_or_default();
             say::note(&format!("chaos: tables are not equal before {}: {why}", kind.title()));
@@ -104,6 +112,10 @@ impl Stage<'_> {
     async fn fault(&self, kind: Kind, placements: &BTreeMap<String, String>) -> Fault {
         let mut loads: BTreeMap<&str, usize> = BTreeMap::new();
         placements.values().for_each(|node| *loads.entry(node).or_default() += 1);
+        if kind.hits_node() {
+            let shared = self.feeds.nodes_with_both(placements);
+            loads.retain(|node, _| shared.contains(node));
+        }
         let busiest = loads.into_iter().max_by_key(|(_, load)| *load).map_or("node-0", |(node, _)| node).to_owned();
         let one = |name: &str, node: Option<String>| Fault {
             kind,
@@ -173,6 +185,7 @@ impl Stage<'_> {
         // The probes' first tries are over before the fault.
         tokio::time::sleep(Duration::from_secs(1)).await;
         let from: At = began.elapsed();
+        self.feeds.reset();
         let (during, over, equal) = self.act(fault).await?;
         let rest = LOOK_AT_LEAST.saturating_sub(began.elapsed().saturating_sub(from));
         tokio::time::sleep(rest).await;
@@ -185,8 +198,10 @@ impl Stage<'_> {
             }
         }
         let tries = |all: Vec<(Try, u16)>| all.into_iter().map(|(one, _)| one).collect::<Vec<_>>();
+        self.feeds.settled(MENDED_WITHIN).await;
         Ok(Row {
             failed: None,
+            feeds: self.feeds.losses(|stream| fault.node.is_some() && touched.contains(stream)),
             losses: losses(&self.audience.events(), from, &had_to),
             detect: during.detect,
             publish: longest_without(&tries(published), from, until),

@@ -54,6 +54,21 @@ pub struct Losses {
     pub refused: BTreeMap<u16, usize>,
 }
 
+/// What happened to the RTMP and SRT clients in one window.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct FeedLosses {
+    /// Publishers and viewers.
+    pub clients: usize,
+    /// Those whose stream was on the faulty node.
+    pub on_node: usize,
+    /// The names of those whose connection ended.
+    pub disconnected: Vec<String>,
+    /// The longest time for which a viewer received no video, and its name.
+    pub longest_gap: Option<(Duration, String)>,
+    /// The names of the viewers without video at the end.
+    pub out: Vec<String>,
+}
+
 /// Counts what happened from `from` to the last event. `had_to` are the clients whose sessions could not live.
 pub fn losses(events: &[Event], from: At, had_to: &BTreeSet<ClientId>) -> Losses {
     let mut clients: BTreeMap<ClientId, One> = BTreeMap::new();
