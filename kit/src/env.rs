@@ -34,11 +34,12 @@ impl fmt::Display for EnvError {
 impl std::error::Error for EnvError {}
 
 /// Settings that hold a secret. Each can be read from a file instead, whose path is in `NAME_FILE`.
-pub const SECRETS: [&str; 11] = [
+pub const SECRETS: [&str; 12] = [
     "DATABASE_URL",
     "DATABASE_URL_DIRECT",
     "EDGE_SECRET",
     "EDGE_SECRET_PREVIOUS",
+    "EDGE_SRT_PASSPHRASE",
     "JWT_SECRET",
     "JWT_SECRET_PREVIOUS",
     "NODES_BOOTSTRAP",

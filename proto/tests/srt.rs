@@ -74,6 +74,12 @@ fn an_induction_is_answered_as_srs_answers_but_for_the_cookie() {
 #[test]
 fn the_machine_leads_a_captured_call() {
     let ms = Duration::from_millis;
+    let held = |name, micros: u32| {
+        let mut packet = vector(name);
+        let timestamp = u32::from_be_bytes(packet[8..12].try_into().unwrap()) + micros;
+        packet[8..12].copy_from_slice(&timestamp.to_be_bytes());
+        packet
+    };
     let (mut session, mut out) = (Session::new(ms(0), &vector("conclusion"), Role::Publish).unwrap(), Vec::new());
     session.handle(ms(1), Input::Dial(&rewritten("cam")), &mut out);
     let [Output::ToNode(induction)] = &out[..] else { panic!("{out:?}") };
@@ -81,13 +87,13 @@ fn the_machine_leads_a_captured_call() {
     assert_eq!((&induction[..8], &induction[16..]), (&captured[..8], &captured[16..]), "as if the caller had sent it");
     out.clear();
     session.handle(ms(2), Input::Node(&vector("induction-answer")), &mut out);
-    assert_eq!(out, [Output::ToNode(vector("conclusion-rewritten"))]);
+    assert_eq!(out, [Output::ToNode(held("conclusion-rewritten", 2_000))]);
     out.clear();
     session.handle(ms(3), Input::Node(&vector("conclusion-answer")), &mut out);
     assert_eq!(out, [Output::Opened]);
     out.clear();
     session.handle(ms(4), Input::Accept, &mut out);
-    assert_eq!(out, [Output::ToCaller(vector("conclusion-answer"))]);
+    assert_eq!(out, [Output::ToCaller(held("conclusion-answer", 1_000))]);
     assert_eq!(session.server(), Some(Handshake::read(&vector("conclusion-answer")).unwrap().socket));
 }
 

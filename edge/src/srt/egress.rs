@@ -14,6 +14,8 @@ use tokio::time::{Instant, sleep, timeout};
 const PLACEMENT_INTERVAL: Duration = Duration::from_millis(100);
 /// When a feed ends, its publisher has probably left. If it is still on air after this long, only the connection to its edge was lost.
 const REOPEN_DELAY: Duration = Duration::from_secs(2);
+/// A silent publisher is disconnected sooner than this, so a feed that pauses this long has lost its connection.
+const FEED_TIMEOUT: Duration = Duration::from_secs(12);
 
 pub(super) struct Viewer<'a> {
     pub(super) broker: &'a Broker,
@@ -33,8 +35,6 @@ impl Viewer<'_> {
                 let is_srt = at.protocol == Protocol::Srt;
                 match if is_srt { self.feeds.open(at.session).await } else { None } {
                     Some(feed) => self.forward(feed, at.session, &mut sender).await?,
-                    // A publisher's edge that was killed stays in the placement for a while. Its encoder may return by SRT.
-                    None if is_srt && ended.is_some_and(|(id, _)| id == at.session) => {}
                     None => return self.remux(&mut sender).await,
                 }
                 ended = Some((at.session, Instant::now()));
@@ -47,21 +47,26 @@ impl Viewer<'_> {
         self.broker.streams.locate(&self.session.record.stream, None).await.ok().flatten()
     }
 
-    /// Returns when the feed ends, or has paused while another publisher is on air.
+    /// Returns when the feed ends or times out, or has paused while another publisher is on air.
     async fn forward(
         &self,
         mut feed: feeds::Reader,
         publisher: SessionId,
         sender: &mut Sender<impl Fn(u64)>,
     ) -> Result<(), Error> {
-        loop {
+        let mut received_at = Instant::now();
+        while received_at.elapsed() < FEED_TIMEOUT {
             match timeout(PLACEMENT_INTERVAL, feed.next()).await {
-                Ok(Some(packets)) => sender.send(&packets).await?,
+                Ok(Some(packets)) => {
+                    sender.send(&packets).await?;
+                    received_at = Instant::now();
+                }
                 Ok(None) => return Ok(()),
                 Err(_) if self.placement().await.is_some_and(|at| at.session != publisher) => return Ok(()),
                 Err(_) => {}
             }
         }
+        Ok(())
     }
 
     async fn remux(&self, sender: &mut Sender<impl Fn(u64)>) -> Result<Infallible, Error> {

@@ -185,7 +185,7 @@ unsafe extern "C" fn on_caller(
     if accepted { 0 } else { -1 }
 }
 
-/// A socket in live mode. Dropping it closes it.
+/// A non-blocking socket in live mode. Dropping it closes it.
 pub(crate) struct Socket {
     api: &'static Api,
     id: c_int,
@@ -202,7 +202,8 @@ impl Socket {
 
     /// Listens on a free loopback port.
     pub(super) fn listen(admit: Admit, idle_timeout: Duration) -> Result<(Self, SocketAddr), Error> {
-        let (socket, any_port) = (Self::new()?, SockAddr::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))));
+        let (socket, any_port) =
+            (Self::new()?.non_blocking()?, SockAddr::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))));
         let (api, id) = (socket.api, socket.id);
         let timeout = c_int::try_from(idle_timeout.as_millis()).unwrap_or(c_int::MAX);
         api.set(id, Flag::PeerIdleTimeout, &timeout.to_ne_bytes())?;
@@ -218,7 +219,7 @@ impl Socket {
         Ok((socket, SocketAddr::from((Ipv4Addr::LOCALHOST, u16::from_be(bound[1])))))
     }
 
-    /// Blocks until there is a caller. Its socket does not block.
+    /// Fails if no caller is queued.
     pub(super) fn accept(&self) -> Result<Self, Error> {
         // SAFETY: the address is optional.
         let id = self.api.check(unsafe { (self.api.srt_accept)(self.id, ptr::null_mut(), ptr::null_mut()) })?;

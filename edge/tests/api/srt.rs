@@ -219,7 +219,7 @@ async fn a_node_that_does_not_answer_is_followed_by_the_next() {
     let mut members = srt.world.members();
     let gone = std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     for (member, address) in members.iter_mut().zip([gone, srt.nodes[1].address]) {
-        member.at.srt = Some(address.to_string());
+        (member.at.srt, member.at.srt_encrypted) = (Some(address.to_string()), true);
     }
     srt.world.truth.members(&members);
     until("known", || async { srt.world.metric("keystone_edge_membership_version").await == Some(3) }).await;

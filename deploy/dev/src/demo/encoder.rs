@@ -41,7 +41,7 @@ impl Encoder {
                 Ok(None) => return,
                 Ok(Some(status)) => {
                     self.reported &= self.since.elapsed() < BRIEF;
-                    if !std::mem::replace(&mut self.reported) {
+                    if !std::mem::replace(&mut self.reported, true) {
                         say::note(&format!("keystone: {} ended ({status}), again", self.source.title()));
                     }
                 }

@@ -115,11 +115,6 @@ impl Up {
     }
 
     /// The same with real SRS, or `None` (and a word about it) where there is none.
-    pub(crate) async fn start_srs(test: &str) -> Option<Self> {
-        Self::start_srs_with(test, |options| options).await
-    }
-
-    /// The same with other options.
     pub(crate) async fn start_srs_with(test: &str, change: impl FnOnce(Options) -> Options) -> Option<Self> {
         if !has_srs() {
             kit::testing::skipped(test, "needs SRS 5 or later, on the PATH or in SRS_BIN");

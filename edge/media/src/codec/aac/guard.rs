@@ -111,7 +111,7 @@ mod tests {
     fn program_config_after_the_channels_must_agree_with_them() {
         let silent_pair = format!("001 0000 {}", "0".repeat(45));
         for (is_pair, accepted) in [(1, true), (0, false)] {
-            let front = format!("101 0000 01 0011 0001 0000 0000 00 000 0000 000 {is_pair}0000 0000 00000000");
+            let front = format!("101 0000 01 0011 0001 0000 0000 00 000 0000 000 {is_pair}0000 00 00000000");
             assert_eq!(guard(&[0x11, 0x90]).accepts(&bits(&format!("{silent_pair} {front} 111"))), accepted);
         }
     }

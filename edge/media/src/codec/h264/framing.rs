@@ -6,9 +6,24 @@ const START_CODE: &[u8] = &[0, 0, 0, 1];
 
 /// The non-empty NAL units of an Annex B frame, without start codes and trailing zeros.
 pub fn annex_b_units(frame: &[u8]) -> impl Iterator<Item = &[u8]> {
-    let mut starts = frame.windows(3).enumerate().filter(|(_, bytes)| *bytes == [0, 0, 1]).map(|(at, _)| at).peekable();
-    std::iter::from_fn(move || frame.get(starts.next()? + 3..starts.peek().copied().unwrap_or(frame.len())))
-        .filter_map(|unit| unit.get(..=unit.iter().rposition(|byte| *byte != 0)?))
+    let mut start = find_start_code(frame, 0);
+    std::iter::from_fn(move || {
+        let from = start? + 3;
+        start = find_start_code(frame, from);
+        frame.get(from..start.unwrap_or(frame.len()))
+    })
+    .filter_map(|unit| unit.get(..=unit.iter().rposition(|byte| *byte != 0)?))
+}
+
+/// A byte above 1 rules out every start code that would contain it, so most steps skip three bytes.
+fn find_start_code(data: &[u8], mut at: usize) -> Option<usize> {
+    loop {
+        match data.get(at + 2)? {
+            0 => at += 1,
+            1 if data.get(at..at + 2) == Some(&[0, 0]) => return Some(at),
+            _ => at += 3,
+        }
+    }
 }
 
 /// Converts an Annex B frame to NAL units with 4-byte lengths.

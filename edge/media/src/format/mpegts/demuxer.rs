@@ -150,8 +150,7 @@ impl Track {
         let data = unit.missing.and_then(|missing| data.get(..missing)).unwrap_or(data);
         unit.data.extend_from_slice(data);
         unit.missing = unit.missing.map(|missing| missing - data.len());
-        let is_stuffed = packet[3] & 0x20 != 0 && (packet[4] == 0 || packet[5] == 0 || unit_start);
-        unit.ended_at = unit.missing.map_or(is_stuffed, |missing| missing == 0).then_some(now);
+        unit.ended_at = unit.missing.map_or(is_stuffed(packet), |missing| missing == 0).then_some(now);
         if unit.data.len() > FRAME_LEN_MAX {
             self.lose(out);
         } else if self.kind == TrackKind::Audio && unit.missing == Some(0) {
@@ -199,6 +198,15 @@ impl Track {
             (Framer::Video(_) | Framer::Unsupported(_), None) => {}
         }
     }
+}
+
+/// Whether the adaptation field is there to fill the packet, as it does in the last one of a PES packet.
+const fn is_stuffed(packet: &Packet) -> bool {
+    const HAS_PCR: u8 = 0x10;
+    const OTHER_FIELDS: u8 = 0x0f;
+    let (len, flags) = (packet[4], packet[5]);
+    let needed = if flags & HAS_PCR == 0 { 1 } else { 7 };
+    packet[3] & 0x20 != 0 && (len == 0 || flags == 0 || (flags & OTHER_FIELDS == 0 && len > needed))
 }
 
 /// The timestamps, the length of the payload if it is given, and its start.

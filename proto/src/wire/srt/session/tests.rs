@@ -128,7 +128,8 @@ fn the_nodes_answer_waits_until_the_session_is_known() {
     assert_eq!(case.step(31, Input::Node(&answer)), [], "its answer came twice");
     assert_eq!(case.step(32, Input::Caller(&asked())), [], "it waits");
     assert_eq!(case.step(33, Input::Caller(&media(NODE))), [], "it guesses");
-    assert_eq!(case.step(40, Input::Accept), [Output::ToCaller(answer.clone())]);
+    let held_for_10_ms = [&answer[..8], &10_001_u32.to_be_bytes(), &answer[12..]].concat();
+    assert_eq!(case.step(40, Input::Accept), [Output::ToCaller(held_for_10_ms)]);
     assert_eq!(case.step(41, Input::Accept), [], "once");
     assert_eq!(case.step(42, Input::Caller(&media(NODE))), [Output::Forward]);
 
