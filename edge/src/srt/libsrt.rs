@@ -17,7 +17,7 @@ use std::{
 pub(crate) const PAYLOAD_LEN: usize = 1_316;
 /// More than any message, which fits one datagram.
 const MESSAGE_LEN_MAX: usize = 1_500;
-/// Upstream's name, and that of Debian's GnuTLS build.
+/// Upstream's name, and that of Debian's `gnutls` build.
 const NAMES: [&str; 2] = ["libsrt.so.1.5", "libsrt-gnutls.so.1.5"];
 const STREAM_ID_LEN_MAX: usize = 512;
 const BACKLOG: c_int = 1_024;
