@@ -119,7 +119,7 @@ fn fault_warning(fault: Fault) -> HealthWarning {
         ),
         Fault::InvalidAudio => Code::InvalidAudio.warning(
             Severity::Error,
-            "AAC frames were dropped because their channels or profile cannot be decoded safely.",
+            "Audio frames were dropped because their channels or profile cannot be decoded safely.",
         ),
         Fault::TrackNotFound => Code::TrackNotFound
             .warning(Severity::Error, "The transport stream does not have the selected program or audio track."),

@@ -32,7 +32,7 @@ const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     PacketLoss,
-    /// AAC was dropped because it could crash the media node.
+    /// Audio was dropped because it could crash the media node.
     InvalidAudio,
     /// The selected program or audio track is not in the transport stream.
     TrackNotFound,

@@ -48,7 +48,7 @@ impl Pacer {
     /// The next tag that is due, in timestamp order across tracks.
     pub fn pop(&mut self, now: Duration) -> Option<Tag> {
         let now = MediaTime::from(now);
-        let needed = self.lateness[0].max(self.lateness[1])?;
+        let Some(needed) = self.lateness[0].max(self.lateness[1]) else { return self.pop_any() };
         let (previous, adjusted_at) = self.offset.unwrap_or((needed, now));
         let recovered = MediaTime::from_ticks((now - adjusted_at).ticks(90_000) / RECOVERY_DIVISOR, 90_000);
         let offset = (previous - recovered).clamp(needed, needed + HOLD_MAX);

@@ -231,7 +231,7 @@ impl<P: Payload + Clone> Splicer<P> {
         Some(Mapping { offset: offset.max(end + STEP_MIN - next?), fast_forwarded })
     }
 
-    const fn is_full(&self) -> bool {
+    pub(crate) const fn is_full(&self) -> bool {
         self.held.len() >= HELD_FRAMES_MAX || self.held_bytes >= HELD_BYTES_MAX
     }
 

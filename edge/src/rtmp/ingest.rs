@@ -20,7 +20,7 @@ pub(crate) struct Ingest {
     pub(crate) session: Arc<Session>,
     metrics: MediaMetrics,
     filter: Publisher,
-    aac: ChannelGuard,
+    channels: ChannelGuard,
     timeline: Timeline,
     gaps: GapFiller,
     started: Instant,
@@ -32,7 +32,7 @@ impl Ingest {
             session,
             metrics,
             filter: Publisher::default(),
-            aac: ChannelGuard::default(),
+            channels: ChannelGuard::default(),
             timeline: Timeline::new(Transport::Rtmp),
             gaps: GapFiller::default(),
             started: Instant::now(),
@@ -69,14 +69,15 @@ impl Ingest {
         self.session.probe.with(|inspector, now| inspector.fault(now, fault));
     }
 
-    /// False for AAC that could crash the node. SRS decodes a tag of any packet type but the sequence header.
+    /// False for audio that could crash the node. SRS decodes an AAC tag of any packet type but the sequence header.
     fn check_audio(&mut self, tag: &Tag) -> bool {
         let is_safe = match (tag.tag_type, tag.packet(), &*tag.body) {
             (_, Some(Packet { codec: Codec::Aac, content: Content::SequenceHeader, data, .. }), _) => {
-                self.aac.configure(data);
+                self.channels.configure(data);
                 true
             }
-            (kind::AUDIO, _, [0xA0..=0xAF, _, frame @ ..]) => self.aac.accepts(frame),
+            (kind::AUDIO, _, [0xA0..=0xAF, _, frame @ ..]) => self.channels.accepts(frame),
+            (_, Some(Packet { codec: Codec::Mp3, data, .. }), _) => self.channels.accepts_mp3(data),
             _ => true,
         };
         if !is_safe {

@@ -6,6 +6,7 @@ use media::{
     Buffer,
     format::flv::{Dropped, Receiver, Tag},
 };
+use proto::SessionId;
 use proto::wire::rtmp::{
     chunk::Message,
     message::{self, kind},
@@ -24,18 +25,25 @@ const EVICT_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct Intake {
     buffer: Arc<SharedBuffer>,
     receiver: Receiver,
+    /// The publisher when the current pull was opened.
+    publisher: Option<SessionId>,
     started: Instant,
     metrics: MediaMetrics,
 }
 
 impl Intake {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: MediaMetrics) -> Self {
-        Self { buffer, receiver: Receiver::default(), started: Instant::now(), metrics }
+        Self { buffer, receiver: Receiver::default(), publisher: None, started: Instant::now(), metrics }
     }
 
     /// The following messages come from a new pull.
     pub(crate) fn switch_source(&mut self) {
-        self.receiver.switch_source();
+        let previous = std::mem::replace(&mut self.publisher, self.buffer.publisher());
+        if previous.is_some() && previous == self.publisher {
+            self.receiver.fail_over();
+        } else {
+            self.receiver.switch_source();
+        }
     }
 
     /// Reads the source until it ends, and waits forever without one. Cancel safe.

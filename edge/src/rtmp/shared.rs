@@ -40,6 +40,10 @@ impl SharedBuffer {
         self.read(|buffer| self.tap.lock().follow(publish, buffer));
     }
 
+    pub(super) fn publisher(&self) -> Option<proto::SessionId> {
+        self.tap.lock().publish.map(|publish| publish.session)
+    }
+
     pub(crate) fn tap(&self) -> Frames {
         self.read(|buffer| self.tap.lock().open(buffer))
     }

@@ -18,7 +18,7 @@ pub(crate) type Frames = mpsc::Receiver<(Publish, Frame)>;
 
 #[derive(Debug, Default)]
 pub(super) struct Tap {
-    publish: Option<Publish>,
+    pub(super) publish: Option<Publish>,
     /// The position of the next frame to hand over.
     next: u64,
     output: Option<mpsc::Sender<(Publish, Frame)>>,

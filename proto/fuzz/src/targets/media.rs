@@ -111,4 +111,5 @@ pub(crate) fn aac(data: &[u8]) {
     let (mut guard, (config, frame)) = (media::codec::aac::ChannelGuard::default(), data.split_at(data.len().min(2)));
     guard.configure(config);
     assert_eq!(guard.accepts(frame), guard.accepts(frame));
+    any(guard.accepts_mp3(data));
 }

@@ -64,7 +64,7 @@ export const health: typeof english = {
       remedy: "Erhöhe die SRT-Latenz im Encoder auf mindestens das Vierfache der Umlaufzeit, oder senke die Bitrate.",
     },
     invalid_audio: {
-      message: "AAC-Frames wurden verworfen, weil sich ihre Kanäle oder ihr Profil nicht sicher decodieren lassen.",
+      message: "Audio-Frames wurden verworfen, weil sich ihre Kanäle oder ihr Profil nicht sicher decodieren lassen.",
       remedy: "Sende AAC-LC oder HE-AAC, und starte den Encoder neu, wenn du die Kanäle änderst.",
     },
     track_not_found: {

@@ -1,4 +1,4 @@
-//! Keeps AAC frames whose channels contradict their configuration away from media nodes.
+//! Keeps audio frames whose channels contradict their configuration, or earlier frames, away from media nodes.
 //!
 //! SRS sets up its resampler for the channels of the first decoded frame, and crashes on a later frame with fewer. Its decoder follows the
 //! elements in each frame, so checking the configuration is not enough.
@@ -7,8 +7,9 @@ use super::{
     Config,
     elements::{Error, layout},
 };
+use crate::codec::{audio::AudioConfig, mp3};
 
-/// Checks the AAC of one publisher.
+/// Checks the audio of one publisher.
 #[derive(Debug, Default)]
 pub struct ChannelGuard {
     /// `Some(None)` after a configuration whose frames cannot be checked.
@@ -23,7 +24,21 @@ impl ChannelGuard {
         self.config = Some(Config::parse(config));
     }
 
-    /// Whether a node may get this raw frame.
+    /// Whether a node may get these MP3 frames. Each names its own channels, and decoders skip zeros before it.
+    pub fn accepts_mp3(&mut self, mut frames: &[u8]) -> bool {
+        loop {
+            frames = frames.get(frames.iter().take_while(|byte| **byte == 0).count()..).unwrap_or_default();
+            let Some(channels) = AudioConfig::from_mp3(frames).and_then(|config| config.channels) else { return true };
+            if usize::from(channels) < self.decoded {
+                return false;
+            }
+            self.decoded = channels.into();
+            let rest = mp3::Header::parse_any_layer(frames).and_then(|(header, _)| frames.get(header.frame_len..));
+            frames = rest.unwrap_or_default();
+        }
+    }
+
+    /// Whether a node may get this raw AAC frame.
     pub fn accepts(&mut self, frame: &[u8]) -> bool {
         // Nodes ignore frames before the first configuration.
         let Some(config) = &self.config else { return true };
@@ -114,6 +129,14 @@ mod tests {
             let front = format!("101 0000 01 0011 0001 0000 0000 00 000 0000 000 {is_pair}0000 00 00000000");
             assert_eq!(guard(&[0x11, 0x90]).accepts(&bits(&format!("{silent_pair} {front} 111"))), accepted);
         }
+    }
+
+    #[test]
+    fn mp3_may_not_go_from_stereo_to_mono() {
+        let frame = |mode| mp3::Header::parse(&[0xFF, 0xFB, 0x90, mode]).unwrap().silent_frame();
+        let (mut guard, mono, stereo) = (ChannelGuard::default(), frame(0xC0), frame(0));
+        assert!(guard.accepts_mp3(&mono) && guard.accepts_mp3(&stereo));
+        assert!(!guard.accepts_mp3(&mono) && !guard.accepts_mp3(&[&stereo, &[0, 0][..], &mono].concat()));
     }
 
     #[test]

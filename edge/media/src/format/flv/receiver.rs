@@ -2,10 +2,15 @@
 
 use super::{Demuxer, Tag};
 use crate::{
-    Buffer, Frame, MediaTime, PerTrack, Sample, Timeline, Transport,
+    Buffer, Frame, MediaTime, PerTrack, Sample, Timeline, TrackKind, Transport,
     splice::{Mapping, Playout, ROUNDING, Splicer},
 };
 use std::time::Duration;
+
+/// How far a failover's replay may start behind the previous node, in milliseconds.
+const REPLAY_LEN_MAX: u32 = 30_000;
+/// The longest wait for a replay to catch up.
+const REPLAY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Frames that were not written.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -24,6 +29,11 @@ pub struct Receiver {
     mapping: Mapping,
     /// Up to these timestamps, the connection repeats the previous one.
     repeated: PerTrack<Option<MediaTime>>,
+    /// The newest video timestamp, as the connection sent it.
+    received: Option<u32>,
+    /// That of the previous node of the same publisher, until the new node has reached it.
+    replay_until: Option<u32>,
+    first_frame_at: Option<Duration>,
     written_at: Option<Duration>,
     dropped: Dropped,
 }
@@ -34,10 +44,24 @@ impl Receiver {
         self.timeline = Timeline::new(Transport::Rtmp);
         self.demuxer.reset_clock();
         self.splicer = self.written_at.map(|_| Splicer::new(Playout::Buffered, true));
+        (self.replay_until, self.first_frame_at) = (None, None);
+    }
+
+    /// The following tags come from the same publisher through another node, which keeps its timestamps.
+    pub fn fail_over(&mut self) {
+        let written = self.replay_until.or(self.received);
+        self.switch_source();
+        self.replay_until = written.filter(|_| self.splicer.is_some());
     }
 
     pub fn push(&mut self, now: Duration, tag: Tag, buffer: &mut Buffer) {
+        let timestamp = tag.timestamp;
         let Some(frame) = self.demuxer.push(tag.rebase(now, &mut self.timeline)) else { return };
+        self.first_frame_at.get_or_insert(now);
+        if frame.track == TrackKind::Video {
+            self.received = Some(timestamp);
+            self.replay_until.take_if(|until| !(1..=REPLAY_LEN_MAX).contains(&until.wrapping_sub(timestamp)));
+        }
         match &mut self.splicer {
             Some(splicer) => splicer.push(now, frame),
             None => {
@@ -55,6 +79,12 @@ impl Receiver {
 
     pub fn poll(&mut self, now: Duration, buffer: &mut Buffer) {
         let Some(splicer) = &mut self.splicer else { return };
+        // A replay that pauses on a busy machine would look like the end of a burst, and be played again.
+        self.replay_until
+            .take_if(|_| splicer.is_full() || self.first_frame_at.is_some_and(|at| now >= at + REPLAY_TIMEOUT));
+        if self.replay_until.is_some() {
+            return;
+        }
         let live = buffer.end().zip(self.written_at).map(|(end, at)| end + now.saturating_sub(at).into());
         let splice = splicer.poll(now, buffer, live);
         self.dropped.before_keyframe += splicer.take_discarded().len() as u64;

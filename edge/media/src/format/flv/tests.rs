@@ -160,6 +160,20 @@ fn failover_neither_repeats_nor_loses_a_frame() {
 }
 
 #[test]
+fn replay_that_pauses_is_not_played_again() {
+    let mut pull = Pull::new();
+    pull.push(media(2_000..2_600, 2_000).map(|tag| Tag { timestamp: tag.timestamp + 2_000, ..tag }));
+    pull.receiver.fail_over();
+    // It starts before the buffer does, so its first part has no frame in common with it.
+    pull.push(media(1_000..1_600, 0));
+    pull.push(media(1_600..2_200, 0));
+    (0..12).for_each(|_| pull.push([]));
+    pull.push(media(2_200..3_000, 0));
+    let video = pull.buffer.frames_from(0).filter(|frame| frame.track == TrackKind::Video);
+    assert!(video.map(|frame| frame.data().to_vec()).eq((2_000..3_000_i64).step_by(40).map(i64::to_be_bytes)));
+}
+
+#[test]
 fn unrelated_source_follows_at_a_keyframe_without_a_gap() {
     let mut pull = Pull::new();
     let mut reader = pull.reader();
