@@ -1,6 +1,6 @@
 /** Corrections to hls.js for fragmented MP4 whose GOPs span several segments. */
 import type Hls from "hls.js/light";
-import type { HlsConfig, LevelDetails, MediaFragment } from "hls.js/light";
+import type { Fragment, HlsConfig, LevelDetails, MediaFragment, Part } from "hls.js/light";
 import { startsWithKeyframe } from "./mp4";
 
 /** Segments searched for a keyframe: over 30 s. */
@@ -48,8 +48,8 @@ export function recordingController({ DefaultConfig }: typeof Hls): HlsConfig["s
 }
 
 /**
- * For live streams, which start at a keyframe by EXT-X-START. With B-frames, the buffer ends slightly before a segment does. If the segment's parts
- * have left the playlist by then, hls.js would load it again, and the browser would drop video until the next keyframe.
+ * For live streams, which start at a keyframe by EXT-X-START. With B-frames, the buffer ends slightly before a segment does. hls.js then chooses
+ * that segment again: it stops loading parts, or reloads the segment, after which the browser drops video until the next keyframe.
  */
 export function liveController({ DefaultConfig }: typeof Hls): HlsConfig["streamController"] {
   return class extends DefaultConfig.streamController {
@@ -57,8 +57,18 @@ export function liveController({ DefaultConfig }: typeof Hls): HlsConfig["stream
       const next = super.getNextFragment(position, playlist);
       if (!next || next.sn !== this.fragPrevious?.sn) return next;
       const partsGone = next.sn < (playlist.partList?.[0]?.fragment.sn ?? 0);
-      const buffered = next.end - position < this.config.maxFragLookUpTolerance;
-      return partsGone && buffered ? (playlist.fragments[next.sn + 1 - playlist.startSN] ?? next) : next;
+      const lastPart = playlist.partList?.findLast(({ fragment }) => fragment.sn === next.sn);
+      const loaded = partsGone || (next.sn <= playlist.endSN && lastPart?.loaded);
+      if (!loaded || next.end - position >= this.config.maxFragLookUpTolerance) return next;
+      const hint = this.loadingParts ? playlist.fragmentHint : undefined;
+      return playlist.fragments[next.sn + 1 - playlist.startSN] ?? hint ?? next;
+    }
+
+    /** After a whole segment, hls.js waits for an independent part. The next segment's first part continues the GOP just as well. */
+    override getNextPart(parts: Part[], segment: Fragment, position: number): number {
+      const chosen = super.getNextPart(parts, segment, position);
+      if (chosen >= 0 || segment.sn !== (this.fragPrevious?.sn ?? Number.NaN) + 1) return chosen;
+      return parts.findIndex(({ fragment, index, loaded }) => fragment.sn === segment.sn && index === 0 && !loaded);
     }
   };
 }

@@ -1,0 +1,47 @@
+import type Hls from "hls.js/light";
+import { expect, test } from "vitest";
+import { liveController } from "../src/play/long-gop";
+
+const [before, previous, open] = [
+  { sn: 4, end: 10.8 },
+  { sn: 5, end: 13.2 },
+  { sn: 6, end: 13.4 },
+];
+
+/** What hls.js does while the buffer ends inside the segment that it loaded last, and no part is independent. */
+class Stuck {
+  config = { maxFragLookUpTolerance: 0.25 };
+  loadingParts = true;
+  fragPrevious = previous;
+  getNextFragment(_position: number, _playlist: unknown): unknown {
+    return previous;
+  }
+  getNextPart(_parts: unknown, _segment: unknown, _position: number): number {
+    return -1;
+  }
+}
+
+const library = { DefaultConfig: { streamController: Stuck } } as unknown as typeof Hls;
+const controller = new (liveController(library) as unknown as typeof Stuck)();
+
+const playlist = (loaded: boolean) => ({
+  startSN: 4,
+  endSN: 5,
+  fragments: [before, previous],
+  fragmentHint: open,
+  partList: [
+    { fragment: previous, index: 11, loaded },
+    { fragment: open, index: 0, loaded: false },
+  ],
+});
+
+test("loading moves on when B-frames leave the buffer just short of a segment's end", () => {
+  expect(controller.getNextFragment(13.145, playlist(true))).toBe(open);
+  expect(controller.getNextFragment(12.99, playlist(false))).toBe(previous);
+});
+
+test("parts follow a whole segment without waiting for a keyframe", () => {
+  const { partList } = playlist(false);
+  expect(controller.getNextPart(partList, open, 13.2)).toBe(1);
+  expect(controller.getNextPart(partList, before, 9)).toBe(-1);
+});
