@@ -51,8 +51,17 @@ impl Clip {
 
     /// Publishes in a loop until the child is dropped.
     pub(crate) fn publish(&self, url: &str) -> anyhow::Result<Child> {
+        self.publish_with(&[], url)
+    }
+
+    /// The same with more output options.
+    pub(crate) fn publish_with(&self, options: &[&str], url: &str) -> anyhow::Result<Child> {
         let format = if url.starts_with("srt:") { "mpegts" } else { "flv" };
-        Ok(ffmpeg("-re -stream_loop -1 -i").arg(&self.0).args(["-c", "copy", "-f", format, url]).spawn()?)
+        Ok(ffmpeg("-re -stream_loop -1 -i")
+            .arg(&self.0)
+            .args(options)
+            .args(["-c", "copy", "-f", format, url])
+            .spawn()?)
     }
 
     /// The clip as MPEG-TS, padded to a constant rate in bit/s.

@@ -68,7 +68,7 @@ pub(super) async fn run(
         dropped += health["srt"]["packets_dropped"].as_f64().context("health has no SRT statistics")?;
     }
 
-    let mut report = Report::new("SRT ingest and HLS packaging of unwatched 1.1 Mbit/s streams");
+    let mut report = Report::new("SRT ingest and HLS packaging of unwatched 1 Mbit/s video streams");
     report.add("publishers", count.into(), "");
     report.add("edge, CPU", edge_cpu.total, "% of a core");
     report.add("edge, CPU of the relay hop and demuxing", edge_cpu.relay, "% of a core");
@@ -87,7 +87,8 @@ pub(super) async fn run(
 async fn publish(clip: &Clip, urls: impl Iterator<Item = String>) -> anyhow::Result<Vec<Child>> {
     let mut encoders = Vec::new();
     for url in urls {
-        encoders.push(clip.publish(&url)?);
+        // SRS converts every AAC track to Opus, and 50 of them exceed its one thread.
+        encoders.push(clip.publish_with(&["-an"], &url)?);
         sleep(START_INTERVAL).await;
     }
     sleep(FILL).await;

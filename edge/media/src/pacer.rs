@@ -24,6 +24,9 @@ struct Held {
 pub struct Pacer {
     queues: PerTrack<VecDeque<Held>>,
     newest: Option<MediaTime>,
+    /// Tracks whose first frame is awaited.
+    awaited: PerTrack<bool>,
+    started: PerTrack<bool>,
     /// A tag is due at its timestamp plus this. The second value is when it was last adjusted.
     offset: Option<(MediaTime, MediaTime)>,
     /// The largest difference between arrival and timestamp, in the previous period and in the current one.
@@ -32,11 +35,17 @@ pub struct Pacer {
 }
 
 impl Pacer {
+    /// Names the stream's tracks. The first frames wait for all of them, because receivers fix the offset between tracks when they start.
+    pub const fn expect(&mut self, tracks: PerTrack<bool>) {
+        self.awaited = tracks;
+    }
+
     /// Takes a [rebased](Tag::rebase) tag.
     pub fn push(&mut self, now: Duration, tag: Tag) {
         let (now, timestamp) = (MediaTime::from(now), ms(tag.timestamp.into()));
         let dts = *self.newest.insert(timestamp.unwrap_near(self.newest.unwrap_or(timestamp), ms(1 << 32)));
-        if !tag.is_header() {
+        if let Some(kind) = tag.track().filter(|_| !tag.is_header()) {
+            self.started[kind] = true;
             if now - self.period_start >= PERIOD {
                 (self.lateness, self.period_start) = ([self.lateness[1], None], now);
             }
@@ -49,6 +58,11 @@ impl Pacer {
     pub fn pop(&mut self, now: Duration) -> Option<Tag> {
         let now = MediaTime::from(now);
         let Some(needed) = self.lateness[0].max(self.lateness[1]) else { return self.pop_any() };
+        if TrackKind::ALL.into_iter().any(|kind| self.awaited[kind] && !self.started[kind]) {
+            let overdue = self.take(|held| now - held.arrival >= HOLD_MAX)?;
+            self.started = [true; 2].into();
+            return Some(overdue);
+        }
         let (previous, adjusted_at) = self.offset.unwrap_or((needed, now));
         let recovered = MediaTime::from_ticks((now - adjusted_at).ticks(90_000) / RECOVERY_DIVISOR, 90_000);
         let offset = (previous - recovered).clamp(needed, needed + HOLD_MAX);
@@ -77,6 +91,7 @@ mod tests {
     /// Sends video every 40 ms and audio every 20 ms for 10 s. Returns each tag's timestamp and when it left.
     fn pace(arrival: impl Fn(TrackKind, u32) -> u32) -> Vec<(u32, u32)> {
         let (mut pacer, mut left) = (Pacer::default(), Vec::new());
+        pacer.expect([true; 2].into());
         for now in (0..12_000).step_by(10) {
             let time = Duration::from_millis(now.into());
             for at in (0..10_000).step_by(20) {
@@ -102,7 +117,17 @@ mod tests {
     #[test]
     fn batched_audio_leaves_evenly_with_its_video() {
         let left = pace(|kind, at| if kind == TrackKind::Audio { at / 360 * 360 + 340 } else { at });
-        assert!(left.iter().filter(|(at, _)| *at >= 360).all(|(at, left)| left - at == 340));
+        assert!(left.iter().all(|(at, left)| left - at == 340));
+    }
+
+    #[test]
+    fn track_that_never_starts_costs_one_hold() {
+        let (mut pacer, tag) = (Pacer::default(), Tag::aac_frame(ms(0), &[1]));
+        pacer.expect([true; 2].into());
+        pacer.push(Duration::ZERO, tag.clone());
+        assert_eq!([999, 1_000].map(|now| pacer.pop(Duration::from_millis(now))), [None, Some(tag)]);
+        pacer.push(Duration::from_secs(1), Tag::aac_frame(ms(1_000), &[1]));
+        assert!(pacer.pop(Duration::from_secs(1)).is_some());
     }
 
     #[test]

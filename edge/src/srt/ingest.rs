@@ -89,6 +89,7 @@ impl SrtEncoder {
         let (packets, mut demuxed) = (self.aligner.push(&data).map_err(|_| Ended::InvalidMedia)?, Vec::new());
         self.demuxer.push(self.started.elapsed(), &packets, &mut demuxed);
         self.feed.push(packets);
+        self.pacer.expect(self.demuxer.tracks());
         self.accept(demuxed)?;
         match result {
             Ok(true) => Ok(()),

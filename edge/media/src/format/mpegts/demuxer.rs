@@ -81,6 +81,11 @@ impl Demuxer {
         self.tables.selection_missing
     }
 
+    /// The selected tracks whose stream type media nodes can carry.
+    pub fn tracks(&self) -> PerTrack<bool> {
+        PerTrack::from_fn(|kind| self.tables.tracks[kind].is_some_and(|entry| entry.codec.is_ok()))
+    }
+
     /// Reads the output of an [`Aligner`](super::Aligner). Call it during pauses too, without packets.
     pub fn push(&mut self, now: Duration, packets: &[u8], out: &mut Vec<Demuxed>) {
         for packet in packets.as_chunks::<PACKET_LEN>().0 {
