@@ -57,7 +57,7 @@ impl Pacer {
     /// The next tag that is due, in timestamp order across tracks.
     pub fn pop(&mut self, now: Duration) -> Option<Tag> {
         let now = MediaTime::from(now);
-        let Some(needed) = self.lateness[0].max(self.lateness[1]) else { return self.pop_any() };
+        let Some(needed) = self.lateness[0].max(self.lateness[1]) else { return self.take(|_| true) };
         if TrackKind::ALL.into_iter().any(|kind| self.awaited[kind] && !self.started[kind]) {
             let overdue = self.take(|held| now - held.arrival >= HOLD_MAX)?;
             self.started = [true; 2].into();
@@ -70,9 +70,8 @@ impl Pacer {
         self.take(|held| held.dts + offset <= now || now - held.arrival >= HOLD_MAX)
     }
 
-    /// The next tag, due or not.
-    pub fn pop_any(&mut self) -> Option<Tag> {
-        self.take(|_| true)
+    pub fn is_empty(&self) -> bool {
+        self.queues.audio.is_empty() && self.queues.video.is_empty()
     }
 
     fn take(&mut self, is_due: impl Fn(&Held) -> bool) -> Option<Tag> {

@@ -31,6 +31,8 @@ pub(super) struct SrtEncoder {
     /// The relay's report that the caller has gone.
     disconnect: oneshot::Receiver<Disconnect>,
     drained_at: Option<Instant>,
+    /// Set once nothing more is read.
+    ended: Option<Ended>,
     polls: Interval,
     aligner: Aligner,
     feed: Writer,
@@ -63,6 +65,7 @@ impl SrtEncoder {
             socket,
             disconnect,
             drained_at: None,
+            ended: None,
             polls,
             aligner: Aligner::default(),
             feed,
@@ -126,6 +129,18 @@ impl SrtEncoder {
         Ok(())
     }
 
+    /// Takes the frames that were waiting for their end, and returns why the stream ended.
+    fn finish(&mut self, how: Ended) -> Ended {
+        let mut last = Vec::new();
+        self.demuxer.finish(&mut last);
+        let how = self.accept(last).err().unwrap_or(how);
+        if how == Ended::InvalidMedia || self.aligner.finish().is_err() {
+            tracing::info!(session.id = %self.ingest.session.id(), "an SRT publisher sent something other than MPEG-TS");
+            return Ended::InvalidMedia;
+        }
+        how
+    }
+
     fn update_health(&mut self) {
         self.stats_at = Instant::now() + STATS_INTERVAL;
         let Ok(stats) = self.socket.take_stats() else { return };
@@ -148,20 +163,15 @@ impl Encoder for SrtEncoder {
         if Instant::now() >= self.stats_at {
             self.update_health();
         }
-        let Err(how) = self.read() else {
-            let now = self.started.elapsed();
-            tags.extend(std::iter::from_fn(|| self.pacer.pop(now)));
-            return Ok(());
-        };
-        let mut last = Vec::new();
-        self.demuxer.finish(&mut last);
-        let how = self.accept(last).err().unwrap_or(how);
-        tags.extend(std::iter::from_fn(|| self.pacer.pop_any()));
-        if how == Ended::InvalidMedia || self.aligner.finish().is_err() {
-            tracing::info!(session.id = %self.ingest.session.id(), "an SRT publisher sent something other than MPEG-TS");
-            return Err(Ended::InvalidMedia);
+        if self.ended.is_none()
+            && let Err(how) = self.read()
+        {
+            self.ended = Some(self.finish(how));
         }
-        Err(how)
+        let now = self.started.elapsed();
+        tags.extend(std::iter::from_fn(|| self.pacer.pop(now)));
+        // The last frames keep their pace too, because WebRTC places the next publisher's tracks by their arrival.
+        self.ended.filter(|_| self.pacer.is_empty()).map_or(Ok(()), Err)
     }
 
     fn idle(&self) -> Duration {

@@ -25,6 +25,8 @@ const BACKLOG: c_int = 1_024;
 const LOG_CRITICAL: c_int = 2;
 /// `SRT_EASYNCSND` and `SRT_EASYNCRCV`.
 const WOULD_BLOCK: [c_int; 2] = [6_001, 6_002];
+/// `SRT_EPOLL_IN` and `SRT_EPOLL_ERR`.
+const READABLE: u32 = 0x1 | 0x8;
 const STATE_CONNECTING: c_int = 4;
 const STATE_CONNECTED: c_int = 5;
 
@@ -33,6 +35,7 @@ const STATE_CONNECTED: c_int = 5;
 enum Flag {
     SendBlocks = 1,
     ReceiveBlocks = 2,
+    Events = 18,
     UnacknowledgedPackets = 19,
     Passphrase = 26,
     ReceiveLatency = 43,
@@ -251,6 +254,10 @@ impl Socket {
 
     /// Appends the next message that is due. Returns false if there is none.
     pub(super) fn receive(&self, out: &mut Vec<u8>) -> Result<bool, Error> {
+        // libsrt throws a C++ exception internally for a read that would block, which costs far more than asking first.
+        if self.number(Flag::Events)? & READABLE == 0 {
+            return Ok(false);
+        }
         let mut message = [0; MESSAGE_LEN_MAX];
         // SAFETY: the buffer is valid for its length.
         let result = unsafe { (self.api.srt_recvmsg)(self.id, message.as_mut_ptr(), len(&message)) };

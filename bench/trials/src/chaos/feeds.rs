@@ -28,6 +28,9 @@ const ENCODING: &str = "-f lavfi -i testsrc2=s=64x64:r=10 -f lavfi -i sine=r=480
 const EXTRA_FEEDS_MAX: usize = 12;
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
+/// Starting FFmpeg takes a burst of CPU, so clients that were cut together restart one after the other.
+const RESTART_INTERVAL: Duration = Duration::from_millis(400);
+static RESTART_TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 /// A viewer reconnects after this long without video. It exceeds every gap that is allowed.
 const VIDEO_TIMEOUT: Duration = Duration::from_secs(12);
 /// A viewer is playing if its last frame is younger than this.
@@ -218,6 +221,8 @@ async fn keep_running(attempts: Vec<String>, publishes: bool, dir: PathBuf, log:
         if publishes {
             sleep(RECONNECT_DELAY).await;
         }
+        let _turn = RESTART_TURN.lock().await;
+        sleep(RESTART_INTERVAL).await;
     }
 }
 

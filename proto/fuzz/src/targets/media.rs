@@ -96,10 +96,10 @@ pub(crate) fn live_stream(data: &[u8]) {
     demuxer.finish(&mut demuxed);
     let (mut timeline, mut pacer) = (Timeline::new(Transport::Rtmp), media::Pacer::default());
     let (mut frames, mut muxer, mut out) = (flv::Demuxer::default(), mpegts::LiveMuxer::default(), Vec::new());
-    for item in demuxed {
+    for (now, item) in (0..).map(Duration::from_secs).zip(demuxed) {
         let mpegts::Demuxed::Tag(tag) = item else { continue };
-        pacer.push(Duration::ZERO, tag.rebase(Duration::ZERO, &mut timeline));
-        if let Some(frame) = pacer.pop(Duration::ZERO).or_else(|| pacer.pop_any()).and_then(|tag| frames.push(tag)) {
+        pacer.push(now, tag.rebase(now, &mut timeline));
+        if let Some(frame) = pacer.pop(now).and_then(|tag| frames.push(tag)) {
             muxer.push(&frame, &mut out);
         }
     }
