@@ -55,7 +55,8 @@ impl Code {
             Self::NoAudio => "If this is not intended, add an audio source to the encoder.",
             Self::Stalls => "Lower the bitrate, use a wired connection, and check the encoder's CPU load.",
             Self::PacketLoss => {
-                "Raise the encoder's SRT latency to at least four times the round trip, or lower the bitrate."
+                "Raise the encoder's SRT latency to at least four times the round trip, or lower the bitrate. \
+                 If SRT dropped no packets, the encoder's output is damaged: in GStreamer, set mpegtsmux alignment=7."
             }
             Self::InvalidAudio => "Send AAC-LC or HE-AAC, and restart the encoder after changing its channels.",
             Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
