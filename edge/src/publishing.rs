@@ -238,7 +238,13 @@ impl Publishing {
             let tags = acknowledged.map_or_else(|| self.buffer.newest_gop(), |alive_at| self.buffer.replay(alive_at));
             tags.iter().for_each(|tag| opened.peer.send_tag(tag));
             let acknowledged = acknowledged.unwrap_or_else(|| self.buffer.end());
-            self.push.insert(Push::new(opened, target.instance, acknowledged)).lost.clone()
+            let push = Push::new(opened, target.instance, acknowledged);
+            let lost = push.lost.clone();
+            // A drain may kick the previous connection, and SRS crashes if that interrupts an unpublish.
+            if let Some(previous) = self.push.replace(push) {
+                tokio::task::spawn_local(previous.await_kick());
+            }
+            lost
         });
         drop(response.send(result));
     }

@@ -219,6 +219,20 @@ async fn stays_while_its_node_dies(slowly: bool) {
 }
 
 #[actix_web::test]
+async fn connection_to_a_drained_node_is_left_open_for_the_kick() {
+    let (world, nodes) = World::with_rtmp_members(2).await;
+    let _publisher = world.publish_rtmp().await;
+    let home = usize::from(nodes[0].names().is_empty());
+    let mut members = world.rtmp_members(&nodes);
+    (members[home].draining, members[home].evicts) = (true, true);
+    world.truth.members(&members);
+    until("the other node has the stream", || async { !nodes[1 - home].names().is_empty() }).await;
+    // A dropped connection sends no unpublish. One that waits for a kick does, when none comes.
+    until("the previous connection is unpublished", || async { nodes[home].unpublished() > 0 }).await;
+    assert_eq!(nodes[1 - home].unpublished(), 0);
+}
+
+#[actix_web::test]
 async fn a_proxy_that_is_trusted_says_who_the_client_is() {
     let (world, _nodes) = World::with_rtmp(1, &[]).await;
     let bound = world.token_with("cam", Role::Publish, |claims| claims.ip = Some("203.0.113.5".parse().unwrap()));

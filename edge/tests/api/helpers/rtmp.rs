@@ -467,6 +467,31 @@ impl World {
         (world, ports)
     }
 
+    /// The same with nodes that only the membership names, so that they can be drained.
+    pub(crate) async fn with_rtmp_members(nodes: usize) -> (Self, Vec<FakeRtmp>) {
+        let mut world = Self::bare(nodes, &[("EDGE_RTMP_LISTEN", "127.0.0.1:0"), ("SRS_UPSTREAM", "")]).await;
+        let mut ports = Vec::new();
+        for node in &world.nodes {
+            ports.push(FakeRtmp::start(node.node.clone(), node.run(), world.truth.clone()).await);
+        }
+        world.truth.members(&world.rtmp_members(&ports));
+        world.add_edge().await;
+        super::until("the edge is ready", || async {
+            world.http.get(world.url("/readyz")).send().await.is_ok_and(|answer| answer.status() == 200)
+        })
+        .await;
+        (world, ports)
+    }
+
+    /// All nodes as members that are up, with their RTMP addresses.
+    pub(crate) fn rtmp_members(&self, ports: &[FakeRtmp]) -> Vec<proto::node::Member> {
+        let mut members = self.members();
+        for (member, port) in members.iter_mut().zip(ports) {
+            member.at.rtmp = Some(port.address.to_string());
+        }
+        members
+    }
+
     /// Where the first edge listens for RTMP.
     pub(crate) fn rtmp(&self) -> SocketAddr {
         self.rtmp[0].plain.unwrap()
