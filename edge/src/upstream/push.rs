@@ -25,7 +25,7 @@ pub(super) struct Push<'a, T> {
     /// The epoch of the latest attempt.
     epoch: u64,
     nodes_changed: watch::Receiver<()>,
-    /// The latest node whose failure control-api was told.
+    /// The last failed node that was reported to control-api.
     reported: Option<Instance>,
 }
 
