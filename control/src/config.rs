@@ -191,6 +191,7 @@ fn quotas(env: &mut Env) -> Quotas {
         live_streams: env.read("QUOTA_LIVE_STREAMS", count),
         ingest_kbps: env.read("QUOTA_INGEST_KBPS", count),
         restreams: env.read("QUOTA_RESTREAMS", count),
+        transcoded_streams: env.read("QUOTA_TRANSCODED_STREAMS", count),
     }
 }
 

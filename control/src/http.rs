@@ -34,6 +34,7 @@ pub mod stream_health;
 pub mod streamers;
 pub mod streams;
 pub mod tokens;
+pub mod transcoding;
 pub mod users;
 pub mod views;
 pub mod webhooks;

@@ -175,6 +175,7 @@ pub fn table() -> Vec<Row> {
         row(Method::POST, "/internal/v1/claims:release", Internal, http::internal::release),
         row(Method::POST, "/internal/v1/journal", Internal, http::internal::hand_in),
         row(Method::POST, "/internal/v1/health", Internal, http::stream_health::report),
+        row(Method::POST, "/internal/v1/transcoding", Internal, http::transcoding::policies),
         row(Method::POST, "/internal/v1/keys:verify", Internal, http::internal::verify_key),
         row(Method::GET, "/internal/v1/streams/{stream}", Internal, http::internal::stream),
         row(Method::GET, "/internal/v1/streams/{stream}/srt-passphrase", Internal, http::srt::passphrase),

@@ -7,7 +7,7 @@ use crate::{
     domain::{
         account::Email,
         listing::Listing,
-        stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, starts_at, title},
+        stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, ladder, starts_at, title},
     },
     error::ApiError,
     metrics::Metrics,
@@ -67,6 +67,7 @@ impl Streams {
     pub async fn create(&self, body: &CreateStream, by: &Actor) -> Result<NewStream, ApiError> {
         let title = title(&body.title)?;
         let schedule = body.starts_at.map(|at| starts_at(at, OffsetDateTime::now_utc())).transpose()?;
+        let ladder = body.ladder.as_deref().map(ladder).transpose()?;
         let transaction = self.pg.begin().await?;
         if store::count_of(&transaction, by.user).await?.ok_or(ApiError::Unauthenticated)? >= STREAMS_PER_OWNER_MAX {
             return Err(ApiError::TooManyStreams { limit: STREAMS_PER_OWNER_MAX });
@@ -77,6 +78,9 @@ impl Streams {
         }
         if schedule.is_some() {
             store::schedule(&transaction, &id, schedule).await?;
+        }
+        if ladder.is_some() {
+            store::set_ladder(&transaction, &id, ladder.as_deref()).await?;
         }
         let key = self.draw_key(&id)?;
         stream_keys::insert(&transaction, &id, &key.hash(), None).await?;
@@ -125,6 +129,7 @@ impl Streams {
             Some(Some(at)) => Some(Some(starts_at(at, OffsetDateTime::now_utc())?)),
             unchanged_or_none => unchanged_or_none,
         };
+        let ladder = body.ladder.as_ref().map(|own| own.as_deref().map(ladder).transpose()).transpose()?;
         let transaction = self.pg.begin().await?;
         if !store::update(&transaction, id, title.as_deref(), body.visibility).await? {
             return Err(ApiError::StreamNotFound);
@@ -134,6 +139,9 @@ impl Streams {
         }
         if let Some(record) = body.record {
             store::record(&transaction, id, self.records(record)?).await?;
+        }
+        if let Some(ladder) = ladder {
+            store::set_ladder(&transaction, id, ladder.as_deref()).await?;
         }
         let detail = json!({ "title": title, "visibility": body.visibility });
         audit::log(&transaction, by, "stream.update", ("stream", id), detail).await?;

@@ -18,12 +18,14 @@ mod diagnostics;
 mod encoders;
 mod health;
 mod outputs;
+mod patch;
 mod quotas;
 mod recordings;
 mod route;
 mod srt;
 mod streams;
 pub mod timestamp;
+mod transcoding;
 mod views;
 mod webhooks;
 
@@ -52,6 +54,7 @@ pub use streams::{
     Broadcast, CreateKey, CreateStream, CreateToken, Embed, Ingest, IssuedToken, KeyInfo, Live, NewKey, NewStream,
     OpenLink, Playback, RotateKey, RotatedKey, Sample, Stream, Token, UpdateStream,
 };
+pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingCapacity, TranscodingProblem};
 pub use views::{Percentiles, View, ViewSummary};
 pub use webhooks::{
     CreateWebhook, Delivery, DeliveryState, EventType, NewWebhook, ReplayEvents, Replayed, UpdateWebhook, Webhook,
@@ -102,6 +105,9 @@ pub struct Site {
     /// Whether streams can be recorded.
     #[serde(default)]
     pub recordings: bool,
+    /// The ladder of streams that have none of their own, largest first.
+    #[serde(default)]
+    pub default_ladder: Vec<Rendition>,
     /// Address of a page that is shown beside the player, such as a chat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub panel: Option<String>,
@@ -134,6 +140,9 @@ pub struct SessionRead {
     /// From a WebRTC viewer's POST to its first whole picture, ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_picture_ms: Option<u32>,
+    /// The rendition that a viewer gets, if the stream has several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rendition: Option<Rendition>,
     /// Name of the share link that let it in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,

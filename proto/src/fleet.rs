@@ -1,6 +1,7 @@
 //! What processes tell of themselves and of streams in Redis: placements, caches, nodes, edges, controls.
 
 use crate::{
+    api::TranscodingCapacity,
     ids::{ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId},
     session::Protocol,
     stream::Visibility,
@@ -110,6 +111,9 @@ pub struct EdgeInfo {
     /// Whether it has `EDGE_SRT_PASSPHRASE`. Without it, clients of nodes with their own passphrase are relayed.
     #[serde(default)]
     pub has_srt_passphrase: bool,
+    /// Absent if it does not transcode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transcoding: Option<TranscodingCapacity>,
     /// Other edges that it cannot reach at their `url`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable_edges: Vec<EdgeId>,

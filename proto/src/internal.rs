@@ -2,10 +2,12 @@
 
 mod publishers;
 mod recordings;
+mod transcoding;
 
 pub use crate::session::Credential;
 pub use publishers::*;
 pub use recordings::*;
+pub use transcoding::*;
 
 use crate::{
     api::OutputState,

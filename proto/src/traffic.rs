@@ -1,6 +1,9 @@
-//! What an edge carried of a session, as it is reported in [`crate::keys::traffic`]: `{received} {sent} {kbps} {unix ms}`, then the numbers of [`Quality`],
-//! with `-` for each that is absent.
+//! What an edge carried of a session, as it is reported in [`crate::keys::traffic`].
+//!
+//! The fields are `{received} {sent} {kbps} {unix ms}`, then the numbers of [`Quality`],
+//! with `-` for each that is absent, and the rendition if there is one.
 
+use crate::api::Rendition;
 use serde::{Deserialize, Serialize};
 
 /// A sample older than this says nothing of the present bitrate, in milliseconds: edges write changes every 5 s.
@@ -55,6 +58,9 @@ pub struct Sample {
     /// Unix milliseconds of the count.
     pub at_ms: u64,
     pub quality: Quality,
+    /// What a viewer got last, if the stream has several renditions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rendition: Option<Rendition>,
 }
 
 impl Sample {
@@ -63,7 +69,8 @@ impl Sample {
         let [loss, jitter, round_trip, first_picture, stalled] =
             self.quality.numbers().map(|number| number.map_or_else(|| "-".to_owned(), |number| number.to_string()));
         let Self { received, sent, kbps, at_ms, .. } = self;
-        format!("{received} {sent} {kbps} {at_ms} {loss} {jitter} {round_trip} {first_picture} {stalled}")
+        let rendition = self.rendition.map(|rendition| format!(" {}", rendition.as_str())).unwrap_or_default();
+        format!("{received} {sent} {kbps} {at_ms} {loss} {jitter} {round_trip} {first_picture} {stalled}{rendition}")
     }
 
     /// Reads what is stored; an edge of an older version ends after the time, one of a newer may go on after the numbers.
@@ -72,7 +79,7 @@ impl Sample {
         let mut next = || parts.next()?.parse().ok();
         let (received, sent, kbps, at_ms) = (next()?, next()?, next()?, next()?);
         let quality = Quality::of([(); 5].map(|()| parts.next()?.parse().ok()));
-        Some(Self { received, sent, kbps, at_ms, quality })
+        Some(Self { received, sent, kbps, at_ms, quality, rendition: parts.next().and_then(Rendition::parse) })
     }
 
     /// Adds what another edge carried of the same session. Only fresh bitrates count at `now_ms`; of numbers that both have the newer ones do.
@@ -85,6 +92,7 @@ impl Sample {
             kbps: self.kbps.saturating_add(kbps),
             at_ms: newer.at_ms,
             quality: newer.quality.or(older.quality),
+            rendition: newer.rendition.or(older.rendition),
         }
     }
 }
@@ -96,7 +104,7 @@ mod tests {
     #[test]
     fn samples_round_trip_and_add_up() {
         let quality = Quality { loss_permille: Some(0), round_trip_ms: Some(41), ..Quality::default() };
-        let a = Sample { received: 1, sent: 2, kbps: 3, at_ms: 10_000, quality };
+        let a = Sample { received: 1, sent: 2, kbps: 3, at_ms: 10_000, quality, rendition: None };
         assert_eq!(a.encode(), "1 2 3 10000 0 - 41 - -", "nothing lost is not nothing known");
         assert_eq!(Sample::decode(&a.encode()), Some(a));
         assert_eq!(Sample::decode("1 2 3 10000 0 - 41 -"), Some(a), "without what came later");
@@ -108,7 +116,16 @@ mod tests {
             assert_eq!(Sample::decode(bad), None, "{bad}");
         }
         let sum = Sample::default().and(a, 20_000).and(old, 99_000);
-        assert_eq!(sum, Sample { received: 2, sent: 4, kbps: 3, at_ms: 10_000, quality });
+        assert_eq!(sum, Sample { received: 2, sent: 4, kbps: 3, at_ms: 10_000, quality, rendition: None });
+    }
+
+    #[test]
+    fn the_newest_rendition_is_kept() {
+        let of = |at_ms, rendition| Sample { at_ms, rendition, ..Sample::default() };
+        let (old, new) = (of(1, Some(Rendition::Source)), of(2, Some(Rendition::P480)));
+        assert_eq!(new.encode(), "0 0 0 2 - - - - - 480p");
+        assert_eq!(Sample::decode(&new.encode()), Some(new));
+        assert_eq!(new.and(old, 3).and(of(3, None), 3).rendition, Some(Rendition::P480));
     }
 
     #[test]

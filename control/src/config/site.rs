@@ -1,7 +1,8 @@
 //! What the page is called and looks like.
 
+use crate::domain::stream;
 use kit::env::Env;
-use proto::api::Site;
+use proto::api::{Rendition, Site};
 use url::Url;
 
 const NAME_CHARS_MAX: usize = 40;
@@ -15,7 +16,7 @@ pub struct Logo {
     pub bytes: actix_web::web::Bytes,
 }
 
-/// `SITE_NAME`, `SITE_COLOR`, `SITE_PANEL_URL`, `SITE_LOGO`; and whether the edges have a `RECORDINGS_URL`.
+/// `SITE_NAME`, `SITE_COLOR`, `SITE_PANEL_URL`, `SITE_LOGO`, `DEFAULT_LADDER`; and whether the edges have a `RECORDINGS_URL`.
 #[derive(Debug, Clone)]
 pub struct SiteConfig {
     /// Without the logo's address.
@@ -30,6 +31,7 @@ pub(super) fn read(env: &mut Env) -> SiteConfig {
         panel: env.read("SITE_PANEL_URL", panel),
         company_login: env.text("OIDC_ISSUER").is_some(),
         recordings: env.read("RECORDINGS_URL", recordings).unwrap_or(false),
+        default_ladder: env.read("DEFAULT_LADDER", ladder).unwrap_or_default(),
         logo: None,
     };
     SiteConfig { site, logo: env.read("SITE_LOGO", logo) }
@@ -43,6 +45,16 @@ fn recordings(raw: &str) -> Result<bool, String> {
         Ok(url) if SCHEMES.contains(&url.scheme()) => Ok(true),
         _ => Err("must be off, or a URL like file:///var/lib/keystone/recordings or s3://bucket/path".to_owned()),
     }
+}
+
+fn ladder(raw: &str) -> Result<Vec<Rendition>, String> {
+    if raw.trim() == "none" {
+        return Ok(Vec::new());
+    }
+    let renditions: Option<Vec<_>> = raw.split(',').map(|name| Rendition::parse(name.trim())).collect();
+    renditions
+        .and_then(|renditions| stream::ladder(&renditions).ok())
+        .ok_or_else(|| "must be none, or a comma-separated list of 1080p, 720p, 480p, 360p, 240p and 144p".to_owned())
 }
 
 fn name(raw: &str) -> Result<String, String> {
@@ -97,6 +109,15 @@ mod tests {
         assert!(panel("/chat").is_ok());
         for bad in ["http://chat.example.com", "//chat.example.com", "javascript:alert(1)", "chat"] {
             assert!(panel(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn the_default_ladder_is_a_list_of_presets() {
+        assert_eq!(ladder("240p, 720p,240p").unwrap(), [Rendition::P720, Rendition::P240]);
+        assert_eq!(ladder("none").unwrap(), []);
+        for bad in ["source", "720", "720p,", "720p 480p"] {
+            assert!(ladder(bad).is_err(), "{bad}");
         }
     }
 

@@ -117,6 +117,7 @@ mod tests {
             ended: None,
             reconnecting: None,
             record: false,
+            ladder: None,
             id: StreamId::parse(id).unwrap(),
             title: title.to_owned(),
             visibility: Visibility::Public,

@@ -26,6 +26,7 @@ impl std::fmt::Display for Exceeded {
                 "this account's ingest limit is {limit} kbit/s; lower the encoder's bitrate and retry in a minute"
             ),
             Quota::Restreams => write!(f, "this account's limit of restreams is {limit}"),
+            Quota::TranscodedStreams => write!(f, "this account's limit of transcoded streams is {limit}"),
         }
     }
 }
@@ -36,7 +37,13 @@ pub fn check(quota: Quota, limit: Option<u64>, amount: u64) -> Result<(), Exceed
 }
 
 pub fn validate(overrides: &QuotaOverrides) -> Result<(), Invalid> {
-    let values = [overrides.stored_bytes, overrides.live_streams, overrides.ingest_kbps, overrides.restreams];
+    let values = [
+        overrides.stored_bytes,
+        overrides.live_streams,
+        overrides.ingest_kbps,
+        overrides.restreams,
+        overrides.transcoded_streams,
+    ];
     match Quota::ALL.into_iter().zip(values).find(|(_, value)| value.is_some_and(|value| value < -1)) {
         Some((quota, _)) => Err(Invalid { field: quota.as_str(), rule: "must be 0 or more, or -1 for unlimited" }),
         None => Ok(()),
@@ -50,6 +57,7 @@ pub fn limits(defaults: &Quotas, overrides: &QuotaOverrides) -> Quotas {
         live_streams: apply(defaults.live_streams, overrides.live_streams),
         ingest_kbps: apply(defaults.ingest_kbps, overrides.ingest_kbps),
         restreams: apply(defaults.restreams, overrides.restreams),
+        transcoded_streams: apply(defaults.transcoded_streams, overrides.transcoded_streams),
     }
 }
 

@@ -2,7 +2,11 @@
 
 use super::text::name;
 use cluster::Invalid;
-use proto::{StreamId, UserId, api::UserRole, stream::Visibility};
+use proto::{
+    StreamId, UserId,
+    api::{Rendition, UserRole},
+    stream::Visibility,
+};
 use std::ops::RangeInclusive;
 use time::{Duration, OffsetDateTime};
 
@@ -27,6 +31,14 @@ pub fn key_name(text: &str) -> Result<String, Invalid> {
 pub fn title(text: &str) -> Result<String, Invalid> {
     let rule = "must have 1 to 120 visible characters, without control or text direction characters";
     name(text, TITLE_CHARS_MAX).ok_or(Invalid { field: "title", rule })
+}
+
+/// Checks a ladder, removes duplicates and sorts it, largest first.
+pub fn ladder(renditions: &[Rendition]) -> Result<Vec<Rendition>, Invalid> {
+    if renditions.contains(&Rendition::Source) {
+        return Err(Invalid { field: "ladder", rule: "must not include source, which is always available" });
+    }
+    Ok(Rendition::ALL.into_iter().filter(|rendition| renditions.contains(rendition)).collect())
 }
 
 pub const fn key_overlap(seconds: u32) -> Result<u32, Invalid> {

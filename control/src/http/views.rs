@@ -28,7 +28,7 @@ use url::form_urlencoded;
 
 /// Most rows of a CSV file.
 const CSV_ROWS_MAX: i64 = 50_000;
-const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms\n";
+const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms,rendition\n";
 
 /// `?from=&to=&poor=&cursor=&limit=`.
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
@@ -146,6 +146,7 @@ fn line(view: &View) -> String {
         text(view.jitter_ms),
         text(view.loss_percent),
         text(view.stalled_ms),
+        text(view.rendition.map(|rendition| rendition.as_str())),
     ];
     columns.join(",") + "\n"
 }

@@ -48,6 +48,7 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<Vi
             jitter_ms: quality.jitter_ms.map(u64::from),
             loss_percent: quality.loss_permille.map(percent),
             stalled_ms: quality.stalled_ms.map(u64::from),
+            rendition: own.rendition.or(counted.rendition),
         })
     };
     viewers.into_iter().filter_map(view).collect()
@@ -72,6 +73,7 @@ pub async fn shown(pg: &Pg, kv: &Kv, sessions: Vec<Known>) -> Vec<SessionRead> {
             jitter_ms: quality.jitter_ms,
             round_trip_ms: quality.round_trip_ms,
             first_picture_ms: quality.first_picture_ms,
+            rendition: sample.and_then(|sample| sample.rendition),
             link,
             session,
         }

@@ -38,6 +38,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V31__retention_statistics", include_str!("../../migrations/0031_retention_statistics.sql")),
     ("V32__reconnects", include_str!("../../migrations/0032_reconnects.sql")),
     ("V33__srt", include_str!("../../migrations/0033_srt.sql")),
+    ("V34__transcoding", include_str!("../../migrations/0034_transcoding.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -39,6 +39,7 @@ pub mod stream_keys;
 pub mod streamers;
 pub mod streams;
 pub mod tokens;
+pub mod transcoding;
 pub mod users;
 mod values;
 pub mod view_summary;

@@ -8,7 +8,7 @@ use super::{
 use kit::kv::Cmd;
 use proto::{
     EdgeId, SessionId,
-    api::{Page, Percentiles, View, ViewSummary},
+    api::{Page, Percentiles, Rendition, TranscodingCapacity, View, ViewSummary},
     fleet::EdgeInfo,
     internal::SessionsAnswer,
     keys,
@@ -41,6 +41,7 @@ async fn sign(scene: &Scene) {
         state: proto::fleet::EdgeState::Ready,
         packages_hls: true,
         has_srt_passphrase: false,
+        transcoding: Some(TranscodingCapacity { budget_millicores: 2_000, used_millicores: 600 }),
         unreachable_edges: Vec::new(),
         seen_at_ms: kit::clock::unix_ms(),
     };
@@ -66,7 +67,14 @@ async fn they_are_listed_counted_and_ended_like_all_others() {
 
     let quality =
         Quality { loss_permille: Some(4), jitter_ms: Some(0), first_picture_ms: Some(240), ..Quality::default() };
-    let sample = Sample { received: 5, sent: 7_000, kbps: 12, at_ms: kit::clock::unix_ms(), quality };
+    let sample = Sample {
+        received: 5,
+        sent: 7_000,
+        kbps: 12,
+        at_ms: kit::clock::unix_ms(),
+        quality,
+        rendition: Some(Rendition::P480),
+    };
     let key = keys::traffic(&EdgeId::parse("edge-1").unwrap());
     control.parts.ports.kv.one(Cmd::hset(&key, &one.to_string(), sample.encode())).await.unwrap();
     let shown = control.get(&format!("/v1/sessions/{one}"), owner).await.is(200).body;
@@ -82,6 +90,9 @@ async fn they_are_listed_counted_and_ended_like_all_others() {
         (&shown["loss_percent"], &shown["jitter_ms"], &shown["first_picture_ms"]),
         (&json!(0.4), &json!(0), &json!(240))
     );
+    assert_eq!(shown["rendition"], "480p");
+    let edges = control.get("/v1/edges", Some(&control.admin("root").await)).await.is(200).body;
+    assert_eq!(edges["items"][0]["transcoding"], json!({ "budget_millicores": 2_000, "used_millicores": 600 }));
     assert_eq!(shown.get("round_trip_ms"), None, "what was not measured is not there");
     let list = control.get(&scene.path("/sessions?role=play"), owner).await.is(200).body;
     let with_bytes: Vec<_> =
@@ -191,7 +202,8 @@ async fn who_watched_is_kept_also_while_postgres_is_unavailable() {
         ..Quality::default()
     };
     let ended = |id: SessionId, sent, first_picture_ms| {
-        let traffic = Sample { sent, quality: quality(first_picture_ms), ..Sample::default() };
+        let rendition = (id == poor).then_some(Rendition::P240);
+        let traffic = Sample { sent, rendition, quality: quality(first_picture_ms), ..Sample::default() };
         json!({ "id": id, "reason": "client_left", "traffic": traffic })
     };
     let closed = json!({ "closed": [ended(good, 1_000, 200), ended(poor, 500, 3_001)] });
@@ -209,6 +221,10 @@ async fn who_watched_is_kept_also_while_postgres_is_unavailable() {
     assert!(all.iter().all(|view| view.ended_at >= view.started_at && view.ip == "198.51.100.9".parse().ok()));
     let found: Page<View> = control.get(&format!("{views}?poor=true"), owner).await.is(200).read();
     assert_eq!(found.items.iter().map(|view| (view.id, view.bytes)).collect::<Vec<_>>(), [(poor, 500)]);
+    assert_eq!(
+        all.iter().filter_map(|view| Some((view.id, view.rendition?))).collect::<Vec<_>>(),
+        [(poor, Rendition::P240)]
+    );
     let first: Page<View> = control.get(&format!("{views}?limit=1"), owner).await.is(200).read();
     let next = format!("{views}?limit=1&cursor={}", first.next_cursor.unwrap());
     assert_ne!(control.get(&next, owner).await.is(200).read::<Page<View>>().items[0].id, first.items[0].id);
@@ -229,7 +245,8 @@ async fn who_watched_is_kept_also_while_postgres_is_unavailable() {
         .await
         .unwrap();
     let columns: Vec<usize> = csv.lines().map(|line| line.split(',').count()).collect();
-    assert_eq!(columns, [13, 13, 13], "{csv}");
+    assert_eq!(columns, [14, 14, 14], "{csv}");
+    assert!(csv.contains(",stalled_ms,rendition\n") && csv.contains(",40,240p\n"), "{csv}");
     assert!(csv.contains(&format!("{poor},hls,edge-1,198.51.100.9,")), "{csv}");
     for path in ["/views", "/views.csv", "/views/summary"] {
         control.get(&scene.path(path), None).await.is_problem(401, "unauthenticated");

@@ -59,4 +59,5 @@ mod streamers;
 mod streams;
 mod tokens;
 mod totp;
+mod transcoding;
 mod webhooks;

@@ -1,10 +1,12 @@
 //! The command line.
 
 mod ids;
+mod ladder;
 mod recordings;
 mod users;
 mod webhooks;
 
+pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
 pub use users::{Limit, QuotaArgs, UsersCommand};
 pub use webhooks::WebhooksCommand;
@@ -70,6 +72,17 @@ pub enum Command {
         /// The stream's id or watch URL.
         #[arg(value_parser = ids::stream)]
         stream: String,
+    },
+    /// Show or change the smaller renditions that a stream is transcoded to.
+    Ladder {
+        #[command(flatten)]
+        api: ApiArgs,
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// Renditions such as `720p,480p,240p`, `none`, or `default` for the installation's ladder.
+        #[arg(long, value_name = "LADDER")]
+        set: Option<Ladder>,
     },
     /// Explain which node a stream is on, or would be placed on.
     Route {
@@ -280,6 +293,7 @@ mod tests {
                 "recordings",
                 "webhooks",
                 "health",
+                "ladder",
                 "route",
                 "kick",
                 "doctor",

@@ -27,6 +27,7 @@ async fn main() -> ExitCode {
         Command::Route { api, stream } => operator::route(api, &stream, config).await,
         Command::Kick { api, session } => operator::kick(api, &session, config).await,
         Command::Health { api, stream } => operator::health(api, &stream, config).await,
+        Command::Ladder { api, stream, set } => operator::ladder(api, &stream, set, config).await,
         Command::Doctor(args) => Box::pin(doctor::run(args, config)).await,
         Command::Probe { url } => doctor::probe(&url).await,
         Command::Manual { dir } => manual::write(&dir),

@@ -7,6 +7,7 @@ mod address;
 pub(crate) mod client;
 mod download;
 mod health;
+mod ladder;
 mod login;
 mod nodes;
 mod profile;
@@ -19,7 +20,7 @@ mod table;
 mod users;
 mod webhooks;
 
-use crate::cli::{ApiArgs, Login, NodesCommand, RecordingsCommand, Status, UsersCommand, WebhooksCommand};
+use crate::cli::{ApiArgs, Ladder, Login, NodesCommand, RecordingsCommand, Status, UsersCommand, WebhooksCommand};
 use client::ApiClient;
 pub use client::ClientError;
 use local::{config::Config, say};
@@ -138,6 +139,13 @@ pub async fn health(api: ApiArgs, stream: &str, config: Config) -> anyhow::Resul
     let mut client = ApiClient::open(&api, &config).await?;
     let report = health::fetch(&mut client, stream).await?;
     Shown::lines(health::lines(stream, &report), report).print(api.json);
+    Ok(ExitCode::SUCCESS)
+}
+
+/// `keystone ladder STREAM`.
+pub async fn ladder(api: ApiArgs, stream: &str, set: Option<Ladder>, config: Config) -> anyhow::Result<ExitCode> {
+    let mut client = ApiClient::open(&api, &config).await?;
+    ladder::run(&mut client, stream, set).await?.print(api.json);
     Ok(ExitCode::SUCCESS)
 }
 

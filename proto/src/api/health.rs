@@ -1,6 +1,6 @@
 //! Stream health: what the encoder sends, and what to change (docs/health.md).
 
-use super::{EncoderRole, SrtConnection, Standby};
+use super::{EncoderRole, RenditionInfo, SrtConnection, Standby, Transcoding};
 use crate::{SessionId, session::EndReason};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -22,6 +22,9 @@ pub struct StreamHealth {
     /// Present for an SRT publisher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub srt: Option<SrtConnection>,
+    /// Present if the stream is transcoded, or needs to be.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transcoding: Option<Transcoding>,
     /// The encoder that viewers see; present while the stream is live.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub active_encoder: Option<EncoderRole>,
@@ -118,13 +121,13 @@ pub struct AudioTrack {
 }
 
 /// What a player can expect of a live stream.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LiveMedia {
     /// The stream has playable video.
     pub video: bool,
     /// The stream has playable audio.
     pub audio: bool,
-    /// False when WebRTC would damage the video, as with B-frames. Play HLS instead.
+    /// False when WebRTC would damage the video, as with B-frames that cannot be converted. Play HLS instead.
     pub webrtc: bool,
     /// The encoder sends video that browsers cannot play.
     pub unplayable_video: bool,
@@ -133,6 +136,9 @@ pub struct LiveMedia {
     /// The video carries CEA-608 captions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub captions: bool,
+    /// The qualities that a WHEP viewer can choose, largest first. Absent if there is only the source.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub renditions: Vec<RenditionInfo>,
 }
 
 /// How a stream's last broadcast ended.

@@ -12,6 +12,7 @@ crate::labels! {
         LiveStreams = "live_streams",
         IngestKbps = "ingest_kbps",
         Restreams = "restreams",
+        TranscodedStreams = "transcoded_streams",
     }
 }
 
@@ -30,6 +31,9 @@ pub struct Quotas {
     /// Enabled outputs of all streams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restreams: Option<u64>,
+    /// Streams whose video is transcoded at the same time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transcoded_streams: Option<u64>,
 }
 
 /// `PUT /v1/users/{user}/quota`. Absent means the default, and -1 unlimited.
@@ -52,6 +56,10 @@ pub struct QuotaOverrides {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = -1)]
     pub restreams: Option<i64>,
+    /// Streams whose video is transcoded at the same time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = -1)]
+    pub transcoded_streams: Option<i64>,
 }
 
 /// What an account uses now.
@@ -65,6 +73,10 @@ pub struct QuotaUsage {
     pub ingest_kbps: u64,
     /// Enabled outputs of all streams.
     pub restreams: u64,
+    /// Streams whose video is transcoded at the same time.
+    #[serde(default)]
+    #[schema(required)]
+    pub transcoded_streams: u64,
 }
 
 /// A broadcast or recording that a quota stopped.

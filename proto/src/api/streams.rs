@@ -1,6 +1,6 @@
 //! Streams, their keys, tokens, addresses and history.
 
-use super::{BroadcastEnd, HealthStatus, LiveMedia, Reconnecting};
+use super::{BroadcastEnd, HealthStatus, LiveMedia, Reconnecting, Rendition};
 use crate::{
     ids::{BroadcastId, NodeId, SessionId, StreamId, TokenId, UserId},
     session::{EndReason, Protocol, Role},
@@ -27,6 +27,9 @@ pub struct CreateStream {
     /// Records its broadcasts.
     #[serde(default)]
     pub record: bool,
+    /// Smaller renditions to transcode, without `source`. Empty for none; absent or null for the installation's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ladder: Option<Vec<Rendition>>,
 }
 
 /// `PATCH /v1/streams/{id}`: what is absent stays.
@@ -41,27 +44,16 @@ pub struct UpdateStream {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub visibility: Option<Visibility>,
     /// When it is going to start, within a year; null for no such time.
-    #[serde(default, with = "settable_time", skip_serializing_if = "Option::is_none")]
+    #[serde(default, with = "super::patch::settable_time", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub starts_at: Option<Option<OffsetDateTime>>,
     /// Whether its next broadcasts are recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<bool>,
-}
-
-/// A time that a change sets, removes by null, or leaves by its absence.
-mod settable_time {
-    use crate::api::timestamp::option;
-    use serde::{Deserializer, Serializer};
-    use time::OffsetDateTime;
-
-    pub(super) fn serialize<S: Serializer>(at: &Option<Option<OffsetDateTime>>, to: S) -> Result<S::Ok, S::Error> {
-        option::serialize(&at.flatten(), to)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<OffsetDateTime>>, D::Error> {
-        option::deserialize(from).map(Some)
-    }
+    /// Smaller renditions to transcode, without `source`. Empty for none; null for the installation's default. Applies to a live stream too.
+    #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<Rendition>>)]
+    pub ladder: Option<Option<Vec<Rendition>>>,
 }
 
 /// A stream.
@@ -97,6 +89,9 @@ pub struct Stream {
     /// Its broadcasts are recorded.
     #[serde(default)]
     pub record: bool,
+    /// Its own ladder, largest first. Absent if it uses `default_ladder` of `GET /v1/site`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ladder: Option<Vec<Rendition>>,
     /// Present while somebody publishes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Live>,

@@ -1,5 +1,6 @@
 //! Who watched a stream, and how well.
 
+use super::Rendition;
 use crate::{
     ids::{EdgeId, SessionId, StreamId},
     session::{EndReason, Protocol},
@@ -39,6 +40,8 @@ pub struct View {
     pub loss_percent: Option<f64>,
     /// How long the picture stood still in all, as the player said when it ended.
     pub stalled_ms: Option<u64>,
+    /// The last rendition that the viewer got, if the stream had several.
+    pub rendition: Option<Rendition>,
 }
 
 /// `GET /v1/streams/{stream}/views/summary`.

@@ -1,18 +1,18 @@
 //! Quota overrides, and the usage that quotas limit.
 
-use super::{Db, Pg, Row, StoreResult, column};
+use super::{Db, Pg, Row, StoreResult, column, transcoding::ACTIVE};
 use crate::domain::quota::Exceeded;
 use proto::{
     SessionId, StreamId, UserId,
     api::{QuotaExceeded, QuotaOverrides, QuotaUsage},
 };
 
-const OVERRIDES: &str = "q.stored_bytes, q.live_streams, q.ingest_kbps, q.restreams";
+const OVERRIDES: &str = "q.stored_bytes, q.live_streams, q.ingest_kbps, q.restreams, q.transcoded_streams";
 /// The bitrate of claim `c` in its latest sample.
 const KBPS: &str = "greatest(0, (SELECT kbps_in FROM samples WHERE stream_id = c.stream_id AND at > c.since ORDER BY at DESC LIMIT 1))";
 
 fn read_overrides(row: &Row) -> StoreResult<QuotaOverrides> {
-    read!(row, QuotaOverrides { stored_bytes, live_streams, ingest_kbps, restreams })
+    read!(row, QuotaOverrides { stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams })
 }
 
 /// `None` if there is no such account.
@@ -23,11 +23,13 @@ pub async fn overrides(db: &impl Db, user: UserId) -> StoreResult<Option<QuotaOv
 
 /// Replaces an account's overrides and clears its last enforcement. False if there is no such account.
 pub async fn set_overrides(db: &impl Db, user: UserId, values: &QuotaOverrides) -> StoreResult<bool> {
-    let QuotaOverrides { stored_bytes, live_streams, ingest_kbps, restreams } = values;
-    let sql = "INSERT INTO user_quotas (user_id, stored_bytes, live_streams, ingest_kbps, restreams)
-               SELECT id, $2, $3, $4, $5 FROM users WHERE id = $1
-               ON CONFLICT (user_id) DO UPDATE SET stored_bytes = $2, live_streams = $3, ingest_kbps = $4, restreams = $5, exceeded_at = NULL";
-    Ok(db.run(sql, &[&user, stored_bytes, live_streams, ingest_kbps, restreams]).await?.changed == 1)
+    let QuotaOverrides { stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams } = values;
+    let sql = "INSERT INTO user_quotas (user_id, stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams)
+               SELECT id, $2, $3, $4, $5, $6 FROM users WHERE id = $1
+               ON CONFLICT (user_id) DO UPDATE SET stored_bytes = $2, live_streams = $3, ingest_kbps = $4, restreams = $5,
+                   transcoded_streams = $6, exceeded_at = NULL";
+    Ok(db.run(sql, &[&user, stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams]).await?.changed
+        == 1)
 }
 
 /// Serialises the transactions that add to an account's usage.
@@ -44,12 +46,13 @@ pub async fn usage(db: &impl Db, user: UserId) -> StoreResult<QuotaUsage> {
          )
          SELECT (SELECT coalesce(sum(bytes), 0) FROM stored)::int8 AS stored_bytes,
                 (SELECT count(*) FROM outputs JOIN own USING (stream_id) WHERE enabled) AS restreams,
-                count(*) AS live_streams, coalesce(sum({KBPS}), 0)::int8 AS ingest_kbps
-         FROM claims c JOIN own USING (stream_id) WHERE c.state = 'live'"
+                count(*) AS live_streams, coalesce(sum({KBPS}), 0)::int8 AS ingest_kbps,
+                count(*) FILTER (WHERE {ACTIVE}) AS transcoded_streams
+         FROM claims c JOIN own USING (stream_id) LEFT JOIN stream_health h USING (stream_id) WHERE c.state = 'live'"
     );
     db.run(&sql, &[&user])
         .await?
-        .one(|row| read!(row, QuotaUsage { stored_bytes, live_streams, ingest_kbps, restreams }))
+        .one(|row| read!(row, QuotaUsage { stored_bytes, live_streams, ingest_kbps, restreams, transcoded_streams }))
 }
 
 pub async fn last_exceeded(db: &impl Db, user: UserId) -> StoreResult<Option<QuotaExceeded>> {

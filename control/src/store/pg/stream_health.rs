@@ -21,11 +21,14 @@ json_columns!(StreamHealth, HealthStatus, LiveMedia, BroadcastEnd, Reconnecting,
 
 /// Stores the reports of sessions that hold a live claim, and ignores the others.
 pub async fn save(db: &impl Db, reports: &[HealthReport]) -> StoreResult<()> {
-    let sql = "INSERT INTO stream_health (stream_id, session_id, health, media)
-               SELECT DISTINCT ON (c.stream_id) c.stream_id, r.session, r.health, r.media
+    let sql = "INSERT INTO stream_health AS old (stream_id, session_id, health, media, transcoding_since)
+               SELECT DISTINCT ON (c.stream_id) c.stream_id, r.session, r.health, r.media,
+                      CASE WHEN r.health #> '{transcoding,active}' = 'true' THEN now() END
                FROM jsonb_to_recordset($1) AS r (session uuid, health jsonb, media jsonb)
                JOIN claims c ON c.session_id = r.session AND c.state = 'live' ORDER BY c.stream_id
-               ON CONFLICT (stream_id) DO UPDATE SET session_id = excluded.session_id, health = excluded.health, media = excluded.media";
+               ON CONFLICT (stream_id) DO UPDATE SET session_id = excluded.session_id, health = excluded.health, media = excluded.media,
+                   transcoding_since = CASE WHEN old.session_id = excluded.session_id AND excluded.transcoding_since IS NOT NULL
+                       THEN least(old.transcoding_since, excluded.transcoding_since) ELSE excluded.transcoding_since END";
     db.run(sql, &[&json!(reports)]).await.map(drop)
 }
 

@@ -4,7 +4,7 @@ use super::{Db, Row, StoreResult, column};
 use crate::domain::stream::Facts;
 use proto::{
     StreamId, UserId,
-    api::{Live, Stream},
+    api::{Live, Rendition, Stream},
     stream::Visibility,
 };
 use time::OffsetDateTime;
@@ -28,7 +28,7 @@ impl StreamRow {
 }
 
 pub(super) const SELECT: &str =
-    "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, u.display_name AS owner_name,
+    "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, u.display_name AS owner_name,
         u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
         coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
         (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
@@ -66,7 +66,8 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             updated_at,
             starts_at,
             picture,
-            record
+            record,
+            ladder
         }
     );
     stream.map(StreamRow)
@@ -150,6 +151,11 @@ pub async fn schedule(db: &impl Db, id: &StreamId, starts_at: Option<OffsetDateT
 /// Sets whether its broadcasts are recorded.
 pub async fn record(db: &impl Db, id: &StreamId, record: bool) -> StoreResult<()> {
     db.run("UPDATE streams SET record = $2 WHERE id = $1", &[id, &record]).await.map(drop)
+}
+
+/// `None` selects the installation's default.
+pub async fn set_ladder(db: &impl Db, id: &StreamId, ladder: Option<&[Rendition]>) -> StoreResult<()> {
+    db.run("UPDATE streams SET ladder = $2 WHERE id = $1", &[id, &ladder]).await.map(drop)
 }
 
 /// Deletes a stream; false when it is gone already. Its row stays, for history.

@@ -4,7 +4,7 @@ use crate::domain::account::Email;
 use bytes::BytesMut;
 use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
-    api::{DeliveryState, EventType, Quota, UserRole},
+    api::{DeliveryState, EventType, Quota, Rendition, UserRole},
     session::{EndReason, Protocol, Role},
     stream::Visibility,
 };
@@ -60,6 +60,7 @@ params! {
     BYTEA: &[u8] | Vec<u8>, |bytes| bytes;
     TEXT_ARRAY: Vec<&str> | Vec<String>, |all| all;
     TEXT_ARRAY: &[NodeId] | &[StreamId], |ids| ids.iter().map(|id| id.as_str()).collect::<Vec<_>>();
+    TEXT_ARRAY: &[Rendition], |ladder| ladder.iter().map(|rendition| rendition.as_str()).collect::<Vec<_>>();
     UUID_ARRAY: &[RecordingId] | &[TokenId], |ids| ids.iter().map(|id| id.uuid()).collect::<Vec<_>>();
     INT8_ARRAY: Vec<i64> | &[i64], |all| all;
     INT8: i64, |number| number;
@@ -121,6 +122,7 @@ columns! {
     String: String, |text| Some(text);
     Vec<u8>: Vec<u8>, |bytes| Some(bytes);
     Vec<String>: Vec<String>, |all| Some(all);
+    Vec<String>: Vec<Rendition>, |names| names.iter().map(|name| Rendition::parse(name)).collect();
     i64: i64, |number| Some(number);
     f64: f64, |number| Some(number);
     bool: bool, |is| Some(is);
@@ -141,7 +143,7 @@ macro_rules! texts {
         }
     )+};
 }
-texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota);
+texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
 
 impl<T: Column> Column for Option<T> {

@@ -65,17 +65,18 @@ async fn started_events(pg: &Pg, started: &[Viewing]) -> StoreResult<()> {
 async fn insert(pg: &Pg, views: &[View]) -> StoreResult<()> {
     let rows = serde_json::to_value(views).unwrap_or_default();
     let sql = "INSERT INTO views AS had (id, stream_id, protocol, edge, ip, started_at, ended_at, reason, bytes,
-                                         first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms)
+                                         first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms, rendition)
                SELECT DISTINCT ON (v.id) v.id, v.stream, v.protocol, v.edge, v.ip, v.started_at, v.ended_at, v.reason, v.bytes,
-                      v.first_picture_ms, v.round_trip_ms, v.jitter_ms, v.loss_percent, v.stalled_ms
+                      v.first_picture_ms, v.round_trip_ms, v.jitter_ms, v.loss_percent, v.stalled_ms, v.rendition
                FROM jsonb_to_recordset($1) AS v (id uuid, stream text, protocol text, edge text, ip inet, started_at timestamptz,
                     ended_at timestamptz, reason text, bytes int8, first_picture_ms int8, round_trip_ms int8, jitter_ms int8,
-                    loss_percent float8, stalled_ms int8)
+                    loss_percent float8, stalled_ms int8, rendition text)
                JOIN streams ON streams.id = v.stream AND streams.erased_at IS NULL
                WHERE NOT EXISTS (SELECT 1 FROM merged_views WHERE id = v.id)
                ORDER BY v.id, v.ended_at DESC
                ON CONFLICT (id) DO UPDATE SET ended_at = greatest(had.ended_at, excluded.ended_at), reason = excluded.reason,
-                   bytes = greatest(had.bytes, excluded.bytes), stalled_ms = coalesce(excluded.stalled_ms, had.stalled_ms)";
+                   bytes = greatest(had.bytes, excluded.bytes), stalled_ms = coalesce(excluded.stalled_ms, had.stalled_ms),
+                   rendition = coalesce(excluded.rendition, had.rendition)";
     pg.urgent(sql, &[&rows]).await?;
     returning::merge(pg, &rows).await
 }
@@ -90,7 +91,7 @@ pub async fn list(
 ) -> StoreResult<Vec<View>> {
     let sql = format!(
         "SELECT id, stream_id AS stream, protocol, edge, ip, started_at, ended_at, reason, bytes, first_picture_ms, round_trip_ms,
-                jitter_ms, loss_percent, stalled_ms
+                jitter_ms, loss_percent, stalled_ms, rendition
          FROM views
          WHERE stream_id = $1 AND ($2::timestamptz IS NULL OR ended_at >= $2) AND ($3::timestamptz IS NULL OR started_at < $3)
            AND (NOT $4 OR {POOR}) AND ($5::timestamptz IS NULL OR (started_at, id) < ($5, $6))
@@ -115,7 +116,8 @@ pub async fn list(
                 round_trip_ms,
                 jitter_ms,
                 loss_percent,
-                stalled_ms
+                stalled_ms,
+                rendition
             }
         )
     })

@@ -70,6 +70,9 @@ pub struct QuotaArgs {
     /// Enabled restreams.
     #[arg(long, value_name = "LIMIT", value_parser = limit)]
     pub restreams: Option<Limit>,
+    /// Concurrently transcoded streams.
+    #[arg(long, value_name = "LIMIT", value_parser = limit)]
+    pub transcoded_streams: Option<Limit>,
 }
 
 /// A user's override of one quota.

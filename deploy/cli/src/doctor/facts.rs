@@ -134,6 +134,8 @@ pub struct Service {
     pub has_ffmpeg: Option<bool>,
     /// Whether an edge has `EDGE_SRT_PASSPHRASE`. `None` if control-api is too old to report it.
     pub has_srt_passphrase: Option<bool>,
+    /// An edge's used and total transcoding budget in millicores. `None` if it does not transcode.
+    pub transcoding: Option<(u64, u64)>,
 }
 
 /// The certificate that a public address showed, verified.

@@ -139,6 +139,9 @@ fn service(kind: &'static str, item: &Value) -> Service {
         unreachable_edges: item["unreachable_edges"].as_array().into_iter().flatten().map(text).collect(),
         has_ffmpeg: None,
         has_srt_passphrase: item["has_srt_passphrase"].as_bool(),
+        transcoding: item["transcoding"]["used_millicores"]
+            .as_u64()
+            .zip(item["transcoding"]["budget_millicores"].as_u64()),
     }
 }
 

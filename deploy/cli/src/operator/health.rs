@@ -34,6 +34,7 @@ pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
             format!("stalls  {}", text(health, &["/stalls"])),
         ],
     };
+    lines.extend(health.get("transcoding").into_iter().flat_map(transcoding));
     lines.extend(health.get("srt").into_iter().flat_map(srt));
     lines.extend(health["active_encoder"].as_str().map(|encoder| format!("encoder {encoder}")));
     if let Some(standby) = health.get("standby") {
@@ -68,6 +69,24 @@ pub(crate) fn needs_attention(health: &Value) -> bool {
 
 fn warnings(health: &Value) -> impl Iterator<Item = &Value> {
     health["warnings"].as_array().into_iter().flatten()
+}
+
+/// What is converted, and the renditions that are being made.
+fn transcoding(state: &Value) -> Vec<String> {
+    let conversions = [("video", "video to H.264"), ("audio", "audio to AAC"), ("webrtc", "video for WebRTC viewers")];
+    let converted = conversions.into_iter().filter(|(field, _)| state[field] == true).map(|(_, what)| what.to_owned());
+    let renditions = state["ladder"].as_array().into_iter().flatten().map(|rendition| {
+        let [name, width, height] = ["/name", "/width", "/height"].map(|field| text(rendition, &[field]));
+        format!("{name} ({width}x{height})")
+    });
+    let problem = state["problem"].as_str().map(|problem| format!("transcoding is unavailable: {problem}"));
+    let rows: [(&str, Vec<String>); 3] = [
+        ("convert", converted.collect()),
+        ("ladder", renditions.collect()),
+        ("problem", problem.into_iter().collect()),
+    ];
+    let filled = rows.into_iter().filter(|(_, items)| !items.is_empty());
+    filled.map(|(label, items)| format!("{label:7} {}", items.join(", "))).collect()
 }
 
 /// The link of an SRT publisher, and its packet counts since it connected.
@@ -133,6 +152,19 @@ warning b_frames: The video has B-frames.
             "standby": { "encoder": "primary", "state": "silent", "protocol": "rtmp", "session": "s1" } });
         assert_eq!(lines("cam1", &health)[5..], ["encoder backup", "standby primary, silent, rtmp, session s1"]);
         assert_eq!(summary(&health), "good (on backup, standby silent)");
+    }
+
+    #[test]
+    fn shows_what_is_transcoded() {
+        let health = json!({ "status": "warning", "transcoding": { "video": false, "audio": true, "webrtc": true,
+            "ladder": [{ "name": "480p", "width": 854, "height": 480 }], "problem": "too_slow" } });
+        let expected = [
+            "convert audio to AAC, video for WebRTC viewers",
+            "ladder  480p (854x480)",
+            "problem transcoding is unavailable: too_slow",
+        ];
+        assert_eq!(lines("cam1", &health)[5..], expected);
+        assert_eq!(lines("cam1", &json!({ "status": "good", "transcoding": { "ladder": [] } })).len(), 5);
     }
 
     #[test]

@@ -86,12 +86,8 @@ impl Seen {
     pub(crate) fn lines(&self, now_ms: u64, shown: usize) -> Vec<String> {
         let mut lines = vec![self.summary(), String::new()];
         section(&mut lines, "nodes", &self.nodes, |nodes| node_table(nodes, now_ms));
-        section(&mut lines, "edges", &self.edges, |edges| {
-            processes(edges, now_ms, &["edge", "address", "version", "sessions", "last seen"])
-        });
-        section(&mut lines, "controls", &self.controls, |controls| {
-            processes(controls, now_ms, &["control", "address", "version", "sessions", "last seen"])
-        });
+        section(&mut lines, "edges", &self.edges, |edges| edge_table(edges, now_ms));
+        section(&mut lines, "controls", &self.controls, |controls| control_table(controls, now_ms));
         if let Ok(sessions) = &self.sessions {
             let streams = streams(sessions);
             let count = streams.len();
@@ -151,16 +147,29 @@ fn indent(lines: &mut Vec<String>, table: &Table, left_out: usize) {
     }
 }
 
-fn processes(items: &[Value], now_ms: u64, head: &[&'static str]) -> Table {
-    let mut table = Table::new(head);
-    for item in items {
-        table.row(vec![
-            text(item, &["/id"]),
-            text(item, &["/url"]),
-            text(item, &["/version"]),
-            text(item, &["/sessions"]),
-            age(item, &["/seen_at_ms"], now_ms),
-        ]);
+fn process_cells(process: &Value, now_ms: u64) -> Vec<String> {
+    let fields = ["/id", "/url", "/version", "/sessions"].map(|field| text(process, &[field]));
+    fields.into_iter().chain([age(process, &["/seen_at_ms"], now_ms)]).collect()
+}
+
+fn control_table(controls: &[Value], now_ms: u64) -> Table {
+    let mut table = Table::new(&["control", "address", "version", "sessions", "last seen"]);
+    for control in controls {
+        table.row(process_cells(control, now_ms));
+    }
+    table
+}
+
+fn edge_table(edges: &[Value], now_ms: u64) -> Table {
+    let mut table = Table::new(&["edge", "address", "version", "sessions", "last seen", "transcoding"]);
+    for edge in edges {
+        let cores = |field: &str| edge["transcoding"][field].as_f64().map(|millicores| millicores / 1_000.0);
+        let capacity = cores("used_millicores").zip(cores("budget_millicores"));
+        let mut cells = process_cells(edge, now_ms);
+        cells.push(
+            capacity.map_or_else(|| "off".to_owned(), |(used, budget)| format!("{used:.1} of {budget:.1} cores")),
+        );
+        table.row(cells);
     }
     table
 }
@@ -169,7 +178,7 @@ fn processes(items: &[Value], now_ms: u64, head: &[&'static str]) -> Table {
 const OPENED: &str = "/opened_at";
 
 /// Columns of the table of sessions, and where each has its text.
-const SESSION: [(&str, &str); 12] = [
+const SESSION: [(&str, &str); 13] = [
     ("session", "/id"),
     ("stream", "/stream"),
     ("role", "/role"),
@@ -182,6 +191,7 @@ const SESSION: [(&str, &str); 12] = [
     ("jitter ms", "/jitter_ms"),
     ("RTT ms", "/round_trip_ms"),
     ("first frame ms", "/first_picture_ms"),
+    ("rendition", "/rendition"),
 ];
 
 fn session_table(sessions: &[Value], now_ms: u64, shown: usize) -> Table {
@@ -251,7 +261,7 @@ mod tests {
         let sessions = vec![
             json!({"id": "s1", "stream": "cam1", "role": "publish", "protocol": "webrtc", "node": "node-0", "epoch": 3}),
             json!({"id": "s2", "stream": "cam1", "role": "play", "protocol": "webrtc", "node": "node-0", "kbps": 900, "loss_percent": 0.4,
-                "jitter_ms": 0, "first_picture_ms": 180}),
+                "jitter_ms": 0, "first_picture_ms": 180, "rendition": "480p"}),
             json!({"id": "s3", "stream": "cam2", "role": "play", "protocol": "hls", "node": "node-1"}),
         ];
         Seen {
@@ -262,6 +272,13 @@ mod tests {
             more: false,
             health: [("cam1".to_owned(), json!({"status": "warning", "warnings": [{"code": "b_frames"}]}))].into(),
         }
+    }
+
+    #[test]
+    fn edges_show_their_transcoding_capacity() {
+        let edges = [json!({ "transcoding": { "budget_millicores": 2_000, "used_millicores": 600 } }), json!({})];
+        let rows = edge_table(&edges, 0).lines();
+        assert!(rows[1].ends_with("0.6 of 2.0 cores") && rows[2].ends_with("off"), "{rows:?}");
     }
 
     #[test]
@@ -284,7 +301,7 @@ mod tests {
         assert!(text.contains("  cam1    node-0  webrtc        3        1"), "{text}");
         let rows = seen.lines(0, 2);
         let viewer: Vec<&str> = rows.iter().find(|row| row.contains("  s2 ")).unwrap().split_whitespace().collect();
-        assert_eq!(viewer[7..], ["900", "0.4", "0", "-", "180"], "what was not measured is no 0");
+        assert_eq!(viewer[7..], ["900", "0.4", "0", "-", "180", "480p"], "what was not measured is no 0");
         let json: Value = serde_json::from_str(&seen.json()).unwrap();
         assert_eq!((&json["streams"][0]["viewers"], &json["streams"][0]["publishers"]), (&json!(1), &json!(1)));
         assert_eq!(json["edges"]["error"], "dependency-unavailable: not now");

@@ -99,7 +99,11 @@ pub(crate) async fn quota(client: &mut ApiClient, args: &QuotaArgs) -> Result<Sh
         ("live streams", "live_streams"),
         ("ingest kbit/s", "ingest_kbps"),
         ("restreams", "restreams"),
+        ("transcoded streams", "transcoded_streams"),
     ] {
+        if quota["usage"][field].is_null() {
+            continue;
+        }
         let amount = |part: &str| match quota[part][field].as_u64() {
             Some(bytes) if field == "stored_bytes" => size(bytes),
             Some(count) => count.to_string(),
@@ -111,15 +115,18 @@ pub(crate) async fn quota(client: &mut ApiClient, args: &QuotaArgs) -> Result<Sh
     Ok(Shown::lines(table.lines(), quota))
 }
 
-/// Applies the flags to the current overrides, because the API replaces all four. `None` if no flag was given.
+/// Applies the flags to the current overrides, because the API replaces them all. `None` if no flag was given.
 fn changed_overrides(current: &Value, args: &QuotaArgs) -> Option<Value> {
     let flags = [
         ("stored_bytes", args.storage_gb, 1_000_000_000),
         ("live_streams", args.live_streams, 1),
         ("ingest_kbps", args.ingest_kbps, 1),
         ("restreams", args.restreams, 1),
+        ("transcoded_streams", args.transcoded_streams, 1),
     ];
-    let overrides = flags.into_iter().map(|(field, limit, unit)| match limit {
+    // An older control-api rejects the fields that it does not know, even if they are null.
+    let named = flags.into_iter().filter(|(field, limit, _)| limit.is_some() || !current[field].is_null());
+    let overrides = named.map(|(field, limit, unit)| match limit {
         None => (field, current[field].clone()),
         Some(Limit::Default) => (field, Value::Null),
         Some(Limit::Unlimited) => (field, json!(-1)),
@@ -144,6 +151,9 @@ mod tests {
         };
         let expected =
             json!({ "stored_bytes": 20_000_000_000_u64, "live_streams": 2, "ingest_kbps": -1, "restreams": null });
+        assert_eq!(changed_overrides(&current, &args), Some(expected));
+        let args = QuotaArgs { transcoded_streams: Some(Limit::Max(1)), ..QuotaArgs::default() };
+        let expected = json!({ "live_streams": 2, "restreams": 9, "transcoded_streams": 1 });
         assert_eq!(changed_overrides(&current, &args), Some(expected));
     }
 }

@@ -81,7 +81,7 @@ pub(crate) async fn finds_ten_planted_faults() {
     let unsound: Vec<_> = findings.iter().filter(|f| f["verdict"] == "FAIL" || f["verdict"] == "warn").collect();
     // This cluster has built-in nodes, open registration and no quotas.
     assert!(healthy && unsound.iter().map(|f| &f["check"]).eq(["srs-version", "quotas"]), "{unsound:#?}");
-    for check in ["hls", "ffmpeg"] {
+    for check in ["hls", "ffmpeg", "transcoding"] {
         assert!(findings.iter().any(|f| f["check"] == check && f["verdict"] == "ok"), "{check}: {findings:#?}");
     }
 

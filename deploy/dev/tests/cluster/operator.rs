@@ -50,6 +50,10 @@ async fn signs_in(up: &Up, stream: &str) {
     assert_ne!(verdict("paths"), "skipped", "{report}");
     let (code, health, stderr) = run(&["health", stream, "--profile", "here"], "").await;
     assert!(code == 0 && health.starts_with(stream) && !health.contains("offline"), "{health}{stderr}");
+    for (ladder, expected) in [("144p,240p", "240p, 144p"), ("default", "none (default)")] {
+        let (_, shown, stderr) = run(&["ladder", stream, "--set", ladder, "--profile", "here"], "").await;
+        assert_eq!(shown.trim(), format!("{stream}: {expected}"), "{stderr}");
+    }
     assert_eq!(run(&["logout", "--profile", "here"], "").await.0, 0);
     let (code, _, stderr) = run(&["nodes", "list", "--profile", "here"], "").await;
     assert!(code == 1 && stderr.contains("keystone login"), "{stderr}");

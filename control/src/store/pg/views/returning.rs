@@ -50,7 +50,7 @@ WITH earlier AS (
 UPDATE views e SET ended_at = greatest(e.ended_at, l.ended_at), reason = l.reason, bytes = e.bytes + l.bytes,
     stalled_ms = coalesce(e.stalled_ms + l.stalled_ms, e.stalled_ms, l.stalled_ms),
     round_trip_ms = coalesce(l.round_trip_ms, e.round_trip_ms), jitter_ms = coalesce(l.jitter_ms, e.jitter_ms),
-    loss_percent = coalesce(l.loss_percent, e.loss_percent)
+    loss_percent = coalesce(l.loss_percent, e.loss_percent), rendition = coalesce(l.rendition, e.rendition)
 FROM later l WHERE e.id = l.view_id";
 
 /// Call it after `views` were inserted, so that each session has had its `session.ended` event. It is idempotent.

@@ -1,15 +1,18 @@
-//! What edges need for HLS, thumbnails and encrypted SRT: each other, ffmpeg and the passphrase.
+//! What edges need for HLS, transcoding and encrypted SRT: each other, ffmpeg, spare cores and the passphrase.
 
 use super::{Finding, fail, ok, skipped, warn};
 use crate::doctor::facts::{Facts, Service};
 
+/// Above this share of the transcoding budget, another stream is unlikely to fit.
+const TRANSCODING_WARN_PERCENT: u64 = 80;
+
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let edges: Vec<_> = facts.services.iter().flatten().flatten().filter(|service| service.kind == "edge").collect();
     if edges.is_empty() {
-        return ["hls", "ffmpeg", "srt"].map(|check| skipped(check, "needs the edge list")).into();
+        return ["hls", "ffmpeg", "transcoding", "srt"].map(|check| skipped(check, "needs the edge list")).into();
     }
     let mut findings = hls(&edges);
-    findings.extend([ffmpeg(&edges), srt(facts, &edges)]);
+    findings.extend([ffmpeg(&edges), transcoding(&edges), srt(facts, &edges)]);
     findings
 }
 
@@ -44,13 +47,27 @@ fn ffmpeg(edges: &[&Service]) -> Finding {
     if let Some(lacking) = ids(edges, |edge| edge.has_ffmpeg == Some(false)) {
         warn(
             "ffmpeg",
-            format!("no ffmpeg on {lacking}: thumbnails and downloads of MPEG-TS recordings fail"),
+            format!("no ffmpeg on {lacking}: transcoding, thumbnails and downloads of MPEG-TS recordings fail"),
             "install ffmpeg or set EDGE_FFMPEG to its path, then restart the edge",
         )
     } else if edges.iter().all(|edge| edge.has_ffmpeg.is_some()) {
         ok("ffmpeg", "installed on all edges")
     } else {
         skipped("ffmpeg", "needs the metrics of up-to-date edges, which are read only on a server")
+    }
+}
+
+fn transcoding(edges: &[&Service]) -> Finding {
+    let capacities = edges.iter().filter_map(|edge| edge.transcoding);
+    let (used, budget) = capacities.fold((0, 0), |sum, (used, budget)| (sum.0 + used, sum.1 + budget));
+    if budget == 0 {
+        return ok("transcoding", "off on all edges: streams get no ladder and no codec conversion");
+    }
+    let summary = format!("{:.1} of {:.1} cores are in use", used as f64 / 1_000.0, budget as f64 / 1_000.0);
+    if used * 100 > budget * TRANSCODING_WARN_PERCENT {
+        warn("transcoding", summary, "raise EDGE_TRANSCODE_CORES, add an edge, or use shorter ladders")
+    } else {
+        ok("transcoding", summary)
     }
 }
 

@@ -6,11 +6,12 @@ use crate::doctor::facts::{Diagnostics, Facts};
 /// A webhook event that waits longer has failed several attempts.
 const WEBHOOK_DELAY_WARN_SECONDS: u64 = 900;
 /// Each quota's API field and setting.
-const QUOTAS: [(&str, &str); 4] = [
+const QUOTAS: [(&str, &str); 5] = [
     ("stored_bytes", "QUOTA_STORAGE_GB"),
     ("live_streams", "QUOTA_LIVE_STREAMS"),
     ("ingest_kbps", "QUOTA_INGEST_KBPS"),
     ("restreams", "QUOTA_RESTREAMS"),
+    ("transcoded_streams", "QUOTA_TRANSCODED_STREAMS"),
 ];
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {

@@ -167,7 +167,10 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
 
 #[test]
 fn edge_and_node_findings_name_their_cause() {
-    let cases: [(&str, Verdict, &str, Damage); 12] = [
+    let cases: [(&str, Verdict, &str, Damage); 15] = [
+        ("transcoding", Verdict::Ok, "off on all edges", |f| edge(f).transcoding = None),
+        ("transcoding", Verdict::Ok, "0.6 of 2.0 cores", |f| edge(f).transcoding = Some((600, 2_000))),
+        ("transcoding", Verdict::Warn, "1.9 of 2.0 cores", |f| edge(f).transcoding = Some((1_900, 2_000))),
         ("hls", Verdict::Fail, "http://e1:8082 is unreachable from e2", |f| {
             edge(f).unreachable_edges.push("e1".into())
         }),
@@ -231,8 +234,9 @@ fn rejected_heartbeat_fails_with_its_reason() {
 fn open_registration_names_the_missing_quotas() {
     let mut facts = well();
     report(&mut facts).registration_open = true;
-    report(&mut facts).quotas =
-        ["stored_bytes", "live_streams", "ingest_kbps"].map(|name| (name.to_owned(), Some(1))).into();
+    report(&mut facts).quotas = ["stored_bytes", "live_streams", "ingest_kbps", "transcoded_streams"]
+        .map(|name| (name.to_owned(), Some(1)))
+        .into();
     assert_eq!(finding_of(&facts, "quotas").remedy, "set QUOTA_RESTREAMS, or REGISTRATION=closed");
     report(&mut facts).quotas.insert("restreams".to_owned(), Some(0));
     assert_eq!(finding_of(&facts, "quotas").verdict, Verdict::Ok);

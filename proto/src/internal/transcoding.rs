@@ -1,0 +1,23 @@
+//! `POST /internal/v1/transcoding`: an edge asks what its live streams may have transcoded.
+
+use crate::{StreamId, api::Rendition};
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TranscodingRequest {
+    pub streams: Vec<StreamId>,
+}
+
+impl TranscodingRequest {
+    pub const STREAMS_MAX: usize = 512;
+}
+
+/// The response is a list of these. It leaves out streams that do not exist.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TranscodingPolicy {
+    pub stream: StreamId,
+    /// The stream's own ladder, or else the installation's.
+    pub ladder: Vec<Rendition>,
+    /// False if encoding this stream's video would exceed its owner's quota.
+    pub allowed: bool,
+}
