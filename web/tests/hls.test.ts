@@ -11,6 +11,7 @@ class Library {
   static DefaultConfig = { streamController: class {} };
   listeners: [string, Listener][] = [];
   config = {};
+  levels = [];
   latestLevelDetails = {};
   on = (event: string, listener: Listener) => this.listeners.push([event, listener]);
   once = this.on;
@@ -66,6 +67,7 @@ beforeEach(async () => {
     vi.fn(),
     false,
     (stalled) => stalls.push(stalled),
+    () => ({ pinned: undefined, offered: [] }),
   );
   await vi.dynamicImportSettled();
   await pass(0);

@@ -21,7 +21,8 @@ class Session {
 let sessions: Session[];
 let asked: { media: unknown; token: unknown; claim: Claim }[];
 vi.mock("../rtc/src/whip", () => ({
-  send: async (_url: string, media: unknown, _bitrate: number, token: unknown, claim: Claim) => {
+  videoEncodings: () => [],
+  send: async (_url: string, media: unknown, _encodings: unknown, token: unknown, claim: Claim) => {
     asked.push({ media, token, claim });
     const session = new Session();
     sessions.push(session);

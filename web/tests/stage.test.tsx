@@ -1,4 +1,4 @@
-import { act, cleanup, render, screen, waitFor } from "@testing-library/preact";
+import { act, cleanup, fireEvent, render, screen, waitFor } from "@testing-library/preact";
 import { useRef } from "preact/hooks";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { PlayerState, PlayOptions } from "../rtc/src/player";
@@ -8,14 +8,14 @@ import { Stage } from "../src/play/stage";
 import type { StreamStatus } from "../src/play/status";
 import { type Choice, usePlayer, type Way } from "../src/play/use-player";
 
-let sessions: ({ way: Way; stopped: boolean } & PlayOptions)[];
-function session(way: Way, options: PlayOptions) {
+let sessions: ({ way: Way; stopped: boolean; url?: string } & PlayOptions)[];
+function session(way: Way, options: PlayOptions & { url?: string }) {
   const opened = { way, stopped: false, ...options };
   sessions.push(opened);
   return { stop: () => Object.assign(opened, { stopped: true }), wake: vi.fn() };
 }
 vi.mock("../rtc/src/player", () => ({
-  play: (_: unknown, __: string, options: PlayOptions) => session("webrtc", options),
+  play: (_: unknown, url: string, options: PlayOptions) => session("webrtc", { ...options, url }),
 }));
 vi.mock("../src/play/hls", () => ({
   playHls: (
@@ -96,6 +96,32 @@ test("a waiting viewer is switched to HLS without seeing damaged video", async (
   await uses("hls");
   await become(NOT_LIVE);
   screen.getByText("Loading…");
+});
+
+test("the quality menu pins a WebRTC rendition for as long as it exists", async () => {
+  const renditions: LiveMedia["renditions"] = [
+    { name: "source", width: 1280, height: 720 },
+    { name: "240p", width: 426, height: 240 },
+  ];
+  const { rerender } = render(<Player stream={live({ renditions })} />);
+  await receive(7);
+  fireEvent.click(await screen.findByRole("button", { name: "Settings" }));
+  const menu = screen.getByRole("combobox", { name: /Quality/ });
+  expect([...menu.children].map(({ textContent }) => textContent)).toEqual(["Auto", "Original, 720p", "240p"]);
+  fireEvent.input(menu, { target: { value: "240p" } });
+  await waitFor(() => expect(sessions.at(-1)?.url).toMatch(/cam1\?rendition=240p$/));
+  expect(menu.isConnected).toBe(true);
+  rerender(<Player stream={live({})} />);
+  await waitFor(() => expect(sessions.at(-1)?.url).toMatch(/cam1$/));
+  await uses("webrtc");
+  expect(screen.queryByRole("combobox")).toBeNull();
+});
+
+test("WebRTC falls back to HLS when its converted copy is lost", async () => {
+  const { rerender } = render(<Player stream={live({})} />);
+  await receive(7);
+  rerender(<Player stream={live({ webrtc: false })} />);
+  await uses("hls");
 });
 
 test("playback starts while control-api is unreachable", async () => {

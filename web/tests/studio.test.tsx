@@ -200,8 +200,16 @@ test.each([
   await sent("PATCH /v1/streams/cam1/outputs/o1", body);
 });
 
-test("a browser without H.264 is told before it opens the camera", async () => {
+test("a browser without H.264 may go live with VP8", async () => {
   vi.stubGlobal("RTCRtpSender", { getCapabilities: () => ({ codecs: [{ mimeType: "video/VP8" }] }) });
+  await visit("/streams/cam2/live");
+  await screen.findByText(/so it sends VP8/);
+  screen.getByText("Use the camera");
+  expect(screen.getByRole<HTMLInputElement>("checkbox", { name: /Simulcast/ }).checked).toBe(false);
+});
+
+test("a browser without H.264 and VP8 is told before it opens the camera", async () => {
+  vi.stubGlobal("RTCRtpSender", { getCapabilities: () => ({ codecs: [{ mimeType: "video/AV1" }] }) });
   await visit("/streams/cam2/live");
   await screen.findByText(/OpenH264/);
   expect(screen.queryByText("Use the camera")).toBeNull();
@@ -220,6 +228,20 @@ test("a failed recording gives the reason and can only be deleted", async () => 
   await visit("/streams/cam1/recordings");
   const row = (await screen.findByText("No playable video or audio was received.")).closest("li") as HTMLElement;
   expect([...row.querySelectorAll("a, button")].map(({ textContent }) => textContent)).toEqual(["Delete"]);
+});
+
+test("the ladder is the default, a selection or empty", async () => {
+  responses["GET /v1/site"] = { name: "Keystone", default_ladder: ["480p"] };
+  await visit("/streams/cam1/settings");
+  const save = async (name: string, ladder: unknown) => {
+    const box = await screen.findByRole<HTMLInputElement>("checkbox", { name });
+    fireEvent.click(box);
+    fireEvent.submit(box.form as HTMLFormElement);
+    await sent("PATCH /v1/streams/cam1", expect.objectContaining({ ladder }));
+  };
+  await save("240p", ["480p", "240p"]);
+  await save("Use the default (480p)", null);
+  await save("480p", []);
 });
 
 test("usage names the quota that stopped a broadcast", async () => {

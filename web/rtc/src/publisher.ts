@@ -3,7 +3,7 @@ import { type Keeper, keep, type PublisherState } from "./keeper.js";
 import type { Token } from "./player.js";
 import type { Allow } from "./signal.js";
 import { follow, type Rates } from "./stats.js";
-import { type Sending, send } from "./whip.js";
+import { type Sending, send, videoEncodings } from "./whip.js";
 
 export interface PublishOptions {
   /**
@@ -15,6 +15,8 @@ export interface PublishOptions {
   takeover?: boolean;
   /** Highest bitrate of the video, in bits per second. */
   bitrate?: number;
+  /** Also sends the video at half and quarter size for WebRTC viewers on slow connections. That takes 40% more than `bitrate`. */
+  simulcast?: boolean;
   /** Called with the id of each session before any media is sent. What it throws ends the session. */
   onSession?: Allow;
   onState?: (now: PublisherState) => void;
@@ -29,7 +31,7 @@ export interface Publisher extends Keeper {
 
 /** Publishes `media` to a WHIP URL until `stop()`, and reconnects by itself. Its tracks stay yours to stop. */
 export function publish(media: MediaStream, url: string, options: PublishOptions): Publisher {
-  const { token, takeover = false, bitrate = 2_500_000, onSession, onState, onRates } = options;
+  const { token, takeover = false, bitrate = 2_500_000, simulcast = false, onSession, onState, onRates } = options;
   let sent = media;
   let session: Sending | undefined;
   let unfollow: (() => void) | undefined;
@@ -44,7 +46,7 @@ export function publish(media: MediaStream, url: string, options: PublishOptions
   };
   const open = async (lost?: Sending): Promise<Sending> => {
     const bearer = await (typeof token === "function" ? token() : token);
-    return send(url, sent, bitrate, bearer, {
+    return send(url, sent, videoEncodings(bitrate, simulcast), bearer, {
       takeover: takeover && !wasLive,
       replaces: lost?.url,
       allow: onSession,

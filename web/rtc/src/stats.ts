@@ -45,7 +45,8 @@ function add(reading: Reading, row: Row, inbound: boolean): void {
   reading.lost += Math.max(0, number("packetsLost"));
   if (row.kind === "audio") reading.audioPackets += number(inbound ? "packetsReceived" : "packetsSent");
   if (row.kind !== "video") return;
-  reading.frames += number(inbound ? "framesDecoded" : "framesSent");
+  // Simulcast layers are copies of the same frames.
+  reading.frames = Math.max(reading.frames, number(inbound ? "framesDecoded" : "framesSent"));
   reading.width = Math.max(reading.width, number("frameWidth"));
   reading.height = Math.max(reading.height, number("frameHeight"));
   if (typeof row.totalFreezesDuration === "number") reading.stalledMs = row.totalFreezesDuration * 1000;

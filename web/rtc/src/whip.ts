@@ -20,11 +20,24 @@ export interface Claim {
   allow: Allow | undefined;
 }
 
-/** Starts one session, with at most `bitrate` bits of video a second. H.264 first: it is what the media nodes carry to every kind of viewer. */
+/** Largest first. Smaller pictures need more bits per pixel. */
+const SIMULCAST_LAYERS = [
+  { rid: "h", scaleResolutionDownBy: 1, share: 1 },
+  { rid: "m", scaleResolutionDownBy: 2, share: 0.3 },
+  { rid: "l", scaleResolutionDownBy: 4, share: 0.1 },
+];
+
+/** `bitrate` is that of the full-size video. */
+export function videoEncodings(bitrate: number, simulcast: boolean): RTCRtpEncodingParameters[] {
+  if (!simulcast) return [{ maxBitrate: bitrate }];
+  return SIMULCAST_LAYERS.map(({ share, ...layer }) => ({ ...layer, maxBitrate: Math.round(bitrate * share) }));
+}
+
+/** Starts one session. It sends H.264, which reaches every kind of viewer unchanged, or else VP8, which the server has to convert. */
 export async function send(
   url: string,
   media: MediaStream,
-  bitrate: number,
+  encodings: RTCRtpEncodingParameters[],
   token: string | undefined,
   { takeover, replaces, allow }: Claim,
 ): Promise<Sending> {
@@ -34,9 +47,9 @@ export async function send(
   try {
     for (const track of tracks(media)) {
       if (!track) continue;
-      const sendEncodings = track.kind === "video" ? [{ maxBitrate: bitrate }] : [];
+      const sendEncodings = track.kind === "video" ? encodings : [];
       const transceiver = pc.addTransceiver(track, { direction: "sendonly", streams: [media], sendEncodings });
-      if (track.kind === "video") preferH264(transceiver);
+      if (track.kind === "video") chooseCodec(transceiver);
     }
     const endpoint = new URL(url, document.baseURI);
     if (takeover) endpoint.searchParams.set("takeover", "1");
@@ -58,7 +71,7 @@ export async function send(
   } catch (problem) {
     pc.close();
     silence.end();
-    throw problem;
+    throw problem instanceof Problem && problem.code === "sdp-unsupported" && !canSendH264() ? noH264() : problem;
   }
 }
 
@@ -92,11 +105,15 @@ class Silence {
 export const canSendH264 = (): boolean =>
   globalThis.RTCRtpSender?.getCapabilities("video")?.codecs.some(isH264) ?? false;
 
-function preferH264(transceiver: RTCRtpTransceiver): void {
+export const canSendVideo = (): boolean =>
+  canSendH264() || (globalThis.RTCRtpSender?.getCapabilities("video")?.codecs.some(isVp8) ?? false);
+
+const noH264 = (): Problem => new Problem(0, "no-h264", "this browser cannot encode H.264");
+
+function chooseCodec(transceiver: RTCRtpTransceiver): void {
+  if (!canSendVideo()) throw noH264();
   const codecs = RTCRtpSender.getCapabilities("video")?.codecs ?? [];
-  const chosen = h264First(codecs);
-  if (!chosen.some(isH264)) throw new Problem(0, "no-h264", "this browser cannot encode H.264");
-  transceiver.setCodecPreferences(chosen);
+  transceiver.setCodecPreferences([...(canSendH264() ? [] : codecs.filter(isVp8)), ...h264First(codecs)]);
 }
 
 /** H.264 and what belongs to it: most widely decoded profile first, repair (`rtx`) last, other codecs not at all. */
@@ -105,6 +122,10 @@ export function h264First<T extends { mimeType: string; sdpFmtpLine?: string }>(
     (/profile-level-id=42[0-9a-f]{4}/i.test(sdpFmtpLine) ? 0 : 2) + (/packetization-mode=1/.test(sdpFmtpLine) ? 0 : 1);
   const video = codecs.filter(isH264).sort((a, b) => rank(a) - rank(b));
   return [...video, ...codecs.filter(({ mimeType }) => /\/rtx$/i.test(mimeType))];
+}
+
+function isVp8({ mimeType }: { mimeType: string }): boolean {
+  return /\/vp8$/i.test(mimeType);
 }
 
 function isH264({ mimeType }: { mimeType: string }): boolean {

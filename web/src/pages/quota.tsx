@@ -17,6 +17,7 @@ export const QUOTAS: { name: keyof Quotas; format: (value: number) => string; sc
   { name: "live_streams", format: number, scale: 1 },
   { name: "ingest_kbps", format: bitrate, scale: 1000, unit: "Mbit/s" },
   { name: "restreams", format: number, scale: 1 },
+  { name: "transcoded_streams", format: number, scale: 1 },
 ];
 
 const ownQuota = queryOptions({

@@ -150,7 +150,7 @@ const SPEEDS = [0.5, 0.75, 1, 1.25, 1.5, 2];
 
 function Speed({ video }: { video: HTMLVideoElement }): JSX.Element {
   return (
-    <label class="speed">
+    <label class="setting">
       {common.player.speed}
       <select
         value={video.playbackRate}
@@ -168,10 +168,44 @@ function Speed({ video }: { video: HTMLVideoElement }): JSX.Element {
   );
 }
 
+/** A menu of the renditions, or the video's size if there is only one. */
+function Quality({ playing: { quality, rates } }: { playing: Playing }): JSX.Element | null {
+  const { renditions, pinned, pin } = quality;
+  const { player } = common;
+  const size = rates && rates.width > 0 ? rates : undefined;
+  if (renditions.length < 2) {
+    return size ? (
+      <p>
+        {player.quality} <small>{player.original(`${size.width} × ${size.height}`)}</small>
+      </p>
+    ) : null;
+  }
+  return (
+    <label class="setting">
+      <span>
+        {player.quality} <small>{size ? player.nowPlaying(shortSide(size)) : common.loading}</small>
+      </span>
+      <select
+        name="quality"
+        value={pinned ?? ""}
+        onInput={({ currentTarget }) => pin(currentTarget.value || undefined)}
+      >
+        <option value="">{player.automatic}</option>
+        {renditions.map((rendition) => (
+          <option key={rendition.name} value={rendition.name}>
+            {rendition.name === "source" ? player.original(shortSide(rendition)) : shortSide(rendition)}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+const shortSide = ({ width, height }: { width: number; height: number }): string => `${Math.min(width, height)}p`;
+
 function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => void }): JSX.Element {
   const { video, choice, onChoose, stats, onStats } = props;
-  const { rates, way } = props.playing;
-  const size = rates && rates.width > 0 ? `${rates.width} × ${rates.height}` : undefined;
+  const { way } = props.playing;
   const { root, open, set } = usePopover();
   const { player } = common;
   return (
@@ -202,11 +236,7 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
               ))}
             </fieldset>
           )}
-          {size !== undefined && (
-            <p>
-              {player.quality} <small>{player.original(size)}</small>
-            </p>
-          )}
+          <Quality playing={props.playing} />
           <label>
             <input type="checkbox" checked={stats} onChange={({ currentTarget }) => onStats(currentTarget.checked)} />
             <span>{player.stats}</span>

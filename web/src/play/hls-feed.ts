@@ -161,23 +161,26 @@ function followLiveEdge({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElemen
   };
   video.addEventListener("play", resume);
   hls.once(Events.DESTROYING, () => video.removeEventListener("play", resume));
-  let newest: { sn: number; cc: number } | undefined;
-  hls.on(Events.FRAG_LOADING, (_, { frag: { sn, cc } }) => {
+  let newest: { sn: number; cc: number; level: number } | undefined;
+  hls.on(Events.FRAG_LOADING, (_, { frag: { sn, cc, level } }) => {
+    // Each variant numbers its own segments.
+    if (newest?.level !== level) newest = undefined;
     if (sn === "initSegment" || (newest && sn <= newest.sn)) return;
     // Deferred, because hls.js continues with this segment after the event.
     if (newest?.cc === cc && sn > newest.sn + 1 && !video.paused) queueMicrotask(lost);
-    newest = { sn, cc };
+    newest = { sn, cc, level };
   });
 }
 
-/** Notices when the playlist ends, stops growing, or has no segment in common with the previous one. */
+/** Notices when the playlist ends, stops growing, or has no segment in common with the previous one of its variant. */
 function followPlaylist({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElement, feed: Feed, lost: () => void): void {
-  let previous: { startSN: number; endSN: number } | undefined;
-  hls.on(Events.LEVEL_UPDATED, (_, { details: { live, advanced, edge, targetduration, startSN, endSN } }) => {
+  let previous: { startSN: number; endSN: number; level: number } | undefined;
+  hls.on(Events.LEVEL_UPDATED, (_, { level, details: { live, advanced, edge, targetduration, startSN, endSN } }) => {
+    if (previous?.level !== level) previous = undefined;
     feed.ended ||= !live;
     if (!advanced && edge - video.currentTime < targetduration) feed.starvedAt = performance.now();
     if (previous && (startSN > previous.endSN + 1 || endSN < previous.startSN)) queueMicrotask(lost);
-    previous = { startSN, endSN };
+    previous = { startSN, endSN, level };
   });
 }
 

@@ -2,8 +2,10 @@
 import { type Player, type PlayerState, pause } from "../../rtc/src/player";
 import { networkProblem, Problem, problemOf } from "../../rtc/src/problem";
 import { type Rates, type Reading, rates } from "../../rtc/src/stats";
+import type { RenditionInfo } from "../api/schema";
 import { type Feed, loadFeed } from "./hls-feed";
 import { addressed } from "./urls";
+import { type Selection, Variants } from "./variants";
 
 /** The library tries again by itself; what it reports as fatal is begun anew after this time, s. */
 const AGAIN_S = 1;
@@ -16,6 +18,8 @@ const STALL_TIMEOUT_MS = 500;
 export interface HlsRates extends Rates {
   /** How much was played, s. */
   played: number;
+  /** The variants that can be chosen. Native playback has none. */
+  renditions?: RenditionInfo[];
 }
 
 export function playHls(
@@ -26,7 +30,9 @@ export function playHls(
   stats: (rates: HlsRates) => void,
   audioOnly: boolean,
   onStall: (stalled: boolean) => void,
+  selection: () => Selection,
 ): Player {
+  const variants = new Variants(selection);
   let stopped = false;
   let tries = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -65,6 +71,7 @@ export function playHls(
       const url = addressed(playlist, await token());
       const [attach] = await Promise.all([loadFeed(), look(url)]);
       if (stopped) return;
+      variants.start();
       const feed = attach(video, url, audioOnly, lost);
       end = feed.destroy;
       waiting = false;
@@ -73,7 +80,11 @@ export function playHls(
       if (end !== feed.destroy) return;
       const unfollow = followVideo(video, feed, lost, (now) => {
         if (now.played > 0) tries = 0;
-        stats(now);
+        if (!feed.hls) return stats(now);
+        const { renditions, reload } = variants.update(feed.hls, now.at);
+        if (!reload) return stats({ ...now, renditions });
+        drop();
+        void start();
       });
       const unwatch = watchStalls(video, onStall);
       end = () => {

@@ -7,6 +7,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { type Player, type PlayerState, play } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
 import type { Rates } from "../../rtc/src/stats";
+import type { RenditionInfo } from "../api/schema";
 import { LIVE_BASE, RTC_BASE } from "../config";
 import { common } from "../text/common";
 import type { HlsRates } from "./hls";
@@ -23,6 +24,7 @@ import {
   suitsWebrtc,
   supportsWebrtcVideo,
 } from "./status";
+import type { Selection } from "./variants";
 
 export type Way = "webrtc" | "hls";
 export type Choice = "auto" | Way;
@@ -47,6 +49,12 @@ export interface Playing {
   blocked: boolean;
   /** `reported`: the edge has seen captions in the live stream. */
   captions: { reported: boolean; wanted: boolean; setWanted: (wanted: boolean) => void };
+  /** `pinned` is the name of one of `renditions`, or `undefined` for automatic. */
+  quality: {
+    renditions: readonly RenditionInfo[];
+    pinned: string | undefined;
+    pin: (name: string | undefined) => void;
+  };
   seeking: Seeking;
 }
 
@@ -151,7 +159,11 @@ function usePlayback(
   const ready = wanted.ready && Boolean(replay || stream || statusOverdue) && !isUnplayable(live?.media);
   // WebRTC keeps its video track where it can, so that video which starts late needs no new session.
   const audioOnly = media?.video === false && (way === "hls" || !supportsWebrtcVideo());
-  const { state, rates, stalled, seek } = useSession(video, { ...wanted, ready }, way, audioOnly, replay);
+  const [pinned, pin] = useState<string>();
+  const offered = media?.renditions ?? [];
+  const selection = { pinned, offered };
+  const { state, rates, stalled, seek } = useSession(video, { ...wanted, ready }, way, audioOnly, replay, selection);
+  const renditions = way === "webrtc" ? offered : ((rates as HlsRates | undefined)?.renditions ?? []);
   useEffect(() => {
     if (state.state === "blocked") setFailure("network");
     if (negotiationFailed(state)) setFailure("negotiation");
@@ -186,9 +198,14 @@ function usePlayback(
       ? limitationOf(replay ? { video: false } : media, rates.frames + rates.width > 0, way === "webrtc")
       : undefined,
     blocked: choice === "auto" && failure === "network" && !replay,
+    quality: { renditions, pinned: available(pinned, renditions), pin },
     seek,
   };
 }
+
+/** Playback is automatic while the chosen rendition is missing. */
+const available = (pinned: string | undefined, renditions: readonly RenditionInfo[]): string | undefined =>
+  renditions.find(({ name }) => name === pinned)?.name;
 
 /** Runs the player of one protocol. */
 function useSession(
@@ -197,7 +214,12 @@ function useSession(
   way: Source,
   audioOnly: boolean,
   replay: Replay | undefined,
+  selection: Selection,
 ) {
+  // HLS changes its rendition within a session. WHEP needs a new one.
+  const latest = useRef(selection);
+  latest.current = selection;
+  const rendition = way === "webrtc" ? available(selection.pinned, selection.offered) : undefined;
   const [state, setState] = useState<PlayerState>({ state: "connecting" });
   const [rates, setRates] = useState<Rates | HlsRates>();
   const [stalled, onStall] = useState(false);
@@ -221,7 +243,7 @@ function useSession(
     const hlsToken = () => token("hls");
     const player: Session =
       way === "webrtc"
-        ? play(element, `${RTC_BASE}/v1/whep/${id}`, {
+        ? play(element, `${RTC_BASE}/v1/whep/${id}${rendition ? `?rendition=${rendition}` : ""}`, {
             token: () => token(way),
             audioOnly,
             dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
@@ -237,7 +259,16 @@ function useSession(
                 new RecordingPlayer(element, id, replay, { token: hlsToken, onState, onRates: setRates }),
             )
           : lazySession(import("./hls"), onState, ({ playHls }) =>
-              playHls(element, `${LIVE_BASE}/${id}.m3u8`, hlsToken, onState, setRates, audioOnly, onStall),
+              playHls(
+                element,
+                `${LIVE_BASE}/${id}.m3u8`,
+                hlsToken,
+                onState,
+                setRates,
+                audioOnly,
+                onStall,
+                () => latest.current,
+              ),
             );
     current.current = { player, way };
     return () => {
@@ -246,7 +277,7 @@ function useSession(
       current.current = undefined;
       onState({ state: "connecting" });
     };
-  }, [id, ready, way, audioOnly, turn, ends, replay]);
+  }, [id, ready, way, audioOnly, turn, ends, replay, rendition]);
   useEffect(() => {
     if (stream?.live && !stream.live.stalled) current.current?.player.wake();
   }, [stream?.live?.epoch, stream?.live?.stalled]);

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
 import type { Rates } from "../../../rtc/src/stats";
-import { canSendH264 } from "../../../rtc/src/whip";
+import { canSendH264, canSendVideo } from "../../../rtc/src/whip";
 import type { Stream } from "../../api/schema";
 import { common } from "../../text/common";
 import { studio } from "../../text/studio";
@@ -61,7 +61,7 @@ function Here({ stream }: { stream: Stream }): JSX.Element {
   const mirrored = settings.source === "camera" && facing !== "environment";
   const busy = problem instanceof Problem && problem.code === "stream-busy";
   if (elsewhere) return <Elsewhere stream={stream} onHere={() => setChosen(true)} />;
-  if (!canSendH264()) return <NoH264 stream={stream} />;
+  if (!canSendVideo()) return <NoH264 stream={stream} />;
   return (
     <div class="golive">
       <div class="stack">
@@ -74,6 +74,7 @@ function Here({ stream }: { stream: Stream }): JSX.Element {
             <Sources phase={phase} onChoose={(source) => turnOn({ source })} />
           )}
         </div>
+        {!canSendH264() && <Note tone="info">{studio.live.vp8}</Note>}
         {busy && (
           <Note tone="warn">
             <p>{studio.live.busy}</p>
@@ -101,7 +102,7 @@ function Here({ stream }: { stream: Stream }): JSX.Element {
         )}
         {phase === "live" && <Sent rates={shown.rates} quality={settings.quality} />}
       </div>
-      <Choices shown={shown} onChange={choose} onQuality={(quality) => publisher.choose(quality)} />
+      <Choices shown={shown} onChange={choose} publisher={publisher} />
     </div>
   );
 }
@@ -225,13 +226,13 @@ function Sent({ rates, quality }: { rates: Rates | undefined; quality: Quality }
 }
 
 function Choices({
-  shown: { phase, media, settings },
+  shown: { phase, media, settings, simulcast },
   onChange,
-  onQuality,
+  publisher,
 }: {
   shown: Shown;
   onChange: (change: Partial<CaptureSettings>) => void;
-  onQuality: Publisher["choose"];
+  publisher: Publisher;
 }): JSX.Element {
   const [known, setKnown] = useState<{ cameras: Device[]; microphones: Device[] }>({ cameras: [], microphones: [] });
   useEffect(() => {
@@ -275,10 +276,10 @@ function Choices({
         {studio.live.quality}
         <select
           name="quality"
-          disabled={phase === "live" || phase === "starting" || phase === "reconnecting"}
+          disabled={publisher.onAir}
           value={settings.quality.label}
           onChange={({ currentTarget }) =>
-            onQuality(QUALITIES.find(({ label }) => label === currentTarget.value) ?? settings.quality)
+            publisher.choose(QUALITIES.find(({ label }) => label === currentTarget.value) ?? settings.quality)
           }
         >
           {QUALITIES.map(({ label, bitrate: most }) => (
@@ -287,6 +288,19 @@ function Choices({
             </option>
           ))}
         </select>
+      </label>
+      <label class="choice">
+        <input
+          type="checkbox"
+          name="simulcast"
+          checked={simulcast}
+          disabled={publisher.onAir}
+          onChange={({ currentTarget }) => publisher.setSimulcast(currentTarget.checked)}
+        />
+        <span>
+          <strong>{studio.live.simulcast}</strong>
+          <span class="soft">{studio.live.simulcastMeans}</span>
+        </span>
       </label>
     </aside>
   );

@@ -20,6 +20,7 @@ export interface Shown {
   phase: Phase;
   /** What `media` answers, or will when it is turned on. */
   settings: CaptureSettings;
+  simulcast: boolean;
   media: MediaStream | undefined;
   rates: Rates | undefined;
   problem: unknown;
@@ -31,6 +32,7 @@ const SETTINGS: CaptureSettings = { source: "camera", quality: QUALITIES[1] as Q
 const OFF: Shown = {
   phase: "off",
   settings: SETTINGS,
+  simulcast: false,
   media: undefined,
   rates: undefined,
   problem: undefined,
@@ -98,8 +100,13 @@ export class Publisher {
       void track.applyConstraints(size(settings)).catch(() => undefined);
   }
 
+  /** Applies to the next broadcast. */
+  setSimulcast(simulcast: boolean): void {
+    this.#show({ simulcast });
+  }
+
   start(takeover: boolean): void {
-    const { media, settings } = this.shown;
+    const { media, settings, simulcast } = this.shown;
     if (!media) {
       this.#show({ problem: new Problem(0, "no-source", studio.problems.noSource) });
       return;
@@ -113,6 +120,7 @@ export class Publisher {
     this.#broadcast = publish(media, `${RTC_BASE}/v1/whip/${this.stream}`, {
       takeover,
       bitrate: settings.quality.bitrate,
+      simulcast,
       token: async () => {
         if (wasLive) interrupted = await assertMayResume(this.stream, own, interrupted);
         return tokenFor(this.stream, "publish");

@@ -3,8 +3,9 @@ import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { health } from "../../api/queries";
 import type { SrtConnection, Stream, StreamHealth } from "../../api/schema";
-import { number } from "../../text/language";
+import { number, useLanguage } from "../../text/language";
 import { studio } from "../../text/studio";
+import { explain } from "../../text/warnings";
 import { Note, Refusal } from "../../ui/notice";
 import { State } from "../../ui/parts";
 import { bitrate, delay, percent } from "../../ui/time";
@@ -16,6 +17,7 @@ const SEVERITY_TONES = { info: "info", warning: "warn", error: "bad" } as const;
 export function Health({ stream }: { stream: Stream }): JSX.Element {
   const text = studio.health;
   const { data, error } = useQuery(health(stream));
+  const language = useLanguage();
   const status = data?.status ?? "pending";
   const noSignal = stream.reconnecting || stream.live?.stalled;
   return (
@@ -27,7 +29,7 @@ export function Health({ stream }: { stream: Stream }): JSX.Element {
       </div>
       <Refusal problem={error} />
       {data?.warnings.map((warning) => {
-        const { message, remedy } = text.translations[warning.code] ?? warning;
+        const { message, remedy } = explain(warning, data.transcoding, language);
         return (
           <Note key={warning.code} tone={SEVERITY_TONES[warning.severity]}>
             <p>{message}</p>
@@ -78,7 +80,7 @@ const list = (...parts: unknown[]): string =>
 const codecName = ({ codec, profile }: { codec: string; profile?: string | null | undefined }): string =>
   profile ? `${codec} ${profile}` : codec;
 
-function Tracks({ health: { video, audio, stalls } }: { health: StreamHealth }): JSX.Element {
+function Tracks({ health: { video, audio, stalls, transcoding } }: { health: StreamHealth }): JSX.Element {
   const text = studio.health;
   const videoFacts =
     video &&
@@ -96,6 +98,8 @@ function Tracks({ health: { video, audio, stalls } }: { health: StreamHealth }):
       audio.channels && text.channels(audio.channels),
       audio.kbps && bitrate(audio.kbps),
     );
+  const conversions = (["video", "audio", "webrtc"] as const).filter((what) => transcoding?.[what]);
+  const ladder = transcoding?.ladder ?? [];
   return (
     <dl class="facts">
       <dt>{text.video}</dt>
@@ -106,6 +110,18 @@ function Tracks({ health: { video, audio, stalls } }: { health: StreamHealth }):
       <dd>{video?.keyframe_interval_ms ? text.every(delay(video.keyframe_interval_ms)) : "–"}</dd>
       <dt>{text.stalls}</dt>
       <dd>{number(stalls)}</dd>
+      {conversions.length > 0 && (
+        <>
+          <dt>{text.converted}</dt>
+          <dd>{list(...conversions.map((what) => text.conversions[what]))}</dd>
+        </>
+      )}
+      {ladder.length > 0 && (
+        <>
+          <dt>{text.ladder}</dt>
+          <dd>{list(...ladder.map(({ name }) => name))}</dd>
+        </>
+      )}
     </dl>
   );
 }

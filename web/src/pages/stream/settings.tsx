@@ -11,6 +11,7 @@ import { Refusal } from "../../ui/notice";
 import { Cover } from "../../ui/picture";
 import { PictureField } from "../../ui/upload";
 import { fieldsOf, StreamFields } from "./fields";
+import { LadderField, ladderOf } from "./ladder";
 import { Outputs } from "./outputs";
 import { StreamKeys } from "./stream-keys";
 
@@ -37,7 +38,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
   const [state, setState] = useState<"" | "busy" | "saved">("");
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const body = fieldsOf(event);
+    const body = { ...fieldsOf(event), ...ladderOf(event.currentTarget as HTMLFormElement) };
     setState("busy");
     setProblem(undefined);
     try {
@@ -62,6 +63,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
         <Cover {...stream} />
       </PictureField>
       <StreamFields {...stream} />
+      <LadderField {...stream} />
       <Refusal problem={problem} />
       <div class="actions">
         <button type="submit" class="primary" disabled={state === "busy"}>

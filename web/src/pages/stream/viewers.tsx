@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
 import { queries, viewers } from "../../api/queries";
-import type { SessionRead, Stream } from "../../api/schema";
+import type { Rendition, SessionRead, Stream } from "../../api/schema";
 import { studio } from "../../text/studio";
 import { Confirm } from "../../ui/dialog";
 import { type Columns, Listing, loaded, type Sorts } from "../../ui/listing";
@@ -40,6 +40,9 @@ export function Viewers({ stream }: { stream: Stream }): JSX.Element {
 export const measured = (number: number | null | undefined, reads: (known: number) => string): string =>
   number == null ? "–" : reads(number);
 
+export const renditionName = (rendition: Rendition | null | undefined): string =>
+  rendition === "source" ? studio.sessions.source : (rendition ?? "–");
+
 const SORTS: Sorts<SessionRead, "since" | "bitrate" | "loss" | "jitter" | "roundTrip" | "firstPicture"> = {
   since: ({ opened_at }) => Date.parse(opened_at),
   bitrate: ({ kbps }) => kbps ?? 0,
@@ -74,6 +77,7 @@ export function SessionTable({
     protocol: ({ protocol }) => protocolName(protocol),
     since: ({ opened_at }) => <Ticking text={() => ago(opened_at)} />,
     bitrate: ({ kbps }) => measured(kbps, bitrate),
+    rendition: ({ rendition }) => renditionName(rendition),
     loss: ({ loss_percent }) => measured(loss_percent, (loss) => percent(loss / 100, 1)),
     jitter: ({ jitter_ms }) => measured(jitter_ms, delay),
     roundTrip: ({ round_trip_ms }) => measured(round_trip_ms, delay),

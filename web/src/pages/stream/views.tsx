@@ -12,7 +12,7 @@ import { Figure, Waiting } from "../../ui/parts";
 import { between, delay, moment, percent, span } from "../../ui/time";
 import { protocolName } from "../../ui/words";
 import { useWork } from "../../ui/work";
-import { measured } from "./viewers";
+import { measured, renditionName } from "./viewers";
 
 /** control-api's limit for one export. */
 const CSV_ROWS_MAX = 50_000;
@@ -21,6 +21,7 @@ const COLUMNS = {
   since: ({ started_at }) => moment(started_at),
   duration: ({ started_at, ended_at }) => span(between(started_at, ended_at)),
   protocol: ({ protocol }) => protocolName(protocol),
+  rendition: ({ rendition }) => renditionName(rendition),
   firstPicture: ({ first_picture_ms }) => measured(first_picture_ms, delay),
   loss: ({ loss_percent }) => measured(loss_percent, (loss) => percent(loss / 100, 1)),
   jitter: ({ jitter_ms }) => measured(jitter_ms, delay),

@@ -144,6 +144,8 @@ export const admin: typeof english = {
     noEdge: "In den letzten 10 s hat sich kein Edge gemeldet.",
     publishers: counted("Streamer", "Streamer"),
     requests: (perSecond) => `${perSecond} Anfragen/s`,
+    transcoding: (used, budget) => `Transcoding auf ${used} von ${budget} Kernen`,
+    noTranscoding: "kein Transcoding",
     leaving: "Fährt herunter",
     ready: "Bereit",
     controls: "Control-APIs",

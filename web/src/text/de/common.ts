@@ -153,6 +153,8 @@ export const common: typeof english = {
     },
     quality: "Qualität",
     original: (size) => `Original, ${size}`,
+    automatic: "Auto",
+    nowPlaying: (rendition) => `Aktuell ${rendition}`,
     stats: "Statistik für Technikfans",
     figures: {
       way: "Protokoll",

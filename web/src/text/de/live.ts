@@ -47,6 +47,10 @@ export const live: typeof english.live = {
   default: "Standard",
   screenSound: "Ton des geteilten Bildschirms",
   quality: "Qualität",
+  simulcast: "Simulcast",
+  simulcastMeans:
+    "Sendet zusätzlich zwei kleinere Größen für Zuschauer mit langsamer Verbindung. Braucht etwa 40 % mehr Upload.",
+  vp8: "Dieser Browser kann kein H.264 codieren und sendet deshalb VP8. Das geht nur, wenn der Server es umwandeln kann.",
   upTo: (quality, bitrate) => `${quality}, bis ${bitrate}`,
   noSound: "Kein Ton: Diese Quelle hat keinen.",
   soundLevel: "Lautstärke",

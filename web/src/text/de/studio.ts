@@ -44,6 +44,7 @@ export const studio: typeof english = {
       live_streams: "Gleichzeitige Livestreams",
       ingest_kbps: "Eingehende Bitrate",
       restreams: "Restreams",
+      transcoded_streams: "Transcodierte Streams",
     },
     of: (limit) => `von ${limit}`,
     noLimit: "(kein Limit)",
@@ -265,6 +266,13 @@ export const studio: typeof english = {
   settings: {
     start: "Geplanter Beginn",
     startMeans: "optional, Zuschauer sehen einen Countdown",
+    ladder: {
+      title: "Adaptive Bitrate",
+      means:
+        "Kleinere Qualitätsstufen für Zuschauer mit langsamer Verbindung. Das Original gibt es immer, und es wird nie hochskaliert.",
+      useDefault: (ladder) => `Standard verwenden (${ladder})`,
+      none: "nur Original",
+    },
     details: "Details",
     cover: "Titelbild",
     save: "Speichern",
@@ -294,6 +302,8 @@ export const studio: typeof english = {
     jitter: "Jitter",
     roundTrip: "Umlaufzeit",
     firstPicture: "Erstes Bild",
+    rendition: "Qualität",
+    source: "Original",
     address: "Adresse",
     node: "Node",
     end: "Beenden",

@@ -151,6 +151,8 @@ export const admin = {
     noEdge: "No edge has reported in the last 10 s.",
     publishers: counted("publisher", "publishers"),
     requests: (perSecond: number) => `${perSecond} requests/s`,
+    transcoding: (used: string, budget: string) => `transcoding on ${used} of ${budget} cores`,
+    noTranscoding: "no transcoding",
     leaving: "Shutting down",
     ready: "Ready",
     controls: "Control APIs",

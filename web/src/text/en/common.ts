@@ -152,6 +152,8 @@ export const common = {
     } satisfies Record<Choice, { label: string; means: string }>,
     quality: "Quality",
     original: (size: string) => `Original, ${size}`,
+    automatic: "Auto",
+    nowPlaying: (rendition: string) => `Playing ${rendition}`,
     stats: "Stats for nerds",
     figures: {
       way: "Protocol",

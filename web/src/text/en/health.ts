@@ -1,7 +1,4 @@
-import type { HealthStatus, HealthWarning } from "../../api/schema";
-
-/** By warning code. control-api's own texts are English. */
-const translations: Record<string, Pick<HealthWarning, "message" | "remedy">> = {};
+import type { HealthStatus } from "../../api/schema";
 
 export const health = {
   title: "Stream health",
@@ -34,5 +31,7 @@ export const health = {
     retransmitted: "Retransmitted",
     dropped: "Not recovered",
   },
-  translations,
+  converted: "Converted",
+  conversions: { video: "Video to H.264", audio: "Audio to AAC", webrtc: "Video for WebRTC" },
+  ladder: "Renditions",
 };
