@@ -13,35 +13,41 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && install -D -t /out target/release/control-api target/release/edge-gateway target/release/keystone \
     && strip --strip-debug /out/*
 
-# The edge runs ffmpeg for thumbnails and for MP4s of MPEG-TS recordings. A minimal build from Debian's source takes a few MB instead
-# of 500, and exposes far less code to a hostile stream.
+# The edge runs ffmpeg for transcoding, thumbnails and MP4s of MPEG-TS recordings. A minimal build from Debian's source takes a few MB instead
+# of 500, and exposes far less code to a hostile stream. It links x264, which makes this program GPL-2.0-or-later (docs/install.md).
 FROM debian:bookworm-slim AS ffmpeg
 # No versions are pinned: Debian stable moves only by security fixes, and those are wanted.
 # hadolint ignore=DL3003,DL3008
 RUN sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.sources \
     && apt-get update \
-    && apt-get install -y --no-install-recommends dpkg-dev gcc libc6-dev make pkg-config \
+    && apt-get install -y --no-install-recommends dpkg-dev gcc libc6-dev libdav1d-dev libx264-dev make nasm pkg-config zlib1g-dev \
     && apt-get source ffmpeg \
     && cd ffmpeg-*/ \
-    && ./configure --disable-everything --disable-autodetect --disable-doc --disable-debug --disable-x86asm \
-    --enable-small --disable-ffplay --disable-ffprobe --enable-decoder=h264,hevc,aac --enable-parser=h264,hevc,aac \
-    --enable-demuxer=mpegts,mov,flv --enable-encoder=mjpeg --enable-muxer=image2pipe,mp4,mpegts --enable-bsf=aac_adtstoasc,extract_extradata --enable-filter=scale \
-    --enable-protocol=pipe \
+    && ./configure --disable-everything --disable-autodetect --disable-doc --disable-debug --disable-network --disable-ffplay --disable-ffprobe \
+    --enable-gpl --enable-libx264 --enable-libdav1d --enable-zlib --enable-protocol=pipe \
+    --enable-demuxer=flv,matroska,mov,mpegts --enable-muxer=flv,image2pipe,mp4,mpegts --enable-encoder=aac,libx264,mjpeg \
+    --enable-decoder=flashsv,flv,h263,h264,hevc,libdav1d,mpeg2video,mpeg4,vp6f,vp8,vp9 \
+    --enable-decoder=aac,aac_latm,ac3,adpcm_swf,eac3,flac,mp2,mp3,nellymoser,opus,pcm_alaw,pcm_mulaw,pcm_s16le,pcm_u8,speex \
+    --enable-parser=aac,aac_latm,ac3,av1,flac,h263,h264,hevc,mpeg4video,mpegaudio,mpegvideo,opus,vp8,vp9 \
+    --enable-bsf=aac_adtstoasc,extract_extradata,vp9_superframe_split \
+    --enable-filter=aformat,anull,aresample,format,null,scale,setsar,split,trim,yadif \
     && make -j"$(nproc)" ffmpeg \
     && strip ffmpeg \
-    && install -D -t /out ffmpeg
+    && install -D -t /out/bin ffmpeg \
+    && install -D -m 644 -t /out/share/doc/ffmpeg COPYING.GPLv2 LICENSE.md debian/copyright ../ffmpeg_*.dsc
 
 FROM debian:bookworm-slim
 # Certificates verify managed Postgres and Redis; OpenSSL is for WebRTC's handshakes. The edge loads libsrt (MPL-2.0) at startup.
+# ffmpeg links x264 (GPL-2.0-or-later), dav1d (BSD-2-Clause) and zlib.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates libsrt1.5-openssl libssl3 \
+    && apt-get install -y --no-install-recommends ca-certificates libdav1d6 libsrt1.5-openssl libssl3 libx264-164 zlib1g \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 10001 --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin keystone \
     # A new volume takes over who may write to the folder it covers.
     && install -d -o keystone -g keystone /recordings
 COPY --from=build /out/ /usr/local/bin/
-COPY --from=ffmpeg /out/ /usr/local/bin/
+COPY --from=ffmpeg /out/ /usr/local/
 # A number, so that Kubernetes can see that it is not root.
 USER 10001:10001
 # control-api; edge-gateway: HTTP, RTMP, SRT, WebRTC

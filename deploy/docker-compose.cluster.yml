@@ -67,6 +67,8 @@ x-control: &control
   QUOTA_LIVE_STREAMS: ${QUOTA_LIVE_STREAMS:-}
   QUOTA_INGEST_KBPS: ${QUOTA_INGEST_KBPS:-}
   QUOTA_RESTREAMS: ${QUOTA_RESTREAMS:-}
+  QUOTA_TRANSCODED_STREAMS: ${QUOTA_TRANSCODED_STREAMS:-}
+  DEFAULT_LADDER: ${DEFAULT_LADDER:-}
   OPEN_STREAMS_OWNER: ${OPEN_STREAMS_OWNER:-}
   REGISTRATION: ${REGISTRATION:-}
   OIDC_ISSUER: ${OIDC_ISSUER:-}
@@ -104,6 +106,8 @@ x-edge: &edge
   EDGE_SRT_REQUIRE_ENCRYPTION: ${EDGE_SRT_REQUIRE_ENCRYPTION:-}
   WEBRTC_TCP: ${WEBRTC_TCP:-}
   EDGE_FFMPEG: ${EDGE_FFMPEG:-}
+  EDGE_TRANSCODE_CORES: ${EDGE_TRANSCODE_CORES:-}
+  EDGE_TRANSCODE_ENCODER: ${EDGE_TRANSCODE_ENCODER:-}
   OUTPUT_NETWORKS: ${OUTPUT_NETWORKS:-}
   RECORDINGS_SPOOL: ${RECORDINGS_SPOOL:-/recordings/waiting}
   AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:-}
@@ -238,7 +242,7 @@ services:
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]
-    deploy: { resources: { limits: { memory: 1g } } }
+    deploy: { resources: { limits: { memory: "${EDGE_MEMORY_LIMIT:-3g}" } } }
 
   edge-1:
     <<: *app
@@ -263,7 +267,7 @@ services:
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]
-    deploy: { resources: { limits: { memory: 1g } } }
+    deploy: { resources: { limits: { memory: "${EDGE_MEMORY_LIMIT:-3g}" } } }
 
   srs-0:
     <<: *common

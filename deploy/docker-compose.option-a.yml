@@ -68,6 +68,8 @@ x-control: &control
   QUOTA_LIVE_STREAMS: ${QUOTA_LIVE_STREAMS:-}
   QUOTA_INGEST_KBPS: ${QUOTA_INGEST_KBPS:-}
   QUOTA_RESTREAMS: ${QUOTA_RESTREAMS:-}
+  QUOTA_TRANSCODED_STREAMS: ${QUOTA_TRANSCODED_STREAMS:-}
+  DEFAULT_LADDER: ${DEFAULT_LADDER:-}
   OPEN_STREAMS_OWNER: ${OPEN_STREAMS_OWNER:-}
   REGISTRATION: ${REGISTRATION:-}
   OIDC_ISSUER: ${OIDC_ISSUER:-}
@@ -183,6 +185,8 @@ services:
       # Without PUBLIC_IP, for this machine alone: browsers drop UDP that Docker forwards from 127.0.0.1, and reach the container itself.
       WEBRTC_PUBLIC_ADDR: &webrtc ${WEBRTC_PUBLIC_ADDR:-${PUBLIC_IP:-172.28.64.10,127.0.0.1}}
       EDGE_FFMPEG: ${EDGE_FFMPEG:-}
+      EDGE_TRANSCODE_CORES: ${EDGE_TRANSCODE_CORES:-}
+      EDGE_TRANSCODE_ENCODER: ${EDGE_TRANSCODE_ENCODER:-}
       OUTPUT_NETWORKS: ${OUTPUT_NETWORKS:-}
       RECORDINGS_SPOOL: ${RECORDINGS_SPOOL:-/recordings/waiting}
       AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:-}
@@ -223,7 +227,7 @@ services:
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]
-    deploy: { resources: { limits: { memory: 1g } } }
+    deploy: { resources: { limits: { memory: "${EDGE_MEMORY_LIMIT:-3g}" } } }
 
   srs:
     <<: *common

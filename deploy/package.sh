@@ -61,6 +61,8 @@ Description: self-hosted live streaming cluster in front of SRS media nodes
  control-api, edge-gateway, the web UI and the keystone command-line tool.
  "keystone up" runs everything on one machine. For production, see
  /usr/share/doc/keystone/hosting.md.
+ .
+ Transcoding and thumbnails run the ffmpeg package as a separate program.
 CONTROL
 # An upgrade restarts what runs: control-api first, since it migrates the database, then the edge, which drains.
 cat >"$tree/DEBIAN/postinst" <<'POSTINST'

@@ -550,3 +550,23 @@ tests:
         values: '0x70 1x10'
     alert_rule_test:
       - { alertname: KeystoneRestreamsFailing, eval_time: 20m }
+  - name: KeystoneTranscodingUnavailable
+    interval: 15s
+    input_series:
+      - series: 'keystone_edge_stream_warnings{job="edge-gateway",instance="e0",code="transcoding_unavailable"}'
+        values: '1x80'
+    alert_rule_test:
+      - alertname: KeystoneTranscodingUnavailable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {"severity": "warning"}
+            exp_annotations: {"summary": "Streams that need transcoding are not getting it.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneTranscodingUnavailable.html"}
+  - name: KeystoneTranscodingUnavailable in normal operation
+    interval: 15s
+    input_series:
+      - series: 'keystone_edge_stream_warnings{job="edge-gateway",instance="e0",code="transcoding_unavailable"}'
+        values: '0x70 1x10'
+      - series: 'keystone_edge_stream_warnings{job="edge-gateway",instance="e0",code="b_frames"}'
+        values: '1x80'
+    alert_rule_test:
+      - { alertname: KeystoneTranscodingUnavailable, eval_time: 20m }

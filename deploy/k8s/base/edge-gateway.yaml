@@ -63,7 +63,8 @@ spec:
             - { name: tmp, mountPath: /tmp }
           resources:
             requests: { cpu: 500m, memory: 256Mi }
-            limits: { memory: 1Gi }
+            # 1 GiB for the edge, and 512 MiB for each of EDGE_TRANSCODE_CORES.
+            limits: { memory: 2Gi }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
       volumes:
         - name: tmp

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that children get from us, besides all SSO settings; the rest of our environment stays here.
-const PASSED_ON: [&str; 20] = [
+const PASSED_ON: [&str; 23] = [
     "PATH",
     "HOME",
     "LANG",
@@ -30,6 +30,9 @@ const PASSED_ON: [&str; 20] = [
     "EDGE_HLS_CDN",
     "EDGE_SRT_PASSPHRASE",
     "EDGE_SRT_REQUIRE_ENCRYPTION",
+    "EDGE_TRANSCODE_CORES",
+    "EDGE_TRANSCODE_ENCODER",
+    "DEFAULT_LADDER",
 ];
 
 /// What `keystone doctor` compares a cluster with (docs/config.md).

@@ -131,6 +131,9 @@ impl Show {
     /// The main stream: published by WHIP, and watched before the first line is printed.
     async fn whip(cluster: &Cluster, api: &Api) -> anyhow::Result<Self> {
         let (stream, _) = make(api, "Test picture").await?;
+        // Gives the player a quality menu, for about a tenth of a core.
+        let ladder = json!({ "ladder": ["240p", "144p"] });
+        api.value(Method::PATCH, &format!("/v1/streams/{stream}"), Some(&ladder)).await?;
         let token = token(api, &stream, Role::Publish).await?;
         let mut show = Self::new(cluster, api, stream, Publisher::Whip { session: None, token: token.clone() }).await?;
         let session = show.publish(&token).await.context("publishing by WHIP")?;

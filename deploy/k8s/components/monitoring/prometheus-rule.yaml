@@ -260,3 +260,11 @@ spec:
           annotations:
             summary: "Restreams to other platforms are failing."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneRestreamsFailing.html
+        - alert: KeystoneTranscodingUnavailable
+          expr: >-
+            sum(keystone_edge_stream_warnings{code="transcoding_unavailable"}) > 0
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: "Streams that need transcoding are not getting it."
+            runbook_url: https://keystone.example.com/docs/runbooks/KeystoneTranscodingUnavailable.html
