@@ -26,7 +26,7 @@ pub(crate) async fn random_phase() {
 }
 
 /// The process ends with the benchmark, even while it is frozen.
-fn ffmpeg(args: &str) -> Command {
+pub(crate) fn ffmpeg(args: &str) -> Command {
     let mut command = Command::new("setpriv");
     command.args("--pdeathsig KILL -- ffmpeg -loglevel fatal -nostdin".split(' ')).args(args.split_whitespace());
     command.stdin(Stdio::null()).kill_on_drop(true);

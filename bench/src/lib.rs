@@ -23,6 +23,7 @@ pub mod serve;
 pub mod srs;
 pub mod srt;
 pub mod startup;
+pub mod transcode;
 pub mod webrtc;
 pub mod whip;
 pub mod wire;

@@ -1,7 +1,9 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{backup, compare, crowds, hls, hooks, replace, report::Report, rtmp, srt, startup, webrtc, whip};
-use clap::{Parser, ValueEnum};
+use bench::{
+    backup, compare, crowds, hls, hooks, replace, report::Report, rtmp, srt, startup, transcode, webrtc, whip,
+};
+use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
     tools::{self, MediaChoice},
@@ -20,12 +22,12 @@ struct Cli {
     /// The edge-gateway binary that `compare` measures against.
     #[arg(long, value_name = "FILE", required_if_eq("what", "compare"))]
     baseline: Option<PathBuf>,
-    /// Only these parts of `hls`.
-    #[arg(long, value_name = "PART", value_delimiter = ',')]
-    only: Vec<hls::Part>,
-    /// The length of `hls-soak`.
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=1_440))]
-    minutes: u32,
+    /// Only these parts of `hls` or `transcode`.
+    #[arg(long, value_name = "PART", value_delimiter = ',', value_parser = part_names())]
+    only: Vec<String>,
+    /// The length of `hls-soak` (default 10) and of the part `adapt` of `transcode` (default 5).
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_440))]
+    minutes: Option<u32>,
     /// The runs of `srt` on a lossy link.
     #[arg(long, value_name = "N", default_value_t = 6, value_parser = clap::value_parser!(u16).range(1..=100))]
     runs: u16,
@@ -60,8 +62,28 @@ enum What {
     Backup,
     /// CPU per WebRTC packet beside another edge-gateway; needs SRS and `--baseline`.
     Compare,
+    /// Conversion and adaptive bitrate in Chromium; needs SRS.
+    Transcode,
     /// Everything.
     All,
+}
+
+fn part_names() -> PossibleValuesParser {
+    let hls = hls::Part::value_variants().iter().filter_map(ValueEnum::to_possible_value);
+    let transcode = transcode::Part::value_variants().iter().filter_map(ValueEnum::to_possible_value);
+    hls.chain(transcode.filter(|part| hls::Part::from_str(part.get_name(), false).is_err())).into()
+}
+
+impl Cli {
+    /// The selected parts of one benchmark. With `all`, a name may belong to the other one.
+    fn parts<P: ValueEnum>(&self) -> anyhow::Result<Vec<P>> {
+        if self.only.is_empty() {
+            return Ok(P::value_variants().to_vec());
+        }
+        let parts = self.only.iter().map(|name| P::from_str(name, false));
+        let wanted = parts.filter(|part| part.is_ok() || self.what != What::All);
+        wanted.collect::<Result<_, _>>().map_err(|error| anyhow::anyhow!("--only: {error}"))
+    }
 }
 
 #[tokio::main]
@@ -119,12 +141,17 @@ async fn main() -> anyhow::Result<ExitCode> {
         tell_part("SRT, publishers", Box::pin(srt::publishers(cli.publishers)).await)?;
     }
     if cli.what == What::Hls || (cli.what == What::All && has_srs()?) {
-        for part in if cli.only.is_empty() { hls::Part::value_variants() } else { &cli.only } {
-            tell_part(&format!("HLS, {part:?}"), hls::run(*part).await)?;
+        for part in cli.parts()? {
+            tell_part(&format!("HLS, {part:?}"), hls::run(part).await)?;
+        }
+    }
+    if cli.what == What::Transcode || (cli.what == What::All && has_srs()?) {
+        for part in cli.parts()? {
+            tell_part(&format!("Transcoding, {part:?}"), transcode::run(part, cli.minutes.unwrap_or(5)).await)?;
         }
     }
     if cli.what == What::HlsSoak || (cli.what == What::All && has_srs()?) {
-        tell(Box::pin(hls::soak(cli.minutes)).await?)?;
+        tell(Box::pin(hls::soak(cli.minutes.unwrap_or(10))).await?)?;
     }
     Ok(if complete && (within_bounds || !cli.strict) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
