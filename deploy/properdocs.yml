@@ -37,6 +37,7 @@ nav:
       - WebRTC, WHIP and WHEP: webrtc.md
       - RTMP: rtmp.md
       - SRT: srt.md
+      - Transcoding: transcoding.md
       - HLS, HTTP-FLV and thumbnails: hls.md
       - Playback matrix: matrix.md
   - API:

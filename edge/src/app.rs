@@ -25,6 +25,7 @@ use crate::{
     srs::SrsClient,
     srt,
     stream::{Directory, Lookup, Streams},
+    transcode::Transcoder,
     upstream::Upstream,
     webrtc::{Gateway, Inboxes, WebrtcMetrics},
 };
@@ -184,7 +185,8 @@ impl Background {
         let (draining, tasks) = (CancellationToken::new(), TaskTracker::new());
         let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone())?);
         let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, draining, tasks });
-        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway, budget));
+        let transcoder = Arc::new(Transcoder::new(cluster.clone(), config.ffmpeg.clone(), config.transcode.clone()));
+        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway, budget, transcoder));
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
         let streams = Arc::new(Streams::new(threads, directory, upstream.clone(), lookup.clone()));
         let broker = Arc::new(Broker { cluster: cluster.clone(), admission, streams, upstream });
@@ -202,7 +204,7 @@ impl Background {
     async fn run(self, services: &Services, address: SocketAddr) -> Tasks {
         let Services { config, cluster, broker, signaling, recordings, .. } = services;
         let Cluster { edge, kv, replica, metrics, control, .. } = &**cluster;
-        let Upstream { keeper, srs, gateway, prober, .. } = &*broker.upstream;
+        let Upstream { keeper, srs, gateway, prober, transcoder, .. } = &*broker.upstream;
         let Inboxes { unknown, connected, silent } = self.inboxes;
         let mut tasks = Tasks::default();
         let stop = tasks.token();
@@ -230,7 +232,8 @@ impl Background {
             tasks.spawn("recordings", recordings.clone().run(edge.clone(), control.clone(), stop.clone()));
         }
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.streams.clone(), stop.clone()));
-        tasks.spawn("registration", reports::registration(cluster.clone(), config.clone(), address, stop));
+        tasks.spawn("transcoding policies", transcoder.clone().refresh_policies(stop.clone()));
+        tasks.spawn("registration", reports::registration(transcoder.clone(), config.clone(), address, stop));
         tasks
     }
 }

@@ -20,6 +20,7 @@ use crate::{
 };
 use proto::{
     SessionId, StreamId,
+    api::Rendition,
     internal::{EdgeSession, EndedSession},
     node::SrtPort,
     session::{EndReason, Protocol, Role},
@@ -43,6 +44,8 @@ pub struct SessionRequest {
     pub replaces: Option<SessionId>,
     /// The kind of SRT port that the node of a relayed publisher must have.
     pub srt: Option<SrtPort>,
+    /// `rendition=`: a WHEP viewer gets this one instead of adapting.
+    pub rendition: Option<Rendition>,
 }
 
 proto::debug_fields!(SessionRequest { role, protocol, stream });
@@ -55,7 +58,18 @@ impl SessionRequest {
         credential: Option<String>,
         client: IpAddr,
     ) -> Self {
-        Self { role, protocol, stream, credential, client, takeover: false, backup: false, replaces: None, srt: None }
+        Self {
+            role,
+            protocol,
+            stream,
+            credential,
+            client,
+            takeover: false,
+            backup: false,
+            replaces: None,
+            srt: None,
+            rendition: None,
+        }
     }
 }
 

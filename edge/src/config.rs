@@ -4,12 +4,14 @@ mod ffmpeg;
 mod issuers;
 mod recordings;
 mod srt;
+mod transcode;
 mod upstream;
 
 pub use ffmpeg::Ffmpeg;
 pub use issuers::TokenIssuer;
 pub use recordings::RecordingsConfig;
 pub use srt::SrtSettings;
+pub use transcode::TranscodeSettings;
 pub use upstream::Upstream;
 
 use kit::{
@@ -92,8 +94,9 @@ pub struct Config {
     pub hls_blocked_max: usize,
     /// `EDGE_BUFFER_MEMORY`: MiB for the media buffers of all streams, [`BUFFER_MEMORY_MIB`]; default 512.
     pub buffer_memory_bytes: usize,
-    /// `EDGE_FFMPEG`: the program that makes thumbnails and downloads of MPEG-TS recordings, or `off`; default `ffmpeg` from the `PATH`.
+    /// `EDGE_FFMPEG`: the program that transcodes, and makes thumbnails and downloads of MPEG-TS recordings, or `off`; default `ffmpeg` from the `PATH`.
     pub ffmpeg: Ffmpeg,
+    pub transcode: TranscodeSettings,
     pub recordings: Option<RecordingsConfig>,
     /// `OUTPUT_NETWORKS`: private networks that streams may be sent to as to other platforms; default none.
     pub output_networks: Networks,
@@ -299,6 +302,7 @@ impl Config {
             recordings: recordings::read(env_mut),
             output_networks: env_mut.or("OUTPUT_NETWORKS", Networks::default()),
             ffmpeg: Ffmpeg::read(env_mut),
+            transcode: TranscodeSettings::read(env_mut),
             log_format: env_mut.or("LOG_FORMAT", LogFormat::Json),
             log_filter: env_mut.text("RUST_LOG"),
             otlp: Otlp::read(env_mut, "edge-gateway", true),

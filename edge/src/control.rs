@@ -17,7 +17,7 @@ use proto::{
         EndedSession, InventoryEntry, InventoryRequest, NodeFailure, OutputWork, OutputsRequest, RecordingAccess,
         RecordingAccessRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest, Reservation, ReserveRequest,
         RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport, StandbyAnswer, StandbyRequest,
-        StreamAnswer, VerifyKeyRequest,
+        StreamAnswer, TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
     },
     journal::JournalRequest,
     node::NodeReport,
@@ -159,6 +159,12 @@ impl Control {
     /// Reports the health of publishers.
     pub async fn health(&self, reports: &[&HealthReport]) -> Result<(), ControlError> {
         self.tell("/internal/v1/health", &reports, SESSIONS_MAX).await
+    }
+
+    /// Asks for the ladder and quota of live streams.
+    pub async fn transcoding(&self, request: &TranscodingRequest) -> Result<Vec<TranscodingPolicy>, ControlError> {
+        // An older control-api lacks the route, and has no ladders.
+        found(self.post("/internal/v1/transcoding", request, LOOKUP_MAX).await).map(Option::unwrap_or_default)
     }
 
     /// Tells why a publisher's session is about to end.

@@ -49,7 +49,11 @@ fn codes(report: &HealthReport) -> impl Iterator<Item = &str> {
 }
 
 fn has_changed(previous: Option<&HealthReport>, report: &HealthReport) -> bool {
-    previous.is_none_or(|previous| previous.media != report.media || codes(previous).ne(codes(report)))
+    previous.is_none_or(|previous| {
+        previous.media != report.media
+            || previous.health.transcoding != report.health.transcoding
+            || codes(previous).ne(codes(report))
+    })
 }
 
 fn update_metrics(metrics: &MediaMetrics, previous: &HashMap<SessionId, HealthReport>, reports: &[HealthReport]) {

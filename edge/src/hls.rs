@@ -28,7 +28,7 @@ mod thumbnail;
 mod viewers;
 
 pub(crate) use channel::Subscription;
-pub(crate) use playlist::{Variant, gzip};
+pub(crate) use playlist::{Variant, gzip, split_rendition};
 pub(crate) use replication::{PEER_PATH, SNAPSHOT_HEADER, StatusQuery};
 pub(crate) use serve::{Directives, Format, Freshness};
 pub(crate) use thumbnail::{Jpeg, KEPT_FOR};
@@ -91,7 +91,7 @@ impl Hls {
         let remuxed_bytes = config.hls_cache_bytes / 4;
         let window_bytes = usize::try_from(config.hls_cache_bytes - remuxed_bytes).unwrap_or(usize::MAX);
         Self {
-            channels: Arc::new(Channels::new(broker.cluster.clone(), broker.streams.clone(), lookup, window_bytes)),
+            channels: Arc::new(Channels::new(broker, lookup, window_bytes)),
             cluster: broker.cluster.clone(),
             admission: broker.admission.clone(),
             cdn: config.hls_cdn,

@@ -11,6 +11,7 @@ mod recordings;
 mod request;
 mod signalling;
 mod srt;
+mod transcode;
 
 use crate::{
     broker::Broker,
@@ -21,6 +22,7 @@ use crate::{
     hooks::Hooks,
     recordings::Recordings,
     signaling::Signaling,
+    transcode::{FEED_PATH, JOB_PATH},
 };
 use actix_web::{
     Error, FromRequest, Handler, HttpRequest, HttpResponse, Resource, Responder, Route,
@@ -85,6 +87,8 @@ fn table(config: &mut ServiceConfig) {
     config.service(versions.default_service(to(|| refuse("GET"))));
     config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(hls::peer));
     config.service(resource(format!("{}/{{session}}", crate::srt::PEER_PATH)).name("srt-peer").to(srt::peer));
+    config.service(resource(JOB_PATH).name("transcode-peer").to(transcode::job));
+    config.service(resource(format!("{FEED_PATH}/{{stream}}")).name("renditions-peer").to(transcode::feed));
     for prefix in PREFIXES {
         config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
     }

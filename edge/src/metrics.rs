@@ -1,11 +1,13 @@
 //! What the edge counts. Labels are closed sets; no stream, token or address is ever one.
 
 mod media;
+mod transcode;
 
 pub use self::media::{DropReason, MediaMetrics};
+pub use transcode::TranscodeMetrics;
 
 use kit::metrics::{Book, IntCounter, IntCounterVec, IntGauge};
-use proto::{node::ProbeOutcome, session::Role};
+use proto::{api::TranscodingProblem, node::ProbeOutcome, session::Role};
 use std::{
     sync::{
         Arc,
@@ -83,6 +85,7 @@ pub struct Metrics {
     pub hooks: HookMetrics,
     pub rtmp: RtmpMetrics,
     pub media: MediaMetrics,
+    pub transcode: TranscodeMetrics,
     pub hls: HlsMetrics,
     pub recordings: RecordingMetrics,
     pub outputs: OutputMetrics,
@@ -100,6 +103,7 @@ impl Default for Metrics {
             hooks: HookMetrics::new(&book),
             rtmp: RtmpMetrics::new(&book),
             media: MediaMetrics::new(&book),
+            transcode: TranscodeMetrics::new(&book),
             hls: HlsMetrics::new(&book),
             recordings: RecordingMetrics::new(&book),
             outputs: OutputMetrics::new(&book),
@@ -111,6 +115,9 @@ impl Default for Metrics {
         Degraded::ALL.iter().for_each(|what| made.edge.degraded.with_label_values(&[what.as_str()]).reset());
         ProbeOutcome::ALL.iter().for_each(|outcome| made.nodes.reports.with_label_values(&[outcome.as_str()]).reset());
         DropReason::ALL.into_iter().for_each(|reason| made.media.dropped(reason, 0));
+        for problem in TranscodingProblem::ALL {
+            made.transcode.failures.with_label_values(&[problem.as_str()]);
+        }
         made
     }
 }

@@ -7,6 +7,7 @@ use kit::kv::{Cmd, Kv, KvError};
 use parking_lot::RwLock;
 use proto::{
     EdgeId,
+    api::TranscodingCapacity,
     fleet::{EdgeInfo, EdgeState, FLEET_ALIVE_MS},
     keys,
     secret::{Keyring, Purpose},
@@ -38,6 +39,7 @@ pub(crate) struct Peer {
     /// It runs version 0.1.
     pub(crate) legacy: bool,
     pub(crate) draining: bool,
+    pub(crate) transcoding: Option<TranscodingCapacity>,
     listed_at: Instant,
     failed_probes: u32,
 }
@@ -68,9 +70,17 @@ impl Peers {
 
     /// A request with a ticket for its path.
     pub(crate) fn get(&self, peer: &Peer, path: &str) -> RequestBuilder {
+        self.authorize(self.get_public(peer, path), path)
+    }
+
+    pub(crate) fn post(&self, peer: &Peer, path: &str) -> RequestBuilder {
+        self.authorize(self.http.post(format!("{}{path}", peer.url)), path)
+    }
+
+    fn authorize(&self, request: RequestBuilder, path: &str) -> RequestBuilder {
         let ticket = self.replica.secrets().and_then(|secrets| seal(&secrets.keyring, path, kit::clock::unix()));
         // Without the cluster secret, the peer refuses the request.
-        self.get_public(peer, path).bearer_auth(ticket.unwrap_or_default())
+        request.bearer_auth(ticket.unwrap_or_default())
     }
 
     pub(crate) fn get_public(&self, peer: &Peer, path: &str) -> RequestBuilder {
@@ -87,10 +97,13 @@ impl Peers {
         let listed = if self.replica.events_healthy() { self.read().await.ok() } else { None };
         let (mut known, listed_at) = (self.known.write(), Instant::now());
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
-        for EdgeInfo { id, url, packages_hls, state, .. } in listed {
+        for EdgeInfo { id, url, packages_hls, state, transcoding, .. } in listed {
             let failed_probes = known.get(&id).map_or(0, |peer| peer.failed_probes);
             let draining = state == EdgeState::Draining;
-            known.insert(id.clone(), Peer { id, url, legacy: !packages_hls, draining, listed_at, failed_probes });
+            known.insert(
+                id.clone(),
+                Peer { id, url, legacy: !packages_hls, draining, transcoding, listed_at, failed_probes },
+            );
         }
         // A draining edge that is missing has signed off.
         known.retain(|_, peer| {

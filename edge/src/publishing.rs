@@ -148,7 +148,7 @@ impl Publishing {
 
     /// What the encoder's media must pass.
     pub(crate) fn ingest(&self, upstream: &Upstream) -> Ingest {
-        Ingest::new(self.lease.session.clone(), upstream.cluster.metrics.media.clone())
+        Ingest::new(self.lease.session.clone(), upstream.cluster.metrics.media.clone(), upstream.transcoder.clone())
     }
 
     /// Forwards the stream until something ends it, and then ends it at the node.

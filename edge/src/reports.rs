@@ -4,7 +4,7 @@ mod viewers;
 
 pub(crate) use viewers::viewers;
 
-use crate::{cluster::Cluster, config::Config, peers::Peer, webrtc::Gateway};
+use crate::{cluster::Cluster, config::Config, peers::Peer, transcode::Transcoder, webrtc::Gateway};
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     SessionId,
@@ -36,11 +36,12 @@ fn ticks(every: Duration) -> Interval {
 
 /// Signs this edge, which listens there, into `ks:edges` until `stop`, then signs it off.
 pub(crate) async fn registration(
-    cluster: Arc<Cluster>,
+    transcoder: Arc<Transcoder>,
     config: Arc<Config>,
     listen: SocketAddr,
     stop: CancellationToken,
 ) {
+    let cluster = &transcoder.cluster;
     if let Err(error) = forget_the_dead(&cluster.kv).await {
         tracing::debug!(%error, "entries of edges that are long gone stay in Redis");
     }
@@ -55,7 +56,7 @@ pub(crate) async fn registration(
         let (before, now) = (counted, (Instant::now(), cluster.metrics.answered()));
         counted = now;
         sign(
-            &cluster,
+            &transcoder,
             &config,
             listen,
             rate(now.1.saturating_sub(before.1), now.0.saturating_duration_since(before.0)),
@@ -94,7 +95,8 @@ pub(crate) async fn traffic(cluster: Arc<Cluster>, gateway: Arc<Gateway>, stop: 
     }
 }
 
-async fn sign(cluster: &Cluster, config: &Config, listen: SocketAddr, requests_per_second: u64) {
+async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requests_per_second: u64) {
+    let cluster = &transcoder.cluster;
     let [sessions, publishers] = <[usize; 2]>::from(cluster.replica.sessions.counts()).map(|count| count as u64);
     let load = EdgeLoad { requests_per_second, publishers, viewers: sessions.saturating_sub(publishers) };
     let info = EdgeInfo {
@@ -107,6 +109,7 @@ async fn sign(cluster: &Cluster, config: &Config, listen: SocketAddr, requests_p
         state: if cluster.draining.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
         packages_hls: true,
         has_srt_passphrase: config.srt.passphrase.is_some(),
+        transcoding: transcoder.capacity(),
         unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
         seen_at_ms: kit::clock::unix_ms(),
     };

@@ -11,8 +11,9 @@ use crate::{
     error::ApiError,
     sessions::Session,
     srs::SrsSession,
+    transcode,
     upstream::{Connection, Publisher, Standby, Uplink, WebrtcPush},
-    webrtc::{Description, Direction, NodeLink},
+    webrtc::{Description, Direction, NodeLink, SidePacket},
 };
 use proto::{
     SessionId,
@@ -23,7 +24,7 @@ use proto::{
     wire::sdp::{Kind, Offer},
 };
 use std::sync::Arc;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span, field};
 
@@ -95,14 +96,19 @@ impl Signaling {
     /// A bad offer counts against the rate limit like a good one.
     async fn parse(&self, request: &SessionRequest, offer: &[u8]) -> Result<Offer, ApiError> {
         let error = match Offer::inspect(offer, request.role) {
+            Ok(offer) if offer.sends_vp8() && self.broker.upstream.transcoder.check(0).is_err() => {
+                ApiError::SdpUnsupported(
+                    "this server does not convert VP8: offer H264 with packetization-mode=1".into(),
+                )
+            }
             Ok(offer) => return Ok(offer),
-            Err(error) => error,
+            Err(error) => match error.kind() {
+                Kind::Malformed => ApiError::SdpMalformed(error.to_string()),
+                Kind::Unusable => ApiError::SdpUnsupported(error.to_string()),
+            },
         };
         self.broker.admission.limit(request.role.as_str(), request.client).await?;
-        Err(match error.kind() {
-            Kind::Malformed => ApiError::SdpMalformed(error.to_string()),
-            Kind::Unusable => ApiError::SdpUnsupported(error.to_string()),
-        })
+        Err(error)
     }
 
     async fn answer(
@@ -117,7 +123,7 @@ impl Signaling {
             gateway.answer(offer, &secrets, &handle.session, &handle.stream).map_err(unanswerable)?;
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes()).map_err(unanswerable)?;
         let mut description = gateway.describe(sealed.clone(), &grant.record, offer, (&answer, sources), link);
-        description.backup = grant.request.backup;
+        (description.backup, description.rendition) = (grant.request.backup, grant.request.rendition);
         self.share(handle.session, &description, &secrets).await;
         let token = grant.commit();
         let session = self.expect(handle, description, false).await?;
@@ -129,11 +135,12 @@ impl Signaling {
         let Broker { cluster, streams, upstream, .. } = &*self.broker;
         let Handle { session: id, role, stream, node, service, epoch, srs_session, srs_token, .. } = handle;
         let (secrets, lost) = (cluster.secrets()?, CancellationToken::new());
+        let ((side, side_packets), codec) = (mpsc::channel(SidePacket::QUEUE_MAX), description.video_codec());
         let (direction, demand) = match role {
             Role::Play => {
                 streams.watch_webrtc(&stream).await.map(|(feed, demand)| (Direction::Play(feed), Some(demand)))?
             }
-            Role::Publish => (Direction::Publish { lost: lost.clone() }, None),
+            Role::Publish => (Direction::Publish { lost: lost.clone(), side }, None),
         };
         // Two ICE checks may both have started an adoption.
         if let Some(session) = cluster.replica.sessions.get(&id) {
@@ -147,6 +154,14 @@ impl Signaling {
         let session = lease.session.clone();
         upstream.gateway.expect(lease, &secrets, description, adopted, direction);
         if role == Role::Publish {
+            let video = transcode::receive_video(
+                upstream.transcoder.clone(),
+                upstream.gateway.clone(),
+                session.clone(),
+                codec,
+                side_packets,
+            );
+            streams.spawn(&stream, video);
             let (instance, names) = (session.first_node(), SrsSession::of(&srs_session, &srs_token));
             let connection = names.map(|names| Connection { instance, stream, names, lost });
             let standby = connection.is_none().then_some(Standby { backup });

@@ -32,6 +32,7 @@ use crate::{
     cluster::Cluster,
     nodes::Keeper,
     srs::{SrsClient, SrsError},
+    transcode::Transcoder,
     webrtc::Gateway,
 };
 use liveness::Prober;
@@ -66,6 +67,7 @@ pub(crate) struct Upstream {
     pub(crate) srs: SrsClient,
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) prober: Arc<Prober>,
+    pub(crate) transcoder: Arc<Transcoder>,
     /// The memory of all push and pull buffers.
     pub(crate) budget: Budget,
     /// Names each stream whose publisher goes on air at this edge.
@@ -80,6 +82,7 @@ impl Upstream {
         srs: SrsClient,
         gateway: Arc<Gateway>,
         budget: Budget,
+        transcoder: Arc<Transcoder>,
     ) -> Self {
         let prober = Arc::new(Prober::new(keeper.clone(), srs.clone()));
         Self {
@@ -88,6 +91,7 @@ impl Upstream {
             srs,
             gateway,
             prober,
+            transcoder,
             budget,
             on_air: broadcast::Sender::new(ON_AIR_QUEUE_MAX),
             failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX),

@@ -17,10 +17,12 @@ mod metrics;
 mod node;
 mod outbox;
 mod registry;
+mod side;
 mod sink;
 mod socket;
 mod srtp;
 mod thread;
+mod video;
 
 pub use self::core::Drop;
 
@@ -28,6 +30,7 @@ pub(crate) use description::Description;
 pub(crate) use ids::FeedId;
 pub(crate) use metrics::WebrtcMetrics;
 pub(crate) use node::{NodeLink, Run};
+pub(crate) use side::{PublisherUpdate, RenditionUpdate, SidePacket};
 pub(crate) use socket::Sent;
 
 use crate::{
@@ -45,7 +48,7 @@ use proto::{
     internal::EdgeSession,
     session::Role,
     wire::{
-        sdp::{Answer, AnswerError, AnswerOptions, Format, Host, NodeAnswer, NodeOffer, Offer, Over},
+        sdp::{Answer, AnswerError, AnswerOptions, Host, NodeAnswer, NodeOffer, Offer, Over},
         stun::IntegrityKey,
     },
 };
@@ -87,6 +90,7 @@ pub(crate) enum Direction {
     /// `lost` is cancelled when the connection to its first node is.
     Publish {
         lost: CancellationToken,
+        side: mpsc::Sender<SidePacket>,
     },
 }
 
@@ -190,6 +194,7 @@ impl Gateway {
             credential: record.credential.clone(),
             asked_ms: record.opened_ms,
             backup: false,
+            rendition: None,
             fingerprints: offer.fingerprints().to_vec(),
             active: answer.active,
             certificate: self.encoded.clone(),
@@ -211,17 +216,24 @@ impl Gateway {
         let certificate =
             if adopted { description.certificate().map(Arc::new) } else { Some(self.certificate.clone()) };
         let Some(certificate) = certificate else { return };
-        let Description { fingerprints, active, formats, sources, upload, .. } = description;
+        let Description { fingerprints, active, formats, sources, upload, rendition, .. } = description;
         let EdgeSession { id, node, service, .. } = &lease.session.record;
         let media = match direction {
-            Direction::Publish { lost } => {
+            Direction::Publish { lost, side } => {
                 let (run, certificate) = ((node.clone(), service.clone()), certificate.clone());
-                Media::Publish { formats, upload: upload.map(|to| Box::new(NodeLink { run, lost, to, certificate })) }
+                Media::Publish {
+                    formats,
+                    side,
+                    upload: upload.map(|to| Box::new(NodeLink { run, lost, to, certificate })),
+                }
             }
             Direction::Play(feed) => {
-                let with = |format: Option<Format>, source| format.map(|format| (format.payload_type, source));
                 let ([audio, video], [audio_ssrc, video_ssrc]) = (formats, sources);
-                Media::Play { feed, formats: [with(audio, audio_ssrc), with(video, video_ssrc)] }
+                Media::Play {
+                    feed,
+                    formats: [audio.zip(Some(audio_ssrc)), video.zip(Some(video_ssrc))],
+                    pinned: rendition,
+                }
             }
         };
         self.registry.metrics.adopted.inc_by(adopted.into());
@@ -272,6 +284,19 @@ impl Gateway {
     /// Offers the beginning of the current GOP to a new feed, which cancels `started` if its video has already started.
     pub(crate) fn offer_cached_gop(&self, feed: FeedId, gop: Vec<Frame<Packets>>, started: CancellationToken) {
         self.registry.tell(feed.thread, Command::CachedGop(feed, gop, started));
+    }
+
+    /// The time on the data threads' clock.
+    pub(crate) fn now(&self) -> core::Mono {
+        self.registry.now()
+    }
+
+    pub(crate) fn update_renditions(&self, feed: FeedId, update: RenditionUpdate) {
+        self.registry.tell(feed.thread, Command::Renditions(feed, update));
+    }
+
+    pub(crate) fn update_publisher(&self, session: &Session, update: PublisherUpdate) {
+        self.registry.update_publisher(session, update);
     }
 
     pub(crate) fn close_feed(&self, feed: FeedId) {

@@ -176,11 +176,13 @@ export async function backup(run) {
   assert.equal(sessions(), 0, "new sessions");
   primary.kill("SIGKILL");
 
-  step("an encoder with B-frames takes over, and the viewer switches to HLS");
+  step("an encoder with B-frames takes over, and the viewer gets a converted copy in its session");
   primary = start("primary", "-bf", "2");
   await standby.filter({ hasText: "Primary" }).waitFor();
   second.kill("SIGKILL");
-  await playsBy(viewer, "hls");
+  await owner.locator(".health .notice", { hasText: "B-frames" }).first().waitFor();
+  await playsBy(viewer, "webrtc");
+  assert.equal(sessions(), 0, "new sessions");
 
   step("the owner ends the broadcast during a dropout");
   primary.kill("SIGKILL");

@@ -1,12 +1,12 @@
-/** An encoder with x264's defaults: a waiting viewer gets it by HLS, and the owner runs the broadcast from the control room. Needs ffmpeg. */
+/** An encoder with x264's defaults: a waiting viewer gets it by WebRTC, and the owner runs the broadcast from the control room. Needs ffmpeg. */
 import { spawn } from "node:child_process";
 import { createStream, open, plays, register } from "./browser.mjs";
 
 const INPUT = "-v error -nostdin -re -f lavfi -i testsrc2=s=320x180:r=25 -f lavfi -i sine -t 300";
 const OUTPUT = "-c:v libx264 -preset veryfast -c:a aac -f flv";
-/** More than one GOP, so that playback crosses segments without a keyframe. */
+/** More than one GOP of the source. */
 const FRAMES = 300;
-const HLS_TIMEOUT_MS = 90_000;
+const PLAY_TIMEOUT_MS = 90_000;
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -33,10 +33,10 @@ export async function encoder({ browser, base, said, step, shot }) {
   try {
     step("the owner is warned about B-frames");
     await owner.locator(".health .notice", { hasText: "B-frames" }).first().waitFor();
-    step("the waiting viewer and the preview play by HLS");
+    step("the waiting viewer and the preview play a converted copy by WebRTC");
     for (const page of [viewer, owner])
-      await page.locator('.stage[data-way="hls"][data-flowing="true"]').waitFor({ timeout: HLS_TIMEOUT_MS });
-    await plays(viewer, FRAMES, HLS_TIMEOUT_MS);
+      await page.locator('.stage[data-way="webrtc"][data-flowing="true"]').waitFor({ timeout: PLAY_TIMEOUT_MS });
+    await plays(viewer, FRAMES, PLAY_TIMEOUT_MS);
     step("the preview is not a viewer");
     await owner.locator('[data-figure="viewers"]', { hasText: /^1$/ }).waitFor();
     await shot(owner, "control-room");
@@ -46,7 +46,7 @@ export async function encoder({ browser, base, said, step, shot }) {
     await shot(owner, "end-broadcast");
     await owner.getByRole("dialog").getByRole("button", { name: "End broadcast" }).click();
     await owner.getByText("Last broadcast").waitFor();
-    await viewer.getByText("The stream has ended").waitFor({ timeout: HLS_TIMEOUT_MS });
+    await viewer.getByText("The stream has ended").waitFor({ timeout: PLAY_TIMEOUT_MS });
   } finally {
     ffmpeg.kill();
   }

@@ -194,6 +194,7 @@ export async function tracks(run) {
   const flv = pattern(120, "-g 250 -bf 3");
   const encoder = publish(flv);
   const page = await open(browser, said);
+  await page.addInitScript(() => delete window.RTCPeerConnection);
   await page.goto(`${base}/watch/${id}`);
   for (const second of [13, 17]) {
     step(`join at second ${second}, in the middle of a GOP`);

@@ -59,6 +59,7 @@ export function hls(url, tuned) {
  * @property {string} audio 16-bit interleaved samples in Base64
  * @property {number} sampleRate
  * @property {number} channels
+ * @property {"h264" | "vp8" | "simulcast"} encoding
  */
 
 /**
@@ -67,23 +68,28 @@ export function hls(url, tuned) {
  * @param {Signal} signal
  * @returns {Promise<void>}
  */
-export async function whip(url, token, { video, width, height, frameRate, audio, sampleRate, channels }) {
+export async function whip(url, token, { video, width, height, frameRate, audio, sampleRate, channels, encoding }) {
   const [pixels, samples] = [video, audio].map((text) => Uint8Array.from(atob(text), (byte) => byte.charCodeAt(0)));
   const [microphone, camera] = ["audio", "video"].map((kind) => new MediaStreamTrackGenerator({ kind }));
   const streams = [new MediaStream([microphone, camera])];
   const pc = new RTCPeerConnection({ bundlePolicy: "max-bundle" });
-  for (const track of [microphone, camera]) pc.addTransceiver(track, { direction: "sendonly", streams });
+  pc.addTransceiver(microphone, { direction: "sendonly", streams });
+  const layers = [2, 1].map((scaleResolutionDownBy) => ({ rid: `by${scaleResolutionDownBy}`, scaleResolutionDownBy }));
+  const [scale, sendEncodings] = encoding === "simulcast" ? [2 * SCALE, layers] : [SCALE, []];
+  const transceiver = pc.addTransceiver(camera, { direction: "sendonly", streams, sendEncodings });
+  const { codecs } = RTCRtpSender.getCapabilities("video");
+  if (encoding === "vp8") transceiver.setCodecPreferences(codecs.filter(({ mimeType }) => /vp8|rtx/i.test(mimeType)));
   const client = new WHIPClient();
   await client.publish(pc, url, token);
   stop = () => client.stop();
 
   const start = performance.now();
-  const [codedWidth, codedHeight] = [width * SCALE, height * SCALE];
+  const [codedWidth, codedHeight] = [width * scale, height * scale];
   const image = new Uint8Array((codedWidth * codedHeight * 3) / 2).fill(128);
   void feed(camera, start, 1000 / frameRate, (index, timestamp) => {
     for (let y = 0; y < codedHeight; y++) {
-      const row = (index * height + Math.floor(y / SCALE)) * width;
-      for (let x = 0; x < codedWidth; x++) image[y * codedWidth + x] = pixels[row + Math.floor(x / SCALE)];
+      const row = (index * height + Math.floor(y / scale)) * width;
+      for (let x = 0; x < codedWidth; x++) image[y * codedWidth + x] = pixels[row + Math.floor(x / scale)];
     }
     return new VideoFrame(image, { format: "I420", codedWidth, codedHeight, timestamp });
   });

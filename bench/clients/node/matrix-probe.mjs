@@ -142,7 +142,6 @@ document.addEventListener("loadstart", scan, true);
 
 /** @type {() => string} What was recorded since the last call, as JSON. */
 window.takeSamples = () => {
-  const messages = document.querySelectorAll(".stage :is([role=alert], [role=status])");
   return JSON.stringify({
     frames: frames.splice(0),
     audio: audio.splice(0).map(({ timestamp, clock, samples }) => [timestamp + clock.offset, samples]),
@@ -151,7 +150,6 @@ window.takeSamples = () => {
     ...window.clients?.report,
     player: {
       hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
-      notice: Array.from(messages, (message) => message.textContent).join(" "),
       captions_button: document.querySelector(".stage button[aria-label*=caption i]") !== null,
     },
   });

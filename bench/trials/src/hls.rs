@@ -27,11 +27,18 @@ pub struct Follower {
 impl Follower {
     /// Opens a session. `edges` are origins, and `uri` is a multivariant playlist relative to `/live/`.
     pub async fn open(edges: Vec<String>, uri: &str) -> anyhow::Result<Self> {
+        Self::open_variant(edges, uri, 0).await
+    }
+
+    /// The same for the variant at `index`.
+    pub async fn open_variant(edges: Vec<String>, uri: &str, index: usize) -> anyhow::Result<Self> {
         ensure!(!edges.is_empty(), "no edge");
         let http = Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()?;
         let follower = Self { http, edges, uri: String::new(), playlist: Playlist::default(), position: None };
         let multivariant = follower.get(0, uri).await?;
-        Ok(Self { uri: variant(str::from_utf8(&multivariant)?)?.to_owned(), ..follower })
+        let text = str::from_utf8(&multivariant)?;
+        let start = text.match_indices("#EXT-X-STREAM-INF:").nth(index).map_or(text.len(), |(start, _)| start);
+        Ok(Self { uri: variant(&text[start..])?.to_owned(), ..follower })
     }
 
     /// The media playlist's URI, relative to `/live/`.

@@ -60,7 +60,7 @@ pub async fn command(args: cli::Hostile, config: Config) -> anyhow::Result<ExitC
     trial::command("hostile", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let shape = Shape { controls: 1, edges: 1, nodes: 1 };
         let options = Options { shape, media: args.media, rate_limits: true, ..place.options() };
-        let played = Box::pin(place.with_cluster(options, async |cluster| play(&args, cluster).await));
+        let played = Box::pin(place.with_cluster(options, async |cluster| Box::pin(play(&args, cluster)).await));
         let (rows, media) = played.await?;
         let broken: usize = rows.iter().map(|row| row.broken().len()).sum();
         say::out(&format!("{} attacks: {broken} things that a viewer or an operator would notice", rows.len() - 1));

@@ -1,6 +1,6 @@
 //! `keystone-trials matrix`: publishes what encoders really send, plays it on every output, and judges it as a viewer would.
 //!
-//! `cases` lists the inputs and known limits, `round` plays one case, and `judge` decides from the `signal` in what was decoded.
+//! `cases` lists the inputs, `round` plays one case, and `judge` decides from the `signal` in what was decoded.
 
 mod browser;
 mod case;
@@ -36,7 +36,7 @@ use crate::{
 };
 use anyhow::{Context as _, ensure};
 use case::{Case, Publisher, Setting};
-use cell::{Row, Status};
+use cell::Row;
 use clients::EdgeAddress;
 use futures_util::{StreamExt as _, TryStreamExt as _, future::try_join_all, stream};
 use lab::Lab;
@@ -69,7 +69,7 @@ pub async fn command(args: cli::Matrix, config: Config) -> anyhow::Result<ExitCo
     trial::command("matrix", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
         say::out(&format!("{}\n{}", outcome.remarks(), outcome.summary()));
-        Ok((outcome.markdown(), outcome.count(Status::is_failure)))
+        Ok((outcome.markdown(), outcome.count(false)))
     })
     .await
 }
@@ -161,7 +161,7 @@ async fn repeat_timing_failures(lab: &Lab<'_>, rows: &mut [Row]) -> anyhow::Resu
         cases.dedup_by_key(|case| &case.name);
         let mut repeated = play(lab, &cases, 2).await?;
         let overloaded = repeated.iter().all(Row::failed);
-        let first_attempt = row.describe(Status::is_failure);
+        let first_attempt = row.describe_failures();
         *row = Row { first_attempt, ..repeated.pop().context("no result")? };
         if overloaded {
             return Ok(true);

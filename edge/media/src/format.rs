@@ -2,5 +2,6 @@
 
 pub mod cmaf;
 pub mod flv;
+pub(crate) mod matroska;
 pub mod mpegts;
-pub(crate) mod rtp;
+pub mod rtp;

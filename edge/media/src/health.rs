@@ -1,11 +1,14 @@
 //! Turns an [`Inspector`]'s measurements into warnings for the streamer and hints for players (docs/health.md).
 
-use crate::{Fault, Inspector, inspect::gop::RandomAccess};
+mod transcoding;
+
+use crate::{
+    Conversion, Fault, Inspector, TrackKind,
+    inspect::gop::{KEYFRAME_INTERVAL_MAX_MS, RandomAccess},
+};
 use proto::api::{AudioTrack, HealthStatus, HealthWarning, LiveMedia, Severity, StreamHealth, VideoTrack};
 use std::{cmp::Reverse, time::Duration};
 
-/// Beyond this, the media node cuts HLS segments that do not start with a keyframe.
-const KEYFRAME_INTERVAL_MAX_MS: u64 = 4_200;
 /// How long a warning outlasts its fault.
 const FAULT_WINDOW: Duration = Duration::from_secs(60);
 
@@ -27,6 +30,7 @@ proto::labels! {
         PacketLoss = "packet_loss",
         InvalidAudio = "invalid_audio",
         TrackNotFound = "track_not_found",
+        TranscodingUnavailable = "transcoding_unavailable",
     }
 }
 
@@ -60,6 +64,9 @@ impl Code {
             }
             Self::InvalidAudio => "Send AAC-LC or HE-AAC, and restart the encoder after changing its channels.",
             Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
+            Self::TranscodingUnavailable => {
+                "Follow the other remedies, or choose fewer renditions. An administrator can add transcoding capacity (EDGE_TRANSCODE_CORES) or raise the quota."
+            }
         }
     }
 
@@ -79,11 +86,13 @@ pub enum Vantage {
 
 /// The stream's health and what players can expect. `None` until enough media has arrived.
 pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<(StreamHealth, LiveMedia)> {
-    if !inspector.is_ready(now) {
+    if !inspector.is_ready(now) || transcoding::is_undecided(inspector, now) {
         return None;
     }
     let mut warnings = video_warnings(inspector, vantage);
     warnings.extend(audio_warning(inspector, vantage));
+    let transcoding = transcoding::describe(&inspector.conversions);
+    warnings.extend(transcoding.as_ref().and_then(|found| found.problem).map(transcoding::warning));
     let stalls = &inspector.stalls;
     if stalls.is_recent(now) || (inspector.audio.is_some() && stalls.is_ongoing(now)) {
         let message = "Media stopped arriving from the encoder in the last minute, so playback froze.";
@@ -106,6 +115,7 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
             stalls: stalls.count,
             warnings,
             srt: inspector.srt,
+            transcoding,
             ..StreamHealth::default()
         },
         live_media(inspector),
@@ -128,10 +138,14 @@ fn fault_warning(fault: Fault) -> HealthWarning {
 }
 
 fn live_media(inspector: &Inspector) -> LiveMedia {
-    let access = inspector.gop.random_access();
-    let video = inspector.video.as_ref().map(|track| track.codec.is_supported() && access != RandomAccess::Missing);
-    let audio = inspector.audio.as_ref().map(|track| track.codec.is_supported());
-    let needs_hls = inspector.gop.b_frames || access == RandomAccess::OpenGop || unusual_format(inspector).is_some();
+    let (access, has_copy) = (inspector.gop.random_access(), has_webrtc_copy(inspector));
+    let starts = access != RandomAccess::Missing || has_copy;
+    let converted = is_converted(inspector, TrackKind::Video);
+    let video = inspector.video.as_ref().map(|track| converted || (track.codec.is_supported() && starts));
+    let audio =
+        inspector.audio.as_ref().map(|track| track.codec.is_supported() || is_converted(inspector, TrackKind::Audio));
+    let is_unsafe = inspector.gop.b_frames || access == RandomAccess::OpenGop || unusual_format(inspector).is_some();
+    let needs_hls = is_unsafe && !has_copy && !converted;
     LiveMedia {
         video: video == Some(true),
         audio: audio == Some(true),
@@ -139,7 +153,16 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         unplayable_video: video == Some(false),
         unplayable_audio: audio == Some(false),
         captions: inspector.captions,
+        renditions: transcoding::renditions(inspector),
     }
+}
+
+fn is_converted(inspector: &Inspector, track: TrackKind) -> bool {
+    inspector.conversions.ingest[track] == Conversion::Running
+}
+
+const fn has_webrtc_copy(inspector: &Inspector) -> bool {
+    matches!(inspector.conversions.webrtc, Some(Conversion::Available | Conversion::Running))
 }
 
 fn unusual_format(inspector: &Inspector) -> Option<&'static str> {
@@ -157,6 +180,11 @@ fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning>
             ),
         }];
     };
+    if is_converted(inspector, TrackKind::Video) {
+        let message =
+            format!("The video is {}. It is converted to H.264, which costs quality and latency.", track.codec.name());
+        return vec![Code::UnsupportedVideoCodec.warning(Severity::Warning, message)];
+    }
     if !track.codec.is_supported() {
         let message = format!("The video is {}, which the player does not support.", track.codec.name());
         return vec![Code::UnsupportedVideoCodec.warning(Severity::Error, message)];
@@ -167,22 +195,34 @@ fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning>
         warnings.push(Code::UnsupportedVideoFormat.warning(Severity::Warning, message));
     }
     if inspector.gop.b_frames {
-        let message = "The video has B-frames, which WebRTC cannot play. Viewers get HLS, with 1 to 2 s of latency.";
+        let message = format!("The video has B-frames, which WebRTC cannot play.{}", if_hls(inspector));
         warnings.push(Code::BFrames.warning(Severity::Warning, message));
     }
     warnings.extend(keyframe_warning(inspector));
+    if has_webrtc_copy(inspector) {
+        warnings.iter_mut().for_each(|warning| warning.message += " WebRTC viewers get a converted copy.");
+    }
     warnings
 }
 
-fn keyframe_warning(Inspector { gop, .. }: &Inspector) -> Option<HealthWarning> {
+const fn if_hls(inspector: &Inspector) -> &'static str {
+    if has_webrtc_copy(inspector) { "" } else { " Viewers get HLS, with 1 to 2 s of latency." }
+}
+
+fn keyframe_warning(inspector: &Inspector) -> Option<HealthWarning> {
+    let gop = &inspector.gop;
     let (code, severity, message) = match gop.random_access() {
+        RandomAccess::Missing if has_webrtc_copy(inspector) => (
+            Code::NoKeyframes,
+            Severity::Warning,
+            "The video has no keyframes, so some players cannot start it.".into(),
+        ),
         RandomAccess::Missing => {
             (Code::NoKeyframes, Severity::Error, "The video has no keyframes, so new viewers cannot start it.".into())
         }
         RandomAccess::OpenGop => {
-            let message =
-                "The video has no IDR keyframes, which WebRTC needs. Viewers get HLS, with 1 to 2 s of latency.";
-            (Code::NoKeyframes, Severity::Warning, message.into())
+            let message = format!("The video has no IDR keyframes, which WebRTC needs.{}", if_hls(inspector));
+            (Code::NoKeyframes, Severity::Warning, message)
         }
         RandomAccess::Keyframes => {
             let interval = match gop.interval_ms() {
@@ -200,9 +240,12 @@ fn keyframe_warning(Inspector { gop, .. }: &Inspector) -> Option<HealthWarning> 
 fn audio_warning(inspector: &Inspector, vantage: Vantage) -> Option<HealthWarning> {
     Some(match (&inspector.audio, vantage) {
         (Some(track), _) if track.codec.is_supported() => return None,
+        (Some(track), _) if is_converted(inspector, TrackKind::Audio) => {
+            let message = format!("The audio is {}. It is converted to stereo AAC.", track.codec.name());
+            Code::UnsupportedAudioCodec.warning(Severity::Warning, message)
+        }
         (Some(track), _) => {
-            let message =
-                format!("The audio is {}, which is not supported by RTMP and SRT ingest.", track.codec.name());
+            let message = format!("The audio is {}, which the player does not support.", track.codec.name());
             Code::UnsupportedAudioCodec.warning(Severity::Error, message)
         }
         (None, Vantage::Ingest) => Code::NoAudio.warning(Severity::Info, "The encoder sends no audio."),

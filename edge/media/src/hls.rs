@@ -11,7 +11,7 @@ mod window;
 pub use event::Event;
 pub use name::Name;
 pub use playlist::PlaylistOptions;
-pub use segmenter::Segmenter;
+pub use segmenter::{RenditionSegmenter, Segmenter};
 pub use window::{Found, Reload, Window};
 
 use crate::{MediaTime, format::cmaf, time::ms};

@@ -4,7 +4,7 @@ pub(crate) mod gop;
 mod meter;
 
 use crate::{
-    Frame, MediaTime, Timeline, TrackKind,
+    Frame, MediaTime, PerTrack, Timeline, TrackKind,
     codec::{
         Codec,
         audio::AudioConfig,
@@ -15,10 +15,12 @@ use crate::{
         rtp,
     },
     rtp::Packets,
+    transcode::VideoProfile,
 };
+use bytes::Bytes;
 use gop::GopMeter;
 use meter::{RateMeter, Stalls};
-use proto::api::SrtConnection;
+use proto::api::{RenditionInfo, SrtConnection, TranscodingProblem};
 use std::{collections::BTreeMap, time::Duration};
 
 /// Enough video to find B-frames and estimate the frame rate.
@@ -36,6 +38,30 @@ pub enum Fault {
     InvalidAudio,
     /// The selected program or audio track is not in the transport stream.
     TrackNotFound,
+}
+
+/// How one kind of transcoding goes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Conversion {
+    #[default]
+    Unneeded,
+    /// It would start for a viewer.
+    Available,
+    Running,
+    Impossible(TranscodingProblem),
+}
+
+/// What the edge makes of a publisher's media.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Conversions {
+    pub ingest: PerTrack<Conversion>,
+    /// `None` until the video has been judged.
+    pub webrtc: Option<Conversion>,
+    pub ladder: Conversion,
+    /// The source and the ladder's renditions, or nothing.
+    pub renditions: Vec<RenditionInfo>,
+    /// The smaller simulcast layers.
+    pub layers: Vec<RenditionInfo>,
 }
 
 /// A track that has delivered a frame.
@@ -59,9 +85,12 @@ pub struct Inspector {
     pub(crate) faults: BTreeMap<Fault, Duration>,
     /// The state of an SRT publisher's connection.
     pub srt: Option<SrtConnection>,
+    pub conversions: Conversions,
+    /// The decoder configuration of the last [`Self::video_frame`].
+    record: Bytes,
     timeline: Timeline,
     nal_length_size: Option<usize>,
-    first_frame: Option<Duration>,
+    pub(crate) first_frame: Option<Duration>,
 }
 
 impl Inspector {
@@ -90,6 +119,37 @@ impl Inspector {
                 }
             }
         }
+    }
+
+    /// Inspects a demuxed video frame.
+    pub fn video_frame(&mut self, now: Duration, frame: &Frame) {
+        let Some(format) = frame.format() else { return };
+        let (timestamp, track, codec) = (frame.dts.wrapping_ticks(1_000), frame.track, format.codec);
+        if self.record != format.config {
+            self.record = format.config.clone();
+            self.flv(now, timestamp, Packet { track, codec, content: Content::SequenceHeader, data: &format.config });
+        }
+        self.flv(
+            now,
+            timestamp,
+            Packet { track, codec, content: Content::Frame { keyframe: frame.keyframe }, data: frame.data() },
+        );
+    }
+
+    /// `None` for other codecs than H.264, and until enough video has arrived.
+    pub fn video_profile(&self) -> Option<VideoProfile> {
+        let track = self.video.as_ref().filter(|track| track.codec == Codec::H264)?;
+        let rate = track.rate.frame_rate().filter(|_| track.rate.span_ms() >= VIDEO_PROBE_MS)?;
+        let VideoConfig { width, height, interlaced, unusual_format, .. } = self.video_config?;
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
+        let frame_rate = (rate.round() as u32).max(1);
+        Some(VideoProfile {
+            width,
+            height,
+            frame_rate,
+            interlaced,
+            webrtc_safe: unusual_format.is_none() && self.gop.suits_webrtc(),
+        })
     }
 
     /// Counts a frame whose codec cannot be inspected.

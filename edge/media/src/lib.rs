@@ -5,7 +5,8 @@
 //! [`rtp::Receiver`] connect these steps for RTMP and WebRTC.
 //!
 //! [`mod@format`] handles containers and [`codec`] bitstreams. An [`Inspector`] uses both to measure what a publisher sends, and [`health`] turns the
-//! measurements into warnings. [`hls`] packages frames as segments and playlists. Arguments named `now` are the time since any fixed instant.
+//! measurements into warnings. [`hls`] packages frames as segments and playlists. [`transcode`] plans conversions and renditions, and
+//! [`select`] chooses among them for a viewer. Arguments named `now` are the time since any fixed instant.
 
 #![cfg_attr(not(test), warn(clippy::indexing_slicing))]
 
@@ -18,15 +19,17 @@ pub mod hls;
 mod inspect;
 mod pacer;
 pub mod rtp;
+pub mod select;
 pub mod source;
 mod splice;
 mod time;
 mod timeline;
 mod track;
+pub mod transcode;
 
 pub use buffer::{Budget, Buffer, Cursor, Share};
 pub use frame::{Frame, Payload, Sample};
-pub use inspect::{Fault, Inspector};
+pub use inspect::{Conversion, Conversions, Fault, Inspector};
 pub use pacer::Pacer;
 pub use time::MediaTime;
 pub use timeline::{Timeline, Transport};

@@ -1,18 +1,25 @@
 //! Sequence numbers on top of frames.
 //!
 //! A [`Receiver`] turns the packets of one source into frames of [`Packets`] with the stream's own sequence numbers and timestamps. A [`Stream`]
-//! buffers them and finds each packet by its number. Sequence numbers are extended to 64 bits and never wrap.
+//! buffers them and finds each packet by its number. Sequence numbers are extended to 64 bits and never wrap. A [`Sender`] gives one viewer
+//! its video, from that stream or from one of the [`Renditions`].
 
 mod clock;
 mod cold_start;
+mod depacketizer;
 mod packets;
 mod receiver;
+mod renditions;
+mod sender;
 mod stream;
 
 pub use clock::{Clock, ntp};
 pub use cold_start::{CachedGop, Unusable};
+pub use depacketizer::{Depacketizer, VideoCodec};
 pub use packets::{Packet, Packets};
 pub use receiver::{Output, Receiver};
+pub use renditions::{Packetizer, Renditions, Video};
+pub use sender::{Outgoing, Sender, SenderOptions};
 pub use stream::{Pushed, Stream};
 
 #[cfg(test)]

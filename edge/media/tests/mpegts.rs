@@ -148,7 +148,7 @@ fn other_codecs_are_named() {
         ("-map 0 -map 1 -c:v mpeg4 -c:a ac3 -mpegts_flags system_b", ["AC-3", "MPEG-4 Part 2"]),
         ("-map 0 -map 1 -c:a libopus", ["MPEG-2", "Opus"]),
     ] {
-        let name = |item| if let Demuxed::Unsupported { codec, .. } = item { codec } else { panic!("{item:?}") };
+        let name = |item| if let Demuxed::Unsupported(frame) = &item { frame.codec } else { panic!("{item:?}") };
         let names: std::collections::BTreeSet<_> = demux(&encode(options)).into_iter().map(name).collect();
         assert!(names.into_iter().eq(expected), "{options}");
     }

@@ -27,7 +27,8 @@ impl Ffmpeg {
         if name.contains('/') {
             return Path::new(name).is_file();
         }
-        path.iter().flat_map(std::env::split_paths).any(|dir| dir.join(name).is_file())
+        // Without a `PATH`, `execvp` searches these.
+        std::env::split_paths(path.as_deref().unwrap_or("/bin:/usr/bin")).any(|dir| dir.join(name).is_file())
     }
 
     /// One that reads `format` from a pipe and nothing else, and is killed when it is dropped. What it makes is for the caller to add.

@@ -5,10 +5,12 @@ use super::{
     supervisor::Supervisor,
 };
 use crate::{
+    broker::Broker,
     cluster::Cluster,
     error::ApiError,
     sessions::Session,
     stream::{Lookup, Streams},
+    transcode::Transcoder,
 };
 use parking_lot::RwLock;
 use proto::{StreamId, fleet::Placement};
@@ -22,6 +24,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct Channels {
     pub(super) cluster: Arc<Cluster>,
     pub(super) streams: Arc<Streams>,
+    pub(super) transcoder: Arc<Transcoder>,
     pub(super) memory: Arc<Memory>,
     pub(super) stopping: CancellationToken,
     lookup: Lookup,
@@ -30,9 +33,20 @@ pub(crate) struct Channels {
 }
 
 impl Channels {
-    pub(super) fn new(cluster: Arc<Cluster>, streams: Arc<Streams>, lookup: Lookup, memory_limit: usize) -> Self {
+    pub(super) fn new(broker: &Broker, lookup: Lookup, memory_limit: usize) -> Self {
+        let (cluster, streams, transcoder) =
+            (broker.cluster.clone(), broker.streams.clone(), broker.upstream.transcoder.clone());
         let (stopping, by_stream, supervisors) = Default::default();
-        Self { cluster, streams, memory: Arc::new(Memory::new(memory_limit)), stopping, lookup, by_stream, supervisors }
+        Self {
+            cluster,
+            streams,
+            transcoder,
+            memory: Arc::new(Memory::new(memory_limit)),
+            stopping,
+            lookup,
+            by_stream,
+            supervisors,
+        }
     }
 
     /// A channel that is open already. This does not count as a use.

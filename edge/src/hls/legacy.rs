@@ -13,6 +13,7 @@ use crate::{
     srs,
 };
 use bytes::Bytes;
+use proto::api::Rendition;
 use proto::{StreamId, viewer::Viewer};
 use reqwest::StatusCode;
 use std::time::Duration;
@@ -27,7 +28,7 @@ const BANDWIDTH: u32 = 4_000_000;
 pub(super) fn multivariant(stream: &StreamId, value: &str) -> String {
     format!(
         "#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-STREAM-INF:BANDWIDTH={BANDWIDTH}\n{}\n",
-        Variant::Legacy.uri(stream, Some(value))
+        Variant::Legacy.uri(stream, Rendition::Source, Some(value))
     )
 }
 
@@ -62,8 +63,13 @@ impl Hls {
     /// `None` if no edge of 0.1 is left.
     pub(super) async fn relay_playlist(&self, stream: &StreamId, ask: &Ask) -> Result<Option<String>, ApiError> {
         let value = self.unbound_value(stream, ask)?;
-        let Some(body) =
-            self.relay("playlist", &Variant::Legacy.uri(stream, value.as_deref()), ApiError::StreamNotLive).await?
+        let Some(body) = self
+            .relay(
+                "playlist",
+                &Variant::Legacy.uri(stream, Rendition::Source, value.as_deref()),
+                ApiError::StreamNotLive,
+            )
+            .await?
         else {
             return Ok(None);
         };

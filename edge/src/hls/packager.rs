@@ -1,10 +1,10 @@
-//! Feeds a stream's frames through the segmenter into its window.
+//! Feeds a stream's frames through the segmenter into its window, and those of its ladder into theirs.
 
 use super::channel::Channel;
-use crate::{rtmp::Frames, stream::Demand};
-use media::hls::{Error, Event, Segmenter};
-use proto::SessionId;
-use std::time::Duration;
+use crate::{renditions::Renditions, rtmp::Frames, stream::Demand};
+use media::hls::{Error, Event, RenditionSegmenter, Segmenter};
+use proto::{SessionId, api::Rendition};
+use std::{collections::BTreeMap, time::Duration};
 use tokio::time::timeout;
 
 /// After this long without a frame, players get the frames that the segmenter still holds.
@@ -18,23 +18,43 @@ pub(super) struct Packager<'a> {
     segmenter: Segmenter,
     events: Vec<Event>,
     publisher: Option<SessionId>,
+    renditions: Box<Renditions>,
+    ladder: BTreeMap<Rendition, RenditionSegmenter>,
+    /// The size of the ladder that the window knows.
+    announced: u8,
 }
 
 impl<'a> Packager<'a> {
-    pub(super) fn new(channel: &'a Channel, (frames, _demand): (Frames, Demand)) -> Self {
-        let run = u32::from_be_bytes(kit::random::bytes());
-        let segmenter = channel.read(|state| Segmenter::new(run, &state.window));
-        Self { channel, frames, _demand, segmenter, events: Vec::new(), publisher: None }
+    pub(super) fn new(channel: &'a Channel, (frames, _demand): (Frames, Demand), renditions: Renditions) -> Self {
+        let segmenter = channel.read(|state| Segmenter::new(new_run(), &state.window));
+        let (renditions, ladder) = (Box::new(renditions), BTreeMap::new());
+        Self {
+            channel,
+            frames,
+            _demand,
+            segmenter,
+            events: Vec::new(),
+            publisher: None,
+            renditions,
+            ladder,
+            announced: 0,
+        }
     }
 
     /// Packages until the pull ends, or delivers a publisher that is not `ours`. Cancel safe.
     pub(super) async fn run(&mut self, ours: impl Fn(SessionId) -> bool) -> Result<(), Error> {
         let mut batch = Vec::new();
         loop {
-            match timeout(FLUSH_TIMEOUT, self.frames.recv_many(&mut batch, BATCH_FRAMES_MAX)).await {
-                Ok(0) => return Ok(()),
-                Ok(_) => {}
-                Err(_) => self.segmenter.flush(&mut self.events),
+            tokio::select! {
+                biased;
+                Some((name, frame)) = self.renditions.frames.recv() => {
+                    self.ladder.entry(name).or_insert_with(|| RenditionSegmenter::new(name, new_run())).push(&frame);
+                }
+                received = timeout(FLUSH_TIMEOUT, self.frames.recv_many(&mut batch, BATCH_FRAMES_MAX)) => match received {
+                    Ok(0) => return Ok(()),
+                    Ok(_) => {}
+                    Err(_) => self.segmenter.flush(&mut self.events),
+                },
             }
             let now_ms = kit::clock::unix_ms();
             for (publish, frame) in batch.drain(..) {
@@ -47,6 +67,7 @@ impl<'a> Packager<'a> {
                     self.publisher = Some(publish.session);
                 }
                 self.segmenter.push(now_ms, publish.epoch, &frame, &mut self.events);
+                self.renditions.inspect(publish.session, &frame);
             }
             self.publish()?;
         }
@@ -59,6 +80,23 @@ impl<'a> Packager<'a> {
     }
 
     fn publish(&mut self) -> Result<(), Error> {
+        let announced = u8::try_from(self.renditions.ladder().count()).unwrap_or(u8::MAX);
+        if std::mem::replace(&mut self.announced, announced) != announced {
+            self.events.push(Event::Announce { renditions: announced });
+            self.ladder.retain(|name, _| self.renditions.ladder().any(|info| info.name == *name));
+        }
+        self.apply()?;
+        for rendition in self.ladder.values_mut() {
+            self.channel.read(|state| rendition.write(&self.segmenter, &state.window, &mut self.events));
+        }
+        self.apply()
+    }
+
+    fn apply(&mut self) -> Result<(), Error> {
         if self.events.is_empty() { Ok(()) } else { self.channel.apply(self.events.drain(..)) }
     }
+}
+
+fn new_run() -> u32 {
+    u32::from_be_bytes(kit::random::bytes())
 }

@@ -4,7 +4,7 @@ use super::etag;
 use bytes::Bytes;
 use flate2::{Compression, write::GzEncoder};
 use media::hls::{Container, PlaylistOptions, Window};
-use proto::{StreamId, viewer};
+use proto::{StreamId, api::Rendition, viewer};
 use std::{
     borrow::Cow,
     io::Write as _,
@@ -48,9 +48,20 @@ impl Variant {
         }
     }
 
-    pub(super) fn uri(self, stream: &StreamId, value: Option<&str>) -> String {
-        format!("{stream}.{}{}", self.file(), query(value))
+    pub(super) fn uri(self, stream: &StreamId, rendition: Rendition, value: Option<&str>) -> String {
+        format!("{}{}{}", prefix(stream, rendition), self.file(), query(value))
     }
+}
+
+/// What the names of a rendition's playlists and segments start with, such as `cam.480p.`.
+fn prefix(stream: &StreamId, rendition: Rendition) -> String {
+    if rendition == Rendition::Source { format!("{stream}.") } else { format!("{stream}.{}.", rendition.as_str()) }
+}
+
+/// Splits what follows the stream id and its dot.
+pub(crate) fn split_rendition(file: &str) -> (Rendition, &str) {
+    let named = file.split_once('.').and_then(|(name, rest)| Some((Rendition::parse(name)?, rest)));
+    named.filter(|(name, _)| *name != Rendition::Source).unwrap_or((Rendition::Source, file))
 }
 
 pub(super) fn query(value: Option<&str>) -> String {
@@ -86,9 +97,9 @@ impl Playlist {
     }
 }
 
-/// The playlists of one state of a window, by variant and by whether they are delta updates.
+/// The playlists of one state of a window, by rendition, by variant and by whether they are delta updates.
 #[derive(Debug, Default)]
-pub(super) struct Playlists([[OnceLock<Arc<Template>>; 2]; 3]);
+pub(super) struct Playlists([[[OnceLock<Arc<Template>>; 2]; 3]; Rendition::ALL.len()]);
 
 #[derive(Debug)]
 pub(super) struct Template {
@@ -108,7 +119,14 @@ impl Template {
 }
 
 impl Playlists {
-    pub(super) fn get(&self, window: &Window, stream: &StreamId, variant: Variant, skip: bool) -> Arc<Template> {
+    /// `window` is that of `rendition`.
+    pub(super) fn get(
+        &self,
+        window: &Window,
+        stream: &StreamId,
+        (rendition, variant): (Rendition, Variant),
+        skip: bool,
+    ) -> Arc<Template> {
         let render = || {
             let (mut window, mut epoch) = (Cow::Borrowed(window), 0);
             if variant == Variant::Legacy {
@@ -117,7 +135,7 @@ impl Playlists {
                 epoch = window.first_epoch().saturating_add(LEGACY_EPOCH_LEAD);
             }
             let text = window.media_playlist(&PlaylistOptions {
-                prefix: &format!("{stream}."),
+                prefix: &prefix(stream, rendition),
                 suffix: PLACEHOLDER,
                 container: variant.container(),
                 skip,
@@ -126,6 +144,6 @@ impl Playlists {
             });
             Arc::new(Template { anonymous: Playlist::new(text.replace(PLACEHOLDER, "")), text })
         };
-        self.0[variant as usize][usize::from(skip)].get_or_init(render).clone()
+        self.0[rendition as usize][variant as usize][usize::from(skip)].get_or_init(render).clone()
     }
 }

@@ -4,7 +4,7 @@ use super::{
     Ask, Hls,
     channel::{Channel, State},
     legacy,
-    playlist::{Playlist, Variant},
+    playlist::{Playlist, Variant, split_rendition},
 };
 use crate::{
     error::ApiError,
@@ -16,7 +16,7 @@ use media::{
     hls::{Container, Found, Name, Reload, Segment},
 };
 use moka::{policy::EvictionPolicy, sync::Cache};
-use proto::{StreamId, session::Role};
+use proto::{StreamId, api::Rendition, session::Role};
 use std::{sync::Arc, time::Duration};
 
 /// How long a request waits for a stream's first media.
@@ -25,7 +25,7 @@ pub(super) const START_TIMEOUT: Duration = Duration::from_secs(8);
 const BLOCK_TARGET_DURATIONS: u32 = 3;
 const REMUXED_TIMEOUT: Duration = Duration::from_secs(20);
 
-pub(super) type Remuxed = Cache<(StreamId, Name), Bytes>;
+pub(super) type Remuxed = Cache<(StreamId, Rendition, Name), Bytes>;
 
 pub(super) fn remux_cache(bytes: u64) -> Remuxed {
     Cache::builder()
@@ -133,8 +133,10 @@ impl Hls {
         let render = |State { window, .. }: &State| {
             let container = container.unwrap_or_else(|| window.container());
             let variant = if container == Container::Ts { Variant::Ts } else { Variant::Fmp4 };
-            let is_ready = window.is_playable(container) && !window.is_ended();
-            is_ready.then(|| window.multivariant_playlist(&variant.uri(&channel.stream, value), container))
+            let is_ready = window.is_playable(container) && !window.is_ended() && !window.awaits_renditions(container);
+            is_ready.then(|| {
+                window.multivariant_playlist(|rendition| variant.uri(&channel.stream, rendition, value), container)
+            })
         };
         self.block("playlist", channel, render).await?.ok_or(ApiError::StreamNotLive)
     }
@@ -142,7 +144,7 @@ impl Hls {
     pub(crate) async fn media_playlist(
         &self,
         stream: &StreamId,
-        variant: Variant,
+        (rendition, variant): (Rendition, Variant),
         ask: &Ask,
         directives: Directives,
     ) -> Result<Served<(Arc<Playlist>, Freshness)>, ApiError> {
@@ -157,20 +159,30 @@ impl Hls {
             return Ok(Served { content: (Playlist::new(text), Freshness::Private), viewer: None });
         }
         let block_until = directives.block_until.filter(|_| variant == Variant::Fmp4);
-        let reload = self.block("playlist", &channel, |state| self.reload(stream, state, variant, block_until)).await?;
+        let reload = self
+            .block("playlist", &channel, |state| self.reload(stream, state, (rendition, variant), block_until))
+            .await?;
         let reached = reload.transpose()?.is_some();
         // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
         let current = channel.read(|State { window, playlists, .. }| {
-            window
-                .position()
-                .map(|_| (playlists.get(window, stream, variant, directives.skip), window.target_duration()))
+            window.position().ok_or(ApiError::StreamNotLive)?;
+            let has_ladder = Rendition::ALL.into_iter().filter(|name| window.rendition(*name).is_some()).count() > 1;
+            let window = window.rendition(rendition).ok_or(ApiError::SegmentNotFound)?;
+            Ok::<_, ApiError>((
+                playlists.get(window, stream, (rendition, variant), directives.skip),
+                window.target_duration(),
+                has_ladder,
+            ))
         });
-        let (template, target) = current.ok_or(ApiError::StreamNotLive)?;
+        let (template, target, has_ladder) = current?;
         let Some((viewer, has_token)) = viewer else {
             let freshness = if reached && block_until.is_some() { Freshness::Versioned } else { Freshness::Latest };
             return Ok(Served { content: (template.fill(None), freshness), viewer: None });
         };
         viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target.saturating_mul(2));
+        if has_ladder {
+            viewer.traffic.watching(rendition);
+        }
         let playlist = template.fill(ask.viewer.as_deref().filter(|_| has_token));
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
     }
@@ -180,7 +192,7 @@ impl Hls {
         &self,
         stream: &StreamId,
         state: &State,
-        variant: Variant,
+        (rendition, variant): (Rendition, Variant),
         block_until: Option<(u64, Option<u32>)>,
     ) -> Option<Result<(), ApiError>> {
         if !state.window.is_playable(variant.container()) && !state.window.is_ended() {
@@ -191,9 +203,19 @@ impl Hls {
         if state.window.is_ended() && self.cluster.replica.placements(|all| all.get(stream).is_some()) {
             return None;
         }
-        match block_until.map_or(Reload::Ready, |(msn, part)| state.window.reload(msn, part)) {
+        let Some(window) = state.window.rendition(rendition) else { return Some(Err(ApiError::SegmentNotFound)) };
+        if !window.is_playable(variant.container()) && !window.is_ended() {
+            return None;
+        }
+        match block_until.map_or(Reload::Ready, |(msn, part)| window.reload(msn, part)) {
             Reload::Ready => Some(Ok(())),
             Reload::Pending => None,
+            // A player that switches takes the position from the source, which is ahead.
+            Reload::TooFar
+                if block_until.is_some_and(|(msn, part)| state.window.reload(msn, part) != Reload::TooFar) =>
+            {
+                None
+            }
             Reload::TooFar => {
                 Some(Err(ApiError::BadRequest("_HLS_msn or _HLS_part is too far ahead of the playlist".into())))
             }
@@ -208,10 +230,15 @@ impl Hls {
         ask: &Ask,
     ) -> Result<Served<(Bytes, &'static str)>, ApiError> {
         let viewer = self.live_viewer(stream, ask).await?.map(|(viewer, _)| viewer);
-        let Some(name) = Name::parse(file) else {
+        let (rendition, name) = split_rendition(file);
+        let Some(name) = Name::parse(name) else {
             return Ok(Served { content: self.relay_segment(stream, file, ask).await?, viewer });
         };
-        let find = |state: &State| match state.window.find(&name) {
+        let find = |state: &State| match state
+            .window
+            .rendition(rendition)
+            .map_or(Found::Absent, |window| window.find(&name))
+        {
             found @ (Found::Ready(_) | Found::Remux(_)) => Some(found),
             Found::Pending | Found::Absent if !state.settled => None,
             Found::Pending if state.placement.is_some() => None,
@@ -219,19 +246,19 @@ impl Hls {
         };
         let body = match self.block("segment", &*self.channels.open(stream)?, find).await? {
             Some(Found::Ready(body)) => body,
-            Some(Found::Remux(segment)) => self.remux(stream, name, &segment)?,
+            Some(Found::Remux(segment)) => self.remux(stream, rendition, name, &segment)?,
             Some(Found::Pending | Found::Absent) | None => return Err(ApiError::SegmentNotFound),
         };
         Ok(Served { content: (body, name.content_type()), viewer })
     }
 
-    fn remux(&self, stream: &StreamId, name: Name, segment: &Segment) -> Result<Bytes, ApiError> {
-        self.remuxed.try_get_with((stream.clone(), name), || cmaf::to_mpegts(&segment.init, &segment.data)).map_err(
-            |error| {
+    fn remux(&self, stream: &StreamId, rendition: Rendition, name: Name, segment: &Segment) -> Result<Bytes, ApiError> {
+        self.remuxed
+            .try_get_with((stream.clone(), rendition, name), || cmaf::to_mpegts(&segment.init, &segment.data))
+            .map_err(|error| {
                 tracing::error!(stream.id = %stream, %error, "cannot remux a segment to MPEG-TS");
                 ApiError::Internal
-            },
-        )
+            })
     }
 
     /// Waits for `check` to have a result, within the limits on the number and duration of blocked requests.

@@ -8,7 +8,7 @@ use super::{
     presence::{Observer, Presence},
     replication::StatusQuery,
 };
-use crate::{rtmp::Frames, stream::Demand};
+use crate::{renditions::Renditions, rtmp::Frames, stream::Demand};
 use media::hls::{Event, Window};
 use proto::{EdgeId, SessionId};
 use std::{
@@ -121,7 +121,8 @@ impl Supervisor {
         tracing::info!(stream.id = %channel.stream, epoch = term.epoch, assigned = !term.at_ingest, "packaging HLS");
         channel.update(|state| state.packaging = Some(Packaging::new(term, superseded.clone())));
         self.orphaned_since = None;
-        let mut packager = Packager::new(&channel, tap);
+        let renditions = Renditions::new(channels.transcoder.clone(), channels.streams.clone(), channel.stream.clone());
+        let mut packager = Packager::new(&channel, tap, renditions);
         let ours = |session| session == publisher || channels.ingests(session);
         let (mut result, ended) = tokio::select! {
             result = packager.run(ours) => (result, false),

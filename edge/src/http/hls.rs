@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    hls::{Ask, Directives, Format, Freshness, SNAPSHOT_HEADER, StatusQuery, Variant},
+    hls::{Ask, Directives, Format, Freshness, SNAPSHOT_HEADER, StatusQuery, Variant, split_rendition},
 };
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -20,7 +20,7 @@ use actix_web::{
 };
 use futures_util::StreamExt as _;
 use media::hls::Container;
-use proto::StreamId;
+use proto::{StreamId, api::Rendition};
 use std::{convert::Infallible, str::FromStr};
 
 /// Splits `{stream}.{file}`. A stream id has no dot.
@@ -70,12 +70,19 @@ fn ask_without_token(req: &HttpRequest, services: &Services) -> Result<Ask, ApiE
 }
 
 pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
-    let parsed = target(&req).and_then(|(stream, file)| Some((stream, Variant::parse(file)?)));
-    let ((stream, variant), ask) = (parsed.ok_or(ApiError::StreamNotFound)?, ask_without_token(&req, &services)?);
+    let parsed = target(&req).and_then(|(stream, file)| {
+        let (rendition, file) = split_rendition(file);
+        let variant =
+            Variant::parse(file).filter(|variant| *variant != Variant::Legacy || rendition == Rendition::Source)?;
+        Some((stream, rendition, variant))
+    });
+    let ((stream, rendition, variant), ask) =
+        (parsed.ok_or(ApiError::StreamNotFound)?, ask_without_token(&req, &services)?);
     if variant == Variant::Legacy && ask.viewer.is_none() {
         return Ok(Box::pin(multivariant(&req, &services, &stream)).await?);
     }
-    let served = services.hls.media_playlist(&stream, variant, &ask, directives(req.query_string())?).await?;
+    let served =
+        services.hls.media_playlist(&stream, (rendition, variant), &ask, directives(req.query_string())?).await?;
     let ((playlist, freshness), compressed) = (served.content, request::accepts_gzip(&req));
     let (body, etag) = playlist.encoded(compressed);
     let (mut response, sent) = file::answer(&req, body.clone(), etag, PLAYLIST, cache_control(freshness).into());

@@ -1,7 +1,7 @@
 //! WHIP (RFC 9725), WHEP (draft-ietf-wish-whep-04), their session URLs, and both of SRS's own forms of them.
 //!
 //! `/rtc/v1/whip/{stream}` and `/rtc/v1/whep/{stream}`: `?token=` stands for a Bearer, `?takeover=1` ends an own publisher that is still there,
-//! and `?backup=1` marks a backup encoder.
+//! `?backup=1` marks a backup encoder, and `?rendition=` pins a viewer to one rendition.
 //!
 //! `/rtc/v1/whip/?app=live&stream=…`, `/rtc/v1/whep/?…`, `/rtc/v1/whip-play/?…`: the same as clients written for SRS speak it. Of the query only `app`,
 //! `stream` and `token` mean something; what SRS would let a client set beside them (ICE credentials, candidates, encryption, vhost, codec, JSONP) is
@@ -24,6 +24,7 @@ use crate::{
 use actix_web::{HttpRequest, HttpResponse, ResponseError as _, http::header, web};
 use proto::{
     StreamId,
+    api::Rendition,
     session::{Protocol, Role},
     srs::{api::Head, hook::APP},
     ticket::ufrag_hash,
@@ -47,7 +48,15 @@ pub(super) async fn post(
     let (stream, token) = (request::stream(&req)?, request::value(req.query_string(), "token"));
     let wanted = wanted(&req, &services, role, stream, token)?;
     let (takeover, backup) = (request::flag(&req, "takeover"), request::flag(&req, "backup"));
-    open(&req, body, &services, SessionRequest { takeover, backup, ..wanted }).await
+    let rendition = if role == Role::Play { rendition(&req)? } else { None };
+    open(&req, body, &services, SessionRequest { takeover, backup, rendition, ..wanted }).await
+}
+
+fn rendition(req: &HttpRequest) -> Result<Option<Rendition>, ApiError> {
+    let unknown = || {
+        ApiError::BadRequest(format!("`rendition` must be one of {}", Rendition::ALL.map(Rendition::as_str).join(", ")))
+    };
+    request::value(req.query_string(), "rendition").map(|name| Rendition::parse(&name).ok_or_else(unknown)).transpose()
 }
 
 /// 204 for every name that a stream can have; nobody is asked whether it exists.

@@ -161,8 +161,7 @@ async fn carry(
     let open = metrics.stream(role);
     let how = match stream {
         Stream::Publish(publishing) => {
-            let mut encoder =
-                Box::new(RtmpEncoder { client: &mut client, ingest: publishing.ingest(&broker.upstream) });
+            let mut encoder = Box::new(RtmpEncoder::new(&mut client, publishing.ingest(&broker.upstream)));
             Box::pin(publishing.run(&broker.upstream, &mut *encoder, stop)).await
         }
         Stream::Play(lease, mut watched) => play(&mut client, &lease, &mut watched, stop).await,

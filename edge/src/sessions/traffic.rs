@@ -1,7 +1,10 @@
 //! Counters that data threads write and reporting tasks read.
 
-use proto::traffic::{Quality, Sample};
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use proto::{
+    api::Rendition,
+    traffic::{Quality, Sample},
+};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 
 /// The bytes and connection quality of one session.
 #[derive(Debug, Default)]
@@ -10,6 +13,8 @@ pub(crate) struct Traffic {
     sent: AtomicU64,
     /// The fields of [`Quality`] plus one, so that 0 means "not measured".
     quality: [AtomicU32; 5],
+    /// The position in [`Rendition::ALL`] plus one.
+    rendition: AtomicU8,
 }
 
 impl Traffic {
@@ -30,10 +35,17 @@ impl Traffic {
         }
     }
 
+    /// Notes what a viewer of a stream with several renditions gets.
+    pub(crate) fn watching(&self, rendition: Rendition) {
+        self.rendition.store(rendition as u8 + 1, Ordering::Relaxed);
+    }
+
     pub(crate) fn sample(&self, at_ms: u64) -> Sample {
         let quality = Quality::of(self.quality.each_ref().map(|kept| kept.load(Ordering::Relaxed).checked_sub(1)));
         let [received, sent] = [&self.received, &self.sent].map(|bytes| bytes.load(Ordering::Relaxed));
-        Sample { received, sent, kbps: 0, at_ms, quality }
+        let position = usize::from(self.rendition.load(Ordering::Relaxed)).checked_sub(1);
+        let rendition = position.and_then(|position| Rendition::ALL.get(position).copied());
+        Sample { received, sent, kbps: 0, at_ms, quality, rendition }
     }
 }
 

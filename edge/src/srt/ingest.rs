@@ -3,7 +3,7 @@
 use super::{POLL_INTERVAL, feeds::Writer, libsrt::Socket};
 use crate::{metrics::Ended, publishing::Encoder, rtmp::Ingest};
 use media::{
-    Fault, Pacer,
+    Fault,
     format::{
         flv::Tag,
         mpegts::{Aligner, Demuxed, Demuxer},
@@ -38,7 +38,6 @@ pub(super) struct SrtEncoder {
     feed: Writer,
     demuxer: Demuxer,
     ingest: Ingest,
-    pacer: Pacer,
     connection: SrtConnection,
     started: Instant,
     received_at: Instant,
@@ -71,7 +70,6 @@ impl SrtEncoder {
             feed,
             demuxer: Demuxer::new(tracks),
             ingest,
-            pacer: Pacer::default(),
             connection,
             started: now,
             received_at: now,
@@ -79,7 +77,7 @@ impl SrtEncoder {
         }
     }
 
-    /// Moves what libsrt has ready into the feed and the pacer.
+    /// Moves what libsrt has ready into the feed and the ingest.
     fn read(&mut self) -> Result<(), Ended> {
         let (mut data, mut result) = (Vec::new(), Ok(true));
         while result == Ok(true) && data.len() < READ_LEN_MAX {
@@ -92,7 +90,7 @@ impl SrtEncoder {
         let (packets, mut demuxed) = (self.aligner.push(&data).map_err(|_| Ended::InvalidMedia)?, Vec::new());
         self.demuxer.push(self.started.elapsed(), &packets, &mut demuxed);
         self.feed.push(packets);
-        self.pacer.expect(self.demuxer.tracks());
+        self.ingest.expect(self.demuxer.tracks());
         self.accept(demuxed)?;
         match result {
             Ok(true) => Ok(()),
@@ -102,14 +100,14 @@ impl SrtEncoder {
     }
 
     fn accept(&mut self, demuxed: Vec<Demuxed>) -> Result<(), Ended> {
-        let (now, Self { ingest, pacer, .. }) = (self.started.elapsed(), self);
+        let ingest = &mut self.ingest;
         for item in demuxed {
             match item {
-                Demuxed::Tag(tag) => ingest.tag(tag, &mut |tag| pacer.push(now, tag)).map_err(|error| {
+                Demuxed::Tag(tag) => ingest.tag(tag).map_err(|error| {
                     tracing::info!(session.id = %ingest.session.id(), %error, "an SRT stream cannot be forwarded: {error}");
                     Ended::Protocol
                 })?,
-                Demuxed::Unsupported { track, codec, dts, len } => ingest.unsupported(track, codec, dts, len),
+                Demuxed::Unsupported(frame) => ingest.unsupported(frame),
                 Demuxed::Loss => ingest.fault(Fault::PacketLoss),
             }
         }
@@ -134,6 +132,7 @@ impl SrtEncoder {
         let mut last = Vec::new();
         self.demuxer.finish(&mut last);
         let how = self.accept(last).err().unwrap_or(how);
+        self.ingest.finish();
         if how == Ended::InvalidMedia || self.aligner.finish().is_err() {
             tracing::info!(session.id = %self.ingest.session.id(), "an SRT publisher sent something other than MPEG-TS");
             return Ended::InvalidMedia;
@@ -168,10 +167,8 @@ impl Encoder for SrtEncoder {
         {
             self.ended = Some(self.finish(how));
         }
-        let now = self.started.elapsed();
-        tags.extend(std::iter::from_fn(|| self.pacer.pop(now)));
-        // The last frames keep their pace too, because WebRTC places the next publisher's tracks by their arrival.
-        self.ended.filter(|_| self.pacer.is_empty()).map_or(Ok(()), Err)
+        self.ingest.take(tags);
+        self.ended.filter(|_| self.ingest.is_drained()).map_or(Ok(()), Err)
     }
 
     fn idle(&self) -> Duration {

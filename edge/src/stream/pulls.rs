@@ -2,6 +2,7 @@
 
 use crate::{
     rtmp::{Frames, Publish, Reader, SharedBuffer},
+    transcode,
     upstream::{Pull, RtmpPull, Transport, Upstream, WebrtcPull},
     webrtc::FeedId,
 };
@@ -36,6 +37,7 @@ struct Running<T> {
     source: Rc<RefCell<Source>>,
     demand: Demand,
     used_at: Instant,
+    stop: CancellationToken,
     _stop: DropGuard,
 }
 
@@ -96,7 +98,16 @@ impl Pulls {
     pub(super) fn watch_webrtc(&mut self) -> (FeedId, Demand) {
         let running = self.webrtc.take().unwrap_or_else(|| {
             let feed = self.upstream.gateway.open_feed(&self.stream);
-            self.start(feed, WebrtcPull::new(self.upstream.clone(), feed))
+            let running = self.start(feed, WebrtcPull::new(self.upstream.clone(), feed));
+            let renditions = transcode::follow(
+                self.upstream.transcoder.clone(),
+                self.upstream.gateway.clone(),
+                self.stream.clone(),
+                feed,
+                self.origin.subscribe(),
+            );
+            actix::spawn(running.stop.clone().run_until_cancelled_owned(renditions));
+            running
         });
         self.webrtc.insert(running).subscribe()
     }
@@ -131,6 +142,13 @@ impl Pulls {
         let (source, stop) = (Rc::new(RefCell::new(Source::pull())), CancellationToken::new());
         let (upstream, stream, origin) = (self.upstream.clone(), self.stream.clone(), self.origin.subscribe());
         actix::spawn(Pull { upstream, stream, origin, transport, stop: stop.clone() }.run(source.clone()));
-        Running { output, source, demand: Demand::default(), used_at: Instant::now(), _stop: stop.drop_guard() }
+        Running {
+            output,
+            source,
+            demand: Demand::default(),
+            used_at: Instant::now(),
+            _stop: stop.clone().drop_guard(),
+            stop,
+        }
     }
 }

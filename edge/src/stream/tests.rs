@@ -101,8 +101,15 @@ impl World {
         let peers = Arc::new(crate::peers::Peers::new(edge.clone(), kv.clone(), replica.clone()).unwrap());
         let cluster =
             Arc::new(Cluster { edge, kv, control, replica: replica.clone(), nodes, peers, metrics, draining, tasks });
-        let streams =
-            Streams::new(2, directory, Arc::new(Upstream::new(cluster, keeper, srs, gateway, budget)), lookup);
+        let settings = crate::config::TranscodeSettings { budget_millicores: 0, encoder: String::new() };
+        let transcoder =
+            Arc::new(crate::transcode::Transcoder::new(cluster.clone(), crate::config::Ffmpeg::Off, settings));
+        let streams = Streams::new(
+            2,
+            directory,
+            Arc::new(Upstream::new(cluster, keeper, srs, gateway, budget, transcoder)),
+            lookup,
+        );
         Self { streams, replica, gets, gate }
     }
 

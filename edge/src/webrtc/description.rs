@@ -3,7 +3,9 @@
 
 use super::{dtls::Certificate, node::NodeSession};
 use data_encoding::BASE64URL_NOPAD;
+use media::rtp::VideoCodec;
 use proto::{
+    api::Rendition,
     handle::Handle,
     internal::Credential,
     secret::{Keyring, Purpose},
@@ -24,6 +26,9 @@ pub(crate) struct Description {
     /// The publisher connected with `backup=1`.
     #[serde(default)]
     pub(crate) backup: bool,
+    /// The rendition that a viewer has chosen.
+    #[serde(default)]
+    pub(crate) rendition: Option<Rendition>,
     pub(super) fingerprints: Vec<String>,
     /// The edge opens the handshake.
     pub(super) active: bool,
@@ -61,6 +66,10 @@ impl Description {
     /// Whether there is sound, and pictures.
     pub(crate) fn media(&self) -> [bool; 2] {
         self.formats.each_ref().map(Option::is_some)
+    }
+
+    pub(crate) fn video_codec(&self) -> VideoCodec {
+        if self.formats.iter().flatten().any(|format| format.vp8) { VideoCodec::Vp8 } else { VideoCodec::H264 }
     }
 
     /// The certificate that the client knows.

@@ -6,7 +6,7 @@ use super::{
 };
 use media::{
     Frame, Share, TrackKind,
-    rtp::{Packets, Pushed, Stream},
+    rtp::{Packets, Pushed, Renditions, Stream, Video},
 };
 use std::{ops::Range, time::Duration};
 
@@ -17,6 +17,7 @@ const RATE_WINDOW: Duration = Duration::from_secs(1);
 pub(super) struct Feed {
     pub(super) id: FeedId,
     pub(super) stream: Stream,
+    pub(super) renditions: Renditions,
     /// This thread's connections that receive the stream.
     pub(super) members: Vec<u64>,
     /// Other threads that have members.
@@ -29,6 +30,8 @@ pub(super) struct Feed {
     pub(super) late: Vec<(TrackKind, Range<u64>)>,
     /// There are new packets or members.
     pub(super) fresh: bool,
+    /// A member gets or awaits a rendition. Otherwise their frames cause no pass over the members.
+    pub(super) needs_renditions: bool,
     /// When members that were held back by pacing get more.
     pub(super) again_at: Option<Mono>,
     /// Since when there are no members.
@@ -46,12 +49,14 @@ impl Feed {
         Self {
             id,
             stream: Stream::new(share),
+            renditions: Renditions::default(),
             members: Vec::new(),
             others: Vec::new(),
             sources: Vec::new(),
             dropped: DropCounts::default(),
             late: Vec::new(),
             fresh: false,
+            needs_renditions: false,
             again_at: None,
             unwatched: Some(now),
             wants_key: false,
@@ -62,6 +67,15 @@ impl Feed {
         }
     }
 
+    pub(super) const fn video(&self) -> Video<'_> {
+        Video { original: &self.stream, renditions: &self.renditions }
+    }
+
+    /// Bytes per second of the largest video.
+    pub(super) fn top_rate(&self) -> u64 {
+        self.renditions.choices().first().map_or(0, |top| top.rate).max(self.rate)
+    }
+
     /// Schedules a frame that was pushed to the stream for sending.
     pub(super) fn schedule(&mut self, now: Mono, frame: &Frame<Packets>, pushed: Pushed) {
         self.window_bytes += frame.payload.bytes() as u64;
@@ -69,6 +83,9 @@ impl Feed {
         if elapsed >= RATE_WINDOW {
             self.rate = u64::try_from(u128::from(self.window_bytes) * 1_000 / elapsed.as_millis()).unwrap_or(u64::MAX);
             (self.window_start, self.window_bytes) = (now, 0);
+        }
+        if frame.track == TrackKind::Video {
+            self.renditions.measure_original(now, frame);
         }
         if pushed == Pushed::Late {
             self.late.push((frame.track, frame.payload.sequences()));

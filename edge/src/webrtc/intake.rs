@@ -3,10 +3,12 @@
 use super::{
     core::{Drop, Layers, Meter, Mono, Reception},
     feed::Feed,
+    side::{PublisherUpdate, SidePacket},
     srtp::{Decrypted, Open},
 };
 use media::{
     Frame, PerTrack, TrackKind,
+    format::rtp::vp8_payload,
     rtp::{Output, Packet, Packets, Pushed, Receiver, ntp},
 };
 use proto::{
@@ -18,6 +20,7 @@ use proto::{
     },
 };
 use std::{borrow::Cow, time::Duration};
+use tokio::sync::mpsc;
 
 /// Who speaks in our reports: a receiver has no source of its own.
 const OURS: u32 = 1;
@@ -41,6 +44,10 @@ pub(super) struct Intake {
     /// What turns the sender's time of day into ours.
     shift: Option<u64>,
     receivers: PerTrack<Receiver>,
+    /// Takes a publisher's VP8, and its simulcast layers other than the one that the node gets.
+    side: Option<mpsc::Sender<SidePacket>>,
+    /// The SSRCs from which `side` wants a keyframe.
+    side_requests: Vec<u32>,
 }
 
 impl Intake {
@@ -57,6 +64,24 @@ impl Intake {
             reports,
             meter: Meter::default(),
             shift: None,
+            side: None,
+            side_requests: Vec::new(),
+        }
+    }
+
+    pub(super) fn with_side(self, side: mpsc::Sender<SidePacket>) -> Self {
+        Self { side: Some(side), ..self }
+    }
+
+    pub(super) fn update(&mut self, now: Mono, feed: &mut Feed, update: PublisherUpdate) {
+        match update {
+            PublisherUpdate::Keyframe(ssrc) if self.side_requests.contains(&ssrc) => {}
+            PublisherUpdate::Keyframe(ssrc) => self.side_requests.push(ssrc),
+            PublisherUpdate::Converted(timestamp, frame) => {
+                let mut output = Output::default();
+                self.receivers.video.push_frame(now, timestamp, &frame, &mut feed.stream, &mut output);
+                schedule(now, feed, output);
+            }
         }
     }
 
@@ -92,7 +117,8 @@ impl Intake {
         if payload.is_empty() && self.reports {
             feed.dropped.add(Drop::Padding, 1);
         }
-        let content = Content::parse(track, payload).unwrap_or_else(|| {
+        let is_vp8 = self.formats[track].as_ref().is_some_and(|format| format.vp8);
+        let content = Content::parse(track, is_vp8, payload).unwrap_or_else(|| {
             // It keeps its place as padding. A retransmission would be just as invalid, and receivers would wait for it.
             feed.dropped.add(Drop::Malformed, 1);
             feed.wants_key |= track == TrackKind::Video;
@@ -110,9 +136,13 @@ impl Intake {
             self.receivers[track].restart(now, &mut feed.stream, &mut output);
         }
         feed.wants_key |= self.arrive(now, track, (ssrc, index, timestamp));
-        if self.layers[track].take(now, ssrc, packet.keyframe || track == TrackKind::Audio, packet.payload.len()) {
+        let is_top =
+            self.layers[track].take(now, ssrc, packet.keyframe || track == TrackKind::Audio, packet.payload.len());
+        // Only the top layer of VP8 is converted.
+        let side = self.side.as_ref().filter(|_| track == TrackKind::Video && is_top == is_vp8);
+        if is_top && !is_vp8 {
             self.receivers[track].push(now, ssrc, &packet, &mut feed.stream, &mut output);
-        } else {
+        } else if side.is_none_or(|side| side.try_send(SidePacket::new(ssrc, &packet)).is_err()) {
             feed.dropped.add(Drop::Layer, u64::from(!packet.payload.is_empty()));
         }
         Ok(schedule(now, feed, output))
@@ -180,11 +210,12 @@ impl Intake {
         }
         let mut missing = Vec::new();
         for (track, one) in &mut self.receptions {
-            if self.layers[*track].current != Some(one.ssrc) {
+            let is_top = self.layers[*track].current == Some(one.ssrc);
+            if !is_top && (self.side.is_none() || *track == TrackKind::Audio) {
                 continue;
             }
             missing.clear();
-            if one.ask(now, &mut missing) && *track == TrackKind::Video {
+            if one.ask(now, &mut missing) && is_top && *track == TrackKind::Video {
                 feed.wants_key = true;
             }
             if !missing.is_empty() {
@@ -202,6 +233,7 @@ impl Intake {
                 rtcp::keyframe_request(out, OURS, better.unwrap_or(current));
             }
         }
+        self.side_requests.drain(..).for_each(|ssrc| rtcp::keyframe_request(out, OURS, ssrc));
         if now >= self.feedback_at && !self.arrivals.is_empty() {
             self.feedback_at = now + FEEDBACK_EVERY;
             let first = self.arrivals.first().map_or(0, |(number, _)| *number);
@@ -224,10 +256,13 @@ struct Content<'p> {
 }
 
 impl<'p> Content<'p> {
-    fn parse(track: TrackKind, payload: &'p [u8]) -> Option<Self> {
+    fn parse(track: TrackKind, is_vp8: bool, payload: &'p [u8]) -> Option<Self> {
         match track {
             _ if payload.is_empty() => Some(Self::default()),
             TrackKind::Audio => rtp::is_opus(payload).then(|| Self { bytes: payload.into(), keyframe: false }),
+            TrackKind::Video if is_vp8 => {
+                vp8_payload(payload).map(|parsed| Self { bytes: payload.into(), keyframe: parsed.starts_keyframe })
+            }
             TrackKind::Video => {
                 h264::parse(payload).map(|h264::Payload { bytes, keyframe, .. }| Self { bytes, keyframe })
             }

@@ -7,6 +7,7 @@ use super::{
     metrics::WebrtcMetrics,
     node::NodeLink,
     outbox::Outbox,
+    side::{PublisherUpdate, RenditionUpdate, SidePacket},
     srtp::{Open, Seal},
 };
 use crate::{
@@ -19,6 +20,7 @@ use mio::Waker;
 use parking_lot::{Mutex, MutexGuard};
 use proto::{
     SessionId,
+    api::Rendition,
     ice::PasswordKey,
     secret::ClusterSecret,
     wire::{sdp::Format, stun::IntegrityKey},
@@ -46,10 +48,10 @@ const UNKNOWN_CHECKS: Rate = Rate::per_second(5_000, 5_000);
 
 /// What a client does, and what that takes.
 pub(super) enum Media {
-    /// It watches: which stream, and each medium's payload type and source.
-    Play { feed: FeedId, formats: [Option<(u8, u32)>; 2] },
+    /// It watches: which stream, and each medium's format and source.
+    Play { feed: FeedId, formats: [Option<(Format, u32)>; 2], pinned: Option<Rendition> },
     /// It publishes: what it sends, and where that goes unless it is a standby.
-    Publish { formats: [Option<Format>; 2], upload: Option<Box<NodeLink>> },
+    Publish { formats: [Option<Format>; 2], upload: Option<Box<NodeLink>>, side: tokio::sync::mpsc::Sender<SidePacket> },
 }
 
 /// A session whose client has its answer.
@@ -84,7 +86,12 @@ impl Slot {
 /// What a thread is told.
 pub(super) enum Command {
     /// A datagram of one of its connections reached another thread.
-    Datagram { number: u64, path: Path, outbox: Option<Arc<Outbox>>, bytes: Box<[u8]> },
+    Datagram {
+        number: u64,
+        path: Path,
+        outbox: Option<Arc<Outbox>>,
+        bytes: Box<[u8]>,
+    },
     /// The keys of a connection are agreed on.
     Secured(u64, Box<(Seal, Open)>),
     /// Its handshake is forgotten, but for the alert that ends it.
@@ -109,6 +116,8 @@ pub(super) enum Command {
     CachedGop(FeedId, Vec<Frame<Packets>>, CancellationToken),
     /// A viewer on another thread needs a keyframe.
     Keyframe(FeedId),
+    Renditions(FeedId, RenditionUpdate),
+    Publisher(u64, PublisherUpdate),
 }
 
 /// Whose a check is.
@@ -241,6 +250,12 @@ impl Registry {
                 }
             }
             Some(Slot::Closed) | None => {}
+        }
+    }
+
+    pub(super) fn update_publisher(&self, session: &Session, update: PublisherUpdate) {
+        if let Some(Slot::Held(owner, _)) = Slot::of(session).as_deref() {
+            self.tell(owner.thread, Command::Publisher(owner.number, update));
         }
     }
 

@@ -5,13 +5,16 @@ use super::{
     feed::Feed,
     socket::{Train, Way},
     srtp::Seal,
+    video::ViewerVideo,
 };
 use media::{PerTrack, TrackKind, rtp::Packet};
 use proto::{
+    api::Rendition,
     traffic::Quality,
     wire::{
-        rtcp::{self, Loss, Nack},
+        rtcp::{self, Loss, Nack, TransportFeedback},
         rtp::Header,
+        sdp::Format,
     },
 };
 use std::{ops::Range, time::Duration};
@@ -26,6 +29,7 @@ const NTP_SECOND: u64 = 1 << 32;
 /// ignoring its FIFO and the codecs' delay. SRS takes those times from sender reports, and uses them for RTMP and HLS only.
 const NODE_AUDIO_DELAY: u64 = NTP_SECOND * 60 / 1_000;
 
+/// A track that has one source: audio, or the video of a media node.
 #[derive(Debug)]
 struct Sender {
     payload_type: u8,
@@ -78,6 +82,7 @@ impl Sender {
 #[derive(Debug)]
 pub(super) struct Sink {
     tracks: PerTrack<Option<Sender>>,
+    video: Option<ViewerVideo>,
     pace: Pace,
     /// It is a media node.
     node: bool,
@@ -87,15 +92,26 @@ pub(super) struct Sink {
 
 impl Sink {
     /// `formats` are each track's payload type and source.
-    pub(super) fn new(formats: [Option<(u8, u32)>; 2], node: bool) -> Self {
+    pub(super) fn node(formats: [Option<(u8, u32)>; 2]) -> Self {
+        Self::new(formats, true)
+    }
+
+    /// `formats` are those of audio and video, each with its SSRC.
+    pub(super) fn viewer([audio, video]: [Option<(Format, u32)>; 2], pinned: Option<Rendition>) -> Self {
+        let video = video.map(|(format, ssrc)| ViewerVideo::new(format, ssrc, first_index(), pinned));
+        Self { video, ..Self::new([audio.map(|(format, ssrc)| (format.payload_type, ssrc)), None], false) }
+    }
+
+    fn new(formats: [Option<(u8, u32)>; 2], node: bool) -> Self {
         let track = |(payload_type, ssrc)| {
-            let first = u64::from(u16::from_ne_bytes(kit::random::bytes()) >> 1).max(1);
+            let first = first_index();
             let upload = node.then(|| SequenceMap::new(first));
             Sender { payload_type, ssrc, first, cursor: None, upload, packets: 0, bytes: 0, meter: Meter::default() }
         };
         let pace = if node { Pace::node() } else { Pace::viewer() };
         Self {
             tracks: formats.map(|format| format.map(track)).into(),
+            video: None,
             pace,
             node,
             report_at: Mono::ZERO,
@@ -105,7 +121,7 @@ impl Sink {
 
     /// Sends what is new, as much as may go at once. True: there is more.
     pub(super) fn pump(&mut self, now: Mono, feed: &Feed, seal: &Seal, way: &Way, train: &mut Train) -> bool {
-        self.pace.refill(now, feed.rate);
+        self.pace.refill(now, feed.top_rate());
         let mut behind = false;
         let stream = &feed.stream;
         for kind in TrackKind::ALL {
@@ -150,12 +166,46 @@ impl Sink {
             }
             train.flush(way);
         }
-        behind
+        self.pump_video(now, feed, (seal, way), train) || behind
+    }
+
+    fn pump_video(&mut self, now: Mono, feed: &Feed, to: (&Seal, &Way), train: &mut Train) -> bool {
+        let Some(video) = &mut self.video else { return false };
+        while self.pace.is_open()
+            && let Some(outgoing) = video.sender.poll(now, feed.video())
+        {
+            video.send(now, to, train, &outgoing);
+            self.sent_at = now;
+            self.pace.spend(outgoing.packet.payload.len());
+        }
+        train.flush(to.1);
+        train.dropped.add(Drop::SlowReceiver, video.sender.take_skipped());
+        !self.pace.is_open()
+    }
+
+    /// What a viewer gets, if there is a choice.
+    pub(super) fn rendition(&self, feed: &Feed) -> Option<Rendition> {
+        self.video
+            .as_ref()?
+            .sender
+            .rendition()
+            .filter(|name| *name != Rendition::Source || feed.renditions.choices().len() > 1)
+    }
+
+    pub(super) fn needs_renditions(&self, feed: &Feed) -> bool {
+        self.video.as_ref().is_some_and(|video| video.sender.needs_renditions(feed.video()))
+    }
+
+    pub(super) fn transport_feedback(&mut self, now: Mono, feed: &Feed, feedback: &TransportFeedback<'_>) {
+        if let Some(video) = &mut self.video {
+            video.sender.feedback(now, feedback.arrivals(), feed.video());
+        }
     }
 
     /// Whether it waits for a keyframe to begin with.
     pub(super) fn waits(&self) -> bool {
         self.tracks.video.as_ref().is_some_and(|track| track.cursor.is_none())
+            || self.video.as_ref().is_some_and(|video| !video.sender.has_started())
     }
 
     /// Sends packets that came late, if those around them were sent.
@@ -169,6 +219,14 @@ impl Sink {
         train: &mut Train,
     ) {
         for (kind, sequences) in late {
+            if let Some(video) = self.video.as_mut().filter(|_| *kind == TrackKind::Video) {
+                for number in sequences.clone() {
+                    video
+                        .sender
+                        .late(now, number, feed.video())
+                        .inspect(|outgoing| video.send(now, (seal, way), train, outgoing));
+                }
+            }
             let Some(track) = &mut self.tracks[*kind] else { continue };
             for packet in sequences.clone().filter_map(|sequence| feed.stream.packet(*kind, sequence)) {
                 if track.cursor.is_none_or(|(next, _)| packet.sequence >= next) {
@@ -194,6 +252,16 @@ impl Sink {
         train: &mut Train,
     ) -> u64 {
         let mut count = 0;
+        if let Some(video) = self.video.as_mut().filter(|video| video.ssrc == nack.ssrc) {
+            let mut numbers = nack.numbers();
+            while self.pace.is_open()
+                && let Some(outgoing) = numbers.find_map(|low| video.sender.retransmit(now, low, feed.video()))
+            {
+                video.send(now, (seal, way), train, &outgoing);
+                count += 1;
+                self.pace.spend(outgoing.packet.payload.len());
+            }
+        }
         for kind in TrackKind::ALL {
             let Some(track) = self.tracks[kind].as_mut().filter(|track| track.ssrc == nack.ssrc) else { continue };
             for low in nack.numbers() {
@@ -213,12 +281,14 @@ impl Sink {
     }
 
     /// Takes what the receiver reports of one source: pictures count, or sound where there are none. `asked` is how long ago its POST was.
-    pub(super) fn measure(&mut self, now: Mono, asked: Duration, loss: &Loss) -> Quality {
-        let PerTrack { audio, video } = &mut self.tracks;
-        let video = video.as_mut().filter(|track| track.packets > 0).map(|track| (TrackKind::Video, track));
-        match video.or_else(|| audio.as_mut().map(|track| (TrackKind::Audio, track))) {
-            Some((kind, track)) if track.ssrc == loss.ssrc => track.meter.take(now, asked, kind, loss),
-            Some(_) | None => Quality::default(),
+    pub(super) fn measure(&mut self, now: Mono, feed: &Feed, asked: Duration, loss: &Loss) -> Quality {
+        match (self.video.as_mut().filter(|video| video.sent.0 > 0), &mut self.tracks.audio) {
+            (Some(video), _) if video.ssrc == loss.ssrc => {
+                video.sender.receiver_report(now, loss.fraction, feed.video());
+                video.meter.take(now, asked, TrackKind::Video, loss)
+            }
+            (None, Some(audio)) if audio.ssrc == loss.ssrc => audio.meter.take(now, asked, TrackKind::Audio, loss),
+            _ => Quality::default(),
         }
     }
 
@@ -242,5 +312,16 @@ impl Sink {
             track.meter.reported(now, ntp);
             (self.report_at, self.sent_at) = (now + REPORT_EVERY, now);
         }
+        if let Some(video) = self.video.as_mut().filter(|video| video.sent.0 > 0)
+            && let Some(clocks) = video.sender.sender_report(now, unix, feed.video())
+        {
+            rtcp::sender_report(out, video.ssrc, clocks, video.sent);
+            video.meter.reported(now, clocks.0);
+            (self.report_at, self.sent_at) = (now + REPORT_EVERY, now);
+        }
     }
+}
+
+fn first_index() -> u64 {
+    u64::from(u16::from_ne_bytes(kit::random::bytes()) >> 1).max(1)
 }

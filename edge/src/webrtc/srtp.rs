@@ -199,21 +199,24 @@ impl Seal {
 
     /// Adds one packet to `out`. `index` is its number with its rounds.
     pub(super) fn rtp(&self, header: &Header, index: u64, payload: &[u8], out: &mut Vec<u8>) {
+        self.rtp_with_head(&header.to_bytes(), header.ssrc, index, payload, out);
+    }
+
+    /// The same for a header that has been written, such as one with an extension.
+    pub(super) fn rtp_with_head(&self, head: &[u8], ssrc: u32, index: u64, payload: &[u8], out: &mut Vec<u8>) {
         let start = out.len();
-        let head = header.to_bytes();
-        out.extend_from_slice(&head);
+        out.extend_from_slice(head);
         let text = out.len();
         let sealed = match &self.keys.rtp {
             Cipher::Gcm { key, salt } => {
                 out.resize(text + payload.len() + GCM_TAG, 0);
                 let (text, tag) = out.get_mut(text..).unwrap_or_default().split_at_mut(payload.len());
-                let nonce = nonce(salt, header.ssrc, index);
-                key.seal_out_of_place_scatter(nonce, Aad::from(&head), payload, text, &[], tag)
+                let nonce = nonce(salt, ssrc, index);
+                key.seal_out_of_place_scatter(nonce, Aad::from(head), payload, text, &[], tag)
             }
             Cipher::Counter { key, salt, mac } => {
                 out.extend_from_slice(payload);
-                let sealed =
-                    key.less_safe_encrypt(out.get_mut(text..).unwrap_or_default(), counter(salt, header.ssrc, index));
+                let sealed = key.less_safe_encrypt(out.get_mut(text..).unwrap_or_default(), counter(salt, ssrc, index));
                 let tag = sign(mac, [out.get(start..).unwrap_or_default(), &rounds(index)]);
                 out.extend_from_slice(&tag);
                 sealed.map(drop)

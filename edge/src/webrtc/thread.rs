@@ -292,6 +292,8 @@ impl Thread {
                 }
             }
             Command::CachedGop(feed, gop, started) => self.offer_cached_gop(now, feed, gop, &started),
+            Command::Renditions(feed, update) => self.update_renditions(now, feed, update),
+            Command::Publisher(number, update) => self.update_publisher(now, number, update),
             Command::Keyframe(feed) => {
                 if let Some(feed) = self.feeds.get_mut(&feed) {
                     feed.wants_key = true;
@@ -315,7 +317,10 @@ impl Thread {
         let (here, peers) = (self.number, &self.peers);
         self.gate.keep(|_, owner| owner.thread != here || peers.contains_key(&owner.number));
         self.leave_unwatched(now);
-        self.feeds.values_mut().for_each(|feed| feed.stream.evict());
+        for feed in self.feeds.values_mut() {
+            feed.stream.evict();
+            feed.renditions.evict();
+        }
         self.sweep_connections(now);
         if self.number == 0 {
             self.registry.sweep();

@@ -18,7 +18,7 @@ const fn sequence_header(level: u8) -> [u8; 11] {
 }
 
 async fn start() -> (World, FakeRtmp, Caller) {
-    let (world, mut nodes) = World::with_rtmp(1, &[]).await;
+    let (world, mut nodes) = World::with_rtmp(1, &[("EDGE_TRANSCODE_CORES", "off")]).await;
     nodes[0].manner(Manner::Relay);
     let publisher = world.publish_rtmp().await;
     (world, nodes.remove(0), publisher)

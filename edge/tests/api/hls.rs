@@ -47,7 +47,7 @@ impl List {
         self.text.ends_with("#EXT-X-ENDLIST\n")
     }
 
-    fn next_sequence(&self) -> u64 {
+    pub(crate) fn next_sequence(&self) -> u64 {
         self.number("#EXT-X-MEDIA-SEQUENCE") + self.uris.len() as u64
     }
 

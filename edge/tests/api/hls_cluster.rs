@@ -12,7 +12,7 @@ use super::{
 use proto::{keys, session::Role};
 use serde_json::json;
 
-async fn add_peer(world: &mut World) -> usize {
+pub(crate) async fn add_peer(world: &mut World) -> usize {
     let edge = world.add_edge().await;
     let id = header(&world.get(edge, "/healthz").await, "x-keystone-edge");
     until("it is registered", || async { world.truth.redis(&["HGET", keys::EDGES, &id]).contains(&id) }).await;

@@ -30,6 +30,7 @@ mod sessions;
 mod srs_forms;
 mod srt;
 mod thumbnail;
+mod transcode;
 mod trickle;
 mod upstream;
 mod webrtc;

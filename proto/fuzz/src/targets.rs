@@ -59,6 +59,7 @@ pub(crate) const ALL: &[Target] = &[
     ("stream_key", stream_key::run),
     ("stun", stun::run),
     ("ticket", ticket::run),
+    ("transcode", media::transcode),
     ("viewer", hls::viewer),
 ];
 

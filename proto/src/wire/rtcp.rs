@@ -1,5 +1,9 @@
 //! RTCP (RFC 3550, 4585, 5104, and transport-wide feedback): what is read of another side's reports, and the reports that are written.
 
+mod feedback;
+
+pub use feedback::TransportFeedback;
+
 /// Packets that one transport-wide feedback tells of at most.
 pub const FEEDBACK_PACKETS_MAX: usize = 512;
 /// Numbers that one NACK asks for at most, in words of 17.
@@ -35,6 +39,7 @@ pub enum Message<'a> {
     },
     ReceiverReport(Losses<'a>),
     Nack(Nack<'a>),
+    TransportFeedback(TransportFeedback<'a>),
     KeyframeRequest,
     Other,
 }
@@ -112,6 +117,7 @@ fn read(kind: u8, what: u8, body: &[u8]) -> Option<Message<'_>> {
         },
         (RECEIVER_REPORT, count) => Message::ReceiverReport(losses(body, 4, count)?),
         (TRANSPORT_FEEDBACK, NACK) => Message::Nack(Nack { ssrc: number(body, 4)?, words: body.get(8..)? }),
+        (TRANSPORT_FEEDBACK, TRANSPORT_WIDE) => Message::TransportFeedback(TransportFeedback::parse(body.get(8..)?)?),
         (PAYLOAD_FEEDBACK, PICTURE_LOSS | FULL_INTRA) => Message::KeyframeRequest,
         _ => Message::Other,
     })
@@ -322,6 +328,7 @@ mod tests {
                     Message::ReceiverReport(losses) | Message::SenderReport { losses, .. } => {
                         prop_assert!(losses.all().count() <= bytes.len() / 24);
                     }
+                    Message::TransportFeedback(feedback) => prop_assert!(feedback.arrivals().count() <= 2_048),
                     Message::KeyframeRequest | Message::Other => {}
                 }
             }
@@ -345,7 +352,7 @@ mod tests {
             let mut out = Vec::new();
             transport_feedback(&mut out, 1, 2, 0, &arrivals);
             prop_assert!(out.len() <= 20 + FEEDBACK_PACKETS_MAX * 3);
-            prop_assert_eq!(messages(&out).collect::<Vec<_>>(), [Message::Other]);
+            prop_assert!(matches!(messages(&out).collect::<Vec<_>>()[..], [Message::TransportFeedback(_)]), "not feedback");
         }
     }
 }

@@ -116,6 +116,16 @@ impl Header {
         let marker = if self.marker { 0x80 } else { 0 };
         [VERSION << 6, marker | (self.payload_type & 0x7f), s0, s1, t0, t1, t2, t3, r0, r1, r2, r3]
     }
+
+    /// The same with one extension element of two bytes. `id` is from 1 to 14.
+    pub fn with_extension(&self, id: u8, [high, low]: [u8; 2]) -> [u8; HEADER_BYTES + 8] {
+        let ([k0, k1], mut bytes) = (ONE_BYTE.to_be_bytes(), [0; HEADER_BYTES + 8]);
+        let (fixed, extension) = bytes.split_at_mut(HEADER_BYTES);
+        fixed.copy_from_slice(&self.to_bytes());
+        extension.copy_from_slice(&[k0, k1, 0, 1, (id << 4) | 1, high, low, 0]);
+        bytes[0] |= 0x10;
+        bytes
+    }
 }
 
 /// Bytes of one Opus frame at most, and frames of one packet.

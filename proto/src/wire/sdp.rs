@@ -15,7 +15,7 @@ mod node;
 mod offer;
 mod text;
 
-pub use answer::{Answer, AnswerOptions, Format, Host, Over};
+pub use answer::{Answer, AnswerOptions, Format, Host, Over, rtx_source};
 pub use error::{AnswerError, FragmentError, Kind, SdpError};
 pub use fragment::{Intent, TrickleFragment};
 pub use node::{NODE_AUDIO, NODE_VIDEO, NodeAnswer, NodeOffer};

@@ -152,7 +152,25 @@ fn a_publisher_sends_packets_again_in_a_format_of_their_own() {
     let (format, again) = (video.payload_type, video.retransmission.unwrap());
     assert_eq!(lines(&taken.text, "m=video "), [format!("m=video 9 UDP/TLS/RTP/SAVPF {format} {again}")]);
     assert!(taken.text.contains(&format!("a=rtpmap:{again} rtx/90000\r\na=fmtp:{again} apt={format}\r\n")));
-    assert!(!answer(&play(&vector("chromium/play.sdp")).unwrap()).text.contains("rtx"));
+}
+
+#[test]
+fn a_viewer_gets_rtx_and_transport_wide_feedback_for_video() {
+    let taken = answer(&play(&vector("chromium/play.sdp")).unwrap());
+    let (audio, video) = (taken.audio.unwrap(), taken.video.unwrap());
+    assert!(video.retransmission.is_some() && video.transport_wide.is_some() && audio.transport_wide.is_none());
+    let groups = lines(&taken.text, "a=ssrc-group:FID ");
+    let sources: Vec<u32> = groups[0].split(' ').skip(1).map(|ssrc| ssrc.parse().unwrap()).collect();
+    assert_eq!((groups.len(), sources[1]), (1, proto::wire::sdp::rtx_source(sources[0])));
+    assert!(taken.text.contains(&format!("a=ssrc:{} cname:", sources[1])));
+}
+
+#[test]
+fn a_publisher_sends_vp8_only_if_it_has_no_h264() {
+    let offer = publish(&vector("chromium/pub.sdp")).unwrap();
+    assert!(!offer.sends_vp8() && !answer(&offer).video.unwrap().vp8);
+    let offer = publish(&edited("rules/pub.sdp", &[("H264", "VP8")])).unwrap();
+    assert!(offer.sends_vp8() && answer(&offer).video.unwrap().vp8);
 }
 
 #[test]

@@ -78,8 +78,27 @@ export function bufferedAhead({ buffered, currentTime }: HTMLMediaElement): numb
   return 0;
 }
 
-/** Keeps playback near the live edge until `hls` is destroyed. */
+/** How many parts make one measurement, and the share of it that is relied on. Timing such short transfers overrates the link. */
+const MEASURED_PARTS = 20;
+const MEASURED_SHARE = 0.5;
+
+/** hls.js counts every transfer as at least 50 ms. The parts of a small rendition are so small that it would never step up again. */
+function measureFastLinks(hls: Hls): void {
+  let [parts, bits, millis] = [0, 0, 0];
+  hls.on((hls.constructor as typeof Hls).Events.FRAG_LOADED, (_, { part }) => {
+    if (!part) return;
+    bits += 8 * part.stats.loaded;
+    millis += Math.max(1, part.stats.loading.end - part.stats.loading.first);
+    if (++parts < MEASURED_PARTS) return;
+    const estimate = (MEASURED_SHARE * 1000 * bits) / millis;
+    if (hls.loadLevel < hls.levels.length - 1 && estimate > hls.bandwidthEstimate) hls.bandwidthEstimate = estimate;
+    [parts, bits, millis] = [0, 0, 0];
+  });
+}
+
+/** Keeps playback near the live edge, and at the quality that the link carries, until `hls` is destroyed. */
 export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
+  measureFastLinks(hls);
   const pacer = new Pacer();
   /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
   let joined = false;

@@ -94,8 +94,6 @@ pub(crate) struct Samples {
 #[derive(Debug, Clone, Default, Deserialize)]
 pub(crate) struct Player {
     pub(crate) hls: bool,
-    /// The message that it shows.
-    pub(crate) notice: String,
     pub(crate) captions_button: bool,
 }
 

@@ -1,13 +1,7 @@
 //! What a row of the matrix consists of: a clip, a way of publishing it, and what is expected. Pure.
 
-use super::{
-    clip::Clip,
-    dropout::Dropout,
-    ffmpeg::TRACKS,
-    flv::Edit,
-    judge::{Expected, Fault},
-};
-use proto::session::Protocol;
+use super::{clip::Clip, dropout::Dropout, ffmpeg::TRACKS, flv::Edit, judge::Expected};
+use proto::{api::Rendition, session::Protocol};
 use std::{ops::Range, time::Duration};
 
 /// The second of the clip at which an encoder that reconnects is interrupted, and resumes.
@@ -36,7 +30,7 @@ pub(crate) enum Publisher {
     Str0m {
         lost_hellos: u32,
     },
-    Chromium,
+    Chromium(BrowserVideo),
     /// A shell command from the documentation.
     Documented(String),
 }
@@ -78,6 +72,16 @@ impl Selection {
             Self::SecondProgram => "-map 0:p:2:v -map 0:p:2:a",
         }
     }
+}
+
+/// What Chromium publishes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum BrowserVideo {
+    H264,
+    Vp8,
+    /// H.264 at twice the size, and at the usual one.
+    Simulcast,
 }
 
 /// The cluster on which a case runs.
@@ -145,7 +149,7 @@ pub(crate) enum Check {
     HlsJs,
     Startup,
     Continuity,
-    Notice,
+    Rendition,
     Cleanup,
     Segments,
     Thumbnails,
@@ -165,7 +169,7 @@ impl Check {
             Self::HlsJs => "hls.js",
             Self::Startup => "startup",
             Self::Continuity => "continuity",
-            Self::Notice => "notice",
+            Self::Rendition => "rendition",
             Self::Cleanup => "cleanup",
             Self::Segments => "segments",
             Self::Thumbnails => "thumbnails",
@@ -193,43 +197,6 @@ impl Subject {
     }
 }
 
-/// The faults that a known limit explains. Any other fault still fails the cell.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Scope {
-    Video,
-    Audio,
-    Sync,
-    Latency,
-    Everything,
-}
-
-/// Something that the product is known not to do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Limit {
-    pub(crate) scope: Scope,
-    pub(crate) reason: &'static str,
-}
-
-impl Limit {
-    pub(crate) fn explains(&self, fault: &Fault) -> bool {
-        let scope = match fault {
-            Fault::NoVideo
-            | Fault::MissingFrames { .. }
-            | Fault::Damaged(_)
-            | Fault::Reordered(_)
-            | Fault::Freeze(_)
-            | Fault::Skip(_)
-            | Fault::Speed(_) => Scope::Video,
-            Fault::NoAudio | Fault::WrongTones(_) | Fault::Dropout(_) => Scope::Audio,
-            Fault::Latency(_) => Scope::Latency,
-            Fault::OutOfSync(_) => Scope::Sync,
-            Fault::Stall(_) | Fault::Other(_) => Scope::Everything,
-            Fault::Untested(_) => return false,
-        };
-        self.scope == scope || self.scope == Scope::Everything
-    }
-}
-
 #[derive(Debug, Clone)]
 pub(crate) struct Case {
     /// What `--only` takes.
@@ -246,7 +213,6 @@ pub(crate) struct Case {
     pub(crate) subjects: Vec<Subject>,
     /// The codes that stream health must report.
     pub(crate) warnings: &'static [&'static str],
-    pub(crate) limits: Vec<(Subject, Limit)>,
 }
 
 impl Case {
@@ -265,7 +231,6 @@ impl Case {
             window: 7..13,
             subjects: Output::ALL.map(Subject::Output).into(),
             warnings: &[],
-            limits: Vec::new(),
         };
         case.check(Check::Health).check(Check::Sessions)
     }
@@ -318,24 +283,17 @@ impl Case {
         self
     }
 
-    pub(crate) fn limit(mut self, outputs: &[Output], limit: Limit) -> Self {
-        self.limits.extend(outputs.iter().map(|output| (Subject::Output(*output), limit)));
-        self
-    }
-
-    /// For a codec that is not converted. Only SRT from an SRT publisher carries it, in the original transport stream.
-    pub(crate) fn limit_remuxed(self, limit: Limit) -> Self {
-        let remuxed = |output: &Output| *output != Output::Srt || self.protocol != Protocol::Srt;
-        let outputs: Vec<_> = Output::ALL.into_iter().filter(remuxed).collect();
-        self.limit(&outputs, limit)
-    }
-
     pub(crate) const fn dropout(&self) -> Option<Dropout> {
         if let Publisher::Failing(dropout) = self.publisher { Some(dropout) } else { None }
     }
 
     pub(crate) fn plays(&self, output: Output) -> bool {
         self.subjects.contains(&Subject::Output(output))
+    }
+
+    /// The rendition that WHEP and LL-HLS play instead of the source.
+    pub(crate) fn rendition(&self) -> Option<Rendition> {
+        self.checks(Check::Rendition).then_some(Rendition::P144)
     }
 
     pub(crate) fn checks(&self, check: Check) -> bool {

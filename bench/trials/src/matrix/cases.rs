@@ -1,10 +1,10 @@
-//! The rows of the matrix, and the product's known limits. Pure.
+//! The rows of the matrix. Pure.
 
 use super::{
     case::{
-        Case, Check, Credential, Limit,
-        Output::{Flv, Hls, LlHls, Mp4, Page, Recording, Restream, Rtmp, Srt, Whep},
-        Publisher, Scope, Selection, Setting,
+        BrowserVideo, Case, Check, Credential,
+        Output::{Flv, Hls, LlHls, Page, Recording, Restream, Rtmp, Whep},
+        Publisher, Selection, Setting,
     },
     clip::Clip,
     documented::Command,
@@ -13,22 +13,6 @@ use super::{
     signal::Layout,
 };
 use proto::session::Protocol;
-
-const fn limit(scope: Scope, reason: &'static str) -> Limit {
-    Limit { scope, reason }
-}
-
-const B_FRAMES: Limit =
-    limit(Scope::Video, "WebRTC cannot carry B-frames, and video is not converted. The watch page uses HLS instead.");
-const VIDEO_CODEC: Limit = limit(Scope::Video, "Video other than H.264 is not converted.");
-const AUDIO_CODEC: Limit =
-    limit(Scope::Audio, "Audio other than AAC and MP3 is not converted when it arrives by RTMP or SRT.");
-const NO_KEYFRAMES: Limit =
-    limit(Scope::Video, "Players start at a keyframe, and none are inserted into video with intra refresh.");
-const REPEATED_GOP: Limit = limit(
-    Scope::Latency,
-    "A backup starts at its last keyframe, so up to one GOP can repeat. Players that do not catch up stay that much behind.",
-);
 
 const HOUR_MS: i32 = 3_600_000;
 
@@ -45,6 +29,10 @@ fn whip(name: &str, title: &str) -> Case {
     case.audio("-c:a libopus")
 }
 
+fn browser(name: &str, title: &str, video: BrowserVideo) -> Case {
+    whip(name, title).publisher(Publisher::Chromium(video)).setting(Setting::Alone)
+}
+
 /// Ideal input. If this does not play, the other results say little about the product.
 pub(crate) fn control() -> Case {
     Case::new(Protocol::Rtmp, "control", "H.264 Baseline, a keyframe each second, AAC stereo")
@@ -53,8 +41,19 @@ pub(crate) fn control() -> Case {
 /// Every case but the control.
 pub(crate) fn all(commands: &[Command]) -> Vec<Case> {
     let documented = commands.iter().map(documented).collect();
-    [publishers(), documented, video(), audio(), multiplexes(), timestamps(), reconnects(), dropouts(), connections()]
-        .concat()
+    [
+        publishers(),
+        documented,
+        video(),
+        renditions(),
+        audio(),
+        multiplexes(),
+        timestamps(),
+        reconnects(),
+        dropouts(),
+        connections(),
+    ]
+    .concat()
 }
 
 fn publishers() -> Vec<Case> {
@@ -70,7 +69,8 @@ fn publishers() -> Vec<Case> {
             .publisher(Publisher::Ffmpeg("-pes_payload_size 0"))
             .setting(Setting::Relayed),
         whip("whip", "str0m"),
-        whip("whip-browser", "Chromium").publisher(Publisher::Chromium).setting(Setting::Alone),
+        browser("whip-browser", "Chromium", BrowserVideo::H264),
+        browser("whip-vp8", "Chromium with VP8 only", BrowserVideo::Vp8).warns(&["unsupported_video_codec"]),
     ];
     cases.map(|case| case.check(Check::Aiortc).check(Check::Str0m)).into()
 }
@@ -84,8 +84,8 @@ fn documented(command: &Command) -> Case {
         case.clip.audio = None;
     }
     match (command.makes_b_frames(), case.clip.audio.is_some()) {
-        (true, true) => case.warns(&["b_frames"]).limit(&[Whep], B_FRAMES),
-        (true, false) => case.warns(&["b_frames", "no_audio"]).limit(&[Whep], B_FRAMES),
+        (true, true) => case.warns(&["b_frames"]),
+        (true, false) => case.warns(&["b_frames", "no_audio"]),
         (false, true) => case,
         (false, false) => case.warns(&["no_audio"]),
     }
@@ -94,10 +94,9 @@ fn documented(command: &Command) -> Case {
 fn video() -> Vec<Case> {
     let defaults = |case: Case| {
         let case = case.video("-c:v libx264 -preset veryfast").window(9..18);
-        case.warns(&["b_frames", "long_keyframe_interval"]).limit(&[Whep], B_FRAMES)
+        case.warns(&["b_frames", "long_keyframe_interval"])
     };
-    let unsupported =
-        |case: Case| case.warns(&["unsupported_video_codec"]).check(Check::Notice).limit_remuxed(VIDEO_CODEC);
+    let unsupported = |case: Case| case.warns(&["unsupported_video_codec"]);
     let video_only = |case: Case| case.clip(Clip { audio: None, ..Clip::CLEAN });
     vec![
         defaults(rtmp("x264", "x264's defaults: B-frames, keyframes 250 frames apart")).check(Check::Thumbnails),
@@ -128,10 +127,12 @@ fn video() -> Vec<Case> {
             .check(Check::CaptionsButton),
         rtmp("intra-refresh", "intra refresh instead of keyframes")
             .video("-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0 -intra-refresh 1")
-            .warns(&["no_keyframes"]).check(Check::Notice)
-            .limit(&[Page, Whep], NO_KEYFRAMES),
+            .warns(&["no_keyframes"]),
         rtmp("10-bit", "10-bit 4:2:2, which not every browser decodes")
             .video("-pix_fmt yuv422p10le -c:v libx264 -preset veryfast -bf 0 -g 30")
+            .warns(&["unsupported_video_format"]),
+        srt("interlaced", "interlaced H.264")
+            .video("-c:v libx264 -preset veryfast -bf 0 -g 30 -flags +ildct+ilme")
             .warns(&["unsupported_video_format"]),
         unsupported(rtmp("flv1", "Sorenson H.263, FFmpeg's default").video("-c:v flv1 -q:v 4")),
         unsupported(srt("hevc", "HEVC").video("-c:v libx265 -preset ultrafast -g 30 -x265-params log-level=error")),
@@ -142,6 +143,24 @@ fn video() -> Vec<Case> {
     ]
 }
 
+fn renditions() -> Vec<Case> {
+    let ladder = |case: Case| case.only(&[Page, Whep, LlHls, Recording]).check(Check::Rendition);
+    vec![
+        ladder(rtmp("ladder", "a ladder")),
+        ladder(rtmp("ladder-x264", "a ladder of x264's defaults"))
+            .video("-c:v libx264 -preset veryfast")
+            .window(9..18)
+            .warns(&["b_frames", "long_keyframe_interval"]),
+        ladder(srt("ladder-hevc", "a ladder of HEVC"))
+            .video("-c:v libx265 -preset ultrafast -g 30 -x265-params log-level=error")
+            .warns(&["unsupported_video_codec"]),
+        ladder(whip("whip-ladder", "a ladder")),
+        browser("whip-simulcast", "Chromium with two layers", BrowserVideo::Simulcast)
+            .only(&[Page, Whep, Flv])
+            .check(Check::Rendition),
+    ]
+}
+
 const MONO: Clip = Clip { audio: Some("-c:a aac -aac_coder fast -ar 44100"), layout: Layout::Mono, ..Clip::CLEAN };
 
 fn audio() -> Vec<Case> {
@@ -149,7 +168,7 @@ fn audio() -> Vec<Case> {
         case.clip.video = None;
         case
     };
-    let unsupported = |case: Case| case.warns(&["unsupported_audio_codec"]).limit_remuxed(AUDIO_CODEC);
+    let unsupported = |case: Case| case.warns(&["unsupported_audio_codec"]);
     vec![
         audio_only(rtmp("audio-only", "no video track")).warns(&["no_video"]),
         audio_only(srt("audio-only", "no video track")).warns(&["no_video"]),
@@ -160,6 +179,12 @@ fn audio() -> Vec<Case> {
         srt("mp3", "MP3").audio("-c:a libmp3lame"),
         unsupported(rtmp("g711", "G.711").clip(MONO).audio("-c:a pcm_alaw -ar 8000")),
         unsupported(srt("mp2", "MP2, FFmpeg's default").audio("-c:a mp2")),
+        unsupported(srt("ac3", "AC-3").audio("-c:a ac3")),
+        unsupported(srt("opus", "Opus").audio("-c:a libopus")),
+        srt("ffmpeg-defaults", "MPEG-2 and MP2, as FFmpeg sends without options")
+            .video("-c:v mpeg2video -q:v 4")
+            .audio("-c:a mp2")
+            .warns(&["unsupported_audio_codec", "unsupported_video_codec"]),
     ]
 }
 
@@ -225,7 +250,6 @@ fn dropouts() -> Vec<Case> {
             new("backup", "it is killed, and a backup on another edge takes over"),
             Dropout { backup: true, ..killed },
         )
-        .limit(&[LlHls, Hls, Flv, Rtmp, Srt, Restream, Recording, Mp4], REPEATED_GOP)
     };
     vec![
         lost(rtmp).check(Check::HlsJs),

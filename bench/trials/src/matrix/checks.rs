@@ -23,6 +23,8 @@ const SESSIONS_TIMEOUT: Duration = Duration::from_secs(4);
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The first viewer joins this long after a keyframe, so that waiting for the next one would fail.
 const STARTUP_PHASE: Duration = Duration::from_millis(300);
+/// Edges report a session's rendition every 5 s.
+const RENDITION_TIMEOUT: Duration = Duration::from_secs(6);
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// SRS sends a NAL unit of this size as one FU-A fragment with both the start and the end bit.
 const SINGLE_FRAGMENT_NAL_BYTES: usize = 1_201;
@@ -51,8 +53,10 @@ pub(crate) async fn while_live(
         Check::Segments => {
             tokio::try_join!(segments(stream, "fmp4", schedule), segments(stream, "ts", schedule)).map(drop)
         }
-        Check::Notice
-        | Check::Cleanup
+        Check::Rendition => {
+            eventually(schedule.end - SESSIONS_TIMEOUT, RENDITION_TIMEOUT, async || rendition(stream).await).await
+        }
+        Check::Cleanup
         | Check::Thumbnails
         | Check::Captions
         | Check::CaptionsButton
@@ -66,7 +70,6 @@ pub(crate) async fn while_live(
 pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Player) -> anyhow::Result<Verdict> {
     let flv = stream.dir.join(capture_file(Output::Flv));
     match check {
-        Check::Notice => ensure!(player.notice.to_lowercase().contains("video"), "the player says {:?}", player.notice),
         Check::CaptionsButton => ensure!(player.captions_button, "the player has no captions button"),
         Check::Captions => {
             for output in [Output::Flv, Output::LlHls, Output::Hls, Output::Restream, Output::Mp4] {
@@ -108,11 +111,19 @@ pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Playe
         | Check::HlsJs
         | Check::Startup
         | Check::Continuity
+        | Check::Rendition
         | Check::Segments => {
             anyhow::bail!("this check needs a live stream")
         }
     }
     Ok(Verdict::default())
+}
+
+async fn rendition(stream: &Stream<'_>) -> anyhow::Result<()> {
+    let name = stream.case.rendition().context("the case has no rendition")?.as_str();
+    let has_it = |session: &Value| session["protocol"] == Protocol::Webrtc.as_str() && session["rendition"] == name;
+    ensure!(stream.open_sessions().await?.iter().any(has_it), "no WebRTC viewer gets {name}");
+    Ok(())
 }
 
 /// Repeats a check from `start` on until it holds, and otherwise returns its last error.

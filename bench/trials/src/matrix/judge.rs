@@ -79,7 +79,7 @@ pub(crate) enum Fault {
     /// The product did something else wrong.
     #[error("{0}")]
     Other(String),
-    /// The test could not be carried out. No known limit excuses this.
+    /// The test could not be carried out.
     #[error("not tested: {0}")]
     Untested(String),
 }

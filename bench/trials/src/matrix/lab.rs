@@ -2,7 +2,7 @@
 
 use super::{
     browser::Browser,
-    case::{Case, Credential, Output, Setting},
+    case::{BrowserVideo, Case, Credential, Output, Publisher, Setting},
     clients::EdgeAddress,
     edge_address,
 };
@@ -89,7 +89,11 @@ pub(crate) struct Stream<'a> {
 impl<'a> Stream<'a> {
     pub(crate) async fn create(lab: &'a Lab<'a>, case: &'a Case) -> anyhow::Result<Self> {
         let (title, record) = (case.name.clone(), case.plays(Output::Recording));
-        let body = CreateStream { title, record, visibility: Visibility::Public, ..CreateStream::default() };
+        let ladder = case
+            .rendition()
+            .filter(|_| case.publisher != Publisher::Chromium(BrowserVideo::Simulcast))
+            .map(|name| vec![name]);
+        let body = CreateStream { title, record, ladder, visibility: Visibility::Public, ..CreateStream::default() };
         let accounts = lab.accounts().await?;
         let created = accounts.owner.create_stream(&body).await?;
         let id = created.stream.id.to_string();
@@ -123,7 +127,8 @@ impl<'a> Stream<'a> {
     }
 
     pub(crate) fn whep_url(&self) -> String {
-        format!("{}/rtc/v1/whep/{}", self.lab.egress.http, self.id)
+        let query = self.case.rendition().map(|name| format!("?rendition={}", name.as_str())).unwrap_or_default();
+        format!("{}/rtc/v1/whep/{}{query}", self.lab.egress.http, self.id)
     }
 
     pub(crate) fn srt_url(&self, edge: &EdgeAddress) -> String {

@@ -16,7 +16,8 @@ pub(crate) struct Sections(Vec<Vec<Bytes>>);
 /// Opens a session whose requests alternate between the edges, as soon as the stream has a playlist.
 pub(crate) async fn open(stream: &Stream<'_>, query: &str, deadline: Instant) -> anyhow::Result<Follower> {
     let edges = vec![stream.lab.egress.http.clone(), stream.lab.ingest.http.clone()];
-    let attempt = async || Follower::open(edges.clone(), &format!("{}.m3u8{query}", stream.id)).await;
+    let (uri, variant) = (format!("{}.m3u8{query}", stream.id), stream.case.rendition().into_iter().count());
+    let attempt = async || Follower::open_variant(edges.clone(), &uri, variant).await;
     match poll(deadline - Instant::now(), async || attempt().await.ok()).await {
         Some(follower) => Ok(follower),
         None => attempt().await,

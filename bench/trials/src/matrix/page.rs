@@ -2,7 +2,7 @@
 
 use super::{
     case::{Output, Subject},
-    cell::{Cell, Row, Status},
+    cell::{Cell, Row},
 };
 use crate::trial;
 use std::time::Duration;
@@ -10,8 +10,7 @@ use std::time::Duration;
 const TOP: &str = "# What plays where
 
 `make matrix` writes this page. It publishes each input below, plays it on every output, and judges the result as a viewer would.
-A passing cell shows the share of frames played and the offset of audio from video in milliseconds. `L1` is a [known limit](#known-limits),
-and – was not played.
+A passing cell shows the share of frames played and the offset of audio from video in milliseconds. A cell with – was not played.
 
 ";
 const HOW: &str = include_str!("how.txt");
@@ -32,8 +31,9 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
-    pub(crate) fn count(&self, wanted: fn(Status) -> bool) -> usize {
-        self.rows.iter().flat_map(|row| &row.cells).filter(|cell| wanted(cell.status)).count()
+    /// The number of cells that passed, or that failed.
+    pub(crate) fn count(&self, passed: bool) -> usize {
+        self.rows.iter().flat_map(|row| &row.cells).filter(|cell| cell.passed() == passed).count()
     }
 
     /// The lines of every row, each after the name of its case.
@@ -45,62 +45,47 @@ impl Outcome {
     }
 
     pub(crate) fn summary(&self) -> String {
-        let (passed, limits) = (self.count(|status| status == Status::Passed), self.count(Status::is_limit));
+        let passed = self.count(true);
         let overload = " The clean control failed: the machine is overloaded or nothing plays, so the other failures are inconclusive.";
         format!(
-            "{}, {} cores, {} s. {} cases: {passed} cells passed, {limits} are known limits, {} failed.{}",
+            "{}, {} cores, {} s. {} cases: {passed} cells passed, {} failed.{}",
             self.media,
             self.cores,
             self.took.as_secs(),
             self.rows.len(),
-            self.count(Status::is_failure),
+            self.count(false),
             if self.overloaded { overload } else { "" }
         )
     }
 
     /// Everything that needs a reader's attention, as Markdown sections.
     pub(crate) fn remarks(&self) -> String {
-        let not_seen = self.list(|row| row.describe(|status| matches!(status, Status::LimitNotSeen(_))));
         let sections = [
-            ("Known limits that did not occur in this run", not_seen),
             ("First attempts of repeated cases", self.list(|row| row.first_attempt.clone())),
             ("Skipped", self.skipped.clone()),
-            ("Failures", self.list(|row| row.describe(Status::is_failure))),
+            ("Failures", self.list(Row::describe_failures)),
         ];
         let present = sections.iter().filter(|(_, lines)| !lines.is_empty());
         present.map(|(title, lines)| format!("\n## {title}\n\n{}", trial::list(lines, ""))).collect()
     }
 
     pub(crate) fn markdown(&self) -> String {
-        let mut reasons = Vec::new();
-        let rows: Vec<_> = self.rows.iter().map(|row| table_row(row, &mut reasons)).collect();
+        let rows: Vec<_> = self.rows.iter().map(table_row).collect();
         let head = [&["Case", "Input"][..], &Output::ALL.map(Output::title), &["Health warnings", "Checks"]].concat();
-        let limits = reasons.iter().zip(1..).map(|(reason, number)| vec![format!("L{number}"), (*reason).to_owned()]);
-        let (table, limits) = (trial::table(&head, rows), trial::table(&["Limit", "Reason"], limits));
-        format!("{TOP}{}\n\n{table}\n## Known limits\n\n{limits}{}{HOW}", self.summary(), self.remarks())
+        format!("{TOP}{}\n\n{}{}{HOW}", self.summary(), trial::table(&head, rows), self.remarks())
     }
 }
 
-/// Limits are numbered by their position in `reasons`, to which new ones are added.
-fn table_row(row: &Row, reasons: &mut Vec<&'static str>) -> Vec<String> {
-    let mut text = |cell: &Cell| match cell.status {
-        Status::Passed => measurements(row, cell),
-        Status::Failed => "**failed**".to_owned(),
-        Status::KnownLimit(limit) | Status::LimitNotSeen(limit) => {
-            if !reasons.contains(&limit.reason) {
-                reasons.push(limit.reason);
-            }
-            format!("L{}", reasons.iter().take_while(|reason| **reason != limit.reason).count() + 1)
-        }
-    };
+fn table_row(row: &Row) -> Vec<String> {
+    let text = |cell: &Cell| if cell.passed() { measurements(row, cell) } else { "**failed**".to_owned() };
     let mut columns = vec![format!("`{}`", row.case.name), row.case.title.clone()];
     for output in Output::ALL {
         let cell = row.cells.iter().find(|cell| cell.subject == Subject::Output(output));
-        columns.push(cell.map_or("–".to_owned(), &mut text));
+        columns.push(cell.map_or("–".to_owned(), text));
     }
     let checks = row.cells.iter().filter(|cell| matches!(cell.subject, Subject::Check(_))).map(|cell| {
         let title = cell.subject.title();
-        if cell.status == Status::Passed { title.to_owned() } else { format!("{title} {}", text(cell)) }
+        if cell.passed() { title.to_owned() } else { format!("{title} {}", text(cell)) }
     });
     let warnings = row.case.warnings.iter().map(|code| format!("`{}`", code.replace('|', "` or `")));
     columns.extend([warnings.collect::<Vec<_>>().join(", "), checks.collect::<Vec<_>>().join(", ")]);
@@ -117,42 +102,31 @@ fn measurements(row: &Row, cell: &Cell) -> String {
 
 /// One case for a terminal.
 pub(crate) fn lines(row: &Row) -> Vec<String> {
-    let passed = row.cells.iter().filter(|cell| cell.status == Status::Passed);
+    let passed = row.cells.iter().filter(|cell| cell.passed());
     let passed: Vec<_> = passed.map(|cell| format!("{} {}", cell.subject.title(), measurements(row, cell))).collect();
-    let limits = row.describe(Status::is_limit).into_iter().map(|line| format!("  known limit, {line}"));
-    let failures = row.describe(Status::is_failure).into_iter().map(|line| format!("  FAILED {line}"));
-    [format!("{}: {}", row.case.name, passed.join(", "))].into_iter().chain(limits).chain(failures).collect()
+    let failures = row.describe_failures().into_iter().map(|line| format!("  FAILED {line}"));
+    [format!("{}: {}", row.case.name, passed.join(", "))].into_iter().chain(failures).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::matrix::{
-        case::{Limit, Scope},
         cases::control,
         judge::{Fault, Verdict},
     };
 
     #[test]
-    fn the_page_keeps_passes_limits_and_failures_apart() {
-        let case = control()
-            .limit(&[Output::Whep], Limit { scope: Scope::Video, reason: "No B-frames." })
-            .limit(&[Output::Srt], Limit { scope: Scope::Video, reason: "Not converted." });
+    fn the_page_keeps_passes_and_failures_apart() {
+        let case = control();
         let good = Verdict { faults: vec![], frames_percent: Some(99), sync_ms: Some(-12.3) };
-        let verdicts = [
-            (Output::Page, good.clone()),
-            (Output::Whep, good),
-            (Output::Rtmp, Fault::NoAudio.into()),
-            (Output::Srt, Fault::NoVideo.into()),
-        ];
+        let verdicts = [(Output::Page, good.clone()), (Output::Whep, good), (Output::Rtmp, Fault::NoAudio.into())];
         let row = Row::new(&case, verdicts.map(|(output, verdict)| (Subject::Output(output), verdict)));
         let page = Outcome { rows: vec![Row { page_used_hls: true, ..row }], overloaded: true, ..Outcome::default() }
             .markdown();
         for expected in [
-            "| 99% -12 (HLS) | L1 | – | – | – | **failed** | L2 |",
-            "| L1 | No B-frames. |",
-            "1 cells passed, 2 are known limits, 1 failed. The clean control",
-            "did not occur in this run\n\n- `control`, WHEP: no fault\n",
+            "| 99% -12 (HLS) | 99% -12 | – | – | – | **failed** | – |",
+            "2 cells passed, 1 failed. The clean control",
             "## Failures\n\n- `control`, RTMP: no audio\n",
         ] {
             assert!(page.contains(expected), "{expected:?} is not in {page}");

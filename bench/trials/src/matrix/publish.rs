@@ -50,7 +50,7 @@ pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBu
         }
         Publisher::Reconnecting { first } => vec![(*first, container), (clip, "mp4")],
         Publisher::Failing(_) => vec![(Clip::CLEAN, "flv"), (clip, "flv")],
-        Publisher::Chromium => Vec::new(),
+        Publisher::Chromium(_) => Vec::new(),
         Publisher::Gstreamer | Publisher::Documented(_) | Publisher::Str0m { .. } => {
             vec![(clip, "mp4")]
         }
@@ -86,12 +86,13 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
         Publisher::SrtLiveTransmit => srt_live_transmit(stream, &files[0], stop).await,
         Publisher::Documented(line) => run(documented_command(stream, line, &files[0]).await?).await,
         Publisher::Str0m { lost_hellos } => str0m(stream, &files[0], *lost_hellos, stop).await,
-        Publisher::Chromium => {
+        Publisher::Chromium(encoding) => {
             let clip = stream.case.clip;
             let (video, audio) = tokio::task::spawn_blocking(move || clip.raw()).await?;
             let signal = json!({
                 "video": BASE64.encode(&video), "width": WIDTH, "height": HEIGHT, "frameRate": clip.frame_rate,
                 "audio": BASE64.encode(&audio), "sampleRate": SAMPLE_RATE, "channels": clip.layout.channels(),
+                "encoding": encoding,
             });
             let request = json!({ "role": "whip", "url": whip_url(stream), "token": stream.key, "signal": signal });
             let tab = stream.lab.browser.open(&request).await?;

@@ -29,6 +29,7 @@ pub(crate) struct VideoConfig {
     pub(crate) profile: Option<&'static str>,
     pub(crate) width: u32,
     pub(crate) height: u32,
+    pub(crate) interlaced: bool,
     /// How the format differs from progressive 8-bit 4:2:0, which every decoder supports.
     pub(crate) unusual_format: Option<&'static str>,
 }
@@ -51,15 +52,16 @@ impl VideoConfig {
             244 => Some("High 4:4:4"),
             _ => None,
         };
+        let interlaced = matches!(sps.frame_mbs_flags, FrameMbsFlags::Fields { .. });
         let unusual_format = match sps.chroma_info.chroma_format {
             ChromaFormat::YUV444 => Some("4:4:4"),
             ChromaFormat::YUV422 => Some("4:2:2"),
             ChromaFormat::Monochrome => Some("4:0:0"),
             ChromaFormat::Invalid(_) => return None,
             ChromaFormat::YUV420 if sps.chroma_info.bit_depth_luma_minus8 > 0 => Some("deeper than 8 bits"),
-            ChromaFormat::YUV420 => matches!(sps.frame_mbs_flags, FrameMbsFlags::Fields { .. }).then_some("interlaced"),
+            ChromaFormat::YUV420 => interlaced.then_some("interlaced"),
         };
-        Some(Self { profile, width, height, unusual_format })
+        Some(Self { profile, width, height, interlaced, unusual_format })
     }
 }
 

@@ -1,4 +1,4 @@
-//! The RTP payload format of H.264 (RFC 6184).
+//! The RTP payload formats of H.264 (RFC 6184) and VP8 (RFC 7741).
 
 use crate::codec::h264::{Nal, is_slice, length_prefixed, unit_type};
 
@@ -47,4 +47,44 @@ pub(crate) fn packetize_h264(unit: &[u8], mut payload: impl FnMut(&[u8], &[u8]))
         let flags = if index == 0 { FU_START } else { 0 } | if index == last { FU_END } else { 0 };
         payload(&[header & 0xE0 | FU_A, flags | header & 0x1F], fragment);
     }
+}
+
+/// The NAL units of a frame's payloads.
+pub(crate) fn depacketize_h264<'a>(payloads: impl Iterator<Item = &'a [u8]>) -> Vec<Vec<u8>> {
+    let mut units: Vec<Vec<u8>> = Vec::new();
+    for payload in payloads {
+        match payload {
+            [] => {}
+            [header, rest @ ..] if header & 0x1F == STAP_A => {
+                units.extend(length_prefixed(rest, 2).map(<[u8]>::to_vec))
+            }
+            [header, fu, body @ ..] if header & 0x1F == FU_A => {
+                if fu & FU_START != 0 {
+                    units.push(vec![header & 0xE0 | fu & 0x1F]);
+                }
+                units.last_mut().into_iter().for_each(|unit| unit.extend_from_slice(body));
+            }
+            _ => units.push(payload.to_vec()),
+        }
+    }
+    units
+}
+
+/// A VP8 payload without its descriptor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Vp8Payload<'a> {
+    pub starts_keyframe: bool,
+    pub data: &'a [u8],
+}
+
+/// `None` if it is truncated (RFC 7741, section 4.2).
+pub fn vp8_payload(payload: &[u8]) -> Option<Vp8Payload<'_>> {
+    let (first, mut data) = payload.split_first()?;
+    if first & 0x80 != 0 {
+        let flags = data.split_off_first()?;
+        let picture_id_len = if flags & 0x80 == 0 { 0 } else { 1 + usize::from(data.first()? >> 7) };
+        data = data.get(picture_id_len + usize::from(flags & 0x40 != 0) + usize::from(flags & 0x30 != 0)..)?;
+    }
+    // It starts the first partition, whose header has an inverse keyframe flag.
+    Some(Vp8Payload { starts_keyframe: first & 0x17 == 0x10 && data.first()? & 1 == 0, data })
 }

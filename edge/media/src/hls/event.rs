@@ -5,12 +5,15 @@
 use super::{Error, PART_SIZE_MAX};
 use crate::{MediaTime, format::cmaf::Init, time::ms};
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
+use proto::api::Rendition;
 use std::sync::Arc;
 
 const PART: u8 = 1;
 const COMPLETE: u8 = 2;
 const END: u8 = 3;
 const RESTORE: u8 = 4;
+const RENDITION: u8 = 5;
+const ANNOUNCE: u8 = 6;
 const LENGTH_LEN: usize = 4;
 const EVENT_LEN_MAX: usize = PART_SIZE_MAX + 128 * 1024;
 /// Counters and milliseconds are far below this, so sums of them cannot overflow.
@@ -26,6 +29,10 @@ pub enum Event {
     End,
     /// The state in a snapshot that depends on expired segments.
     Restore { listed_from: u64, keyframe: Bytes },
+    /// An event for the window of a rendition.
+    Rendition { name: Rendition, event: Box<Self> },
+    /// How many renditions are being made.
+    Announce { renditions: u8 },
 }
 
 /// What is known about a segment when it starts.
@@ -57,26 +64,36 @@ impl Event {
 
     pub fn encode(&self) -> Bytes {
         let mut out = Self::KEEPALIVE.to_vec();
+        self.write(&mut out);
+        let len = u32::try_from(out.len() - LENGTH_LEN).unwrap_or(u32::MAX);
+        out.as_mut_slice().put_u32(len);
+        out.into()
+    }
+
+    fn write(&self, out: &mut Vec<u8>) {
         match self {
             Self::Part { header, part, last } => {
                 out.extend([PART, (*last).into(), header.is_some().into()]);
-                header.iter().for_each(|header| header.write(&mut out));
+                header.iter().for_each(|header| header.write(out));
                 out.put_u64(part.number);
                 out.put_i64(part.duration.millis());
                 out.put_u8(part.independent.into());
-                put_bytes(&mut out, &part.data);
+                put_bytes(out, &part.data);
             }
             Self::Complete => out.put_u8(COMPLETE),
             Self::End => out.put_u8(END),
             Self::Restore { listed_from, keyframe } => {
                 out.put_u8(RESTORE);
                 out.put_u64(*listed_from);
-                put_bytes(&mut out, keyframe);
+                put_bytes(out, keyframe);
             }
+            Self::Rendition { name, event } => {
+                out.put_u8(RENDITION);
+                put_bytes(out, name.as_str().as_bytes());
+                event.write(out);
+            }
+            Self::Announce { renditions } => out.extend([ANNOUNCE, *renditions]),
         }
-        let len = u32::try_from(out.len() - LENGTH_LEN).unwrap_or(u32::MAX);
-        out.as_mut_slice().put_u32(len);
-        out.into()
     }
 
     /// Takes the next event from `input`. `None` if more input is needed.
@@ -90,24 +107,39 @@ impl Event {
             }
             input.advance(LENGTH_LEN);
             let body = &mut input.split_to(len).freeze();
-            return Ok(Some(match body.try_get_u8() {
-                Ok(PART) => Self::Part {
-                    last: flag(body)?,
-                    header: flag(body)?.then(|| Header::read(body)).transpose()?,
-                    part: Part {
-                        number: number(body)?,
-                        duration: time(body)?,
-                        independent: flag(body)?,
-                        data: bytes(body)?,
-                    },
-                },
-                Ok(COMPLETE) => Self::Complete,
-                Ok(END) => Self::End,
-                Ok(RESTORE) => Self::Restore { listed_from: number(body)?, keyframe: detached(body)? },
-                _ => continue,
-            }));
+            let event = if body.first() == Some(&RENDITION) { Self::read_rendition(body) } else { Self::read(body) }?;
+            if event.is_some() {
+                return Ok(event);
+            }
         }
         Ok(None)
+    }
+
+    fn read_rendition(body: &mut Bytes) -> Result<Option<Self>, Error> {
+        body.try_get_u8()?;
+        let name = std::str::from_utf8(&bytes(body)?).ok().and_then(Rendition::parse);
+        Ok(name.zip(Self::read(body)?).map(|(name, event)| Self::Rendition { name, event: Box::new(event) }))
+    }
+
+    /// `None` for an unknown kind.
+    fn read(body: &mut Bytes) -> Result<Option<Self>, Error> {
+        Ok(Some(match body.try_get_u8() {
+            Ok(PART) => Self::Part {
+                last: flag(body)?,
+                header: flag(body)?.then(|| Header::read(body)).transpose()?,
+                part: Part {
+                    number: number(body)?,
+                    duration: time(body)?,
+                    independent: flag(body)?,
+                    data: bytes(body)?,
+                },
+            },
+            Ok(COMPLETE) => Self::Complete,
+            Ok(END) => Self::End,
+            Ok(RESTORE) => Self::Restore { listed_from: number(body)?, keyframe: detached(body)? },
+            Ok(ANNOUNCE) => Self::Announce { renditions: body.try_get_u8()? },
+            _ => return Ok(None),
+        }))
     }
 }
 

@@ -11,6 +11,7 @@ use crate::{
     format::{cmaf, mpegts::Codec},
     time::ms,
 };
+use proto::api::Rendition;
 use std::fmt::{self, Display, Formatter};
 use time::OffsetDateTime;
 
@@ -47,8 +48,26 @@ impl Window {
         MediaPlaylist { window: self, options, has_parts, entries, end }.to_string()
     }
 
+    /// Lists the source and its renditions. `uri` gives the URI of each one's media playlist.
+    pub fn multivariant_playlist(&self, uri: impl Fn(Rendition) -> String, container: Container) -> String {
+        let (mut text, has_captions) = (String::from("#EXTM3U\n"), self.recent_video().is_some_and(|(_, found)| found));
+        if has_captions {
+            text +=
+                "#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID=\"cc\",NAME=\"CC1\",INSTREAM-ID=\"CC1\",AUTOSELECT=YES\n";
+        }
+        let captions = if has_captions { ",CLOSED-CAPTIONS=\"cc\"" } else { "" };
+        text.extend(self.variants(container).map(|(name, window)| {
+            format!("#EXT-X-STREAM-INF:{}{captions}\n{}\n", window.attributes(container), uri(name))
+        }));
+        text
+    }
+
+    fn recent_video(&self) -> Option<(f64, bool)> {
+        inspect_video(self.listed().rev().take(2).map(|entry| &entry.segment).max_by_key(|segment| segment.duration)?)
+    }
+
     /// Describes the newest format, with the bitrates of the listed segments.
-    pub fn multivariant_playlist(&self, uri: &str, container: Container) -> String {
+    fn attributes(&self, container: Container) -> String {
         let listed: Vec<_> = self.listed().collect();
         let bitrate = |entries: &[&Entry]| {
             let bits = entries.iter().map(|entry| entry.size() as u64 * 8).sum::<u64>();
@@ -59,22 +78,16 @@ impl Window {
         let average = bitrate(&listed);
         let mut attributes =
             format!("BANDWIDTH={},AVERAGE-BANDWIDTH={average}", spans.map(bitrate).fold(average, u64::max));
-        let mut renditions = "";
         if let Some(init) = self.newest().map(|entry| &entry.header.init) {
             attributes += &format!(",CODECS=\"{}\"", init.codecs());
             if let Some((width, height)) = init.iter().find_map(|track| track.format.dimensions) {
                 attributes += &format!(",RESOLUTION={width}x{height}");
             }
         }
-        let recent = listed.iter().rev().take(2).map(|entry| &entry.segment).max_by_key(|segment| segment.duration);
-        if let Some((frame_rate, has_captions)) = recent.and_then(inspect_video) {
+        if let Some((frame_rate, _)) = self.recent_video() {
             attributes += &format!(",FRAME-RATE={frame_rate:.3}");
-            if has_captions {
-                attributes += ",CLOSED-CAPTIONS=\"cc\"";
-                renditions = "#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID=\"cc\",NAME=\"CC1\",INSTREAM-ID=\"CC1\",AUTOSELECT=YES\n";
-            }
         }
-        format!("#EXTM3U\n{renditions}#EXT-X-STREAM-INF:{attributes}\n{uri}\n")
+        attributes
     }
 }
 

@@ -7,8 +7,11 @@ mod audio;
 mod clock;
 mod cut;
 mod output;
+mod rendition;
 mod tracks;
 mod video;
+
+pub use rendition::RenditionSegmenter;
 
 use super::{Event, Window};
 use crate::{
@@ -16,6 +19,7 @@ use crate::{
 };
 use clock::WallClock;
 use output::Output;
+use std::collections::VecDeque;
 use tracks::{FRAME_DURATION_MAX, Tracks};
 
 /// How long the start waits for a track, because browsers cannot add one later. Video by WebRTC begins only at the next keyframe.
@@ -25,6 +29,16 @@ const REWIND_MAX: MediaTime = ms(500);
 /// Above these limits, everything that is held is written without waiting.
 const HELD_BYTES_MAX: usize = 32 * 1024 * 1024;
 const HELD_SAMPLES_MAX: usize = 4_096;
+const SHIFTS_MAX: usize = 16;
+
+/// How the source's video timestamps map to the playlist's, from one presentation time on.
+#[derive(Debug, Clone, Copy)]
+struct Shift {
+    from: MediaTime,
+    offset: MediaTime,
+    /// The composition offset of keyframes.
+    reordering: MediaTime,
+}
 
 #[derive(Debug)]
 pub struct Segmenter {
@@ -39,6 +53,8 @@ pub struct Segmenter {
     tracks: Tracks,
     clock: WallClock,
     output: Output,
+    reordering: MediaTime,
+    shifts: VecDeque<Shift>,
 }
 
 impl Segmenter {
@@ -54,6 +70,8 @@ impl Segmenter {
             tracks: Tracks::default(),
             clock: WallClock::default(),
             output: Output::new(run, window),
+            reordering: MediaTime::ZERO,
+            shifts: VecDeque::new(),
         }
     }
 
@@ -78,6 +96,30 @@ impl Segmenter {
                 self.output.write(&mut self.tracks, &self.clock, events);
             }
         }
+        self.note_shift(frame);
+    }
+
+    fn note_shift(&mut self, frame: &Frame) {
+        if frame.keyframe {
+            self.reordering = frame.pts - frame.dts;
+        }
+        let shift = Shift { from: frame.pts, offset: self.tracks.offset, reordering: self.reordering };
+        let is_new =
+            self.shifts.back().is_none_or(|last| (last.offset, last.reordering) != (shift.offset, shift.reordering));
+        if is_new && frame.track == TrackKind::Video && self.probe.is_none() {
+            self.shifts.drain(..self.shifts.len().saturating_sub(SHIFTS_MAX - 1));
+            self.shifts.push_back(shift);
+        }
+    }
+
+    /// Gives a rendition's frame the playlist's times. It gets the source's reordering delay, so that their keyframes have the same decode time.
+    fn place(&self, sample: &Sample) -> Option<Sample> {
+        let shift = self.shifts.iter().rfind(|shift| shift.from <= sample.dts).or(self.shifts.front())?;
+        Some(Sample {
+            dts: sample.dts + shift.offset - shift.reordering,
+            composition_offset: shift.reordering,
+            ..sample.clone()
+        })
     }
 
     /// Writes all frames that are held and completes the segment. More frames may follow.

@@ -1,5 +1,7 @@
 //! The most recent segments of a stream.
 
+mod renditions;
+
 use super::{
     Container, Error, Event, HOLD_BACK, Name, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX, Segment,
     TARGET_DURATION,
@@ -13,7 +15,11 @@ use crate::{
     time::ms,
 };
 use bytes::Bytes;
-use std::{collections::VecDeque, time::Duration};
+use proto::api::Rendition;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
 
 /// A segment is unlisted when this much follows it.
 const LISTED: MediaTime = ms(14_000);
@@ -114,6 +120,8 @@ pub struct Window {
     ended: bool,
     /// An MP4 file with the newest keyframe if its segment has expired, otherwise empty.
     expired_keyframe: Bytes,
+    renditions: BTreeMap<Rendition, Self>,
+    announced: u8,
 }
 
 impl Window {
@@ -136,7 +144,10 @@ impl Window {
             Event::End => {
                 self.complete_segment();
                 self.ended = !self.complete.is_empty();
+                self.renditions.values_mut().try_for_each(|window| window.apply(Event::End))?;
             }
+            Event::Rendition { name, event } => self.apply_to_rendition(name, *event)?,
+            Event::Announce { renditions } => self.announced = renditions,
             Event::Restore { listed_from, keyframe } => {
                 if !self.entries().any(|entry| entry.header.sequence == listed_from) {
                     return Err(Error::OutOfOrder);
@@ -178,6 +189,7 @@ impl Window {
             self.expired_keyframe = Bytes::new();
         }
         self.open = Some(Entry::new(header, independent));
+        self.drop_lagging_renditions();
     }
 
     fn complete_segment(&mut self) {
@@ -210,6 +222,13 @@ impl Window {
     fn drop_oldest(&mut self) {
         let Some(oldest) = self.complete.pop_front() else { return };
         self.listed_from = self.listed_from.max(oldest.header.sequence + 1);
+        for window in self.renditions.values_mut() {
+            if window.complete.len() > 1
+                && window.segments().next().is_some_and(|own| own.sequence <= oldest.header.sequence)
+            {
+                window.drop_oldest();
+            }
+        }
         if oldest.starts_with_keyframe() && !self.entries().any(|entry| entry.segment.independent) {
             self.expired_keyframe = oldest.first_part_as_file();
         }
@@ -237,6 +256,7 @@ impl Window {
             events.extend(self.open.is_none().then_some(if self.ended { Event::End } else { Event::Complete }));
             events.push(Event::Restore { listed_from: self.listed_from, keyframe: self.expired_keyframe.clone() });
         }
+        events.extend(self.rendition_snapshots());
         events
     }
 
@@ -271,7 +291,8 @@ impl Window {
     /// The bytes of media that it holds.
     pub fn size(&self) -> usize {
         let complete: usize = self.segments().map(|segment| segment.data.len()).sum();
-        complete + self.open.as_ref().map_or(0, Entry::size) + self.expired_keyframe.len()
+        let renditions: usize = self.renditions.values().map(Self::size).sum();
+        complete + renditions + self.open.as_ref().map_or(0, Entry::size) + self.expired_keyframe.len()
     }
 
     /// The complete segments, oldest first, including those that are unlisted.

@@ -8,6 +8,9 @@ const INTERVALS_KEPT: usize = 5;
 /// Video without a keyframe for this long is assumed to have none.
 const KEYFRAME_TIMEOUT_MS: u64 = 60_000;
 
+/// Beyond this, HLS segments do not start with a keyframe, and WebRTC viewers wait too long for their first.
+pub(crate) const KEYFRAME_INTERVAL_MAX_MS: u64 = 4_200;
+
 /// Where a new viewer can start decoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RandomAccess {
@@ -69,6 +72,11 @@ impl GopMeter {
 
     pub(crate) fn interval_ms(&self) -> Option<u64> {
         self.intervals.iter().copied().max()
+    }
+
+    pub(crate) fn suits_webrtc(&self) -> bool {
+        let interval = self.interval_ms().unwrap_or(0).max(self.current_ms());
+        !self.b_frames && interval <= KEYFRAME_INTERVAL_MAX_MS && self.random_access() == RandomAccess::Keyframes
     }
 
     pub(crate) fn random_access(&self) -> RandomAccess {

@@ -25,7 +25,7 @@ impl Clock {
         self.reported = Some((ntp, time));
     }
 
-    pub(super) fn arrive(&mut self, now: Duration, time: MediaTime) {
+    pub fn arrive(&mut self, now: Duration, time: MediaTime) {
         let transit = MediaTime::from(now) - time;
         let paused = now.saturating_sub(std::mem::replace(&mut self.last_arrival, now)) >= PAUSE;
         let (current, previous) = self.transit.get_or_insert((transit, transit));
@@ -39,6 +39,11 @@ impl Clock {
     /// An NTP timestamp and the media time of the same instant. `unix` is the time of day at `now`.
     pub fn sender_report(&self, now: Duration, unix: Duration) -> Option<(u64, MediaTime)> {
         self.reported.or_else(|| Some((ntp(unix), self.live(now)?)))
+    }
+
+    /// How long ago a frame with this timestamp would have arrived with the least delay.
+    pub fn age(&self, now: Duration, time: MediaTime) -> Duration {
+        Duration::from_millis(self.live(now).map_or(0, |live| (live - time).millis().max(0).cast_unsigned()))
     }
 
     /// The timestamp of a frame that arrives at `now` with the least delay.

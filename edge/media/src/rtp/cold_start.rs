@@ -49,7 +49,7 @@ impl CachedGop {
         }
         let start = self.frames.first().map(|first| first.dts).or(keyframe.then_some(frame.dts));
         let age = frame.dts - start.ok_or(Unusable::NoIdrFrame)?;
-        let payload = Packets::from_h264(config.units(frame.data(), keyframe));
+        let payload = Packets::from_h264(config.units(frame.data(), keyframe), None);
         self.size += payload.size();
         // Allocations are up to twice as large as their content.
         if age > START_AGE_MAX || self.size > 2 * START_BYTES_MAX {

@@ -64,8 +64,8 @@ impl Data {
 
 impl Packets {
     /// Packetizes the NAL units of an H.264 frame.
-    pub(super) fn from_h264<'a>(units: impl Iterator<Item = &'a [u8]>) -> Self {
-        let mut data = Data::new(TrackKind::Video);
+    pub(super) fn from_h264<'a>(units: impl Iterator<Item = &'a [u8]>, arrival: Option<Duration>) -> Self {
+        let mut data = Data { arrival, ..Data::new(TrackKind::Video) };
         units.for_each(|unit| packetize_h264(unit, |header, body| data.push(header, body)));
         Self { first: 0, data: Arc::new(data) }
     }

@@ -7,11 +7,12 @@ use crate::{
     splice::{Mapping, Playout, Splice, Splicer},
     time::ms,
     timeline::STEP_MIN,
+    transcode::VideoFrame,
 };
 use std::time::Duration;
 
 /// A stream's first sequence number, above any at which a viewer starts.
-const FIRST_SEQUENCE: u64 = 1 << 16;
+pub(super) const FIRST_SEQUENCE: u64 = 1 << 16;
 /// How far SRS can move its sequence numbers back when its publisher changes.
 const NODE_REWIND_MAX: u64 = 128;
 /// SRS's audio bridge starts a publish with wrong timestamps, and corrects them within a few packets if they are off by a second.
@@ -114,6 +115,22 @@ impl Receiver {
         self.flush_if(now, stream, out, |assembly| !assembly.continues_with(packet.sequence, time));
         self.assembly.get_or_insert_with(|| Assembly::new(now, self.track, packet.sequence, time)).push(now, packet);
         self.flush_if(now, stream, out, Assembly::is_complete);
+    }
+
+    /// For a source whose frames come from a transcoder. They are packetized here.
+    pub fn push_frame(
+        &mut self,
+        now: Duration,
+        timestamp: u32,
+        frame: &VideoFrame,
+        stream: &mut Stream,
+        out: &mut Output,
+    ) {
+        let (packets, first) = (Packets::from_h264(frame.units(), None), self.run.map_or(0, |run| run.highest + 1));
+        for (sequence, payload) in (first..).zip(packets.payloads()) {
+            let (marker, keyframe) = (sequence + 1 == first + packets.count(), frame.keyframe && sequence == first);
+            self.push(now, 0, &Packet { sequence, timestamp, marker, keyframe, payload }, stream, out);
+        }
     }
 
     /// Handles timeouts. Call it every few tens of milliseconds, and after [`Stream::offer_cached_gop`].

@@ -88,10 +88,10 @@ fn the_multivariant_playlist_is_measured_and_declares_captions() {
         "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH={rate},AVERAGE-BANDWIDTH={rate},CODECS=\"avc1.42c01e,mp4a.40.2\",\
          RESOLUTION=640x360,FRAME-RATE=25.000\nmedia.m3u8\n"
     );
-    assert_eq!(window.multivariant_playlist("media.m3u8", Container::Fmp4), expected);
+    assert_eq!(window.multivariant_playlist(|_| "media.m3u8".into(), Container::Fmp4), expected);
     let sei = annex_b_to_sample(b"\0\0\x01\x06\x04\x0e\xb5\0\x31GA94\x03\xc1\xff\xfc\x94\x20\xff\x80");
     tags.insert(1, (0, Tag::avc_frame(ms(0), ms(0), false, &sei)));
-    let playlist = Packager::new(tags).window.multivariant_playlist("", Container::Fmp4);
+    let playlist = Packager::new(tags).window.multivariant_playlist(|_| String::new(), Container::Fmp4);
     assert!(
         playlist.contains("INSTREAM-ID=\"CC1\"") && playlist.contains("25.000,CLOSED-CAPTIONS=\"cc\""),
         "{playlist}"

@@ -57,7 +57,11 @@ impl Relay {
             outbound: key_pair(),
             intake: Intake::new([format(AUDIO, None), format(VIDEO, Some(RTX))], upload),
             feed: Feed::new(FeedId { thread: 0, number: 1 }, Mono::ZERO, Budget::new(1 << 30).share(usize::MAX)),
-            sink: Sink::new([Some((AUDIO, 1)), Some((VIDEO, 2))], upload),
+            sink: if upload {
+                Sink::node([Some((AUDIO, 1)), Some((VIDEO, 2))])
+            } else {
+                Sink::viewer([format(AUDIO, None).zip(Some(1)), format(VIDEO, None).zip(Some(2))], None)
+            },
             train: Train::default(),
             way: Way::Udp { socket: Arc::new(Udp::node(to).unwrap()), to, from: None },
             receiver,

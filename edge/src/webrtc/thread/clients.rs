@@ -113,13 +113,13 @@ impl Thread {
         let Expected { lease, key, terms, media } = expected;
         self.registry.metrics.of(lease.session.role).inc();
         let (flow, feed, partner) = match media {
-            Media::Play { feed, formats } => (Flow::Out(Sink::new(formats, false)), feed, None),
-            Media::Publish { formats, upload } => {
+            Media::Play { feed, formats, pinned } => (Flow::Out(Sink::viewer(formats, pinned)), feed, None),
+            Media::Publish { formats, upload, side } => {
                 // The stream is this thread's alone.
                 let feed = FeedId { thread: self.number, number: owner.number };
                 self.feed(now, feed);
                 let partner = upload.and_then(|link| self.connect_upload(now, feed, &link, owner.number));
-                (Flow::In(Box::new(Intake::new(formats, true))), feed, partner)
+                (Flow::In(Box::new(Intake::new(formats, true).with_side(side))), feed, partner)
             }
         };
         let client = Client {
@@ -227,11 +227,15 @@ impl Thread {
                             let count = sink.resend(now, feed, &nack, (seal, way), &mut self.rooms.train);
                             self.counts.resent(count);
                         }
+                        Message::TransportFeedback(feedback) => sink.transport_feedback(now, feed, &feedback),
                         Message::KeyframeRequest => feed.wants_key = true,
                         Message::ReceiverReport(losses) | Message::SenderReport { losses, .. } => {
                             let End::Client(client) = &peer.end else { continue };
+                            if let Some(rendition) = sink.rendition(feed) {
+                                client.lease.session.traffic.watching(rendition);
+                            }
                             for loss in losses.all() {
-                                let quality = sink.measure(now, client.lease.session.age(), &loss);
+                                let quality = sink.measure(now, feed, client.lease.session.age(), &loss);
                                 client.lease.session.traffic.measured(quality);
                                 self.registry.metrics.first_picture(quality);
                             }

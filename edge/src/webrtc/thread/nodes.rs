@@ -54,7 +54,7 @@ impl Thread {
     pub(super) fn connect_upload(&mut self, now: Mono, feed: FeedId, link: &NodeLink, client: u64) -> Option<u64> {
         let [sound, pictures] = link.to.sources;
         let formats = [(NODE_AUDIO, sound), (NODE_VIDEO, pictures)].map(|(format, source)| Some((format, source?)));
-        self.connect(now, feed, link, Flow::Out(Sink::new(formats, true)), Some(client))
+        self.connect(now, feed, link, Flow::Out(Sink::node(formats)), Some(client))
     }
 
     /// Sends a publisher's stream to another node than before.

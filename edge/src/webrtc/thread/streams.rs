@@ -1,7 +1,13 @@
 //! Streams: from the connection that brings them to all that want them.
 
 use super::{PUMP_EVERY, Thread, peer::Flow};
-use crate::webrtc::{core::Mono, feed::Feed, ids::FeedId, registry::Command};
+use crate::webrtc::{
+    core::Mono,
+    feed::Feed,
+    ids::FeedId,
+    registry::Command,
+    side::{PublisherUpdate, RenditionUpdate},
+};
 use media::{
     Budget, Frame,
     rtp::{Packets, Stream},
@@ -38,7 +44,34 @@ impl Thread {
             feed.others.push(thread);
         }
         let frames = feed.stream.buffer().frames_from(0).cloned().collect();
+        let renditions = feed.renditions.frames().map(|(name, frame)| RenditionUpdate::Frame(name, frame.clone()));
+        let updates: Vec<_> = std::iter::once(RenditionUpdate::Converting(feed.renditions.is_converting(now)))
+            .chain(renditions)
+            .collect();
+        updates.into_iter().for_each(|update| self.registry.tell(thread, Command::Renditions(id, update)));
         self.registry.tell(thread, Command::Frames(id, frames));
+    }
+
+    /// Applies an update, and passes it to the other threads that have viewers of the stream.
+    pub(super) fn update_renditions(&mut self, now: Mono, id: FeedId, update: RenditionUpdate) {
+        let Some(feed) = self.feeds.get_mut(&id) else { return };
+        feed.others.iter().for_each(|thread| self.registry.tell(*thread, Command::Renditions(id, update.clone())));
+        match update {
+            RenditionUpdate::Converting(converting) => feed.renditions.set_converting(now, converting),
+            RenditionUpdate::Frame(name, frame) => {
+                let share = if id.thread == self.number { Budget::share } else { Budget::replica_share };
+                feed.renditions.push(now, name, frame, || share(&self.budget, Stream::SIZE_MAX));
+                feed.fresh |= feed.needs_renditions;
+            }
+        }
+    }
+
+    pub(super) fn update_publisher(&mut self, now: Mono, number: u64, update: PublisherUpdate) {
+        if let Some(peer) = self.peers.get_mut(&number)
+            && let (Flow::In(intake), Some(feed)) = (&mut peer.flow, self.feeds.get_mut(&peer.feed))
+        {
+            intake.update(now, feed, update);
+        }
     }
 
     /// Passes a stream's new frames to the other threads that have viewers of it.
@@ -83,6 +116,7 @@ impl Thread {
             if !std::mem::take(&mut feed.fresh) && feed.again_at.is_none_or(|at| now < at) {
                 continue;
             }
+            feed.needs_renditions = false;
             let (late, mut behind, mut waits) = (std::mem::take(&mut feed.late), false, false);
             for number in &feed.members {
                 let Some(peer) = self.peers.get_mut(number).filter(|peer| peer.consents(now)) else { continue };
@@ -95,6 +129,7 @@ impl Thread {
                 }
                 behind |= sink.pump(now, feed, &keys.0, way, train);
                 waits |= sink.waits();
+                feed.needs_renditions |= sink.needs_renditions(feed);
                 let sent = std::mem::take(&mut train.sent);
                 sink.report(now, unix, feed, &mut self.rooms.reports);
                 self.rooms.send_reports(&mut keys.0, way);

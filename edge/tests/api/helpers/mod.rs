@@ -111,6 +111,12 @@ impl World {
         &self.settings
     }
 
+    /// Changes a setting for the edges that are added from now on.
+    pub(crate) fn set(&mut self, name: &str, value: &str) {
+        self.settings.retain(|(other, _)| other != name);
+        self.settings.push((name.into(), value.into()));
+    }
+
     /// Publishes a fresh public stream and says on which node it is.
     pub(crate) async fn publish_new(&self, stream: &str) -> (Opened, usize) {
         self.truth.add_stream(stream, Visibility::Public);

@@ -48,6 +48,8 @@ struct Known {
     forwards: bool,
     undecided: bool,
     health: Vec<proto::api::HealthReport>,
+    /// The ladder of every stream, and whether the quota allows it.
+    transcoding: Option<(Vec<proto::api::Rendition>, bool)>,
     session_reports: Vec<SessionsRequest>,
     recording: Recorded,
     publishers: Publishers,
@@ -74,6 +76,10 @@ pub(crate) struct Truth {
 }
 
 impl Truth {
+    pub(crate) fn set_transcoding(&self, ladder: &[proto::api::Rendition], allowed: bool) {
+        self.known.lock().unwrap().transcoding = Some((ladder.into(), allowed));
+    }
+
     /// The newest health report.
     pub(crate) fn health(&self) -> Option<proto::api::HealthReport> {
         self.known.lock().unwrap().health.last().cloned()
@@ -294,6 +300,13 @@ impl Truth {
                 let node = last.strip_suffix(":report").unwrap().to_owned();
                 known.reports.push((node, serde_json::from_slice(&request.body).unwrap()));
                 Reply::Http(204, Vec::new(), Vec::new())
+            }
+            _ if path == "/internal/v1/transcoding" => {
+                let asked: proto::internal::TranscodingRequest = serde_json::from_slice(&request.body).unwrap();
+                let (ladder, allowed) = known.transcoding.clone().unwrap_or((Vec::new(), true));
+                let policy = |stream| proto::internal::TranscodingPolicy { stream, ladder: ladder.clone(), allowed };
+                let policies: Vec<_> = asked.streams.into_iter().map(policy).collect();
+                Reply::Http(200, Vec::new(), serde_json::to_vec(&policies).unwrap())
             }
             _ if path == "/internal/v1/health" => {
                 known.health = serde_json::from_slice(&request.body).unwrap();

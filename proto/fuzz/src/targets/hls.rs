@@ -63,7 +63,7 @@ fn serve(window: &Window) {
             sequence_offset: 0,
             discontinuity_offset: 0,
         };
-        any((window.media_playlist(&options), window.multivariant_playlist("", container)));
+        any((window.media_playlist(&options), window.multivariant_playlist(|_| String::new(), container)));
     }
     any((window.keyframe(), window.reload(u64::MAX, Some(u32::MAX)), window.snapshot(), Segmenter::new(0, window)));
 }

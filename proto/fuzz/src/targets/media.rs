@@ -10,6 +10,7 @@ use media::{
     },
     health::{Vantage, assess},
     rtp,
+    transcode::{Encoded, Input, Message},
 };
 use std::time::Duration;
 
@@ -112,4 +113,25 @@ pub(crate) fn aac(data: &[u8]) {
     guard.configure(config);
     assert_eq!(guard.accepts(frame), guard.accepts(frame));
     any(guard.accepts_mp3(data));
+}
+
+/// Reads the input as FLV tags. Each is a frame to convert, a message from another edge, and an RTP payload of H.264 and of VP8.
+pub(crate) fn transcode(data: &[u8]) {
+    let (mut rest, mut demuxer, mut packetizer) = (data, flv::Demuxer::default(), rtp::Packetizer::default());
+    let mut depacketizers = [rtp::VideoCodec::H264, rtp::VideoCodec::Vp8].map(rtp::Depacketizer::new);
+    for (step, Tag { tag_type, timestamp, body }) in (0..).zip(std::iter::from_fn(|| Tag::take(&mut rest))) {
+        let (now, tag) = (Duration::from_millis(step * 40), Tag::new(tag_type, timestamp, body.to_vec()));
+        if let Some(Message::Frame { frame, .. }) = Message::decode(&tag) {
+            any((frame.dimensions(), packetizer.push(now, &frame)));
+        }
+        if let Some(frame) = demuxer.push(tag.clone().into_legacy()).as_ref().and_then(Encoded::from_frame) {
+            let (mut input, header) = Input::new(&frame, 30);
+            any((frame.conversion(), header, input.write(&frame), input.restore(&tag)));
+        }
+        let (sequence, marker, keyframe) = (step + u64::from(tag_type >> 6), tag_type & 1 != 0, tag_type & 8 != 0);
+        for depacketizer in &mut depacketizers {
+            depacketizer.push(now, &rtp::Packet { sequence, timestamp, marker, keyframe, payload: body });
+            std::iter::from_fn(|| depacketizer.pop(now)).for_each(any);
+        }
+    }
 }

@@ -29,6 +29,9 @@ pub(crate) fn reports(data: &[u8]) {
         if let Message::Nack(nack) = &message {
             numbers += nack.numbers().count();
         }
+        if let Message::TransportFeedback(feedback) = &message {
+            feedback.arrivals().for_each(any);
+        }
         any(&message);
     }
     assert!(numbers <= 17 * data.len() / 4);

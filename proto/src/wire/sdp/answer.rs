@@ -42,11 +42,19 @@ crate::debug_fields!(AnswerOptions<'_> { hosts, msid });
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Format {
     pub payload_type: u8,
-    /// The payload type of packets that a publisher sends again (RFC 4588), if it has one. Browsers then probe their line with these, too.
+    /// The payload type of packets that are sent again (RFC 4588), if it has one. Browsers then probe their line with these, too.
     #[serde(default)]
     pub retransmission: Option<u8>,
     /// The extension that counts the connection's packets, if the client has it.
     pub transport_wide: Option<u8>,
+    /// The video is VP8 instead of H.264.
+    #[serde(default)]
+    pub vp8: bool,
+}
+
+/// The SSRC of a viewer's retransmissions, given that of its video.
+pub const fn rtx_source(video: u32) -> u32 {
+    video ^ 0x4000_0000
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,8 +160,12 @@ impl Builder<'_> {
 
     fn media(&mut self, place: usize, offered: &Section) -> Section {
         let (publishes, block) = (self.offer.role() == Role::Publish, &offered.block);
-        let payload_type = chosen(offered);
-        let mut format = Format { payload_type: payload_type.parse().unwrap_or_default(), ..Format::default() };
+        let payload_type = chosen(offered, self.offer.role());
+        let mut format = Format {
+            payload_type: payload_type.parse().unwrap_or_default(),
+            vp8: offer::uses_vp8(offered, self.offer.role()),
+            ..Format::default()
+        };
         let mut lines = self.shared(offered.mid(), if publishes { "recvonly" } else { "sendonly" });
         if block.has("rtcp-rsize") {
             lines.push("a=rtcp-rsize".to_owned());
@@ -167,7 +179,7 @@ impl Builder<'_> {
         };
         lines
             .extend(FEEDBACK.iter().filter(|kind| offers(kind)).map(|kind| format!("a=rtcp-fb:{payload_type} {kind}")));
-        if publishes {
+        if publishes || !offered.is_audio() {
             if offers("transport-cc") {
                 format.transport_wide = extension(block, TRANSPORT_WIDE);
             }
@@ -180,14 +192,20 @@ impl Builder<'_> {
                 lines.push(format!("a=rtpmap:{rtx} rtx/90000"));
                 lines.push(format!("a=fmtp:{rtx} apt={payload_type}"));
             }
+        }
+        if publishes {
             layers(block, &mut lines);
         } else {
             let track = format!("{} {}{place}", self.options.msid, offered.media);
             let [sound, pictures] = self.options.sources;
             let source = if offered.is_audio() { sound } else { pictures };
             lines.push(format!("a=msid:{track}"));
-            lines.push(format!("a=ssrc:{source} cname:{}", self.options.msid));
-            lines.push(format!("a=ssrc:{source} msid:{track}"));
+            let rtx = format.retransmission.map(|_| rtx_source(source));
+            lines.extend(rtx.map(|rtx| format!("a=ssrc-group:FID {source} {rtx}")));
+            for source in std::iter::once(source).chain(rtx) {
+                lines.push(format!("a=ssrc:{source} cname:{}", self.options.msid));
+                lines.push(format!("a=ssrc:{source} msid:{track}"));
+            }
         }
         let formats =
             [payload_type.to_owned()].into_iter().chain(format.retransmission.map(|rtx| rtx.to_string())).collect();
@@ -206,7 +224,7 @@ impl Builder<'_> {
 }
 
 /// The payload type to use: of several H.264 the one that everybody decodes, in packets that may hold parts of a picture.
-fn chosen(offered: &Section) -> &str {
+fn chosen(offered: &Section, role: Role) -> &str {
     let rank = |pt: &&str| {
         let mut all = offered.block.attributes("fmtp").filter_map(attribute::format_and_rest);
         let Some((_, parameters)) = all.find(|(format, _)| format == pt) else { return 2 };
@@ -219,7 +237,7 @@ fn chosen(offered: &Section) -> &str {
             (false, _) => 2,
         }
     };
-    offer::served(offered).min_by_key(rank).unwrap_or_default()
+    offer::served(offered, role).min_by_key(rank).unwrap_or_default()
 }
 
 /// The offered format parameters, with stereo switched on for Opus (RFC 7587 section 7.1): browsers downmix unless the receiver asks for it.

@@ -186,7 +186,7 @@ pub(super) fn all(text: &Description, fates: &[Fate], role: Role) -> Result<(), 
             return Err(SdpError::NotBundled { section });
         }
         security(text, section, part)?;
-        if served(part).next().is_none() {
+        if served(part, role).next().is_none() {
             let wanted = if part.is_audio() { "opus" } else { "H264 with packetization-mode=1" };
             return Err(SdpError::Codec { section, wanted });
         }
@@ -276,9 +276,33 @@ fn security(text: &Description, section: usize, part: &Section) -> Result<(), Sd
     }
 }
 
-/// Payload types, as written, that the edge can serve: Opus, and H.264 unless it is interleaved.
-pub(super) fn served(part: &Section) -> impl Iterator<Item = &str> {
-    let wanted = if part.is_audio() { "opus" } else { "H264" };
+/// Payload types, as written, that the edge can serve: Opus, and H.264 unless it is interleaved. A publisher without H.264 may send VP8.
+pub(super) fn served(part: &Section, role: Role) -> impl Iterator<Item = &str> {
+    with_codec(
+        part,
+        if part.is_audio() {
+            "opus"
+        } else if uses_vp8(part, role) {
+            "VP8"
+        } else {
+            "H264"
+        },
+    )
+}
+
+pub(super) fn uses_vp8(part: &Section, role: Role) -> bool {
+    role == Role::Publish && with_codec(part, "H264").next().is_none() && with_codec(part, "VP8").next().is_some()
+}
+
+impl Offer {
+    /// Whether a publisher's video would have to be converted.
+    pub fn sends_vp8(&self) -> bool {
+        let mut sections = self.text.sections.iter().zip(&self.fates);
+        sections.any(|(part, fate)| matches!(fate, Fate::Media) && uses_vp8(part, self.role()))
+    }
+}
+
+fn with_codec<'a>(part: &'a Section, wanted: &'static str) -> impl Iterator<Item = &'a str> {
     let maps = part.block.attributes("rtpmap").filter_map(|v| Some((v.split_once(' ')?.0, attribute::rtpmap(v)?)));
     let named = maps.filter(move |(pt, map)| {
         map.codec.eq_ignore_ascii_case(wanted) && part.formats.iter().any(|format| format == pt)

@@ -2,7 +2,7 @@
 
 use super::Packet;
 use crate::{MediaTime, Timeline, TrackKind, codec::nal::Syntax};
-use bytes::Bytes;
+use bytes::{Buf as _, Bytes, BytesMut};
 use proto::wire::rtmp::{media::Frame as FrameType, message::kind};
 use std::time::Duration;
 
@@ -30,6 +30,34 @@ impl<'a> Tag<&'a [u8]> {
 impl Tag {
     pub fn new(tag_type: u8, timestamp: u32, body: impl Into<Bytes>) -> Self {
         Self { tag_type, timestamp, body: body.into() }
+    }
+
+    /// Removes the first tag from a stream's input. `None` until it is complete.
+    pub fn split_from(input: &mut BytesMut) -> Option<Self> {
+        let mut rest = &input[..];
+        let Tag { tag_type, timestamp, body } = Tag::take(&mut rest)?;
+        let tag = Self::new(tag_type, timestamp, body.to_vec());
+        input.advance(input.len() - rest.len());
+        Some(tag)
+    }
+
+    /// Rewrites H.264, AAC and MP3 from Enhanced RTMP to the older form, which media nodes read. Other tags stay as they are.
+    pub fn into_legacy(self) -> Self {
+        let Some((&[first, ref four_cc @ ..], data)) = self.body.split_first_chunk::<5>() else { return self };
+        let video = first & 0x70 | 7;
+        let header: &[u8] = match (self.tag_type, first, four_cc) {
+            // Only packet type 1 has a composition time.
+            (kind::VIDEO, 0x80.., b"avc1") => match first & 0x0F {
+                1 => &[video, 1],
+                3 => &[video, 1, 0, 0, 0],
+                packet_type @ (0 | 2) => &[video, packet_type, 0, 0, 0],
+                _ => return self,
+            },
+            (kind::AUDIO, 0x90 | 0x91, b"mp4a") => &[0xAF, first & 1],
+            (kind::AUDIO, 0x91, b".mp3") => &[0x2F],
+            _ => return self,
+        };
+        Self::new(self.tag_type, self.timestamp, [header, data].concat())
     }
 
     /// The sequence header with an `AVCDecoderConfigurationRecord`.
@@ -124,6 +152,16 @@ pub fn file_header(audio: bool, video: bool) -> [u8; 13] {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn enhanced_tags_of_supported_codecs_become_legacy_tags() {
+        let legacy = |tag_type, body: &[u8]| Tag::new(tag_type, 0, body.to_vec()).into_legacy().body;
+        assert_eq!(legacy(kind::VIDEO, b"\x90avc1c"), b"\x17\0\0\0\0c"[..]);
+        assert_eq!(legacy(kind::VIDEO, b"\xA1avc1\0\0\x28f"), b"\x27\x01\0\0\x28f"[..]);
+        assert_eq!(legacy(kind::VIDEO, b"\x93avc1f"), b"\x17\x01\0\0\0f"[..]);
+        assert_eq!(legacy(kind::AUDIO, b"\x91mp4af"), b"\xAF\x01f"[..]);
+        assert_eq!(legacy(kind::VIDEO, b"\x91hvc1f"), b"\x91hvc1f"[..]);
+    }
 
     #[test]
     fn tag_with_extended_timestamp_round_trips() {

@@ -204,5 +204,17 @@ fn history_replays_what_the_last_node_may_not_have_forwarded() {
     media(0..3_040, 0).for_each(|tag| history.push(tag));
     let from = |start: u32| [tags(&[(start, AVC_HEADER)]), media(start.into()..3_040, 0).collect()].concat();
     assert_eq!([3_000, 2_900, 0].map(|alive_at| history.replay(ms(alive_at))), [2_000, 1_000, 0].map(from));
-    assert_eq!(history.newest_gop(), from(3_000));
+}
+
+#[test]
+fn takeover_passes_the_newest_gop_in_fast_motion() {
+    let mut history = History::new(Budget::new(1 << 30).share(1 << 30));
+    tags(&[(0, AVC_HEADER)]).into_iter().chain(media(0..3_980, 0)).for_each(|tag| history.push(tag));
+    let video = |tags: Vec<Tag>| {
+        tags.into_iter().filter(|tag| tag.track() == Some(crate::TrackKind::Video) && !tag.is_header())
+    };
+    let (sent, end) = (history.newest_gop(), history.end().wrapping_ticks(1_000));
+    assert!(sent.iter().all(|tag| (end - 62..=end).contains(&tag.timestamp)), "{sent:?}");
+    assert!(video(sent.clone()).is_sorted_by(|one, next| one.timestamp < next.timestamp));
+    assert!(video(sent).map(|tag| tag.body).eq(video(media(3_000..3_980, 0).collect()).map(|tag| tag.body)));
 }

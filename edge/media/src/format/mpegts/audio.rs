@@ -5,6 +5,7 @@ use crate::{
     MediaTime, TrackKind,
     codec::{aac::AdtsHeader, mp3},
     format::flv::Tag,
+    transcode::Encoded,
 };
 
 /// The longest frame header.
@@ -98,8 +99,45 @@ impl AudioFramer {
             }
             Format::Mp3 => out.push(Demuxed::Tag(Tag::mp3_frame(dts, data))),
             Format::Unsupported(codec) => {
-                out.push(Demuxed::Unsupported { track: TrackKind::Audio, codec, dts, len: data.len() });
+                out.push(unsupported(codec, dts, data));
             }
         }
     }
+}
+
+fn unsupported(codec: &'static str, dts: MediaTime, data: &[u8]) -> Demuxed {
+    Demuxed::Unsupported(Encoded::in_band(TrackKind::Audio, codec, (dts, dts), data.to_vec().into()))
+}
+
+/// Splits a PES packet into Opus packets.
+pub(super) fn split_opus(mut pts: MediaTime, mut data: &[u8], out: &mut Vec<Demuxed>) {
+    while let Some((packet, duration)) = take_opus(&mut data) {
+        out.push(unsupported("Opus", pts, packet));
+        pts = pts + duration;
+    }
+}
+
+/// Removes a control header and its packet. The duration follows from the packet's first bytes (RFC 6716, section 3.1).
+fn take_opus<'a>(data: &mut &'a [u8]) -> Option<(&'a [u8], MediaTime)> {
+    let &[0x7F, flags @ 0xE0..=0xFF] = data.split_off(..2)? else { return None };
+    let size = data.split_off(..=data.iter().position(|byte| *byte < 0xFF)?)?;
+    // The start and end trim, and an extension.
+    data.split_off(..2 * (flags & 0x18).count_ones() as usize)?;
+    if flags & 0x04 != 0 {
+        let len = *data.split_off_first()?;
+        data.split_off(..usize::from(len))?;
+    }
+    let packet = data.split_off(..size.iter().copied().map(usize::from).sum::<usize>())?;
+    let toc = packet.first()?;
+    let samples = match toc >> 3 {
+        config @ 0..12 => 480 * i64::from(config % 4 * 2).max(1),
+        config @ 12..16 => 480 << (config % 2),
+        config => 120 << (config % 4),
+    };
+    let frames = match toc & 3 {
+        0 => 1,
+        1 | 2 => 2,
+        _ => packet.get(1)? & 0x3F,
+    };
+    Some((packet, MediaTime::from_ticks(samples * i64::from(frames), 48_000)))
 }

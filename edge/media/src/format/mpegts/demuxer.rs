@@ -2,12 +2,12 @@
 
 use super::{
     Codec, PACKET_LEN, Packet, TIMESCALE, TIMESTAMP_RANGE,
-    audio::AudioFramer,
+    audio::{AudioFramer, split_opus},
     payload, pid, read_timestamp,
     tables::{Entry, Tables},
     video::VideoFramer,
 };
-use crate::{MediaTime, PerTrack, TrackKind, codec::nal::Syntax, format::flv::Tag};
+use crate::{MediaTime, PerTrack, TrackKind, codec::nal::Syntax, format::flv::Tag, transcode::Encoded};
 use proto::wire::srt::TrackSelection;
 use std::time::Duration;
 
@@ -20,12 +20,7 @@ const FRAME_END_TIMEOUT: Duration = Duration::from_millis(100);
 pub enum Demuxed {
     Tag(Tag),
     /// Media in a codec that nodes cannot carry.
-    Unsupported {
-        track: TrackKind,
-        codec: &'static str,
-        dts: MediaTime,
-        len: usize,
-    },
+    Unsupported(Encoded),
     /// Packets of a selected track are missing.
     Loss,
 }
@@ -197,8 +192,9 @@ impl Track {
         match (&mut self.framer, timestamps) {
             (Framer::Audio(framer), _) => framer.push(timestamps.map(|at| at.pts), &data, out),
             (Framer::Video(framer), Some(at)) => framer.push(at, &data, out),
+            (Framer::Unsupported("Opus"), Some(at)) => split_opus(at.pts, &data, out),
             (Framer::Unsupported(codec), Some(at)) => {
-                out.push(Demuxed::Unsupported { track: self.kind, codec, dts: at.dts, len: data.len() });
+                out.push(Demuxed::Unsupported(Encoded::in_band(self.kind, codec, (at.dts, at.pts), data.into())));
             }
             (Framer::Video(_) | Framer::Unsupported(_), None) => {}
         }

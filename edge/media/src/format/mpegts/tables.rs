@@ -157,7 +157,7 @@ fn identify_private(mut descriptors: &[u8]) -> Option<(TrackKind, &'static str)>
             (0x7a, _) | (0x05, Some(b"EAC3")) => return Some((TrackKind::Audio, "E-AC-3")),
             (0x05, Some(b"Opus")) => return Some((TrackKind::Audio, "Opus")),
             (0x05, Some(b"BSSD")) => return Some((TrackKind::Audio, "PCM (SMPTE 302M)")),
-            (0x05, Some(b"AV01")) => return Some((TrackKind::Video, "AV1")),
+            (0x05, Some(b"AV01")) => return Some((TrackKind::Video, "AV1 in MPEG-TS")),
             _ => descriptors = rest,
         }
     }

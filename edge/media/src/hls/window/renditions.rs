@@ -1,0 +1,60 @@
+//! The windows of a stream's renditions. They live in the parent's window, so they are replicated and expire with it.
+
+use super::{Container, Error, Event, Window};
+use proto::api::Rendition;
+
+/// A rendition is removed when its parent is this many segments ahead. Its players then get an error, and switch to another.
+const LAG_SEGMENTS_MAX: u64 = 4;
+/// New players wait for the announced renditions until the parent has this many segments.
+const AWAIT_SEGMENTS_MAX: usize = 3;
+
+impl Window {
+    /// [`Rendition::Source`] is this window itself.
+    pub fn rendition(&self, name: Rendition) -> Option<&Self> {
+        if name == Rendition::Source { Some(self) } else { self.renditions.get(&name) }
+    }
+
+    /// The source and the renditions that a new player can switch to, largest first.
+    pub(in crate::hls) fn variants(&self, container: Container) -> impl Iterator<Item = (Rendition, &Self)> {
+        let is_usable = move |(_, window): &(_, &Self)| window.is_playable(container) && window.ended == self.ended;
+        let renditions = self.renditions.iter().map(|(name, window)| (*name, window)).filter(is_usable);
+        std::iter::once((Rendition::Source, self)).chain(renditions)
+    }
+
+    /// Whether a multivariant playlist would lack renditions that are about to start. Players load it only once.
+    pub fn awaits_renditions(&self, container: Container) -> bool {
+        self.listed().count() < AWAIT_SEGMENTS_MAX && self.variants(container).count() <= self.announced.into()
+    }
+
+    pub(super) fn apply_to_rendition(&mut self, name: Rendition, event: Event) -> Result<(), Error> {
+        if name == Rendition::Source || matches!(event, Event::Rendition { .. }) {
+            return Err(Error::Malformed);
+        }
+        let mut window = self.renditions.remove(&name);
+        if let Event::Part { header: Some(header), part, .. } = &event {
+            // A new run continues after a discontinuity of the parent, as when another edge takes over. Otherwise it replaces the window.
+            let continues = |window: &Self| {
+                window.check(Some(header), part).is_ok()
+                    && (header.is_discontinuity()
+                        || window.newest().is_some_and(|newest| newest.header.run == header.run))
+            };
+            window = window.filter(continues).or_else(|| Some(Self::default()));
+        }
+        // A rendition that cannot continue is dropped. That must not disturb the parent.
+        self.renditions.extend(window.and_then(|mut window| window.apply(event).is_ok().then_some((name, window))));
+        Ok(())
+    }
+
+    pub(super) fn drop_lagging_renditions(&mut self) {
+        let sequence = |window: &Self| window.position().map_or(0, |(sequence, _)| sequence);
+        let own = sequence(self);
+        self.renditions.retain(|_, window| own <= sequence(window) + LAG_SEGMENTS_MAX);
+    }
+
+    pub(super) fn rendition_snapshots(&self) -> impl Iterator<Item = Event> {
+        let windows = self.renditions.iter().flat_map(|(name, window)| {
+            window.snapshot().into_iter().map(|event| Event::Rendition { name: *name, event: Box::new(event) })
+        });
+        windows.chain((self.announced > 0).then_some(Event::Announce { renditions: self.announced }))
+    }
+}

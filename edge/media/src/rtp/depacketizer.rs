@@ -1,0 +1,159 @@
+//! Reassembles whole frames of H.264 (RFC 6184) or VP8 (RFC 7741), for video that the edge does not forward as it arrived.
+
+use super::Packet;
+use crate::{
+    codec::h264::is_idr,
+    format::rtp::{depacketize_h264, vp8_payload},
+    transcode::VideoFrame,
+};
+use std::{collections::BTreeMap, time::Duration};
+
+/// How long a missing packet is awaited.
+const RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(400);
+const PACKETS_MAX: usize = 2_048;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VideoCodec {
+    H264,
+    Vp8,
+}
+
+#[derive(Debug)]
+struct Held {
+    arrival: Duration,
+    timestamp: u32,
+    marker: bool,
+    keyframe: bool,
+    payload: Vec<u8>,
+}
+
+#[derive(Debug)]
+pub struct Depacketizer {
+    codec: VideoCodec,
+    held: BTreeMap<u64, Held>,
+    /// Where the next frame starts; `None` while a keyframe is needed.
+    next: Option<u64>,
+    /// The newest frame's RTP timestamp, and the same without wraps.
+    clock: Option<(u32, i64)>,
+}
+
+impl Depacketizer {
+    pub const fn new(codec: VideoCodec) -> Self {
+        Self { codec, held: BTreeMap::new(), next: None, clock: None }
+    }
+
+    pub const fn needs_keyframe(&self) -> bool {
+        self.next.is_none()
+    }
+
+    pub fn push(&mut self, now: Duration, packet: &Packet<'_>) {
+        let Packet { sequence, timestamp, marker, keyframe, payload } = *packet;
+        if self.next.is_none_or(|next| sequence >= next) {
+            self.held.insert(sequence, Held { arrival: now, timestamp, marker, keyframe, payload: payload.to_vec() });
+        }
+        if self.held.len() > PACKETS_MAX {
+            (self.held, self.next) = (BTreeMap::new(), None);
+        }
+    }
+
+    /// The next frame and its timestamp in ticks without wraps. VP8 data has no length prefixes.
+    pub fn pop(&mut self, now: Duration) -> Option<(i64, VideoFrame)> {
+        loop {
+            let start = self.next.or_else(|| self.skip_to_keyframe())?;
+            if self.held.get(&start).is_some_and(|held| held.payload.is_empty()) {
+                self.held.remove(&start);
+                self.next = Some(start + 1);
+                continue;
+            }
+            self.next = Some(start);
+            let consecutive = self.held.iter().zip(start..).take_while(|((number, _), expected)| *number == expected);
+            let (count, is_complete) =
+                consecutive.fold(
+                    (0, false),
+                    |(count, is_complete), ((_, held), _)| {
+                        if is_complete { (count, true) } else { (count + 1, held.marker) }
+                    },
+                );
+            let after = self.held.split_off(&(start + count));
+            if is_complete {
+                self.next = Some(start + count);
+                let packets = std::mem::replace(&mut self.held, after);
+                return self.assemble(&packets);
+            }
+            if after.values().next().is_some_and(|held| now.saturating_sub(held.arrival) >= RETRANSMISSION_TIMEOUT) {
+                (self.held, self.next) = (after, None);
+            } else {
+                self.held.extend(after);
+                return None;
+            }
+        }
+    }
+
+    fn skip_to_keyframe(&mut self) -> Option<u64> {
+        while let Some(first) = self.held.first_entry() {
+            if first.get().keyframe {
+                return Some(*first.key());
+            }
+            first.remove();
+        }
+        None
+    }
+
+    fn assemble(&mut self, packets: &BTreeMap<u64, Held>) -> Option<(i64, VideoFrame)> {
+        let Held { timestamp, keyframe, .. } = *packets.values().next()?;
+        let ticks = self.clock.map_or(timestamp.into(), |(previous, ticks)| {
+            ticks + i64::from(timestamp.wrapping_sub(previous).cast_signed())
+        });
+        self.clock = Some((timestamp, ticks));
+        let (payloads, millis) = (
+            packets.values().map(|held| &*held.payload),
+            crate::MediaTime::from_ticks(ticks, 90_000).wrapping_ticks(1_000),
+        );
+        let frame = match self.codec {
+            VideoCodec::H264 => {
+                let units = depacketize_h264(payloads);
+                let units = || units.iter().map(Vec::as_slice);
+                VideoFrame::new(millis, is_idr(units()) == Some(true), units())
+            }
+            VideoCodec::Vp8 => {
+                let data: Vec<_> = payloads.filter_map(vp8_payload).map(|payload| payload.data).collect();
+                VideoFrame { timestamp: millis, keyframe, data: data.concat().into() }
+            }
+        };
+        Some((ticks, frame))
+    }
+}
+
+#[cfg(test)]
+#[expect(clippy::cast_possible_truncation, reason = "small numbers")]
+mod tests {
+    use super::*;
+    use crate::rtp::Packets;
+
+    /// Frames of three packets each. Every fifth is a keyframe.
+    fn frame(number: u64) -> (VideoFrame, Vec<(u64, Vec<u8>)>) {
+        let keyframe = number.is_multiple_of(5);
+        let unit = [&[if keyframe { 0x65 } else { 0x41 }, 0x80][..], &[number as u8; 3_000]].concat();
+        let packets = Packets::from_h264([&*unit].into_iter(), None);
+        (
+            VideoFrame::new(number as u32 * 40, keyframe, [&*unit].into_iter()),
+            (number * 3..).zip(packets.payloads().map(<[u8]>::to_vec)).collect(),
+        )
+    }
+
+    #[test]
+    fn reordered_packets_are_awaited_and_a_lost_one_skips_to_the_next_keyframe() {
+        let mut packets: Vec<_> =
+            (3..30).flat_map(|number| frame(number).1).filter(|(sequence, _)| *sequence != 37).collect();
+        packets.swap(10, 16);
+        let (mut depacketizer, mut frames) = (Depacketizer::new(VideoCodec::H264), Vec::new());
+        for (step, (sequence, payload)) in (0..).zip(packets) {
+            let (now, keyframe) = (Duration::from_millis(step * 13), sequence.is_multiple_of(15));
+            let timestamp = sequence as u32 / 3 * 3_600;
+            depacketizer
+                .push(now, &Packet { sequence, timestamp, marker: sequence % 3 == 2, keyframe, payload: &payload });
+            frames.extend(std::iter::from_fn(|| depacketizer.pop(now)).map(|(_, frame)| frame));
+        }
+        assert_eq!(frames, (5..12).chain(15..30).map(|number| frame(number).0).collect::<Vec<_>>());
+    }
+}

@@ -1,0 +1,167 @@
+//! The renditions of a stream's video, beside the original that comes from the media node.
+
+use super::{Packet, Packets, Stream, receiver::FIRST_SEQUENCE};
+use crate::{Frame, MediaTime, Share, TrackKind, select::Choice, time::ms, timeline::STEP_MIN, transcode::VideoFrame};
+use proto::api::Rendition;
+use std::time::Duration;
+
+/// A rendition has paused if another one has had video for this much longer.
+const PAUSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// A converted source is awaited for this long after it was last announced.
+const CONVERSION_TIMEOUT: Duration = Duration::from_secs(2);
+/// Rates are averaged over one to two of these, which is longer than a usual GOP.
+const RATE_INTERVAL: Duration = Duration::from_secs(3);
+/// A timestamp that differs this much from the frame's arrival belongs to a new clock.
+const JUMP_MIN: MediaTime = ms(500);
+/// RTP, SRTP and UDP headers, which the link carries too.
+pub(super) const PACKET_OVERHEAD: usize = 64;
+
+/// Packetizes one rendition. Its sequence numbers and timestamps continue across restarts of whatever makes the frames.
+#[derive(Debug, Default)]
+pub struct Packetizer {
+    packets: u64,
+    /// The previous frame's own timestamp, its mapped one, and its arrival.
+    previous: Option<(u32, MediaTime, Duration)>,
+}
+
+impl Packetizer {
+    /// `arrival` is when the same frame of the original arrived, so that receivers delay audio to match.
+    pub fn push(&mut self, arrival: Duration, frame: &VideoFrame) -> Option<Frame<Packets>> {
+        let mut payload = Packets::from_h264(frame.units(), Some(arrival));
+        if payload.count() == 0 || (self.previous.is_none() && !frame.keyframe) {
+            return None;
+        }
+        let time = self.previous.map_or(arrival.into(), |(timestamp, time, arrived)| {
+            let step = ms(frame.timestamp.wrapping_sub(timestamp).cast_signed().into());
+            let elapsed = MediaTime::from(arrival) - arrived.into();
+            time + if (step - elapsed).abs() < JUMP_MIN && step > MediaTime::ZERO {
+                step
+            } else {
+                elapsed.max(STEP_MIN)
+            }
+        });
+        self.previous = Some((frame.timestamp, time, arrival));
+        payload.first = FIRST_SEQUENCE + self.packets;
+        self.packets += payload.count();
+        Some(Frame { track: TrackKind::Video, dts: time, pts: time, keyframe: frame.keyframe, payload })
+    }
+}
+
+#[derive(Debug, Default)]
+struct Meter {
+    /// The start and the bytes of the previous and the current interval.
+    intervals: Option<[(Duration, u64); 2]>,
+    newest: Duration,
+}
+
+impl Meter {
+    fn add(&mut self, now: Duration, frame: &Frame<Packets>) {
+        self.intervals.take_if(|_| now.saturating_sub(self.newest) > RATE_INTERVAL);
+        let [previous, current] = self.intervals.get_or_insert([(now, 0); 2]);
+        if now.saturating_sub(current.0) >= RATE_INTERVAL {
+            *previous = std::mem::replace(current, (now, 0));
+        }
+        current.1 += frame.payload.bytes() as u64 + frame.payload.count() * PACKET_OVERHEAD as u64;
+        self.newest = now;
+    }
+
+    /// Bytes per second, unless it has had no frame since `since`.
+    fn rate(&self, since: Duration) -> Option<u64> {
+        let [(start, earlier), (_, later)] = self.intervals.filter(|_| self.newest >= since)?;
+        let millis = self.newest.saturating_sub(start).max(Duration::from_secs(1)).as_millis();
+        u64::try_from(u128::from(earlier + later) * 1_000 / millis).ok()
+    }
+}
+
+#[derive(Debug)]
+struct Layer {
+    name: Rendition,
+    stream: Stream,
+    meter: Meter,
+}
+
+#[derive(Debug, Default)]
+pub struct Renditions {
+    /// Largest first. None is ever removed, so its sequence numbers keep their meaning.
+    layers: Vec<Layer>,
+    original: Meter,
+    converting_until: Duration,
+    choices: Vec<Choice>,
+}
+
+impl Renditions {
+    /// Takes a frame from a [`Packetizer`]. `share` is called for the first one of a rendition.
+    pub fn push(&mut self, now: Duration, name: Rendition, frame: Frame<Packets>, share: impl FnOnce() -> Share) {
+        let index = self.layers.binary_search_by_key(&name, |layer| layer.name).unwrap_or_else(|index| {
+            self.layers.insert(index, Layer { name, stream: Stream::new(share()), meter: Meter::default() });
+            index
+        });
+        if let Some(layer) = self.layers.get_mut(index) {
+            layer.meter.add(now, &frame);
+            layer.stream.push(frame);
+        }
+        self.update_choices(now);
+    }
+
+    /// Counts a video frame of the original.
+    pub fn measure_original(&mut self, now: Duration, frame: &Frame<Packets>) {
+        self.original.add(now, frame);
+        self.update_choices(now);
+    }
+
+    pub fn set_converting(&mut self, now: Duration, converting: bool) {
+        self.converting_until = if converting { now + CONVERSION_TIMEOUT } else { now };
+        self.update_choices(now);
+    }
+
+    pub fn is_converting(&self, now: Duration) -> bool {
+        now < self.converting_until
+    }
+
+    fn update_choices(&mut self, now: Duration) {
+        let newest = self.layers.iter().map(|layer| layer.meter.newest).fold(self.original.newest, Duration::max);
+        let since = newest.saturating_sub(PAUSE_TIMEOUT);
+        let choice = |layer: &Layer| Some(Choice { name: layer.name, original: false, rate: layer.meter.rate(since)? });
+        self.choices.clear();
+        self.choices.extend(self.layers.iter().filter_map(choice));
+        if !self.is_converting(now)
+            && self.choices.first().is_none_or(|top| top.name != Rendition::Source)
+            && let Some(rate) = self.original.rate(since)
+        {
+            self.choices.insert(0, Choice { name: Rendition::Source, original: true, rate });
+        }
+    }
+
+    pub fn choices(&self) -> &[Choice] {
+        &self.choices
+    }
+
+    /// The buffered frames of all renditions.
+    pub fn frames(&self) -> impl Iterator<Item = (Rendition, &Frame<Packets>)> {
+        self.layers.iter().flat_map(|layer| layer.stream.buffer().frames_from(0).map(|frame| (layer.name, frame)))
+    }
+
+    pub fn evict(&mut self) {
+        self.layers.iter_mut().for_each(|layer| layer.stream.evict());
+    }
+}
+
+/// All the video that a viewer can be sent.
+#[derive(Debug, Clone, Copy)]
+pub struct Video<'a> {
+    pub original: &'a Stream,
+    pub renditions: &'a Renditions,
+}
+
+impl<'a> Video<'a> {
+    /// `None` stands for the original.
+    #[inline]
+    pub(super) fn stream(self, name: Option<Rendition>) -> Option<&'a Stream> {
+        let Some(name) = name else { return Some(self.original) };
+        self.renditions.layers.iter().find(|layer| layer.name == name).map(|layer| &layer.stream)
+    }
+
+    pub(super) fn packet(self, name: Option<Rendition>, sequence: u64) -> Option<Packet<'a>> {
+        self.stream(name)?.packet(TrackKind::Video, sequence)
+    }
+}

@@ -1,0 +1,288 @@
+//! One viewer's video: which packet of which rendition it gets next, and under which number.
+//!
+//! An SRTP index must never be used for two different packets. Media indexes only grow, and each [`Span`] of them is tied to one rendition for good.
+//! Whatever is sent again goes on the RTX stream under a new index. Without RTX it is repeated byte for byte, and so carries no transport-wide number.
+
+use super::{Packet, Stream, Video, renditions::PACKET_OVERHEAD};
+use crate::{
+    MediaTime, TrackKind,
+    select::{Congestion, Controller, Estimator, Report},
+    time::ms,
+};
+use proto::api::Rendition;
+use std::time::Duration;
+
+const CLOCK_RATE: u32 = TrackKind::Video.clock_rate();
+/// A viewer switches at a keyframe that is at most this old.
+const SWITCH_AGE_MAX: MediaTime = ms(100);
+/// The least distance between the last frame before a switch and the first after it, in ticks.
+const SWITCH_STEP: u32 = 90;
+/// The overlap of a switch has been absorbed long before this many packets.
+const OVERLAP_PACKETS_MAX: u64 = 4_096;
+/// Padding repeats the largest of this many recent packets.
+const PADDING_CANDIDATES: u64 = 32;
+/// Padding that was not sent within this time is not made up for.
+const PADDING_BURST: Duration = Duration::from_millis(60);
+
+/// What a viewer has negotiated and asked for.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct SenderOptions {
+    /// The first index of the media stream and of the RTX stream.
+    pub first_index: u64,
+    pub rtx: bool,
+    pub transport_wide: bool,
+    pub pinned: Option<Rendition>,
+}
+
+/// A packet to encrypt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Outgoing<'a> {
+    /// With the viewer's own media index and timestamp.
+    pub packet: Packet<'a>,
+    /// Its index on the RTX stream, if it is sent there.
+    pub rtx_index: Option<u64>,
+    pub transport_wide: Option<u16>,
+}
+
+/// Consecutive packets of one rendition, or of the original.
+#[derive(Debug, Clone, Copy)]
+struct Span {
+    rendition: Option<Rendition>,
+    /// The first packet's number in the rendition, the viewer's index for it, and its timestamp.
+    first: u64,
+    first_index: u64,
+    first_timestamp: u32,
+    /// Added to timestamps.
+    shift: u32,
+    /// Renditions are later than the original, so the first frames can be ones that the viewer has had. They are squeezed in after those.
+    overlap: u32,
+}
+
+impl Span {
+    #[inline]
+    fn map<'a>(&self, packet: Packet<'a>) -> Packet<'a> {
+        let (count, mut timestamp) = (packet.sequence - self.first, packet.timestamp.wrapping_add(self.shift));
+        if self.overlap > 0 && count < OVERLAP_PACKETS_MAX {
+            let elapsed = packet.timestamp.wrapping_sub(self.first_timestamp);
+            timestamp = timestamp.wrapping_add(self.overlap.saturating_sub(elapsed - elapsed / 8));
+        }
+        Packet { sequence: self.first_index + count, timestamp, ..packet }
+    }
+}
+
+#[derive(Debug)]
+pub struct Sender {
+    options: SenderOptions,
+    controller: Controller,
+    /// Present once the stream has had several renditions, if the viewer gives transport-wide feedback.
+    estimator: Option<Box<Estimator>>,
+    span: Option<Span>,
+    /// The span before it, whose last packets may still be requested.
+    previous: Option<Span>,
+    /// The number of the next packet in the span's rendition.
+    next: u64,
+    rtx_index: u64,
+    /// The newest packet's timestamp, and whether it ended a frame.
+    timestamp: u32,
+    at_boundary: bool,
+    /// Nothing is sent until the next switch.
+    paused: bool,
+    /// Up to when the rate of a probe has been sent.
+    padded_until: Duration,
+    skipped: u64,
+}
+
+impl Sender {
+    pub fn new(options: SenderOptions) -> Self {
+        Self {
+            options,
+            controller: Controller::new(options.pinned),
+            estimator: None,
+            span: None,
+            previous: None,
+            next: 0,
+            rtx_index: options.first_index,
+            timestamp: 0,
+            at_boundary: true,
+            paused: false,
+            padded_until: Duration::ZERO,
+            skipped: 0,
+        }
+    }
+
+    pub const fn has_started(&self) -> bool {
+        self.span.is_some()
+    }
+
+    /// What the viewer gets now.
+    pub fn rendition(&self) -> Option<Rendition> {
+        self.span.map(|span| span.rendition.unwrap_or(Rendition::Source))
+    }
+
+    /// Whether frames of a rendition can matter to it now.
+    pub fn needs_renditions(&self, video: Video<'_>) -> bool {
+        self.span.is_none_or(|span| span.rendition.is_some())
+            || self.controller.target(video.renditions.choices()).is_none_or(|choice| !choice.original)
+    }
+
+    /// How many packets the viewer has lost by falling behind since the last call.
+    pub fn take_skipped(&mut self) -> u64 {
+        std::mem::take(&mut self.skipped)
+    }
+
+    /// The next packet, or padding for a probe. `None` if nothing is due.
+    #[inline]
+    pub fn poll<'a>(&mut self, now: Duration, video: Video<'a>) -> Option<Outgoing<'a>> {
+        let is_drained =
+            |span: &Span| video.stream(span.rendition).is_none_or(|stream| self.next >= sequences(stream).end);
+        if self.at_boundary || self.span.as_ref().is_none_or(is_drained) {
+            self.switch(now, video);
+            if self.paused {
+                return None;
+            }
+        }
+        let span = self.span?;
+        let stream = video.stream(span.rendition)?;
+        let buffered = sequences(stream);
+        if self.next < buffered.start {
+            let resumed = stream.viewer_start(TrackKind::Video).unwrap_or(buffered.end);
+            self.skipped += resumed - std::mem::replace(&mut self.next, resumed);
+        }
+        while self.next < buffered.end {
+            self.next += 1;
+            if let Some(packet) = stream.packet(TrackKind::Video, self.next - 1).map(|packet| span.map(packet)) {
+                if !packet.payload.is_empty() {
+                    (self.timestamp, self.at_boundary) = (packet.timestamp, packet.marker);
+                }
+                return Some(self.send(now, packet, None));
+            }
+        }
+        self.pad(now, span, video)
+    }
+
+    /// Moves to the controller's choice, if that has a keyframe to start with.
+    fn switch(&mut self, now: Duration, video: Video<'_>) -> Option<()> {
+        let choices = video.renditions.choices();
+        if self.options.rtx && self.options.transport_wide && self.controller.adapts(choices) {
+            self.estimator.get_or_insert_default();
+        }
+        let rendition = self.controller.target(choices).map(|choice| (!choice.original).then_some(choice.name))?;
+        if !self.paused && self.span.is_some_and(|span| span.rendition == rendition) {
+            return None;
+        }
+        let stream = video.stream(rendition)?;
+        let first = stream.viewer_start(TrackKind::Video)?;
+        let keyframe = stream.frame(TrackKind::Video, first)?;
+        let (first_index, first_timestamp) = (self.next_index(), keyframe.pts.wrapping_ticks(CLOCK_RATE));
+        let mut next = Span { rendition, first, first_index, first_timestamp, shift: 0, overlap: 0 };
+        if let Some(span) = self.span {
+            if stream.buffer().age(keyframe) > SWITCH_AGE_MAX {
+                return None;
+            }
+            // Each rendition's clock says which of its timestamps is live, so the viewer's clock runs on, and stays in sync with audio.
+            let live = |stream: &Stream| Some(stream.clock(TrackKind::Video).live(now)?.wrapping_ticks(CLOCK_RATE));
+            next.shift = live(video.stream(span.rendition)?)?.wrapping_add(span.shift).wrapping_sub(live(stream)?);
+            let earliest = self.timestamp.wrapping_add(SWITCH_STEP);
+            next.overlap =
+                earliest.wrapping_sub(first_timestamp.wrapping_add(next.shift)).cast_signed().max(0).cast_unsigned();
+        }
+        // Retransmissions of what congested the link would congest it again.
+        self.previous = self.span.replace(next).filter(|_| !self.paused);
+        (self.next, self.paused) = (first, false);
+        Some(())
+    }
+
+    fn next_index(&self) -> u64 {
+        self.span.map_or(self.options.first_index, |span| span.first_index + (self.next - span.first))
+    }
+
+    #[inline]
+    fn send<'a>(&mut self, now: Duration, packet: Packet<'a>, rtx_index: Option<u64>) -> Outgoing<'a> {
+        let len = packet.payload.len() + PACKET_OVERHEAD;
+        let transport_wide = self.estimator.as_mut().map(|estimator| estimator.send(now, len));
+        if let rate @ 1.. = self.controller.probe_rate(now) {
+            let duration = Duration::from_micros(len as u64 * 1_000_000 / rate);
+            self.padded_until = self.padded_until.max(now.saturating_sub(PADDING_BURST)) + duration;
+        }
+        Outgoing { packet, rtx_index, transport_wide }
+    }
+
+    fn send_again<'a>(&mut self, now: Duration, packet: Packet<'a>) -> Outgoing<'a> {
+        let rtx_index = self.options.rtx.then_some(self.rtx_index);
+        self.rtx_index += 1;
+        self.send(now, packet, rtx_index)
+    }
+
+    fn pad<'a>(&mut self, now: Duration, span: Span, video: Video<'a>) -> Option<Outgoing<'a>> {
+        if self.controller.probe_rate(now) == 0 || self.padded_until >= now {
+            return None;
+        }
+        let recent = self.next.saturating_sub(PADDING_CANDIDATES).max(span.first)..self.next;
+        let packet = recent
+            .filter_map(|number| video.packet(span.rendition, number))
+            .max_by_key(|packet| packet.payload.len())?;
+        Some(self.send_again(now, span.map(packet)))
+    }
+
+    /// A packet that the viewer has requested by its sequence number.
+    pub fn retransmit<'a>(&mut self, now: Duration, sequence: u16, video: Video<'a>) -> Option<Outgoing<'a>> {
+        let [.., high, low] = self.next_index().to_be_bytes();
+        let distance = u16::from_be_bytes([high, low]).wrapping_sub(sequence);
+        let index = self.next_index().checked_sub(distance.into()).filter(|_| distance > 0 && !self.paused)?;
+        let span = self.span.into_iter().chain(self.previous).find(|span| span.first_index <= index)?;
+        let packet = video.packet(span.rendition, span.first + (index - span.first_index))?;
+        Some(self.send_again(now, span.map(packet)))
+    }
+
+    /// A packet of the original that arrived after later ones, if the viewer has passed it.
+    pub fn late<'a>(&mut self, now: Duration, number: u64, video: Video<'a>) -> Option<Outgoing<'a>> {
+        let span = self.span.filter(|span| span.rendition.is_none() && (span.first..self.next).contains(&number))?;
+        let packet = span.map(video.packet(None, number)?);
+        Some(if self.estimator.is_some() { self.send_again(now, packet) } else { self.send(now, packet, None) })
+    }
+
+    /// An NTP timestamp and the viewer's RTP timestamp of the same instant.
+    pub fn sender_report(&self, now: Duration, unix: Duration, video: Video<'_>) -> Option<(u64, u32)> {
+        let span = self.span?;
+        let (ntp, time) = video.stream(span.rendition)?.clock(TrackKind::Video).sender_report(now, unix)?;
+        Some((ntp, time.wrapping_ticks(CLOCK_RATE).wrapping_add(span.shift)))
+    }
+
+    /// See [`Estimator::feedback`].
+    pub fn feedback(&mut self, now: Duration, arrivals: impl Iterator<Item = (u16, Option<i64>)>, video: Video<'_>) {
+        if let Some(report) = self.estimator.as_mut().and_then(|estimator| estimator.feedback(now, arrivals)) {
+            self.observe(now, report, video);
+        }
+    }
+
+    /// The fraction lost of a receiver report, in 256ths. It counts only without transport-wide feedback.
+    pub fn receiver_report(&mut self, now: Duration, fraction: u8, video: Video<'_>) {
+        if self.estimator.is_none() {
+            self.observe(
+                now,
+                Report { received: 256 - u64::from(fraction), lost: fraction.into(), timing: None },
+                video,
+            );
+        }
+    }
+
+    fn observe(&mut self, now: Duration, report: Report, video: Video<'_>) {
+        let choices = video.renditions.choices();
+        // Until a step down has taken effect, reports describe the previous rendition.
+        if self.controller.target(choices).map(|choice| choice.name) > self.rendition() {
+            return self.estimator.iter_mut().for_each(|estimator| estimator.forget());
+        }
+        if let Some(Congestion { pause }) = self.controller.observe(now, report, choices) {
+            self.paused = pause;
+            self.estimator.iter_mut().for_each(|estimator| estimator.forget());
+        }
+    }
+}
+
+#[inline]
+fn sequences(stream: &Stream) -> std::ops::Range<u64> {
+    stream.sequences(TrackKind::Video)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,241 @@
+//! The work of one ffmpeg. A job consists of numbers and enums, so no text of a user can reach the command line.
+
+use proto::api::{Rendition, RenditionInfo};
+use serde::{Deserialize, Serialize};
+use std::fmt::Write as _;
+
+/// Larger input is refused by the decoder.
+const INPUT_PIXELS_MAX: u32 = 4_096 * 2_304;
+/// Converted video is scaled down to this shorter side.
+const SHORT_SIDE_MAX: u32 = 1_080;
+const FRAME_RATE_MAX: u32 = 120;
+/// Assumed at ingest, where conversion starts before anything can be measured.
+const FRAME_RATE_DEFAULT: u32 = 30;
+/// Thousandths of a core for 720p30, measured with x264's `veryfast` preset.
+const DECODE_COST: u64 = 160;
+const ENCODE_COST: u64 = 440;
+const PIXEL_RATE_720P30: u64 = 1_280 * 720 * 30;
+/// The cost of a process, and of any audio.
+const COST_MIN: u32 = 30;
+const KBPS_720P30: f64 = 2_500.0;
+/// Video that is not part of a ladder may use this many times the bitrate, because nobody asked to reduce it.
+const CONVERSION_HEADROOM: u32 = 2;
+const INGEST_KBPS_MAX: u32 = 12_000;
+
+/// H.264 as an encoder sends it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VideoProfile {
+    pub width: u32,
+    pub height: u32,
+    pub frame_rate: u32,
+    pub interlaced: bool,
+    pub webrtc_safe: bool,
+}
+
+impl VideoProfile {
+    /// Whether a job that was made for `other` also suits this. Measured frame rates vary.
+    pub fn is_like(&self, other: &Self) -> bool {
+        (self.width, self.height, self.interlaced) == (other.width, other.height, other.interlaced)
+            && self.frame_rate.abs_diff(other.frame_rate) <= self.frame_rate.max(other.frame_rate) / 3
+    }
+
+    fn scaled(&self, name: Rendition, short_side: u32, headroom: u32) -> Output {
+        let own = self.width.min(self.height).max(1);
+        let scale = |side: u32| (f64::from(side) * f64::from(short_side.min(own)) / f64::from(own) / 2.0).round() * 2.0;
+        let (width, height) = (scale(self.width).max(2.0), scale(self.height).max(2.0));
+        // Bitrate grows more slowly than the pixel rate.
+        let share =
+            (width * height / (1_280.0 * 720.0)).powf(0.85) * (f64::from(self.frame_rate.max(15)) / 30.0).sqrt();
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
+        let [width, height, kbps] = [width, height, KBPS_720P30 * share].map(|number| number as u32);
+        Output { info: RenditionInfo { name, width, height }, kbps: kbps.max(64).saturating_mul(headroom) }
+    }
+
+    /// The copy for WebRTC viewers.
+    pub fn webrtc_copy(&self) -> Output {
+        self.scaled(Rendition::Source, SHORT_SIDE_MAX, CONVERSION_HEADROOM)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Output {
+    pub info: RenditionInfo,
+    /// The upper limit. Simple content takes less.
+    pub kbps: u32,
+}
+
+/// The wanted renditions that are smaller than the source, largest first.
+pub fn ladder(source: &VideoProfile, wanted: &[Rendition]) -> Vec<Output> {
+    let rung = |name: Rendition| {
+        let side =
+            name.short_side().filter(|side| wanted.contains(&name) && *side < source.width.min(source.height))?;
+        Some(source.scaled(name, side, 1))
+    };
+    Rendition::ALL.into_iter().filter_map(rung).collect()
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Container {
+    Flv,
+    Matroska,
+}
+
+impl Container {
+    pub const fn demuxer(self) -> &'static str {
+        match self {
+            Self::Flv => "flv",
+            Self::Matroska => "matroska",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Job {
+    /// Any audio to AAC.
+    Audio { container: Container },
+    /// Any video to H.264.
+    Video { container: Container, deinterlace: bool },
+    /// H.264 to renditions. Frames before `start_ms` are only decoded.
+    Renditions { source: VideoProfile, outputs: Vec<Output>, start_ms: u32 },
+}
+
+impl Job {
+    pub const OUTPUTS_MAX: usize = Rendition::ALL.len();
+
+    pub const fn container(&self) -> Container {
+        match self {
+            Self::Audio { container } | Self::Video { container, .. } => *container,
+            Self::Renditions { .. } => Container::Matroska,
+        }
+    }
+
+    pub const fn outputs(&self) -> usize {
+        match self {
+            Self::Audio { .. } | Self::Video { .. } => 1,
+            Self::Renditions { outputs, .. } => outputs.len(),
+        }
+    }
+
+    /// Estimated thousandths of a core. For [`Self::Video`] it is the minimum, until [`Self::video_cost`] can be applied.
+    pub fn cost(&self) -> u32 {
+        let Self::Renditions { source, outputs, .. } = self else { return COST_MIN };
+        cost(
+            (source.width, source.height),
+            outputs.iter().map(|one| (one.info.width, one.info.height)),
+            source.frame_rate,
+        )
+    }
+
+    pub fn video_cost(size: (u32, u32)) -> u32 {
+        cost(size, [size], FRAME_RATE_DEFAULT)
+    }
+
+    /// The options before `-i`. Probing is off, because it would delay the first frame.
+    pub fn input_arguments() -> Vec<String> {
+        words(&format!("-probesize 32 -analyzeduration 1 -fpsprobesize 0 -max_pixels {INPUT_PIXELS_MAX} -copyts"))
+    }
+
+    /// The options after `-i`. Output `n` is written as FLV to the file descriptor `first_fd + n`.
+    pub fn output_arguments(&self, encoder: &str, first_fd: usize) -> Vec<String> {
+        let mut text = String::from("-filter_threads 1 -filter_complex_threads 1");
+        let mut add = |options: &str, index: usize| {
+            let flv = "-flush_packets 1 -avoid_negative_ts disabled -flvflags no_duration_filesize+no_metadata -f flv";
+            write!(text, " {options} {flv} pipe:{}", first_fd + index).expect("writing to a string cannot fail");
+        };
+        match self {
+            Self::Audio { .. } => {
+                add("-map 0:a:0 -af aresample=48000:async=1 -ac 2 -c:a aac -aac_coder fast -b:a 160k", 0)
+            }
+            Self::Video { deinterlace, .. } => {
+                // WebRTC receivers ignore the sample aspect ratio, so pixels are made square.
+                let factor = format!("min(1,{SHORT_SIDE_MAX}/min(iw*sar,ih))");
+                let scale = format!("scale='round(iw*sar*{factor}/2)*2':'round(ih*{factor}/2)*2',setsar=1");
+                // SRS starts to bridge a WebRTC publisher at its second keyframe, and HLS waits only so long for video.
+                let keyframes = "-force_key_frames expr:if(isnan(prev_forced_t),1,gte(t,prev_forced_t+0.98)) -g 600";
+                let video = encode(encoder, INGEST_KBPS_MAX, FRAME_RATE_DEFAULT, 0);
+                add(&format!("-map 0:v:0 -vf {}{scale} {keyframes} {video}", deinterlacer(*deinterlace)), 0);
+            }
+            Self::Renditions { source, outputs, start_ms } => {
+                let rate = source.frame_rate.clamp(1, FRAME_RATE_MAX);
+                let mut graph = format!(
+                    "-filter_complex [0:v:0]trim=start={start_ms}ms,{}split={}",
+                    deinterlacer(source.interlaced),
+                    outputs.len()
+                );
+                graph.extend((0..outputs.len()).map(|index| format!("[in{index}]")));
+                graph.extend(outputs.iter().enumerate().map(|(index, Output { info, .. })| {
+                    format!(";[in{index}]scale={}:{}:flags=bilinear[out{index}]", info.width, info.height)
+                }));
+                for (index, Output { info, kbps }) in outputs.iter().enumerate() {
+                    let threads = cost((0, 0), [(info.width, info.height)], rate).div_ceil(600);
+                    let (graph, video) = (std::mem::take(&mut graph), encode(encoder, *kbps, rate, threads));
+                    add(&format!("{graph} -map [out{index}] -force_key_frames source -g {rate} {video}"), index);
+                }
+            }
+        }
+        words(&text)
+    }
+}
+
+const fn deinterlacer(wanted: bool) -> &'static str {
+    if wanted { "yadif=deint=interlaced," } else { "" }
+}
+
+/// H.264 without B-frames or lookahead, with the input's timestamps. Zero threads lets the encoder choose.
+fn encode(encoder: &str, kbps: u32, frame_rate: u32, threads: u32) -> String {
+    let tuning = match encoder {
+        "libx264" => {
+            format!("-preset veryfast -tune zerolatency -crf 22 -forced-idr 1 -x264-params scenecut=0:fps={frame_rate}")
+        }
+        "h264_nvenc" => format!("-zerolatency 1 -delay 0 -forced-idr 1 -b:v {kbps}k"),
+        _ => format!("-b:v {kbps}k"),
+    };
+    format!(
+        "-c:v {encoder} {tuning} -threads {threads} -pix_fmt yuv420p -bf 0 -maxrate {kbps}k -bufsize {}k \
+         -fps_mode passthrough -enc_time_base 1:1000",
+        kbps / 2
+    )
+}
+
+fn cost(input: (u32, u32), outputs: impl IntoIterator<Item = (u32, u32)>, frame_rate: u32) -> u32 {
+    let pixels = |(width, height): (u32, u32)| u64::from(width.saturating_mul(height));
+    let per_frame = pixels(input) * DECODE_COST + outputs.into_iter().map(pixels).sum::<u64>() * ENCODE_COST;
+    let cost = per_frame * u64::from(frame_rate.min(FRAME_RATE_MAX)) / PIXEL_RATE_720P30;
+    u32::try_from(cost).unwrap_or(u32::MAX).max(COST_MIN)
+}
+
+fn words(text: &str) -> Vec<String> {
+    text.split_whitespace().map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use Rendition::{P240, P480, P720, Source};
+
+    fn profile(width: u32, height: u32) -> VideoProfile {
+        VideoProfile { width, height, frame_rate: 30, interlaced: false, webrtc_safe: true }
+    }
+
+    #[test]
+    fn ladder_keeps_the_aspect_ratio_and_never_upscales() {
+        let sizes = |width, height| {
+            let outputs = ladder(&profile(width, height), &[P240, Source, P720, P480]);
+            outputs.iter().map(|output| (output.info.width, output.info.height)).collect::<Vec<_>>()
+        };
+        assert_eq!(sizes(1920, 1080), [(1280, 720), (854, 480), (426, 240)]);
+        assert_eq!(sizes(720, 1280), [(480, 854), (240, 426)]);
+        assert_eq!(sizes(320, 240), []);
+    }
+
+    #[test]
+    fn webrtc_copy_is_at_most_1080p_and_costs_by_its_pixels() {
+        let size = |output: Output| (output.info.width, output.info.height);
+        assert_eq!(size(profile(3840, 2160).webrtc_copy()), (1920, 1080));
+        let source = profile(1280, 720);
+        assert_eq!(size(source.webrtc_copy()), (1280, 720));
+        assert_eq!(Job::Renditions { source, outputs: vec![source.webrtc_copy()], start_ms: 0 }.cost(), 600);
+    }
+}

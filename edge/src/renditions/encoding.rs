@@ -1,0 +1,135 @@
+//! Feeds a stream's video to one ffmpeg, and hands out the renditions that it makes.
+
+use crate::{
+    rtmp::Reader,
+    stream::Streams,
+    transcode::{Hub, Run, Transcoder},
+};
+use media::{
+    Frame, MediaTime, TrackKind,
+    format::flv::{Demuxer, Tag},
+    rtp::Clock,
+    transcode::{Encoded, Input, Job, Message, Output, Progress, VideoFrame, VideoProfile},
+};
+use proto::{
+    StreamId,
+    api::{Rendition, TranscodingProblem as Problem},
+};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::mpsc;
+
+/// A process that crashes after this long is replaced at once, and continues where it stopped.
+const STABLE_DURATION: Duration = Duration::from_secs(5);
+/// A ladder starts this far back, so that it covers a new stream's first segment.
+const LADDER_LOOKBACK: MediaTime = MediaTime::from_millis(1_500);
+const STEP: MediaTime = MediaTime::from_millis(1);
+
+pub(super) struct Encoding {
+    pub(super) transcoder: Arc<Transcoder>,
+    pub(super) streams: Arc<Streams>,
+    pub(super) stream: StreamId,
+    pub(super) source: VideoProfile,
+    pub(super) outputs: Vec<Output>,
+    pub(super) hub: Arc<Hub>,
+    /// Where the frames of a ladder go for HLS.
+    pub(super) packager: Option<mpsc::Sender<(Rendition, Frame)>>,
+}
+
+/// What outlasts a process.
+struct State {
+    started: Instant,
+    /// When the source's frames arrive.
+    clock: Clock,
+    /// The time of each output's newest frame.
+    positions: Vec<Option<MediaTime>>,
+}
+
+impl Encoding {
+    /// Returns only when it cannot go on.
+    pub(super) async fn run(self) -> Problem {
+        let mut state =
+            State { started: Instant::now(), clock: Clock::default(), positions: vec![None; self.outputs.len()] };
+        loop {
+            let started = Instant::now();
+            if let Err(problem) = self.run_process(&mut state).await {
+                self.transcoder.count_failure(&self.stream, problem);
+                if problem != Problem::Failed || started.elapsed() < STABLE_DURATION {
+                    return problem;
+                }
+            }
+        }
+    }
+
+    /// `Ok` if the source's parameter sets have changed.
+    async fn run_process(&self, state: &mut State) -> Result<(), Problem> {
+        let mut watched = self.streams.watch(&self.stream).await.map_err(|_| Problem::Failed)?;
+        let mut frames = next_video(&mut watched.media).await;
+        let (first, newest) = frames.first().zip(frames.last()).ok_or(Problem::Failed)?;
+        let lookback = if self.packager.is_some() { LADDER_LOOKBACK } else { MediaTime::ZERO };
+        let resume = state.positions.iter().copied().min().flatten().map(|position| position + STEP);
+        let (mut input, header) = Input::new(first, self.source.frame_rate);
+        let start_ms = input.millis(resume.unwrap_or(newest.dts - lookback)).try_into().unwrap_or(0);
+        let mut run =
+            self.transcoder.start(Job::Renditions { source: self.source, outputs: self.outputs.clone(), start_ms }, 0);
+        run.write(header)?;
+        let (mut progress, mut demuxers) =
+            (Progress::default(), self.outputs.iter().map(|_| Demuxer::default()).collect::<Vec<_>>());
+        loop {
+            for frame in frames.drain(..) {
+                if !input.accepts(&frame) {
+                    return Ok(());
+                }
+                state.clock.arrive(state.started.elapsed(), frame.dts);
+                progress.input(state.started.elapsed(), frame.pts)?;
+                run.write(input.write(&frame))?;
+            }
+            tokio::select! {
+                biased;
+                item = next_output(&mut run) => {
+                    let (index, tag) = item?;
+                    let time = input.restore(&tag);
+                    if let Some(frame) = demuxers.get_mut(index).and_then(|demuxer| demuxer.push(tag)) {
+                        progress.output(state.started.elapsed(), time);
+                        self.deliver(state, index, frame.at(time)).await;
+                    }
+                }
+                next = next_video(&mut watched.media) => frames = next,
+            }
+        }
+    }
+
+    async fn deliver(&self, state: &mut State, index: usize, frame: Frame) {
+        let Some((output, position)) = self.outputs.get(index).zip(state.positions.get_mut(index)) else { return };
+        // A new process starts with a keyframe, which must not be lost even if it repeats a frame.
+        let next = position.map_or(frame.dts, |position| frame.dts.max(position + STEP));
+        let (rendition, frame) = (output.info.name, frame.at(*position.insert(next)));
+        let delay = state.clock.age(state.started.elapsed(), frame.pts);
+        self.hub.send(|| Some(Message::Frame { rendition, delay, frame: VideoFrame::from_frame(&frame)? }));
+        if let Some(packager) = &self.packager {
+            // A packager that has stopped ends this task.
+            packager.send((rendition, frame)).await.ok();
+        }
+    }
+}
+
+async fn next_output(run: &mut Run) -> Result<(usize, Tag), Problem> {
+    run.output.recv().await.unwrap_or(Err(Problem::Failed)).map(|(index, tag)| (index.into(), tag))
+}
+
+/// All video that the reader has, as soon as there is some. Cancel safe.
+async fn next_video(reader: &mut Reader) -> Vec<Encoded> {
+    loop {
+        reader.ready().await;
+        let frames = std::iter::repeat_with(|| reader.frames()).take_while(|frames| !frames.is_empty()).flatten();
+        let video: Vec<_> = frames
+            .filter(|frame| frame.track == TrackKind::Video)
+            .filter_map(|frame| Encoded::from_frame(&frame))
+            .collect();
+        if !video.is_empty() {
+            return video;
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Conversion and renditions by ffmpeg (docs/transcoding.md).
+//!
+//! | Module | Job |
+//! |---|---|
+//! | [`transcoder`], [`process`], [`remote`] | run a job within the budget of this edge or another |
+//! | [`policy`] | each stream's ladder and quota, from control-api |
+//! | [`converter`] | converts a track at ingest |
+//! | [`whip`] | VP8 and simulcast layers of a WHIP publisher |
+//! | [`hub`], [`follower`] | carry [`crate::renditions`] to the edges with WebRTC viewers |
+
+mod converter;
+mod follower;
+mod hub;
+mod policy;
+mod process;
+mod remote;
+mod transcoder;
+mod whip;
+
+pub(crate) use converter::Converter;
+pub(crate) use follower::follow;
+pub(crate) use hub::{FEED_PATH, Hub};
+pub(crate) use policy::Policy;
+pub(crate) use remote::{JOB_PATH, JobQuery};
+pub(crate) use transcoder::{Run, Transcoder};
+pub(crate) use whip::receive_video;
+
+use proto::api::TranscodingProblem;
+use std::time::{Duration, Instant};
+
+const RETRY_INTERVAL_MIN: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(60);
+
+/// Spaces out attempts after failures. It starts over when a job has run for longer than the longest wait.
+#[derive(Debug, Default)]
+pub(crate) struct Backoff(Option<(TranscodingProblem, Instant, Duration)>);
+
+impl Backoff {
+    pub(crate) fn failed(&mut self, problem: TranscodingProblem) {
+        let recent = self.0.filter(|(_, at, wait)| at.elapsed() < *wait + RETRY_INTERVAL_MAX);
+        let wait = recent.map_or(RETRY_INTERVAL_MIN, |(.., wait)| (2 * wait).min(RETRY_INTERVAL_MAX));
+        self.0 = Some((problem, Instant::now(), wait));
+    }
+
+    /// The last problem, until the next attempt is due.
+    pub(crate) fn check(&self) -> Result<(), TranscodingProblem> {
+        self.0.filter(|(_, at, wait)| at.elapsed() < *wait).map_or(Ok(()), |(problem, ..)| Err(problem))
+    }
+}

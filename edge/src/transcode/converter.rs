@@ -1,0 +1,167 @@
+//! Converts one track of a publisher to H.264 or AAC, and keeps its timestamps.
+
+use super::{
+    Backoff,
+    policy::Policy,
+    transcoder::{Item, Run, Transcoder},
+};
+use crate::sessions::Session;
+use media::{
+    Conversion, MediaTime, TrackKind,
+    codec::h264::DecoderConfig,
+    format::flv::{Content, Tag},
+    transcode::{Encoded, Input, Job, Progress},
+};
+use proto::api::TranscodingProblem as Problem;
+use std::{sync::Arc, time::Instant};
+use tokio::sync::mpsc::error::TryRecvError;
+
+/// The frame rate that hardware encoders plan their bitrate for.
+const FRAME_RATE: u32 = 30;
+
+struct Active {
+    run: Run,
+    input: Input,
+    progress: Progress,
+    started: Instant,
+    /// The time of the first frame, which the sequence header gets.
+    start: MediaTime,
+    finishing: bool,
+}
+
+pub(crate) struct Converter {
+    transcoder: Arc<Transcoder>,
+    session: Arc<Session>,
+    track: TrackKind,
+    policy: Policy,
+    active: Option<Active>,
+    backoff: Backoff,
+    /// The cost that the video turned out to have.
+    cost: u32,
+    /// The time of the newest output.
+    position: Option<MediaTime>,
+}
+
+impl Converter {
+    pub(crate) fn new(transcoder: Arc<Transcoder>, session: Arc<Session>, track: TrackKind) -> Self {
+        let policy = transcoder.policies.subscribe(&session.record.stream);
+        Self { transcoder, session, track, policy, active: None, backoff: Backoff::default(), cost: 0, position: None }
+    }
+
+    pub(crate) const fn is_running(&self) -> bool {
+        self.active.is_some()
+    }
+
+    pub(crate) const fn has_output(&self) -> bool {
+        self.position.is_some()
+    }
+
+    /// Returns false if the frame is not converted.
+    pub(crate) fn push(&mut self, frame: &Encoded) -> bool {
+        self.active.take_if(|active| !active.input.accepts(frame));
+        let result = self.permit().and_then(|()| self.start(frame)).and_then(|()| self.write(frame));
+        if let Err(problem) = result {
+            self.stop(problem);
+        }
+        self.is_running()
+    }
+
+    /// Audio costs too little to count towards a quota.
+    fn permit(&self) -> Result<(), Problem> {
+        if self.track == TrackKind::Audio || self.policy.borrow().allowed { Ok(()) } else { Err(Problem::Quota) }
+    }
+
+    fn start(&mut self, frame: &Encoded) -> Result<(), Problem> {
+        let Some(job) = frame.conversion().filter(|_| self.active.is_none()) else { return Ok(()) };
+        self.backoff.check()?;
+        self.transcoder.check(job.cost().max(self.cost))?;
+        if frame.keyframe {
+            let (run, (input, header)) = (self.transcoder.start(job, self.cost), Input::new(frame, FRAME_RATE));
+            run.write(header)?;
+            let (progress, started) = (Progress::default(), Instant::now());
+            self.active = Some(Active { run, input, progress, started, start: frame.dts, finishing: false });
+            self.report(Conversion::Running);
+        }
+        Ok(())
+    }
+
+    fn write(&mut self, frame: &Encoded) -> Result<(), Problem> {
+        let Some(Active { run, input, progress, started, .. }) = &mut self.active else { return Ok(()) };
+        progress.input(started.elapsed(), frame.pts)?;
+        run.write(input.write(frame))
+    }
+
+    fn stop(&mut self, problem: Problem) {
+        if self.active.take().is_some() {
+            self.transcoder.count_failure(&self.session.record.stream, problem);
+            self.backoff.failed(problem);
+        }
+        self.report(Conversion::Impossible(problem));
+    }
+
+    fn report(&self, state: Conversion) {
+        self.session.probe.with(|inspector, _| inspector.conversions.ingest[self.track] = state);
+    }
+
+    /// No more frames follow. The converter runs until it has returned the last ones.
+    pub(crate) fn finish(&mut self) {
+        if let Some(active) = &mut self.active {
+            active.run.close_input();
+            active.finishing = true;
+        }
+    }
+
+    /// The next converted tag and its time, if there is one.
+    pub(crate) fn try_next(&mut self) -> Option<(MediaTime, Tag)> {
+        loop {
+            let item = match self.active.as_mut()?.run.output.try_recv() {
+                Err(TryRecvError::Empty) => return None,
+                item => item.ok(),
+            };
+            if let Some(converted) = self.accept(item) {
+                return Some(converted);
+            }
+        }
+    }
+
+    /// Waits for the next converted tag. Cancel safe.
+    pub(crate) async fn next(&mut self) -> (MediaTime, Tag) {
+        while let Some(active) = &mut self.active {
+            let item = active.run.output.recv().await;
+            if let Some(converted) = self.accept(item) {
+                return converted;
+            }
+        }
+        std::future::pending().await
+    }
+
+    fn accept(&mut self, item: Option<Item>) -> Option<(MediaTime, Tag)> {
+        let active = self.active.as_mut()?;
+        let Some(Ok((_, tag))) = item else {
+            self.active
+                .take_if(|active| active.finishing)
+                .is_none()
+                .then(|| self.stop(item.and_then(Result::err).unwrap_or(Problem::Failed)));
+            return None;
+        };
+        let packet = tag.packet()?;
+        let time = match packet.content {
+            Content::EndOfSequence => return None,
+            Content::SequenceHeader => {
+                let size = DecoderConfig::parse(packet.data).and_then(|config| config.dimensions());
+                self.cost = size.filter(|_| self.track == TrackKind::Video).map_or(0, Job::video_cost);
+                self.position.unwrap_or(active.start)
+            }
+            Content::Frame { .. } => {
+                let time = active.input.restore(&tag);
+                active.progress.output(active.started.elapsed(), time);
+                // The AAC encoder starts with a frame that precedes its input.
+                if time < active.start {
+                    return None;
+                }
+                *self.position.insert(self.position.map_or(time, |position| position.max(time)))
+            }
+        };
+        Some((time, Tag { timestamp: time.wrapping_ticks(1_000), ..tag }))
+    }
+}

@@ -1,0 +1,163 @@
+//! Conversion and ladders with the real ffmpeg, as HLS players get them.
+
+use super::{
+    helpers::{
+        World, header,
+        live::{clip, decode, split},
+        rtmp::Caller,
+        until,
+    },
+    hls::List,
+    hls_cluster::add_peer,
+};
+use media::format::flv::Tag;
+use proto::api::{Rendition, Transcoding, TranscodingProblem};
+use std::{os::unix::fs::PermissionsExt as _, time::Duration};
+use tokio::time::{Instant, sleep_until};
+
+const LEGACY_CODECS: &str = "-c:v flv1 -c:a pcm_alaw -ar 8000";
+const LARGE: &str = "-s 320x180";
+
+/// Sends at four times real time, which the transcoder and the pacer follow.
+async fn send(publisher: &mut Caller, tags: &[Tag]) {
+    let start = Instant::now();
+    for tag in tags {
+        sleep_until(start + Duration::from_millis(tag.timestamp.saturating_sub(tags[0].timestamp).into()) / 4).await;
+        publisher.send_tags(std::slice::from_ref(tag)).await;
+    }
+}
+
+async fn transcoding_until(world: &World, condition: impl Fn(&Transcoding) -> bool) -> proto::api::HealthReport {
+    let report = || world.truth.health().filter(|report| report.health.transcoding.as_ref().is_some_and(&condition));
+    until("health describes the transcoding", || async { report().is_some() }).await;
+    report().unwrap()
+}
+
+async fn metric(world: &World, edge: usize, name: &str) -> String {
+    let text = world.get(edge, "/metrics").await.text().await.unwrap();
+    text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')).unwrap().to_owned()
+}
+
+#[actix_web::test]
+async fn other_codecs_play_as_h264_and_aac() {
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    let mut publisher = world.publish_rtmp().await;
+    send(&mut publisher, &clip(7, LEGACY_CODECS)).await;
+    let media = transcoding_until(&world, |found| found.video && found.audio && found.active).await.media;
+    assert!(media.video && media.audio && media.webrtc && !media.unplayable_video && !media.unplayable_audio);
+    let list = world.reload_until(0, &world.viewer(0, "").await, |list| list.seconds() > 5.9).await;
+    let (video, audio) = decode(world.concatenate(0, &list).await);
+    assert!(video >= 60 && audio >= 275, "{video} video and {audio} audio frames");
+    drop(publisher);
+    until("ffmpeg has exited", || async { metric(&world, 0, "keystone_edge_transcode_jobs").await == "0" }).await;
+}
+
+#[actix_web::test]
+async fn audio_plays_on_and_health_says_why_when_video_cannot_be_converted() {
+    for (setting, problem) in [
+        (("EDGE_TRANSCODE_CORES", "off"), TranscodingProblem::Off),
+        (("EDGE_TRANSCODE_CORES", "0.01"), TranscodingProblem::NoCapacity),
+        (("EDGE_FFMPEG", "/nowhere/ffmpeg"), TranscodingProblem::FfmpegMissing),
+        (("EDGE_TRANSCODE_ENCODER", "no_such_encoder"), TranscodingProblem::Failed),
+        (("EDGE_TRANSCODE_CORES", "1"), TranscodingProblem::Quota),
+    ] {
+        let (world, _nodes) = World::with_media(1, &[setting]).await;
+        world.truth.set_transcoding(&[], problem != TranscodingProblem::Quota);
+        let mut publisher = world.publish_rtmp().await;
+        send(&mut publisher, &clip(5, "-c:v flv1")).await;
+        let report = transcoding_until(&world, |found| found.problem == Some(problem)).await;
+        assert!(report.media.audio && report.media.unplayable_video, "{problem:?}");
+        assert!(report.health.warnings.iter().any(|warning| warning.code == "transcoding_unavailable"));
+        let list = world.reload_until(0, &world.viewer(0, "").await, |list| list.seconds() > 1.9).await;
+        assert!(decode(world.concatenate(0, &list).await).1 > 85, "{problem:?}");
+    }
+}
+
+#[actix_web::test]
+async fn b_frames_are_converted_only_for_webrtc_viewers() {
+    for (cores, webrtc) in [("1", true), ("off", false)] {
+        let (world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", cores)]).await;
+        let (mut publisher, tags) = (world.publish_rtmp().await, clip(5, ""));
+        let (first, rest) = split(&tags, 2_500);
+        send(&mut publisher, first).await;
+        assert_eq!(transcoding_until(&world, |found| !found.active).await.media.webrtc, webrtc);
+        assert_eq!(world.watch("cam").await.status(), 201);
+        send(&mut publisher, rest).await;
+        transcoding_until(&world, |found| found.active == webrtc).await;
+    }
+}
+
+/// The variants' playlists, once each has at least `seconds`.
+async fn variants(world: &World, edge: usize, seconds: f64) -> Vec<List> {
+    let multivariant = List::of(world.get(edge, "/live/cam.m3u8").await).await;
+    assert!(
+        multivariant.text.contains("RESOLUTION=320x180") && multivariant.text.contains("RESOLUTION=256x144"),
+        "{}",
+        multivariant.text
+    );
+    let mut lists = Vec::new();
+    for uri in &multivariant.uris {
+        lists.push(world.reload_until(edge, &format!("/live/{uri}"), |list| list.seconds() > seconds).await);
+    }
+    lists
+}
+
+#[actix_web::test]
+async fn ladder_runs_on_an_edge_with_room_and_matches_its_source() {
+    let (mut world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", "1")]).await;
+    world.set("EDGE_TRANSCODE_CORES", "off");
+    let ingest = add_peer(&mut world).await;
+    world.truth.set_transcoding(&[Rendition::P720, Rendition::P144], true);
+    let mut publisher = world.publish_rtmp_at(ingest).await;
+    send(&mut publisher, &clip(11, LARGE)).await;
+    let names = transcoding_until(&world, |found| found.active).await.media.renditions;
+    assert!(names.iter().map(|info| info.name).eq([Rendition::Source, Rendition::P144]));
+    assert_eq!(metric(&world, 0, "keystone_edge_transcode_jobs").await, "1");
+    let [source, small] = &variants(&world, 0, 7.9).await[..] else { panic!("not two variants") };
+    let timing = |list: &List| {
+        let lines = list.text.lines().filter(|line| line.starts_with("#EXTINF") || line.starts_with("#EXT-X-PROGRAM"));
+        lines.map(str::to_owned).collect::<Vec<_>>()
+    };
+    let skipped =
+        usize::try_from(small.number("#EXT-X-MEDIA-SEQUENCE") - source.number("#EXT-X-MEDIA-SEQUENCE")).unwrap();
+    assert_eq!(timing(small)[..8], timing(source)[2 * skipped..][..8]);
+    let file = world.concatenate(0, small).await;
+    assert!(file == world.concatenate(ingest, small).await);
+    let (video, audio) = decode(file);
+    assert!(video == small.uris.len() * 20 && audio >= small.uris.len() * 92, "{video} video and {audio} audio frames");
+    let transport_stream = small.uris[1].replace(".m4s", ".ts");
+    let response = world.get(0, &format!("/live/{transport_stream}")).await;
+    assert_eq!(header(&response, "content-type"), "video/mp2t");
+    assert_eq!(decode(response.bytes().await.unwrap().into()).0, 20);
+}
+
+#[actix_web::test]
+async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
+    let folder = std::env::temp_dir().join(format!("keystone-ffmpeg-{}", kit::random::letters(12)));
+    let (program, pid) = (folder.join("ffmpeg"), folder.join("pid"));
+    std::fs::create_dir(&folder).unwrap();
+    std::fs::write(&program, format!("#!/bin/sh\necho $$ >{}\nexec ffmpeg \"$@\"\n", pid.display())).unwrap();
+    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o700)).unwrap();
+    let (world, _nodes) = World::with_media(1, &[("EDGE_FFMPEG", program.to_str().unwrap())]).await;
+    world.truth.set_transcoding(&[Rendition::P144], true);
+    let (mut publisher, tags) = (world.publish_rtmp().await, clip(50, LARGE));
+    let (before, rest) = split(&tags, 23_000);
+    let (after, without) = split(rest, 29_000);
+    send(&mut publisher, before).await;
+    let pid = rustix::process::Pid::from_raw(std::fs::read_to_string(pid).unwrap().trim().parse().unwrap()).unwrap();
+    rustix::process::kill_process(pid, rustix::process::Signal::KILL).unwrap();
+    send(&mut publisher, after).await;
+    let multivariant = List::of(world.get(0, "/live/cam.m3u8").await).await;
+    let [source, small] = [0, 1].map(|index| format!("/live/{}", multivariant.uris[index]));
+    let newest = List::of(world.get(0, &source).await).await.next_sequence();
+    let list = world.reload_until(0, &small, |list| list.next_sequence() >= newest).await;
+    assert!(list.seconds() > 12.0 && !list.text.contains("#EXT-X-DISCONTINUITY\n"), "{}", list.text);
+    assert_eq!(decode(world.concatenate(0, &list).await).0, list.uris.len() * 20);
+    assert_eq!(metric(&world, 0, "keystone_edge_transcode_failures_total{reason=\"failed\"}").await, "1");
+
+    world.truth.set_transcoding(&[], true);
+    send(&mut publisher, without).await;
+    until("the variant is gone", || async { world.get(0, &small).await.status() == 404 }).await;
+    assert_eq!(world.get(0, &source).await.status(), 200);
+    std::fs::remove_dir_all(folder).unwrap();
+}
