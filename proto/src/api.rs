@@ -29,6 +29,7 @@ mod transcoding;
 mod views;
 mod webhooks;
 
+pub use crate::fleet::TranscodingCapacity;
 pub use account::{
     AccessToken, ChangePassword, CreateUser, DeleteMe, EnableTotp, Login, NewTotp, NewUser, PasswordReset, Refresh,
     Register, Registration, ResetPassword, SignIn, UpdateMe, UpdateUser, User, UserRole,
@@ -54,7 +55,7 @@ pub use streams::{
     Broadcast, CreateKey, CreateStream, CreateToken, Embed, Ingest, IssuedToken, KeyInfo, Live, NewKey, NewStream,
     OpenLink, Playback, RotateKey, RotatedKey, Sample, Stream, Token, UpdateStream,
 };
-pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingCapacity, TranscodingProblem};
+pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingProblem};
 pub use views::{Percentiles, View, ViewSummary};
 pub use webhooks::{
     CreateWebhook, Delivery, DeliveryState, EventType, NewWebhook, ReplayEvents, Replayed, UpdateWebhook, Webhook,

@@ -1,7 +1,6 @@
 //! What processes tell of themselves and of streams in Redis: placements, caches, nodes, edges, controls.
 
 use crate::{
-    api::TranscodingCapacity,
     ids::{ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId},
     session::Protocol,
     stream::Visibility,
@@ -83,6 +82,14 @@ pub struct EdgeLoad {
     /// Viewers it let in that still watch.
     #[serde(default)]
     pub viewers: u64,
+}
+
+/// An edge's transcoding budget, in thousandths of a core.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct TranscodingCapacity {
+    pub budget_millicores: u32,
+    /// The estimated cost of its running jobs.
+    pub used_millicores: u32,
 }
 
 /// An edge-gateway process, in [`crate::keys::EDGES`].

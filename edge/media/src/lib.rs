@@ -12,6 +12,7 @@
 
 mod buffer;
 pub mod codec;
+mod encoded;
 pub mod format;
 mod frame;
 pub mod health;

@@ -12,7 +12,8 @@ mod input;
 mod job;
 mod progress;
 
+pub use crate::encoded::Encoded;
 pub use feed::{Message, VideoFrame};
-pub use input::{Encoded, Input};
+pub use input::Input;
 pub use job::{Container, Job, Output, VideoProfile, ladder};
 pub use progress::Progress;

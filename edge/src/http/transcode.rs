@@ -2,13 +2,13 @@
 
 use super::{HttpResult, Services, request};
 use crate::{error::ApiError, transcode::JobQuery};
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, http::Method, web};
 use futures_util::StreamExt as _;
 use proto::StreamId;
 use std::{convert::Infallible, future::ready};
 
 pub(super) async fn job(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
-    if !request::is_from_peer(&req, &services.cluster.peers) {
+    if !request::is_from_peer_by(&Method::POST, &req, &services.cluster.peers) {
         return Err(ApiError::RouteNotFound);
     }
     let query = web::Query::<JobQuery>::from_query(req.query_string())

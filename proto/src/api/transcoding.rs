@@ -91,11 +91,3 @@ crate::labels! {
         TooSlow = "too_slow",
     }
 }
-
-/// An edge's transcoding budget, in thousandths of a core.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct TranscodingCapacity {
-    pub budget_millicores: u32,
-    /// The estimated cost of its running jobs.
-    pub used_millicores: u32,
-}

@@ -33,13 +33,15 @@ pub struct Depacketizer {
     held: BTreeMap<u64, Held>,
     /// Where the next frame starts; `None` while a keyframe is needed.
     next: Option<u64>,
+    /// The packets from `next` up to this one are present, and none ends the frame.
+    checked: u64,
     /// The newest frame's RTP timestamp, and the same without wraps.
     clock: Option<(u32, i64)>,
 }
 
 impl Depacketizer {
     pub const fn new(codec: VideoCodec) -> Self {
-        Self { codec, held: BTreeMap::new(), next: None, clock: None }
+        Self { codec, held: BTreeMap::new(), next: None, checked: 0, clock: None }
     }
 
     pub const fn needs_keyframe(&self) -> bool {
@@ -48,11 +50,11 @@ impl Depacketizer {
 
     pub fn push(&mut self, now: Duration, packet: &Packet<'_>) {
         let Packet { sequence, timestamp, marker, keyframe, payload } = *packet;
-        if self.next.is_none_or(|next| sequence >= next) {
+        if self.next.is_none_or(|next| sequence >= next.max(self.checked)) {
             self.held.insert(sequence, Held { arrival: now, timestamp, marker, keyframe, payload: payload.to_vec() });
         }
         if self.held.len() > PACKETS_MAX {
-            (self.held, self.next) = (BTreeMap::new(), None);
+            (self.held, self.next, self.checked) = (BTreeMap::new(), None, 0);
         }
     }
 
@@ -65,27 +67,21 @@ impl Depacketizer {
                 self.next = Some(start + 1);
                 continue;
             }
-            self.next = Some(start);
-            let consecutive = self.held.iter().zip(start..).take_while(|((number, _), expected)| *number == expected);
-            let (count, is_complete) =
-                consecutive.fold(
-                    (0, false),
-                    |(count, is_complete), ((_, held), _)| {
-                        if is_complete { (count, true) } else { (count + 1, held.marker) }
-                    },
-                );
-            let after = self.held.split_off(&(start + count));
-            if is_complete {
-                self.next = Some(start + count);
-                let packets = std::mem::replace(&mut self.held, after);
-                return self.assemble(&packets);
+            (self.next, self.checked) = (Some(start), self.checked.max(start));
+            while let Some(held) = self.held.get(&self.checked) {
+                self.checked += 1;
+                if held.marker {
+                    let after = self.held.split_off(&self.checked);
+                    let packets = std::mem::replace(&mut self.held, after);
+                    self.next = Some(self.checked);
+                    return self.assemble(&packets);
+                }
             }
-            if after.values().next().is_some_and(|held| now.saturating_sub(held.arrival) >= RETRANSMISSION_TIMEOUT) {
-                (self.held, self.next) = (after, None);
-            } else {
-                self.held.extend(after);
+            let (_, after_gap) = self.held.range(self.checked..).next()?;
+            if now.saturating_sub(after_gap.arrival) < RETRANSMISSION_TIMEOUT {
                 return None;
             }
+            (self.held, self.next, self.checked) = (self.held.split_off(&self.checked), None, 0);
         }
     }
 

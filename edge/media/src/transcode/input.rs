@@ -2,7 +2,8 @@
 
 use super::{Container, Job};
 use crate::{
-    Frame, MediaTime, TrackKind,
+    MediaTime, TrackKind,
+    encoded::Encoded,
     format::{
         flv::{self, Tag},
         matroska,
@@ -20,41 +21,7 @@ const OUTPUT_PERIOD: MediaTime = ms(1 << 31);
 const LATM_FORMAT: &[u8] = &[0x02, 0x16, 2, 0, 0x80, 0xBB, 0, 0, 0, 0, 0, 0, 1, 0, 16, 0, 0, 0];
 const FLAC_STREAM_INFO_LEN: usize = 34;
 
-/// A frame in any codec.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Encoded {
-    pub track: TrackKind,
-    /// The codec's display name.
-    pub codec: &'static str,
-    pub config: Bytes,
-    /// The first byte of the tag, if the codec exists only in FLV.
-    pub(crate) flv_header: Option<u8>,
-    pub dts: MediaTime,
-    pub pts: MediaTime,
-    pub keyframe: bool,
-    pub data: Bytes,
-}
-
 impl Encoded {
-    /// A frame whose bitstream has its own configuration. The decoder finds the first keyframe.
-    pub fn in_band(track: TrackKind, codec: &'static str, (dts, pts): (MediaTime, MediaTime), data: Bytes) -> Self {
-        Self { track, codec, config: Bytes::new(), flv_header: None, dts, pts, keyframe: true, data }
-    }
-
-    pub fn from_frame(frame: &Frame) -> Option<Self> {
-        let (format, Frame { track, dts, pts, payload, .. }) = (frame.format()?, frame);
-        Some(Self {
-            track: *track,
-            codec: format.codec.name(),
-            config: format.config.clone(),
-            flv_header: payload.body.first().copied().filter(|_| payload.header_len == 1),
-            dts: *dts,
-            pts: *pts,
-            keyframe: frame.is_independent(),
-            data: frame.shared_data(),
-        })
-    }
-
     fn matroska_id(&self) -> Option<&'static str> {
         Some(match self.codec {
             "H.264" => "V_MPEG4/ISO/AVC",

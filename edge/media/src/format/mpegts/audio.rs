@@ -4,8 +4,8 @@ use super::{Codec, demuxer::Demuxed};
 use crate::{
     MediaTime, TrackKind,
     codec::{aac::AdtsHeader, mp3},
+    encoded::Encoded,
     format::flv::Tag,
-    transcode::Encoded,
 };
 
 /// The longest frame header.

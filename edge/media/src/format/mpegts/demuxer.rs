@@ -7,7 +7,7 @@ use super::{
     tables::{Entry, Tables},
     video::VideoFramer,
 };
-use crate::{MediaTime, PerTrack, TrackKind, codec::nal::Syntax, format::flv::Tag, transcode::Encoded};
+use crate::{MediaTime, PerTrack, TrackKind, codec::nal::Syntax, encoded::Encoded, format::flv::Tag};
 use proto::wire::srt::TrackSelection;
 use std::time::Duration;
 
