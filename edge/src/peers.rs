@@ -2,7 +2,7 @@
 
 use crate::{replica::Replica, srs};
 use data_encoding::BASE64URL_NOPAD;
-use futures_util::future::join_all;
+use futures_util::future::{join_all, select_ok};
 use kit::kv::{Cmd, Kv, KvError};
 use parking_lot::RwLock;
 use proto::{
@@ -18,7 +18,7 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 /// The response header with the id of the edge.
@@ -71,6 +71,20 @@ impl Peers {
     /// A request with a ticket for its path.
     pub(crate) fn get(&self, peer: &Peer, path: &str) -> RequestBuilder {
         self.authorize(self.get_public(peer, path), path)
+    }
+
+    /// Asks all reachable edges at once for something that only one has, and returns the first successful response.
+    pub(crate) async fn get_from_any(&self, path: &str, wait: Duration) -> Option<reqwest::Response> {
+        let ask = |peer: &Peer| {
+            let request = self.get(peer, path).send();
+            Box::pin(async { request.await?.error_for_status() })
+        };
+        let requests: Vec<_> = self.filter(|peer| !peer.legacy && !peer.is_unreachable()).iter().map(ask).collect();
+        if requests.is_empty() {
+            return None;
+        }
+        let (response, _) = timeout(wait, select_ok(requests)).await.ok()?.ok()?;
+        Some(response)
     }
 
     pub(crate) fn post(&self, peer: &Peer, path: &str) -> RequestBuilder {

@@ -2,9 +2,9 @@
 //!
 //! The publisher's edge buffers the stream. Another edge fetches it from there under [`PEER_PATH`], once for all its viewers.
 
-use crate::{cluster::Cluster, peers::Peer, rtmp::BUFFER_SIZE_MAX};
+use crate::{cluster::Cluster, rtmp::BUFFER_SIZE_MAX};
 use bytes::Bytes;
-use futures_util::{Stream, future::select_ok, stream};
+use futures_util::{Stream, stream};
 use media::{
     Budget, Buffer, Cursor,
     format::mpegts::{Aligner, Chunk, Slicer},
@@ -18,7 +18,7 @@ use std::{
 };
 use tokio::{
     sync::{OnceCell, watch},
-    time::{sleep, timeout},
+    time::sleep,
 };
 
 pub(crate) const PEER_PATH: &str = "/internal/v1/srt";
@@ -93,16 +93,8 @@ impl Feeds {
 
     /// Asks every edge, and copies from the one that has the publisher for as long as there are readers.
     async fn copy(&self, publisher: SessionId) -> Option<watch::Receiver<Buffer<Chunk>>> {
-        let (peers, path) = (&self.cluster.peers, format!("{PEER_PATH}/{publisher}"));
-        let ask = |peer: &Peer| {
-            let request = peers.get(peer, &path).send();
-            Box::pin(async { request.await?.error_for_status() })
-        };
-        let requests: Vec<_> = peers.filter(|peer| !peer.legacy && !peer.is_unreachable()).iter().map(ask).collect();
-        if requests.is_empty() {
-            return None;
-        }
-        let (mut response, _) = timeout(RESPONSE_TIMEOUT, select_ok(requests)).await.ok()?.ok()?;
+        let mut response =
+            self.cluster.peers.get_from_any(&format!("{PEER_PATH}/{publisher}"), RESPONSE_TIMEOUT).await?;
         let (mut writer, mut aligner) = (self.writer(), Aligner::default());
         let feed = writer.buffer.subscribe();
         tokio::spawn(async move {

@@ -1,12 +1,9 @@
 //! Brings a stream's renditions into the feed of this edge's WebRTC viewers.
 
 use super::{FEED_PATH, Transcoder};
-use crate::{
-    peers::Peer,
-    webrtc::{FeedId, Gateway, RenditionUpdate},
-};
+use crate::webrtc::{FeedId, Gateway, RenditionUpdate};
 use bytes::{Bytes, BytesMut};
-use futures_util::{StreamExt as _, future::select_ok, stream::BoxStream};
+use futures_util::{StreamExt as _, stream::BoxStream};
 use media::{format::flv::Tag, rtp::Packetizer, source::Instance, transcode::Message};
 use proto::{StreamId, api::Rendition};
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -68,16 +65,7 @@ async fn open(transcoder: &Transcoder, stream: &StreamId) -> Option<BoxStream<'s
     if let Some(own) = transcoder.hubs.follow(stream) {
         return Some(own.boxed());
     }
-    let (peers, path) = (&transcoder.cluster.peers, format!("{FEED_PATH}/{stream}"));
-    let ask = |peer: &Peer| {
-        let request = peers.get(peer, &path).send();
-        Box::pin(async { request.await?.error_for_status() })
-    };
-    let requests: Vec<_> = peers.filter(|peer| !peer.legacy && !peer.is_unreachable()).iter().map(ask).collect();
-    if requests.is_empty() {
-        return None;
-    }
-    let (response, _) = timeout(RESPONSE_TIMEOUT, select_ok(requests)).await.ok()?.ok()?;
+    let response = transcoder.cluster.peers.get_from_any(&format!("{FEED_PATH}/{stream}"), RESPONSE_TIMEOUT).await?;
     Some(
         futures_util::stream::unfold(response, async |mut response| Some((response.chunk().await.ok()??, response)))
             .boxed(),
