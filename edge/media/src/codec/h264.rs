@@ -133,6 +133,14 @@ pub(crate) fn is_first_slice(body: &[u8]) -> bool {
     body.first().is_some_and(|byte| byte & 0x80 != 0)
 }
 
+/// Appends NAL units, each after a big-endian length of four bytes.
+pub(crate) fn write_length_prefixed<'a>(out: &mut Vec<u8>, units: impl Iterator<Item = &'a [u8]>) {
+    for unit in units {
+        out.extend(u32::try_from(unit.len()).unwrap_or(u32::MAX).to_be_bytes());
+        out.extend_from_slice(unit);
+    }
+}
+
 /// Splits NAL units that each follow a big-endian length of `length_size` bytes. Stops at a truncated unit.
 pub(crate) fn length_prefixed(mut data: &[u8], length_size: usize) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {

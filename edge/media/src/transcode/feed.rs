@@ -4,7 +4,7 @@
 
 use crate::{
     Frame,
-    codec::h264::{DecoderConfig, length_prefixed},
+    codec::h264::{DecoderConfig, length_prefixed, write_length_prefixed},
     format::flv::Tag,
 };
 use bytes::Bytes;
@@ -33,10 +33,7 @@ impl VideoFrame {
 
     pub(crate) fn new<'a>(timestamp: u32, keyframe: bool, units: impl Iterator<Item = &'a [u8]>) -> Self {
         let mut data = Vec::new();
-        for unit in units {
-            data.extend(u32::try_from(unit.len()).unwrap_or(u32::MAX).to_be_bytes());
-            data.extend_from_slice(unit);
-        }
+        write_length_prefixed(&mut data, units);
         Self { timestamp, keyframe, data: data.into() }
     }
 

@@ -29,10 +29,7 @@ fn find_start_code(data: &[u8], mut at: usize) -> Option<usize> {
 /// Converts an Annex B frame to NAL units with 4-byte lengths.
 pub fn annex_b_to_sample(frame: &[u8]) -> Vec<u8> {
     let mut sample = Vec::with_capacity(frame.len());
-    for unit in annex_b_units(frame) {
-        sample.extend(u32::try_from(unit.len()).unwrap_or(u32::MAX).to_be_bytes());
-        sample.extend(unit);
-    }
+    super::write_length_prefixed(&mut sample, annex_b_units(frame));
     sample
 }
 

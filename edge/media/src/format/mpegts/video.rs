@@ -2,7 +2,10 @@
 
 use super::demuxer::{Demuxed, Timestamps};
 use crate::{
-    codec::{h264::annex_b_units, nal::Syntax},
+    codec::{
+        h264::{annex_b_units, write_length_prefixed},
+        nal::Syntax,
+    },
     format::flv::Tag,
     time::ms,
 };
@@ -42,10 +45,7 @@ impl VideoFramer {
             return;
         }
         let mut sample = Vec::with_capacity(frame.len());
-        for unit in &units {
-            sample.extend(u32::try_from(unit.len()).unwrap_or(u32::MAX).to_be_bytes());
-            sample.extend_from_slice(unit);
-        }
+        write_length_prefixed(&mut sample, units.iter().copied());
         let keyframe = units.iter().any(|unit| syntax.is_random_access(unit));
         // FLV has 24 bits for the composition time, and no encoder reorders this far.
         let pts = pts.clamp(dts, dts + ms(60_000));

@@ -5,7 +5,7 @@ use crate::{
     Frame, MediaTime,
     codec::{
         Codec,
-        h264::{self, length_prefixed},
+        h264::{self, length_prefixed, write_length_prefixed},
         nal::Syntax,
     },
     format::cmaf::{Format, Sample},
@@ -158,9 +158,6 @@ impl Reader {
 
 fn join(units: &[impl AsRef<[u8]>]) -> Bytes {
     let mut out = Vec::new();
-    for unit in units.iter().map(AsRef::as_ref) {
-        out.extend(u32::try_from(unit.len()).unwrap_or(u32::MAX).to_be_bytes());
-        out.extend_from_slice(unit);
-    }
+    write_length_prefixed(&mut out, units.iter().map(AsRef::as_ref));
     out.into()
 }
