@@ -6,22 +6,12 @@
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
 import http from "node:http";
 import { json } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { chromium } from "playwright-core";
+import { launchChromium } from "./chromium.mjs";
 
-const FLAGS = [
-  "--disable-gpu",
-  "--autoplay-policy=no-user-gesture-required",
-  "--allow-loopback-in-peer-connection",
-  // The cadence algorithm drops WebRTC frames that arrived in time, depending on the phase of the simulated display.
-  "--disable-rtc-smoothness-algorithm",
-  "--no-proxy-server",
-  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-];
 /** Small, because every pixel is composited in software. */
 const VIEWPORT = { width: 360, height: 320 };
 
@@ -46,8 +36,7 @@ async function outputLatency() {
 }
 
 const clients = await build({ entryPoints: [here("matrix-clients.mjs")], bundle: true, write: false, globalName: "clients" });
-const installed = ["/usr/bin/chromium-headless-shell", "/usr/bin/chromium"].find((path) => existsSync(path));
-const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? installed, args: FLAGS });
+const browser = await launchChromium();
 const latencyMs = await outputLatency();
 
 /** @type {import("playwright-core").Page[]} */

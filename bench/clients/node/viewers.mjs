@@ -3,22 +3,11 @@
  * Each line of standard output is a result. Exits when its input is closed, or when a call fails.
  */
 import { once } from "node:events";
-import { existsSync } from "node:fs";
 import http from "node:http";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { chromium } from "playwright-core";
-
-/** As in matrix.mjs. */
-const FLAGS = [
-  "--disable-gpu",
-  "--autoplay-policy=no-user-gesture-required",
-  "--allow-loopback-in-peer-connection",
-  "--disable-rtc-smoothness-algorithm",
-  "--no-proxy-server",
-  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-];
+import { launchChromium } from "./chromium.mjs";
 
 /** @type {(name: string) => string} */
 const here = (name) => fileURLToPath(new URL(name, import.meta.url));
@@ -26,8 +15,7 @@ const here = (name) => fileURLToPath(new URL(name, import.meta.url));
 const bundle = await build({ entryPoints: [here("viewers-page.mjs")], bundle: true, write: false, globalName: "viewers" });
 const server = http.createServer((_, response) => response.setHeader("content-type", "text/html").end("<!doctype html><body>"));
 await once(server.listen(0, "127.0.0.1"), "listening");
-const installed = ["/usr/bin/chromium-headless-shell", "/usr/bin/chromium"].find((path) => existsSync(path));
-const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? installed, args: FLAGS });
+const browser = await launchChromium();
 try {
   // With these permissions Chromium uses its addresses instead of announcing mDNS names.
   const page = await browser.newPage({ viewport: { width: 300, height: 120 }, permissions: ["camera", "microphone"] });
