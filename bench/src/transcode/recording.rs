@@ -98,7 +98,7 @@ impl Recording {
         !self.failures.is_empty() || self.frames(&(end - 1_000.0..end)).is_empty()
     }
 
-    /// `None` if no beep was heard while video played.
+    /// The A/V offset after `time`. `None` if no audio marker falls within decoded video.
     pub(super) fn sync_after(&self, time: f64) -> Option<Offset> {
         let beeps = self.beeps.iter().filter(|beep| (time..time + SYNC_WINDOW_MS).contains(beep));
         let (played, sent): (Vec<_>, Vec<_>) = beeps.filter_map(|beep| self.offset_at(*beep)).unzip();

@@ -1,4 +1,4 @@
-//! One confined ffmpeg. It decodes what strangers send, so it gets no environment, no sockets and limited memory.
+//! One confined ffmpeg. It decodes untrusted input, so it gets no environment, no sockets and limited memory.
 
 use super::transcoder::{InputReceiver, Item, Reservation, Transcoder};
 use anyhow::Context as _;

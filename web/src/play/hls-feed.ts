@@ -163,7 +163,7 @@ function followLiveEdge({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElemen
   hls.once(Events.DESTROYING, () => video.removeEventListener("play", resume));
   let newest: { sn: number; cc: number; level: number } | undefined;
   hls.on(Events.FRAG_LOADING, (_, { frag: { sn, cc, level } }) => {
-    // Each variant numbers its own segments.
+    // Segment numbers are only compared within one variant.
     if (newest?.level !== level) newest = undefined;
     if (sn === "initSegment" || (newest && sn <= newest.sn)) return;
     // Deferred, because hls.js continues with this segment after the event.
