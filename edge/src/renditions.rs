@@ -33,6 +33,12 @@ struct Task {
     handle: AbortOnDropHandle<Problem>,
 }
 
+impl Task {
+    fn suits(&self, source: &VideoProfile, outputs: &[Output]) -> bool {
+        self.source.is_like(source) && self.outputs.iter().map(|one| one.info).eq(outputs.iter().map(|one| one.info))
+    }
+}
+
 /// The place of one job.
 #[derive(Debug, Default)]
 struct Slot {
@@ -61,23 +67,12 @@ impl Slot {
         if let Some(task) = self.task.take_if(|task| task.handle.is_finished()) {
             self.backoff.failed(task.handle.now_or_never().and_then(Result::ok).unwrap_or(Problem::Failed));
         }
-        let (allowed, names) = (context.policy.borrow().allowed, |outputs: &[Output]| {
-            outputs.iter().map(|one| one.info).collect::<Vec<_>>()
-        });
-        if self
-            .task
-            .take_if(|task| {
-                !(wanted && allowed && task.source.is_like(&source) && names(&task.outputs) == names(&outputs))
-            })
-            .is_some()
-            && wanted
-            && allowed
-            && !outputs.is_empty()
-        {
-            // The old job returns its part of the budget before the next update.
-            return Conversion::Running;
-        }
-        if self.task.is_some() {
+        let allowed = context.policy.borrow().allowed;
+        let may_run = wanted && allowed;
+        let stopped = self.task.take_if(|task| !(may_run && task.suits(&source, &outputs))).is_some();
+        // The replacement starts at the next update, when the old job has returned its part of the budget.
+        let is_replaced = stopped && may_run && !outputs.is_empty();
+        if self.task.is_some() || is_replaced {
             return Conversion::Running;
         }
         if outputs.is_empty() {
@@ -162,7 +157,7 @@ impl Renditions {
         let webrtc = self.webrtc_copy.update(context, (source, copy), context.hub.is_watched(), None);
         let rungs = transcode::ladder(&source, &context.policy.borrow().ladder);
         let ladder = self.ladder.update(context, (source, rungs), true, Some(sender));
-        context.hub.set_converting(matches!(webrtc, Conversion::Available | Conversion::Running));
+        context.hub.set_converting(webrtc.is_offered());
         context.hub.has_ladder.store(ladder == Conversion::Running, Relaxed);
         if let Some(session) = self.context.transcoder.cluster.replica.sessions.get(&publisher) {
             let top = RenditionInfo { name: Rendition::Source, width: source.width, height: source.height };

@@ -161,8 +161,8 @@ fn is_converted(inspector: &Inspector, track: TrackKind) -> bool {
     inspector.conversions.ingest[track] == Conversion::Running
 }
 
-const fn has_webrtc_copy(inspector: &Inspector) -> bool {
-    matches!(inspector.conversions.webrtc, Some(Conversion::Available | Conversion::Running))
+fn has_webrtc_copy(inspector: &Inspector) -> bool {
+    inspector.conversions.webrtc.is_some_and(Conversion::is_offered)
 }
 
 fn unusual_format(inspector: &Inspector) -> Option<&'static str> {
@@ -205,7 +205,7 @@ fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning>
     warnings
 }
 
-const fn if_hls(inspector: &Inspector) -> &'static str {
+fn if_hls(inspector: &Inspector) -> &'static str {
     if has_webrtc_copy(inspector) { "" } else { " Viewers get HLS, with 1 to 2 s of latency." }
 }
 

@@ -51,6 +51,13 @@ pub enum Conversion {
     Impossible(TranscodingProblem),
 }
 
+impl Conversion {
+    /// Whether a viewer would get its result.
+    pub const fn is_offered(self) -> bool {
+        matches!(self, Self::Available | Self::Running)
+    }
+}
+
 /// What the edge makes of a publisher's media.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Conversions {

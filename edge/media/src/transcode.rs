@@ -15,5 +15,5 @@ mod progress;
 pub use crate::encoded::Encoded;
 pub use feed::{Message, VideoFrame};
 pub use input::Input;
-pub use job::{Container, Job, Output, VideoProfile, ladder};
+pub use job::{Container, FRAME_RATE_DEFAULT, Job, Output, VideoProfile, ladder};
 pub use progress::Progress;

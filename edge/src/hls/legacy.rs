@@ -13,8 +13,7 @@ use crate::{
     srs,
 };
 use bytes::Bytes;
-use proto::api::Rendition;
-use proto::{StreamId, viewer::Viewer};
+use proto::{StreamId, api::Rendition, viewer::Viewer};
 use reqwest::StatusCode;
 use std::time::Duration;
 

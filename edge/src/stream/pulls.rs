@@ -37,8 +37,7 @@ struct Running<T> {
     source: Rc<RefCell<Source>>,
     demand: Demand,
     used_at: Instant,
-    stop: CancellationToken,
-    _stop: DropGuard,
+    stop: DropGuard,
 }
 
 impl<T: Clone> Running<T> {
@@ -106,7 +105,7 @@ impl Pulls {
                 feed,
                 self.origin.subscribe(),
             );
-            actix::spawn(running.stop.clone().run_until_cancelled_owned(renditions));
+            actix::spawn(running.stop.token().clone().run_until_cancelled_owned(renditions));
             running
         });
         self.webrtc.insert(running).subscribe()
@@ -142,13 +141,6 @@ impl Pulls {
         let (source, stop) = (Rc::new(RefCell::new(Source::pull())), CancellationToken::new());
         let (upstream, stream, origin) = (self.upstream.clone(), self.stream.clone(), self.origin.subscribe());
         actix::spawn(Pull { upstream, stream, origin, transport, stop: stop.clone() }.run(source.clone()));
-        Running {
-            output,
-            source,
-            demand: Demand::default(),
-            used_at: Instant::now(),
-            _stop: stop.clone().drop_guard(),
-            stop,
-        }
+        Running { output, source, demand: Demand::default(), used_at: Instant::now(), stop: stop.drop_guard() }
     }
 }

@@ -10,14 +10,11 @@ use media::{
     Conversion, MediaTime, TrackKind,
     codec::h264::DecoderConfig,
     format::flv::{Content, Tag},
-    transcode::{Encoded, Input, Job, Progress},
+    transcode::{Encoded, FRAME_RATE_DEFAULT, Input, Job, Progress},
 };
 use proto::api::TranscodingProblem as Problem;
 use std::{sync::Arc, time::Instant};
 use tokio::sync::mpsc::error::TryRecvError;
-
-/// The frame rate that hardware encoders plan their bitrate for.
-const FRAME_RATE: u32 = 30;
 
 struct Active {
     run: Run,
@@ -76,7 +73,7 @@ impl Converter {
         self.backoff.check()?;
         self.transcoder.check(job.cost().max(self.cost))?;
         if frame.keyframe {
-            let (run, (input, header)) = (self.transcoder.start(job, self.cost), Input::new(frame, FRAME_RATE));
+            let (run, (input, header)) = (self.transcoder.start(job, self.cost), Input::new(frame, FRAME_RATE_DEFAULT));
             run.write(header)?;
             let (progress, started) = (Progress::default(), Instant::now());
             self.active = Some(Active { run, input, progress, started, start: frame.dts, finishing: false });
@@ -138,10 +135,11 @@ impl Converter {
     fn accept(&mut self, item: Option<Item>) -> Option<(MediaTime, Tag)> {
         let active = self.active.as_mut()?;
         let Some(Ok((_, tag))) = item else {
-            self.active
-                .take_if(|active| active.finishing)
-                .is_none()
-                .then(|| self.stop(item.and_then(Result::err).unwrap_or(Problem::Failed)));
+            if active.finishing {
+                self.active = None;
+            } else {
+                self.stop(item.and_then(Result::err).unwrap_or(Problem::Failed));
+            }
             return None;
         };
         let packet = tag.packet()?;

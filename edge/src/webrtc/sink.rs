@@ -221,10 +221,9 @@ impl Sink {
         for (kind, sequences) in late {
             if let Some(video) = self.video.as_mut().filter(|_| *kind == TrackKind::Video) {
                 for number in sequences.clone() {
-                    video
-                        .sender
-                        .late(now, number, feed.video())
-                        .inspect(|outgoing| video.send(now, (seal, way), train, outgoing));
+                    if let Some(outgoing) = video.sender.late(now, number, feed.video()) {
+                        video.send(now, (seal, way), train, &outgoing);
+                    }
                 }
             }
             let Some(track) = &mut self.tracks[*kind] else { continue };

@@ -21,7 +21,7 @@ pub(super) fn describe(conversions: &Conversions) -> Option<Transcoding> {
     let transcoding = Transcoding {
         video: ingest.video == Conversion::Running,
         audio: ingest.audio == Conversion::Running,
-        webrtc: matches!(webrtc, Conversion::Available | Conversion::Running),
+        webrtc: webrtc.is_offered(),
         ladder: renditions.iter().skip(1).copied().collect(),
         active: [ingest.video, webrtc, *ladder].contains(&Conversion::Running),
         problem: [ingest.video, ingest.audio, webrtc, *ladder].into_iter().find_map(problem),

@@ -10,7 +10,7 @@ const INPUT_PIXELS_MAX: u32 = 4_096 * 2_304;
 const SHORT_SIDE_MAX: u32 = 1_080;
 const FRAME_RATE_MAX: u32 = 120;
 /// Assumed at ingest, where conversion starts before anything can be measured.
-const FRAME_RATE_DEFAULT: u32 = 30;
+pub const FRAME_RATE_DEFAULT: u32 = 30;
 /// Thousandths of a core for 720p30, measured with x264's `veryfast` preset.
 const DECODE_COST: u64 = 160;
 const ENCODE_COST: u64 = 440;
