@@ -13,7 +13,7 @@ mod renditions;
 mod sender;
 mod stream;
 
-pub use clock::{Clock, ntp};
+pub use clock::{Clock, ReportClock, ntp};
 pub use cold_start::{CachedGop, Unusable};
 pub use depacketizer::{Depacketizer, VideoCodec};
 pub use packets::{Packet, Packets};

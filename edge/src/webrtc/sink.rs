@@ -7,7 +7,10 @@ use super::{
     srtp::Seal,
     video::ViewerVideo,
 };
-use media::{PerTrack, TrackKind, rtp::Packet};
+use media::{
+    PerTrack, TrackKind,
+    rtp::{Packet, ReportClock},
+};
 use proto::{
     api::Rendition,
     traffic::Quality,
@@ -86,6 +89,7 @@ pub(super) struct Sink {
     pace: Pace,
     /// It is a media node.
     node: bool,
+    report_clock: ReportClock,
     report_at: Mono,
     sent_at: Mono,
 }
@@ -114,6 +118,7 @@ impl Sink {
             video: None,
             pace,
             node,
+            report_clock: ReportClock::default(),
             report_at: Mono::ZERO,
             sent_at: Mono::ZERO,
         }
@@ -296,6 +301,7 @@ impl Sink {
         if now < self.report_at.min(self.sent_at + ALIVE_EVERY) {
             return;
         }
+        let unix = if self.node { unix } else { self.report_clock.time(unix, feed.stream.clock(TrackKind::Audio)) };
         for kind in TrackKind::ALL {
             let Some(track) = self.tracks[kind].as_mut().filter(|track| track.packets > 0) else { continue };
             let Some((ntp, time)) = feed.stream.clock(kind).sender_report(now, unix) else { continue };

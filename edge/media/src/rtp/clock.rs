@@ -3,8 +3,8 @@
 use crate::MediaTime;
 use std::time::Duration;
 
-/// Arrivals count for one to two windows, because the sender's clock drifts.
-const WINDOW: Duration = Duration::from_secs(5);
+/// Arrivals count for one to two windows, because the source's delay changes. The windows of all tracks end together, so they follow a change together.
+const WINDOW_SECONDS: u64 = 2;
 /// After a pause this long the source may have another delay, so earlier arrivals count only for this much longer.
 const PAUSE: Duration = Duration::from_secs(1);
 /// Seconds from 1900 to 1970.
@@ -31,7 +31,8 @@ impl Clock {
         let (current, previous) = self.transit.get_or_insert((transit, transit));
         if paused || now >= self.window_end {
             *previous = std::mem::replace(current, transit);
-            self.window_end = now + if paused { PAUSE } else { WINDOW };
+            let aligned = Duration::from_secs((now.as_secs() / WINDOW_SECONDS + 1) * WINDOW_SECONDS);
+            self.window_end = if paused { now + PAUSE } else { aligned };
         }
         *current = transit.min(*current);
     }
@@ -48,7 +49,30 @@ impl Clock {
 
     /// The timestamp of a frame that arrives at `now` with the least delay.
     pub(super) fn live(&self, now: Duration) -> Option<MediaTime> {
-        self.transit.map(|(current, previous)| MediaTime::from(now) - current.min(previous))
+        self.least_transit().map(|transit| MediaTime::from(now) - transit)
+    }
+
+    fn least_transit(&self) -> Option<MediaTime> {
+        self.transit.map(|(current, previous)| current.min(previous))
+    }
+}
+
+/// The wall clock of one viewer's sender reports. It leaves out the changes of delay that all tracks share.
+///
+/// Chromium fits a line through each track's last 20 reports. A step that one track reports before the other has started would offset the two
+/// for that long.
+#[derive(Debug, Default)]
+pub struct ReportClock {
+    first_transit: Option<MediaTime>,
+}
+
+impl ReportClock {
+    /// The time to pass to [`Clock::sender_report`] of every track when the time of day is `unix`.
+    pub fn time(&mut self, unix: Duration, audio: &Clock) -> Duration {
+        let Some(transit) = audio.least_transit() else { return unix };
+        let change = (transit - *self.first_transit.get_or_insert(transit)).ticks(1_000_000);
+        let amount = Duration::from_micros(change.unsigned_abs());
+        if change > 0 { unix.saturating_sub(amount) } else { unix.saturating_add(amount) }
     }
 }
 
@@ -72,6 +96,24 @@ mod tests {
         assert_eq!(clock.sender_report(at(2_000), unix), Some((ntp(unix), ms(1_500))));
         clock.report(5, ms(6));
         assert_eq!(clock.sender_report(at(3_000), unix), Some((5, ms(6))));
+    }
+
+    #[test]
+    fn reports_stay_linear_when_the_delay_of_both_tracks_changes() {
+        let (mut audio, mut video, mut viewer) = (Clock::default(), Clock::default(), ReportClock::default());
+        for time in (0..20_000).step_by(20) {
+            // A converter starts 600 ms late, catches up, and later falls 300 ms behind. Video starts later, on its own time base.
+            let delay = if time < 10_000 { (600 - time / 4).max(0) } else { 300 };
+            let now = Duration::from_millis((time + delay).cast_unsigned());
+            audio.arrive(now, ms(time));
+            if time >= 1_500 {
+                video.arrive(now, ms(time + 70_000));
+            }
+            let unix = viewer.time(Duration::from_secs(100) + now, &audio);
+            let (reported, at) = audio.sender_report(now, unix).unwrap();
+            assert_eq!(reported, ntp(Duration::from_millis((100_600 + at.millis()).cast_unsigned())));
+            assert_eq!(video.sender_report(now, unix), (time >= 1_500).then_some((reported, at + ms(70_000))));
+        }
     }
 
     #[test]
