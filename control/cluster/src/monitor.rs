@@ -148,6 +148,11 @@ impl<P: MonitorPorts> Monitor<P> {
         // One task a run of a node: bounded by how often nodes restart.
         self.ports.spawn(async move {
             sleep(MOVED_WITHIN).await;
+            // After another restart, the other instances would include the running one.
+            let running = this.ports.probe(&node).await.and_then(Result::ok).or_else(|| this.health.run_of(&node));
+            if running.is_some_and(|running| running != service) {
+                return;
+            }
             if let Err(error) = this.claims.end_other_runs(&node, &service).await {
                 tracing::warn!(%error, %node, "what a node's old run held cannot be freed yet; the reconciliation does it");
             }

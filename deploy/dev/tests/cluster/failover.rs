@@ -2,8 +2,9 @@
 use crate::{
     rtmp::{play_frames, publish},
     srt,
-    support::{PATIENCE, Up, eventually, keeps_playing},
+    support::{PATIENCE, Up, eventually, has_srs, keeps_playing},
 };
+use local::{config::Media, plan::Options, ports::Shape};
 use proto::{NodeId, StreamId, session::Role, stream::Visibility};
 use reqwest::Method;
 use rustix::process::Signal;
@@ -40,12 +41,15 @@ async fn srt_sessions_survive_both_nodes_and_the_stream_is_named() {
     for _ in 0..2 {
         let node = up.live(&stream).await.node.unwrap();
         up.cluster.children().kill(node.as_str()).await.unwrap();
-        up.cluster.children().start_again(node.as_str()).await.unwrap();
-        let is_back = async || {
-            (up.admin.value(Method::GET, &format!("/v1/nodes/{node}"), None).await.ok()?["state"] == "up").then_some(())
-        };
         let moved = async || up.user.stream(&stream).await.ok()?.live.filter(|live| live.node.as_ref() != Some(&node));
         assert_eq!(eventually("the stream is on the other node", moved).await.session, first.session);
+        up.cluster.children().start_again(node.as_str()).await.unwrap();
+        let is_back = async || {
+            let state = up.admin.value(Method::GET, &format!("/v1/nodes/{node}"), None).await.ok()?["state"].take();
+            let readiness = format!("http://127.0.0.1:{}/readyz", up.cluster.plan().ports.edge_http(0));
+            let at_edge = reqwest::get(readiness).await.ok()?.text().await.ok()?;
+            (state == "up" && at_edge.contains("2 of 2 answer")).then_some(())
+        };
         eventually("the node is back", is_back).await;
         failed.push(node);
     }
@@ -58,6 +62,32 @@ async fn srt_sessions_survive_both_nodes_and_the_stream_is_named() {
     let delivery = async || up.admin.value(Method::GET, &path, None).await.unwrap()["items"].get(0).cloned();
     let event = eventually("the stream is named", delivery).await["data"].clone();
     assert_eq!((&event["stream"], &event["nodes"]), (&serde_json::json!(stream), &serde_json::json!(failed)));
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn sessions_survive_a_node_that_restarts_twice_in_a_row() {
+    let media = if has_srs() { Media::Srs } else { Media::Builtin };
+    let shape = Shape { controls: 2, edges: 1, nodes: 1 };
+    let mut up = Up::start_with(media, |options| Options { shape, ..options }).await;
+    let stream = up.stream(Visibility::Public).await.id;
+    let url = up.rtmp(0, &stream);
+    let mut encoder = publish(&format!("{url}?token={}", up.token(&stream, Role::Publish).await.token));
+    let first = up.live(&stream).await;
+    let player = tokio::spawn(async move { play_frames(&url, FRAMES).await });
+    eventually("the viewer is connected", async || (up.live(&stream).await.viewers == 1).then_some(())).await;
+
+    for _ in 0..2 {
+        let epoch = up.live(&stream).await.epoch;
+        up.cluster.children().kill("node-0").await.unwrap();
+        up.cluster.children().start_again("node-0").await.unwrap();
+        let back = async || up.user.stream(&stream).await.ok()?.live.filter(|live| live.epoch > epoch);
+        eventually("the stream is back on the node", back).await;
+    }
+
+    let output = tokio::time::timeout(PATIENCE, player).await.expect("the player finishes").unwrap();
+    assert!(output.status.success() && encoder.try_wait().unwrap().is_none(), "a client was disconnected");
+    assert_eq!(up.live(&stream).await.session, first.session);
     up.stop().await;
 }
 
