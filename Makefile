@@ -34,7 +34,7 @@ COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
 
-.PHONY: help setup build web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-prepare test-setup test-build test test-all test-deploy test-containers chaos matrix players hostile bench sim fuzz docs
+.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-prepare test-setup test-build test test-all test-deploy test-containers chaos matrix players hostile bench sim fuzz docs
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
@@ -137,14 +137,16 @@ test-containers: setup ## Test the Compose deployment and the all-in-one image (
 docs: ## Build the documentation site into .keystone/docs
 	@deploy/docs.sh
 
-chaos: setup ## Inject failures into a loaded cluster and write docs/chaos.md (CHAOS_ARGS="--only node")
-	@# Link-time optimisation takes three times as long to build and changes little here.
+# Debug builds overload two cores in real-time trials. Link-time optimisation takes three times as long to build and changes little.
+build-optimised: setup
 	@CARGO_PROFILE_RELEASE_LTO=off CARGO_PROFILE_RELEASE_CODEGEN_UNITS=16 $(CARGO) build --locked --release --workspace --bins --exclude sim
+
+chaos: build-optimised ## Inject failures into a loaded cluster and write docs/chaos.md (CHAOS_ARGS="--only node")
 	@exec $(BUILT)/release/keystone-trials chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write docs/chaos.md)
 
-matrix: build web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
+matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
 	@bench/clients/setup matrix
-	@exec $(TRIALS) matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
+	@exec $(BUILT)/release/keystone-trials matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
 
 players: build ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
 	@bench/clients/setup players
