@@ -70,8 +70,8 @@ impl ReportClock {
     /// The time to pass to [`Clock::sender_report`] of every track when the time of day is `unix`.
     pub fn time(&mut self, unix: Duration, audio: &Clock) -> Duration {
         let Some(transit) = audio.least_transit() else { return unix };
-        let change = (transit - *self.first_transit.get_or_insert(transit)).ticks(1_000_000);
-        let amount = Duration::from_micros(change.unsigned_abs());
+        let change = (transit - *self.first_transit.get_or_insert(transit)).millis();
+        let amount = Duration::from_millis(change.unsigned_abs());
         if change > 0 { unix.saturating_sub(amount) } else { unix.saturating_add(amount) }
     }
 }
@@ -101,7 +101,7 @@ mod tests {
     #[test]
     fn reports_stay_linear_when_the_delay_of_both_tracks_changes() {
         let (mut audio, mut video, mut viewer) = (Clock::default(), Clock::default(), ReportClock::default());
-        for time in (0..20_000).step_by(20) {
+        for time in (0..20_000_i64).step_by(20) {
             // A converter starts 600 ms late, catches up, and later falls 300 ms behind. Video starts later, on its own time base.
             let delay = if time < 10_000 { (600 - time / 4).max(0) } else { 300 };
             let now = Duration::from_millis((time + delay).cast_unsigned());
