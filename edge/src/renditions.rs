@@ -133,6 +133,11 @@ impl Renditions {
         self.ladder.task.iter().flat_map(|task| &task.outputs).map(|output| output.info)
     }
 
+    /// Whether the stream's settings include a rendition, even if its job has failed.
+    pub(crate) fn is_wanted(&self, name: Rendition) -> bool {
+        self.context.policy.borrow().ladder.contains(&name)
+    }
+
     /// Takes every frame of the source.
     pub(crate) fn inspect(&mut self, publisher: SessionId, frame: &Frame) {
         if frame.track != TrackKind::Video {

@@ -80,6 +80,8 @@ impl<'a> Packager<'a> {
     }
 
     fn publish(&mut self) -> Result<(), Error> {
+        let removed = self.ladder.extract_if(.., |name, _| !self.renditions.is_wanted(*name));
+        self.events.extend(removed.map(|(name, _)| Event::Rendition { name, event: Box::new(Event::Withdraw) }));
         let announced = u8::try_from(self.renditions.ladder().count()).unwrap_or(u8::MAX);
         if std::mem::replace(&mut self.announced, announced) != announced {
             self.events.push(Event::Announce { renditions: announced });

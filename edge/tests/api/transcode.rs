@@ -140,7 +140,7 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o700)).unwrap();
     let (world, _nodes) = World::with_media(1, &[("EDGE_FFMPEG", program.to_str().unwrap())]).await;
     world.truth.set_transcoding(&[Rendition::P144], true);
-    let (mut publisher, tags) = (world.publish_rtmp().await, clip(50, LARGE));
+    let (mut publisher, tags) = (world.publish_rtmp().await, clip(32, LARGE));
     let (before, rest) = split(&tags, 23_000);
     let (after, without) = split(rest, 29_000);
     send(&mut publisher, before).await;
@@ -155,6 +155,7 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     assert_eq!(decode(world.concatenate(0, &list).await).0, list.uris.len() * 20);
     assert_eq!(metric(&world, 0, "keystone_edge_transcode_failures_total{reason=\"failed\"}").await, "1");
 
+    // The remaining 3 s are too few for the variant to be dropped as lagging.
     world.truth.set_transcoding(&[], true);
     send(&mut publisher, without).await;
     until("the variant is gone", || async { world.get(0, &small).await.status() == 404 }).await;

@@ -14,6 +14,7 @@ const END: u8 = 3;
 const RESTORE: u8 = 4;
 const RENDITION: u8 = 5;
 const ANNOUNCE: u8 = 6;
+const WITHDRAW: u8 = 7;
 const LENGTH_LEN: usize = 4;
 const EVENT_LEN_MAX: usize = PART_SIZE_MAX + 128 * 1024;
 /// Counters and milliseconds are far below this, so sums of them cannot overflow.
@@ -33,6 +34,8 @@ pub enum Event {
     Rendition { name: Rendition, event: Box<Self> },
     /// How many renditions are being made.
     Announce { renditions: u8 },
+    /// For the window of a rendition that was removed from the ladder. Its players get an error at once, and switch to another.
+    Withdraw,
 }
 
 /// What is known about a segment when it starts.
@@ -93,6 +96,7 @@ impl Event {
                 event.write(out);
             }
             Self::Announce { renditions } => out.extend([ANNOUNCE, *renditions]),
+            Self::Withdraw => out.push(WITHDRAW),
         }
     }
 
@@ -137,6 +141,7 @@ impl Event {
             Ok(COMPLETE) => Self::Complete,
             Ok(END) => Self::End,
             Ok(RESTORE) => Self::Restore { listed_from: number(body)?, keyframe: detached(body)? },
+            Ok(WITHDRAW) => Self::Withdraw,
             Ok(ANNOUNCE) => Self::Announce { renditions: body.try_get_u8()? },
             _ => return Ok(None),
         }))

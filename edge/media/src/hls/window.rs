@@ -148,6 +148,7 @@ impl Window {
             }
             Event::Rendition { name, event } => self.apply_to_rendition(name, *event)?,
             Event::Announce { renditions } => self.announced = renditions,
+            Event::Withdraw => return Err(Error::Malformed),
             Event::Restore { listed_from, keyframe } => {
                 if !self.entries().any(|entry| entry.header.sequence == listed_from) {
                     return Err(Error::OutOfOrder);

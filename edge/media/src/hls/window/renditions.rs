@@ -31,6 +31,9 @@ impl Window {
             return Err(Error::Malformed);
         }
         let mut window = self.renditions.remove(&name);
+        if event == Event::Withdraw {
+            return Ok(());
+        }
         if let Event::Part { header: Some(header), part, .. } = &event {
             // A new run continues after a discontinuity of the parent, as when another edge takes over. Otherwise it replaces the window.
             let continues = |window: &Self| {
