@@ -74,8 +74,8 @@ pub struct Matrix {
     /// Only these cases, as named in docs/matrix.md, and the control. `srt-*` selects by prefix.
     #[arg(long, value_name = "CASE", value_delimiter = ',')]
     pub only: Vec<String>,
-    /// How many cases play at once.
-    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=16))]
+    /// How many cases play at once. Each needs more than one core.
+    #[arg(long, value_name = "N", default_value_t = default_jobs(), value_parser = clap::value_parser!(u16).range(1..=16))]
     pub jobs: u16,
     /// Write the table as Markdown here.
     #[arg(long, value_name = "FILE")]
@@ -137,6 +137,11 @@ pub struct Hostile {
     /// Keep the cluster's folder, with all logs.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
+}
+
+fn default_jobs() -> u16 {
+    std::thread::available_parallelism()
+        .map_or(1, |cores| u16::try_from(cores.get() / 2).unwrap_or(u16::MAX).clamp(1, 4))
 }
 
 #[cfg(test)]

@@ -95,7 +95,7 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
             say::note(&format!("matrix: the {folder} cluster is up after {} s", began.elapsed().as_secs()));
             let lab = Lab::new(cluster, &browser, &place.root)?;
             let mut rows = play(&lab, &cases, args.jobs).await?;
-            outcome.overloaded |= repeat_timing_failures(&lab, &mut rows).await?;
+            outcome.overloaded |= repeat_timing_failures(&lab, &mut rows, args.jobs).await?;
             Ok(rows)
         });
         let (rows, media) = Box::pin(played).await?;
@@ -153,13 +153,13 @@ async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<R
 
 /// Plays once more, with only the control beside it, each case whose failures a busy machine could have caused.
 /// Returns whether the machine is overloaded, which is when both fail.
-async fn repeat_timing_failures(lab: &Lab<'_>, rows: &mut [Row]) -> anyhow::Result<bool> {
+async fn repeat_timing_failures(lab: &Lab<'_>, rows: &mut [Row], jobs: u16) -> anyhow::Result<bool> {
     let control = cases::control();
     for row in rows.iter_mut().filter(|row| row.may_be_overload()) {
         say::note(&format!("matrix: repeating {} beside the control", row.case.name));
         let mut cases = vec![&control, &row.case];
         cases.dedup_by_key(|case| &case.name);
-        let mut repeated = play(lab, &cases, 2).await?;
+        let mut repeated = play(lab, &cases, jobs).await?;
         let overloaded = repeated.iter().all(Row::failed);
         let first_attempt = row.describe_failures();
         *row = Row { first_attempt, ..repeated.pop().context("no result")? };
