@@ -24,6 +24,7 @@ import { rtc } from "./rtc.mjs";
 import { away, devices, hls, live, looks, nodes, share } from "./scenarios.mjs";
 import { states } from "./states.mjs";
 import { takeover } from "./takeover.mjs";
+import { upgrade } from "./upgrade.mjs";
 
 const SCENARIOS = new Map(
   Object.entries({
@@ -38,6 +39,7 @@ const SCENARIOS = new Map(
     devices,
     away,
     nodes,
+    upgrade,
     hls,
     encoder,
     dropout,
@@ -51,7 +53,7 @@ const SCENARIOS = new Map(
 const SHORT = ["live", "share", "takeover"];
 const ALL = [...SCENARIOS.keys()];
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "looks"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
 const NO_UDP = [
   "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",

@@ -5,6 +5,7 @@ import { Problem } from "../rtc/src/problem";
 class Fake {
   /** Bytes that have come from its edge. */
   heard = 0;
+  url = edgeUrl;
   pc = Object.assign(new EventTarget(), {
     connectionState: "new" as RTCPeerConnectionState,
     getTransceivers: () => [],
@@ -21,6 +22,7 @@ class Fake {
   }
 }
 
+let edgeUrl: string | undefined;
 let opened: Fake[];
 let told: PublisherState[];
 let refuse: Problem | undefined;
@@ -40,9 +42,12 @@ beforeEach(() => {
   opened = [];
   told = [];
   replaced = [];
-  refuse = undefined;
+  refuse = edgeUrl = undefined;
 });
-afterEach(() => vi.useRealTimers());
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
 
 const live = async () => {
   const keeper = keep(publish, (now) => told.push(now));
@@ -128,4 +133,27 @@ test("publishing resumes within a second of the network's return, without deleti
   await pass(1_000);
   expect(opened).toHaveLength(2);
   expect(replaced.at(-1)).toBe(opened[0]);
+});
+
+test("a publisher leaves a draining edge without reconnecting, and stays there while it is refused", async () => {
+  vi.spyOn(Math, "random").mockReturnValue(0.5);
+  const headers = { "X-Keystone-Draining": "1" };
+  vi.spyOn(globalThis, "fetch").mockImplementation(async () => new Response(null, { status: 204, headers }));
+  edgeUrl = "https://edge.test/rtc/v1/sessions/a";
+  await live();
+  const [first] = opened;
+
+  refuse = new Problem(503, "edge-leaving", "draining");
+  await pass(10_000);
+  expect(replaced).toEqual([undefined, first]);
+  expect(first?.stop).not.toHaveBeenCalled();
+
+  refuse = edgeUrl = undefined;
+  await pass(10_000);
+  first?.become("closed");
+  opened[1]?.become("connected");
+  await pass(30_000);
+  expect(replaced).toEqual([undefined, first, first]);
+  expect(first?.stop).toHaveBeenCalledOnce();
+  expect(states()).toEqual(["starting", "live", "live"]);
 });

@@ -2,6 +2,7 @@
  * Keeps a stream published: when its edge or the way there is lost, publishes again by itself, wherever the cluster puts it then.
  * It never takes the stream from anybody: one that is published by somebody else by now is left to them.
  */
+import { whenDraining } from "./handover.js";
 import { type Link, whenGone } from "./link.js";
 import { pause } from "./player.js";
 import { Problem } from "./problem.js";
@@ -22,6 +23,7 @@ const PULSE_MS = 5_000;
 /** What one session needs to offer; {@link import("./whip.js").Sending} does. */
 export interface Kept {
   pc: Link & Pick<RTCPeerConnection, "connectionState" | "addEventListener">;
+  url?: string | undefined;
   stop(): Promise<void>;
 }
 
@@ -100,17 +102,36 @@ export function keep<P extends Kept>(
     if (proven && tries < TRIES_MAX) again(problem, Math.min(4, tries++));
     else end(problem);
   };
+  const adopt = (session: P): void => {
+    [present, former] = [session, undefined];
+    const stops = [whenGone(session.pc, () => lost(session)), whenDraining(session.url, () => move(session))];
+    unwatch = () => {
+      for (const stop of stops) stop();
+    };
+  };
+  const replaceFormer = async (): Promise<void> => {
+    const opened = await publish(former);
+    if (stopped) return void opened.stop();
+    void former?.stop();
+    adopt(opened);
+    observe(opened);
+  };
+  /** The server closes `previous` as soon as it accepts the replacement, which is no loss. If it refuses, `previous` continues. */
+  const move = async (previous: P): Promise<void> => {
+    unwatch?.();
+    [present, former] = [undefined, previous];
+    await replaceFormer().catch(() => {
+      if (stopped) return;
+      adopt(previous);
+      if (previous.pc.connectionState !== "connected") lost(previous);
+    });
+  };
   const start = async (): Promise<void> => {
     // Whoever wakes a device up does not expect to be on air.
     if (proven && sleep.justEnded()) return end(new Problem(0, "slept", "this device was asleep"));
     if (!proven) onState({ state: "starting" });
     try {
-      const opened = await publish(former);
-      if (stopped) return void opened.stop();
-      void former?.stop();
-      [present, former] = [opened, undefined];
-      unwatch = whenGone(opened.pc, () => lost(opened));
-      observe(opened);
+      await replaceFormer();
     } catch (refused) {
       if (stopped) return;
       if (refused instanceof Problem && refused.code === "network" && Date.now() - lostAt < FAST_RETRY_PERIOD_MS)

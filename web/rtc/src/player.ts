@@ -1,5 +1,6 @@
 /** Keeps a stream playing: starts sessions, waits for a publisher, keeps the session through an encoder's dropout, and replaces a broken one. */
 import { Flow, MEDIA_TIMEOUT_MS } from "./flow.js";
+import { isReady, replaceTracks, whenDraining } from "./handover.js";
 import { whenGone } from "./link.js";
 import { Problem } from "./problem.js";
 import { follow, type Rates } from "./stats.js";
@@ -108,11 +109,24 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
   const again = (seconds: number): void => {
     timer = setTimeout(() => void start(), seconds * 1000 + Math.random() * SPREAD_MS);
   };
+  const open = async (): Promise<Watching> =>
+    watch(url, await (typeof token === "function" ? token() : token), options.audioOnly);
+  /** Plays on from `previous` until a session at another edge is ready. */
+  const move = async (previous: Watching): Promise<void> => {
+    const next = await open();
+    if (!(await isReady(next.pc, video.videoWidth > 0)) || session !== previous) return next.stop();
+    for (const stream of new Set([previous.media, video.srcObject as MediaStream])) replaceTracks(stream, next.media);
+    const wasInterrupted = flow.state === "interrupted";
+    drop();
+    session = { ...next, media: previous.media };
+    observe(session);
+    if (wasInterrupted) onState?.({ state: "playing" });
+  };
   const start = async (): Promise<void> => {
     if (!waiting) onState?.({ state: "connecting" });
     timer = undefined;
     try {
-      const opened = await watch(url, await (typeof token === "function" ? token() : token), options.audioOnly);
+      const opened = await open();
       if (stopped) return void opened.stop();
       session = opened;
       waiting = false;
@@ -140,7 +154,8 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
     const problem = new Problem(409, "stream-not-live", "the stream is interrupted");
     onState?.({ state: "waiting", problem, interrupted: true });
   };
-  const observe = ({ pc, media }: Watching): void => {
+  const observe = (opened: Watching): void => {
+    const { pc, media } = opened;
     let began = performance.now();
     let connected = false;
     const lost = (): void => {
@@ -156,7 +171,7 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
       again(Math.min(LONGEST_PAUSE, 2 * tries++));
     };
     const overdue = setTimeout(() => connected || lost(), CONNECT_MS);
-    pc.addEventListener("connectionstatechange", () => {
+    const onConnectionState = (): void => {
       if (pc.connectionState === "connected") {
         connected = true;
         proven = true;
@@ -165,8 +180,11 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
         if (flow.state === "flowing") flow.expect(began);
       }
       if (pc.connectionState === "failed" || pc.connectionState === "closed") lost();
-    });
+    };
+    pc.addEventListener("connectionstatechange", onConnectionState);
+    if (pc.connectionState === "connected") onConnectionState();
     const unwatch = whenGone(pc, lost, alive);
+    const unpoll = whenDraining(opened.url, () => move(opened));
     const unread = follow(pc, "inbound-rtp", (rates) => {
       // A session's first frames may be cached ones of a lost publisher, so only later frames reset the backoff.
       if (flow.decoded(rates.at, rates.frames + rates.audioPackets) && rates.at - began > MEDIA_TIMEOUT_MS) tries = 0;
@@ -177,6 +195,7 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
     });
     unfollow = () => {
       unwatch();
+      unpoll();
       unread();
     };
   };

@@ -4,6 +4,8 @@ import { type Opened, open } from "./signal.js";
 export interface Watching {
   pc: RTCPeerConnection;
   media: MediaStream;
+  /** See {@link Opened.url}. */
+  url?: string | undefined;
   stop(stalledMs?: number): Promise<void>;
 }
 
@@ -23,7 +25,7 @@ export async function watch(url: string, token: string | undefined, audioOnly = 
       pc.close();
       await ended;
     };
-    return { pc, media, stop };
+    return { pc, media, url: session.url, stop };
   } catch (problem) {
     pc.close();
     throw problem;
