@@ -130,6 +130,10 @@ x-edge: &edge
   EDGE_RATE_LIMIT: ${EDGE_RATE_LIMIT:-}
   EDGE_CORS_ORIGINS: ${EDGE_CORS_ORIGINS:-*}
   EDGE_DRAIN_SECONDS: ${EDGE_DRAIN_SECONDS:-5}
+  # Keep EDGE_STOP_GRACE_PERIOD 30 s above it.
+  EDGE_DRAIN_DEADLINE_SECONDS: ${EDGE_DRAIN_DEADLINE_SECONDS:-60}
+  EDGE_CPU_LIMIT: ${EDGE_CPU_LIMIT:-}
+  EDGE_BANDWIDTH_LIMIT: ${EDGE_BANDWIDTH_LIMIT:-}
   EDGE_HOOKS_FROM: 172.28.65.30,172.28.65.31,172.28.65.32
   # Prometheus' container, and not the gateway, by which strangers may come.
   EDGE_METRICS_FROM: ${EDGE_METRICS_FROM:-172.28.65.128/25}
@@ -238,7 +242,7 @@ services:
     volumes: ["recordings:/recordings"]
     depends_on:
       redis: { condition: service_healthy }
-    stop_grace_period: 30s
+    stop_grace_period: ${EDGE_STOP_GRACE_PERIOD:-90s}
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]
@@ -263,7 +267,7 @@ services:
     volumes: ["recordings:/recordings"]
     depends_on:
       redis: { condition: service_healthy }
-    stop_grace_period: 30s
+    stop_grace_period: ${EDGE_STOP_GRACE_PERIOD:-90s}
     healthcheck:
       <<: *healthy
       test: ["CMD", "keystone", "probe", "http://127.0.0.1:8082/healthz"]

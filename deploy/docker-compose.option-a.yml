@@ -209,6 +209,8 @@ services:
       EDGE_RATE_LIMIT: ${EDGE_RATE_LIMIT:-}
       EDGE_CORS_ORIGINS: ${EDGE_CORS_ORIGINS:-*}
       EDGE_DRAIN_SECONDS: ${EDGE_DRAIN_SECONDS:-2}
+      EDGE_CPU_LIMIT: ${EDGE_CPU_LIMIT:-}
+      EDGE_BANDWIDTH_LIMIT: ${EDGE_BANDWIDTH_LIMIT:-}
       EDGE_HOOKS_FROM: 172.28.64.30
       # Prometheus' container, and not the gateway, by which strangers may come.
       EDGE_METRICS_FROM: ${EDGE_METRICS_FROM:-172.28.64.128/25}

@@ -147,6 +147,7 @@ impl World {
             ("EDGE_LISTEN", edge.to_string()),
             ("REDIS_ADDR", redis.addr()),
             ("EDGE_DRAIN_SECONDS", "0".to_owned()),
+            ("EDGE_CPU_LIMIT", "off".to_owned()),
             ("SRS_UPSTREAM", upstream),
             ("EDGE_RTMP_LISTEN", rtmp),
             ("EDGE_SRT_LISTEN", "off".to_owned()),

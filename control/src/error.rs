@@ -115,6 +115,12 @@ kit::problems! {
         NodeBusy { streams: usize, sessions: u64 } = CONFLICT "node-busy" "Node busy",
         #[error("no other node can take streams; use ?force=1 to do it anyway")]
         LastNode = CONFLICT "last-node" "Last node",
+        #[error("no running edge has this id")]
+        EdgeNotFound = NOT_FOUND "edge-not-found" "Edge not found",
+        #[error("no other edge is ready to take over; start one first")]
+        LastEdge = CONFLICT "last-edge" "Last edge",
+        #[error("an edge of version 0.1 cannot be drained through the API; stop its process instead")]
+        EdgeTooOld = CONFLICT "edge-too-old" "Edge is too old",
         /// No such session, or not one the caller may know of; also one that ended more than 10 minutes ago.
         #[error("there is no such session")]
         SessionNotFound = NOT_FOUND "session-not-found" "Session not found",

@@ -6,6 +6,7 @@ pub mod auth;
 pub mod body;
 pub mod caller;
 pub mod diagnostics;
+pub mod edges;
 pub mod events;
 pub mod health;
 pub mod history;

@@ -85,6 +85,10 @@ impl Outputs {
         for report in &asked.reports {
             store::report(&self.pg, &asked.edge, report).await?;
         }
+        if asked.leaving {
+            store::release(&self.pg, &asked.edge).await?;
+            return Ok(Vec::new());
+        }
         let mut work = Vec::new();
         for leased in store::lease(&self.pg, &asked.edge, asked.room).await? {
             let id = leased.id;

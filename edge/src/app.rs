@@ -4,12 +4,13 @@ use crate::{
     admit::Admission,
     broker::Broker,
     cluster::Cluster,
-    config::{AuthMode, Config},
+    config::{AuthMode, Config, DrainSettings},
     control::Control,
-    health,
+    drain, health,
     hls::Hls,
     hooks::{Courier, Hooks},
     http::{self, Services},
+    load::Load,
     metrics::Metrics,
     nodes::{
         Keeper, Nodes,
@@ -36,7 +37,7 @@ use media::Budget;
 use proto::EdgeId;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::sync::mpsc;
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tokio_util::sync::CancellationToken;
 
 /// How long shutdown waits for requests in flight, for [`Cluster::tasks`], and for background tasks.
 const REQUESTS_TIMEOUT_SECONDS: u64 = 10;
@@ -56,7 +57,7 @@ pub struct App {
     pub srt: Option<srt::Listener>,
     pub webrtc: Vec<SocketAddr>,
     pub broker: Arc<Broker>,
-    drain: Duration,
+    drain: DrainSettings,
     hls: Arc<Hls>,
     /// The RTMP listener, which stops before the other tasks.
     ingest: Tasks,
@@ -110,19 +111,13 @@ impl App {
         })
     }
 
-    /// Serves until `shutdown` is cancelled. Then it is not ready and takes no more sessions, so that load balancers turn to other edges, which
-    /// serve its sessions as well; after `EDGE_DRAIN_SECONDS` it lets requests in flight end and is gone. Media ends with the process: clients are told
-    /// that, and come back through another edge.
+    /// Serves until a [drain](drain::run) is over, which `shutdown` or the API starts. Remaining clients are then told that their sessions end.
     pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
         let Self { server, address, srt, broker, drain, hls, ingest, tasks, .. } = self;
         let (cluster, gateway, handle) = (broker.cluster.clone(), broker.upstream.gateway.clone(), server.handle());
         tracing::info!(edge = %cluster.edge, %address, "edge-gateway serves on {address}");
         actix_web::rt::spawn(async move {
-            shutdown.cancelled().await;
-            let seconds = drain.as_secs();
-            tracing::info!(seconds, "this edge is about to end: it is not ready and takes no more sessions");
-            cluster.draining.cancel();
-            tokio::time::sleep(drain).await;
+            drain::run(&cluster, drain, &shutdown).await;
             // The server only pauses for now, because `cluster.tasks` run on its threads.
             handle.pause().await;
             if let Some(srt) = srt {
@@ -182,9 +177,10 @@ impl Background {
             })?;
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
-        let (draining, tasks) = (CancellationToken::new(), TaskTracker::new());
+        let ((draining, drain, tasks), load) = (Default::default(), Load::new(config.limits));
         let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone())?);
-        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, draining, tasks });
+        let cluster =
+            Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, draining, drain, load, tasks });
         let transcoder = Arc::new(Transcoder::new(cluster.clone(), config.ffmpeg.clone(), config.transcode.clone()));
         let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway, budget, transcoder));
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
@@ -225,11 +221,18 @@ impl Background {
             "stream health",
             health::run(replica.sessions.clone(), control.clone(), metrics.media.clone(), stop.clone()),
         );
+        let (measured, stopped) = (cluster.clone(), stop.clone());
+        tasks.spawn("load", async move {
+            stopped
+                .run_until_cancelled(measured.load.measure(&measured.replica.sessions, &measured.metrics.media))
+                .await;
+        });
         tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.clone(), stop.clone()));
         tasks.spawn("viewers", reports::viewers(cluster.clone(), stop.clone()));
         tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, connected, stop.clone()));
         if let Some(recordings) = recordings {
-            tasks.spawn("recordings", recordings.clone().run(edge.clone(), control.clone(), stop.clone()));
+            let handover = cluster.drain.handover.clone();
+            tasks.spawn("recordings", recordings.clone().run(edge.clone(), control.clone(), handover, stop.clone()));
         }
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.streams.clone(), stop.clone()));
         tasks.spawn("transcoding policies", transcoder.clone().refresh_policies(stop.clone()));

@@ -110,14 +110,14 @@ impl Broker {
     }
 
     fn disconnected(&self, session: &Session, reason: EndReason) {
-        let Cluster { replica, metrics, draining, .. } = &*self.cluster;
+        let Cluster { replica, metrics, drain, .. } = &*self.cluster;
         let EdgeSession { id, stream, protocol, epoch, .. } = &session.record;
         if !session.is_publisher() {
             replica.sessions.report_departure(session);
         } else if session.ended.is_cancelled() {
             let failover_failed = !session.is_relayed() && replica.end_of(id) == Some(EndReason::NodeLost);
             metrics.nodes.sessions_lost.inc_by(failover_failed.into());
-        } else if *protocol == Protocol::Webrtc && draining.is_cancelled() {
+        } else if *protocol == Protocol::Webrtc && drain.over.is_cancelled() {
             // The actors are about to stop, so control-api ends the session at the node.
             replica.sessions.report_end(EndedSession { id: *id, reason: EndReason::StreamMoved, traffic: None });
         } else {

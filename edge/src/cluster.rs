@@ -3,12 +3,14 @@
 use crate::{
     control::{Control, ControlError},
     error::ApiError,
+    load::Load,
     metrics::Metrics,
     nodes::Nodes,
     peers::Peers,
     replica::{Replica, Secrets},
 };
 use kit::kv::Kv;
+use parking_lot::Mutex;
 use proto::{EdgeId, SessionId, internal::EndedSession, session::EndReason};
 use std::{sync::Arc, time::Duration};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -28,6 +30,8 @@ pub struct Cluster {
     pub(crate) metrics: Metrics,
     /// Cancelled when the edge stops accepting sessions.
     pub(crate) draining: CancellationToken,
+    pub(crate) drain: Drain,
+    pub(crate) load: Load,
     /// Tasks that hold or release something in the cluster. Shutdown waits for them.
     pub(crate) tasks: TaskTracker,
 }
@@ -56,5 +60,31 @@ impl Cluster {
                 true
             }
         }
+    }
+}
+
+/// How far a drain has come. It starts with [`Cluster::draining`].
+#[derive(Debug, Default)]
+pub(crate) struct Drain {
+    /// Cancelled when other edges should take over recordings and restreams.
+    pub(crate) handover: CancellationToken,
+    /// Cancelled when the remaining sessions are about to be cut.
+    pub(crate) over: CancellationToken,
+    pub(crate) deadlines: Mutex<Deadlines>,
+}
+
+/// In Unix milliseconds.
+#[derive(Debug, Default)]
+pub(crate) struct Deadlines {
+    /// Set through the API, which may change it.
+    pub(crate) requested: Option<u64>,
+    /// A later request cannot extend this, because the supervisor that sent the signal will kill the process.
+    pub(crate) signalled: Option<u64>,
+}
+
+impl Drain {
+    pub(crate) fn deadline_ms(&self) -> Option<u64> {
+        let Deadlines { requested, signalled } = *self.deadlines.lock();
+        requested.into_iter().chain(signalled).min()
     }
 }

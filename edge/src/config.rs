@@ -2,6 +2,7 @@
 
 mod ffmpeg;
 mod issuers;
+mod lifecycle;
 mod recordings;
 mod srt;
 mod transcode;
@@ -9,6 +10,7 @@ mod upstream;
 
 pub use ffmpeg::Ffmpeg;
 pub use issuers::TokenIssuer;
+pub use lifecycle::{DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
 pub use recordings::RecordingsConfig;
 pub use srt::SrtSettings;
 pub use transcode::TranscodeSettings;
@@ -27,14 +29,11 @@ use std::{
     num::NonZeroU32,
     path::PathBuf,
     str::FromStr,
-    time::Duration,
 };
 use url::Url;
 
 /// Most nodes in `SRS_UPSTREAM`: what one reservation may propose.
 pub const UPSTREAMS_MAX: usize = proto::internal::PROPOSED_NODES_MAX;
-/// Longest `EDGE_DRAIN_SECONDS`.
-pub const DRAIN_SECONDS_MAX: u64 = 600;
 /// Shortest `EDGE_SECRET`, in bytes.
 pub const SECRET_LEN_MIN: usize = 16;
 
@@ -43,7 +42,6 @@ pub const HLS_CACHE_MIB: (u64, u64) = (32, 65_536);
 /// The range of `EDGE_BUFFER_MEMORY`, in MiB.
 pub const BUFFER_MEMORY_MIB: (u64, u64) = (16, 65_536);
 
-const DRAIN_SECONDS: u64 = 5;
 const HTTP_PORT: u16 = 8082;
 const RTMP_PORT: u16 = 1935;
 const RTMPS_PORT: u16 = 1936;
@@ -82,8 +80,8 @@ pub struct Config {
     pub zone: Option<String>,
     /// `EDGE_ADVERTISE_URL`: how the cluster reaches this edge; default the listen address, or this machine's own when that is a wildcard.
     pub advertise: Option<Url>,
-    /// `EDGE_DRAIN_SECONDS`: how long an edge that was told to end goes on for load balancers to notice, 0 to [`DRAIN_SECONDS_MAX`]; default 5.
-    pub drain: Duration,
+    pub drain: DrainSettings,
+    pub limits: LoadLimits,
     pub media: MediaSettings,
     pub srt: SrtSettings,
     /// `EDGE_HLS_CACHE`: MiB of memory for live HLS segments, [`HLS_CACHE_MIB`]; default 256.
@@ -236,11 +234,6 @@ fn mebibytes<T: TryFrom<u64>>(text: &str, (least, most): (u64, u64)) -> Result<T
     mib.and_then(|mib: u64| (mib << 20).try_into().ok()).ok_or_else(|| format!("must be whole MiB, {least} to {most}"))
 }
 
-fn drain(text: &str) -> Result<Duration, String> {
-    let seconds = text.parse().ok().filter(|seconds| *seconds <= DRAIN_SECONDS_MAX);
-    seconds.map(Duration::from_secs).ok_or_else(|| format!("must be whole seconds, at most {DRAIN_SECONDS_MAX}"))
-}
-
 impl Config {
     /// How the cluster reaches an edge that is bound to `bound`.
     pub fn advertised(&self, bound: SocketAddr) -> String {
@@ -288,7 +281,8 @@ impl Config {
             upstreams: env_mut.read("SRS_UPSTREAM", upstream::parse_list).unwrap_or_default(),
             zone: env_mut.text("EDGE_ZONE"),
             advertise: env_mut.read("EDGE_ADVERTISE_URL", |text| origin(text).map_err(str::to_owned)),
-            drain: env_mut.read("EDGE_DRAIN_SECONDS", drain).unwrap_or(Duration::from_secs(DRAIN_SECONDS)),
+            drain: DrainSettings::read(env_mut),
+            limits: LoadLimits::read(env_mut),
             media,
             srt: SrtSettings::read(env_mut),
             hls_cache_bytes: env_mut.read("EDGE_HLS_CACHE", |text| mebibytes(text, HLS_CACHE_MIB)).unwrap_or(256 << 20),
@@ -405,11 +399,14 @@ mod tests {
             ("CONTROL_API_URL", "hunter2"),
             ("EDGE_ADVERTISE_URL", "hunter2"),
             ("EDGE_DRAIN_SECONDS", "601"),
+            ("EDGE_DRAIN_DEADLINE_SECONDS", "604801"),
+            ("EDGE_CPU_LIMIT", "101"),
+            ("EDGE_BANDWIDTH_LIMIT", "1.5G"),
             ("EDGE_HLS_CACHE", "1"),
             ("EDGE_BUFFER_MEMORY", "1"),
         ])
         .unwrap_err();
-        assert_eq!(error.lines().len(), 12, "{error}");
+        assert_eq!(error.lines().len(), 15, "{error}");
         assert!(!error.to_string().contains("hunter2"), "{error}");
     }
 
@@ -419,7 +416,7 @@ mod tests {
         assert!(config.upstreams.is_empty());
         assert_eq!(config.zone.as_deref(), Some("fra"));
         assert_eq!(config.advertised(config.listen), "http://edge-1");
-        assert_eq!(config.drain, Duration::from_secs(5));
+        assert_eq!((config.drain.notice.as_secs(), config.drain.deadline.as_secs()), (5, 0));
     }
 
     #[test]

@@ -225,7 +225,7 @@ const REQUEST_HEADERS: HeaderValue = HeaderValue::from_static(
 /// Answer headers that pages may read.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
     "Location, ETag, Link, Retry-After, WWW-Authenticate, Accept-Post, Accept-Patch, Allow, Access-Control-Allow-Methods, Content-Range, Accept-Ranges, \
-     X-Keystone-Edge, X-Keystone-Session, X-Request-Id",
+     X-Keystone-Draining, X-Keystone-Edge, X-Keystone-Session, X-Request-Id",
 );
 /// How long a preflight's answer may be kept, in seconds: two hours is the most that Chromium takes.
 const PREFLIGHT_MAX_AGE: HeaderValue = HeaderValue::from_static("7200");

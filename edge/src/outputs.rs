@@ -38,6 +38,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the other side may take to hear of the end.
 const END_WITHIN: Duration = Duration::from_secs(1);
 
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// Why nothing is sent. Its text is for the stream's owner; it never has the key.
 #[derive(Debug, thiserror::Error)]
 enum OutputError {
@@ -106,7 +108,7 @@ impl Shared {
     }
 }
 
-/// Sends this edge's outputs until `stop`.
+/// Sends this edge's outputs until a drain hands them over, or `stop`.
 pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, streams: Arc<Streams>, stop: CancellationToken) {
     let tls = match kit::tls::client_config(None) {
         Ok(tls) => Arc::new(tls),
@@ -128,7 +130,24 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, streams: Arc
             }
         }
     };
-    stop.run_until_cancelled(forever).await;
+    shared.cluster.drain.handover.run_until_cancelled(stop.run_until_cancelled(forever)).await;
+    if tokio::time::timeout(RELEASE_TIMEOUT, release(&shared.cluster, workers)).await.is_err() {
+        tracing::debug!("outputs were not released in time; their leases will expire");
+    }
+    stop.cancelled().await;
+}
+
+/// Disconnects first, because platforms refuse a second connection with the same key.
+async fn release(cluster: &Cluster, workers: Workers<Uuid, OutputWork, ()>) {
+    if workers.len() == 0 {
+        return;
+    }
+    workers.finish().await;
+    cluster.metrics.outputs.running.set(0);
+    let request = OutputsRequest { edge: cluster.edge.clone(), room: 0, reports: Vec::new(), leaving: true };
+    if let Err(error) = cluster.control.outputs(&request).await {
+        tracing::debug!(%error, "cannot release outputs; their leases will expire");
+    }
 }
 
 async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>) {
@@ -139,6 +158,7 @@ async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>)
         edge: cluster.edge.clone(),
         room: OUTPUTS_MAX.saturating_sub(held).min(TAKEN_AT_ONCE),
         reports: reports.into_values().collect(),
+        leaving: false,
     };
     match cluster.control.outputs(&request).await {
         Ok(work) => {

@@ -48,6 +48,10 @@ impl Peer {
     pub(crate) const fn is_unreachable(&self) -> bool {
         self.failed_probes >= UNREACHABLE_PROBES
     }
+
+    pub(crate) const fn is_ready(&self) -> bool {
+        !self.draining && !self.is_unreachable()
+    }
 }
 
 #[derive(Debug)]

@@ -99,8 +99,14 @@ impl Recordings {
     }
 
     /// Works on this edge's recordings until `stop`.
-    pub(crate) async fn run(self: Arc<Self>, edge: EdgeId, control: Control, stop: CancellationToken) {
-        Box::pin(Scheduler::new(self, edge, control).run(stop)).await;
+    pub(crate) async fn run(
+        self: Arc<Self>,
+        edge: EdgeId,
+        control: Control,
+        handover: CancellationToken,
+        stop: CancellationToken,
+    ) {
+        Box::pin(Scheduler::new(self, edge, control).run(handover, stop)).await;
     }
 
     fn reader(&self, stream: &StreamId, id: RecordingId) -> Reader {

@@ -98,7 +98,8 @@ pub(crate) async fn traffic(cluster: Arc<Cluster>, gateway: Arc<Gateway>, stop: 
 async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requests_per_second: u64) {
     let cluster = &transcoder.cluster;
     let [sessions, publishers] = <[usize; 2]>::from(cluster.replica.sessions.counts()).map(|count| count as u64);
-    let load = EdgeLoad { requests_per_second, publishers, viewers: sessions.saturating_sub(publishers) };
+    let (viewers, utilization_percent) = (sessions.saturating_sub(publishers), cluster.load.utilization_percent());
+    let load = EdgeLoad { requests_per_second, publishers, viewers, utilization_percent };
     let info = EdgeInfo {
         id: cluster.edge.clone(),
         listen: listen.to_string(),
@@ -107,6 +108,7 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         sessions,
         load,
         state: if cluster.draining.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
+        drain_deadline_ms: cluster.drain.deadline_ms(),
         packages_hls: true,
         has_srt_passphrase: config.srt.passphrase.is_some(),
         transcoding: transcoder.capacity(),

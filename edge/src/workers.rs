@@ -52,6 +52,12 @@ impl<K: Eq + Hash, T: PartialEq, O: Send + 'static> Workers<K, T, O> {
         }
     }
 
+    /// Closes every task's channel, and waits for the tasks to end.
+    pub(crate) async fn finish(mut self) {
+        self.running.clear();
+        while self.tasks.join_next().await.is_some() {}
+    }
+
     /// Waits for the next task that ended; for ever while there is none.
     pub(crate) async fn next(&mut self) -> Result<O, JoinError> {
         match self.tasks.join_next().await {

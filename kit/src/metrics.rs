@@ -2,7 +2,7 @@
 
 mod aliases;
 
-pub use prometheus::{Gauge, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
+pub use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 
 use parking_lot::Mutex;
 use prometheus::{
@@ -65,6 +65,7 @@ kinds! {
     Gauge(opts, _labels, _bounds) Self::with_opts(opts);
     IntGauge(opts, _labels, _bounds) Self::with_opts(opts);
     IntCounter(opts, _labels, _bounds) Self::with_opts(opts);
+    GaugeVec(opts, labels, _bounds) Self::new(opts, labels);
     IntGaugeVec(opts, labels, _bounds) Self::new(opts, labels);
     IntCounterVec(opts, labels, _bounds) Self::new(opts, labels);
     Histogram(opts, _labels, bounds) Self::with_opts(HistogramOpts::from(opts).buckets(bounds));

@@ -82,6 +82,9 @@ pub struct EdgeLoad {
     /// Viewers it let in that still watch.
     #[serde(default)]
     pub viewers: u64,
+    /// Its CPU or bandwidth as a share of the limit, whichever is higher. Near 100, new viewers are turned away.
+    #[serde(default)]
+    pub utilization_percent: u32,
 }
 
 /// An edge's transcoding budget, in thousandths of a core.
@@ -112,6 +115,9 @@ pub struct EdgeInfo {
     /// Whether it takes sessions.
     #[serde(default)]
     pub state: EdgeState,
+    /// While it is draining: when it disconnects its remaining sessions, in Unix milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drain_deadline_ms: Option<u64>,
     /// Whether it packages HLS itself. Edges of 0.1 serve the playlists of SRS.
     #[serde(default)]
     pub packages_hls: bool,

@@ -185,6 +185,9 @@ pub struct OutputsRequest {
     pub room: u64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reports: Vec<OutputReport>,
+    /// It has stopped its outputs, so that other edges need not wait for the leases to expire.
+    #[serde(default)]
+    pub leaving: bool,
 }
 
 /// How an output does.

@@ -142,6 +142,16 @@ pub fn control_channel(control: &ControlId) -> String {
     format!("ks:to-control:{control}")
 }
 
+/// The deadline, in Unix milliseconds, of a drain that was requested through the API.
+pub fn edge_drain(edge: &EdgeId) -> String {
+    format!("ks:edge-drain:{edge}")
+}
+
+/// Exists while the edge of a WebRTC session is draining and another edge is ready.
+pub fn session_draining(session: &SessionId) -> String {
+    format!("ks:draining:{session}")
+}
+
 /// Hash of session id → [`crate::traffic::Sample`]: what one edge carried of each session that passes through it.
 ///
 /// Only samples that changed are written, and the hash expires [`TRAFFIC_TTL_SECONDS`] after the last.

@@ -1,4 +1,4 @@
-//! `/v1/nodes`, `/v1/edges`, `/v1/controls`, for admins.
+//! `/v1/nodes` and `/v1/controls`, for admins.
 
 use super::{
     body::{Json, MaybeJson},
@@ -24,7 +24,7 @@ use kit::{
 use proto::{
     NodeId,
     api::{DrainNode, EnrolNode, NewNode, Node, NodeCheck, Page, RotateNodeSecret, RotatedNodeSecret, UpdateNode},
-    fleet::{ControlInfo, EdgeInfo, FLEET_ALIVE_MS, NodeInfo},
+    fleet::{ControlInfo, FLEET_ALIVE_MS, NodeInfo},
     keys,
 };
 use serde::{Deserialize, de::DeserializeOwned};
@@ -125,18 +125,15 @@ fn recent_rejection(entry: &[u8], now_ms: u64) -> Option<String> {
 }
 
 /// Entries of a hash of processes that were alive a moment ago, by id.
-async fn alive<T: DeserializeOwned>(kv: &Kv, hash: &str, seen_at_ms: impl Fn(&T) -> u64) -> Result<Vec<T>, ApiError> {
+pub(super) async fn alive<T: DeserializeOwned>(
+    kv: &Kv,
+    hash: &str,
+    seen_at_ms: impl Fn(&T) -> u64,
+) -> Result<Vec<T>, ApiError> {
     let map = kv.one(Cmd::hgetall(hash)).await?.map()?;
     let now_ms = clock::unix_ms();
     let read = map.values().filter_map(|value| serde_json::from_slice::<T>(value).ok());
     Ok(read.filter(|entry| now_ms.saturating_sub(seen_at_ms(entry)) < FLEET_ALIVE_MS).collect())
-}
-
-/// Lists the edges that run.
-#[utoipa::path(get, path = "/v1/edges", tag = "cluster", security(("bearer" = [])), responses((status = 200, body = Page<EdgeInfo>)))]
-pub async fn edges(_: Admin, kv: Data<Kv>) -> Result<web::Json<Page<EdgeInfo>>, ApiError> {
-    let items = alive(&kv, keys::EDGES, |edge: &EdgeInfo| edge.seen_at_ms).await?;
-    Ok(web::Json(Page { items, next_cursor: None }))
 }
 
 /// Lists the control-api processes that run.

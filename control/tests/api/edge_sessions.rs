@@ -32,6 +32,7 @@ async fn tell(scene: &Scene, what: Value) -> SessionsAnswer {
 /// The edge signs as it does every 3 s.
 async fn sign(scene: &Scene) {
     let info = EdgeInfo {
+        drain_deadline_ms: None,
         id: EdgeId::parse("edge-1").unwrap(),
         listen: "127.0.0.1:1".into(),
         url: "http://127.0.0.1:1".into(),

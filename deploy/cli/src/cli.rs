@@ -1,11 +1,13 @@
 //! The command line.
 
+mod edges;
 mod ids;
 mod ladder;
 mod recordings;
 mod users;
 mod webhooks;
 
+pub use edges::EdgesCommand;
 pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
 pub use users::{Limit, QuotaArgs, UsersCommand};
@@ -43,6 +45,13 @@ pub enum Command {
         api: ApiArgs,
         #[command(subcommand)]
         command: NodesCommand,
+    },
+    /// List and drain edges.
+    Edges {
+        #[command(flatten)]
+        api: ApiArgs,
+        #[command(subcommand)]
+        command: EdgesCommand,
     },
     /// List, invite, disable and enable users, reset passwords and set quotas.
     Users {
@@ -289,6 +298,7 @@ mod tests {
                 "logout",
                 "status",
                 "nodes",
+                "edges",
                 "users",
                 "recordings",
                 "webhooks",

@@ -20,6 +20,7 @@ async fn main() -> ExitCode {
         Command::Login(args) => operator::login(args, config).await,
         Command::Logout { api } => operator::logout(api, config).await,
         Command::Status(args) => operator::status(args, config).await,
+        Command::Edges { api, command } => operator::edges(api, command, config).await,
         Command::Nodes { api, command } => operator::nodes(api, command, config).await,
         Command::Users { api, command } => operator::users(api, command, config).await,
         Command::Recordings { api, command } => operator::recordings(api, command, config).await,

@@ -6,6 +6,7 @@
 mod address;
 pub(crate) mod client;
 mod download;
+mod edges;
 mod health;
 mod ladder;
 mod login;
@@ -20,7 +21,9 @@ mod table;
 mod users;
 mod webhooks;
 
-use crate::cli::{ApiArgs, Ladder, Login, NodesCommand, RecordingsCommand, Status, UsersCommand, WebhooksCommand};
+use crate::cli::{
+    ApiArgs, EdgesCommand, Ladder, Login, NodesCommand, RecordingsCommand, Status, UsersCommand, WebhooksCommand,
+};
 use client::ApiClient;
 pub use client::ClientError;
 use local::{config::Config, say};
@@ -77,6 +80,19 @@ pub async fn nodes(api: ApiArgs, command: NodesCommand, config: Config) -> anyho
         NodesCommand::Undrain { node } => nodes::undrain(&mut client, &node).await?,
         NodesCommand::Remove { node, force } => nodes::remove(&mut client, &node, force).await?,
         NodesCommand::RotateSecret { node, overlap } => nodes::rotate(&mut client, &node, overlap).await?,
+    };
+    shown.print(api.json);
+    Ok(ExitCode::SUCCESS)
+}
+
+/// `keystone edges …`.
+pub async fn edges(api: ApiArgs, command: EdgesCommand, config: Config) -> anyhow::Result<ExitCode> {
+    let mut client = ApiClient::open(&api, &config).await?;
+    let shown = match command {
+        EdgesCommand::List => edges::list(&mut client).await?,
+        EdgesCommand::Drain { edge, deadline, no_wait } => {
+            edges::drain(&mut client, &edge, deadline, !no_wait, api.json).await?
+        }
     };
     shown.print(api.json);
     Ok(ExitCode::SUCCESS)

@@ -15,8 +15,8 @@ spec:
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8082" }
     spec:
       automountServiceAccountToken: false
-      # EDGE_DRAIN_SECONDS, and time to end sessions and hand in the journal.
-      terminationGracePeriodSeconds: 60
+      # EDGE_DRAIN_DEADLINE_SECONDS, and time to end sessions and hand in the journal.
+      terminationGracePeriodSeconds: 3660
       securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
       topologySpreadConstraints:
         - maxSkew: 1

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that children get from us, besides all SSO settings; the rest of our environment stays here.
-const PASSED_ON: [&str; 23] = [
+const PASSED_ON: [&str; 25] = [
     "PATH",
     "HOME",
     "LANG",
@@ -26,6 +26,8 @@ const PASSED_ON: [&str; 23] = [
     "TOKEN_ISSUERS",
     "RECORDINGS_MIN_FREE_MB",
     "RECONNECT_WINDOW_SECONDS",
+    "EDGE_BANDWIDTH_LIMIT",
+    "EDGE_CPU_LIMIT",
     "EDGE_HLS_CACHE",
     "EDGE_HLS_CDN",
     "EDGE_SRT_PASSPHRASE",

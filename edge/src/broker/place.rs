@@ -40,11 +40,13 @@ impl Client<'_> {
         let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
         if let Some(placement) = self.broker.streams.locate(stream, known).await? {
             cluster.nodes.home_of(&placement)?;
+            cluster.load.admit_viewer()?;
             return Ok((self.record(location(&placement)), Place::Viewer(Some(placement))));
         }
         // A publisher that arrived during the outage is at the node that every edge chooses then.
         let home = cluster.nodes.provisional(stream, &cluster.replica);
         let home = home.map_err(|_| ApiError::Unavailable { dependency: "control-api" })?;
+        cluster.load.admit_viewer()?;
         cluster.metrics.degraded(Degraded::Ring);
         Ok((self.record(home), Place::Viewer(None)))
     }

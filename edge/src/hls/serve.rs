@@ -105,6 +105,7 @@ impl Hls {
                 self.describe(&channel, container, Some(&value)).await?
             };
             if !head {
+                self.cluster.load.admit_viewer()?;
                 self.insert_session(stream, session, admitted.credential.clone(), ask.client, true).await?;
             }
             Ok(text)

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     broker::SessionRequest,
+    drain,
     error::ApiError,
     signaling::{Opened, etag},
 };
@@ -37,6 +38,9 @@ const SESSION: header::HeaderName = header::HeaderName::from_static("x-keystone-
 
 /// The URL of a publisher's own session before this one, which makes way at once. The last segment is enough, and all that is read.
 const REPLACES: header::HeaderName = header::HeaderName::from_static("x-keystone-replaces");
+
+/// The session's edge is draining, so its client should open a new session and then end this one.
+const DRAINING: header::HeaderName = header::HeaderName::from_static("x-keystone-draining");
 
 /// WHIP or WHEP. 201 with answer, `Location` and `ETag`; 409 with `Retry-After` while nobody publishes what is to be played; problems: docs/errors.md.
 pub(super) async fn post(
@@ -200,8 +204,13 @@ fn srs_answer(services: &Services, opened: Result<Opened, ApiError>) -> HttpResp
 
 /// A session's URL, whose last part is the capability; a Bearer sent along is checked all the same. 204 while the session is there.
 pub(super) async fn session(req: HttpRequest, path: web::Path<String>, services: web::Data<Services>) -> HttpResult {
-    services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
-    Ok(HttpResponse::NoContent().finish())
+    let handle = services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
+    let mut response = HttpResponse::NoContent();
+    response.insert_header((header::CACHE_CONTROL, "no-store"));
+    if drain::should_move(&services.cluster, &handle.session).await {
+        response.insert_header((DRAINING, "1"));
+    }
+    Ok(response.finish())
 }
 
 /// Trickled candidates: 204 without a tag, and nothing else happens, since nodes are ICE-lite. Preconditions are looked at last (RFC 9110 section 13.2.1).

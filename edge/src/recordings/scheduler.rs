@@ -53,10 +53,10 @@ impl Scheduler {
         Self { shared, edge, control, recorders, deletions: 0, outcomes, batches, uploads, wrong_store: false }
     }
 
-    /// Works until `stop`. What is not uploaded by then stays in the spool.
-    pub(super) async fn run(mut self, stop: CancellationToken) {
+    /// Records until `handover` or `stop`, and uploads until `stop`. What is not uploaded by then stays in the spool.
+    pub(super) async fn run(mut self, handover: CancellationToken, stop: CancellationToken) {
         let shared = self.shared.clone();
-        stop.run_until_cancelled(async { tokio::join!(shared.monitor.run(&shared.store), self.work()) }).await;
+        stop.run_until_cancelled(async { tokio::join!(shared.monitor.run(&shared.store), self.work(&handover)) }).await;
         self.recorders = Workers::default();
         let drained = timeout(SHUTDOWN_TIMEOUT, async { while self.uploads.join_next().await.is_some() {} }).await;
         if drained.is_err() {
@@ -67,7 +67,7 @@ impl Scheduler {
         }
     }
 
-    async fn work(&mut self) {
+    async fn work(&mut self, handover: &CancellationToken) {
         if timeout(SYNC_INTERVAL, self.shared.monitor.ready()).await.is_err() {
             tracing::debug!("asking for recordings before the store has responded");
         }
@@ -83,7 +83,11 @@ impl Scheduler {
                 Some(done) = self.uploads.join_next() => if let Err(error) = done {
                     tracing::error!(%error, "an upload failed");
                 },
-                _ = ticks.tick() => {
+                _ = ticks.tick() => if handover.is_cancelled() {
+                    self.recorders = Workers::default();
+                    self.shared.metrics.recordings.running.set(0);
+                    self.sync(true).await;
+                } else {
                     self.adopt_abandoned().await;
                     self.sync(false).await;
                 }

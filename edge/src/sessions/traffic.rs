@@ -11,6 +11,8 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 pub(crate) struct Traffic {
     received: AtomicU64,
     sent: AtomicU64,
+    /// `sent` at the previous [`Self::take_sent`].
+    taken: AtomicU64,
     /// The fields of [`Quality`] plus one, so that 0 means "not measured".
     quality: [AtomicU32; 5],
     /// The position in [`Rendition::ALL`] plus one.
@@ -24,6 +26,12 @@ impl Traffic {
 
     pub(crate) fn sent(&self, bytes: u64) {
         self.sent.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// The bytes sent since the previous call.
+    pub(crate) fn take_sent(&self) -> u64 {
+        let sent = self.sent.load(Ordering::Relaxed);
+        sent.saturating_sub(self.taken.swap(sent, Ordering::Relaxed))
     }
 
     /// Updates the fields that `quality` has.

@@ -97,10 +97,21 @@ impl World {
         let budget = media::Budget::new(1 << 30);
         let (gateway, _) =
             Gateway::start(&settings, replica.clone(), WebrtcMetrics::start(&metrics.book), &budget).unwrap();
-        let (srs, (draining, tasks)) = (SrsClient::new(metrics.clone()).unwrap(), Default::default());
+        let (srs, (draining, drain, tasks)) = (SrsClient::new(metrics.clone()).unwrap(), Default::default());
         let peers = Arc::new(crate::peers::Peers::new(edge.clone(), kv.clone(), replica.clone()).unwrap());
-        let cluster =
-            Arc::new(Cluster { edge, kv, control, replica: replica.clone(), nodes, peers, metrics, draining, tasks });
+        let cluster = Arc::new(Cluster {
+            edge,
+            kv,
+            control,
+            replica: replica.clone(),
+            nodes,
+            peers,
+            metrics,
+            draining,
+            drain,
+            load: crate::load::Load::new(Default::default()),
+            tasks,
+        });
         let settings = crate::config::TranscodeSettings { budget_millicores: 0, encoder: String::new() };
         let transcoder =
             Arc::new(crate::transcode::Transcoder::new(cluster.clone(), crate::config::Ffmpeg::Off, settings));

@@ -149,7 +149,7 @@ impl Transcoder {
     }
 
     fn peers_with_room(&self, cost: u32) -> Vec<Peer> {
-        let room = |peer: &Peer| peer.transcoding.map(free).filter(|_| !peer.draining && !peer.is_unreachable());
+        let room = |peer: &Peer| peer.transcoding.map(free).filter(|_| peer.is_ready());
         let mut peers = self.cluster.peers.filter(|peer| room(peer) >= Some(cost));
         peers.sort_by_key(|peer| Reverse(room(peer)));
         peers

@@ -63,7 +63,7 @@ pub struct Node {
     pub previous_secret_valid_until: Option<OffsetDateTime>,
 }
 
-/// `POST /v1/nodes/{node}:drain`.
+/// `POST /v1/nodes/{node}:drain` and `POST /v1/edges/{edge}:drain`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DrainNode {

@@ -108,6 +108,11 @@ pub async fn lease(db: &impl Db, edge: &EdgeId, room: u64) -> StoreResult<Vec<Le
     answer.all(|row| read!(row, Leased { id, stream, url, stream_key }))
 }
 
+/// Lets any other edge take an edge's outputs at once.
+pub async fn release(db: &impl Db, edge: &EdgeId) -> StoreResult<()> {
+    db.run("UPDATE outputs SET edge = NULL, lease_until = NULL WHERE edge = $1", &[edge]).await.map(drop)
+}
+
 /// The states that [`COLUMNS`] names.
 impl Column for OutputState {
     type Raw<'a> = &'a str;

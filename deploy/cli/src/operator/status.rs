@@ -160,12 +160,15 @@ fn control_table(controls: &[Value], now_ms: u64) -> Table {
     table
 }
 
-fn edge_table(edges: &[Value], now_ms: u64) -> Table {
-    let mut table = Table::new(&["edge", "address", "version", "sessions", "last seen", "transcoding"]);
+pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
+    let mut table =
+        Table::new(&["edge", "address", "version", "sessions", "last seen", "state", "load", "transcoding"]);
     for edge in edges {
         let cores = |field: &str| edge["transcoding"][field].as_f64().map(|millicores| millicores / 1_000.0);
         let capacity = cores("used_millicores").zip(cores("budget_millicores"));
         let mut cells = process_cells(edge, now_ms);
+        let load = edge["load"]["utilization_percent"].as_u64();
+        cells.extend([text(edge, &["/state"]), load.map_or_else(String::new, |percent| format!("{percent}%"))]);
         cells.push(
             capacity.map_or_else(|| "off".to_owned(), |(used, budget)| format!("{used:.1} of {budget:.1} cores")),
         );

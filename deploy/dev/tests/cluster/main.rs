@@ -13,6 +13,7 @@ mod command;
 mod compat;
 mod demo;
 mod doctor;
+mod edges;
 mod ends;
 mod failover;
 mod faults;

@@ -1,15 +1,70 @@
 /** The edge-gateways and control-apis that are alive. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../../api/keystone";
 import { controls as controlsQuery, edges as edgesQuery } from "../../api/queries";
+import type { EdgeInfo } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";
 import { number } from "../../text/language";
 import { Refusal } from "../../ui/notice";
 import { State, Ticking, Waiting } from "../../ui/parts";
-import { ago } from "../../ui/time";
+import { ago, span } from "../../ui/time";
+import { ConfirmDrain } from "./drain";
 
 const cores = (millicores: number): string => number(millicores / 1000, 1);
+
+function Edge({ edge, refresh }: { edge: EdgeInfo; refresh: () => Promise<unknown> }): JSX.Element {
+  const { id, url, listen, version, sessions, load, transcoding, seen_at_ms } = edge;
+  const text = admin.fleet;
+  const [asking, setAsking] = useState(false);
+  // The edge takes a moment to report a drain itself.
+  const [requested, setRequested] = useState<number | null>();
+  const deadline = edge.drain_deadline_ms ?? requested;
+  const draining = edge.state === "draining" || Boolean(deadline);
+  return (
+    <li class="line wrap">
+      <span class="name">
+        <strong>{id}</strong> <span class="soft">{url || listen}</span>
+      </span>
+      <span class="soft grow">
+        {text.publishers(load?.publishers ?? 0)} · {common.viewers(load?.viewers ?? 0)} ·{" "}
+        {text.load(load?.utilization_percent ?? 0)} · {text.requests(load?.requests_per_second ?? 0)} ·{" "}
+        {transcoding
+          ? text.transcoding(cores(transcoding.used_millicores), cores(transcoding.budget_millicores))
+          : text.noTranscoding}{" "}
+        · {version} ·{" "}
+        <Ticking
+          text={() =>
+            deadline ? text.exits(span(Math.max(0, deadline - Date.now()) / 1000)) : admin.updated(ago(seen_at_ms))
+          }
+        />
+      </span>
+      <State is={draining ? admin.states.draining : text.ready} tone={draining ? "warn" : "good"} />
+      {!draining && (
+        <button type="button" class="small" aria-label={`${admin.node.drain}: ${id}`} onClick={() => setAsking(true)}>
+          {admin.node.drain}
+        </button>
+      )}
+      {asking && (
+        <ConfirmDrain
+          id={id}
+          explanation={text.drainMeans(admin.sessions(sessions))}
+          drain={async (deadline_seconds) => {
+            const drained = await call("POST /v1/edges/{edge}:drain", {
+              path: { edge: id },
+              body: { deadline_seconds },
+            });
+            setRequested(drained.drain_deadline_ms);
+            await refresh();
+          }}
+          onClose={() => setAsking(false)}
+        />
+      )}
+    </li>
+  );
+}
 
 export function Fleet(): JSX.Element {
   const text = admin.fleet;
@@ -24,24 +79,8 @@ export function Fleet(): JSX.Element {
           (edges.error ? <Refusal problem={edges.error} /> : <Waiting rows={2} what={text.loadingEdges} />)}
         {edges.data?.items.length === 0 && <p>{text.noEdge}</p>}
         <ul class="plain">
-          {edges.data?.items.map(({ id, url, listen, version, load, transcoding, state, seen_at_ms }) => (
-            <li key={id} class="line wrap">
-              <span class="name">
-                <strong>{id}</strong> <span class="soft">{url || listen}</span>
-              </span>
-              <span class="soft grow">
-                {text.publishers(load?.publishers ?? 0)} · {common.viewers(load?.viewers ?? 0)} ·{" "}
-                {text.requests(load?.requests_per_second ?? 0)} ·{" "}
-                {transcoding
-                  ? text.transcoding(cores(transcoding.used_millicores), cores(transcoding.budget_millicores))
-                  : text.noTranscoding}{" "}
-                · {version} · <Ticking text={() => admin.updated(ago(seen_at_ms))} />
-              </span>
-              <State
-                is={state === "draining" ? text.leaving : text.ready}
-                tone={state === "draining" ? "warn" : "good"}
-              />
-            </li>
+          {edges.data?.items.map((edge) => (
+            <Edge key={edge.id} edge={edge} refresh={edges.refetch} />
           ))}
         </ul>
       </div>

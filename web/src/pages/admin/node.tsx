@@ -14,10 +14,11 @@ import { Confirm } from "../../ui/dialog";
 import { Icon } from "../../ui/icons";
 import { Note, Refusal } from "../../ui/notice";
 import { Bar, Figure, Head, State, Waiting } from "../../ui/parts";
-import { ago, bitrate, day, percent, period, span } from "../../ui/time";
+import { ago, bitrate, day, percent, span } from "../../ui/time";
 import { protocolName } from "../../ui/words";
 import { useWork } from "../../ui/work";
 import { SessionTable } from "../stream/viewers";
+import { ConfirmDrain } from "./drain";
 import { drained, standing, sum } from "./shares";
 
 export function NodePage({ id }: { id: string }): JSX.Element {
@@ -70,14 +71,10 @@ function Draining({ node }: { node: Node }): JSX.Element | null {
   );
 }
 
-/** What a drain may take, s. */
-const DEADLINES = [10, 60, 900, 3_600, 43_200];
-
 function Actions({ node }: { node: Node }): JSX.Element {
   const text = admin.node;
   const [asking, setAsking] = useState<"drain" | "remove" | "secret">();
   const { busy, problem, run } = useWork();
-  const [deadline, setDeadline] = useState(900);
   const [conf, setConf] = useState<string>();
   const path = { node: node.id };
   const act = (work: () => Promise<unknown>) => run(() => work().finally(renew));
@@ -136,27 +133,15 @@ function Actions({ node }: { node: Node }): JSX.Element {
         </>
       )}
       {asking === "drain" && (
-        <Confirm
-          title={text.drainAsk(node.id)}
-          verb={text.drain}
-          act={async () => {
-            await call("POST /v1/nodes/{node}:drain", { path, body: { deadline_seconds: deadline } });
+        <ConfirmDrain
+          id={node.id}
+          explanation={text.drainMeans(admin.sessions(node.sessions))}
+          drain={async (deadline_seconds) => {
+            await call("POST /v1/nodes/{node}:drain", { path, body: { deadline_seconds } });
             await renew();
           }}
           onClose={() => setAsking(undefined)}
-        >
-          <p>{text.drainMeans(admin.sessions(node.sessions))}</p>
-          <label>
-            {text.disconnectAfter}
-            <select value={String(deadline)} onChange={({ currentTarget }) => setDeadline(Number(currentTarget.value))}>
-              {DEADLINES.map((seconds) => (
-                <option key={seconds} value={String(seconds)}>
-                  {period(seconds)}
-                </option>
-              ))}
-            </select>
-          </label>
-        </Confirm>
+        />
       )}
       {asking === "secret" && (
         <Confirm

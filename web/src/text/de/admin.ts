@@ -146,7 +146,10 @@ export const admin: typeof english = {
     requests: (perSecond) => `${perSecond} Anfragen/s`,
     transcoding: (used, budget) => `Transcoding auf ${used} von ${budget} Kernen`,
     noTranscoding: "kein Transcoding",
-    leaving: "Fährt herunter",
+    load: (percent) => `${percent} % Last`,
+    drainMeans: (sessions) =>
+      `Dieser Edge nimmt dann keine neuen Sitzungen mehr an und beendet sich, sobald er leer ist. Gerade hat er ${sessions}. Browser wechseln von selbst zu einem anderen Edge; Encoder und andere Player bleiben bis zum Ende der Frist.`,
+    exits: (span) => `endet spätestens in ${span}`,
     ready: "Bereit",
     controls: "Control-APIs",
     controlsMean: "Control-APIs verwalten Konten, Rechte und Sitzungen.",
@@ -300,6 +303,7 @@ export const admin: typeof english = {
     deletedUser: "Ein gelöschter Benutzer",
     actions: {
       "node.cordon": (who, what) => `${who} hat den Node ${what} gesperrt`,
+      "edge.drain": (who, what) => `${who} leert den Edge ${what}`,
       "node.drain": (who, what) => `${who} leert den Node ${what}`,
       "node.undrain": (who, what) => `${who} hat den Node ${what} wieder freigegeben`,
       "node.enrol": (who, what) => `${who} hat den Node ${what} hinzugefügt`,

@@ -153,7 +153,10 @@ export const admin = {
     requests: (perSecond: number) => `${perSecond} requests/s`,
     transcoding: (used: string, budget: string) => `transcoding on ${used} of ${budget} cores`,
     noTranscoding: "no transcoding",
-    leaving: "Shutting down",
+    load: (percent: number) => `${percent}% load`,
+    drainMeans: (sessions: string) =>
+      `This edge will accept no new sessions, and exit when it is empty. It has ${sessions} now. Browsers move to another edge by themselves; encoders and other players stay until the deadline.`,
+    exits: (span: string) => `exits within ${span}`,
     ready: "Ready",
     controls: "Control APIs",
     controlsMean: "control-api instances handle accounts, permissions and sessions.",
@@ -310,6 +313,7 @@ export const admin = {
     /** By the names that the API has for them. */
     actions: {
       "node.cordon": (who: string, what: string) => `${who} cordoned node ${what}`,
+      "edge.drain": (who: string, what: string) => `${who} started draining edge ${what}`,
       "node.drain": (who: string, what: string) => `${who} started draining node ${what}`,
       "node.undrain": (who: string, what: string) => `${who} put node ${what} back into service`,
       "node.enrol": (who: string, what: string) => `${who} added node ${what}`,
