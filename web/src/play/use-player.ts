@@ -163,7 +163,9 @@ function usePlayback(
   const offered = media?.renditions ?? [];
   const selection = { pinned, offered };
   const { state, rates, stalled, seek } = useSession(video, { ...wanted, ready }, way, audioOnly, replay, selection);
-  const renditions = way === "webrtc" ? offered : ((rates as HlsRates | undefined)?.renditions ?? []);
+  // An HLS session keeps listing a variant after it was removed from the ladder.
+  const variants = (rates as HlsRates | undefined)?.renditions?.filter(({ name }) => available(name, offered));
+  const renditions = way === "webrtc" ? offered : (variants ?? []);
   useEffect(() => {
     if (state.state === "blocked") setFailure("network");
     if (negotiationFailed(state)) setFailure("negotiation");
