@@ -115,7 +115,7 @@ kit::problems! {
         NodeBusy { streams: usize, sessions: u64 } = CONFLICT "node-busy" "Node busy",
         #[error("no other node can take streams; use ?force=1 to do it anyway")]
         LastNode = CONFLICT "last-node" "Last node",
-        #[error("no running edge has this id")]
+        #[error("no running edge has this id; `keystone edges list` and GET /v1/edges show the ids")]
         EdgeNotFound = NOT_FOUND "edge-not-found" "Edge not found",
         #[error("no other edge is ready to take over; start one first")]
         LastEdge = CONFLICT "last-edge" "Last edge",

@@ -129,7 +129,9 @@ pub struct Death {
 
 impl fmt::Display for Death {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} stopped unexpectedly ({}). Its log: {}", self.name, self.status, self.log.display())
+        // A drained edge exits by itself.
+        let verb = if self.status.success() { "has exited" } else { "stopped unexpectedly" };
+        write!(f, "{} {verb} ({}). Its log: {}", self.name, self.status, self.log.display())
     }
 }
 
