@@ -137,12 +137,12 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, streams: Arc
     stop.cancelled().await;
 }
 
-/// Disconnects first, because platforms refuse a second connection with the same key.
+/// Disconnects first, because platforms refuse a second connection with the same key. An unpublish would end the broadcast there.
 async fn release(cluster: &Cluster, workers: Workers<Uuid, OutputWork, ()>) {
     if workers.len() == 0 {
         return;
     }
-    workers.finish().await;
+    workers.abort().await;
     cluster.metrics.outputs.running.set(0);
     let request = OutputsRequest { edge: cluster.edge.clone(), room: 0, reports: Vec::new(), leaving: true };
     if let Err(error) = cluster.control.outputs(&request).await {

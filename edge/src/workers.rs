@@ -52,10 +52,9 @@ impl<K: Eq + Hash, T: PartialEq, O: Send + 'static> Workers<K, T, O> {
         }
     }
 
-    /// Closes every task's channel, and waits for the tasks to end.
-    pub(crate) async fn finish(mut self) {
-        self.running.clear();
-        while self.tasks.join_next().await.is_some() {}
+    /// Aborts all tasks, and waits until they are gone.
+    pub(crate) async fn abort(mut self) {
+        self.tasks.shutdown().await;
     }
 
     /// Waits for the next task that ended; for ever while there is none.

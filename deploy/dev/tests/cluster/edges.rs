@@ -39,6 +39,7 @@ async fn drained_edge_hands_over_its_work_and_exits_when_its_last_viewer_leaves(
     let (staying, leaving) = (up.play_whep(0, &stream).await, up.play_whep(1, &stream).await);
     let outputs_at = async |edge| metric(up.cluster.plan().ports.edge_http(edge), "keystone_edge_outputs").await;
     eventually("the edge without the publisher restreams", async || (outputs_at(1).await == 1).then_some(())).await;
+    up.live(&copy).await;
 
     assert_eq!(drain(&up, 1, 3_600).await.unwrap()["state"], "draining");
     assert!(drain(&up, 0, 3_600).await.unwrap_err().contains("last-edge"));
@@ -50,6 +51,8 @@ async fn drained_edge_hands_over_its_work_and_exits_when_its_last_viewer_leaves(
     assert_eq!(outputs_at(1).await, 0);
     up.live(&copy).await;
     assert!(play_frames(&up.rtmp(0, &copy), 25).await.status.success());
+    let broadcasts = up.user.value(Method::GET, &format!("/v1/streams/{copy}/broadcasts"), None).await.unwrap();
+    assert_eq!(broadcasts["items"].as_array().unwrap().len(), 1, "the platform saw the broadcast end: {broadcasts}");
     keeps_playing(&leaving).await;
     assert_eq!(listed(&up, 1).await.unwrap()["state"], "draining");
 
