@@ -111,7 +111,7 @@ impl App {
         })
     }
 
-    /// Serves until a [drain](drain::run) is over, which `shutdown` or the API starts. Remaining clients are then told that their sessions end.
+    /// Serves until a [drain](drain::run) is over, which `shutdown` or the API starts. The remaining sessions are then closed.
     pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
         let Self { server, address, srt, broker, drain, hls, ingest, tasks, .. } = self;
         let (cluster, gateway, handle) = (broker.cluster.clone(), broker.upstream.gateway.clone(), server.handle());

@@ -129,7 +129,7 @@ pub struct Death {
 
 impl fmt::Display for Death {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A drained edge exits by itself.
+        // A drained edge exits with status 0.
         let verb = if self.status.success() { "has exited" } else { "stopped unexpectedly" };
         write!(f, "{} {verb} ({}). Its log: {}", self.name, self.status, self.log.display())
     }
