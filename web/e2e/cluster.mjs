@@ -31,6 +31,7 @@ export async function startCluster() {
     base: /^web +(\S+)$/m.exec(said.join(""))?.[1],
     admin: JSON.parse(readFileSync(`${data}/admin.json`, "utf8")),
     killNode: (node) => kill(child.pid, data, node),
+    edges: () => edges(child.pid),
     stop,
   };
 }
@@ -49,19 +50,31 @@ function heard(said, child) {
   });
 }
 
-/** Ends one media node of ours the hard way: the child of our `keystone` that works in that node's folder. */
-function kill(parent, data, node) {
-  const parentOf = (pid) => /^PPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
-  const found = readdirSync("/proc").filter((pid) => {
+/** What `inspect` returns for each child process of `parent`, unless that is undefined. */
+function children(parent, inspect) {
+  return readdirSync("/proc").flatMap((pid) => {
     try {
-      return (
-        /^\d+$/.test(pid) && parentOf(pid) === String(parent) && readlinkSync(`/proc/${pid}/cwd`) === `${data}/${node}`
-      );
+      const isChild = readFileSync(`/proc/${pid}/status`, "utf8").includes(`\nPPid:\t${parent}\n`);
+      return (isChild && /^\d+$/.test(pid) ? inspect(Number(pid)) : undefined) ?? [];
     } catch {
-      // It has ended since.
-      return false;
+      // It is no process, or has ended since.
+      return [];
     }
   });
+}
+
+/** Kills the media node that works in that node's folder. */
+function kill(parent, data, node) {
+  const found = children(parent, (pid) => (readlinkSync(`/proc/${pid}/cwd`) === `${data}/${node}` ? pid : undefined));
   if (found.length !== 1) throw new Error(`${found.length} processes look like ${node}`);
-  process.kill(Number(found[0]), "SIGKILL");
+  process.kill(found[0], "SIGKILL");
+}
+
+/** The running edges, with their RTMP and WebRTC ports. */
+function edges(parent) {
+  return children(parent, (pid) => {
+    const environment = readFileSync(`/proc/${pid}/environ`, "utf8");
+    const port = (name) => new RegExp(`EDGE_${name}_LISTEN=[^\\0]*:(\\d+)`).exec(environment)?.[1];
+    return port("RTC") && { pid, rtmp: port("RTMP"), rtc: port("RTC") };
+  });
 }

@@ -15,6 +15,7 @@ import { fileURLToPath } from "node:url";
 import { accounts } from "./accounts.mjs";
 import { launch } from "./browser.mjs";
 import { startCluster } from "./cluster.mjs";
+import { crash } from "./crash.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
 import { encoder } from "./encoder.mjs";
 import { newcomer } from "./newcomer.mjs";
@@ -40,6 +41,7 @@ const SCENARIOS = new Map(
     away,
     nodes,
     upgrade,
+    crash,
     hls,
     encoder,
     dropout,
@@ -53,7 +55,7 @@ const SCENARIOS = new Map(
 const SHORT = ["live", "share", "takeover"];
 const ALL = [...SCENARIOS.keys()];
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "crash", "looks"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
 const NO_UDP = [
   "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",

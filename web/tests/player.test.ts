@@ -14,7 +14,7 @@ class Session extends EventTarget {
   heard = 0;
   /** Seconds that its picture stood still. */
   frozen = 0;
-  media = { getAudioTracks: () => ["audio"] } as unknown as MediaStream;
+  media = { getAudioTracks: () => ["audio"], getTracks: () => [] } as unknown as MediaStream;
   stop = vi.fn(async () => undefined);
   getTransceivers = () => [];
   async getStats(): Promise<Map<string, object>> {
@@ -61,8 +61,10 @@ const last = () => sessions.at(-1) as Session;
 const flow = async (seconds: number) => {
   for (let second = 0; second < seconds; second++) {
     last().frames += 30;
-    if (last().heard > 0) last().heard += 9_000;
-    await pass(1_000);
+    for (let quarter = 0; quarter < 4; quarter++) {
+      if (last().heard > 0) last().heard += 9_000;
+      await pass(250);
+    }
   }
 };
 beforeEach(async () => {
@@ -146,28 +148,46 @@ test("once it has played, a node that goes is no block: it starts again by itsel
   expect(told.at(-1)).toBe("playing");
 });
 
-test("an edge that dies is left for another within two seconds, and not by all viewers in one moment", async () => {
+/** Plays, and then hears nothing until a second session has been opened. */
+async function fallSilent(): Promise<[Session, Session]> {
   last().become("connected");
   last().heard = 1;
   await flow(2);
   vi.spyOn(Math, "random").mockReturnValue(0.9);
-  // Silent since the last second began; looked at every 200 ms, and 270 ms are its share of the spread.
-  await pass(669);
-  expect(told.at(-1)).toBe("connecting");
+  // The last bytes were seen 200 ms ago. Silence is noticed after 500 ms, and 270 ms are this viewer's share of the spread.
+  await pass(569);
   expect(sessions).toHaveLength(1);
   await pass(1);
   expect(sessions).toHaveLength(2);
+  return sessions as [Session, Session];
+}
+
+test("a dead edge is replaced as soon as another has media, without reloading the element", async () => {
+  const [silent, second] = await fallSilent();
+  second.become("connected");
+  await flow(10);
+  expect(silent.stop).toHaveBeenCalledOnce();
+  expect(sessions).toHaveLength(2);
+  expect(video.srcObject).toBe(silent.media);
+  expect(told).toEqual(["connecting", "playing"]);
 });
 
-test("a stream that is silent for a moment is no reason to leave its edge", async () => {
-  last().become("connected");
-  await flow(2);
-  for (let second = 0; second < 2; second++) {
-    last().heard += 56;
-    await pass(1_000);
-  }
-  await flow(2);
-  expect(sessions).toHaveLength(1);
+test("a hiccup is no reason to leave an edge", async () => {
+  const [silent, second] = await fallSilent();
+  silent.heard += 56;
+  await pass(100);
+  second.frames = 1;
+  await pass(100);
+  expect(second.stop).toHaveBeenCalledOnce();
+  expect(silent.stop).not.toHaveBeenCalled();
+});
+
+test("the player starts over if the second session has no media either", async () => {
+  const [silent] = await fallSilent();
+  await pass(2_100);
+  expect(silent.stop).toHaveBeenCalledOnce();
+  expect(told.slice(-2)).toEqual(["connecting", "playing"]);
+  expect(sessions).toHaveLength(3);
 });
 
 test("not live is waited for, a refusal is final", async () => {
@@ -260,10 +280,11 @@ test("a short dropout is a stall without a change of state", async () => {
   expect(told).toEqual(["connecting", "playing"]);
 });
 
-test("an edge that dies during a dropout is replaced within 1.5 s", async () => {
+test("an edge that dies during a dropout is replaced", async () => {
   await dropout(6_000);
-  await pass(1_500);
+  await pass(600);
   expect(sessions).toHaveLength(2);
+  await flow(1);
   expect(stalls).toEqual([true, false]);
 });
 

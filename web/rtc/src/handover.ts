@@ -3,10 +3,12 @@ import { read } from "./stats.js";
 
 /** The mean time between checks. Each is randomized, so an edge's clients do not all move at once. */
 const CHECK_INTERVAL_MS = 10_000;
-const READY_POLL_INTERVAL_MS = 100;
+const READY_POLL_INTERVAL_MS = 50;
 const READY_TIMEOUT_MS = 7_000;
 /** A new session starts at the last keyframe, and has caught up this long after its first frame. */
 const CATCH_UP_MS = 1_000;
+
+export const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Polls a session's URL, and calls `move` each time its edge is draining. Returns a function that stops polling. */
 export function whenDraining(url: string | undefined, move: () => Promise<void>): () => void {
@@ -28,14 +30,14 @@ export function whenDraining(url: string | undefined, move: () => Promise<void>)
 }
 
 /** Resolves to whether a new session has reached the live edge in time. */
-export async function isReady(pc: RTCPeerConnection, needsVideo: boolean): Promise<boolean> {
+export async function isReady(pc: RTCPeerConnection, needsVideo: boolean, catchUpMs = CATCH_UP_MS): Promise<boolean> {
   const deadline = performance.now() + READY_TIMEOUT_MS;
   let startedAt = Number.POSITIVE_INFINITY;
   while (performance.now() < deadline) {
     const { at, frames, audioPackets } = read((await pc.getStats()).values(), "inbound-rtp", performance.now());
     if (frames > 0 || (audioPackets > 0 && !needsVideo)) startedAt = Math.min(startedAt, at);
-    if (at - startedAt >= CATCH_UP_MS) return true;
-    await new Promise((resolve) => setTimeout(resolve, READY_POLL_INTERVAL_MS));
+    if (at - startedAt >= catchUpMs) return true;
+    await delay(READY_POLL_INTERVAL_MS);
   }
   return false;
 }

@@ -5,7 +5,9 @@
 
 /** Nothing has come for so long, ms. The longest that an edge is ever silent is a second. */
 const SILENT_MS = 1_200;
-const LOOK_MS = 200;
+/** Viewers hear from their edge at least every 300 ms. */
+const QUIET_MS = 450;
+const LOOK_MS = 100;
 
 type Row = Record<string, unknown>;
 
@@ -14,17 +16,27 @@ export type Link = Pick<RTCPeerConnection, "getStats" | "getTransceivers">;
 /**
  * Calls `gone` at most once, and returns a function that stops watching. A connection whose bytes the browser does not count never times out.
  * `onAlive` gets the total of RTP packets received whenever the edge has sent anything, even RTCP alone.
+ * `onQuiet` is an early warning, once in each silence. It may be no more than a hiccup of the network.
  */
-export function whenGone(pc: Link, gone: () => void, onAlive?: (packets: number) => void): () => void {
+export function whenGone(
+  pc: Link,
+  gone: () => void,
+  onAlive?: (packets: number) => void,
+  onQuiet?: () => void,
+): () => void {
   let heard = 0;
   let at = 0;
+  let warnedFor: number | undefined;
   const look = async (): Promise<void> => {
     const { bytes, packets, media } = received((await pc.getStats()).values());
     const now = performance.now();
     if (!media || bytes !== heard) at = now;
     if (media && bytes !== heard && timer !== undefined) onAlive?.(packets);
     heard = bytes;
-    if (bytes === 0 || now - at < SILENT_MS || timer === undefined) return;
+    if (bytes === 0 || now - at < QUIET_MS || timer === undefined) return;
+    if (warnedFor !== at) onQuiet?.();
+    warnedFor = at;
+    if (now - at < SILENT_MS) return;
     stop();
     gone();
   };

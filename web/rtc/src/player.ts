@@ -1,6 +1,6 @@
 /** Keeps a stream playing: starts sessions, waits for a publisher, keeps the session through an encoder's dropout, and replaces a broken one. */
 import { Flow, MEDIA_TIMEOUT_MS } from "./flow.js";
-import { isReady, replaceTracks, whenDraining } from "./handover.js";
+import { delay, isReady, replaceTracks, whenDraining } from "./handover.js";
 import { whenGone } from "./link.js";
 import { Problem } from "./problem.js";
 import { follow, type Rates } from "./stats.js";
@@ -8,6 +8,8 @@ import { type Watching, watch } from "./whep.js";
 
 /** All viewers of an edge that dies notice it together: each comes back within this time, ms. */
 const SPREAD_MS = 300;
+/** How long a replacement for a silent session may take before the player starts over. */
+const RESCUE_TIMEOUT_MS = 2_000;
 /** A session that was answered but over which nothing came within this time is cut off by something in between, ms. */
 const CONNECT_MS = 7_000;
 /** So many of them in a row before a player that once played gives up: its node may have gone just after answering. */
@@ -112,9 +114,11 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
   const open = async (): Promise<Watching> =>
     watch(url, await (typeof token === "function" ? token() : token), options.audioOnly);
   /** Plays on from `previous` until a session at another edge is ready. */
-  const move = async (previous: Watching): Promise<void> => {
+  const move = async (previous: Watching, catchUpMs?: number, isNeeded = (): boolean => true): Promise<void> => {
+    if (session !== previous || !isNeeded()) return;
     const next = await open();
-    if (!(await isReady(next.pc, video.videoWidth > 0)) || session !== previous) return next.stop();
+    const ready = await isReady(next.pc, video.videoWidth > 0, catchUpMs);
+    if (!ready || session !== previous || !isNeeded()) return next.stop();
     for (const stream of new Set([previous.media, video.srcObject as MediaStream])) replaceTracks(stream, next.media);
     const wasInterrupted = flow.state === "interrupted";
     drop();
@@ -183,7 +187,18 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
     };
     pc.addEventListener("connectionstatechange", onConnectionState);
     if (pc.connectionState === "connected") onConnectionState();
-    const unwatch = whenGone(pc, lost, alive);
+    // A second session races the silent one, so a dead edge costs little time and a hiccup costs nothing.
+    let rescue: Promise<void> | undefined;
+    const onQuiet = (): void => {
+      const attempt = delay(Math.random() * SPREAD_MS).then(() => move(opened, 0, () => rescue === current));
+      const current: Promise<void> = Promise.race([attempt.catch(() => undefined), delay(RESCUE_TIMEOUT_MS)]);
+      rescue = current;
+    };
+    const onAlive = (packets: number): void => {
+      rescue = undefined;
+      alive(packets);
+    };
+    const unwatch = whenGone(pc, () => (rescue ? void rescue.then(lost) : lost()), onAlive, onQuiet);
     const unpoll = whenDraining(opened.url, () => move(opened));
     const unread = follow(pc, "inbound-rtp", (rates) => {
       // A session's first frames may be cached ones of a lost publisher, so only later frames reset the backoff.
