@@ -1,15 +1,21 @@
 /** Every edge is drained from the admin page, one after the other, while the studio publishes and the watch page plays. */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createStream, goLive, open, plays, register, signIn } from "./browser.mjs";
 
 /** Browsers move within 15 s, and `keystone up` then restarts the edge. */
 const REPLACED_TIMEOUT_MS = 60_000;
+/** A recording starts at a keyframe after the broadcast does. */
+const STARTUP_SECONDS = 3;
+const GAP_MIN_MS = 200;
+const GAP_MAX_MS = 900;
 
 export async function upgrade({ browser, base, said, step, shot, admin }) {
   const publisher = await open(browser, said, { permissions: ["camera", "microphone"] });
   await register(publisher, base);
   const id = await createStream(publisher, "Rolling upgrade", "Public", true);
   await goLive(publisher);
+  const liveAt = Date.now();
   const viewer = await open(browser, said);
   await viewer.goto(`${base}/watch/${id}`);
   await plays(viewer);
@@ -64,6 +70,37 @@ export async function upgrade({ browser, base, said, step, shot, admin }) {
   assert.ok(sessions.whip > 0 && sessions.whep > 0, `new sessions: ${JSON.stringify(sessions)}`);
   assert.deepEqual(await publisher.evaluate(() => [...window.phases]), ["live"]);
   assert.equal(reloads, 0, "the video element was reloaded");
-  for (const page of [publisher, viewer, operator]) await page.context().close();
-  return { sessions, freezesMs: freezes };
+
+  step("the recording is complete");
+  const liveSeconds = (Date.now() - liveAt) / 1_000;
+  await publisher.context().close();
+  const recorded = await recordedVideo(`${base}/api/v1/streams/${id}/recordings`, operator);
+  assert.ok(recorded.seconds > liveSeconds - STARTUP_SECONDS, `${recorded.seconds} s of ${liveSeconds} s`);
+  assert.ok(
+    recorded.gaps.every(({ ms }) => ms < GAP_MAX_MS),
+    JSON.stringify({ liveSeconds, ...recorded }),
+  );
+  for (const page of [viewer, operator]) await page.context().close();
+  return { sessions, freezesMs: freezes, liveSeconds, recorded };
+}
+
+/** Waits until the stream's only recording is finished, and decodes its MP4. */
+async function recordedVideo(list, page) {
+  const isFinished = async (url) => {
+    const { items } = await (await fetch(url)).json();
+    return items.every(({ state }) => state === "ready") && items;
+  };
+  let recordings;
+  for (const deadline = Date.now() + REPLACED_TIMEOUT_MS; !recordings; await page.waitForTimeout(500)) {
+    assert.ok(Date.now() < deadline, "the recording does not finish");
+    recordings = await isFinished(list);
+  }
+  assert.equal(recordings.length, 1);
+  const args = "-v error -select_streams v -show_entries frame=best_effort_timestamp_time -of json".split(" ");
+  const { frames } = JSON.parse(execFileSync("ffprobe", [...args, recordings[0].mp4]));
+  const times = frames.map((frame) => Number(frame.best_effort_timestamp_time));
+  const gaps = times
+    .slice(1)
+    .map((time, index) => ({ at: times[index], ms: Math.round(1_000 * (time - times[index])) }));
+  return { frames: times.length, seconds: times.at(-1) - times[0], gaps: gaps.filter(({ ms }) => ms > GAP_MIN_MS) };
 }

@@ -4,7 +4,7 @@ use super::{
     Target, Transport, Upstream,
     failover::{self, Event, Link},
 };
-use crate::srs::SrsError;
+use crate::{sessions::Session, srs::SrsError, webrtc::PublisherUpdate};
 use media::source::{Instance, Route, Source};
 use proto::{StreamId, session::Protocol};
 use std::{cell::RefCell, rc::Rc, sync::Arc};
@@ -54,7 +54,12 @@ impl<T: Transport> Link for Pull<T> {
         };
         let (Instance { node, service }, protocol) = (instance, T::PROTOCOL.as_str());
         match result {
-            Ok(()) => tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node"),
+            Ok(()) => {
+                tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node");
+                if T::PROTOCOL == Protocol::Rtmp {
+                    request_keyframe(upstream, stream);
+                }
+            }
             Err(error) => {
                 tracing::warn!(stream.id = %stream, %node, protocol, %error, "cannot pull from a media node");
                 // Every stream is pulled by RTMP for HLS, so a closed RTMP port must not take the node away from WebRTC. It only prompts a check.
@@ -75,5 +80,14 @@ impl<T: Transport> Link for Pull<T> {
             Ok(()) = self.origin.changed() => Event::Changed,
             () = self.stop.cancelled() => Event::Changed,
         }
+    }
+}
+
+/// SRS caches no GOP of a WHIP publisher until its first RTMP player, so HLS and the recording would have no video until the next keyframe.
+fn request_keyframe(upstream: &Upstream, stream: &StreamId) {
+    let sessions = &upstream.cluster.replica.sessions;
+    let is_whip = |session: &Session| session.is_on_air() && session.record.protocol == Protocol::Webrtc;
+    for publisher in sessions.of_stream(stream, is_whip).iter().filter_map(|id| sessions.get(id)) {
+        upstream.gateway.update_publisher(&publisher, PublisherUpdate::RtmpPullOpened);
     }
 }

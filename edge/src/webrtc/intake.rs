@@ -77,6 +77,7 @@ impl Intake {
         match update {
             PublisherUpdate::Keyframe(ssrc) if self.side_requests.contains(&ssrc) => {}
             PublisherUpdate::Keyframe(ssrc) => self.side_requests.push(ssrc),
+            PublisherUpdate::RtmpPullOpened => feed.needs_keyframe = true,
             PublisherUpdate::Converted(timestamp, frame) => {
                 let mut output = Output::default();
                 self.receivers.video.push_frame(now, timestamp, &frame, &mut feed.stream, &mut output);

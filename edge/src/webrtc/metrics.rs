@@ -1,16 +1,20 @@
 //! What WebRTC counts. Threads count for themselves and hand over once a turn, so that no packet waits for another's counter.
 
 use super::{Drop, Sent, core::DropCounts};
-use kit::metrics::Book;
+use kit::metrics::{Book, IntCounter};
 use proto::{session::Role, traffic::Quality};
 
 /// Upper bounds of buckets: fractions of packets, and seconds on the way to a viewer.
 const LOSS_BUCKETS: [f64; 8] = [0.0, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5];
 const DELAY_BUCKETS: [f64; 12] = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 1.0, 3.0];
 
+const DIRECTIONS: [&str; 2] = ["received", "sent"];
+
 /// What one thread counted since it handed over last.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Counts {
+    /// The series of packets and bytes, for [`DIRECTIONS`]. Looking them up would cost more than a turn's other counting.
+    totals: [(IntCounter, IntCounter); 2],
     /// Packets received, and their bytes.
     received: (u64, u64),
     sent: Sent,
@@ -22,6 +26,12 @@ pub(crate) struct Counts {
 }
 
 impl Counts {
+    pub(crate) fn new(WebrtcMetrics { packets, bytes, .. }: &WebrtcMetrics) -> Self {
+        let totals = DIRECTIONS.map(|label| (packets.with_label_values(&[label]), bytes.with_label_values(&[label])));
+        let (received, sent, dropped, resent, moved, any) = Default::default();
+        Self { totals, received, sent, dropped, resent, moved, any }
+    }
+
     pub(crate) fn drop(&mut self, why: Drop, count: u64) {
         self.dropped.add(why, count);
         self.any = true;
@@ -91,7 +101,7 @@ impl WebrtcMetrics {
     /// Registers them, with the series that there always are.
     pub(crate) fn start(book: &Book) -> Self {
         let metrics = Self::new(book);
-        for direction in ["received", "sent"] {
+        for direction in DIRECTIONS {
             metrics.packets.with_label_values(&[direction]).reset();
             metrics.bytes.with_label_values(&[direction]).reset();
         }
@@ -106,10 +116,10 @@ impl WebrtcMetrics {
             return;
         }
         let sent = std::mem::take(&mut counts.sent);
-        let both = [("received", std::mem::take(&mut counts.received)), ("sent", (sent.packets, sent.bytes))];
-        for (direction, (packets, bytes)) in both.into_iter().filter(|(_, (packets, _))| *packets > 0) {
-            self.packets.with_label_values(&[direction]).inc_by(packets);
-            self.bytes.with_label_values(&[direction]).inc_by(bytes);
+        let both = [std::mem::take(&mut counts.received), (sent.packets, sent.bytes)];
+        for (totals, (packets, bytes)) in counts.totals.iter().zip(both) {
+            totals.0.inc_by(packets);
+            totals.1.inc_by(bytes);
         }
         for (reason, count) in counts.dropped.take() {
             self.dropped.with_label_values(&[reason.as_str()]).inc_by(count);

@@ -35,6 +35,8 @@ pub(crate) enum PublisherUpdate {
     Converted(u32, VideoFrame),
     /// Requests a keyframe of this SSRC.
     Keyframe(u32),
+    /// The edge has started to read the stream from its node by RTMP, and needs a keyframe.
+    RtmpPullOpened,
 }
 
 #[derive(Debug, Clone)]

@@ -24,8 +24,8 @@ use std::{ops::Range, time::Duration};
 
 /// Between two reports about the stream's clocks.
 const REPORT_EVERY: Duration = Duration::from_secs(1);
-/// The same while nothing else is sent: a client that hears nothing at all takes its edge for dead (web/src/rtc/link.ts).
-const ALIVE_EVERY: Duration = Duration::from_millis(300);
+/// The same while nothing else is sent: a client that hears nothing at all takes its edge for dead (web/rtc/src/link.ts).
+const ALIVE_EVERY: Duration = Duration::from_millis(230);
 /// One second as NTP counts.
 const NTP_SECOND: u64 = 1 << 32;
 /// How late audio is after SRS has converted Opus to AAC, in NTP units: it stamps each AAC frame with the time of the packet that completed it,
@@ -162,6 +162,10 @@ impl Sink {
                     }
                 }
                 if let Some(packet) = packet {
+                    // SRS leaves a track out of RTMP until it has had its sender report.
+                    if self.node && track.packets == 0 {
+                        self.report_at = Mono::ZERO;
+                    }
                     track.send(now, seal, way, train, &packet);
                     self.sent_at = now;
                     self.pace.spend(packet.payload.len());
@@ -329,4 +333,39 @@ impl Sink {
 
 fn first_index() -> u64 {
     u64::from(u16::from_ne_bytes(kit::random::bytes()) >> 1).max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::webrtc::{
+        ids::FeedId,
+        socket::Udp,
+        srtp::{Profile, keys},
+    };
+    use media::{
+        Budget,
+        rtp::{Output, Receiver},
+    };
+    use proto::wire::rtcp::Message;
+    use std::{net::UdpSocket, sync::Arc};
+
+    #[test]
+    fn a_node_gets_a_sender_report_with_the_first_packet_of_each_track() {
+        let node = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let to = node.local_addr().unwrap();
+        let way = Way::Udp { socket: Arc::new(Udp::node(to).unwrap()), to, from: None };
+        let (seal, _) = keys(Profile::Aes128Gcm, &[1; Profile::Aes128Gcm.material()], true).unwrap();
+        let mut feed = Feed::new(FeedId { thread: 0, number: 0 }, Mono::ZERO, Budget::new(1 << 20).share(1 << 20));
+        let mut sink = Sink::node([Some((111, 1)), Some((96, 2))]);
+        for (ms, track, ssrc) in [(1_000, TrackKind::Audio, 1), (1_100, TrackKind::Video, 2)] {
+            let (now, mut reports, keyframe) = (Duration::from_millis(ms), Vec::new(), track == TrackKind::Video);
+            let packet = Packet { sequence: 1, timestamp: 0, marker: true, keyframe, payload: &[0x65, 0x80] };
+            Receiver::from_publisher(track).push(now, ssrc, &packet, &mut feed.stream, &mut Output::default());
+            sink.pump(now, &feed, &seal, &way, &mut Train::default());
+            sink.report(now, now, &feed, &mut reports);
+            let is_ours = |message| matches!(message, Message::SenderReport { ssrc: reported, .. } if reported == ssrc);
+            assert!(rtcp::messages(&reports).any(is_ours), "{track:?}");
+        }
+    }
 }

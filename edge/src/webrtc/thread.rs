@@ -21,13 +21,14 @@ use super::{
     socket::{Batch, Public, Train, Udp, Way},
     srtp::Seal,
 };
+use foldhash::{HashMap, HashSet};
 use media::Budget;
 use mio::{Events, Interest, Poll, Token, Waker, unix::SourceFd};
 use nodes::NodeRun;
 use peer::{End, Peer};
 use proto::session::EndReason;
 use std::{
-    collections::{HashMap, HashSet, VecDeque},
+    collections::VecDeque,
     io,
     os::fd::AsRawFd as _,
     sync::{Arc, mpsc::Receiver},
@@ -165,6 +166,7 @@ impl Thread {
             poll.registry().register(one, Source::Listener(at).token(), Interest::READABLE)?;
         }
         Ok(Self {
+            counts: Counts::new(&registry.metrics),
             registry,
             number,
             poll,
@@ -175,17 +177,16 @@ impl Thread {
             udp,
             listeners,
             gate: Gate::new(),
-            peers: HashMap::new(),
-            feeds: HashMap::new(),
+            peers: HashMap::default(),
+            feeds: HashMap::default(),
             budget,
-            connections: HashMap::new(),
+            connections: HashMap::default(),
             unproved: VecDeque::new(),
             unproved_count: 0,
             batch: Some(Batch::new()),
             rooms: Rooms::default(),
-            counts: Counts::default(),
             ready: VecDeque::new(),
-            queued: HashSet::new(),
+            queued: HashSet::default(),
             sweep_at: Mono::ZERO,
             tick_at: Mono::ZERO,
             ticked_at: Mono::ZERO,

@@ -131,8 +131,8 @@ impl Thread {
             close_alert: None,
             doubted: None,
         };
-        let end = End::Client(Box::new(client));
-        self.peers.insert(owner.number, Peer { end, flow, feed, way: None, keys: None, partner });
+        let (consent_ends, end) = (client.consent_ends(now), End::Client(Box::new(client)));
+        self.peers.insert(owner.number, Peer { end, flow, feed, way: None, keys: None, partner, consent_ends });
     }
 
     /// A check whose signature holds: it is answered where it came from, and says where media goes.
@@ -140,7 +140,7 @@ impl Thread {
         let Some(peer) = self.peers.get_mut(&owner.number) else { return };
         let End::Client(client) = &mut peer.end else { return };
         let changed = client.paths.check(now, path, check.message.nominates());
-        client.doubted = None;
+        (client.doubted, peer.consent_ends) = (None, client.consent_ends(now));
         if let (Address::Tcp(number, _), Some(outbox)) = (path.peer, outbox)
             && !client.outboxes.iter().any(|(known, _)| *known == number)
         {

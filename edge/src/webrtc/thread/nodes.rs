@@ -91,7 +91,7 @@ impl Thread {
         let way = Some(node.way.clone());
         let end = End::Node(Box::new(node));
         self.feed(now, feed);
-        self.peers.insert(number, Peer { end, flow, feed, way, keys: None, partner });
+        self.peers.insert(number, Peer { end, flow, feed, way, keys: None, partner, consent_ends: Mono::MAX });
         Some(number)
     }
 
@@ -212,7 +212,6 @@ impl Thread {
     /// What has a time: checks of nodes, what senders are told, pictures that are not waited for any longer.
     pub(super) fn tick(&mut self, now: Mono) {
         self.watch_runs(now);
-        let unix = kit::clock::since_epoch();
         let (mut gone, mut done) = (Vec::new(), Vec::new());
         for (number, peer) in &mut self.peers {
             if let End::Node(node) = &mut peer.end
@@ -220,21 +219,15 @@ impl Thread {
             {
                 gone.push(*number);
             }
+            let (Flow::In(intake), Some(keys), Some(way)) = (&mut peer.flow, &mut peer.keys, &peer.way) else {
+                continue;
+            };
             let Some(feed) = self.feeds.get_mut(&peer.feed) else { continue };
-            let consents = peer.consents(now);
-            let (Some(keys), Some(way)) = (&mut peer.keys, &peer.way) else { continue };
-            match (&mut peer.flow, &peer.end) {
-                (Flow::In(intake), end) => {
-                    let quality = intake.feedback(now, feed, &mut self.rooms.reports);
-                    if let End::Client(client) = end {
-                        client.lease.session.traffic.measured(quality);
-                    }
-                    done.push((peer.feed, intake.poll(now, feed)));
-                }
-                // While a stream is silent, this is how its viewers know that their edge is there.
-                (Flow::Out(sink), End::Client(_)) if consents => sink.report(now, unix, feed, &mut self.rooms.reports),
-                (Flow::Out(_), _) => {}
+            let quality = intake.feedback(now, feed, &mut self.rooms.reports);
+            if let End::Client(client) = &peer.end {
+                client.lease.session.traffic.measured(quality);
             }
+            done.push((peer.feed, intake.poll(now, feed)));
             self.rooms.send_reports(&mut keys.0, way);
         }
         for (feed, frames) in done {

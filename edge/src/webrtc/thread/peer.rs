@@ -44,6 +44,10 @@ pub(super) struct Client {
 }
 
 impl Client {
+    pub(super) fn consent_ends(&self, now: Mono) -> Mono {
+        (now + CONSENT).saturating_sub(self.paths.silent_for(now))
+    }
+
     /// How datagrams get to one of its addresses.
     pub(super) fn way(&self, sockets: &[Arc<Udp>], path: Path) -> Option<Way> {
         match path.peer {
@@ -68,6 +72,8 @@ pub(super) struct Peer {
     pub(super) keys: Option<Box<(Seal, Open)>>,
     /// A publisher's upload, or an upload's publisher: one ends with the other.
     pub(super) partner: Option<u64>,
+    /// Until when media may be sent there. Kept here because every pass over a stream's viewers reads it.
+    pub(super) consent_ends: Mono,
 }
 
 impl Peer {
@@ -76,16 +82,9 @@ impl Peer {
             End::Client(client) => {
                 client.paths.received(now, from.peer);
                 client.doubted = None;
+                self.consent_ends = client.consent_ends(now);
             }
             End::Node(node) => node.received_at = now,
-        }
-    }
-
-    /// Media may be sent there: something was received lately.
-    pub(super) fn consents(&self, now: Mono) -> bool {
-        match &self.end {
-            End::Client(client) => client.paths.silent_for(now) < CONSENT,
-            End::Node(_) => true,
         }
     }
 

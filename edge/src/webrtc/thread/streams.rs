@@ -113,13 +113,13 @@ impl Thread {
     pub(super) fn pump(&mut self, now: Mono) {
         let unix = kit::clock::since_epoch();
         for feed in self.feeds.values_mut() {
-            if !std::mem::take(&mut feed.fresh) && feed.again_at.is_none_or(|at| now < at) {
+            if !feed.take_turn(now) {
                 continue;
             }
             feed.needs_renditions = false;
             let (late, mut behind, mut waits) = (std::mem::take(&mut feed.late), false, false);
             for number in &feed.members {
-                let Some(peer) = self.peers.get_mut(number).filter(|peer| peer.consents(now)) else { continue };
+                let Some(peer) = self.peers.get_mut(number).filter(|peer| now < peer.consent_ends) else { continue };
                 let (Flow::Out(sink), Some(keys), Some(way)) = (&mut peer.flow, &mut peer.keys, &peer.way) else {
                     continue;
                 };
