@@ -27,11 +27,12 @@ use crate::{
     srt,
     stream::{Directory, Lookup, Streams},
     transcode::Transcoder,
-    upstream::Upstream,
+    upstream::{Upstream, learn_versions},
     webrtc::{Gateway, Inboxes, WebrtcMetrics},
 };
 use actix_web::{HttpServer, dev::Server, web};
 use anyhow::Context as _;
+use futures_util::FutureExt as _;
 use kit::{kv::Redis, shutdown::Tasks};
 use media::Budget;
 use proto::EdgeId;
@@ -177,10 +178,9 @@ impl Background {
             })?;
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
-        let ((draining, drain, tasks), load) = (Default::default(), Load::new(config.limits));
+        let ((drain, tasks), load) = (Default::default(), Load::new(config.limits));
         let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone())?);
-        let cluster =
-            Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, draining, drain, load, tasks });
+        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks });
         let transcoder = Arc::new(Transcoder::new(cluster.clone(), config.ffmpeg.clone(), config.transcode.clone()));
         let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway, budget, transcoder));
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
@@ -216,6 +216,8 @@ impl Background {
         tasks.spawn("nodes", watch::poll(keeper.clone(), srs.clone(), stop.clone()));
         let watch = Watch::new(keeper.clone(), srs.clone(), control.clone(), self.signs);
         tasks.spawn("node watch", watch.run(stop.clone()));
+        let versions = stop.clone().run_until_cancelled_owned(learn_versions(keeper.nodes.clone(), srs.clone()));
+        tasks.spawn("node versions", versions.map(drop));
         tasks.spawn("node liveness", prober.clone().run(silent, stop.clone()));
         tasks.spawn(
             "stream health",

@@ -84,7 +84,7 @@ pub struct Broker {
 impl Broker {
     /// Admits a client. This runs in its own task, so a client that disconnects meanwhile leaves no reservation behind.
     pub async fn grant(self: &Arc<Self>, request: SessionRequest) -> Result<Grant, ApiError> {
-        if self.cluster.draining.is_cancelled() {
+        if self.cluster.drain.started.is_cancelled() {
             return Err(ApiError::Leaving);
         }
         let role = request.role;

@@ -25,11 +25,9 @@ pub struct Cluster {
     pub(crate) kv: Kv,
     pub(crate) control: Control,
     pub replica: Replica,
-    pub(crate) nodes: Nodes,
+    pub nodes: Nodes,
     pub(crate) peers: Arc<Peers>,
     pub(crate) metrics: Metrics,
-    /// Cancelled when the edge stops accepting sessions.
-    pub(crate) draining: CancellationToken,
     pub(crate) drain: Drain,
     pub(crate) load: Load,
     /// Tasks that hold or release something in the cluster. Shutdown waits for them.
@@ -63,9 +61,11 @@ impl Cluster {
     }
 }
 
-/// How far a drain has come. It starts with [`Cluster::draining`].
+/// How far a drain has come.
 #[derive(Debug, Default)]
 pub(crate) struct Drain {
+    /// Cancelled when the edge stops accepting sessions.
+    pub(crate) started: CancellationToken,
     /// Cancelled when other edges should take over recordings and restreams.
     pub(crate) handover: CancellationToken,
     /// Cancelled when the remaining sessions are about to be cut.

@@ -14,6 +14,7 @@ pub use lifecycle::{DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
 pub use recordings::RecordingsConfig;
 pub use srt::SrtSettings;
 pub use transcode::TranscodeSettings;
+pub(crate) use transcode::cores;
 pub use upstream::Upstream;
 
 use kit::{

@@ -21,7 +21,7 @@ pub(crate) async fn run(cluster: &Cluster, settings: DrainSettings, shutdown: &C
     let signal = async {
         shutdown.cancelled().await;
         cluster.drain.deadlines.lock().signalled = Some(unix_ms() + settings.deadline.as_secs() * 1_000);
-        cluster.draining.cancel();
+        cluster.drain.started.cancel();
         pending().await
     };
     tokio::select! {
@@ -34,7 +34,7 @@ pub(crate) async fn run(cluster: &Cluster, settings: DrainSettings, shutdown: &C
 }
 
 async fn wait_until_drained(cluster: &Cluster, notice: Duration) {
-    cluster.draining.cancelled().await;
+    cluster.drain.started.cancelled().await;
     let deadline_seconds = cluster.drain.deadline_ms().map(|at| at.saturating_sub(unix_ms()).div_ceil(1_000));
     tracing::info!(seconds = notice.as_secs(), deadline_seconds, "draining: this edge takes no new sessions");
     sleep(notice).await;
@@ -64,7 +64,7 @@ async fn follow_requests(cluster: &Cluster) {
         match cluster.kv.json::<u64>(&keys::edge_drain(&cluster.edge)).await {
             Ok(Some(deadline_ms)) => {
                 cluster.drain.deadlines.lock().requested = Some(deadline_ms);
-                cluster.draining.cancel();
+                cluster.drain.started.cancel();
             }
             Ok(None) => {}
             Err(error) => tracing::debug!(%error, "cannot check for a drain request"),
@@ -74,7 +74,7 @@ async fn follow_requests(cluster: &Cluster) {
 
 /// Load balancers send a draining edge no requests, so its WebRTC clients learn of the drain from other edges, through Redis.
 async fn mark_sessions(cluster: &Cluster) {
-    cluster.draining.cancelled().await;
+    cluster.drain.started.cancelled().await;
     loop {
         let has_successor = has_successor(cluster);
         let sessions =
@@ -93,7 +93,7 @@ async fn mark_sessions(cluster: &Cluster) {
 
 /// Whether the client of a WebRTC session, at any edge, should replace it with one at another edge.
 pub(crate) async fn should_move(cluster: &Cluster, session: &SessionId) -> bool {
-    let any_draining = cluster.draining.is_cancelled() || !cluster.peers.filter(|peer| peer.draining).is_empty();
+    let any_draining = cluster.drain.started.is_cancelled() || !cluster.peers.filter(|peer| peer.draining).is_empty();
     any_draining
         && cluster.kv.one(Cmd::get(&keys::session_draining(session))).await.is_ok_and(|reply| reply != Reply::Nil)
 }

@@ -195,7 +195,7 @@ async fn dress(req: ServiceRequest, next: Next<impl MessageBody>) -> Result<Serv
     cors(headers, &services.config.cors, origin.as_ref(), method == Method::OPTIONS);
     headers.insert(EDGE, text(services.cluster.edge.as_str()));
     headers.insert(REQUEST_ID, text(&id));
-    if services.cluster.draining.is_cancelled() {
+    if services.cluster.drain.started.is_cancelled() {
         // A client that keeps its connection would come back here.
         answer.response_mut().head_mut().set_connection_type(ConnectionType::Close);
     }

@@ -2,12 +2,20 @@
 
 mod estimate;
 
-use crate::{config::LoadLimits, error::ApiError, metrics::MediaMetrics, sessions::Sessions};
+use crate::{
+    config::{LoadLimits, cores},
+    error::ApiError,
+    metrics::MediaMetrics,
+    sessions::Sessions,
+};
 use estimate::{Estimate, Usage};
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::{
+    runtime::Handle,
+    time::{Instant, sleep},
+};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -19,9 +27,8 @@ pub(crate) struct Load {
 
 impl Load {
     pub(crate) fn new(LoadLimits { cpu_percent, bandwidth_mbps }: LoadLimits) -> Self {
-        let cores = std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
         let limit = Usage {
-            cores: cpu_percent.map_or(f64::INFINITY, |percent| f64::from(cores * percent) / 100.0),
+            cores: cpu_percent.map_or(f64::INFINITY, |percent| f64::from(cores() * percent) / 100.0),
             mbps: bandwidth_mbps.map_or(f64::INFINITY, f64::from),
         };
         Self { limit, estimate: Mutex::default() }
@@ -60,6 +67,7 @@ impl Load {
             for (resource, share) in ["cpu", "bandwidth"].into_iter().zip(self.utilization()) {
                 metrics.utilization.with_label_values(&[resource]).set(share);
             }
+            metrics.tasks.set(Handle::current().metrics().num_alive_tasks().try_into().unwrap_or(i64::MAX));
         }
     }
 }

@@ -69,6 +69,10 @@ impl Nodes {
         self.look(|table| table.get(node))
     }
 
+    pub(crate) fn set_needs_priming(&self, node: &NodeId, needed: bool) {
+        self.change(|table| table.set_needs_priming(node, needed));
+    }
+
     /// The node of a placement, if the stream can still be there.
     pub(crate) fn home_of(&self, at: &Placement) -> Result<NodeAddress, ApiError> {
         let Some(node) = self.get(&at.node) else {

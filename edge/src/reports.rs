@@ -50,7 +50,7 @@ pub(crate) async fn registration(
     loop {
         tokio::select! {
             () = stop.cancelled() => break,
-            () = cluster.draining.cancelled(), if !leaving_reported => leaving_reported = true,
+            () = cluster.drain.started.cancelled(), if !leaving_reported => leaving_reported = true,
             _ = ticks.tick() => {}
         }
         let (before, now) = (counted, (Instant::now(), cluster.metrics.answered()));
@@ -107,7 +107,7 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         version: kit::VERSION.to_owned(),
         sessions,
         load,
-        state: if cluster.draining.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
+        state: if cluster.drain.started.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
         drain_deadline_ms: cluster.drain.deadline_ms(),
         packages_hls: true,
         has_srt_passphrase: config.srt.passphrase.is_some(),

@@ -14,7 +14,7 @@ mod tap;
 
 pub(crate) use ingest::Ingest;
 pub(crate) use intake::Intake;
-pub(crate) use node::{Opened, Request, noise, open};
+pub(crate) use node::{Opened, Request, noise, open, visit};
 pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
 pub(crate) use reader::Reader;
 pub(crate) use shared::{BUFFER_SIZE_MAX, SharedBuffer};

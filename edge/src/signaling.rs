@@ -46,7 +46,7 @@ impl Signaling {
     /// Opens a session. This runs in its own task, which undoes everything if the client has disconnected meanwhile.
     pub(crate) async fn open(&self, request: SessionRequest, offer: Vec<u8>) -> Result<Opened, ApiError> {
         let (cluster, role) = (&self.broker.cluster, request.role);
-        if cluster.draining.is_cancelled() {
+        if cluster.drain.started.is_cancelled() {
             return Err(ApiError::Leaving);
         }
         let ((respond, response), this) = (oneshot::channel(), self.clone());

@@ -9,11 +9,13 @@
 //! | [`publisher`] | a publisher from standby to its end |
 //! | [`claim`] | reserves a stream for a publisher |
 //! | [`liveness`] | probes nodes whose connections fall silent |
+//! | [`priming`] | finds the nodes at which a player must precede each publisher |
 
 mod claim;
 mod cold_start;
 mod failover;
 mod liveness;
+mod priming;
 mod publisher;
 mod pull;
 mod push;
@@ -22,6 +24,7 @@ mod target;
 mod webrtc;
 
 pub(crate) use claim::Claim;
+pub(crate) use priming::learn_versions;
 pub(crate) use publisher::{Publisher, Standby, Uplink};
 pub(crate) use pull::Pull;
 pub(crate) use rtmp::{Reconnect, RtmpPull, RtmpPush};

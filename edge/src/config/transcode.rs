@@ -14,12 +14,16 @@ pub struct TranscodeSettings {
 
 impl TranscodeSettings {
     pub(super) fn read(env: &mut Env) -> Self {
-        let cores = std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
         Self {
-            budget_millicores: env.read("EDGE_TRANSCODE_CORES", millicores).unwrap_or(cores * 500),
+            budget_millicores: env.read("EDGE_TRANSCODE_CORES", millicores).unwrap_or_else(|| cores() * 500),
             encoder: env.read("EDGE_TRANSCODE_ENCODER", encoder).unwrap_or_else(|| "libx264".into()),
         }
     }
+}
+
+/// The cores that this process may use.
+pub(crate) fn cores() -> u32 {
+    std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1))
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]

@@ -97,7 +97,7 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
 }
 
 async fn multivariant(req: &HttpRequest, services: &Services, stream: &StreamId) -> HttpResult {
-    if services.cluster.draining.is_cancelled() {
+    if services.cluster.drain.started.is_cancelled() {
         return Err(ApiError::Leaving);
     }
     let (ask, head) = (ask(req, services)?, req.method() == Method::HEAD);

@@ -35,6 +35,8 @@ pub struct NodeAddress {
     pub lost: bool,
     /// The cluster says that one witness misses it.
     pub suspect: bool,
+    /// Its version of SRS can delete a stream while a client is opening it.
+    pub needs_priming: bool,
 }
 
 /// What an answer changed.
@@ -121,7 +123,12 @@ impl NodeTable {
             up: !node.fails() && !node.lost(),
             lost: node.lost(),
             suspect: node.member_state() == Some(State::Suspect),
+            needs_priming: node.needs_priming,
         })
+    }
+
+    pub fn set_needs_priming(&mut self, id: &NodeId, needed: bool) {
+        self.nodes.get_mut(id).into_iter().for_each(|node| node.needs_priming = needed);
     }
 
     /// Nodes that take or keep streams.

@@ -7,10 +7,11 @@ use proto::{
     session::Role,
     ticket,
     wire::rtmp::{
+        amf0::Value,
         chunk::Message,
         handshake::NOISE_LEN,
         identity::APP,
-        message::{self, kind},
+        message::{self, COMMAND_CSID, Command, kind},
         session::{CHUNK_SIZE, Client, ClientProgress, Connect, Plan},
     },
 };
@@ -34,6 +35,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(2);
 const WAKE_INTERVAL: Duration = Duration::from_millis(200);
 /// SRS limits a player's send buffer to about 50 kB. With the 64 kB segments of loopback, each write would wait for a delayed ACK.
 const SEGMENT_SIZE_MAX: u32 = 8_960;
+const VISIT_TRANSACTION: f64 = 9.0;
 /// The address that clients are said to have used: it names no virtual host, which could be one without hooks, and holds no credential.
 const TC_URL: &str = "rtmp://__defaultVhost__/live";
 
@@ -86,6 +88,34 @@ impl Opened {
 
 /// Connects to a node and has it accept the stream.
 pub(crate) async fn open(request: Request<'_>) -> Result<Opened, SrsError> {
+    let mut opened = open_within(request, SILENCE_MAX).await?;
+    // This also announces the chunk size of a publisher's media.
+    opened.request_flush();
+    Ok(opened)
+}
+
+/// Plays a stream that may have no media, and leaves as soon as the node has registered the player.
+pub(crate) async fn visit(request: Request<'_>) -> Result<(), SrsError> {
+    let deadline = request.deadline;
+    let mut opened = open_within(request, Duration::ZERO).await?;
+    // SRS responds to an unknown command in the loop that serves the player. Any message before it would delay that by 350 ms.
+    let call = Command::new("ping", VISIT_TRANSACTION, vec![Value::Null]).payload();
+    opened.peer.add(|out| message::push(COMMAND_CSID, kind::COMMAND, 0, &call, CHUNK_SIZE, out));
+    let response = async {
+        while let Some(Message { header, payload }) = opened.next_message().await {
+            if header.kind == kind::COMMAND
+                && Command::read(header.kind, &payload).is_ok_and(|command| command.name == "_result")
+            {
+                return Ok(());
+            }
+        }
+        Err(SrsError::HungUp)
+    };
+    timeout_at(deadline, response).await.unwrap_or(Err(SrsError::TimedOut))
+}
+
+/// `silence_max` is how long a player waits for its first media.
+async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Opened, SrsError> {
     let Request { node, role, stream, ticket, client, deadline } = request;
     let at = node.at.rtmp.as_deref().ok_or(SrsError::BadAnswer("the node has no RTMP port"))?;
     let connecting = timeout_at(deadline.min(Instant::now() + CONNECT_MAX), connect(at)).await;
@@ -100,7 +130,8 @@ pub(crate) async fn open(request: Request<'_>) -> Result<Opened, SrsError> {
     let name = format!("{stream}?{}={ticket}", ticket::PARAM);
     let client = Connect { app: APP.to_owned(), tc_url: TC_URL.to_owned(), ..client };
     let plan = Plan { role, name: name.clone(), connect: client };
-    let (peer, first) = timeout_at(deadline, ask(socket, plan)).await.unwrap_or(Err(SrsError::TimedOut))?;
+    let (peer, first) =
+        timeout_at(deadline, ask(socket, plan, silence_max)).await.unwrap_or(Err(SrsError::TimedOut))?;
     Ok(Opened { peer, first, name })
 }
 
@@ -126,7 +157,11 @@ fn prepare(stream: &TcpStream) -> io::Result<()> {
     SockRef::from(stream).set_tcp_keepalive(&keepalive)
 }
 
-async fn ask(mut socket: TcpStream, plan: Plan) -> Result<(Peer<TcpStream>, Option<Message>), SrsError> {
+async fn ask(
+    mut socket: TcpStream,
+    plan: Plan,
+    silence_max: Duration,
+) -> Result<(Peer<TcpStream>, Option<Message>), SrsError> {
     let role = plan.role;
     let (mut out, mut read) = (Vec::new(), Vec::new());
     let mut client = Client::new(plan, &noise(), &mut out);
@@ -138,7 +173,7 @@ async fn ask(mut socket: TcpStream, plan: Plan) -> Result<(Peer<TcpStream>, Opti
         socket.write_all(&out).await.map_err(|_| SrsError::HungUp)?;
         out.clear();
         let waiting = role == Role::Play && client.started();
-        let silence = if waiting { SILENCE_MAX } else { Duration::MAX };
+        let silence = if waiting { silence_max } else { Duration::MAX };
         let progress = match timeout(silence, socket.read_buf(&mut read)).await {
             // It was let in, and the stream has nothing to show yet.
             Err(_) => ClientProgress::Accepted(None),
@@ -163,7 +198,6 @@ async fn ask(mut socket: TcpStream, plan: Plan) -> Result<(Peer<TcpStream>, Opti
                 let (decoder, acks) = client.lend().map_err(|_| SrsError::BadAnswer("cut a message short"))?;
                 let read_len = if role == Role::Play { MEDIA_READ_LEN } else { COMMANDS_READ_LEN };
                 let mut peer = Peer::new(socket, (decoder, acks), read, read_len);
-                message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, &mut out);
                 peer.add(|all| all.append(&mut out));
                 return Ok((peer, first));
             }

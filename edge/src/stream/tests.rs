@@ -97,7 +97,7 @@ impl World {
         let budget = media::Budget::new(1 << 30);
         let (gateway, _) =
             Gateway::start(&settings, replica.clone(), WebrtcMetrics::start(&metrics.book), &budget).unwrap();
-        let (srs, (draining, drain, tasks)) = (SrsClient::new(metrics.clone()).unwrap(), Default::default());
+        let (srs, (drain, tasks)) = (SrsClient::new(metrics.clone()).unwrap(), Default::default());
         let peers = Arc::new(crate::peers::Peers::new(edge.clone(), kv.clone(), replica.clone()).unwrap());
         let cluster = Arc::new(Cluster {
             edge,
@@ -107,7 +107,6 @@ impl World {
             nodes,
             peers,
             metrics,
-            draining,
             drain,
             load: crate::load::Load::new(Default::default()),
             tasks,

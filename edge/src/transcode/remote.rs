@@ -92,7 +92,7 @@ impl Transcoder {
         let job =
             serde_json::from_str(&query.job).ok().filter(|job: &Job| (1..=Job::OUTPUTS_MAX).contains(&job.outputs()));
         let job = job.ok_or_else(|| ApiError::BadRequest("unknown transcoding job".into()))?;
-        if self.cluster.draining.is_cancelled() {
+        if self.cluster.drain.started.is_cancelled() {
             return Err(ApiError::Leaving);
         }
         let cost = job.cost();

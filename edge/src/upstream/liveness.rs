@@ -45,6 +45,7 @@ impl Prober {
     /// Measures the edge's own delays, and probes the nodes that WebRTC threads find `silent`.
     pub(crate) async fn run(self: Arc<Self>, mut silent: mpsc::Receiver<Run>, stop: CancellationToken) {
         let (mut ticks, mut probes) = (sample_ticks(), JoinSet::new());
+        let (mut changed, mut carriers) = (self.keeper.nodes.changed.subscribe(), self.carriers());
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
@@ -54,8 +55,22 @@ impl Prober {
                     probes.spawn(async move { prober.probe(&Instance { node, service }).await });
                 }
                 Some(_) = probes.join_next() => {}
+                Ok(()) = changed.changed() => {
+                    let previous = std::mem::replace(&mut carriers, self.carriers());
+                    if previous.iter().any(|instance| !carriers.contains(instance)) {
+                        self.liveness.lock().record_failover(self.started.elapsed());
+                    }
+                }
             }
         }
+    }
+
+    /// The instances on which streams stay.
+    fn carriers(&self) -> Vec<Run> {
+        self.keeper.nodes.look(|table| {
+            let instances = table.in_use().into_iter().filter_map(|node| Some((node.id, node.service?)));
+            instances.filter(|(node, service)| table.keeps(node, service)).collect()
+        })
     }
 
     /// Returns when the node table has the result.

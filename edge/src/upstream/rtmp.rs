@@ -23,17 +23,30 @@ const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 impl Target {
     /// `client` is the publisher's own `connect` command.
     pub(crate) async fn publish_rtmp(&self, client: Connect) -> Result<Opened, SrsError> {
-        self.open_rtmp(Role::Publish, client).await
+        self.prime().await;
+        rtmp::open(self.request(Role::Publish, &self.ticket, client)).await
     }
 
     pub(super) async fn play_rtmp(&self) -> Result<Opened, SrsError> {
-        // control-api recognizes an edge's pull by this page URL.
-        self.open_rtmp(Role::Play, Connect { page_url: PULL_ADDRESS.to_owned(), ..Connect::default() }).await
+        rtmp::open(self.pull_request(&self.ticket)).await
     }
 
-    async fn open_rtmp(&self, role: Role, client: Connect) -> Result<Opened, SrsError> {
-        let Self { address, stream, ticket, deadline, .. } = self;
-        rtmp::open(Request { node: address, role, stream, ticket, client, deadline: *deadline }).await
+    /// If the node is at fault, the publisher's own request reports that.
+    pub(super) async fn prime(&self) {
+        if let Some(ticket) = &self.primer
+            && let Err(error) = Box::pin(rtmp::visit(self.pull_request(ticket))).await
+        {
+            tracing::warn!(stream.id = %self.stream, node = %self.address.id, %error, "cannot prepare a media node for a publisher");
+        }
+    }
+
+    fn pull_request<'a>(&'a self, ticket: &'a str) -> Request<'a> {
+        // control-api recognizes an edge's pull by this page URL.
+        self.request(Role::Play, ticket, Connect { page_url: PULL_ADDRESS.to_owned(), ..Connect::default() })
+    }
+
+    fn request<'a>(&'a self, role: Role, ticket: &'a str, client: Connect) -> Request<'a> {
+        Request { node: &self.address, role, stream: &self.stream, ticket, client, deadline: self.deadline }
     }
 }
 

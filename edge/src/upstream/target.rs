@@ -22,6 +22,8 @@ pub(crate) struct Target {
     /// `None` for the edge's own pulls.
     pub(crate) client: Option<IpAddr>,
     pub(crate) ticket: String,
+    /// The ticket of a player that must go first; see [`super::priming`].
+    pub(super) primer: Option<String>,
     /// When the node must have accepted.
     pub(crate) deadline: Instant,
 }
@@ -44,7 +46,11 @@ impl Target {
             ..pull_ticket(cluster, record.id, record.protocol)
         };
         let instance = Instance { node: record.node.clone(), service: record.service.clone() };
-        Self::new(cluster, instance, &record.stream, &ticket, deadline)
+        let mut target = Self::new(cluster, instance.clone(), &record.stream, &ticket, deadline)?;
+        if role == Role::Publish && target.address.needs_priming {
+            target.primer = Some(Self::for_pull(cluster, &record.stream, &instance, Protocol::Rtmp)?.ticket);
+        }
+        Ok(target)
     }
 
     pub(super) fn for_pull(
@@ -70,7 +76,7 @@ impl Target {
         let (session, client) = (ticket.session, ticket.client);
         let scope = Scope { node: &instance.node, service: &instance.service, stream };
         let ticket = ticket.seal(&secrets.keyring.current, scope);
-        Ok(Self { instance, address, stream: stream.clone(), session, client, ticket, deadline })
+        Ok(Self { instance, address, stream: stream.clone(), session, client, ticket, primer: None, deadline })
     }
 }
 

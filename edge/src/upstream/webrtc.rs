@@ -24,6 +24,8 @@ const SRS_WEBRTC_PORT: u16 = 8000;
 /// A pull that has lasted this long opens a spare connection to the node that would have the stream next.
 const SPARE_DELAY: Duration = Duration::from_secs(10);
 const SPARE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// On a node that [needs priming](super::priming), the first spare is only the primer of a second one, which follows after this time.
+const SPARE_PRIMING_DELAY: Duration = Duration::from_secs(1);
 /// An edge with more pulls than this opens no spares.
 const SPARES_MAX: usize = 500;
 
@@ -45,6 +47,7 @@ impl Upstream {
         tracks: [bool; 2],
     ) -> Result<(NodeLink, Connection), SrsError> {
         let Target { instance: Instance { node, service }, address, stream, ticket, .. } = target;
+        target.prime().await;
         let socket = webrtc_address(address).await?;
         let (ufrag, own_ufrag) = (ice::ufrag(&target.session), kit::random::letters(UFRAG_LEN));
         let (offer, sources) = self.gateway.node_offer(role, &own_ufrag, tracks);
@@ -143,12 +146,13 @@ pub(crate) struct WebrtcPull {
     connection: Option<Connection>,
     /// SRS has no GOP cache for WebRTC, so only a connection that is already open gets the first frames after a failover.
     spare: Option<Connection>,
+    spare_is_primer: bool,
     spare_check_at: Instant,
 }
 
 impl WebrtcPull {
     pub(crate) fn new(upstream: Arc<Upstream>, feed: FeedId) -> Self {
-        Self { upstream, feed, connection: None, spare: None, spare_check_at: Instant::now() }
+        Self { upstream, feed, connection: None, spare: None, spare_is_primer: false, spare_check_at: Instant::now() }
     }
 
     async fn open(&self, target: &Target) -> Result<Connection, SrsError> {
@@ -172,13 +176,20 @@ impl WebrtcPull {
         let Some(Connection { stream, instance, .. }) = &self.connection else { return Ok(()) };
         let Upstream { cluster, gateway, keeper, .. } = &*self.upstream;
         let successor = cluster.nodes.look(|table| table.successor(stream, &instance.node));
-        if successor.as_ref().is_some_and(|successor| self.has_spare_at(successor)) {
+        let has_spare = successor.as_ref().is_some_and(|successor| self.has_spare_at(successor));
+        if has_spare && !self.spare_is_primer {
             return Ok(());
         }
-        Self::release(&self.upstream, self.spare.take());
+        Self::release(&self.upstream, self.spare.take_if(|_| !has_spare));
         if let Some(next) = successor.filter(|_| gateway.pulls() <= SPARES_MAX) {
-            let opened = self.open(&Target::for_pull(cluster, stream, &next, Self::PROTOCOL)?).await;
-            self.spare = Some(opened.inspect_err(|error| keeper.erred(&next.node, &next.service, *error))?);
+            let target = Target::for_pull(cluster, stream, &next, Self::PROTOCOL)?;
+            let opened =
+                self.open(&target).await.inspect_err(|error| keeper.erred(&next.node, &next.service, *error))?;
+            Self::release(&self.upstream, self.spare.replace(opened));
+            self.spare_is_primer = target.address.needs_priming && !has_spare;
+            if self.spare_is_primer {
+                self.spare_check_at = Instant::now() + SPARE_PRIMING_DELAY;
+            }
         }
         Ok(())
     }

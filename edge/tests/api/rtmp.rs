@@ -55,6 +55,20 @@ async fn a_publisher_s_media_reaches_the_node_as_it_was_sent() {
 }
 
 #[actix_web::test]
+async fn a_player_visits_srs_6_before_the_publisher() {
+    let (mut world, nodes) = World::with_rtmp(1, &[]).await;
+    world.nodes[0].set_major(6);
+    let edge = world.add_edge().await;
+    let node = || world.broker(edge).cluster.nodes.get(&world.nodes[0].node);
+    until("the version is known", || async { node().is_some_and(|node| node.up && node.needs_priming) }).await;
+    let _caller = world.publish_rtmp_at(edge).await;
+    let names = nodes[0].names();
+    assert_ne!(names[0], names[1], "the player has its own ticket");
+    assert!(names[1..4].iter().all(|name| *name == names[1]), "releaseStream, FCPublish and publish");
+    until("the player has left", || async { nodes[0].closed() == 1 }).await;
+}
+
+#[actix_web::test]
 async fn the_end_of_a_publisher_frees_its_stream() {
     let (world, nodes) = World::with_rtmp(1, &[]).await;
     let caller = world.publish_rtmp().await;

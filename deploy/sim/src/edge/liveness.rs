@@ -43,6 +43,7 @@ pub(super) async fn probe(sim: &Sim, e: usize, instance: &Instance) {
     if !sim.w().edges[e].failed.insert(instance.service.clone()) {
         return;
     }
+    sim.w().edges[e].liveness.record_failover(sim.elapsed());
     sim.w().note(|| format!("edge {e}: {} has failed ({outcome:?})", instance.service));
     super::report(sim, e, &instance.node, &instance.service, outcome);
     let (task, service) = (sim.clone(), instance.service.clone());

@@ -42,6 +42,11 @@ impl Liveness {
         self.longest = self.longest.max(delay);
     }
 
+    /// Another node's streams are failing over. Their new nodes may not respond for seconds, and judging those as failed would start a cascade.
+    pub fn record_failover(&mut self, now: Duration) {
+        self.record_delay(now, Self::PROBE_TIMEOUT);
+    }
+
     /// Judges a node that has not responded for `waited`. `witnessed`: another node has responded meanwhile.
     pub fn verdict(&self, waited: Duration, witnessed: bool) -> Verdict {
         let timeout = RESPONSE_TIMEOUT_MIN.max(self.longest.max(self.previous_longest).saturating_mul(DELAY_FACTOR));

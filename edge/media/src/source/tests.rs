@@ -116,6 +116,19 @@ fn node_fails_only_with_a_witness_and_gets_longer_from_a_slow_edge() {
     assert_eq!(liveness.verdict(ms(150), true), Verdict::Failed, "the overload is over");
 }
 
+#[test]
+fn busy_node_is_not_failed_during_a_failover() {
+    let mut liveness = Liveness::default();
+    liveness.record_failover(ms(2_900));
+    liveness.record_delay(ms(5_900), ms(1));
+    assert_eq!(
+        [1_999, 2_000].map(|waited| liveness.verdict(ms(waited), true)),
+        [Verdict::Pending, Verdict::Inconclusive]
+    );
+    liveness.record_delay(ms(8_900), ms(1));
+    assert_eq!(liveness.verdict(ms(150), true), Verdict::Failed);
+}
+
 /// The reports of 60 samples, by sample number.
 fn reports(has_media: impl Fn(u32) -> bool, delivers: impl Fn(u32) -> bool) -> Vec<(u32, SilenceChange)> {
     let mut silence = Silence::default();

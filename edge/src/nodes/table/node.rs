@@ -34,6 +34,7 @@ pub(super) struct Node {
     pub(super) fixed: bool,
     pub(super) own: Own,
     pub(super) silences: u32,
+    pub(super) needs_priming: bool,
 }
 
 impl Node {

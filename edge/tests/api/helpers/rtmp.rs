@@ -295,8 +295,14 @@ impl Host {
                 () = pause => {}
                 count = stream.read_buf(&mut read) => if count? == 0 { return Ok(()) },
             }
-            let (used, _) = reader.next(&read).map_err(std::io::Error::other)?;
+            let (used, received) = reader.next(&read).map_err(std::io::Error::other)?;
             read.drain(..used);
+            if received.is_some_and(|received| received.header.kind == kind::COMMAND) {
+                out.clear();
+                let result = message::Command::new("_result", 0.0, vec![Value::Null]).payload();
+                message::push(message::COMMAND_CSID, kind::COMMAND, 0, &result, session::CHUNK_SIZE, &mut out);
+                stream.write_all(&out).await?;
+            }
         }
     }
 }

@@ -49,6 +49,7 @@ struct State {
     seen: Vec<Request>,
     held: BTreeMap<String, Held>,
     drawn: u32,
+    major: Option<u32>,
 }
 
 /// One fake node.
@@ -64,6 +65,10 @@ pub(crate) struct FakeSrs {
 }
 
 impl FakeSrs {
+    pub(crate) fn set_major(&self, major: u32) {
+        self.state.lock().unwrap().major = Some(major);
+    }
+
     pub(crate) async fn start(node: &str, truth: Arc<Truth>) -> Self {
         let state = Arc::new(Mutex::new(State::default()));
         let (node, service) = (NodeId::parse(node).unwrap(), ServiceId::parse("9j51a805").unwrap());
@@ -159,7 +164,10 @@ impl Node {
             ("DELETE", "/rtc/v1/whip/") => self.delete(&request),
             (_, path) if path.starts_with("/api/v1/clients/") => self.client(&request),
             ("GET", path) if path.starts_with("/api/v1/versions") => {
-                self.ok(json!({"data": {"major": 5, "minor": 0, "revision": 216, "version": "5.0.216"}}))
+                let major = self.state.lock().unwrap().major.unwrap_or(5);
+                self.ok(
+                    json!({"data": {"major": major, "minor": 0, "revision": 216, "version": format!("{major}.0.216")}}),
+                )
             }
             ("GET", path) if path.starts_with("/api/v1/streams") => self.ok(json!({"streams": []})),
             ("GET", path) if path.starts_with("/api/v1/summaries") => self.ok(json!({"data": {"ok": true}})),

@@ -218,10 +218,11 @@ impl Client {
             // -2: live, or else what was recorded.
             Role::Play => Command::new("play", BEGIN, vec![Value::Null, name, Value::Number(-2000.0)]),
         };
-        push(STREAM_CSID, self.stream, &command, out);
+        // After `play`, SRS reads only one message every 350 ms.
         if self.plan.role == Role::Play {
             message::push_buffer_length(self.stream, BUFFER_MS, out);
         }
+        push(STREAM_CSID, self.stream, &command, out);
     }
 
     /// What ends the stream at the node properly before the connection is closed.
