@@ -22,8 +22,8 @@ pub async fn run(baseline: &Path) -> anyhow::Result<Report> {
     ensure!(baseline.is_file(), "--baseline {}: no such file", baseline.display());
     let dir = Scratch::new("compare")?;
     let srs = Srs::start(dir.path()).await?;
-    let (current, stream) = World::with_program(&beside("edge-gateway")?, &srs.upstream, &srs.service).await?;
-    let (baseline, _) = World::with_program(&baseline.canonicalize()?, &srs.upstream, &srs.service).await?;
+    let (current, stream) = World::with_program(&beside("edge-gateway")?, &srs.upstream, &srs.service, &[]).await?;
+    let (baseline, _) = World::with_program(&baseline.canonicalize()?, &srs.upstream, &srs.service, &[]).await?;
     let source = Source::TestPicture(TestPicture { video_kbps: 2_000, ..TestPicture::default() });
     let publisher =
         media::publish(PublishOptions { url: srs.url("whip", &stream), source, ..PublishOptions::default() }).await?;

@@ -33,16 +33,20 @@ pub(crate) fn ffmpeg(args: &str) -> Command {
     command
 }
 
-/// H.264 Baseline at 640 × 360 and 1 Mbit/s, with AAC.
+/// H.264 Baseline with AAC.
 pub(crate) struct Clip(PathBuf);
 
 impl Clip {
-    /// Clips with different seeds have the same settings, but different noise in every frame.
+    /// 640 × 360 at 1 Mbit/s. Clips with different seeds have the same settings, but different noise in every frame.
     pub(crate) async fn encode(dir: &Scratch, seed: u8) -> anyhow::Result<Self> {
-        let (file, gop) = (dir.path().join(format!("{seed}.flv")), FRAME_RATE * KEYFRAME_INTERVAL.as_secs());
+        Self::encode_as(dir, seed, "640x360", "1M").await
+    }
+
+    pub(crate) async fn encode_as(dir: &Scratch, seed: u8, size: &str, rate: &str) -> anyhow::Result<Self> {
+        let (file, gop) = (dir.path().join(format!("{seed}-{size}.flv")), FRAME_RATE * KEYFRAME_INTERVAL.as_secs());
         let mut command = ffmpeg(&format!(
-            "-f lavfi -i testsrc2=s=640x360:r={FRAME_RATE},noise=alls=30:all_seed={seed} -f lavfi -i anoisesrc=c=pink:seed={seed} \
-             -t {CLIP_SECONDS} -c:v libx264 -preset ultrafast -profile:v baseline -g {gop} -b:v 1M -maxrate 1M -bufsize 1M \
+            "-f lavfi -i testsrc2=s={size}:r={FRAME_RATE},noise=alls=30:all_seed={seed} -f lavfi -i anoisesrc=c=pink:seed={seed} \
+             -t {CLIP_SECONDS} -c:v libx264 -preset ultrafast -profile:v baseline -g {gop} -b:v {rate} -maxrate {rate} -bufsize {rate} \
              -c:a aac -aac_coder fast -ac 2"
         ));
         ensure!(command.arg(&file).status().await?.success(), "FFmpeg with libx264 is required");
@@ -59,8 +63,9 @@ impl Clip {
         let format = if url.starts_with("srt:") { "mpegts" } else { "flv" };
         Ok(ffmpeg("-re -stream_loop -1 -i")
             .arg(&self.0)
+            .args(["-c", "copy"])
             .args(options)
-            .args(["-c", "copy", "-f", format, url])
+            .args(["-f", format, url])
             .spawn()?)
     }
 

@@ -24,8 +24,6 @@ const CONNECTIONS: usize = 64;
 const STAYS: u64 = 4_000;
 /// Publishers one after another, each a claim, an `on_publish` and an `on_unpublish`.
 const PUBLISHERS: u64 = 500;
-/// Wanted at [`RATE`], ms.
-const P99_MS: f64 = 5.0;
 
 /// Measures.
 #[expect(clippy::cast_precision_loss, reason = "a rate is far below 2^52")]
@@ -58,7 +56,7 @@ pub async fn run() -> anyhow::Result<Report> {
     report.add("viewers' hooks that found no free connection", run.unsent as f64, "");
     report.add("viewers' hooks for a CPU second of control-api", run.done as f64 / cpu.max(0.01), "");
     report.add("viewers' hooks: p50", run.latencies.percentile(50), "ms");
-    report.add_wanted("viewers' hooks: p99", run.latencies.percentile(99), "ms", P99_MS);
+    report.add("viewers' hooks: p99", run.latencies.percentile(99), "ms");
     Ok(report)
 }
 

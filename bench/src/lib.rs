@@ -5,9 +5,11 @@
 //! what is counted is the edge alone. Everything is on loopback, and every run is bounded in requests and time.
 
 pub mod backup;
+mod browser;
 mod cluster;
 pub mod compare;
 pub mod crowds;
+pub mod fanout;
 mod ffmpeg;
 pub mod hls;
 pub mod hooks;
@@ -20,6 +22,7 @@ pub mod replace;
 pub mod report;
 pub mod rtmp;
 pub mod serve;
+pub mod soak;
 pub mod srs;
 pub mod srt;
 pub mod startup;

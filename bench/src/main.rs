@@ -1,14 +1,15 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
 use bench::{
-    backup, compare, crowds, hls, hooks, replace, report::Report, rtmp, srt, startup, transcode, webrtc, whip,
+    backup, compare, crowds, fanout, hls, hooks, replace, report::Report, rtmp, soak, srt, startup, transcode, webrtc,
+    whip,
 };
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
     tools::{self, MediaChoice},
 };
-use std::{path::PathBuf, process::ExitCode};
+use std::{collections::BTreeSet, path::PathBuf, process::ExitCode};
 
 #[derive(Debug, Parser)]
 #[command(about = "Measures Keystone; see bench/README.md")]
@@ -19,13 +20,13 @@ struct Cli {
     /// Exit 1 when a figure is over its bound, not only when a measurement failed.
     #[arg(long)]
     strict: bool,
-    /// The edge-gateway binary that `compare` measures against.
+    /// The edge-gateway binary that `compare` measures against, and `fanout` too if it is given.
     #[arg(long, value_name = "FILE", required_if_eq("what", "compare"))]
     baseline: Option<PathBuf>,
-    /// Only these parts of `hls` or `transcode`.
+    /// Only these parts of `fanout`, `hls` or `transcode`.
     #[arg(long, value_name = "PART", value_delimiter = ',', value_parser = part_names())]
     only: Vec<String>,
-    /// The length of `hls-soak` (default 10) and of the part `adapt` of `transcode` (default 5).
+    /// The length of `soak` (default 60), of `hls-soak` (default 10) and of the part `adapt` of `transcode` (default 5).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_440))]
     minutes: Option<u32>,
     /// The runs of `srt` on a lossy link.
@@ -64,18 +65,32 @@ enum What {
     Compare,
     /// Conversion and adaptive bitrate in Chromium; needs SRS.
     Transcode,
-    /// Everything.
+    /// WHEP beside SRS and MediaMTX, at ten times the load, and at twice an edge's limit; needs SRS.
+    Fanout,
+    /// Mixed protocols with reconnecting encoders and viewer churn, and what is left afterwards; needs SRS.
+    Soak,
+    /// Everything but `soak`.
     All,
 }
 
 fn part_names() -> PossibleValuesParser {
-    let hls = hls::Part::value_variants().iter().filter_map(ValueEnum::to_possible_value);
-    let transcode = transcode::Part::value_variants().iter().filter_map(ValueEnum::to_possible_value);
-    hls.chain(transcode.filter(|part| hls::Part::from_str(part.get_name(), false).is_err())).into()
+    fn names<P: ValueEnum + 'static>() -> impl Iterator<Item = String> {
+        P::value_variants().iter().filter_map(|part| Some(part.to_possible_value()?.get_name().to_owned()))
+    }
+    let all: BTreeSet<_> =
+        names::<hls::Part>().chain(names::<transcode::Part>()).chain(names::<fanout::Part>()).collect();
+    PossibleValuesParser::new(all.into_iter().map(|name| &*name.leak()))
 }
 
 impl Cli {
-    /// The selected parts of one benchmark. With `all`, a name may belong to the other one.
+    /// `all` leaves out the benchmarks that need SRS if it is not installed.
+    fn wants_with_srs(&self, what: What) -> anyhow::Result<bool> {
+        let has_srs =
+            || anyhow::Ok(matches!(tools::media(&Config::from_process()?, Media::Auto)?, MediaChoice::Srs { .. }));
+        Ok(self.what == what || (self.what == What::All && has_srs()?))
+    }
+
+    /// The selected parts of one benchmark. With `all`, a name may belong to another one.
     fn parts<P: ValueEnum>(&self) -> anyhow::Result<Vec<P>> {
         if self.only.is_empty() {
             return Ok(P::value_variants().to_vec());
@@ -104,23 +119,19 @@ async fn main() -> anyhow::Result<ExitCode> {
     if wants(What::Rtmp) {
         tell(Box::pin(rtmp::run()).await?)?;
     }
-    let has_srs = || {
-        let media = tools::media(&Config::from_process()?, Media::Auto)?;
-        anyhow::Ok(matches!(media, MediaChoice::Srs { .. }))
-    };
-    if cli.what == What::Webrtc || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Webrtc)? {
         tell(Box::pin(webrtc::run()).await?)?;
     }
-    if cli.what == What::Crowds || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Crowds)? {
         tell(Box::pin(crowds::run()).await?)?;
     }
-    if cli.what == What::Replace || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Replace)? {
         tell(Box::pin(replace::run()).await?)?;
     }
-    if cli.what == What::Startup || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Startup)? {
         tell(Box::pin(startup::run()).await?)?;
     }
-    if cli.what == What::Backup || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Backup)? {
         tell(Box::pin(backup::run()).await?)?;
     }
     if let Some(baseline) = cli.baseline.as_ref().filter(|_| wants(What::Compare)) {
@@ -136,21 +147,29 @@ async fn main() -> anyhow::Result<ExitCode> {
             Ok(())
         }
     };
-    if cli.what == What::Srt || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Srt)? {
         tell_part("SRT, loss", Box::pin(srt::loss(cli.runs)).await)?;
         tell_part("SRT, publishers", Box::pin(srt::publishers(cli.publishers)).await)?;
     }
-    if cli.what == What::Hls || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Fanout)? {
+        for part in cli.parts()? {
+            tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
+        }
+    }
+    if cli.what == What::Soak {
+        tell_part("Soak", Box::pin(soak::run(cli.minutes.unwrap_or(60))).await)?;
+    }
+    if cli.wants_with_srs(What::Hls)? {
         for part in cli.parts()? {
             tell_part(&format!("HLS, {part:?}"), hls::run(part).await)?;
         }
     }
-    if cli.what == What::Transcode || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::Transcode)? {
         for part in cli.parts()? {
             tell_part(&format!("Transcoding, {part:?}"), transcode::run(part, cli.minutes.unwrap_or(5)).await)?;
         }
     }
-    if cli.what == What::HlsSoak || (cli.what == What::All && has_srs()?) {
+    if cli.wants_with_srs(What::HlsSoak)? {
         tell(Box::pin(hls::soak(cli.minutes.unwrap_or(10))).await?)?;
     }
     Ok(if complete && (within_bounds || !cli.strict) { ExitCode::SUCCESS } else { ExitCode::FAILURE })

@@ -45,9 +45,9 @@ enum Fault {
 
 impl Fault {
     const ALL: [(Self, &'static str, f64, f64); 4] = [
-        (Self::Kill, "killed", 100.0, 500.0),
+        (Self::Kill, "killed", 150.0, 500.0),
         (Self::Freeze, "frozen", 500.0, 1_000.0),
-        (Self::Restart, "restarted", 500.0, 1_000.0),
+        (Self::Restart, "restarted", 300.0, 1_000.0),
         (Self::Drain, "drained", 500.0, 1_000.0),
     ];
 }

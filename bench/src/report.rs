@@ -43,6 +43,11 @@ pub fn median(values: &[f64]) -> f64 {
     }
 }
 
+/// The largest value. Without any it is NaN, which is outside every bound.
+pub fn worst(values: impl IntoIterator<Item = f64>) -> f64 {
+    values.into_iter().fold(f64::NAN, f64::max)
+}
+
 /// One scenario's figures by name, in order, with what was wanted of them.
 #[derive(Debug)]
 pub struct Report {

@@ -1,12 +1,9 @@
 //! Conversion and adaptive bitrate, as Chromium plays them. `docs/performance.md` describes each method.
 
 mod adapt;
-mod browser;
 mod cpu;
 mod kill;
 mod latency;
-mod recording;
-mod relay;
 
 use crate::{
     cluster::{first_edge, pid, public_stream, root, until, until_live, with_settings},
@@ -108,13 +105,4 @@ fn transcoder(cluster: &mut Cluster) -> anyhow::Result<(u32, Vec<String>)> {
         bail!("the edge runs {} transcoders instead of one", jobs.len());
     }
     jobs.pop().context("the edge runs no transcoder")
-}
-
-fn now_ms() -> f64 {
-    kit::clock::unix_ms() as f64
-}
-
-/// The largest value. Without any it is NaN, which is outside every bound.
-fn worst(values: impl IntoIterator<Item = f64>) -> f64 {
-    values.into_iter().fold(f64::NAN, f64::max)
 }

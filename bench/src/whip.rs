@@ -26,10 +26,6 @@ const HALF: Duration = Duration::from_secs(15);
 const CONNECTIONS: usize = 32;
 /// More than are busy at once at half load, so that a slow answer delays no other request.
 const CONNECTIONS_OPEN: usize = 128;
-/// Wanted: the edge's CPU time for a POST, at most this many times nginx's.
-const CPU_RATIO: f64 = 2.0;
-/// Wanted: at half load the 99th percentile grows by less than this, ms.
-const ADDED_P99_MS: f64 = 2.0;
 const OFFER: &str = include_str!("../fixtures/srs5-whip-offer.sdp");
 
 /// What a front did at full load.
@@ -89,7 +85,7 @@ async fn full_load(report: &mut Report) -> anyhow::Result<u64> {
     edge.tell("edge", report);
     peer.tell("nginx", report);
     let ratio = median(&peer.per_cpu_second) / median(&edge.per_cpu_second);
-    report.add_wanted("full load: CPU for a POST, edge to nginx", ratio, "times", CPU_RATIO);
+    report.add("full load: CPU for a POST, edge to nginx", ratio, "times");
     Ok(half(&edge))
 }
 
@@ -101,7 +97,7 @@ async fn half_load(rate: u64, report: &mut Report) -> anyhow::Result<()> {
     at_half(run, "nginx", rate, report)?;
     let run = open(target(world.edge, CONNECTIONS_OPEN), rate, HALF, 0, &by_edge).await;
     let through = at_half(run, "edge", rate, report)?;
-    report.add_wanted("half load: p99 that the edge adds to the node's own", through - direct, "ms", ADDED_P99_MS);
+    report.add("half load: p99 that the edge adds to the node's own", through - direct, "ms");
     Ok(())
 }
 

@@ -61,6 +61,7 @@ enum Beside<'a> {
         upstream: &'a str,
         program: &'a Path,
         one_core: bool,
+        settings: &'a [(&'a str, &'a str)],
     },
 }
 
@@ -89,13 +90,18 @@ impl World {
         service: &str,
         one_core: bool,
     ) -> anyhow::Result<(Self, Vec<Published>)> {
-        let node = Beside::Srs { upstream, program: &beside("edge-gateway")?, one_core };
+        let node = Beside::Srs { upstream, program: &beside("edge-gateway")?, one_core, settings: &[] };
         Self::with(count, Some(service), Some(node), "off".to_owned()).await
     }
 
-    /// The given edge-gateway in front of a real SRS, and its one stream, which has the same name every time.
-    pub async fn with_program(program: &Path, upstream: &str, service: &str) -> anyhow::Result<(Self, String)> {
-        let node = Beside::Srs { upstream, program, one_core: false };
+    /// The given edge-gateway in front of a real SRS, and its one stream, which has the same name every time. `settings` override the environment.
+    pub async fn with_program(
+        program: &Path,
+        upstream: &str,
+        service: &str,
+        settings: &[(&str, &str)],
+    ) -> anyhow::Result<(Self, String)> {
+        let node = Beside::Srs { upstream, program, one_core: false, settings };
         let (world, mut streams) = Self::with(1, Some(service), Some(node), "off".to_owned()).await?;
         Ok((world, streams.pop().context("no stream")?.stream))
     }
@@ -143,7 +149,7 @@ impl World {
             Some(Beside::Rtmp(at)) => format!("{played}&rtmp={at}"),
             Some(Beside::Srs { upstream, .. }) => upstream.to_owned(),
         };
-        let env = [
+        let mut env = vec![
             ("EDGE_LISTEN", edge.to_string()),
             ("REDIS_ADDR", redis.addr()),
             ("EDGE_DRAIN_SECONDS", "0".to_owned()),
@@ -156,6 +162,9 @@ impl World {
             ("EDGE_RATE_LIMIT", "off".to_owned()),
             ("RUST_LOG", "error".to_owned()),
         ];
+        if let Some(Beside::Srs { settings, .. }) = node_is {
+            env.extend(settings.iter().map(|(name, value)| (*name, (*value).to_owned())));
+        }
         let log = dir.path().join("edge.log");
         let process = match node_is {
             Some(Beside::Srs { program, one_core: true, .. }) => {

@@ -1,11 +1,9 @@
 //! Viewers of one ladder, each on a link of its own. Some links slow down once a minute; the others never change.
 
-use super::{
-    Broadcast, FAST_KBPS, SLOW_KBPS, SOURCE_HEIGHT, SYNC_MAX_MS,
-    browser::{Browser, with_browser},
-    noisy_programme, now_ms,
-    recording::Recording,
-    with_edge, worst,
+use super::{Broadcast, FAST_KBPS, SLOW_KBPS, SOURCE_HEIGHT, SYNC_MAX_MS, noisy_programme, with_edge};
+use crate::{
+    browser::{Browser, now_ms, recording::Recording, with_browser},
+    report::worst,
 };
 use crate::{
     ffmpeg::random_phase,
@@ -52,7 +50,7 @@ async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, mi
     let (mut players, mut steady) = (Vec::new(), Vec::new());
     for (name, settings) in PLAYERS {
         let link = Link::remote(FAST_KBPS, 0);
-        players.push((format!("HLS, {name}"), browser.hls(cluster, broadcast, &link, settings).await?));
+        players.push((format!("HLS, {name}"), browser.hls(cluster, &broadcast.playlist(), &link, settings).await?));
         links.push(link);
     }
     for (name, kbps, loss, fits) in STEADY {

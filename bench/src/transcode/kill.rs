@@ -1,11 +1,13 @@
 //! What the viewers of a ladder notice when its FFmpeg is killed, and then its media node.
 
-use super::{
-    Broadcast, FAST_KBPS, LADDER, SLOW_KBPS, SYNC_MAX_MS,
-    browser::{Browser, with_browser},
-    noisy_programme, now_ms, transcoder, with_edge, worst,
+use super::{Broadcast, FAST_KBPS, LADDER, SLOW_KBPS, SYNC_MAX_MS, noisy_programme, transcoder, with_edge};
+use crate::{
+    browser::{Browser, now_ms, with_browser},
+    ffmpeg::random_phase,
+    hls::PLAYERS,
+    line::Link,
+    report::{Report, worst},
 };
-use crate::{ffmpeg::random_phase, hls::PLAYERS, line::Link, report::Report};
 use anyhow::Context as _;
 use local::{api::Api, cluster::Cluster};
 use rustix::process::{Pid, Signal, kill_process};
@@ -36,7 +38,11 @@ async fn measure(browser: &Browser, cluster: &mut Cluster, api: &Api, broadcast:
         viewers.push((name, true, browser.whep(cluster, url, Some(&Link::remote(kbps, 0)), true).await?));
     }
     for (name, kbps) in [("HLS at 5 Mbit/s", FAST_KBPS), ("HLS at 0.6 Mbit/s", SLOW_KBPS)] {
-        viewers.push((name, false, browser.hls(cluster, broadcast, &Link::remote(kbps, 0), PLAYERS[0].1).await?));
+        viewers.push((
+            name,
+            false,
+            browser.hls(cluster, &broadcast.playlist(), &Link::remote(kbps, 0), PLAYERS[0].1).await?,
+        ));
     }
     sleep(PERIOD).await;
 

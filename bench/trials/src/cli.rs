@@ -39,11 +39,11 @@ pub struct Chaos {
     /// Media nodes.
     #[arg(long, value_name = "K", default_value_t = 4)]
     pub nodes: u16,
-    /// Publishers, each of a stream of its own.
-    #[arg(long, value_name = "N", default_value_t = 60)]
+    /// Publishers, each of a stream of its own. The default is 15 per core, up to 60.
+    #[arg(long, value_name = "N", default_value_t = 15 * cores().min(4))]
     pub publishers: u16,
-    /// Viewers, shared out among the streams.
-    #[arg(long, value_name = "N", default_value_t = 200)]
+    /// Viewers, shared out among the streams. The default is 50 per core, up to 200.
+    #[arg(long, value_name = "N", default_value_t = 50 * cores().min(4))]
     pub viewers: u16,
     /// Which media nodes; `KEYSTONE_MEDIA` when absent.
     #[arg(long, value_name = "KIND")]
@@ -139,9 +139,12 @@ pub struct Hostile {
     pub data: Option<PathBuf>,
 }
 
+fn cores() -> u16 {
+    std::thread::available_parallelism().map_or(1, |cores| u16::try_from(cores.get()).unwrap_or(u16::MAX))
+}
+
 fn default_jobs() -> u16 {
-    std::thread::available_parallelism()
-        .map_or(1, |cores| u16::try_from(cores.get() / 2).unwrap_or(u16::MAX).clamp(1, 4))
+    (cores() / 2).clamp(1, 4)
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use super::{
     clip::{self, Clip},
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT},
-    flv::{self, Tag},
+    flv::{self, Edit, Tag},
     judge::Frame,
     publish::CLIP_CACHE,
 };
@@ -32,6 +32,7 @@ pub struct Programme {
     frames: Arc<[Tag]>,
     start: Instant,
     first_video_unix_ms: f64,
+    edit: Option<Edit>,
 }
 
 impl Programme {
@@ -54,7 +55,14 @@ impl Programme {
             frames: frames.into(),
             start: Instant::now(),
             first_video_unix_ms: SystemTime::UNIX_EPOCH.elapsed()?.as_secs_f64() * 1_000.0 + f64::from(video_ms),
+            edit: None,
         })
+    }
+
+    /// The same with timestamps that wrap at `bits` bits, seconds after each start of an encoder.
+    #[must_use]
+    pub fn wrapping(self, bits: u32) -> Self {
+        Self { edit: Some(Edit::Wrap(bits)), ..self }
     }
 
     /// Publishes by RTMP from the next keyframe, with timestamps from zero, until the child exits or is dropped.
@@ -76,6 +84,7 @@ impl Programme {
                 let Some(origin) = origin else { continue };
                 let mut tag = tag.clone();
                 tag.timestamp = timestamp.saturating_sub(origin);
+                self.edit.into_iter().for_each(|edit| edit.apply(&mut tag));
                 sleep_until(due).await;
                 pipe.write_all(&tag.to_bytes()).await?;
             }

@@ -35,6 +35,8 @@ pub struct PublishOptions {
     pub replaces: Option<String>,
     /// Offers `a=setup:passive`, as FFmpeg does, which makes the server the DTLS client.
     pub dtls_passive: bool,
+    /// RTP timestamps wrap this long after the start, instead of starting at zero.
+    pub wraps_after: Duration,
     pub source: Source,
 }
 
@@ -71,8 +73,9 @@ proto::debug_fields!(SessionHandle { stats });
 
 /// Publishes: POSTs the offer and sends as soon as ICE and DTLS are up.
 pub async fn publish(options: PublishOptions) -> Result<SessionHandle, MediaError> {
-    let PublishOptions { url, token, local_ip, via, replaces, dtls_passive, source } = options;
-    open(&url, Endpoint::new(token, replaces)?, (local_ip, via), Does::Publish { source, dtls_passive }).await
+    let PublishOptions { url, token, local_ip, via, replaces, dtls_passive, wraps_after, source } = options;
+    open(&url, Endpoint::new(token, replaces)?, (local_ip, via), Does::Publish { source, dtls_passive, wraps_after })
+        .await
 }
 
 /// Plays: POSTs the offer and counts what comes.
@@ -86,7 +89,7 @@ pub async fn play(options: PlayOptions) -> Result<SessionHandle, MediaError> {
 
 /// What a session is for.
 enum Does {
-    Publish { source: Source, dtls_passive: bool },
+    Publish { source: Source, dtls_passive: bool, wraps_after: Duration },
     Play,
     Count,
 }
@@ -105,10 +108,10 @@ async fn open(
     let candidate = Candidate::host(local, "udp").map_err(|error| MediaError::Answer(error.to_string()))?;
     rtc.add_local_candidate(candidate);
     let passive = matches!(does, Does::Publish { dtls_passive: true, .. });
-    let (source, numbers) = match does {
-        Does::Publish { source, .. } => (Some(source), None),
-        Does::Play => (None, None),
-        Does::Count => (None, Some(Numbers::default())),
+    let (source, numbers, wraps_after) = match does {
+        Does::Publish { source, wraps_after, .. } => (Some(source), None, wraps_after),
+        Does::Play => (None, None, Duration::ZERO),
+        Does::Count => (None, Some(Numbers::default()), Duration::ZERO),
     };
     let direction = if source.is_some() { Direction::SendOnly } else { Direction::RecvOnly };
     let mut changes = rtc.sdp_api();
@@ -129,8 +132,15 @@ async fn open(
     }
     let (tx, stats) = watch::channel(Stats::default());
     let cancel = CancellationToken::new();
-    let session =
-        Session::new(rtc, socket, local, Media { audio, video, keyframe_asked: None, numbers }, source, tx, started)?;
+    let session = Session::new(
+        rtc,
+        socket,
+        local,
+        Media { audio, video, keyframe_asked: None, numbers, wraps_after },
+        source,
+        tx,
+        started,
+    )?;
     let task = tokio::spawn(session.run(cancel.clone()));
     let ice_username = format!("{}:{}", ufrag(&answer.sdp), ufrag(&offer));
     Ok(SessionHandle { endpoint, session: answer.session, edge: answer.edge, ice_username, stats, cancel, task })

@@ -50,6 +50,7 @@ pub(crate) struct Media {
     pub(crate) keyframe_asked: Option<Instant>,
     /// Somebody who only counts.
     pub(crate) numbers: Option<Numbers>,
+    pub(crate) wraps_after: Duration,
 }
 
 /// The newest RTP number of each payload type, and its first timestamp.
@@ -305,12 +306,16 @@ impl Session {
 
     fn send(&mut self, frame: Frame) -> Result<(), String> {
         let now = Instant::now();
+        let time = |ticks: u64, rate: Frequency| {
+            let until_wrap = self.media.wraps_after.as_secs() * u64::from(rate.get());
+            MediaTime::new(ticks + (until_wrap.wrapping_neg() & u64::from(u32::MAX)), rate)
+        };
         let (mid, codec, time, data, video) = match frame {
             Frame::Video { ticks, data } => {
-                (self.media.video, Codec::H264, MediaTime::new(ticks, Frequency::NINETY_KHZ), data, true)
+                (self.media.video, Codec::H264, time(ticks, Frequency::NINETY_KHZ), data, true)
             }
             Frame::Audio { ticks, data } => {
-                (self.media.audio, Codec::Opus, MediaTime::new(ticks, Frequency::FORTY_EIGHT_KHZ), data, false)
+                (self.media.audio, Codec::Opus, time(ticks, Frequency::FORTY_EIGHT_KHZ), data, false)
             }
             Frame::End(_) => return Ok(()),
         };

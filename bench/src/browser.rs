@@ -1,12 +1,17 @@
 //! Viewers in one Chromium, controlled through `bench/clients/node/viewers.mjs`.
 
-use super::{Broadcast, recording::Recording, relay::TcpRelay};
+pub(crate) mod latency;
+pub(crate) mod recording;
+mod relay;
+
 use crate::{
     cluster::{first_edge, root, until},
     line::{Line, Link},
 };
 use anyhow::{Context as _, ensure};
 use local::cluster::Cluster;
+use recording::Recording;
+use relay::TcpRelay;
 use serde_json::{Value, json};
 use std::{net::Ipv4Addr, process::Stdio, sync::Arc, time::Duration};
 use tokio::{
@@ -19,9 +24,9 @@ use trials::matrix::PlayerSettings;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) struct Browser(Mutex<(ChildStdin, Lines<BufReader<ChildStdout>>)>);
+pub(crate) struct Browser(Mutex<(ChildStdin, Lines<BufReader<ChildStdout>>)>);
 
-pub(super) async fn with_browser<T>(measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
+pub(crate) async fn with_browser<T>(measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
     let dir = root()?.join("bench/clients/node");
     ensure!(dir.join("node_modules").exists(), "the browser's driver is missing: run `bench/clients/setup node`");
     let mut driver = Command::new("node")
@@ -39,6 +44,10 @@ pub(super) async fn with_browser<T>(measure: impl AsyncFnOnce(&Browser) -> anyho
     result
 }
 
+pub(crate) fn now_ms() -> f64 {
+    kit::clock::unix_ms() as f64
+}
+
 impl Browser {
     async fn call(&self, request: Value) -> anyhow::Result<Value> {
         let (input, output) = &mut *self.0.lock().await;
@@ -48,7 +57,7 @@ impl Browser {
     }
 
     /// `inspect` reads frame numbers and beeps, which takes CPU.
-    pub(super) async fn whep(
+    pub(crate) async fn whep(
         &self,
         cluster: &Cluster,
         url: &str,
@@ -64,21 +73,21 @@ impl Browser {
         Viewer { browser: self, id, _line: line, _relay: None }.playing(url).await
     }
 
-    pub(super) async fn hls(
+    pub(crate) async fn hls(
         &self,
         cluster: &Cluster,
-        broadcast: &Broadcast,
+        playlist: &str,
         link: &Arc<Link>,
         settings: PlayerSettings,
     ) -> anyhow::Result<Viewer<'_>> {
         let relay = TcpRelay::open(first_edge(cluster), Arc::clone(link)).await?;
-        let url = format!("http://{}{}", relay.address, broadcast.playlist());
+        let url = format!("http://{}{playlist}", relay.address);
         let id = self.call(json!(["hls", url, settings == PlayerSettings::WatchPage])).await?;
         Viewer { browser: self, id, _line: None, _relay: Some(relay) }.playing(&url).await
     }
 }
 
-pub(super) struct Viewer<'a> {
+pub(crate) struct Viewer<'a> {
     browser: &'a Browser,
     id: Value,
     _line: Option<Line>,
@@ -92,7 +101,7 @@ impl Viewer<'_> {
         Ok(self)
     }
 
-    pub(super) async fn close(self) -> anyhow::Result<Recording> {
+    pub(crate) async fn close(self) -> anyhow::Result<Recording> {
         Recording::parse(self.browser.call(json!(["close", self.id])).await?)
     }
 }

@@ -1,23 +1,22 @@
 //! What a viewer played, and the figures that follow from it. Times are Unix milliseconds.
 
-use super::worst;
-use crate::report::median;
+use crate::report::{median, worst};
 use serde_json::Value;
 use std::ops::Range;
 
-pub(super) const FRAME_MS: f64 = 1_000.0 / 30.0;
+pub(crate) const FRAME_MS: f64 = 1_000.0 / 30.0;
 /// A/V sync is the median over this time after a switch.
 const SYNC_WINDOW_MS: f64 = 5_000.0;
 const BEEP_INTERVAL_MS: f64 = 1_000.0;
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Frame {
-    pub(super) at: f64,
-    pub(super) height: u32,
+pub(crate) struct Frame {
+    pub(crate) at: f64,
+    pub(crate) height: u32,
     /// Frames presented so far. It includes those for which the page's callback came too late.
-    pub(super) presented: u32,
+    pub(crate) presented: u32,
     /// Its position in the clip, if the viewer inspects frames.
-    pub(super) number: Option<u32>,
+    pub(crate) number: Option<u32>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -31,14 +30,14 @@ struct AudioStats {
 
 /// How far video is ahead of audio, in milliseconds.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Offset {
-    pub(super) played: f64,
+pub(crate) struct Offset {
+    pub(crate) played: f64,
     /// Without the part that Chromium's own buffers add.
-    pub(super) sent: f64,
+    pub(crate) sent: f64,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Recording {
+pub(crate) struct Recording {
     frames: Vec<Frame>,
     audio: Vec<AudioStats>,
     beeps: Vec<f64>,
@@ -46,7 +45,7 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    pub(super) fn parse(value: Value) -> anyhow::Result<Self> {
+    pub(crate) fn parse(value: Value) -> anyhow::Result<Self> {
         let (frames, audio, beeps, failures): (Vec<_>, Vec<_>, _, _) = serde_json::from_value(value)?;
         let frame = |(at, height, presented, number)| Frame { at, height, presented, number };
         let stats = |(at, concealed_ms, lost_packets, video_lead_ms)| AudioStats {
@@ -59,33 +58,33 @@ impl Recording {
         Ok(Self { frames, audio, beeps, failures })
     }
 
-    pub(super) fn frames(&self, span: &Range<f64>) -> &[Frame] {
+    pub(crate) fn frames(&self, span: &Range<f64>) -> &[Frame] {
         let index = |time| self.frames.partition_point(|frame| frame.at < time);
         &self.frames[index(span.start)..index(span.end)]
     }
 
     /// The height of what was on the screen.
-    pub(super) fn height_at(&self, time: f64) -> Option<u32> {
+    pub(crate) fn height_at(&self, time: f64) -> Option<u32> {
         self.frames(&(0.0..time)).last().map(|frame| frame.height)
     }
 
     /// From the start of `span` to the first frame with such a height; infinite without one.
-    pub(super) fn time_until(&self, span: &Range<f64>, wanted: impl Fn(u32) -> bool) -> f64 {
+    pub(crate) fn time_until(&self, span: &Range<f64>, wanted: impl Fn(u32) -> bool) -> f64 {
         self.frames(span).iter().find(|frame| wanted(frame.height)).map_or(f64::INFINITY, |frame| frame.at - span.start)
     }
 
-    pub(super) fn longest_freeze(&self, span: &Range<f64>) -> f64 {
+    pub(crate) fn longest_freeze(&self, span: &Range<f64>) -> f64 {
         let times = || self.frames(span).iter().map(|frame| frame.at);
         worst([span.start].into_iter().chain(times()).zip(times().chain([span.end])).map(|(from, to)| to - from))
     }
 
     /// When the frame size changed.
-    pub(super) fn switches(&self, span: &Range<f64>) -> impl Iterator<Item = f64> {
+    pub(crate) fn switches(&self, span: &Range<f64>) -> impl Iterator<Item = f64> {
         self.frames(span).windows(2).filter(|pair| pair[0].height != pair[1].height).map(|pair| pair[1].at)
     }
 
     /// Milliseconds that Chromium concealed, and packets that it never got.
-    pub(super) fn audio_damage(&self, span: &Range<f64>) -> (f64, f64) {
+    pub(crate) fn audio_damage(&self, span: &Range<f64>) -> (f64, f64) {
         let at = |time| self.audio.iter().rfind(|stats| stats.at <= time);
         at(span.start).zip(at(span.end)).map_or((f64::NAN, f64::NAN), |(first, last)| {
             (last.concealed_ms - first.concealed_ms, last.lost_packets - first.lost_packets)
@@ -93,13 +92,13 @@ impl Recording {
     }
 
     /// Whether the session failed, or showed nothing in the last second before `end`.
-    pub(super) fn is_lost(&self, end: f64) -> bool {
+    pub(crate) fn is_lost(&self, end: f64) -> bool {
         self.failures.iter().for_each(|failure| local::say::note(failure));
         !self.failures.is_empty() || self.frames(&(end - 1_000.0..end)).is_empty()
     }
 
     /// The A/V offset after `time`. `None` if no audio marker falls within decoded video.
-    pub(super) fn sync_after(&self, time: f64) -> Option<Offset> {
+    pub(crate) fn sync_after(&self, time: f64) -> Option<Offset> {
         let beeps = self.beeps.iter().filter(|beep| (time..time + SYNC_WINDOW_MS).contains(beep));
         let (played, sent): (Vec<_>, Vec<_>) = beeps.filter_map(|beep| self.offset_at(*beep)).unzip();
         (!sent.is_empty()).then(|| Offset { played: median(&played), sent: median(&sent) })

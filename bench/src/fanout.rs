@@ -1,0 +1,70 @@
+//! What WHEP viewers cost an edge and get from it. `docs/performance.md` describes each method.
+
+mod latency;
+mod limit;
+mod peers;
+mod scale;
+
+use crate::{
+    ffmpeg::{Clip, KEYFRAME_INTERVAL},
+    process::{Process, Scratch},
+    report::Report,
+    webrtc::{PATIENCE, seen},
+};
+use anyhow::ensure;
+use std::{path::Path, time::Duration};
+use tokio::time::{Instant, sleep};
+use trials::media::SessionHandle;
+
+/// A whole number of GOPs.
+const SAMPLE_DURATION: Duration = KEYFRAME_INTERVAL.saturating_mul(2);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Part {
+    /// Viewers per core, beside SRS and MediaMTX.
+    Peers,
+    /// CPU and memory at ten times the viewers and streams.
+    Scale,
+    /// Twice as many viewers as an edge admits.
+    Limit,
+    /// Encoder to screen in Chromium, beside MediaMTX.
+    Latency,
+}
+
+/// `baseline` is another edge-gateway for [`Part::Peers`].
+pub async fn run(part: Part, baseline: Option<&Path>) -> anyhow::Result<Report> {
+    match part {
+        Part::Peers => Box::pin(peers::run(baseline)).await,
+        Part::Scale => Box::pin(scale::run()).await,
+        Part::Limit => Box::pin(limit::run()).await,
+        Part::Latency => Box::pin(latency::run()).await,
+    }
+}
+
+async fn clip_720p(dir: &Scratch) -> anyhow::Result<Clip> {
+    Clip::encode_as(dir, 1, "1280x720", "2M").await
+}
+
+struct Sample {
+    cores: f64,
+    packets_per_second: f64,
+    lost: u64,
+}
+
+/// Measures `process` once every viewer has had a keyframe and has caught up.
+async fn sample(process: &Process, viewers: &[SessionHandle]) -> anyhow::Result<Sample> {
+    for viewer in viewers {
+        viewer.until(PATIENCE, |stats| stats.late_ms[1] != 0).await?;
+    }
+    sleep(KEYFRAME_INTERVAL).await;
+    let (before, threads, started) = (seen(viewers), process.thread_times()?, Instant::now());
+    sleep(SAMPLE_DURATION).await;
+    let (after, cpu) = (seen(viewers), process.thread_times()?.since(&threads));
+    let seconds = started.elapsed().as_secs_f64();
+    ensure!(after.0 > before.0, "no packets arrived");
+    Ok(Sample {
+        cores: cpu.as_secs_f64() / seconds,
+        packets_per_second: (after.0 - before.0) as f64 / seconds,
+        lost: after.1.saturating_sub(before.1),
+    })
+}
