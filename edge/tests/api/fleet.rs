@@ -30,7 +30,10 @@ async fn nodes_come_from_the_membership_and_drained_ones_get_no_streams() {
     for name in ["a", "b", "c", "d", "e", "f"] {
         assert_eq!(world.publish_new(name).await.1, 1);
     }
-    assert!(world.nodes.iter().all(|node| node.asked() == 0), "members are not polled");
+    assert!(
+        world.nodes.iter().all(|node| node.asked() <= 1),
+        "members are asked for their version once, and not polled"
+    );
 }
 
 #[actix_web::test]
