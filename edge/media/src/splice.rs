@@ -153,7 +153,7 @@ impl<P: Payload + Clone> Splicer<P> {
         }
         let mapping = match (self.playout, track) {
             _ if !settled => return None,
-            (Playout::Buffered, _) => Mapping::shift(buffer.end()? + GAP - self.seek_entry_point(track)?),
+            (Playout::Buffered, _) => Mapping::shift(self.append(buffer, track)?),
             (Playout::RealTime, TrackKind::Audio) => self.skip_late_audio(buffer.newest(track)?, live, estimate)?,
             (Playout::RealTime, TrackKind::Video) => self.fast_forward(buffer.newest(track)?, arrivals, estimate)?,
         };
@@ -207,6 +207,14 @@ impl<P: Payload + Clone> Splicer<P> {
         let kept = if self.is_full() { 0 } else { UNDECODABLE_FRAMES_MAX };
         self.discard(entry_point.unwrap_or(self.held.len().saturating_sub(kept)));
         entry_point.and(self.held().next()).map(|frame| frame.dts)
+    }
+
+    /// The offset at which the source follows the stream in decoding order and, with B-frames, also in presentation order.
+    fn append(&mut self, buffer: &Buffer<P>, track: TrackKind) -> Option<MediaTime> {
+        let decoded = buffer.end()? - self.seek_entry_point(track)?;
+        let video_pts = |frame: &Frame<P>| (frame.track == TrackKind::Video).then_some(frame.pts);
+        let (last, first) = (buffer.frames_from(0).filter_map(video_pts).max(), self.held().find_map(video_pts));
+        Some(last.zip(first).map_or(decoded, |(last, first)| decoded.max(last - first)) + GAP)
     }
 
     fn skip_late_audio(&mut self, end: MediaTime, live: MediaTime, offset: MediaTime) -> Option<Mapping> {

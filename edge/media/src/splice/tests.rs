@@ -219,3 +219,33 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_new_encoder_is_presented_after_the_reordered_frames_of_the_old_one() {
+    use super::{Playout, Splicer};
+    use crate::{Frame, Payload};
+
+    #[derive(Debug, Clone)]
+    struct Opaque;
+    impl Payload for Opaque {
+        fn size(&self) -> usize {
+            1
+        }
+        fn fingerprint(&self) -> Option<u64> {
+            None
+        }
+        fn precedes(&self, _: &Self) -> bool {
+            false
+        }
+    }
+
+    let frame = |dts, pts, keyframe| Frame { track: Video, dts: ms(dts), pts: ms(pts), keyframe, payload: Opaque };
+    let mut buffer = Buffer::new(Budget::new(1 << 20).share(1 << 20));
+    for old in [frame(0, 80, true), frame(40, 240, false), frame(80, 160, false)] {
+        buffer.push(old);
+    }
+    let mut splicer = Splicer::new(Playout::Buffered, false);
+    splicer.push(Duration::ZERO, frame(5_000, 5_005, true));
+    let splice = splicer.poll(Duration::from_secs(1), &buffer, Some(ms(80))).unwrap();
+    assert_eq!(splice.mapping.apply(ms(5_005)), ms(260));
+}
