@@ -46,13 +46,13 @@ fn journal(sim: &Sim, n: usize, hook: &Hook) {
     let node = w.nodes[n].id.clone();
     let body = serde_json::to_string(hook).expect("a hook is plain data");
     let entry = JournalEntry { node, body, at_ms: EPOCH_MS + w.now };
-    w.journal.push((n, hook.client_id.clone(), entry));
+    w.journals.entry(n).or_default().push_back((hook.client_id.clone(), entry));
 }
 
 /// A hook that SRS only reports by.
 pub(crate) async fn tell(sim: &Sim, n: usize, hook: Hook) {
     // What its client did before is not handed in yet, and comes first.
-    if sim.w().journal.iter().any(|(_, client, _)| *client == hook.client_id) {
+    if sim.w().journals.entry(n).or_default().iter().any(|(client, _)| *client == hook.client_id) {
         journal(sim, n, &hook);
         return;
     }
@@ -78,27 +78,26 @@ pub(crate) async fn beat(sim: &Sim, n: usize) {
     }
 }
 
-/// Hands in what was written down, in its order.
-pub(crate) fn start(sim: &Sim) {
+/// Delivers a node's journal in order. Each node has its own, so one that is cut off delays no other.
+pub(crate) fn start(sim: &Sim, n: usize) {
     let task = sim.clone();
     sim.spawn(Proc::Out, async move {
         loop {
             task.sleep(1_000).await;
-            loop {
-                let Some((n, _, entry)) = task.w().journal.first().cloned() else { break };
-                let mut done = false;
-                for c in order(&task) {
-                    let work = control::hooks::replay(task.clone(), c, entry.clone());
-                    if task.call(Proc::N(n), Proc::C(c), EACH_MS, work).await == Ok(true) {
-                        done = true;
-                        break;
-                    }
-                }
-                if !done {
-                    break;
-                }
-                task.w().journal.remove(0);
+            while deliver_oldest(&task, n).await {
+                task.w().journals.entry(n).or_default().pop_front();
             }
         }
     });
+}
+
+async fn deliver_oldest(sim: &Sim, n: usize) -> bool {
+    let Some((_, entry)) = sim.w().journals.entry(n).or_default().front().cloned() else { return false };
+    for c in order(sim) {
+        let replay = control::hooks::replay(sim.clone(), c, entry.clone());
+        if sim.call(Proc::N(n), Proc::C(c), EACH_MS, replay).await == Ok(true) {
+            return true;
+        }
+    }
+    false
 }

@@ -100,8 +100,8 @@ fn build(sim: &Sim) {
     }
     for n in 0..usize::try_from(nodes).unwrap_or(2) {
         srs::start(sim, n);
+        forward::start(sim, n);
     }
-    forward::start(sim);
     people(sim, streams);
 }
 

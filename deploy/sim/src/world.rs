@@ -48,8 +48,8 @@ pub(crate) struct World {
     pub(crate) fault_ended_ms: Option<u64>,
     pub(crate) pg: Pg,
     pub(crate) redis: Redis,
-    /// Hooks that no control-api has taken yet, in order: node, client, entry.
-    pub(crate) journal: Vec<(usize, String, JournalEntry)>,
+    /// Each node's hooks that no control-api has taken yet, in order, with their clients.
+    pub(crate) journals: BTreeMap<usize, VecDeque<(String, JournalEntry)>>,
     /// Stream keys by their hashes.
     pub(crate) keys: BTreeMap<String, StreamId>,
     pub(crate) streams: Vec<StreamId>,
