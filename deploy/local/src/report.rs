@@ -40,7 +40,8 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     }
     for i in 0..shape.edges {
         let rtc = std::net::SocketAddr::new(plan.options.host, ports.edge_rtc(i));
-        rows.push((format!("edge-{i}"), format!("http://127.0.0.1:{}   webrtc {rtc}", ports.edge_http(i))));
+        let media = format!("webrtc {rtc}, rtmp {}, srt {}", ports.edge_rtmp(i), ports.edge_srt(i));
+        rows.push((format!("edge-{i}"), format!("http://127.0.0.1:{}   {media}", ports.edge_http(i))));
     }
     rows.push((
         "administrator".into(),

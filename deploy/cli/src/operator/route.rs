@@ -32,7 +32,7 @@ pub(crate) fn lines(stream: &str, explained: &Value) -> Vec<String> {
         "node",
         "state",
         "weight",
-        "streams",
+        "other streams",
         "load bound",
         "clients",
         "kbit/s",
