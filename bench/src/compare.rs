@@ -4,7 +4,7 @@ use crate::{
     process::{Scratch, beside},
     report::{Report, median},
     srs::Srs,
-    webrtc::{PATIENCE, crowd, leave, seen},
+    webrtc::{PATIENCE, Sample, crowd, leave},
     world::World,
 };
 use anyhow::ensure;
@@ -61,10 +61,7 @@ async fn sample(edge: &World, stream: &str) -> anyhow::Result<(f64, u64)> {
     for viewer in &viewers {
         viewer.until(PATIENCE, |stats| stats.datagrams > WARM_UP_PACKETS).await?;
     }
-    let (before, threads) = (seen(&viewers), edge.process.thread_times()?);
-    tokio::time::sleep(SAMPLE_DURATION).await;
-    let (after, cpu) = (seen(&viewers), edge.process.thread_times()?.since(&threads));
+    let sample = Sample::measure(&edge.process, &viewers, SAMPLE_DURATION).await?;
     leave(viewers).await?;
-    ensure!(after.0 > before.0, "no packets arrived");
-    Ok((cpu.as_secs_f64() * 1e6 / (after.0 - before.0) as f64, after.1.saturating_sub(before.1)))
+    Ok((sample.cores * 1e6 / sample.packets_per_second, sample.lost))
 }

@@ -9,11 +9,10 @@ use crate::{
     ffmpeg::{Clip, KEYFRAME_INTERVAL},
     process::{Process, Scratch},
     report::Report,
-    webrtc::{PATIENCE, seen},
+    webrtc::{PATIENCE, Sample},
 };
-use anyhow::ensure;
 use std::{path::Path, time::Duration};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 use trials::media::SessionHandle;
 
 /// A whole number of GOPs.
@@ -45,26 +44,11 @@ async fn clip_720p(dir: &Scratch) -> anyhow::Result<Clip> {
     Clip::encode_as(dir, 1, "1280x720", "2M").await
 }
 
-struct Sample {
-    cores: f64,
-    packets_per_second: f64,
-    lost: u64,
-}
-
 /// Measures `process` once every viewer has had a keyframe and has caught up.
 async fn sample(process: &Process, viewers: &[SessionHandle]) -> anyhow::Result<Sample> {
     for viewer in viewers {
         viewer.until(PATIENCE, |stats| stats.late_ms[1] != 0).await?;
     }
     sleep(KEYFRAME_INTERVAL).await;
-    let (before, threads, started) = (seen(viewers), process.thread_times()?, Instant::now());
-    sleep(SAMPLE_DURATION).await;
-    let (after, cpu) = (seen(viewers), process.thread_times()?.since(&threads));
-    let seconds = started.elapsed().as_secs_f64();
-    ensure!(after.0 > before.0, "no packets arrived");
-    Ok(Sample {
-        cores: cpu.as_secs_f64() / seconds,
-        packets_per_second: (after.0 - before.0) as f64 / seconds,
-        lost: after.1.saturating_sub(before.1),
-    })
+    Sample::measure(process, viewers, SAMPLE_DURATION).await
 }

@@ -1,6 +1,6 @@
 //! FFmpeg as an RTMP or SRT publisher and an RTMP viewer. Clips are encoded in advance, so that publishing takes little CPU.
 
-use crate::process::Scratch;
+use crate::{process::Scratch, random};
 use anyhow::{Context as _, ensure};
 use std::{path::PathBuf, process::Stdio, time::Duration};
 use tokio::{
@@ -21,8 +21,7 @@ pub(crate) type KeyframeTail = [u8; 4];
 
 /// Sleeps until a uniformly random point of the keyframe interval.
 pub(crate) async fn random_phase() {
-    let share = f64::from(u16::from_be_bytes(kit::random::bytes())) / f64::from(u16::MAX);
-    tokio::time::sleep(KEYFRAME_INTERVAL.mul_f64(share)).await;
+    tokio::time::sleep(random::duration(Duration::ZERO..KEYFRAME_INTERVAL)).await;
 }
 
 /// The process ends with the benchmark, even while it is frozen.

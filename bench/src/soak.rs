@@ -87,9 +87,3 @@ async fn measure(cluster: &mut Cluster, api: &Api, duration: Duration) -> anyhow
     }
     Ok(report)
 }
-
-/// Uniformly distributed.
-fn random_duration(seconds: std::ops::Range<u32>) -> Duration {
-    let share = f64::from(u16::from_be_bytes(kit::random::bytes())) / f64::from(u16::MAX);
-    Duration::from_secs_f64(f64::from(seconds.start) + share * f64::from(seconds.end - seconds.start))
-}

@@ -166,6 +166,32 @@ pub(crate) fn seen(viewers: &[SessionHandle]) -> (u64, u64) {
     stats.fold((0, 0), |(datagrams, gaps), one| (datagrams + one.datagrams, gaps + one.gaps))
 }
 
+/// What a server spent on its viewers, and what they got.
+pub(crate) struct Sample {
+    pub(crate) cores: f64,
+    pub(crate) packets_per_second: f64,
+    pub(crate) lost: u64,
+}
+
+impl Sample {
+    pub(crate) async fn measure(
+        process: &Process,
+        viewers: &[SessionHandle],
+        duration: Duration,
+    ) -> anyhow::Result<Self> {
+        let (before, threads, started) = (seen(viewers), process.thread_times()?, Instant::now());
+        tokio::time::sleep(duration).await;
+        let (after, cpu) = (seen(viewers), process.thread_times()?.since(&threads));
+        let seconds = started.elapsed().as_secs_f64();
+        ensure!(after.0 > before.0, "no packets arrived");
+        Ok(Self {
+            cores: cpu.as_secs_f64() / seconds,
+            packets_per_second: (after.0 - before.0) as f64 / seconds,
+            lost: after.1.saturating_sub(before.1),
+        })
+    }
+}
+
 /// Viewers who are connected, of these streams in turn.
 pub(crate) async fn crowd(urls: &[String], count: usize) -> anyhow::Result<Vec<SessionHandle>> {
     let come = |url: &String| {

@@ -3,6 +3,7 @@
 use super::{Broadcast, FRAME_TIMEOUT, WARM_UP, first_edge, root};
 use crate::{
     cluster::with_settings,
+    metrics::Metrics,
     nginx,
     process::Scratch,
     report::Report,
@@ -75,10 +76,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
 }
 
 async fn origin_requests(edge: SocketAddr) -> anyhow::Result<f64> {
-    let mut conn = Conn::new(edge);
-    let metrics = text(conn.ask(&get("/metrics")).await?.body)?;
-    let series = metrics.lines().filter(|line| line.starts_with(REQUESTS_METRIC) && line.contains("route=\"hls"));
-    series.map(|line| Ok(line.rsplit(' ').next().unwrap_or_default().parse::<f64>()?)).sum()
+    Ok(Metrics::scrape(edge).await?.sum(REQUESTS_METRIC, "route=\"hls")?.unwrap_or_default())
 }
 
 /// Returns the lowest rate at which a viewer loaded parts.

@@ -1,7 +1,7 @@
 //! Encoders of recorded streams that crash and return through the other edge. Each connection crosses its protocol's timestamp wrap.
 
-use super::{SHAPE, random_duration};
-use crate::{cluster::root, ffmpeg::Clip, process::Scratch};
+use super::SHAPE;
+use crate::{cluster::root, ffmpeg::Clip, process::Scratch, random};
 use local::{api::Api, cluster::Cluster, say};
 use proto::{StreamId, api::CreateStream, stream::Visibility};
 use std::{cell::Cell, ops::Range, time::Duration};
@@ -20,12 +20,12 @@ const B_FRAMES: &str = "-c:v libx264 -g 60";
 const WRAP_DELAY: Duration = Duration::from_secs(10);
 /// Ten seconds before 2^33 ticks.
 const TS_OFFSET: [&str; 2] = ["-output_ts_offset", "95432"];
-const CONNECTION_SECONDS: Range<u32> = 40..160;
+const CONNECTION_SECONDS: Range<u64> = 40..160;
 /// Longer than an edge takes to notice a silent SRT or WHIP encoder, and shorter than the reconnect window.
-const DROPOUT_SECONDS: Range<u32> = 10..18;
+const DROPOUT_SECONDS: Range<u64> = 10..18;
 /// Every few connections the encoder stays away until its broadcast has ended.
 const CONNECTIONS_PER_BROADCAST: u32 = 3;
-const BREAK_SECONDS: Range<u32> = 45..60;
+const BREAK_SECONDS: Range<u64> = 45..60;
 /// From an encoder's start until its stream can be played.
 const STARTUP: Duration = Duration::from_secs(8);
 
@@ -96,7 +96,7 @@ impl Encoder {
         for (count, edge) in (1..=u32::MAX).zip((0..SHAPE.edges).cycle()) {
             self.connections.set(count);
             self.started.set(Some(Instant::now()));
-            if let Ok(ended) = timeout(random_duration(CONNECTION_SECONDS), Box::pin(self.publish(cluster, edge))).await
+            if let Ok(ended) = timeout(random::seconds(CONNECTION_SECONDS), Box::pin(self.publish(cluster, edge))).await
             {
                 let reason = ended.unwrap_or_else(|error| format!("{error:#}"));
                 say::note(&format!("connection {count} of the encoder of {} failed: {reason}", self.stream));
@@ -104,7 +104,7 @@ impl Encoder {
             }
             self.started.set(None);
             let ends_broadcast = count.is_multiple_of(CONNECTIONS_PER_BROADCAST);
-            sleep(random_duration(if ends_broadcast { BREAK_SECONDS } else { DROPOUT_SECONDS })).await;
+            sleep(random::seconds(if ends_broadcast { BREAK_SECONDS } else { DROPOUT_SECONDS })).await;
         }
     }
 

@@ -1,10 +1,6 @@
 //! What the edges hold, in total.
 
-use crate::{
-    process::children,
-    report::Report,
-    wire::{Conn, get},
-};
+use crate::{metrics::Metrics, process::children, report::Report};
 use anyhow::{Context as _, ensure};
 use local::{api::Api, cluster::Cluster};
 use std::{collections::BTreeMap, net::Ipv4Addr};
@@ -32,15 +28,12 @@ impl Resources {
     pub(super) async fn read(cluster: &Cluster, api: &Api, pids: &[u32]) -> anyhow::Result<Self> {
         let mut totals = BTreeMap::new();
         for (edge, pid) in (0..).zip(pids) {
-            let mut connection = Conn::new((Ipv4Addr::LOCALHOST, cluster.plan().ports.edge_http(edge)).into());
-            let metrics = str::from_utf8(connection.ask(&get("/metrics")).await?.body)?;
-            // A gauge with labels is absent until it is first used.
-            for (name, metric) in
-                GAUGES.into_iter().filter(|(_, metric)| metrics.contains(&format!("# TYPE {metric} ")))
-            {
-                let series = metrics.lines().filter(|line| line.split([' ', '{']).next() == Some(metric));
-                let values = series.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok());
-                *totals.entry(name).or_default() += values.sum::<f64>();
+            let metrics = Metrics::scrape((Ipv4Addr::LOCALHOST, cluster.plan().ports.edge_http(edge)).into()).await?;
+            for (name, metric) in GAUGES {
+                // A gauge with labels is absent until it is first used.
+                if let Some(sum) = metrics.sum(metric, "")? {
+                    *totals.entry(name).or_default() += sum;
+                }
             }
             *totals.entry("child processes").or_default() += children(*pid).len() as f64;
         }

@@ -1,7 +1,7 @@
 //! Viewers of each protocol that come and go. HTTP requests pass through Caddy.
 
-use super::{SHAPE, encoders::Encoder, random_duration};
-use crate::ffmpeg::ffmpeg;
+use super::{SHAPE, encoders::Encoder};
+use crate::{ffmpeg::ffmpeg, random};
 use anyhow::{Context as _, bail, ensure};
 use futures_util::future::join_all;
 use local::{cluster::Cluster, say};
@@ -16,8 +16,8 @@ use trials::{
     media::{self, PlayOptions, SessionHandle},
 };
 
-const VISIT_SECONDS: Range<u32> = 5..25;
-const PAUSE_SECONDS: Range<u32> = 1..3;
+const VISIT_SECONDS: Range<u64> = 5..25;
+const PAUSE_SECONDS: Range<u64> = 1..3;
 /// The longest wait for the first or the next video. FFmpeg probes for up to five seconds.
 const VIDEO_TIMEOUT: Duration = Duration::from_secs(12);
 
@@ -68,9 +68,9 @@ impl Output {
     pub(super) async fn churn(self, cluster: &Cluster, encoders: &[Encoder], visits: &Visits) {
         let viewer = async |first: usize| {
             for encoder in encoders.iter().cycle().skip(first) {
-                sleep(random_duration(PAUSE_SECONDS)).await;
+                sleep(random::seconds(PAUSE_SECONDS)).await;
                 let Some(connection) = encoder.on_air() else { continue };
-                match Box::pin(self.visit(cluster, encoder, Instant::now() + random_duration(VISIT_SECONDS))).await {
+                match Box::pin(self.visit(cluster, encoder, Instant::now() + random::seconds(VISIT_SECONDS))).await {
                     Ok(()) => visits.played.update(|count| count + 1),
                     Err(_) if encoder.on_air() != Some(connection) => {}
                     Err(error) => {

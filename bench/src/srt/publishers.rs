@@ -5,9 +5,10 @@ use crate::{
     cluster::{first_edge, pid, public_stream},
     ffmpeg::Clip,
     mediamtx::MediaMtx,
+    metrics::Metrics,
     process::{resident, thread_times},
     report::Report,
-    wire::{Conn, get, text},
+    wire::{Conn, get},
 };
 use anyhow::{Context as _, ensure};
 use local::{api::Api, cluster::Cluster};
@@ -119,11 +120,7 @@ async fn cpu(pid: u32) -> anyhow::Result<Cpu> {
 }
 
 async fn media_bytes(edge: SocketAddr) -> anyhow::Result<f64> {
-    let mut conn = Conn::new(edge);
-    let metrics = text(conn.ask(&get("/metrics")).await?.body)?;
-    let gauge = |name: &&str| {
-        let value = metrics.lines().find_map(|line| line.strip_prefix(*name)?.strip_prefix(' '));
-        Ok(value.with_context(|| format!("the edge has no {name}"))?.parse::<f64>()?)
-    };
+    let metrics = Metrics::scrape(edge).await?;
+    let gauge = |name: &&str| metrics.sum(name, "")?.with_context(|| format!("the edge has no {name}"));
     MEDIA_METRICS.iter().map(gauge).sum()
 }
