@@ -24,8 +24,8 @@ use std::{ops::Range, time::Duration};
 
 /// Between two reports about the stream's clocks.
 const REPORT_EVERY: Duration = Duration::from_secs(1);
-/// The same while nothing else is sent: a client that hears nothing at all takes its edge for dead (web/rtc/src/link.ts).
-const ALIVE_EVERY: Duration = Duration::from_millis(230);
+/// Sender reports are this frequent while no media flows, because `keystone-rtc` leaves an edge that sends nothing.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(230);
 /// One second as NTP counts.
 const NTP_SECOND: u64 = 1 << 32;
 /// How late audio is after SRS has converted Opus to AAC, in NTP units: it stamps each AAC frame with the time of the packet that completed it,
@@ -302,7 +302,7 @@ impl Sink {
 
     /// Tells the receiver the stream's clocks, when that is due. `unix` is the time of day.
     pub(super) fn report(&mut self, now: Mono, unix: Duration, feed: &Feed, out: &mut Vec<u8>) {
-        if now < self.report_at.min(self.sent_at + ALIVE_EVERY) {
+        if now < self.report_at.min(self.sent_at + KEEPALIVE_INTERVAL) {
             return;
         }
         let unix = if self.node { unix } else { self.report_clock.time(unix, feed.stream.clock(TrackKind::Audio)) };
