@@ -34,6 +34,8 @@ const WAITING_MAX: usize = 64;
 const RETRANSMIT_BACKOFF_MS: [u64; 7] = [100, 100, 150, 200, 300, 400, 800];
 const PROFILES: &str = "SRTP_AEAD_AES_128_GCM:SRTP_AEAD_AES_256_GCM:SRTP_AES128_CM_SHA1_80";
 const CIPHERS: &str = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES";
+/// Every WebRTC peer supports P-256 (RFC 8827, section 6.5). SRS follows the client's order, and some systems put the far slower P-384 first.
+const GROUPS: &str = "P-256:P-384:P-521";
 /// A certificate that nobody looks at the dates of.
 const DAYS: u32 = 3_650;
 const DAY_SECONDS: i64 = 86_400;
@@ -82,6 +84,7 @@ impl Certificate {
         context.set_private_key(&key)?;
         context.set_min_proto_version(Some(SslVersion::DTLS1_2))?;
         context.set_cipher_list(CIPHERS)?;
+        context.set_groups_list(GROUPS)?;
         context.set_options(SslOptions::NO_QUERY_MTU | SslOptions::NO_RENEGOTIATION | SslOptions::NO_TICKET);
         context.set_mode(SslMode::RELEASE_BUFFERS);
         context.set_tlsext_use_srtp(PROFILES)?;
@@ -380,6 +383,23 @@ mod tests {
         }
         assert!(sent > 0);
         client.flight.retransmit(Mono::from_millis(900), |_| panic!("FFmpeg would hang"));
+    }
+
+    #[test]
+    fn a_node_agrees_on_its_fastest_curve() {
+        let (edge, mut node) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let mut context = SslContext::builder(SslMethod::dtls()).unwrap();
+        context.set_certificate(&node.x509).unwrap();
+        context.set_private_key(&node.key).unwrap();
+        context.set_options(SslOptions::NO_QUERY_MTU);
+        context.set_tlsext_use_srtp(PROFILES).unwrap();
+        context.set_verify_callback(SslVerifyMode::PEER, |_, _| true);
+        // The list of SRS.
+        context.set_groups_list("P-521:P-384:P-256").unwrap();
+        node.context = context.build();
+        let (mut client, mut server) = pair(&edge, &node, &edge.fingerprint);
+        meet(&mut client, &mut server).unwrap();
+        assert_eq!(client.stream.ssl().peer_tmp_key().unwrap().bits(), 256);
     }
 
     #[test]
