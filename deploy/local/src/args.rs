@@ -85,16 +85,17 @@ fn port_base(text: &str) -> Result<PortBase, String> {
     }
 }
 
-/// A time on a command line: `30s`, `2m`, or a bare number of seconds.
+/// The longest drain or secret overlap that the API accepts.
+const DURATION_SECONDS_MAX: u64 = 7 * 24 * 3_600;
+
+/// A duration on a command line: `30s`, `2m`, `1h`, or a bare number of seconds.
 pub fn seconds(text: &str) -> Result<Duration, String> {
-    let (digits, unit) = match text.strip_suffix('m') {
-        Some(digits) => (digits, 60),
-        None => (text.strip_suffix('s').unwrap_or(text), 1),
-    };
-    let count: u64 = digits.parse().map_err(|_| "expected a duration such as 30s or 2m".to_owned())?;
+    let with_unit = |(suffix, unit)| Some((text.strip_suffix(suffix)?, unit));
+    let (digits, unit) = [('s', 1), ('m', 60), ('h', 3_600)].into_iter().find_map(with_unit).unwrap_or((text, 1));
+    let count: u64 = digits.parse().map_err(|_| "expected a duration such as 30s, 2m or 1h".to_owned())?;
     match count.checked_mul(unit) {
-        Some(seconds @ 1..=86_400) => Ok(Duration::from_secs(seconds)),
-        Some(_) | None => Err("must be between 1s and 1440m".to_owned()),
+        Some(seconds @ 1..=DURATION_SECONDS_MAX) => Ok(Duration::from_secs(seconds)),
+        Some(_) | None => Err(format!("must be between 1s and {}h", DURATION_SECONDS_MAX / 3_600)),
     }
 }
 
@@ -107,7 +108,8 @@ mod tests {
         assert_eq!(seconds("30s"), Ok(Duration::from_secs(30)));
         assert_eq!(seconds("2m"), Ok(Duration::from_secs(120)));
         assert_eq!(seconds("7"), Ok(Duration::from_secs(7)));
-        for bad in ["", "0", "s", "-1s", "99999999999999999999m", "1h"] {
+        assert_eq!(seconds("168h"), Ok(Duration::from_secs(604_800)));
+        for bad in ["", "0", "s", "-1s", "99999999999999999999m", "169h", "1h30m"] {
             assert!(seconds(bad).is_err(), "{bad}");
         }
     }
