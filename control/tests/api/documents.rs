@@ -15,7 +15,7 @@ fn rights() -> String {
     let mut text = String::from(
         "# Who may do what\n\nMade from the route table in `control/src/routes.rs`; a test compares the two.\n\
          `owner`: the owner of the stream or session in the path, and admins. `node`: the media node in the path, by its secret. `internal`: an\n\
-         edge of this cluster. Everybody else gets 401, 403 or, where even knowing would be too much, 404.\n\n\
+         edge of this cluster. Anyone else gets 401 or 403, or 404 if the existence of the resource is private.\n\n\
          `GET /v1/streams` and `GET /v1/streams/{stream}` tell everybody of public and unlisted streams, without `live.node` and `live.session`: those\n\
          are for the owner and admins, by `GET /v1/streams/{stream}` or `?owner=`.\n\n\
          | Method | Path | Who |\n|---|---|---|\n",

@@ -141,6 +141,7 @@ spec:
   # An edge that goes ends the connections of its clients, so they go slowly.
   behavior:
     scaleDown: { stabilizationWindowSeconds: 1800, policies: [{ type: Pods, value: 1, periodSeconds: 600 }] }
+  # With a Prometheus adapter, also scale on keystone_edge_utilization_ratio, which includes the bandwidth limit.
   metrics:
     - type: Resource
       resource: { name: cpu, target: { type: Utilization, averageUtilization: 60 } }

@@ -1,4 +1,4 @@
-//! ffmpeg, which makes pictures, downloads and SRT of media that it reads from a pipe.
+//! Where the edge finds ffmpeg.
 
 use kit::env::Env;
 use std::{io, path::Path, process::Stdio};
