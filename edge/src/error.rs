@@ -111,7 +111,7 @@ kit::problems! {
         #[error("no media node can take the session now")]
         NodeUnavailable = SERVICE_UNAVAILABLE "node-unavailable" "No media node",
         /// This edge is about to end: the load balancer's next one takes the session.
-        #[error("this edge is about to end; ask again, and another one answers")]
+        #[error("this edge is draining, but another one can take the session")]
         Leaving = SERVICE_UNAVAILABLE "edge-leaving" "Edge is about to end",
         #[error("the media node did not accept the session")]
         UpstreamRefused = BAD_GATEWAY "upstream-refused" "Media node did not answer",

@@ -92,7 +92,8 @@ const DURATION_SECONDS_MAX: u64 = 7 * 24 * 3_600;
 pub fn seconds(text: &str) -> Result<Duration, String> {
     let with_unit = |(suffix, unit)| Some((text.strip_suffix(suffix)?, unit));
     let (digits, unit) = [('s', 1), ('m', 60), ('h', 3_600)].into_iter().find_map(with_unit).unwrap_or((text, 1));
-    let count: u64 = digits.parse().map_err(|_| "expected a duration such as 30s, 2m or 1h".to_owned())?;
+    let count: u64 =
+        digits.parse().map_err(|_| "expected a whole number and one unit, such as 30s, 90m or 2h".to_owned())?;
     match count.checked_mul(unit) {
         Some(seconds @ 1..=DURATION_SECONDS_MAX) => Ok(Duration::from_secs(seconds)),
         Some(_) | None => Err(format!("must be between 1s and {}h", DURATION_SECONDS_MAX / 3_600)),

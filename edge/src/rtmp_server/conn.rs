@@ -98,7 +98,7 @@ const fn description(how: Ended) -> Option<&'static str> {
             "a message could not be followed: chunk sizes, lengths and chunk streams have limits, and sound does not go on with fewer channels; connect again",
         ),
         Ended::Slow => Some("the connection was too slow for the stream, or silent"),
-        Ended::Stopping => Some("this edge is about to end; connect again, and another one answers"),
+        Ended::Stopping => Some("this edge is draining; reconnect to reach another one"),
     }
 }
 

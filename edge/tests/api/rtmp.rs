@@ -372,5 +372,5 @@ async fn an_edge_that_ends_tells_its_clients() {
     let mut publisher = world.publish_rtmp().await;
     world.stop(0);
     let words = publisher.last_words().await;
-    assert!(words.last().unwrap().2.contains("about to end"), "{words:?}");
+    assert!(words.last().unwrap().2.contains("is draining"), "{words:?}");
 }

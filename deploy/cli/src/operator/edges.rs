@@ -37,7 +37,7 @@ pub(crate) async fn drain(
     }
 }
 
-/// Prints a line whenever the number of sessions changes.
+/// Prints a line whenever the number of sessions or the deadline changes.
 async fn wait_for_exit(client: &mut ApiClient, edge: &str, quiet: bool) -> Result<(), ClientError> {
     let mut shown = None;
     loop {
@@ -45,7 +45,7 @@ async fn wait_for_exit(client: &mut ApiClient, edge: &str, quiet: bool) -> Resul
         let Some(info) = edges.iter().find(|info| info["id"] == edge) else { return Ok(()) };
         if let Some((sessions, deadline_ms)) = number(info, &["/sessions"]).zip(number(info, &["/drain_deadline_ms"]))
             && !quiet
-            && shown.replace(sessions) != Some(sessions)
+            && shown.replace((sessions, deadline_ms)) != Some((sessions, deadline_ms))
         {
             let left = span(deadline_ms.saturating_sub(kit::clock::unix_ms()));
             say::out(&format!("sessions left: {sessions}; deadline in {left}"));

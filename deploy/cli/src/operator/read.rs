@@ -43,11 +43,12 @@ pub(crate) fn since(value: &Value, pointer: &str, now_ms: u64) -> String {
 }
 
 pub(crate) fn span(ms: u64) -> String {
+    let rounded = |unit: u64| ms.saturating_add(unit / 2) / unit;
     match ms {
         0..120_000 => format!("{} s", ms / 1_000),
-        120_000..7_200_000 => format!("{} min", ms / 60_000),
-        7_200_000..172_800_000 => format!("{} h", ms / 3_600_000),
-        _ => format!("{} d", ms / 86_400_000),
+        120_000..7_170_000 => format!("{} min", rounded(60_000)),
+        7_170_000..172_800_000 => format!("{} h", rounded(3_600_000)),
+        _ => format!("{} d", rounded(86_400_000)),
     }
 }
 
@@ -83,6 +84,7 @@ mod tests {
     #[test]
     fn ages_are_short() {
         assert_eq!([1_449, 59_000, 180_000, 7_200_000, 172_800_000].map(span), ["1 s", "59 s", "3 min", "2 h", "2 d"]);
+        assert_eq!([3_599_000, 7_199_000, 10_790_000].map(span), ["60 min", "2 h", "3 h"]);
         let opened = json!({ "at": "1970-01-01T00:01:00Z" });
         assert_eq!((since(&opened, "/at", 65_000), since(&opened, "/none", 0)), ("5 s ago".into(), "-".into()));
         assert_eq!(age(&json!({"at": 5}), &["/at"], 2), "0 s ago");
