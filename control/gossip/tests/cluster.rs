@@ -432,6 +432,20 @@ fn a_publisher_moves_to_another_node_in_whichever_order_it_arrives() {
 }
 
 #[test]
+fn a_publisher_fails_over_after_its_previous_connection_has_ended() {
+    let (mut world, _) = pair();
+    let (mut known, now) = (world.known("p"), world.now());
+    known.session.role = Role::Publish;
+    let core = world.nodes[0].as_mut().unwrap();
+    for (epoch, client) in [(1, "p"), (2, "q"), (3, "r")] {
+        (known.session.epoch, known.session.client_id) = (epoch, ClientId::parse(client).unwrap());
+        assert_eq!(core.open(now, &known), Opened::Open);
+        core.close(now, known.session.id, EndReason::NodeLost).unwrap();
+        assert_eq!(core.get(known.session.id).unwrap().session.epoch, epoch);
+    }
+}
+
+#[test]
 fn a_survivor_adopts_and_the_old_owner_yields() {
     let (mut world, known) = pair();
     world.cut.insert(1);

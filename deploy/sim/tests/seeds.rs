@@ -44,19 +44,6 @@ fn a_cluster_holds_whatever_breaks() {
 }
 
 #[test]
-fn rare_interleavings_hold() {
-    for (seed, scenario) in [
-        (1458, "a publisher fails over in degraded mode after its session was closed"),
-        (1518, "a failover from a killed node reaches a control-api that knows only the reservation"),
-        (1917, "control-apis with skewed clocks relay hooks to a prober that is cut off"),
-        (3158, "a failover is journaled while another node's journal cannot be delivered"),
-        (7111, "a failover from a cut-off node reaches a control-api that knows only the reservation"),
-    ] {
-        assert_eq!(run(seed, Broken::Nothing, false).failure, None, "seed {seed}: {scenario}");
-    }
-}
-
-#[test]
 fn the_same_seed_is_the_same_run() {
     for seed in [3, 8] {
         let (one, other) = (run(seed, Broken::Nothing, false), run(seed, Broken::Nothing, true));

@@ -69,6 +69,13 @@ fn a_publisher_moves_under_the_next_epoch_and_nobody_else_does() {
 }
 
 #[test]
+fn a_failover_keeps_its_epoch_where_only_the_reservation_is_known() {
+    let mut homes = Homes::default();
+    assert_eq!(homes.reserve(&cam(), &ask(1), Some(&at("n1")), |_| true, 0), granted("n1", 1));
+    assert_eq!(homes.confirm(&cam(), session(1), 2, &owner("n2", "c2"), false).map(|(epoch, _)| epoch), Ok(2));
+}
+
+#[test]
 fn a_ticket_confirms_what_any_control_node_reserved() {
     let mut homes = Homes::default();
     assert_eq!(homes.confirm(&cam(), session(1), 4, &owner("n1", "c1"), false), Ok((4, false)), "reserved elsewhere");

@@ -277,3 +277,23 @@ impl HealthTable {
         entry.due_ms = now_ms.saturating_add(asked.saturating_mul(stretch));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::ControlId;
+
+    #[test]
+    fn a_hook_relayed_by_a_slower_clock_is_a_sign_of_life() {
+        let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
+        let (node, service) = (NodeId::parse("n1").unwrap(), ServiceId::parse("run1").unwrap());
+        table.ensure(&node);
+        table.take_on(&node, true, 0);
+        table.step(&node, Input::Heartbeat(service.clone()), 1_000);
+        let signs = [(5_000, 5_100), (4_000, 6_000), (4_000, 7_000)].map(|(at_ms, now_ms)| {
+            table.relayed_hook(&node, &service, at_ms, now_ms);
+            table.nodes.lock()[&node].health.sign_ms()
+        });
+        assert_eq!(signs, [5_000, 6_000, 6_000]);
+    }
+}
