@@ -211,7 +211,13 @@ fn jobs(ports: Ports, config: &Arc<Config>, url: String) -> Result<Jobs, reqwest
     let kicks = Arc::new(Kicks::new(ports.clone()));
     let claims = Arc::new(Claims::new(ports.clone(), Arc::clone(&kicks)));
     let hooks = Hooks::new(ports.clone(), Arc::clone(&claims), Arc::clone(health), Arc::clone(&journal));
-    let monitor = Arc::new(Monitor::new(ports.clone(), Arc::clone(&claims), Arc::clone(health), Arc::clone(fleet)));
+    let monitor = Arc::new(Monitor::new(
+        ports.clone(),
+        Arc::clone(&claims),
+        Arc::clone(health),
+        Arc::clone(fleet),
+        Arc::clone(&journal),
+    ));
     let enrolments = Arc::new(Enrolments {
         ports: ports.clone(),
         claims: Arc::clone(&claims),

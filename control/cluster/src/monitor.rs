@@ -10,6 +10,7 @@ pub use fleet::LastSeen;
 use crate::{
     claims::{Claims, ports::ClaimStore as _, records::Held},
     connection::ConnectionId,
+    hooks::journal::Journal,
     nodes::{
         health::{Cause, Input, Output, Witness},
         health_table::{END_AFTER_MS, HealthTable, Work},
@@ -46,12 +47,19 @@ pub struct Monitor<P> {
     claims: Arc<Claims<P>>,
     health: Arc<HealthTable>,
     fleet: Arc<Fleet>,
+    journal: Arc<Journal>,
     requests: Semaphore,
 }
 
 impl<P: MonitorPorts> Monitor<P> {
-    pub fn new(ports: P, claims: Arc<Claims<P>>, health: Arc<HealthTable>, fleet: Arc<Fleet>) -> Self {
-        Self { ports, claims, health, fleet, requests: Semaphore::new(REQUESTS_MAX) }
+    pub fn new(
+        ports: P,
+        claims: Arc<Claims<P>>,
+        health: Arc<HealthTable>,
+        fleet: Arc<Fleet>,
+        journal: Arc<Journal>,
+    ) -> Self {
+        Self { ports, claims, health, fleet, journal, requests: Semaphore::new(REQUESTS_MAX) }
     }
 
     /// Runs until it is dropped.
@@ -150,7 +158,7 @@ impl<P: MonitorPorts> Monitor<P> {
             sleep(MOVED_WITHIN).await;
             // After another restart, the other instances would include the running one.
             let running = this.ports.probe(&node).await.and_then(Result::ok).or_else(|| this.health.run_of(&node));
-            if running.is_some_and(|running| running != service) {
+            if running.is_some_and(|running| running != service) || this.journal.is_pending(&this.ports).await {
                 return;
             }
             if let Err(error) = this.claims.end_other_runs(&node, &service).await {
@@ -187,7 +195,9 @@ impl<P: MonitorPorts> Monitor<P> {
         let Some(service) = self.health.begin_end(node, now_ms) else { return };
         let (this, node) = (Arc::clone(self), node.clone());
         self.ports.spawn(async move {
-            if let Err(error) = this.claims.end_run(&node, &service).await {
+            if !this.journal.is_pending(&this.ports).await
+                && let Err(error) = this.claims.end_run(&node, &service).await
+            {
                 tracing::warn!(%error, %node, "what a lost node carried cannot be ended yet; it is tried again");
             }
             this.health.finish(&node, Work::End);

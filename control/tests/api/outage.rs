@@ -5,7 +5,9 @@ use super::{
     helpers::until,
     media::{Node, Scene},
 };
-use proto::{event::Event, session::Role};
+use cluster::{claims::ports::Leases as _, hooks::ports::HookPorts as _};
+use kit::kv::Cmd;
+use proto::{SessionId, event::Event, keys, session::Role};
 use serde_json::{Value, json};
 
 /// The claim of the scene's stream: state, epoch, client.
@@ -205,6 +207,58 @@ async fn the_older_stays_also_when_both_are_written_down_at_once() {
     node.has_kicked("new").await;
     assert_eq!(claim(&scene).await.unwrap().2.as_deref(), Some("old"));
     assert!(!node.kicked().contains(&"old".to_owned()));
+    scene.stop().await;
+}
+
+/// The journal entry of a publisher that `node` has accepted.
+fn published(scene: &Scene, node: &Node, session: SessionId, epoch: u64, client: &str, at_ms: u64) -> Value {
+    let terms = (epoch, Role::Publish, kit::clock::unix() + 30);
+    let admitted = scene.edge.ticket_by(scene.control(), &scene.stream, session, node, terms, Some(scene.key.clone()));
+    entry(node, &node.publish(&admitted, client), at_ms)
+}
+
+#[actix_web::test]
+async fn an_older_publisher_that_has_left_evicts_nobody() {
+    let scene = Scene::start("public").await;
+    scene.live("new").await;
+    let older = published(&scene, &scene.node, new_session(), 1, "old", kit::clock::unix_ms() - 10_000);
+    scene.edge.post(scene.control(), "/internal/v1/journal", &json!({ "entries": [older] })).await.is(204);
+    assert_eq!(claim(&scene).await, Some(("live".to_owned(), 1, Some("new".to_owned()))));
+    assert_eq!(scene.node.kicked(), [""; 0]);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_failover_that_is_written_after_its_session_ended_is_kicked() {
+    let scene = Scene::start("public").await;
+    let (control, second) = (scene.control(), Node::second(scene.control()).await);
+    let session = scene.live("c1").await.session;
+    let failover = published(&scene, &second, session, 2, "c2", kit::clock::unix_ms() - 1_000);
+    second.connect("c2", scene.stream.as_str(), true, 1);
+    control.parts.jobs.claims.end_run(&scene.node.id(), &scene.node.service()).await.unwrap();
+    scene.edge.post(control, "/internal/v1/journal", &json!({ "entries": [failover] })).await.is(204);
+    let queued = count(&scene, "SELECT count(*) FROM owed_kicks WHERE client_id = 'c2'").await;
+    assert!(queued == 1 || second.kicked() == ["c2"], "without waiting for the reconciliation");
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_claim_is_not_freed_while_its_failover_waits_in_the_journal() {
+    let scene = Scene::start("public").await;
+    let (control, second) = (scene.control(), Node::second(scene.control()).await);
+    let (ports, session) = (&control.parts.ports, scene.live("c1").await.session);
+    assert!(ports.lease("journal", std::time::Duration::from_secs(60)).await);
+    let failover = published(&scene, &second, session, 2, "c2", kit::clock::unix_ms());
+    ports.append_hook(failover.to_string().as_bytes()).await.unwrap();
+    second.connect("c2", scene.stream.as_str(), true, 1);
+    scene.node.disconnect("c1");
+    scene.test.database.run("UPDATE claims SET since = now() - interval '6 seconds'").await;
+    ports.kv.one(Cmd::del(&keys::lease("reconcile:n1"))).await.unwrap();
+    control.parts.jobs.reconciler.compare_all().await.unwrap();
+    assert_eq!(claim(&scene).await, Some(("live".to_owned(), 1, Some("c1".to_owned()))));
+    ports.release("journal").await;
+    let moved = Some(("live".to_owned(), 2, Some("c2".to_owned())));
+    until("the failover is written", async || (claim(&scene).await == moved).then_some(())).await;
     scene.stop().await;
 }
 

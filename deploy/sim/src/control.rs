@@ -69,7 +69,8 @@ pub(crate) fn start(sim: &Sim, c: usize) {
         let journal = Arc::new(Journal::default());
         let hooks = Hooks::new(outside.clone(), Arc::clone(&claims), Arc::clone(&health), Arc::clone(&journal));
         let reconciler = Reconciler::new(outside.clone(), Arc::clone(&claims), Arc::clone(&journal));
-        let monitor = Monitor::new(outside, Arc::clone(&claims), Arc::clone(&health), Arc::clone(&fleet));
+        let monitor =
+            Monitor::new(outside, Arc::clone(&claims), Arc::clone(&health), Arc::clone(&fleet), Arc::clone(&journal));
         Control {
             id,
             skew_ms,

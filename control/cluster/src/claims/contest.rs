@@ -5,7 +5,7 @@ use super::{
     placement::Room,
     ports::{NodeError, Ports, StoreError, StoreResult},
     records::{Asked, Ended, Evicted, Fence, Held, Left, Publish, Publisher, Taken, Which},
-    rules::{Ask, Holder, RETRY_AFTER_SECONDS, Verdict, ask, judge},
+    rules::{Ask, Holder, RETRY_AFTER_SECONDS, State, Verdict, ask, judge},
     service::{Accepted, Claims, Eviction},
 };
 use crate::claims::ports::ClaimStore as _;
@@ -186,6 +186,14 @@ fn held_already(asked: &Asked, publisher: &Publisher<'_>, request: ClaimRequest<
     })
 }
 
+/// Whether the claim names this publisher as its holder, or as its last one.
+fn is_known(asked: &Asked, it: &Publish<'_>) -> bool {
+    asked.claim.as_ref().is_some_and(|claim| match &claim.state {
+        State::Live { session, .. } | State::Reserved { session, .. } => *session == it.session,
+        State::Free { last } => last.as_ref().is_some_and(|(_, from)| from == it.from),
+    })
+}
+
 /// Looks at one publisher before it is left to the reconciliation: after an outage several that are gone may be written down before it.
 const LOOKS_MAX: usize = 8;
 
@@ -203,6 +211,10 @@ impl<P: Ports> Claims<P> {
                 return Ok(self.replayed(it, asked).await);
             }
             if asked.seen {
+                // Its session can have been ended before the store knew of this connection, which nobody has closed then.
+                if !is_known(&asked, it) && matches!(self.ports.client(it.from).await, Ok(Some(_))) {
+                    self.refuse(it, EndReason::Reconciled).await?;
+                }
                 break;
             }
             // The claim was given to another while the statement waited for it: the next one sees to whom.
@@ -217,6 +229,10 @@ impl<P: Ports> Claims<P> {
                 self.refuse(it, EndReason::TakenOver).await?;
                 self.ports.close_client(it.from, EndReason::TakenOver).await;
                 return Ok(false);
+            } else if matches!(self.ports.client(it.from).await, Ok(None) | Err(NodeError::Gone | NodeError::Restarted))
+            {
+                // The older publisher has left, so it must not evict its successor.
+                break;
             } else {
                 fence = Some(Fence { epoch: holder.epoch, live: true, reason: EndReason::TakenOver });
             }

@@ -45,6 +45,11 @@ impl Journal {
     pub fn is_saved(&self) -> bool {
         self.unsaved.len() == 0
     }
+
+    /// Whether hooks wait to be written, here or in Redis. They can hold failovers, so claims that seem lost must not be freed yet.
+    pub async fn is_pending(&self, ports: &impl HookPorts) -> bool {
+        !self.is_saved() || ports.oldest_hooks().await.map_or_else(|_| self.saved.len() > 0, |hooks| !hooks.is_empty())
+    }
 }
 
 /// The newest [`ENTRIES_MAX`].

@@ -1,9 +1,6 @@
 //! What [`super`] reaches outside this crate, beside the ports of the claims.
 
-use crate::{
-    claims::ports::{Ports, RedisUnavailable},
-    nodes::health::Cause,
-};
+use crate::{claims::ports::RedisUnavailable, hooks::ports::HookPorts, nodes::health::Cause};
 use proto::{
     ControlId, EdgeId, NodeId, ServiceId,
     event::Event,
@@ -21,7 +18,7 @@ pub enum Observation {
 }
 
 /// The media nodes as they are enrolled and reached.
-pub trait MonitorPorts: Ports {
+pub trait MonitorPorts: HookPorts {
     fn enrolled(&self) -> Vec<NodeId>;
     /// An enrolled node as the membership describes it, with this state and run.
     fn member(&self, node: &NodeId, state: NodeState, service: Option<&ServiceId>) -> Option<Member>;

@@ -2,10 +2,8 @@
 
 use crate::{
     Failure,
-    claims::{
-        ports::{Ports, RedisUnavailable},
-        rules::Watch,
-    },
+    claims::{ports::RedisUnavailable, rules::Watch},
+    hooks::ports::HookPorts,
 };
 use gossip::OnNode;
 use proto::{ClientId, NodeId, ServiceId, SessionId, StreamId, fleet::Placement};
@@ -21,7 +19,7 @@ pub enum Contents {
 }
 
 /// Sessions, placements and byte counts as they are kept.
-pub trait ReconcilePorts: Ports {
+pub trait ReconcilePorts: HookPorts {
     /// The open sessions on a node.
     fn sessions_on(&self, node: &NodeId) -> Vec<OnNode>;
     /// A node has confirmed that a session's client is there.

@@ -111,7 +111,10 @@ impl<P: ReconcilePorts> Reconciler<P> {
         };
         // The node itself has just said that this is its run: whatever another one held is over. A restart that came while the claim store was unavailable
         // could not be written down then.
-        if settled && live.iter().any(|held| held.from.service != *service) {
+        if settled
+            && live.iter().any(|held| held.from.service != *service)
+            && !self.journal.is_pending(&self.ports).await
+        {
             self.claims.end_other_runs(node, service).await?;
         }
         let present: HashSet<&str> = clients.iter().map(|client| client.id.as_str()).collect();
@@ -151,7 +154,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
         let now_ms = self.ports.unix_ms();
         for held in live.iter().filter(|held| held.from.service == *run.service) {
             let old = now_ms.saturating_sub(held.since_ms) >= GRACE_MS;
-            if !old || present.contains(held.from.client.as_str()) {
+            if !old || present.contains(held.from.client.as_str()) || self.journal.is_pending(&self.ports).await {
                 continue;
             }
             tracing::warn!(stream = %held.stream, node = %run.node, session = %held.session, "a publisher was found gone");
