@@ -220,7 +220,7 @@ pub struct CreateToken {
     /// Gives it a short code besides, for a link: play tokens that are not for a single use.
     #[serde(default)]
     pub link: bool,
-    /// For monitoring: sessions with this play token are not listed, and count neither as viewers nor as views. SRT sessions still count.
+    /// For monitoring: sessions with this play token are not listed, and count neither as viewers nor as views. Sessions through the SRT relay still count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub preview: bool,
     /// What it is called in the list, 1 to 60 characters.
