@@ -38,6 +38,8 @@ pub struct Health {
     over: VecDeque<ServiceId>,
     beaten: bool,
     sign_ms: u64,
+    /// The membership has named `service`.
+    confirmed: bool,
     reports: BTreeMap<Witness, (ProbeOutcome, u64)>,
     good: u8,
     missing_since: Option<u64>,
@@ -59,6 +61,7 @@ impl Default for Health {
             over: VecDeque::new(),
             beaten: false,
             sign_ms: 0,
+            confirmed: false,
             reports: BTreeMap::new(),
             good: 0,
             missing_since: None,
@@ -223,10 +226,13 @@ impl Health {
         if self.judges || service.as_ref().is_some_and(|service| self.over.contains(service)) {
             return;
         }
-        if let Some(service) = service
-            && self.service.as_ref() != Some(&service)
-        {
-            self.next_run(service);
+        if let Some(service) = service {
+            if self.service.as_ref() != Some(&service) {
+                // An instance that the membership has never named may be the newer one, so it is not recorded as over.
+                self.service.take_if(|_| !self.confirmed);
+                self.next_run(service);
+            }
+            self.confirmed = true;
         }
         if state != self.state {
             self.returned = state == NodeState::Joining && self.state == NodeState::Down;
@@ -247,7 +253,7 @@ impl Health {
         }
         self.reports.clear();
         (self.good, self.missing_since) = (0, None);
-        (self.checked, self.stale, self.returned) = (false, false, false);
+        (self.checked, self.stale, self.returned, self.confirmed) = (false, false, false, false);
     }
 
     /// A run that was not known: a restart, or the first one. Nothing is left on it of before.

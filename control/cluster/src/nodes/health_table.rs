@@ -284,6 +284,19 @@ mod tests {
     use proto::ControlId;
 
     #[test]
+    fn an_outdated_membership_does_not_retire_the_running_instance() {
+        let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
+        let (node, [old, new]) =
+            (NodeId::parse("n1").unwrap(), ["run1", "run2"].map(|id| ServiceId::parse(id).unwrap()));
+        table.ensure(&node);
+        table.step(&node, Input::Heartbeat(new.clone()), 1_000);
+        for service in [&old, &new, &old] {
+            table.step(&node, Input::JudgedElsewhere(NodeState::Up, Some(service.clone())), 2_000);
+        }
+        assert_eq!(table.run_of(&node), Some(new));
+    }
+
+    #[test]
     fn a_hook_relayed_by_a_slower_clock_is_a_sign_of_life() {
         let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
         let (node, service) = (NodeId::parse("n1").unwrap(), ServiceId::parse("run1").unwrap());
