@@ -119,7 +119,8 @@ fn excuse(w: &World, all: &[(usize, u32)], now: u64) -> Option<u64> {
     // Nobody knows of a publisher whose hook was lost, until it has had no claim for long. Without Postgres nobody looks for claims, nor while hooks wait that
     // Redis has not saved.
     let unsaved = (0..w.controls.len()).filter_map(|c| w.missing_ms.get(&(Proc::Redis, Proc::C(c)))).max();
-    let looked_for = w.pg_down_ms.max(unsaved.copied()).unwrap_or_default();
+    // A control-api that restarts forgets how long it has seen the publisher without a claim.
+    let looked_for = w.pg_down_ms.max(unsaved.copied()).max(w.control_down_ms).unwrap_or_default();
     let lost = w.hooks_lost_ms.map(|at| at.max(looked_for) + UNCLAIMED_MS);
     // Its hook waits in Redis, and no control-api reaches that.
     let read = (0..w.controls.len()).any(|c| w.life(Proc::C(c)).is_some() && w.linked(Proc::C(c), Proc::Redis));
