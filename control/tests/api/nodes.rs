@@ -52,6 +52,21 @@ async fn an_admin_sees_nodes_edges_and_controls() {
 }
 
 #[actix_web::test]
+async fn an_unknown_viewer_on_another_node_than_its_stream_is_kicked() {
+    let scene = Scene::start("public").await;
+    let (control, second) = (scene.control(), Node::second(scene.control()).await);
+    scene.live("c1").await;
+    second.connect("stranded", scene.stream.as_str(), false, 1);
+    until("the viewer is kicked", async || {
+        control.parts.ports.kv.one(Cmd::del(&keys::lease("reconcile:n2"))).await.unwrap();
+        control.parts.jobs.reconciler.compare_all().await.unwrap();
+        (second.kicked() == ["stranded"]).then_some(())
+    })
+    .await;
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_publisher_and_a_viewer_that_srs_lost_are_found_gone() {
     let scene = Scene::start("public").await;
     let (control, node) = (scene.control(), &scene.node);

@@ -13,7 +13,7 @@ use crate::{
 use gossip::OnNode;
 use proto::{
     ClientId, StreamId, UserId,
-    session::{Known, Protocol, Session},
+    session::{EndReason, Known, Protocol, Session},
     srs::api::Client,
 };
 use std::collections::{HashMap, HashSet};
@@ -47,7 +47,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
             let Some(name) = client.url.strip_prefix("/live/") else { continue };
             let watched = match streams.get(name) {
                 Some(held) => Some(Watched { stream: held.stream.clone(), owner: held.owner, epoch: held.epoch }),
-                None => self.unpublished(name).await?,
+                None => self.watched_or_kick(run, name, client).await?,
             };
             if let Some(known) = watched.and_then(|watched| self.session(run, watched, client)) {
                 self.ports.open_session(known).await;
@@ -61,11 +61,17 @@ impl<P: ReconcilePorts> Reconciler<P> {
         Ok(())
     }
 
-    /// A stream that is there and that nobody publishes; `None` also for one that is live on another node, whose viewers here have to come anew.
-    async fn unpublished(&self, name: &str) -> StoreResult<Option<Watched>> {
-        let Ok(stream) = StreamId::parse(name) else { return Ok(None) };
-        let present = self.ports.store().of_stream(&stream).await?.filter(|present| present.live.is_none());
-        Ok(present.map(|present| Watched { stream, owner: Some(present.owner), epoch: 0 }))
+    /// A stream that exists and has no publisher. If it is live on another node, the viewer would wait here forever, and is kicked instead.
+    async fn watched_or_kick(&self, run: Run<'_>, name: &str, client: &Client) -> StoreResult<Option<Watched>> {
+        let (Ok(stream), Ok(id)) = (StreamId::parse(name), ClientId::parse(&client.id)) else { return Ok(None) };
+        let Some(present) = self.ports.store().of_stream(&stream).await? else { return Ok(None) };
+        let Some(held) = present.live else {
+            return Ok(Some(Watched { stream, owner: Some(present.owner), epoch: 0 }));
+        };
+        if held.from.node != *run.node {
+            self.claims.kicks.enqueue(&[run.client(id)], EndReason::StreamMoved.as_str()).await?;
+        }
+        Ok(None)
     }
 
     fn session(&self, run: Run<'_>, watched: Watched, client: &Client) -> Option<Known> {
