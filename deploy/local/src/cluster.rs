@@ -85,6 +85,11 @@ impl Cluster {
         &self.plan
     }
 
+    /// Migrates the database with the installed control-api, as the first step of an upgrade.
+    pub async fn migrate(&self) -> Result<(), ClusterError> {
+        migrate(self.plan()).await
+    }
+
     /// The address for browsers and tools, e.g. `http://127.0.0.1:8880`.
     pub fn origin(&self) -> String {
         self.plan.origin()
@@ -129,7 +134,7 @@ async fn bring_up(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cluste
         return Ok(supervisor.start(nodes.collect()).await?);
     };
     write_private(&plan.data.join(DOCTOR_FILE), services::for_doctor(plan).as_bytes())?;
-    run_once(&control_command(plan, programs, "migrate", &["migrate"]), "").await?;
+    migrate(plan).await?;
     make_admin(plan, programs).await?;
     let shape = plan.options.shape;
     supervisor.start((0..shape.controls).map(|i| control_spec(plan, programs, i)).collect()).await?;
@@ -142,6 +147,13 @@ async fn bring_up(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cluste
         return Ok(());
     }
     nodes_up(plan).await
+}
+
+async fn migrate(plan: &Plan) -> Result<(), ClusterError> {
+    if let Some(programs) = &plan.programs {
+        run_once(&control_command(plan, programs, "migrate", &["migrate"]), "").await?;
+    }
+    Ok(())
 }
 
 /// PostgreSQL and Redis, but for those that a public cluster has elsewhere.

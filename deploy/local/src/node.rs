@@ -109,8 +109,12 @@ impl Node {
             MediaChoice::Srs { program, .. } => (
                 program,
                 "-c srs.conf".to_owned(),
-                // Without this, an SRS built with the address sanitizer fails at every exit.
-                vec![("ASAN_OPTIONS", "detect_leaks=0".to_owned())],
+                vec![
+                    // Without this, an SRS built with the address sanitizer fails at every exit.
+                    ("ASAN_OPTIONS", "detect_leaks=0".to_owned()),
+                    // control-api 0.1 learns a node's ports only this way. SRS ignores it before 5.0.215.
+                    ("SRS_HEARTBEAT_PORTS", "on".to_owned()),
+                ],
             ),
             MediaChoice::Builtin { program, .. } => (
                 program,

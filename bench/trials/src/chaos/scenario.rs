@@ -312,10 +312,11 @@ impl Stage<'_> {
         }
     }
 
-    /// As docs/operations.md says: the new programs by renaming, then one process after the other. SIGTERM lets an edge drain.
+    /// As docs/operations.md says: install the new programs, migrate, then restart one process after the other. SIGTERM lets an edge drain.
     async fn upgrade(&mut self) -> anyhow::Result<()> {
         if let Some((new, installed)) = &self.programs {
             install(new, installed)?;
+            self.cluster.migrate().await?;
         }
         let shape = self.cluster.plan().options.shape;
         let controls = (0..shape.controls).map(|at| format!("control-{at}"));
