@@ -36,7 +36,7 @@ export async function accounts({ browser, base, said, step, shot, admin }) {
   await page
     .getByLabel("cover picture", { exact: true })
     .setInputFiles({ ...picture, buffer: Buffer.from("no picture") });
-  await page.getByText("isn't a picture").waitFor();
+  await page.getByText("isn't an image").waitFor();
   await page.getByLabel("cover picture", { exact: true }).setInputFiles(picture);
   await page.locator(".picture-field > img.picture").waitFor();
   await shot(page, "stream-cover");

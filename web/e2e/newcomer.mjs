@@ -64,7 +64,7 @@ export async function newcomer({ browser, base, said, step, shot }) {
   await stranger.getByRole("link", { name: new RegExp(TITLE) }).click();
   await stranger.getByRole("heading", { name: "Last broadcast" }).waitFor();
   await stranger.getByText("Connection lost").waitFor();
-  await stranger.getByText("lost its internet connection").waitFor();
+  await stranger.getByText("lost its connection or crashed").waitFor();
   await shot(stranger, "newcomer-why");
   await Promise.all([phone, stranger, ...colleagues].map((page) => page.context().close()));
 }
