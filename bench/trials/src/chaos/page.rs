@@ -10,9 +10,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 /// One row for a terminal, one line a column, and what was broken.
 pub(crate) fn lines(row: &Row) -> Vec<String> {
-    let more = [answers(&row.answers), answers(&row.losses.refused), row.losses.again.to_string()];
-    let head =
-        [&HEAD[..], &["answers to probes", "refusals of the audience", "201 without media"], &FEEDS_HEAD[1..]].concat();
+    let losses = &row.losses;
+    let more =
+        [answers(&row.answers), answers(&losses.refused), losses.lost_again.to_string(), losses.empty.to_string()];
+    let more_head = ["answers to probes", "refusals of the audience", "lost again", "201 without media"];
+    let head = [&HEAD[..], &more_head, &FEEDS_HEAD[1..]].concat();
     let mut lines = trial::upright(&head, [row.cells(), more.to_vec(), row.feed_cells().split_off(1)].concat());
     lines.extend(row.broken().into_iter().map(|why| format!("BROKEN: {why}")));
     lines.push(String::new());

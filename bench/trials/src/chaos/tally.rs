@@ -49,8 +49,10 @@ pub struct Losses {
     pub reopened: Vec<Duration>,
     /// Lost and without media at the end of the window.
     pub out: Vec<ClientId>,
-    /// Sessions that were opened in the window and never carried media, or lost it again.
-    pub again: usize,
+    /// Sessions that began to carry media in the window and were lost too, such as on the next edge of an upgrade.
+    pub lost_again: usize,
+    /// Sessions that were opened and never carried media.
+    pub empty: usize,
     pub refused: BTreeMap<u16, usize>,
 }
 
@@ -88,9 +90,13 @@ pub fn losses(events: &[Event], from: At, had_to: &BTreeSet<ClientId>) -> Losses
             What::Flowing => one.flowing = true,
             What::Opened => one.opened(event.at.saturating_sub(from)),
             What::Lost if one.before && !one.lost => (one.lost, one.flowing) = (true, false),
-            What::Lost | What::Empty => {
+            What::Lost => {
                 one.flowing = false;
-                losses.again += 1;
+                losses.lost_again += 1;
+            }
+            What::Empty => {
+                one.flowing = false;
+                losses.empty += 1;
             }
             What::Refused { status } => *losses.refused.entry(status).or_default() += 1,
         }
@@ -211,7 +217,7 @@ mod tests {
             event(900, 1, What::Empty),
         ]);
         let found = losses(&events, ms(50), &BTreeSet::from([0, 3]));
-        assert_eq!((found.watched, found.lost, found.had_to, found.again), (4, 2, 2, 1));
+        assert_eq!((found.watched, found.lost, found.had_to, found.empty, found.lost_again), (4, 2, 2, 1, 0));
         assert_eq!((found.needless, found.out), (vec![1], vec![1]));
         assert_eq!(found.reopened, [ms(350), ms(450)]);
         assert_eq!(found.refused, BTreeMap::from([(409, 1)]));
@@ -222,7 +228,7 @@ mod tests {
         let events =
             [event(1, 0, What::Opened), event(60, 0, What::Lost), event(1, 1, What::Flowing), event(2, 1, What::Lost)];
         let found = losses(&events, ms(50), &BTreeSet::new());
-        assert_eq!((found.watched, found.lost, found.again), (0, 0, 1));
+        assert_eq!((found.watched, found.lost, found.empty, found.lost_again), (0, 0, 0, 1));
     }
 
     #[test]
