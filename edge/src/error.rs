@@ -110,9 +110,9 @@ kit::problems! {
         EdgeFull = SERVICE_UNAVAILABLE "edge-full" "Edge is full",
         #[error("no media node can take the session now")]
         NodeUnavailable = SERVICE_UNAVAILABLE "node-unavailable" "No media node",
-        /// This edge is about to end: the load balancer's next one takes the session.
+        /// This edge is draining: the load balancer's next one takes the session.
         #[error("this edge is draining, but another one can take the session")]
-        Leaving = SERVICE_UNAVAILABLE "edge-leaving" "Edge is about to end",
+        Leaving = SERVICE_UNAVAILABLE "edge-leaving" "Edge is draining",
         #[error("the media node did not accept the session")]
         UpstreamRefused = BAD_GATEWAY "upstream-refused" "Media node did not answer",
         /// Redis, control-api or the cluster secret is unavailable, and the request cannot be decided without it.

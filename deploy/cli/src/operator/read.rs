@@ -43,23 +43,25 @@ pub(crate) fn since(value: &Value, pointer: &str, now_ms: u64) -> String {
 }
 
 pub(crate) fn span(ms: u64) -> String {
-    let rounded = |unit: u64| ms.saturating_add(unit / 2) / unit;
     match ms {
         0..120_000 => format!("{} s", ms / 1_000),
-        120_000..7_170_000 => format!("{} min", rounded(60_000)),
-        7_170_000..172_800_000 => format!("{} h", rounded(3_600_000)),
-        _ => format!("{} d", rounded(86_400_000)),
+        120_000..7_170_000 => format!("{} min", rounded(ms, 60_000)),
+        7_170_000..172_800_000 => format!("{} h", rounded(ms, 3_600_000)),
+        _ => format!("{} d", rounded(ms, 86_400_000)),
     }
 }
 
 /// A number of bytes, such as `12 MB`, rounded as in the web UI.
 pub(crate) fn size(bytes: u64) -> String {
-    let rounded = |unit: u64| bytes.saturating_add(unit / 2) / unit;
     match bytes {
-        0..999_500 => format!("{} kB", rounded(1_000)),
-        999_500..1_000_000_000 => format!("{} MB", rounded(1_000_000)),
-        _ => format!("{}.{} GB", rounded(100_000_000) / 10, rounded(100_000_000) % 10),
+        0..999_500 => format!("{} kB", rounded(bytes, 1_000)),
+        999_500..1_000_000_000 => format!("{} MB", rounded(bytes, 1_000_000)),
+        _ => format!("{}.{} GB", rounded(bytes, 100_000_000) / 10, rounded(bytes, 100_000_000) % 10),
     }
+}
+
+fn rounded(value: u64, unit: u64) -> u64 {
+    value.saturating_add(unit / 2) / unit
 }
 
 /// JSON for people.

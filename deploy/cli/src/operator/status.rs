@@ -4,7 +4,7 @@ use super::{
     client::{ApiClient, ClientError},
     health,
     nodes::node_table,
-    read::{age, number, since, text},
+    read::{age, number, since, span, text},
     table::Table,
 };
 use serde_json::{Map, Value, json};
@@ -168,13 +168,20 @@ pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
         let capacity = cores("used_millicores").zip(cores("budget_millicores"));
         let mut cells = process_cells(edge, now_ms);
         let load = edge["load"]["utilization_percent"].as_u64();
-        cells.extend([text(edge, &["/state"]), load.map_or_else(String::new, |percent| format!("{percent}%"))]);
+        cells.extend([edge_state(edge, now_ms), load.map_or_else(String::new, |percent| format!("{percent}%"))]);
         cells.push(
             capacity.map_or_else(|| "off".to_owned(), |(used, budget)| format!("{used:.1} of {budget:.1} cores")),
         );
         table.row(cells);
     }
     table
+}
+
+fn edge_state(edge: &Value, now_ms: u64) -> String {
+    match number(edge, &["/drain_deadline_ms"]) {
+        Some(deadline_ms) => format!("draining, deadline in {}", span(deadline_ms.saturating_sub(now_ms))),
+        None => text(edge, &["/state"]),
+    }
 }
 
 /// A time, which is shown as an age.
@@ -282,6 +289,13 @@ mod tests {
         let edges = [json!({ "transcoding": { "budget_millicores": 2_000, "used_millicores": 600 } }), json!({})];
         let rows = edge_table(&edges, 0).lines();
         assert!(rows[1].ends_with("0.6 of 2.0 cores") && rows[2].ends_with("off"), "{rows:?}");
+    }
+
+    #[test]
+    fn a_draining_edge_shows_its_deadline() {
+        let edges = [json!({ "state": "draining", "drain_deadline_ms": 601_000 }), json!({ "state": "ready" })];
+        let rows = edge_table(&edges, 1_000).lines();
+        assert!(rows[1].contains("draining, deadline in 10 min") && rows[2].contains("ready"), "{rows:?}");
     }
 
     #[test]
