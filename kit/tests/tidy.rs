@@ -249,3 +249,21 @@ fn is_variable(term: &str) -> bool {
         && term.contains('_')
         && term.bytes().all(|b| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_')
 }
+
+#[test]
+fn every_package_has_the_newest_version_of_the_changelog() {
+    let version = env!("CARGO_PKG_VERSION");
+    let changelog = read(Path::new("CHANGELOG.md"));
+    let newest = changelog.lines().find_map(|line| line.strip_prefix("## ")?.split(' ').next());
+    assert_eq!(newest, Some(version));
+    for (path, text) in [
+        ("web/package.json", format!("\"version\": \"{version}\"")),
+        ("web/rtc/package.json", format!("\"version\": \"{version}\"")),
+        ("web/rtc/README.md", format!("keystone-rtc-{version}.tgz")),
+        ("deploy/k8s/overlays/production/kustomization.yaml", format!("newTag: {version}")),
+        ("deploy/k8s/overlays/single-region/kustomization.yaml", format!("newTag: {version}")),
+        ("deploy/k8s/overlays/staging/kustomization.yaml", format!("newTag: {version}")),
+    ] {
+        assert!(read(Path::new(path)).contains(&text), "{path} lacks {text}");
+    }
+}
