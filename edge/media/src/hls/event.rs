@@ -49,6 +49,8 @@ pub struct Header {
     pub(super) discontinuity_sequence: u64,
     pub(super) init_number: u64,
     pub(super) unix_ms: u64,
+    /// The date is well after the end of the previous segment, although the media continues it.
+    pub(super) date_jumps: bool,
     pub(super) start: MediaTime,
     pub(super) init: Arc<Init>,
 }
@@ -82,6 +84,7 @@ impl Event {
                 out.put_i64(part.duration.millis());
                 out.put_u8(part.independent.into());
                 put_bytes(out, &part.data);
+                out.put_u8(header.as_ref().is_some_and(|header| header.date_jumps).into());
             }
             Self::Complete => out.put_u8(COMPLETE),
             Self::End => out.put_u8(END),
@@ -125,19 +128,17 @@ impl Event {
         Ok(name.zip(Self::read(body)?).map(|(name, event)| Self::Rendition { name, event: Box::new(event) }))
     }
 
+    fn read_part(body: &mut Bytes) -> Result<Self, Error> {
+        let (last, header) = (flag(body)?, flag(body)?.then(|| Header::read(body)).transpose()?);
+        let part = Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? };
+        let date_jumps = body.has_remaining() && flag(body)?;
+        Ok(Self::Part { header: header.map(|header| Header { date_jumps, ..header }), part, last })
+    }
+
     /// `None` for an unknown kind.
     fn read(body: &mut Bytes) -> Result<Option<Self>, Error> {
         Ok(Some(match body.try_get_u8() {
-            Ok(PART) => Self::Part {
-                last: flag(body)?,
-                header: flag(body)?.then(|| Header::read(body)).transpose()?,
-                part: Part {
-                    number: number(body)?,
-                    duration: time(body)?,
-                    independent: flag(body)?,
-                    data: bytes(body)?,
-                },
-            },
+            Ok(PART) => Self::read_part(body)?,
             Ok(COMPLETE) => Self::Complete,
             Ok(END) => Self::End,
             Ok(RESTORE) => Self::Restore { listed_from: number(body)?, keyframe: detached(body)? },
@@ -152,6 +153,11 @@ impl Header {
     /// Every initialization section but the very first follows a discontinuity.
     pub(super) const fn is_discontinuity(&self) -> bool {
         self.init_number == self.sequence && self.discontinuity_sequence > 0
+    }
+
+    /// Live playlists also mark a jump in the dates. hls.js aligns playlists by date, and stalls for as long as an unmarked one.
+    pub(super) const fn has_discontinuity_tag(&self) -> bool {
+        self.is_discontinuity() || (self.date_jumps && self.discontinuity_sequence > 0)
     }
 
     fn write(&self, out: &mut Vec<u8>) {
@@ -174,6 +180,7 @@ impl Header {
             discontinuity_sequence: number(body)?,
             init_number: number(body)?,
             unix_ms: number(body)?,
+            date_jumps: false,
             start: time(body)?,
             init: Arc::new(Init::parse(detached(body)?)?),
         })

@@ -118,7 +118,8 @@ struct MediaPlaylist<'a> {
 impl Display for MediaPlaylist<'_> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         // Discontinuities are not skipped, so that players need not recover their count from an earlier playlist.
-        let is_old = |entry: &&&Entry| self.end - entry.segment.end() >= SKIP_BOUNDARY && !entry.segment.discontinuity;
+        let is_old =
+            |entry: &&&Entry| self.end - entry.segment.end() >= SKIP_BOUNDARY && !entry.header.has_discontinuity_tag();
         let is_delta = self.options.skip && self.has_parts && !self.window.is_ended();
         let skipped = if is_delta { self.entries.iter().take_while(is_old).count() } else { 0 };
         self.write_head(f)?;
@@ -149,7 +150,7 @@ impl MediaPlaylist<'_> {
         }
         let Some(Entry { header, .. }) = self.entries.first().copied().or(self.window.newest()) else { return Ok(()) };
         writeln!(f, "#EXT-X-MEDIA-SEQUENCE:{}", header.sequence.wrapping_add(self.options.sequence_offset))?;
-        let removed = header.discontinuity_sequence - u64::from(header.is_discontinuity());
+        let removed = header.discontinuity_sequence - u64::from(header.has_discontinuity_tag());
         writeln!(f, "#EXT-X-DISCONTINUITY-SEQUENCE:{}", removed.wrapping_add(self.options.discontinuity_offset))?;
         self.start_offset().map_or(Ok(()), |offset| writeln!(f, "#EXT-X-START:TIME-OFFSET={}", seconds(offset)))
     }
@@ -170,7 +171,7 @@ impl MediaPlaylist<'_> {
 
     fn write_segment(&self, f: &mut Formatter<'_>, entry: &Entry, is_first: bool) -> fmt::Result {
         let segment = &entry.segment;
-        if segment.discontinuity {
+        if entry.header.has_discontinuity_tag() {
             writeln!(f, "#EXT-X-DISCONTINUITY")?;
         }
         if self.has_parts && (is_first || segment.discontinuity) {

@@ -100,7 +100,9 @@ impl Rules {
             }
             if let Some(previous) = previous.replace(segment) {
                 assert!(segment.date + 1 >= previous.date + previous.duration, "6.2.1\n{text}");
-                assert_eq!(segment.map != previous.map, segment.discontinuity != previous.discontinuity);
+                let date_jumps = segment.date >= previous.date + previous.duration + 500;
+                let is_marked = segment.discontinuity != previous.discontinuity;
+                assert_eq!(segment.map != previous.map || date_jumps, is_marked, "{text}");
             }
         }
         assert_eq!(playlist.hint.is_none(), text.ends_with("#EXT-X-ENDLIST\n"), "4.4.5.3\n{text}");

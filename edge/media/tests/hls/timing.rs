@@ -85,6 +85,18 @@ fn a_gap_in_all_tracks_is_closed_and_shows_in_the_dates() {
 }
 
 #[test]
+fn a_jump_in_the_dates_waits_for_a_keyframe_and_is_tagged_only_in_the_live_playlist() {
+    let packager = Packager::new(arriving(both(0..13_000, 150), |at| if at < 1_000 { at } else { at + 3_000 }));
+    assert_eq!(packager.durations(), [1_002, 2_438, 2_400, 160, 2_400, 2_400, 1_200]);
+    assert_eq!(dates(&packager), [0, 1_002, 3_440, 5_840, 9_000, 11_400, 13_800]);
+    assert_seamless(&packager);
+    let playlist = packager.window.media_playlist(&OPTIONS);
+    let after_tags: Vec<_> =
+        playlist.split("#EXT-X-DISCONTINUITY\n").skip(1).filter_map(|rest| rest.lines().next()).collect();
+    assert_eq!(after_tags, ["#EXT-X-PROGRAM-DATE-TIME:2027-01-15T08:00:09.000Z"]);
+}
+
+#[test]
 fn bursts_do_not_move_the_dates() {
     let arrival = |at| match at {
         ..3_000 => 3_000,

@@ -51,6 +51,11 @@ impl Draft {
         Self { start, formats, independent: first(TrackKind::Video).is_some_and(|sample| sample.keyframe) }
     }
 
+    /// Whether it can be decoded without the previous segment.
+    pub(super) const fn is_decodable(&self) -> bool {
+        self.independent || self.formats.video.is_none()
+    }
+
     /// Where the part that starts at `position` ends. `None` until enough samples are queued. An end at `position` only completes the segment.
     pub(super) fn cut(&self, position: MediaTime, tracks: &Tracks) -> Option<Cut> {
         let (horizon, limit) = (tracks.horizon(), position + PART_TARGET);

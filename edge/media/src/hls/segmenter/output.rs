@@ -23,6 +23,8 @@ const ORIGIN: MediaTime = ms(10_000);
 const SEQUENCE_ORIGIN_MS: u64 = 1_767_225_600_000;
 const SEQUENCE_INTERVAL_MS: u64 = 500;
 const SEQUENCE_RANGE: u64 = 2_000_000_000;
+/// Smaller steps in the dates stay within the hold-back of players.
+const DATE_JUMP_MIN_MS: u64 = 500;
 /// A segment that has reached this size gets no further part.
 const SEGMENT_SIZE_MAX: usize = 32 * 1024 * 1024;
 
@@ -94,7 +96,18 @@ impl Output {
         let by_clock = now.saturating_sub(SEQUENCE_ORIGIN_MS) / SEQUENCE_INTERVAL_MS % SEQUENCE_RANGE;
         let sequence = previous.map_or(by_clock, |previous| previous.sequence + 1);
         if let Some(previous) = previous.filter(|_| draft.formats == self.formats) {
-            return Ok(Header { epoch, sequence, start, unix_ms, ..previous.clone() });
+            // Players reset their decoders at the tag that marks a jump, so the jump waits for a keyframe.
+            let jump_from = self.end_unix_ms.filter(|end| unix_ms >= end + DATE_JUMP_MIN_MS);
+            let date_jumps = jump_from.is_some() && draft.is_decodable();
+            return Ok(Header {
+                epoch,
+                sequence,
+                discontinuity_sequence: previous.discontinuity_sequence + u64::from(date_jumps),
+                unix_ms: jump_from.filter(|_| !date_jumps).unwrap_or(unix_ms),
+                date_jumps,
+                start,
+                ..previous.clone()
+            });
         }
         Ok(Header {
             run,
@@ -104,6 +117,7 @@ impl Output {
             discontinuity_sequence: previous.map_or(0, |previous| previous.discontinuity_sequence + 1),
             init_number: sequence,
             unix_ms,
+            date_jumps: false,
             start,
             init: Arc::new(Init::new(PerTrack::from_fn(|kind| draft.formats[kind].as_deref()))?),
         })
