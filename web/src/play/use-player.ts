@@ -230,14 +230,18 @@ function useSession(
   useEffect(() => {
     const element = video.current;
     if (!ready || !element) return;
+    let open = false;
     const onState = (next: PlayerState) => {
       setState(next);
       if ("interrupted" in next) return;
-      if (next.state !== "playing") return setRates(undefined);
+      open = next.state === "playing";
+      if (!open) return setRates(undefined);
       autoplay(element);
     };
     // Statistics come once a second, which is too late to uncover the first frame.
     const onFrame = () => {
+      // Chromium renders a black frame when a connection closes, even one that never had media.
+      if (way === "webrtc" && !open) return;
       const { videoWidth: width, videoHeight: height } = element;
       if (width > 0) setRates({ at: 0, frames: 1, audioPackets: 0, bytes: 0, lost: 0, kbps: 0, fps: 0, width, height });
     };
