@@ -130,12 +130,22 @@ async fn play(
     let mut stage =
         Stage { cluster, eyes, audience: &audience, feeds, spare, redis_outage: args.redis_outage, programs };
     let mut rows = Vec::new();
-    for kind in std::iter::repeat_n(trial::chosen(&args.only), usize::from(args.runs)).flatten() {
+    let kinds = order(&args.only, args.upgrade_from.is_some());
+    for kind in std::iter::repeat_n(&kinds, usize::from(args.runs)).flatten() {
         let row = stage.play(*kind).await;
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
     }
     Ok((rows, seated))
+}
+
+/// An upgrade from another version comes first, so that the other faults test this version.
+fn order(only: &[Kind], from_other_version: bool) -> Vec<Kind> {
+    let mut kinds = trial::chosen(only).to_vec();
+    if from_other_version {
+        kinds.sort_by_key(|kind| *kind != Kind::Upgrade);
+    }
+    kinds
 }
 
 async fn streams(cluster: &Cluster, count: usize) -> anyhow::Result<Vec<Keyed>> {
@@ -149,4 +159,16 @@ async fn streams(cluster: &Cluster, count: usize) -> anyhow::Result<Vec<Keyed>> 
         }
     }
     Ok(made)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_upgrade_from_another_version_comes_first() {
+        let kinds = [Kind::Node, Kind::Edge, Kind::Upgrade];
+        assert_eq!(order(&kinds, true), [Kind::Upgrade, Kind::Node, Kind::Edge]);
+        assert_eq!(order(&kinds, false), kinds);
+    }
 }

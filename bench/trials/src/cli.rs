@@ -57,7 +57,7 @@ pub struct Chaos {
     /// How long Redis is stopped.
     #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "60s")]
     pub redis_outage: Duration,
-    /// Begin with control-api and edge-gateway of this folder; the fault `upgrade` replaces them by the present ones.
+    /// Begin with control-api and edge-gateway of this folder; the fault `upgrade` runs first and replaces them.
     #[arg(long, value_name = "DIR")]
     pub upgrade_from: Option<PathBuf>,
     /// Write the table as Markdown here.
