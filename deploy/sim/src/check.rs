@@ -234,6 +234,15 @@ pub(crate) fn quiet(w: &mut World) {
             }
         }
     }
+    for (e, edge) in w.edges.iter().enumerate() {
+        for stream in &w.streams {
+            let [copy, stored] =
+                [edge.placements.get(stream), w.redis.placements.get(stream)].map(|at| at.map(|at| at.epoch));
+            if copy != stored {
+                wrong.push(format!("edge {e} has {stream} at epoch {copy:?}, and Redis at {stored:?}"));
+            }
+        }
+    }
     for (key, (stream, role)) in &truth {
         let Some(node) = key.run.node().filter(|_| *role == Role::Publish) else { continue };
         if !claims.iter().any(|(of, owner)| of == stream && owner.node == *node && owner.client == key.client) {
