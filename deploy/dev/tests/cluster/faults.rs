@@ -118,8 +118,12 @@ impl Watched {
             let stream = StreamId::parse(&format!("intruder{number}")).unwrap();
             media::publish(self.at_node(&stream, "not-a-token"))
         };
-        assert!(intruder(INTRUDERS).await.is_err());
-        self.scraped("sum(keystone_control_hooks_total{verdict=\"token\"}) >= 1").await;
+        // A rate leaves out a series' first sample, so every control-api must be scraped with a refusal before the burst.
+        let controls = self.up.cluster.plan().options.shape.controls;
+        for number in 0..4 * usize::from(controls) {
+            assert!(intruder(INTRUDERS + number).await.is_err());
+        }
+        self.scraped(&format!("count(keystone_control_hooks_total{{verdict=\"token\"}}) >= {controls}")).await;
         let all = stream::iter(0..INTRUDERS).map(intruder);
         let refused = all.buffer_unordered(SIDE_BY_SIDE).filter(|came| std::future::ready(came.is_err()));
         assert_eq!(refused.count().await, INTRUDERS);
