@@ -17,8 +17,6 @@ const FULL: u16 = 2;
 const STUCK: usize = 60;
 /// How long they meet it at least: above a second, which is slow, and below the 5 s at which Postgres ends a statement.
 const LOCKED_SECONDS: f64 = 1.5;
-/// Publishers with no right to, in one go: more than one in two seconds over five minutes.
-const INTRUDERS: usize = 220;
 /// How long a control-api gets no turn.
 const FROZEN: Duration = Duration::from_secs(2);
 /// Sessions that begin meanwhile.
@@ -118,16 +116,12 @@ impl Watched {
             let stream = StreamId::parse(&format!("intruder{number}")).unwrap();
             media::publish(self.at_node(&stream, "not-a-token"))
         };
-        // A rate leaves out a series' first sample, so every control-api must be scraped with a refusal before the burst.
-        let controls = self.up.cluster.plan().options.shape.controls;
-        for number in 0..4 * usize::from(controls) {
-            assert!(intruder(INTRUDERS + number).await.is_err());
+        // No fixed number is enough: a rate leaves out the first sample of each control-api that the edge turns to.
+        let attempts = stream::iter(0..).map(intruder).buffer_unordered(SIDE_BY_SIDE);
+        tokio::select! {
+            () = self.rises(&["KeystoneHooksRefused"]) => {}
+            () = attempts.for_each(async |result| assert!(result.is_err())) => unreachable!("the attempts do not end"),
         }
-        self.scraped(&format!("count(keystone_control_hooks_total{{verdict=\"token\"}}) >= {controls}")).await;
-        let all = stream::iter(0..INTRUDERS).map(intruder);
-        let refused = all.buffer_unordered(SIDE_BY_SIDE).filter(|came| std::future::ready(came.is_err()));
-        assert_eq!(refused.count().await, INTRUDERS);
-        self.rises(&["KeystoneHooksRefused"]).await;
     }
 
     /// Viewers come while a control-api gets no turn: it hears of them late. The one that took their hooks would hear of none, so each is stopped once.
