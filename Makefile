@@ -16,7 +16,7 @@ TRIALS := $(BUILT)/debug/keystone-trials
 # Cargo derives features from the selected packages and targets. `--workspace --examples` gives the features of a test build (examples
 # enable dev-dependencies), so that all commands share one build of each crate.
 BUILD := $(CARGO) build --locked --workspace --examples
-STAGE := deploy/stage.sh
+STAGE := tests/stage.sh
 # Passed to `keystone-dev demo` and `keystone up`: make demo DEMO_ARGS="--for 30s --json"
 DEMO_ARGS ?=
 UP_ARGS ?=
@@ -29,7 +29,7 @@ HOSTILE_ARGS ?=
 # Passed to nextest: make test TEST_ARGS="-p edge whip"
 TEST_ARGS ?=
 # What the page is built from
-PAGE := $(shell find web -name node_modules -prune -o -name dist -prune -o -name e2e -prune -o -name tests -prune -o -type f -print)
+PAGE := $(shell find web -name node_modules -prune -o -name dist -prune -o -name tests -prune -o -type f -print)
 COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
@@ -57,11 +57,11 @@ web-types: ## Regenerate web/openapi.json and the web UI's API types
 	@$(BUILT)/debug/control-api openapi >web/openapi.json.new && mv web/openapi.json.new web/openapi.json
 	@npm --prefix web run --silent types
 
-# Scenarios of web/e2e/run.mjs: make test-web WEB_TESTS="live nodes"
+# Scenarios of tests/browser/run.mjs: make test-web WEB_TESTS="live nodes"
 WEB_TESTS ?= all
 test-web: build web ## Run the web UI's unit and browser tests (WEB_TESTS="live nodes")
 	@npm --prefix web test
-	@KEYSTONE_BIN=$(abspath $(KEYSTONE)) node web/e2e/run.mjs $(WEB_TESTS)
+	@KEYSTONE_BIN=$(abspath $(KEYSTONE)) node tests/browser/run.mjs $(WEB_TESTS)
 
 demo: ## Start a local cluster, publish test streams and play them (DEMO_ARGS="--for 30s --json")
 	@deploy/setup.sh demo base
@@ -105,7 +105,7 @@ lint-rust:
 	@$(CARGO) clippy --locked --workspace --all-targets --features keystone/services --quiet -- -D warnings
 lint-scripts:
 	@npm --prefix web run --silent check
-	@deploy/lint-scripts.sh
+	@tests/lint-scripts.sh
 
 # Packages are downloaded while the compiler runs.
 test-prepare:
@@ -121,18 +121,18 @@ test-build:
 	@$(STAGE) "build" deploy/build.sh $(BUILD) --bins --tests
 
 test: test-prepare ## Run the checks and the unit, API, cluster and browser tests (TEST_ARGS=whip)
-	@$(DEV) test-stores -- deploy/test.sh quick $(TEST_ARGS)
+	@$(DEV) test-stores -- tests/run.sh quick $(TEST_ARGS)
 
 test-all: test-prepare ## Also run the soak, third-party client and installation tests, and audit dependencies
 	@deploy/setup.sh machete
-	@bench/clients/setup
-	@$(DEV) test-stores -- deploy/test.sh all $(TEST_ARGS)
+	@tests/clients/setup
+	@$(DEV) test-stores -- tests/run.sh all $(TEST_ARGS)
 
 test-deploy: setup ## Validate the deployment files, scripts and workflows
-	@deploy/test-deploy.sh
+	@tests/deploy.sh
 
 test-containers: setup ## Test the Compose deployment and the all-in-one image (needs Docker)
-	@deploy/test-containers.sh
+	@tests/containers.sh
 
 docs: ## Build the documentation site into .keystone/docs
 	@deploy/docs.sh
@@ -145,11 +145,11 @@ chaos: build-optimised ## Inject failures into a loaded cluster and write docs/c
 	@exec $(BUILT)/release/keystone-trials chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write docs/chaos.md)
 
 matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
-	@bench/clients/setup matrix
+	@tests/clients/setup matrix
 	@exec $(BUILT)/release/keystone-trials matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
 
 players: build ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
-	@bench/clients/setup players
+	@tests/clients/setup players
 	@exec $(TRIALS) players $(PLAYERS_ARGS)
 
 hostile: build ## Test a local edge under floods and malformed input and write docs/hostile.md (HOSTILE_ARGS="--only stun")

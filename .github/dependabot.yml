@@ -11,7 +11,7 @@ updates:
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
   - package-ecosystem: npm
-    directory: /bench/clients/node
+    directory: /tests/clients/node
     schedule: { interval: monthly }
     cooldown: { default-days: 7 }
   - package-ecosystem: uv

@@ -11,7 +11,7 @@ import timeit
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "deploy/checks"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/api"))
 from control_api import ControlApi, running, sql
 
 SMALL, LARGE = 100_000, 1_000_000

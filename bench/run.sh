@@ -7,7 +7,7 @@ set -eu
 cd "$(dirname "$0")/.."
 bin=${KEYSTONE_BIN_DIR:-${CARGO_TARGET_DIR:-target}/release}
 [ -n "${KEYSTONE_BIN_DIR:-}" ] || cargo build --locked --release -p control -p edge -p dev -p bench --bins
-case ${1:-all} in hls* | transcode | fanout | all | -*) bench/clients/setup node ;; esac
+case ${1:-all} in hls* | transcode | fanout | all | -*) tests/clients/setup node ;; esac
 mkdir -p .keystone
 # `test-stores` provides PostgreSQL; the benchmarks start everything else.
 exec "$bin/keystone-dev" test-stores -- "$bin/bench" "$@" >.keystone/bench.jsonl

@@ -1,4 +1,4 @@
-//! Viewers in one Chromium, controlled through `bench/clients/node/viewers.mjs`.
+//! Viewers in one Chromium, controlled through `tests/clients/node/viewers.mjs`.
 
 pub(crate) mod latency;
 pub(crate) mod recording;
@@ -27,8 +27,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) struct Browser(Mutex<(ChildStdin, Lines<BufReader<ChildStdout>>)>);
 
 pub(crate) async fn with_browser<T>(measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let dir = root()?.join("bench/clients/node");
-    ensure!(dir.join("node_modules").exists(), "the browser's driver is missing: run `bench/clients/setup node`");
+    let dir = root()?.join("tests/clients/node");
+    ensure!(dir.join("node_modules").exists(), "the browser's driver is missing: run `tests/clients/setup node`");
     let mut driver = Command::new("node")
         .arg(dir.join("viewers.mjs"))
         .stdin(Stdio::piped())

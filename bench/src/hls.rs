@@ -60,8 +60,8 @@ pub async fn run(part: Part) -> anyhow::Result<Report> {
 async fn with_browser<T>(tabs: u16, measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
     let (root, dir) = (root()?, Scratch::new("browser")?);
     ensure!(
-        root.join("bench/clients/node/node_modules").exists(),
-        "the browser's driver is missing: run `bench/clients/setup node`"
+        root.join("tests/clients/node/node_modules").exists(),
+        "the browser's driver is missing: run `tests/clients/setup node`"
     );
     let browser = match Browser::start(&root, &dir.path().join("browser.log"), tabs).await {
         Ok(browser) => browser,

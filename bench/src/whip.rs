@@ -26,7 +26,7 @@ const HALF: Duration = Duration::from_secs(15);
 const CONNECTIONS: usize = 32;
 /// More than are busy at once at half load, so that a slow answer delays no other request.
 const CONNECTIONS_OPEN: usize = 128;
-const OFFER: &str = include_str!("../fixtures/srs5-whip-offer.sdp");
+const OFFER: &str = include_str!("../../tests/fixtures/srs5-whip-offer.sdp");
 
 /// What a front did at full load.
 #[derive(Debug, Default)]

@@ -36,8 +36,8 @@ pub const NODE: &str = "node-0";
 pub const SERVICE: &str = "9j51a805";
 /// How long a service may take until it is ready.
 const READY_WITHIN: Duration = Duration::from_secs(30);
-const WHIP_ANSWER: &str = include_str!("../fixtures/srs5-whip-answer.sdp");
-const WHEP_ANSWER: &str = include_str!("../fixtures/srs5-whep-answer.sdp");
+const WHIP_ANSWER: &str = include_str!("../../tests/fixtures/srs5-whip-answer.sdp");
+const WHEP_ANSWER: &str = include_str!("../../tests/fixtures/srs5-whep-answer.sdp");
 
 /// The cluster; ends with the value.
 #[derive(Debug)]

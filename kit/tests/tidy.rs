@@ -30,8 +30,9 @@ fn read(path: &Path) -> String {
     String::from_utf8_lossy(&fs::read(root().join(path)).unwrap()).into_owned()
 }
 
+/// The programs in the top-level `tests/` folder follow the rules for source code.
 fn is_test(path: &Path) -> bool {
-    path.components().any(|c| ["tests", "benches", "fuzz", "testing"].iter().any(|t| c.as_os_str() == *t))
+    path.components().skip(1).any(|c| ["tests", "benches", "fuzz", "testing"].iter().any(|t| c.as_os_str() == *t))
 }
 
 fn ends_with(path: &Path, extension: &str) -> bool {
@@ -105,9 +106,9 @@ type Uses = BTreeMap<String, BTreeSet<String>>;
 
 /// Crates whose modules still go round in circles, with the modules in them. The list may only get shorter.
 const IN_CIRCLES: [(&str, &str); 3] = [
-    ("bench/trials", "chaos cli hostile matrix"),
+    ("tests/trials", "chaos cli hostile matrix"),
     ("control/gossip", "census codec core entry merge repair table"),
-    ("deploy/sim", "check control edge exec forward net redis srs world"),
+    ("tests/sim", "check control edge exec forward net redis srs world"),
 ];
 
 /// The first name of each path in what follows `crate::`: of one, or of those in a group.

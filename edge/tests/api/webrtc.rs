@@ -1,4 +1,4 @@
-//! ICE at the edge over real sockets. Media is tested with real nodes, in deploy/dev/tests/cluster.
+//! ICE at the edge over real sockets. Media is tested with real nodes, in tests/system/tests/cluster.
 
 mod client;
 mod cut;

@@ -1,0 +1,120 @@
+//! Caddy in front of everything, from the template `deploy/Caddyfile.local`.
+
+use crate::{
+    child::Spec,
+    data::{DataError, at},
+    plan::{Options, Plan},
+    ports::{Ports, on_loopback},
+    ready::Ready,
+    template::{TemplateError, fill},
+};
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    path::Path,
+};
+
+const TEMPLATE: &str = include_str!("../../../deploy/Caddyfile.local");
+
+/// Writes its Caddyfile. Caddy is ready when the API answers through it.
+pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
+    let mut spec = plan.spec("caddy");
+    std::fs::create_dir_all(&spec.dir).map_err(at(&spec.dir))?;
+    let file = spec.dir.join("Caddyfile");
+    std::fs::write(&file, caddyfile(&plan.options, plan.ports)?).map_err(at(&file))?;
+    // Where it would keep certificates and its last configuration.
+    spec.env.extend(["XDG_DATA_HOME", "XDG_CONFIG_HOME"].map(|name| (name.into(), spec.dir.clone().into())));
+    spec.args = ["run", "--config", "Caddyfile", "--adapter", "caddyfile"].map(Into::into).into();
+    let url = match plan.options.public {
+        // Port 80 may only lead to HTTPS, whose certificate takes a while.
+        Some(_) => format!("http://127.0.0.1:{}/healthz", plan.ports.hooks()),
+        None => format!("http://127.0.0.1:{}/api/healthz", plan.ports.caddy()),
+    };
+    Ok(Spec { program: program.to_path_buf(), ready: Ready::Http { url }, ..spec })
+}
+
+fn caddyfile(options: &Options, ports: Ports) -> Result<String, TemplateError> {
+    let loopback = IpAddr::V4(Ipv4Addr::LOCALHOST);
+    let others = if options.host == loopback { String::new() } else { format!(" {}", options.host) };
+    let (site, bind) = match &options.public {
+        Some(public) => (public.domain.clone().unwrap_or_else(|| ":80".to_owned()), String::new()),
+        None => (format!("http://:{}", ports.caddy()), format!("bind {loopback}{others}")),
+    };
+    let edges = on_loopback(options.shape.edges, |i| ports.edge_http(i), " ");
+    let mut origins = vec![options.origin(ports)];
+    let hls = options.public.as_ref().and_then(|public| public.settings.get("HLS_BASE_URL"));
+    origins.extend(hls.and_then(|url| reqwest::Url::parse(url).ok()).map(|url| url.origin().ascii_serialization()));
+    fill(
+        TEMPLATE,
+        &[
+            ("SITE", site),
+            ("HOOK_PORT", ports.hooks().to_string()),
+            ("HOOK_TAKERS", edges.clone()),
+            ("BIND", bind),
+            ("CONTROLS", on_loopback(options.shape.controls, |i| ports.control(i), " ")),
+            ("EDGES", edges),
+            ("WEB_ROOT", options.web_root.to_string_lossy().into_owned()),
+            ("ORIGIN", origins.join(" ")),
+        ],
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::public::Public;
+
+    fn options() -> Options {
+        Options { web_root: "/a b/web/dist".into(), ..Options::in_repository(Path::new("/")) }
+    }
+
+    fn written(options: &Options) -> String {
+        caddyfile(options, Ports::new(0).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn every_process_is_an_upstream_and_private_routes_are_closed() {
+        let text = written(&options());
+        assert!(text.contains("reverse_proxy 127.0.0.1:8081 127.0.0.1:8181 {"), "{text}");
+        assert!(text.contains("reverse_proxy 127.0.0.1:8082 127.0.0.1:8182 {"));
+        assert!(text.contains("root * \"/a b/web/dist\""));
+        assert!(text.contains("/api/v1/hooks/*") && text.contains("/api/internal/*"));
+        assert!(text.contains("bind 127.0.0.1\n"));
+        assert!(text.contains("connect-src 'self' http://127.0.0.1:8880;"), "{text}");
+        let (_, hooks) =
+            text.split_once("http://:8881 {\n\tbind 127.0.0.1\n").expect("hooks have an address on loopback");
+        assert!(hooks.contains("reverse_proxy 127.0.0.1:8082 127.0.0.1:8182 {"), "{hooks}");
+    }
+
+    #[test]
+    fn another_host_is_listened_on_besides_loopback() {
+        let host = "10.0.0.4".parse().unwrap();
+        assert!(written(&Options { host, ..options() }).contains("bind 127.0.0.1 10.0.0.4\n"));
+    }
+
+    #[test]
+    fn a_public_one_serves_a_domain_or_every_name() {
+        let at = |domain: Option<&str>| {
+            let public = Public { domain: domain.map(str::to_owned), ..Public::default() };
+            written(&Options { public: Some(public), ..options() })
+        };
+        let (named, any) = (at(Some("media.example")), at(None));
+        assert!(named.contains("\nmedia.example {\n") && named.contains("connect-src 'self' https://media.example;"));
+        assert!(any.contains("\n:80 {\n") && !any.contains("bind 127.0.0.1\n\n"), "{any}");
+    }
+
+    #[test]
+    fn content_security_policy_allows_the_cdn() {
+        let settings = [("HLS_BASE_URL".to_owned(), "https://cdn.example/".to_owned())].into();
+        let public = Public { domain: Some("media.example".to_owned()), settings, ..Public::default() };
+        let text = written(&Options { public: Some(public), ..options() });
+        for directive in ["img-src 'self'", "media-src 'self' blob:", "connect-src 'self'"] {
+            assert_eq!(text.matches(&format!("{directive} https://media.example https://cdn.example;")).count(), 2);
+        }
+    }
+
+    #[test]
+    fn a_web_root_with_a_quote_is_refused() {
+        let hostile = Options { web_root: "/a\"b".into(), ..options() };
+        assert_eq!(caddyfile(&hostile, Ports::new(0).unwrap()), Err(TemplateError::Unsafe("WEB_ROOT".into())));
+    }
+}

@@ -1,0 +1,204 @@
+//! One media node of a local cluster: real SRS from the template `deploy/srs.conf.local`, or the built-in one, on the same ports
+//! and with the same hooks.
+
+use crate::{
+    child::Spec,
+    data::{DataDir, DataError, at, write_private},
+    ports::Ports,
+    ready::Ready,
+    template::{TemplateError, fill},
+    tools::MediaChoice,
+};
+use std::{net::Ipv4Addr, time::Duration};
+
+const TEMPLATE: &str = include_str!("../../../deploy/srs.conf.local");
+
+#[derive(Clone)]
+pub struct Node {
+    /// Its number from 0.
+    pub index: u16,
+    pub ports: Ports,
+    /// Its secret, a path segment of its hooks.
+    pub secret: String,
+    /// SRT callers must encrypt with this.
+    pub srt_passphrase: Option<String>,
+    /// Port on loopback that takes its hooks and heartbeats.
+    pub hooks: u16,
+}
+
+proto::debug_fields!(Node { index });
+
+/// The id of node `index`.
+pub fn id(index: u16) -> String {
+    format!("node-{index}")
+}
+
+impl Node {
+    /// `node-0` and so on.
+    pub fn id(&self) -> String {
+        id(self.index)
+    }
+
+    /// Where it sends its hooks. Numeric: SRS resolves names on its only thread.
+    pub fn hook_url(&self) -> String {
+        format!("http://127.0.0.1:{}/v1/hooks/srs/{}/{}", self.hooks, self.id(), self.secret)
+    }
+
+    /// Where it sends its heartbeats.
+    pub fn heartbeat_url(&self) -> String {
+        format!("http://127.0.0.1:{}/v1/hooks/heartbeat/{}/{}", self.hooks, self.id(), self.secret)
+    }
+
+    pub fn api_url(&self) -> String {
+        format!("http://127.0.0.1:{}", self.ports.node_api(self.index))
+    }
+
+    /// Its entry in `SRS_UPSTREAM`.
+    pub fn upstream(&self) -> String {
+        let (p, k) = (self.ports, self.index);
+        format!(
+            "{}?id={}&rtmp={}&http={}&rtc={}&srt={}{}",
+            self.api_url(),
+            self.id(),
+            p.node_rtmp(k),
+            p.node_http(k),
+            p.node_rtc(k),
+            p.node_srt(k),
+            if self.srt_passphrase.is_some() { "&srt_encrypted=1" } else { "" }
+        )
+    }
+
+    /// Makes its folder and, for SRS, its configuration.
+    pub fn prepare(&self, data: &DataDir, media: &MediaChoice) -> Result<(), DataError> {
+        let dir = data.join(&self.id());
+        std::fs::create_dir_all(dir.join("html")).map_err(at(&dir))?;
+        if matches!(media, MediaChoice::Srs { .. }) {
+            write_private(&dir.join("srs.conf"), self.srs_conf()?.as_bytes())?;
+        }
+        Ok(())
+    }
+
+    /// SRS's whole configuration.
+    fn srs_conf(&self) -> Result<String, TemplateError> {
+        let (p, k) = (self.ports, self.index);
+        // A directive without a value is a mistake to SRS, so the line is there or not.
+        let encryption = if self.srt_passphrase.is_some() { "passphrase {$SRT_PASSPHRASE}; pbkeylen 16;" } else { "" };
+        fill(
+            &TEMPLATE.replace("# srt-encryption", encryption),
+            &[
+                ("NODE", self.id()),
+                ("RTMP_PORT", p.node_rtmp(k).to_string()),
+                ("API_PORT", p.node_api(k).to_string()),
+                ("HTTP_PORT", p.node_http(k).to_string()),
+                ("RTC_PORT", p.node_rtc(k).to_string()),
+                ("SRT_PORT", p.node_srt(k).to_string()),
+                ("METRICS_PORT", p.node_metrics(k).to_string()),
+                ("SRT_PASSPHRASE", self.srt_passphrase.clone().unwrap_or_default()),
+                // Nobody but the edges goes there, and they put their own address into answers.
+                ("CANDIDATE", Ipv4Addr::LOCALHOST.to_string()),
+                ("HOOK_URL", self.hook_url()),
+                ("HEARTBEAT_URL", self.heartbeat_url()),
+            ],
+        )
+    }
+
+    /// The node as a child like `base`.
+    pub fn spec(&self, media: &MediaChoice, mut base: Spec) -> Spec {
+        let (p, k) = (self.ports, self.index);
+        let (program, args, vars) = match media {
+            MediaChoice::Srs { program, .. } => (
+                program,
+                "-c srs.conf".to_owned(),
+                vec![
+                    // Without this, an SRS built with the address sanitizer fails at every exit.
+                    ("ASAN_OPTIONS", "detect_leaks=0".to_owned()),
+                    // control-api 0.1 learns a node's ports only this way. SRS ignores it before 5.0.215.
+                    ("SRS_HEARTBEAT_PORTS", "on".to_owned()),
+                ],
+            ),
+            MediaChoice::Builtin { program, .. } => (
+                program,
+                format!(
+                    "devnode --id {} --host 127.0.0.1 --rtmp {} --api {} --rtc {}",
+                    self.id(),
+                    p.node_rtmp(k),
+                    p.node_api(k),
+                    p.node_rtc(k)
+                ),
+                // The secret is in these URLs, so they are not arguments.
+                vec![("DEVNODE_HOOK_URL", self.hook_url()), ("DEVNODE_HEARTBEAT_URL", self.heartbeat_url())],
+            ),
+        };
+        base.env.extend(vars.into_iter().map(|(name, value)| (name.into(), value.into())));
+        Spec {
+            program: program.clone(),
+            args: args.split(' ').map(Into::into).collect(),
+            ready: Ready::Srs { url: format!("{}/api/v1/versions", self.api_url()) },
+            // SRS says nothing to anybody when it ends; nothing is lost by being brief.
+            stop_within: Duration::from_secs(5),
+            ..base
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node(index: u16) -> Node {
+        Node { index, ports: Ports::new(0).unwrap(), secret: "s3cret".into(), srt_passphrase: None, hooks: 8881 }
+    }
+
+    #[test]
+    fn hooks_are_numeric_and_one_per_event() {
+        let text = node(1).srs_conf().unwrap();
+        assert_eq!(text.matches("http://127.0.0.1:8881/v1/hooks/srs/node-1/s3cret;").count(), 6);
+        assert!(text.contains("http://127.0.0.1:8881/v1/hooks/heartbeat/node-1/s3cret;"));
+        assert!(
+            text.contains("server_id               node-1;")
+                && text.contains("listen                  127.0.0.1:19351;")
+        );
+        assert!(!text.contains("{$") && !text.contains("passphrase"));
+    }
+
+    #[test]
+    fn device_id_carries_address_and_ports() {
+        let text = node(0).srs_conf().unwrap();
+        assert!(text.contains(" node-0@127.0.0.1,api=19850,http=18080,rtmp=19350,srt=20080,rtc=18000;"), "{text}");
+    }
+
+    #[test]
+    fn shipped_heartbeat_sections_are_valid_in_srs_5_0_213() {
+        for text in [
+            TEMPLATE,
+            include_str!("../../../deploy/srs.conf.container"),
+            include_str!("../../../deploy/k8s/base/srs.conf"),
+        ] {
+            let section =
+                text.lines().skip_while(|line| *line != "heartbeat {").skip(1).take_while(|line| *line != "}");
+            let names: Vec<_> =
+                section.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "#").collect();
+            // The complete list of `SrsConfig::check_normal_config` at tag v5.0-r3.
+            assert_eq!(names, ["enabled", "interval", "url", "device_id", "summaries"]);
+        }
+    }
+
+    #[test]
+    fn a_passphrase_is_the_srt_servers() {
+        let text = Node { srt_passphrase: Some("ten-letters-and-more".into()), ..node(0) }.srs_conf().unwrap();
+        let (_, server) = text.split_once("srt_server {").unwrap();
+        let (server, _) = server.split_once('}').unwrap();
+        assert!(server.contains("passphrase ten-letters-and-more; pbkeylen 16;"), "{server}");
+    }
+
+    #[test]
+    fn an_upstream_says_all_its_ports() {
+        assert_eq!(node(0).upstream(), "http://127.0.0.1:19850?id=node-0&rtmp=19350&http=18080&rtc=18000&srt=20080");
+    }
+
+    #[test]
+    fn no_secret_is_an_argument() {
+        let spec = node(0).spec(&MediaChoice::Builtin { program: "/k".into(), why: String::new() }, Spec::default());
+        assert!(spec.args.iter().all(|arg| !arg.to_string_lossy().contains("s3cret")));
+    }
+}

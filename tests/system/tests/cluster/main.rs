@@ -1,0 +1,36 @@
+//! Whole clusters from real parts: PostgreSQL, Redis, Caddy, both services, and media nodes.
+//!
+//! Each test starts its own on shifted ports with its own folder; `tests/nextest.toml` limits how many run at once. They need the
+//! programs that `cargo build --workspace` puts beside the tests.
+#![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that cannot go on says so, and shows its counts")]
+
+mod all_only;
+mod balancer;
+mod cdn;
+mod chaos;
+mod clients;
+mod command;
+mod compat;
+mod demo;
+mod doctor;
+mod edges;
+mod ends;
+mod failover;
+mod faults;
+mod files;
+mod front;
+mod hls;
+mod lost_edge;
+mod observe;
+mod operator;
+mod outputs;
+mod path;
+mod ports;
+mod private;
+mod protocols;
+mod reconnect;
+mod recordings;
+mod rtmp;
+mod srt;
+mod support;
+mod two_faced;

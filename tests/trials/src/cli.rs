@@ -1,0 +1,157 @@
+//! The command line.
+
+use crate::{chaos::Kind, hostile::Attack};
+use clap::{Args, Parser, Subcommand, ValueEnum};
+use local::{args::seconds, config::Media};
+use std::{path::PathBuf, time::Duration};
+
+/// Whole clusters, tried out.
+#[derive(Debug, Parser)]
+#[command(name = "keystone-trials", version, arg_required_else_help = true)]
+pub struct Cli {
+    /// What to do.
+    #[command(subcommand)]
+    pub command: Command,
+}
+
+/// The commands.
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Break a whole cluster in every way that is promised to be survived, and print what it cost (`make chaos`).
+    Chaos(Chaos),
+    /// Publish what encoders send to a cluster of real SRS nodes, and judge every output as a viewer would (`make matrix`).
+    Matrix(Matrix),
+    /// Play a stream live and recorded in third-party HLS players (tests/clients/README.md).
+    Players(Players),
+    /// Attack an edge beside live streams and measure what their viewers notice (`make hostile`).
+    Hostile(Hostile),
+}
+
+/// `keystone-trials chaos`.
+#[derive(Debug, Clone, Args)]
+pub struct Chaos {
+    /// control-api processes.
+    #[arg(long, value_name = "N", default_value_t = 3)]
+    pub control: u16,
+    /// edge-gateway processes.
+    #[arg(long, value_name = "M", default_value_t = 3)]
+    pub edge: u16,
+    /// Media nodes.
+    #[arg(long, value_name = "K", default_value_t = 4)]
+    pub nodes: u16,
+    /// Publishers, each of a stream of its own. The default is 15 per core, up to 60.
+    #[arg(long, value_name = "N", default_value_t = 15 * cores().min(4))]
+    pub publishers: u16,
+    /// Viewers, shared out among the streams. The default is 50 per core, up to 200.
+    #[arg(long, value_name = "N", default_value_t = 50 * cores().min(4))]
+    pub viewers: u16,
+    /// Which media nodes; `KEYSTONE_MEDIA` when absent.
+    #[arg(long, value_name = "KIND")]
+    pub media: Option<Media>,
+    /// Only these faults, in this order.
+    #[arg(long, value_name = "FAULT", value_delimiter = ',')]
+    pub only: Vec<Kind>,
+    /// How often each is done.
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    pub runs: u16,
+    /// How long Redis is stopped.
+    #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "60s")]
+    pub redis_outage: Duration,
+    /// Begin with control-api and edge-gateway of this folder; the fault `upgrade` runs first and replaces them.
+    #[arg(long, value_name = "DIR")]
+    pub upgrade_from: Option<PathBuf>,
+    /// Write the table as Markdown here.
+    #[arg(long, value_name = "FILE")]
+    pub write: Option<PathBuf>,
+    /// Keep the cluster's folder, with all logs.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+}
+
+/// `keystone-trials matrix`.
+#[derive(Debug, Clone, Args)]
+pub struct Matrix {
+    /// Only these cases, as named in docs/matrix.md, and the control. `srt-*` selects by prefix.
+    #[arg(long, value_name = "CASE", value_delimiter = ',')]
+    pub only: Vec<String>,
+    /// How many cases play at once. Each needs more than one core.
+    #[arg(long, value_name = "N", default_value_t = default_jobs(), value_parser = clap::value_parser!(u16).range(1..=16))]
+    pub jobs: u16,
+    /// Write the table as Markdown here.
+    #[arg(long, value_name = "FILE")]
+    pub write: Option<PathBuf>,
+    /// Keep the clusters' folders, with all logs and captures.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+}
+
+/// `keystone-trials players`.
+#[derive(Debug, Clone, Args)]
+pub struct Players {
+    /// Only these players.
+    #[arg(long, value_name = "PLAYER", value_delimiter = ',')]
+    pub only: Vec<HlsPlayer>,
+    /// Only these inputs.
+    #[arg(long, value_name = "INPUT", value_delimiter = ',')]
+    pub input: Vec<HlsInput>,
+    /// Keep the cluster's folder, with all logs and traces.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum HlsPlayer {
+    HlsJs,
+    Shaka,
+    Chromium,
+    Firefox,
+    Webkit,
+    Ffmpeg,
+    Playbin,
+    Playbin3,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum HlsInput {
+    /// B-frames, and a keyframe every 2 s.
+    ShortGop,
+    /// x264's defaults: B-frames, and a keyframe every 250 frames.
+    X264,
+}
+
+/// `keystone-trials hostile`.
+#[derive(Debug, Clone, Args)]
+pub struct Hostile {
+    /// Only these attacks.
+    #[arg(long, value_name = "ATTACK", value_delimiter = ',')]
+    pub only: Vec<Attack>,
+    /// How long each lasts.
+    #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "10s")]
+    pub lasts: Duration,
+    /// Which media nodes; `KEYSTONE_MEDIA` when absent.
+    #[arg(long, value_name = "KIND")]
+    pub media: Option<Media>,
+    /// Write the table as Markdown here.
+    #[arg(long, value_name = "FILE")]
+    pub write: Option<PathBuf>,
+    /// Keep the cluster's folder, with all logs.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+}
+
+fn cores() -> u16 {
+    std::thread::available_parallelism().map_or(1, |cores| u16::try_from(cores.get()).unwrap_or(u16::MAX))
+}
+
+fn default_jobs() -> u16 {
+    (cores() / 2).clamp(1, 4)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_command_line_is_consistent() {
+        use clap::CommandFactory;
+        super::Cli::command().debug_assert();
+    }
+}

@@ -1,0 +1,112 @@
+//! The one Chromium of a run, controlled through `tests/clients/node/matrix.mjs`.
+
+use super::{
+    ffmpeg,
+    judge::{Frame, Playback},
+    signal::{self, Chunk},
+};
+use anyhow::{Context as _, ensure};
+use data_encoding::BASE64;
+use serde::{Deserialize, de::DeserializeOwned};
+use serde_json::{Value, json};
+use std::{path::Path, process::Stdio, time::Duration};
+use tokio::{
+    io::{AsyncBufReadExt as _, BufReader},
+    process::Child,
+};
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Debug)]
+pub struct Browser {
+    /// Closes Chromium and exits when its standard input is closed.
+    driver: Child,
+    url: String,
+    http: reqwest::Client,
+}
+
+impl Browser {
+    pub async fn start(root: &Path, log: &Path, tabs: u16) -> anyhow::Result<Self> {
+        let mut command = ffmpeg::program("node", &format!("tests/clients/node/matrix.mjs {tabs}"));
+        command.current_dir(root).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(false);
+        let mut driver = ffmpeg::spawn(&mut command, log)?;
+        let mut lines = BufReader::new(driver.stdout.take().context("no pipe from Node")?).lines();
+        let url = tokio::time::timeout(REQUEST_TIMEOUT, lines.next_line()).await??;
+        let url = url.with_context(|| format!("Chromium did not start; see {}", log.display()))?;
+        Ok(Self { driver, url, http: reqwest::Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()? })
+    }
+
+    pub async fn stop(mut self) -> anyhow::Result<()> {
+        tokio::time::timeout(REQUEST_TIMEOUT, self.driver.wait()).await??;
+        Ok(())
+    }
+
+    pub(crate) async fn open(&self, request: &Value) -> anyhow::Result<Tab<'_>> {
+        Ok(Tab { browser: self, id: self.call("open", request).await? })
+    }
+
+    async fn call<T: DeserializeOwned>(&self, command: &str, body: &Value) -> anyhow::Result<T> {
+        let response = self.http.post(format!("{}/{command}", self.url)).json(body).send().await?;
+        ensure!(response.status().is_success(), "Chromium: {}", ffmpeg::last_message(&response.text().await?));
+        Ok(response.json().await?)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Tab<'a> {
+    browser: &'a Browser,
+    id: u32,
+}
+
+impl Tab<'_> {
+    /// What the tab has presented since the last call.
+    pub(crate) async fn take(&self) -> anyhow::Result<Samples> {
+        self.browser.call("take", &json!({ "id": self.id })).await
+    }
+
+    pub(crate) async fn close(self) -> anyhow::Result<()> {
+        self.browser.call("close", &json!({ "id": self.id })).await
+    }
+}
+
+/// Decoded media, as the browser's probe and the aiortc client report it.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Samples {
+    /// Milliseconds, uninspected frames, and greyscale pixels in Base64.
+    frames: Vec<(f64, u32, String)>,
+    /// Milliseconds, and 16-bit stereo samples in Base64.
+    audio: Vec<(f64, String)>,
+    #[serde(default)]
+    skews: Vec<(f64, f64)>,
+    #[serde(default)]
+    pub(crate) player: Player,
+    /// The Unix time from which the other milliseconds count.
+    #[serde(default)]
+    pub(crate) time_origin: f64,
+    /// When the bare HLS player was opened, and all its errors so far.
+    #[serde(default)]
+    pub(crate) opened: f64,
+    #[serde(default)]
+    pub(crate) errors: Vec<String>,
+}
+
+/// The state of the watch page's player.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub(crate) struct Player {
+    pub(crate) hls: bool,
+    pub(crate) captions_button: bool,
+}
+
+impl Samples {
+    pub(crate) fn append_to(&self, playback: &mut Playback) -> anyhow::Result<()> {
+        playback.skews.extend(&self.skews);
+        for &(at_ms, uninspected, ref pixels) in &self.frames {
+            let number = signal::frame_number(&BASE64.decode(pixels.as_bytes())?);
+            playback.frames.push(Frame { at_ms, number, uninspected });
+        }
+        for (at_ms, samples) in &self.audio {
+            playback.audio.push(Chunk::from_s16le(*at_ms, &BASE64.decode(samples.as_bytes())?));
+        }
+        Ok(())
+    }
+}

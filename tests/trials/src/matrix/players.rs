@@ -1,0 +1,158 @@
+//! `keystone-trials players`: third-party HLS players, with their default settings, play a stream live and recorded.
+
+use super::{
+    browser::Samples,
+    clip::Clip,
+    edge_address, ffmpeg,
+    judge::{self, Expected, Fault, Frame, Playback, Verdict},
+    lab::poll,
+    programme::{self, Programme},
+    viewers::trace,
+};
+use crate::{
+    cli::{self, HlsInput, HlsPlayer},
+    trial::{self, Place},
+};
+use anyhow::{Context as _, ensure};
+use clap::ValueEnum;
+use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
+use proto::{api::CreateStream, stream::Visibility};
+use reqwest::Method;
+use std::{process::ExitCode, time::Duration};
+
+/// Players join a broadcast that has run for this long, so that they cannot simply start at its first keyframe.
+const HEAD_START: Duration = Duration::from_secs(14);
+/// After the second of its first frame, a player has this long to settle.
+const SETTLE_SECONDS: u32 = 2;
+/// Longer than a GOP of x264.
+const JUDGED_SECONDS: u32 = 9;
+/// The most frames by which a browser's counter runs ahead of what it draws.
+const COUNTER_LEAD_MAX: u32 = 2;
+/// A run, and the only error that is excused in it.
+const KNOWN_LIMIT: (&str, &str) = ("x264-live-chromium", "DEMUXER_ERROR_COULD_NOT_PARSE");
+const STATE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Runs the command. The exit code is 1 if a player failed or is not installed.
+pub async fn command(args: cli::Players, config: Config) -> anyhow::Result<ExitCode> {
+    trial::command("players", (args.data.clone(), None), config, async |place| {
+        let options = Options { shape: Shape { controls: 1, edges: 2, nodes: 1 }, ..place.options() };
+        let played = place.with_cluster(options, async |cluster| {
+            let mut failures = 0;
+            for input in trial::chosen(&args.input) {
+                failures += broadcast(place, cluster, *input, trial::chosen(&args.only)).await?;
+            }
+            Ok(failures)
+        });
+        Ok((String::new(), Box::pin(played).await?.0))
+    })
+    .await
+}
+
+/// Returns the number of failures.
+async fn broadcast(place: &Place, cluster: &Cluster, input: HlsInput, players: &[HlsPlayer]) -> anyhow::Result<usize> {
+    let video = match input {
+        HlsInput::X264 => "-c:v libx264",
+        HlsInput::ShortGop => "-c:v libx264 -preset veryfast -g 60 -sc_threshold 0",
+    };
+    let (owner, title) = (trial::account(cluster).await?, name(&input));
+    let body = CreateStream { title, record: true, visibility: Visibility::Public, ..CreateStream::default() };
+    let created = owner.create_stream(&body).await?;
+    let (id, ingest) = (&created.stream.id, edge_address(cluster, 0).rtmp);
+    let _encoder =
+        Programme::start(&place.root, video).await?.publish(&format!("rtmp://{ingest}/live/{}", created.stream_key))?;
+    poll(STATE_TIMEOUT, async || owner.stream(id).await.ok()?.live).await.context("the stream does not go live")?;
+    tokio::time::sleep(HEAD_START).await;
+    let url = format!("{}/live/{id}.m3u8", cluster.origin());
+    let failures = play_all(place, players, &url, &format!("{}-live", body.title)).await;
+
+    owner.value(Method::POST, &format!("/v1/streams/{id}:end"), None).await?;
+    let recorded = poll(STATE_TIMEOUT, async || {
+        let list = owner.value(Method::GET, &format!("/v1/streams/{id}/recordings"), None).await.ok()?;
+        list["items"][0]["hls"].as_str().filter(|_| list["items"][0]["state"] == "ready").map(str::to_owned)
+    });
+    let url = recorded.await.context("the recording does not become ready")?;
+    Ok(failures + play_all(place, players, &url, &format!("{}-recorded", body.title)).await)
+}
+
+async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str) -> usize {
+    let mut failures = 0;
+    for player in players {
+        let label = format!("{source}-{}", name(player));
+        let verdict = play(place, *player, url, &label).await;
+        let verdict = verdict.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into());
+        let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
+        if label == KNOWN_LIMIT.0 && faults.iter().any(|fault| fault.ends_with(KNOWN_LIMIT.1)) {
+            say::out(&format!("{label}: known limit, it cannot start at a segment without a keyframe"));
+            continue;
+        }
+        say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
+            Some(percent) => format!("{label}: {percent}% of the frames, and the right audio"),
+            None => format!("{label}: FAILED {}", faults.join(", ")),
+        });
+        failures += usize::from(!faults.is_empty());
+    }
+    failures
+}
+
+async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyhow::Result<Verdict> {
+    // These start with audio or damaged video, up to a GOP before their first keyframe.
+    let starts_early = matches!(player, HlsPlayer::Ffmpeg | HlsPlayer::Playbin | HlsPlayer::Playbin3);
+    let seconds = SETTLE_SECONDS + JUDGED_SECONDS + if starts_early { JUDGED_SECONDS } else { 1 };
+    let path = place.data.join(label);
+    let mut playback = Playback::default();
+    if player == HlsPlayer::Ffmpeg {
+        playback = ffmpeg::decode(&format!("{url} -t {seconds}"), &place.data, label).await?;
+    } else {
+        let (log, samples) = (path.with_extension("log"), path.with_extension("json"));
+        let script = place.root.join("tests/clients/node/hls-player.mjs");
+        let mut command = ffmpeg::program("node", "");
+        command.arg(script).args([&name(&player), url, &seconds.to_string()]).arg(&samples);
+        // It ends by itself within its own timeout, and has children to stop first.
+        let status = ffmpeg::spawn(command.kill_on_drop(false), &log)?.wait().await?;
+        ensure!(status.success(), "{}", ffmpeg::last_message(&String::from_utf8_lossy(&std::fs::read(log)?)));
+        serde_json::from_slice::<Samples>(&std::fs::read(samples)?)?.append_to(&mut playback)?;
+    }
+    programme::unroll(&mut playback.frames);
+    if player == HlsPlayer::Firefox {
+        align_uninspected(&mut playback.frames);
+    }
+    let Clip { frame_rate, layout, .. } = Clip::CLEAN;
+    std::fs::write(path.with_extension("trace"), trace(&playback, layout))?;
+    let start =
+        playback.frames.iter().find_map(|frame| frame.number).ok_or(Fault::NoVideo)? / frame_rate + SETTLE_SECONDS;
+    let expected = Expected {
+        window: start..start + JUDGED_SECONDS,
+        frame_rate: Some(frame_rate),
+        layout: Some(layout),
+        synchronized: player == HlsPlayer::Ffmpeg,
+    };
+    Ok(judge::judge(&playback, &expected))
+}
+
+/// Firefox calls back 25 times a second, and counts a frame as presented before it draws it. This moves each count to its gap.
+fn align_uninspected(frames: &mut [Frame]) {
+    let (mut previous, mut pending) = (0, 0);
+    for frame in frames {
+        let Some(number) = frame.number else { continue };
+        let counted = pending + frame.uninspected;
+        frame.uninspected = counted.min(number.saturating_sub(previous + 1));
+        (previous, pending) = (number, (counted - frame.uninspected).min(COUNTER_LEAD_MAX));
+    }
+}
+
+fn name(value: &impl ValueEnum) -> String {
+    value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_early_count_fills_one_gap() {
+        let frame = |(number, uninspected)| Frame { at_ms: 0.0, number: Some(number), uninspected };
+        let mut frames = [(1, 1), (2, 0), (4, 0), (6, 0)].map(frame);
+        align_uninspected(&mut frames);
+        assert_eq!(frames.map(|frame| frame.uninspected), [0, 0, 1, 0]);
+    }
+}
