@@ -11,6 +11,9 @@ async fn main() -> ExitCode {
     if matches!(command, cli::Command::Openapi) {
         return cli::print_description().map_or_else(|why| fail(&format!("{why:#}"), 1), |()| ExitCode::SUCCESS);
     }
+    if let Err(error) = kit::process::make_private() {
+        return fail(&format!("cannot protect this process's memory: {error}"), 1);
+    }
     kit::tls::install_provider();
     let config = match Config::from_env(Env::of_process()) {
         Ok(config) => config,

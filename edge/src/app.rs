@@ -116,7 +116,7 @@ impl App {
     pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
         let Self { server, address, srt, broker, drain, hls, ingest, tasks, .. } = self;
         let (cluster, gateway, handle) = (broker.cluster.clone(), broker.upstream.gateway.clone(), server.handle());
-        tracing::info!(edge = %cluster.edge, %address, "edge-gateway serves on {address}");
+        tracing::info!(edge = %cluster.edge, pid = std::process::id(), %address, "edge-gateway serves on {address}");
         actix_web::rt::spawn(async move {
             drain::run(&cluster, drain, &shutdown).await;
             // The server only pauses for now, because `cluster.tasks` run on its threads.
@@ -237,7 +237,7 @@ impl Background {
             tasks.spawn("recordings", recordings.clone().run(edge.clone(), control.clone(), handover, stop.clone()));
         }
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.streams.clone(), stop.clone()));
-        tasks.spawn("transcoding policies", transcoder.clone().refresh_policies(stop.clone()));
+        tasks.spawn("transcoder", transcoder.clone().run(stop.clone()));
         tasks.spawn("registration", reports::registration(transcoder.clone(), config.clone(), address, stop));
         tasks
     }

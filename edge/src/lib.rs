@@ -12,6 +12,7 @@ pub mod config;
 pub mod control;
 mod drain;
 pub mod error;
+mod ffmpeg;
 mod health;
 mod hls;
 pub mod hooks;

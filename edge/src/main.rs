@@ -69,6 +69,7 @@ async fn check_recordings(config: &Config) -> ExitCode {
 }
 
 async fn serve(config: Config) -> anyhow::Result<()> {
+    kit::process::make_private()?;
     let app = App::build(config).await?;
     let shutdown = CancellationToken::new();
     let signalled = shutdown.clone();

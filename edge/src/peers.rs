@@ -7,7 +7,7 @@ use kit::kv::{Cmd, Kv, KvError};
 use parking_lot::RwLock;
 use proto::{
     EdgeId,
-    api::TranscodingCapacity,
+    api::{TranscodingCapacity, TranscodingJob},
     fleet::{EdgeInfo, EdgeState, FLEET_ALIVE_MS},
     keys,
     secret::{Keyring, Purpose},
@@ -40,6 +40,7 @@ pub(crate) struct Peer {
     pub(crate) legacy: bool,
     pub(crate) draining: bool,
     pub(crate) transcoding: Option<TranscodingCapacity>,
+    pub(crate) transcoding_jobs: Arc<[TranscodingJob]>,
     listed_at: Instant,
     failed_probes: u32,
 }
@@ -115,12 +116,21 @@ impl Peers {
         let listed = if self.replica.events_healthy() { self.read().await.ok() } else { None };
         let (mut known, listed_at) = (self.known.write(), Instant::now());
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
-        for EdgeInfo { id, url, packages_hls, state, transcoding, .. } in listed {
+        for EdgeInfo { id, url, packages_hls, state, transcoding, transcoding_jobs, .. } in listed {
             let failed_probes = known.get(&id).map_or(0, |peer| peer.failed_probes);
-            let draining = state == EdgeState::Draining;
+            let (draining, transcoding_jobs) = (state == EdgeState::Draining, transcoding_jobs.into());
             known.insert(
                 id.clone(),
-                Peer { id, url, legacy: !packages_hls, draining, transcoding, listed_at, failed_probes },
+                Peer {
+                    id,
+                    url,
+                    legacy: !packages_hls,
+                    draining,
+                    transcoding,
+                    transcoding_jobs,
+                    listed_at,
+                    failed_probes,
+                },
             );
         }
         // A draining edge that is missing has signed off.

@@ -78,22 +78,20 @@ impl Slot {
         if outputs.is_empty() {
             return Conversion::Unneeded;
         }
-        let cost = Job::Renditions { source, outputs: outputs.clone(), start_ms: 0 }.cost();
+        let job = Job::Renditions { source, outputs: outputs.clone(), start_ms: 0 };
         let permitted = if allowed { self.backoff.check() } else { Err(Problem::Quota) };
-        match permitted.and_then(|()| context.transcoder.check(cost)) {
+        match permitted.and_then(|()| context.transcoder.check(&context.policy, &job, 0)) {
             Err(problem) => Conversion::Impossible(problem),
             Ok(()) if !wanted => Conversion::Available,
             Ok(()) => {
-                let Context { transcoder, streams, stream, hub, .. } = context;
-                let (transcoder, streams, stream, hub) =
-                    (transcoder.clone(), streams.clone(), stream.clone(), hub.clone());
                 let encoding = Encoding {
-                    transcoder,
-                    streams,
-                    stream,
+                    transcoder: context.transcoder.clone(),
+                    streams: context.streams.clone(),
+                    stream: context.stream.clone(),
+                    policy: context.policy.clone(),
                     source,
                     outputs: outputs.clone(),
-                    hub,
+                    hub: context.hub.clone(),
                     packager: packager.cloned(),
                 };
                 self.task =

@@ -112,6 +112,8 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         packages_hls: true,
         has_srt_passphrase: config.srt.passphrase.is_some(),
         transcoding: transcoder.capacity(),
+        transcoding_jobs: transcoder.jobs(),
+        encoder_test: transcoder.encoder_test(),
         unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
         seen_at_ms: kit::clock::unix_ms(),
     };

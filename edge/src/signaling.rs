@@ -96,7 +96,7 @@ impl Signaling {
     /// A bad offer counts against the rate limit like a good one.
     async fn parse(&self, request: &SessionRequest, offer: &[u8]) -> Result<Offer, ApiError> {
         let error = match Offer::inspect(offer, request.role) {
-            Ok(offer) if offer.sends_vp8() && self.broker.upstream.transcoder.check(0).is_err() => {
+            Ok(offer) if offer.sends_vp8() && !self.broker.upstream.transcoder.is_available() => {
                 ApiError::SdpUnsupported(
                     "this server does not convert VP8: offer H264 with packetization-mode=1".into(),
                 )

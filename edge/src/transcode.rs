@@ -3,7 +3,8 @@
 //! | Module | Job |
 //! |---|---|
 //! | [`transcoder`], [`process`], [`remote`] | run a job within the budget of this edge or another |
-//! | [`policy`] | each stream's ladder and quota, from control-api |
+//! | [`ledger`] | this edge's budget |
+//! | [`policy`] | each stream's ladder, owner and quota, from control-api |
 //! | [`converter`] | converts a track at ingest |
 //! | [`whip`] | VP8 and simulcast layers of a WHIP publisher |
 //! | [`hub`], [`follower`] | carry [`crate::renditions`] to the edges with WebRTC viewers |
@@ -11,6 +12,7 @@
 mod converter;
 mod follower;
 mod hub;
+mod ledger;
 mod policy;
 mod process;
 mod remote;

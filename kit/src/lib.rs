@@ -12,6 +12,7 @@ pub mod otlp;
 pub mod permits;
 pub mod pg;
 pub mod problem;
+pub mod process;
 pub mod random;
 pub mod rate;
 pub mod shutdown;

@@ -101,6 +101,18 @@ fn cores_do_no_io() {
     assert!(found.is_empty(), "a core reaches outside itself:\n{}", found.join("\n"));
 }
 
+#[test]
+fn the_edge_starts_processes_in_one_place() {
+    let starts_processes = |path: &PathBuf| {
+        let text = read(path);
+        let mut imports = without_tests(&text).split("process::").skip(1);
+        imports.any(|rest| first_names(rest).iter().any(|name| name == "Command"))
+    };
+    let found: Vec<_> =
+        files().into_iter().filter(|path| path.starts_with("edge/src")).filter(starts_processes).collect();
+    assert_eq!(found, [Path::new("edge/src/ffmpeg.rs")], "only that module confines its children");
+}
+
 /// What a crate's modules, files and folders directly under `src`, take from each other.
 type Uses = BTreeMap<String, BTreeSet<String>>;
 

@@ -55,7 +55,7 @@ pub use streams::{
     Broadcast, CreateKey, CreateStream, CreateToken, Embed, Ingest, IssuedToken, KeyInfo, Live, NewKey, NewStream,
     OpenLink, Playback, RotateKey, RotatedKey, Sample, Stream, Token, UpdateStream,
 };
-pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingProblem};
+pub use transcoding::{EncoderTest, Rendition, RenditionInfo, Transcoding, TranscodingJob, TranscodingProblem};
 pub use views::{Percentiles, View, ViewSummary};
 pub use webhooks::{
     CreateWebhook, Delivery, DeliveryState, EventType, NewWebhook, ReplayEvents, Replayed, UpdateWebhook, Webhook,

@@ -1,6 +1,7 @@
 //! What processes tell of themselves and of streams in Redis: placements, caches, nodes, edges, controls.
 
 use crate::{
+    api::{EncoderTest, TranscodingJob},
     ids::{ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId},
     session::Protocol,
     stream::Visibility,
@@ -127,6 +128,12 @@ pub struct EdgeInfo {
     /// Absent if it does not transcode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transcoding: Option<TranscodingCapacity>,
+    /// Its running transcoding jobs, oldest first; at most 256.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub transcoding_jobs: Vec<TranscodingJob>,
+    /// Absent until its video encoder has been tested, and if it has no transcoding budget.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encoder_test: Option<EncoderTest>,
     /// Other edges that it cannot reach at their `url`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable_edges: Vec<EdgeId>,

@@ -31,7 +31,7 @@ export async function startCluster() {
     base: /^web +(\S+)$/m.exec(said.join(""))?.[1],
     admin: JSON.parse(readFileSync(`${data}/admin.json`, "utf8")),
     killNode: (node) => kill(child.pid, data, node),
-    edges: () => edges(child.pid),
+    edges: () => edges(child.pid, data, said.join("")),
     stop,
   };
 }
@@ -70,11 +70,12 @@ function kill(parent, data, node) {
   process.kill(found[0], "SIGKILL");
 }
 
-/** The running edges, with their RTMP and WebRTC ports. */
-function edges(parent) {
-  return children(parent, (pid) => {
-    const environment = readFileSync(`/proc/${pid}/environ`, "utf8");
-    const port = (name) => new RegExp(`EDGE_${name}_LISTEN=[^\\0]*:(\\d+)`).exec(environment)?.[1];
-    return port("RTC") && { pid, rtmp: port("RTMP"), rtc: port("RTC") };
+/** The running edges, with their RTMP and WebRTC ports. Only root may inspect an edge's process, so its log names the PID. */
+function edges(parent, data, report) {
+  const running = children(parent, (pid) => pid);
+  return [...report.matchAll(/^(edge-\d+) .* webrtc \S+:(\d+), rtmp (\d+)/gm)].flatMap(([, name, rtc, rtmp]) => {
+    const starts = readFileSync(`${data}/log/${name}.log`, "utf8").matchAll(/edge-gateway serves.*\bpid\W+(\d+)/g);
+    const pid = Number([...starts].at(-1)?.[1]);
+    return running.includes(pid) ? [{ pid, rtmp, rtc }] : [];
   });
 }

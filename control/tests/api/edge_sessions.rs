@@ -43,6 +43,8 @@ async fn sign(scene: &Scene) {
         packages_hls: true,
         has_srt_passphrase: false,
         transcoding: Some(TranscodingCapacity { budget_millicores: 2_000, used_millicores: 600 }),
+        transcoding_jobs: Vec::new(),
+        encoder_test: None,
         unreachable_edges: Vec::new(),
         seen_at_ms: kit::clock::unix_ms(),
     };

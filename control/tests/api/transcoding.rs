@@ -34,7 +34,8 @@ async fn a_stream_has_its_own_ladder_or_the_default() {
     ] {
         control.patch(&path, Some(&owner), change).await.is(200);
         assert_eq!(control.get(&path, Some(&owner)).await.is(200).body["ladder"], own);
-        assert_eq!(policies().await, json!([{ "stream": id, "ladder": effective, "allowed": true }]));
+        let expected = json!({ "stream": id, "ladder": effective, "allowed": true, "owner": owner.token.user.id });
+        assert_eq!(policies().await, json!([expected]));
     }
     control.delete(&path, Some(&owner)).await.is(204);
     assert_eq!(policies().await, json!([]));

@@ -2,18 +2,23 @@
 //!
 //! | Module | Job |
 //! |---|---|
-//! | [`job`] | the work of one ffmpeg, its cost and its arguments |
+//! | [`job`] | the work of one ffmpeg, and its arguments |
+//! | [`cost`], [`budget`] | the CPU that a job needs, and which jobs yield to it |
 //! | [`input`] | frames to ffmpeg's input, and its timestamps back |
 //! | [`progress`] | whether ffmpeg keeps up |
 //! | [`feed`] | renditions between edges |
 
+mod budget;
+mod cost;
 mod feed;
 mod input;
 mod job;
 mod progress;
 
 pub use crate::encoded::Encoded;
+pub use budget::make_room;
+pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Revision};
 pub use feed::{Message, VideoFrame};
 pub use input::Input;
-pub use job::{Container, FRAME_RATE_DEFAULT, Job, Output, VideoProfile, ladder};
+pub use job::{Container, Job, Output, VideoProfile, ladder};
 pub use progress::Progress;

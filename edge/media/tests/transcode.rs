@@ -104,6 +104,8 @@ fn video_keeps_every_frame_and_timestamp() {
     for (frames, expected) in sources {
         let (codec, output) = (frames[0].codec, run(&frames, |_| frames[0].conversion().unwrap()));
         assert_eq!(times(output.iter().map(|frame| frame.pts)), times(frames.iter().map(|frame| frame.pts)), "{codec}");
+        let Some(Job::Video { size: input_size, .. }) = frames[0].conversion() else { panic!("{codec} is not video") };
+        assert_eq!(input_size, (codec == "HEVC").then_some((176, 144)), "{codec}");
         let keyframes: Vec<_> = (0..output.len()).filter(|index| output[*index].keyframe).collect();
         assert_eq!((keyframes, size(&output[0])), (vec![0, 25, 50], expected), "{codec}");
     }

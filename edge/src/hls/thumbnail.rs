@@ -62,10 +62,11 @@ impl Thumbnails {
 }
 
 fn spawn(ffmpeg: &Ffmpeg, container: Container) -> io::Result<Child> {
-    let mut command = ffmpeg.command(match container {
+    let demuxer = match container {
         Container::Ts => "mpegts",
         Container::Fmp4 => "mp4",
-    })?;
+    };
+    let mut command = crate::ffmpeg::Command::new(ffmpeg, demuxer, &[])?;
     command.args(["-an", "-sn", "-dn", "-frames:v", "1", "-vf", "scale='min(640,iw)':-2"]);
     command.args(["-c:v", "mjpeg", "-q:v", "5", "-f", "image2pipe", "pipe:1"]).spawn()
 }

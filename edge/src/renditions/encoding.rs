@@ -3,7 +3,7 @@
 use crate::{
     rtmp::Reader,
     stream::Streams,
-    transcode::{Hub, Run, Transcoder},
+    transcode::{Hub, Policy, Run, Transcoder},
 };
 use media::{
     Frame, MediaTime, TrackKind,
@@ -31,6 +31,7 @@ pub(super) struct Encoding {
     pub(super) transcoder: Arc<Transcoder>,
     pub(super) streams: Arc<Streams>,
     pub(super) stream: StreamId,
+    pub(super) policy: Policy,
     pub(super) source: VideoProfile,
     pub(super) outputs: Vec<Output>,
     pub(super) hub: Arc<Hub>,
@@ -72,8 +73,8 @@ impl Encoding {
         let resume = state.positions.iter().copied().min().flatten().map(|position| position + STEP);
         let (mut input, header) = Input::new(first, self.source.frame_rate);
         let start_ms = input.millis(resume.unwrap_or(newest.dts - lookback)).try_into().unwrap_or(0);
-        let mut run =
-            self.transcoder.start(Job::Renditions { source: self.source, outputs: self.outputs.clone(), start_ms }, 0);
+        let job = Job::Renditions { source: self.source, outputs: self.outputs.clone(), start_ms };
+        let mut run = self.transcoder.start(&self.policy, job, 0);
         run.write(header)?;
         let (mut progress, mut demuxers) =
             (Progress::default(), self.outputs.iter().map(|_| Demuxer::default()).collect::<Vec<_>>());

@@ -8,9 +8,8 @@ use super::{
 use crate::sessions::Session;
 use media::{
     Conversion, MediaTime, TrackKind,
-    codec::h264::DecoderConfig,
     format::flv::{Content, Tag},
-    transcode::{Encoded, FRAME_RATE_DEFAULT, Input, Job, Progress},
+    transcode::{CostMeter, Encoded, FRAME_RATE_DEFAULT, Input, Progress, Revision},
 };
 use proto::api::TranscodingProblem as Problem;
 use std::{sync::Arc, time::Instant};
@@ -20,6 +19,7 @@ struct Active {
     run: Run,
     input: Input,
     progress: Progress,
+    meter: Option<CostMeter>,
     started: Instant,
     /// The time of the first frame, which the sequence header gets.
     start: MediaTime,
@@ -69,14 +69,15 @@ impl Converter {
     }
 
     fn start(&mut self, frame: &Encoded) -> Result<(), Problem> {
-        let Some(job) = frame.conversion().filter(|_| self.active.is_none()) else { return Ok(()) };
+        let Some(job) = self.active.is_none().then(|| frame.conversion()).flatten() else { return Ok(()) };
         self.backoff.check()?;
-        self.transcoder.check(job.cost().max(self.cost))?;
+        self.transcoder.check(&self.policy, &job, self.cost)?;
         if frame.keyframe {
-            let (run, (input, header)) = (self.transcoder.start(job, self.cost), Input::new(frame, FRAME_RATE_DEFAULT));
+            let (meter, (input, header)) = (job.cost_meter(), Input::new(frame, FRAME_RATE_DEFAULT));
+            let run = self.transcoder.start(&self.policy, job, self.cost);
             run.write(header)?;
             let (progress, started) = (Progress::default(), Instant::now());
-            self.active = Some(Active { run, input, progress, started, start: frame.dts, finishing: false });
+            self.active = Some(Active { run, input, progress, meter, started, start: frame.dts, finishing: false });
             self.report(Conversion::Running);
         }
         Ok(())
@@ -146,8 +147,9 @@ impl Converter {
         let time = match packet.content {
             Content::EndOfSequence => return None,
             Content::SequenceHeader => {
-                let size = DecoderConfig::parse(packet.data).and_then(|config| config.dimensions());
-                self.cost = size.filter(|_| self.track == TrackKind::Video).map_or(0, Job::video_cost);
+                if let Some(Revision::Size(cost)) = active.meter.as_mut().and_then(|meter| meter.push(&tag)) {
+                    self.cost = cost;
+                }
                 self.position.unwrap_or(active.start)
             }
             Content::Frame { .. } => {

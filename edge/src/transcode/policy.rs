@@ -27,7 +27,8 @@ impl Policies {
     /// Until control-api has answered, a stream may be converted and has no ladder.
     pub(crate) fn subscribe(&self, stream: &StreamId) -> Policy {
         let default = || {
-            (watch::Sender::new(TranscodingPolicy { stream: stream.clone(), ladder: Vec::new(), allowed: true }), false)
+            let policy = TranscodingPolicy { stream: stream.clone(), ladder: Vec::new(), allowed: true, owner: None };
+            (watch::Sender::new(policy), false)
         };
         let mut known = self.known.lock();
         let (policy, asked) = known.entry(stream.clone()).or_insert_with(default);

@@ -10,7 +10,7 @@ use crate::{
 use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt as _, stream};
 use media::{format::flv::Tag, transcode::Job};
-use proto::api::TranscodingProblem as Problem;
+use proto::api::{TranscodingJob, TranscodingProblem as Problem};
 use serde::{Deserialize, Serialize};
 use std::{convert::Infallible, sync::Arc, time::Duration};
 use tokio::{
@@ -30,16 +30,19 @@ const PROBLEM: u8 = 0;
 pub(crate) struct JobQuery {
     /// A [`Job`] as JSON.
     job: String,
+    /// A [`TranscodingJob`] as JSON. Edges of version 0.2 neither send nor read it.
+    claim: Option<String>,
 }
 
 pub(super) async fn run(
     peers: Arc<Peers>,
     candidates: Vec<Peer>,
-    job: Job,
+    (job, claim): (Job, TranscodingJob),
     input: InputReceiver,
     output: mpsc::Sender<Item>,
 ) -> Result<(), Problem> {
-    let query = JobQuery { job: serde_json::to_string(&job).map_err(|_| Problem::Failed)? };
+    let job = serde_json::to_string(&job).map_err(|_| Problem::Failed)?;
+    let query = JobQuery { job, claim: Some(serde_json::to_string(&claim).map_err(|_| Problem::Failed)?) };
     for peer in candidates {
         // The body starts only when the job has been accepted, so a refusal loses no input.
         let (start, started) = oneshot::channel::<InputReceiver>();
@@ -95,8 +98,12 @@ impl Transcoder {
         if self.cluster.drain.started.is_cancelled() {
             return Err(ApiError::Leaving);
         }
-        let cost = job.cost();
-        let run = self.start_here(job, cost).map_err(|_| ApiError::EdgeFull)?;
+        let claim = match &query.claim {
+            Some(json) => serde_json::from_str(json).map_err(|error| ApiError::BadRequest(error.to_string()))?,
+            None => TranscodingJob { stream: None, owner: None, required: job.is_required(), millicores: job.cost() },
+        };
+        let policy = claim.stream.as_ref().filter(|_| claim.owner.is_none()).map(|id| self.policies.subscribe(id));
+        let run = self.start_here(job, claim, policy).map_err(|_| ApiError::EdgeFull)?;
         Ok(stream::unfold(Some((run, input.fuse())), async |state| {
             let (mut run, mut input) = state?;
             let (item, mut bytes) = (next_item(&mut run, &mut input).await?, Vec::new());

@@ -1,19 +1,27 @@
-//! Starts jobs on this edge if its budget has room, and otherwise on the edge with the most.
+//! Starts jobs on this edge if its budget has room, and otherwise on the edge with the most. Jobs are displaced only if no edge has room.
 
-use super::{hub::Hubs, policy::Policies, process, remote};
+use super::{
+    hub::Hubs,
+    ledger::{Ledger, Shortage},
+    policy::{Policies, Policy},
+    process, remote,
+};
 use crate::{
     cluster::Cluster,
     config::{Ffmpeg, TranscodeSettings},
     peers::Peer,
 };
 use bytes::Bytes;
-use media::{format::flv::Tag, transcode::Job};
+use media::{
+    format::flv::Tag,
+    transcode::{Job, make_room},
+};
 use parking_lot::Mutex;
 use proto::{
     StreamId,
-    api::{TranscodingCapacity, TranscodingProblem as Problem},
+    api::{EncoderTest, TranscodingCapacity, TranscodingJob, TranscodingProblem as Problem},
 };
-use std::{cmp::Reverse, sync::Arc};
+use std::{cmp::Reverse, sync::Arc, time::Duration};
 use tokio::sync::{
     OwnedSemaphorePermit, Semaphore,
     mpsc::{self, error::TrySendError},
@@ -26,6 +34,10 @@ const INPUT_FRAMES_MAX: usize = 8_192;
 const OUTPUT_TAGS_MAX: usize = 256;
 /// How many other edges are tried for one job.
 const PEERS_MAX: usize = 3;
+/// How many jobs an edge lists in its entry in Redis.
+const LISTED_JOBS_MAX: usize = 256;
+/// A GPU or its driver may become available after the edge has started.
+const ENCODER_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
 pub(super) type InputReceiver = mpsc::Receiver<(Bytes, OwnedSemaphorePermit)>;
 /// A tag and the index of its output. A problem is the last item.
@@ -78,32 +90,6 @@ impl Run {
     }
 }
 
-/// A job's part of the budget.
-#[derive(Debug)]
-pub(super) struct Reservation {
-    transcoder: Arc<Transcoder>,
-    cost: u32,
-}
-
-impl Reservation {
-    pub(super) fn resize(&mut self, cost: u32) -> Result<(), Problem> {
-        let (Transcoder { budget, used, cluster, .. }, previous) = (&*self.transcoder, self.cost);
-        let mut used = used.lock();
-        *used = (*used - previous).checked_add(cost).filter(|total| total <= budget).ok_or(Problem::NoCapacity)?;
-        cluster.metrics.transcode.used.set(f64::from(*used) / 1_000.0);
-        self.cost = cost;
-        Ok(())
-    }
-}
-
-impl Drop for Reservation {
-    fn drop(&mut self) {
-        // Shrinking always fits.
-        self.resize(0).ok();
-        self.transcoder.cluster.metrics.transcode.jobs.dec();
-    }
-}
-
 #[derive(Debug)]
 pub(crate) struct Transcoder {
     pub(crate) cluster: Arc<Cluster>,
@@ -113,9 +99,8 @@ pub(crate) struct Transcoder {
     pub(crate) hubs: Hubs,
     /// Why this edge runs no jobs at all.
     disabled: Option<Problem>,
-    /// In thousandths of a core.
-    budget: u32,
-    used: Mutex<u32>,
+    encoder_test: Mutex<Option<EncoderTest>>,
+    ledger: Arc<Ledger>,
 }
 
 impl Transcoder {
@@ -126,26 +111,64 @@ impl Transcoder {
             _ => (!ffmpeg.is_installed()).then_some(Problem::FfmpegMissing),
         };
         let budget = if disabled.is_some() { 0 } else { settings.budget_millicores };
-        cluster.metrics.transcode.budget.set(f64::from(budget) / 1_000.0);
-        let (policies, hubs, used) = Default::default();
-        Self { cluster, ffmpeg, encoder: settings.encoder, policies, hubs, disabled, budget, used }
+        let ledger = Arc::new(Ledger::new(budget, cluster.metrics.transcode.clone()));
+        let (policies, hubs, encoder_test) = Default::default();
+        Self { cluster, ffmpeg, encoder: settings.encoder, policies, hubs, disabled, encoder_test, ledger }
     }
 
-    pub(crate) async fn refresh_policies(self: Arc<Self>, stop: CancellationToken) {
-        stop.run_until_cancelled(self.policies.run(&self.cluster.control)).await;
+    /// Tests the encoder, and keeps the policies current.
+    pub(crate) async fn run(self: Arc<Self>, stop: CancellationToken) {
+        let both = async { tokio::join!(self.test_encoder(), self.policies.run(&self.cluster.control)) };
+        stop.run_until_cancelled(both).await;
     }
 
+    /// Returns once the encoder works.
+    async fn test_encoder(&self) {
+        while self.disabled.is_none() {
+            let error = process::test_encoder(self).await.err();
+            *self.encoder_test.lock() = Some(EncoderTest { encoder: self.encoder.clone(), error: error.clone() });
+            let Some(error) = error else { return };
+            tracing::error!(
+                encoder = self.encoder,
+                ?error,
+                "the video encoder fails, so this edge transcodes no video"
+            );
+            tokio::time::sleep(ENCODER_RETRY_INTERVAL).await;
+        }
+    }
+
+    pub(crate) fn encoder_test(&self) -> Option<EncoderTest> {
+        self.encoder_test.lock().clone()
+    }
+
+    /// Why this edge cannot run such a job, however idle it is.
+    fn obstacle(&self, encodes_video: bool) -> Option<Problem> {
+        let is_broken = self.encoder_test.lock().as_ref().is_some_and(|test| test.error.is_some());
+        self.disabled.or((encodes_video && is_broken).then_some(Problem::Failed))
+    }
+
+    /// What this edge offers to the others.
     pub(crate) fn capacity(&self) -> Option<TranscodingCapacity> {
-        (self.budget > 0)
-            .then(|| TranscodingCapacity { budget_millicores: self.budget, used_millicores: *self.used.lock() })
+        self.obstacle(true).is_none().then(|| self.ledger.capacity())
     }
 
-    /// Whether some edge has room, as far as is known here.
-    pub(crate) fn check(&self, cost: u32) -> Result<(), Problem> {
-        if self.capacity().is_some_and(|own| free(own) >= cost) || !self.peers_with_room(cost).is_empty() {
+    pub(crate) fn jobs(&self) -> Vec<TranscodingJob> {
+        self.ledger.jobs().into_iter().take(LISTED_JOBS_MAX).collect()
+    }
+
+    /// Whether any edge transcodes video.
+    pub(crate) fn is_available(&self) -> bool {
+        self.capacity().is_some() || !self.peers_with_room(0).is_empty()
+    }
+
+    /// Whether some edge would take a job, as far as is known here. `expected` is its cost, if an earlier run has shown that.
+    pub(crate) fn check(&self, policy: &Policy, job: &Job, expected: u32) -> Result<(), Problem> {
+        let (claim, obstacle) = (claim(policy, job, expected), self.obstacle(job.encodes_video()));
+        let fits_here = || make_room(self.ledger.capacity().budget_millicores, &self.ledger.jobs(), &claim).is_some();
+        if (obstacle.is_none() && fits_here()) || !self.candidates(&claim).is_empty() {
             return Ok(());
         }
-        Err(self.disabled.filter(|_| self.peers_with_room(0).is_empty()).unwrap_or(Problem::NoCapacity))
+        Err(obstacle.filter(|_| self.peers_with_room(0).is_empty()).unwrap_or(Problem::NoCapacity))
     }
 
     fn peers_with_room(&self, cost: u32) -> Vec<Peer> {
@@ -155,20 +178,43 @@ impl Transcoder {
         peers
     }
 
-    /// `expected` is the job's cost if an earlier run has shown it to be more than the estimate.
-    pub(crate) fn start(self: &Arc<Self>, job: Job, expected: u32) -> Run {
-        let cost = job.cost().max(expected);
-        self.start_here(job.clone(), cost).unwrap_or_else(|_| {
-            let (peers, mut candidates) = (self.cluster.peers.clone(), self.peers_with_room(cost));
+    /// The other edges with room, or else those that would make room.
+    fn candidates(&self, claim: &TranscodingJob) -> Vec<Peer> {
+        let would_displace = |peer: &Peer| {
+            // Jobs that a peer does not list cannot be displaced.
+            let listed = peer.transcoding_jobs.iter().fold(0, |sum: u32, job| sum.saturating_add(job.millicores));
+            let budget = peer.transcoding.map(|capacity| {
+                capacity.budget_millicores.saturating_sub(capacity.used_millicores.saturating_sub(listed))
+            });
+            peer.is_ready() && budget.and_then(|budget| make_room(budget, &peer.transcoding_jobs, claim)).is_some()
+        };
+        let with_room = self.peers_with_room(claim.millicores);
+        if with_room.is_empty() { self.cluster.peers.filter(would_displace) } else { with_room }
+    }
+
+    /// A job that has no room here displaces others only if it has none elsewhere either.
+    pub(super) fn shortage(&self, cost: u32) -> Shortage {
+        if self.peers_with_room(cost).is_empty() { Shortage::Displace } else { Shortage::Refuse }
+    }
+
+    pub(crate) fn start(self: &Arc<Self>, policy: &Policy, job: Job, expected: u32) -> Run {
+        let claim = claim(policy, &job, expected);
+        self.start_here(job.clone(), claim.clone(), Some(policy.clone())).unwrap_or_else(|_| {
+            let (peers, mut candidates) = (self.cluster.peers.clone(), self.candidates(&claim));
             candidates.truncate(PEERS_MAX);
-            Run::spawn(|input, output| remote::run(peers, candidates, job, input, output))
+            Run::spawn(|input, output| remote::run(peers, candidates, (job, claim), input, output))
         })
     }
 
-    pub(super) fn start_here(self: &Arc<Self>, job: Job, cost: u32) -> Result<Run, Problem> {
-        self.cluster.metrics.transcode.jobs.inc();
-        let mut reservation = Reservation { transcoder: self.clone(), cost: 0 };
-        reservation.resize(cost)?;
+    pub(super) fn start_here(
+        self: &Arc<Self>,
+        job: Job,
+        claim: TranscodingJob,
+        policy: Option<Policy>,
+    ) -> Result<Run, Problem> {
+        self.obstacle(job.encodes_video()).map_or(Ok(()), Err)?;
+        let shortage = self.shortage(claim.millicores);
+        let reservation = self.ledger.reserve(claim, policy, shortage)?;
         Ok(Run::spawn(|input, output| process::run(self.clone(), job, reservation, input, output)))
     }
 
@@ -176,6 +222,12 @@ impl Transcoder {
         tracing::warn!(stream.id = %stream, reason = problem.as_str(), "transcoding has stopped");
         self.cluster.metrics.transcode.failures.with_label_values(&[problem.as_str()]).inc();
     }
+}
+
+/// What a job of the policy's stream asks of a budget.
+fn claim(policy: &Policy, job: &Job, expected: u32) -> TranscodingJob {
+    let (policy, millicores) = (policy.borrow(), job.cost().max(expected));
+    TranscodingJob { stream: Some(policy.stream.clone()), owner: policy.owner, required: job.is_required(), millicores }
 }
 
 const fn free(capacity: TranscodingCapacity) -> u32 {

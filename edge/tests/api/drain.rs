@@ -1,7 +1,7 @@
 //! A rolling restart: what an edge does between SIGTERM and its end, as a process of its own.
 
 use super::helpers::{Opened, SDP, World, header, refused, sdp::fixture, until};
-use proto::{fleet::EdgeInfo, keys, session::Role};
+use proto::session::Role;
 use reqwest::Method;
 use std::{
     process::{Child, Command, Stdio},
@@ -18,11 +18,6 @@ impl Drop for Process {
         drop(self.0.kill());
         drop(self.0.wait());
     }
-}
-
-fn edges(world: &World) -> Vec<EdgeInfo> {
-    let reply = world.truth.redis(&["HVALS", keys::EDGES]);
-    reply.lines().filter(|line| line.starts_with('{')).map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 #[actix_web::test]
@@ -44,7 +39,7 @@ async fn an_edge_that_shuts_down_serves_its_sessions_and_takes_no_new_ones() {
     let ready = || async { world.http.get(at("/readyz")).send().await.map_or(0, |answer| answer.status().as_u16()) };
     until("it is ready", || async { ready().await == 200 }).await;
     let url = format!("http://127.0.0.1:{port}");
-    let registered = || edges(&world).into_iter().find(|edge| edge.url == url);
+    let registered = || world.truth.edges().into_iter().find(|edge| edge.url == url);
     until("it is registered", || async { registered().is_some() }).await;
     assert_eq!(serde_json::to_value(registered().unwrap().state).unwrap(), "ready");
 

@@ -8,6 +8,7 @@ mod cors;
 mod drain;
 mod encoders;
 mod endpoints;
+mod ffmpeg;
 mod fleet;
 mod flv;
 mod grants;

@@ -48,7 +48,7 @@ async fn a_child_that_does_not_end_is_killed() {
     let (program, pid) = (dir.join("ffmpeg"), dir.join("pid"));
     std::fs::write(&program, format!("#!/bin/sh\necho $$ > {}\nexec sleep 600\n", pid.display())).unwrap();
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-    let world = live(&[("EDGE_FFMPEG", program.to_str().unwrap())]).await;
+    let world = live(&[("EDGE_FFMPEG", program.to_str().unwrap()), ("EDGE_TRANSCODE_CORES", "off")]).await;
     let begun = std::time::Instant::now();
     refused(world.get(0, "/live/cam.jpg").await, 404, "thumbnail-absent").await;
     assert!(begun.elapsed() < Duration::from_secs(16));

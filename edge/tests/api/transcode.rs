@@ -11,7 +11,11 @@ use super::{
     hls_cluster::add_peer,
 };
 use media::format::flv::Tag;
-use proto::api::{Rendition, Transcoding, TranscodingProblem};
+use proto::{
+    api::{Rendition, Transcoding, TranscodingProblem},
+    session::Role,
+    stream::Visibility,
+};
 use std::{os::unix::fs::PermissionsExt as _, time::Duration};
 use tokio::time::{Instant, sleep_until};
 
@@ -20,9 +24,14 @@ const LARGE: &str = "-s 320x180";
 
 /// Sends at four times real time, which the transcoder and the pacer follow.
 async fn send(publisher: &mut Caller, tags: &[Tag]) {
+    send_at(4, publisher, tags).await;
+}
+
+async fn send_at(speed: u32, publisher: &mut Caller, tags: &[Tag]) {
     let start = Instant::now();
     for tag in tags {
-        sleep_until(start + Duration::from_millis(tag.timestamp.saturating_sub(tags[0].timestamp).into()) / 4).await;
+        sleep_until(start + Duration::from_millis(tag.timestamp.saturating_sub(tags[0].timestamp).into()) / speed)
+            .await;
         publisher.send_tags(std::slice::from_ref(tag)).await;
     }
 }
@@ -161,4 +170,69 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     until("the variant is gone", || async { world.get(0, &small).await.status() == 404 }).await;
     assert_eq!(world.get(0, &source).await.status(), 200);
     std::fs::remove_dir_all(folder).unwrap();
+}
+
+/// Waits until the edges list the jobs of exactly these streams, oldest first.
+async fn jobs_until(world: &World, expected: [&str; 2]) {
+    let streams = || {
+        let jobs = world.truth.edges().into_iter().flat_map(|edge| edge.transcoding_jobs);
+        jobs.filter(|job| job.owner.is_some()).map(|job| job.stream.unwrap().to_string()).collect::<Vec<_>>()
+    };
+    until(&format!("the jobs are those of {expected:?}"), || async { streams() == expected }).await;
+}
+
+/// One account's two streams, encoded with `first`, fill the budget. Then another account publishes `cam`.
+async fn compete(first: &str, second: &str, is_remote: bool) {
+    let (mut world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", "0.06")]).await;
+    world.set("EDGE_TRANSCODE_CORES", "off");
+    let edge = if is_remote { add_peer(&mut world).await } else { 0 };
+    world.truth.set_transcoding(&[Rendition::P144], true);
+    let (mut publishers, tags, cam) = (Vec::new(), clip(40, first), clip(40, second));
+    let (start, rest) = split(&tags, 4_000);
+    for stream in ["a1", "a2"] {
+        world.truth.add_stream(stream, Visibility::Public);
+        let name = format!("{stream}?token={}", world.token(stream, Role::Publish));
+        let mut publisher =
+            Caller::connect(world.rtmp_at(edge), Role::Publish, "rtmp://edge/live", &name).await.accepted();
+        send(&mut publisher, start).await;
+        publishers.push(publisher);
+    }
+    let others = futures_util::future::join_all(publishers.iter_mut().map(|publisher| send_at(1, publisher, rest)));
+    let compete = async {
+        jobs_until(&world, ["a1", "a2"]).await;
+        let mut publisher = world.publish_rtmp_at(edge).await;
+        let outcome = async {
+            jobs_until(&world, ["a1", "cam"]).await;
+            let failures = "keystone_edge_transcode_failures_total{reason=\"no_capacity\"}";
+            assert_ne!(metric(&world, edge, failures).await, "0");
+            let multivariant = List::of(world.get(edge, "/live/cam.m3u8").await).await;
+            assert_eq!(multivariant.uris.len(), if second == LARGE { 2 } else { 1 }, "{}", multivariant.text);
+            let smallest = format!("/live/{}", multivariant.uris.last().unwrap());
+            let list = world.reload_until(edge, &smallest, |list| list.seconds() > 3.9).await;
+            assert!(decode(world.concatenate(edge, &list).await).0 >= 20, "{}", list.text);
+        };
+        tokio::select! {
+            () = outcome => {}
+            () = send_at(1, &mut publisher, &cam) => panic!("the clip has ended"),
+        }
+    };
+    tokio::select! {
+        () = compete => {}
+        _ = others => panic!("the clips have ended"),
+    }
+}
+
+#[actix_web::test]
+async fn conversion_displaces_a_ladder_on_another_edge() {
+    compete(LARGE, "-c:v flv1", true).await;
+}
+
+#[actix_web::test]
+async fn accounts_share_the_budget_for_conversions() {
+    compete("-c:v flv1", "-c:v flv1", false).await;
+}
+
+#[actix_web::test]
+async fn accounts_share_the_budget_for_ladders() {
+    compete(LARGE, LARGE, false).await;
 }

@@ -1,6 +1,6 @@
 //! `POST /internal/v1/transcoding`: an edge asks what its live streams may have transcoded.
 
-use crate::{StreamId, api::Rendition};
+use crate::{StreamId, UserId, api::Rendition};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,4 +20,7 @@ pub struct TranscodingPolicy {
     pub ladder: Vec<Rendition>,
     /// False if encoding this stream's video would exceed its owner's quota.
     pub allowed: bool,
+    /// Accounts share an edge's budget. A control-api of version 0.2 leaves this out.
+    #[serde(default)]
+    pub owner: Option<UserId>,
 }

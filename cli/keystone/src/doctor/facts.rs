@@ -136,6 +136,8 @@ pub struct Service {
     pub has_srt_passphrase: Option<bool>,
     /// An edge's used and total transcoding budget in millicores. `None` if it does not transcode.
     pub transcoding: Option<(u64, u64)>,
+    /// The result of an edge's test of its video encoder, if it reports one.
+    pub encoder_test: Option<proto::api::EncoderTest>,
 }
 
 /// The certificate that a public address showed, verified.

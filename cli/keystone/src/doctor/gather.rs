@@ -142,6 +142,7 @@ fn service(kind: &'static str, item: &Value) -> Service {
         transcoding: item["transcoding"]["used_millicores"]
             .as_u64()
             .zip(item["transcoding"]["budget_millicores"].as_u64()),
+        encoder_test: serde_json::from_value(item["encoder_test"].clone()).ok(),
     }
 }
 

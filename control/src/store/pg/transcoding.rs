@@ -27,11 +27,11 @@ pub async fn policies(
              JOIN stream_health h ON h.stream_id = s.id LEFT JOIN broadcasts b ON b.id = c.broadcast_id
              WHERE s.owner_id IN (SELECT owner_id FROM requested WHERE slots >= 0) AND s.deleted_at IS NULL AND {ACTIVE}
          )
-         SELECT r.id AS stream, r.ladder, r.slots < 0 OR coalesce(a.slot, used.slots + 1, 1) <= r.slots AS allowed
+         SELECT r.id AS stream, r.owner_id AS owner, r.ladder, r.slots < 0 OR coalesce(a.slot, used.slots + 1, 1) <= r.slots AS allowed
          FROM requested r LEFT JOIN active a USING (id)
          LEFT JOIN (SELECT owner_id, count(*) AS slots FROM active GROUP BY 1) used ON used.owner_id = r.owner_id
          ORDER BY r.id"
     );
     let answer = db.run(&sql, &[&streams, &default_ladder, &default_limit]).await?;
-    answer.all(|row| read!(row, TranscodingPolicy { stream, ladder, allowed }))
+    answer.all(|row| read!(row, TranscodingPolicy { stream, ladder, allowed, owner }))
 }

@@ -3,6 +3,7 @@
 use super::{Container, Job};
 use crate::{
     MediaTime, TrackKind,
+    codec::{Codec, h265, nal::Syntax},
     encoded::Encoded,
     format::{
         flv::{self, Tag},
@@ -42,7 +43,7 @@ impl Encoded {
     }
 
     fn container(&self) -> Option<Container> {
-        let is_flv = self.flv_header.is_some() && self.codec != crate::codec::Codec::UNKNOWN.name();
+        let is_flv = self.flv_header.is_some() && self.codec != Codec::UNKNOWN.name();
         self.matroska_id().map(|_| Container::Matroska).or(is_flv.then_some(Container::Flv))
     }
 
@@ -51,8 +52,15 @@ impl Encoded {
         let container = self.container()?;
         Some(match self.track {
             TrackKind::Audio => Job::Audio { container },
-            TrackKind::Video => Job::Video { container, deinterlace: self.codec == "MPEG-2" },
+            TrackKind::Video => Job::Video { container, deinterlace: self.codec == "MPEG-2", size: self.hevc_size() },
         })
+    }
+
+    /// Video above 1080p is usually HEVC. Other codecs are assumed to have the size of their output.
+    fn hevc_size(&self) -> Option<(u32, u32)> {
+        let config = Some(&self.config).filter(|_| self.codec == Codec::HEVC.name())?;
+        let (_, sets) = Syntax::H265.read_record(config)?;
+        h265::describe(&sets.iter().map(Vec::as_slice).collect::<Vec<_>>()).map(|(_, size)| size)
     }
 }
 

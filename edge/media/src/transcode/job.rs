@@ -1,5 +1,6 @@
 //! The work of one ffmpeg. A job consists of numbers and enums, so no text of a user can reach the command line.
 
+use super::cost::{COST_MIN, CostMeter, FRAME_RATE_DEFAULT, FRAME_RATE_MAX, Size, cost};
 use proto::api::{Rendition, RenditionInfo};
 use serde::{Deserialize, Serialize};
 use std::fmt::Write as _;
@@ -8,15 +9,6 @@ use std::fmt::Write as _;
 const INPUT_PIXELS_MAX: u32 = 4_096 * 2_304;
 /// Converted video is scaled down to this shorter side.
 const SHORT_SIDE_MAX: u32 = 1_080;
-const FRAME_RATE_MAX: u32 = 120;
-/// Assumed at ingest, where conversion starts before anything can be measured.
-pub const FRAME_RATE_DEFAULT: u32 = 30;
-/// Thousandths of a core for 720p30, measured with x264's `veryfast` preset.
-const DECODE_COST: u64 = 160;
-const ENCODE_COST: u64 = 440;
-const PIXEL_RATE_720P30: u64 = 1_280 * 720 * 30;
-/// The cost of a process, and of any audio.
-const COST_MIN: u32 = 30;
 const KBPS_720P30: f64 = 2_500.0;
 /// Video that is not part of a ladder may use this many times the bitrate, because nobody asked to reduce it.
 const CONVERSION_HEADROOM: u32 = 2;
@@ -40,14 +32,12 @@ impl VideoProfile {
     }
 
     fn scaled(&self, name: Rendition, short_side: u32, headroom: u32) -> Output {
-        let own = self.width.min(self.height).max(1);
-        let scale = |side: u32| (f64::from(side) * f64::from(short_side.min(own)) / f64::from(own) / 2.0).round() * 2.0;
-        let (width, height) = (scale(self.width).max(2.0), scale(self.height).max(2.0));
+        let (width, height) = fit((self.width, self.height), short_side);
         // Bitrate grows more slowly than the pixel rate.
-        let share =
-            (width * height / (1_280.0 * 720.0)).powf(0.85) * (f64::from(self.frame_rate.max(15)) / 30.0).sqrt();
+        let share = (f64::from(width) * f64::from(height) / (1_280.0 * 720.0)).powf(0.85)
+            * (f64::from(self.frame_rate.max(15)) / 30.0).sqrt();
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
-        let [width, height, kbps] = [width, height, KBPS_720P30 * share].map(|number| number as u32);
+        let kbps = (KBPS_720P30 * share) as u32;
         Output { info: RenditionInfo { name, width, height }, kbps: kbps.max(64).saturating_mul(headroom) }
     }
 
@@ -95,8 +85,8 @@ impl Container {
 pub enum Job {
     /// Any audio to AAC.
     Audio { container: Container },
-    /// Any video to H.264.
-    Video { container: Container, deinterlace: bool },
+    /// Any video to H.264. `size` is that of the input, if it is known.
+    Video { container: Container, deinterlace: bool, size: Option<Size> },
     /// H.264 to renditions. Frames before `start_ms` are only decoded.
     Renditions { source: VideoProfile, outputs: Vec<Output>, start_ms: u32 },
 }
@@ -118,18 +108,29 @@ impl Job {
         }
     }
 
-    /// Estimated thousandths of a core. For [`Self::Video`] it is the minimum, until [`Self::video_cost`] can be applied.
-    pub fn cost(&self) -> u32 {
-        let Self::Renditions { source, outputs, .. } = self else { return COST_MIN };
-        cost(
-            (source.width, source.height),
-            outputs.iter().map(|one| (one.info.width, one.info.height)),
-            source.frame_rate,
-        )
+    /// Whether its track would not play at all without it.
+    pub const fn is_required(&self) -> bool {
+        !matches!(self, Self::Renditions { .. })
     }
 
-    pub fn video_cost(size: (u32, u32)) -> u32 {
-        cost(size, [size], FRAME_RATE_DEFAULT)
+    pub const fn encodes_video(&self) -> bool {
+        !matches!(self, Self::Audio { .. })
+    }
+
+    /// Estimated thousandths of a core. For [`Self::Video`], [`Self::cost_meter`] refines it.
+    pub fn cost(&self) -> u32 {
+        match self {
+            Self::Audio { .. } | Self::Video { size: None, .. } => COST_MIN,
+            Self::Video { size: Some(size), .. } => cost(*size, [fit(*size, SHORT_SIDE_MAX)], FRAME_RATE_DEFAULT),
+            Self::Renditions { source, outputs, .. } => {
+                let sizes = outputs.iter().map(|one| (one.info.width, one.info.height));
+                cost((source.width, source.height), sizes, source.frame_rate)
+            }
+        }
+    }
+
+    pub const fn cost_meter(&self) -> Option<CostMeter> {
+        if let Self::Video { size, .. } = self { Some(CostMeter::new(*size)) } else { None }
     }
 
     /// The options before `-i`. Probing is off, because it would delay the first frame.
@@ -179,6 +180,14 @@ impl Job {
     }
 }
 
+/// Scales down to a shorter side of at most `short_side`, in even numbers of pixels.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
+fn fit((width, height): Size, short_side: u32) -> Size {
+    let own = width.min(height).max(1);
+    let scale = |side: u32| (f64::from(side) * f64::from(short_side.min(own)) / f64::from(own) / 2.0).round() * 2.0;
+    [width, height].map(|side| scale(side).max(2.0) as u32).into()
+}
+
 const fn deinterlacer(wanted: bool) -> &'static str {
     if wanted { "yadif=deint=interlaced," } else { "" }
 }
@@ -197,13 +206,6 @@ fn encode(encoder: &str, kbps: u32, frame_rate: u32, threads: u32) -> String {
          -fps_mode passthrough -enc_time_base 1:1000",
         kbps / 2
     )
-}
-
-fn cost(input: (u32, u32), outputs: impl IntoIterator<Item = (u32, u32)>, frame_rate: u32) -> u32 {
-    let pixels = |(width, height): (u32, u32)| u64::from(width.saturating_mul(height));
-    let per_frame = pixels(input) * DECODE_COST + outputs.into_iter().map(pixels).sum::<u64>() * ENCODE_COST;
-    let cost = per_frame * u64::from(frame_rate.min(FRAME_RATE_MAX)) / PIXEL_RATE_720P30;
-    u32::try_from(cost).unwrap_or(u32::MAX).max(COST_MIN)
 }
 
 fn words(text: &str) -> Vec<String> {
@@ -237,5 +239,17 @@ mod tests {
         let source = profile(1280, 720);
         assert_eq!(size(source.webrtc_copy()), (1280, 720));
         assert_eq!(Job::Renditions { source, outputs: vec![source.webrtc_copy()], start_ms: 0 }.cost(), 600);
+    }
+
+    #[test]
+    fn conversion_costs_by_its_input_too() {
+        let cost = |size| Job::Video { container: Container::Matroska, deinterlace: false, size }.cost();
+        assert_eq!([None, Some((1_920, 1_080)), Some((3_840, 2_160))].map(cost), [30, 1_350, 2_430]);
+    }
+
+    #[test]
+    fn job_of_an_older_edge_has_no_size() {
+        let job = serde_json::from_str(r#"{"video":{"container":"flv","deinterlace":false}}"#);
+        assert_eq!(job.ok(), Some(Job::Video { container: Container::Flv, deinterlace: false, size: None }));
     }
 }

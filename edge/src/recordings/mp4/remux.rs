@@ -7,6 +7,7 @@ use super::{
 use crate::{
     config::Ffmpeg,
     error::ApiError,
+    ffmpeg::Command,
     recordings::{
         name::SegmentName,
         reader::{DAMAGED, Reader},
@@ -89,7 +90,7 @@ async fn inspect(reader: &Reader, entries: &[Entry]) -> Result<Tracks, ApiError>
 fn spawn(ffmpeg: &Ffmpeg, tracks: &Tracks) -> io::Result<Child> {
     let codecs = tracks.codecs();
     // The input has no timestamp jumps, so ffmpeg must not take the pause of one track for one.
-    let mut command = ffmpeg.command_with("mpegts", &["-dts_delta_threshold", "86400", "-probesize", "32M"])?;
+    let mut command = Command::new(ffmpeg, "mpegts", &["-dts_delta_threshold", "86400", "-probesize", "32M"])?;
     // MP3 below 16 kHz is unofficial in MP4.
     command.args(["-map", "0", "-c", "copy", "-strict", "unofficial"]);
     if tracks.aac_format_changes() {

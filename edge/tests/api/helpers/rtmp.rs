@@ -6,7 +6,7 @@ use super::{
 };
 use media::format::flv::Tag;
 use proto::{
-    NodeId, ServiceId,
+    NodeId, ServiceId, StreamId,
     session::Role,
     wire::rtmp::{
         MESSAGE_LEN_MAX,
@@ -18,6 +18,7 @@ use proto::{
     },
 };
 use std::{
+    collections::HashMap,
     net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
@@ -50,9 +51,10 @@ pub(crate) const KEY_FRAME: [u8; 6] = [0x17, 1, 0, 0, 0, 9];
 #[derive(Default)]
 struct State {
     manner: Manner,
-    media: Vec<Message>,
-    /// Where the current publisher starts in `media`.
-    publish_start: usize,
+    /// Each message with its stream; those of [`FakeRtmp::feed`] have none, and go to every player.
+    media: Vec<(Option<StreamId>, Message)>,
+    /// Where the current publisher of each stream starts in `media`.
+    publish_start: HashMap<StreamId, usize>,
     names: Vec<String>,
     clients: usize,
     closed: Vec<String>,
@@ -63,8 +65,8 @@ struct State {
 }
 
 impl State {
-    fn clear_cache(&mut self) {
-        self.publish_start = self.media.len();
+    fn clear_cache(&mut self, name: &StreamId) {
+        self.publish_start.insert(name.clone(), self.media.len());
     }
 }
 
@@ -110,14 +112,14 @@ impl FakeRtmp {
 
     /// Audio and video that came.
     pub(crate) fn media(&self) -> Vec<Message> {
-        self.state().media.clone()
+        self.state().media.iter().map(|(_, message)| message.clone()).collect()
     }
 
     /// Adds media of a publisher that is connected straight to the node.
     pub(crate) fn feed(&self, tags: &[Tag]) {
         self.state().media.extend(tags.iter().map(|tag| {
             let header = message::header(tag.tag_type.into(), tag.tag_type, 1, &tag.body);
-            Message { header: Header { timestamp: tag.timestamp, ..header }, payload: tag.body.to_vec() }
+            (None, Message { header: Header { timestamp: tag.timestamp, ..header }, payload: tag.body.to_vec() })
         }));
     }
 
@@ -209,15 +211,15 @@ impl Host {
         }
         match ask.role {
             Role::Publish => {
-                self.state.lock().unwrap().clear_cache();
+                self.state.lock().unwrap().clear_cache(&ask.identity.stream);
                 server.accept(Role::Publish, &mut out);
                 stream.write_all(&out).await?;
-                self.publish(stream, server, read).await
+                self.publish(stream, &ask.identity.stream, server, read).await
             }
             Role::Play => {
                 self.state.lock().unwrap().players += 1;
                 if matches!(manner, Manner::Relay | Manner::Live) {
-                    self.relay(stream, manner).await
+                    self.relay(stream, &ask.identity.stream, manner).await
                 } else {
                     self.play(stream, server, read).await
                 }
@@ -225,7 +227,13 @@ impl Host {
         }
     }
 
-    async fn publish(&self, stream: &mut TcpStream, mut server: Server, mut read: Vec<u8>) -> std::io::Result<()> {
+    async fn publish(
+        &self,
+        stream: &mut TcpStream,
+        name: &StreamId,
+        mut server: Server,
+        mut read: Vec<u8>,
+    ) -> std::io::Result<()> {
         let (decoder, _) = server.lend().map_err(std::io::Error::other)?;
         let mut reader = Reader::of(decoder, MESSAGE_LEN_MAX);
         loop {
@@ -233,7 +241,7 @@ impl Host {
             read.drain(..used);
             match message {
                 Some(message) if matches!(message.header.kind, kind::AUDIO | kind::VIDEO) => {
-                    self.state.lock().unwrap().media.push(message);
+                    self.state.lock().unwrap().media.push((Some(name.clone()), message));
                 }
                 Some(message) if message.header.kind == kind::COMMAND => {
                     let after = session::during(&message, Role::Publish, &mut Vec::new());
@@ -256,14 +264,17 @@ impl Host {
         }
     }
 
-    async fn relay(&self, stream: &mut TcpStream, manner: Manner) -> std::io::Result<()> {
+    async fn relay(&self, stream: &mut TcpStream, name: &StreamId, manner: Manner) -> std::io::Result<()> {
         self.state.lock().unwrap().segment_size = socket2::SockRef::from(&*stream).tcp_mss()?;
-        let mut sent = if manner == Manner::Live { self.state.lock().unwrap().publish_start } else { 0 };
+        let start = self.state.lock().unwrap().publish_start.get(name).copied();
+        let mut sent = start.filter(|_| manner == Manner::Live).unwrap_or(0);
         let mut input = [0; 1024];
         loop {
             let mut out = Vec::new();
-            for message in &self.state.lock().unwrap().media[sent..] {
-                push_message(&message.header, &message.payload, session::CHUNK_SIZE, &mut out);
+            for (published, message) in &self.state.lock().unwrap().media[sent..] {
+                if published.as_ref().is_none_or(|published| published == name) {
+                    push_message(&message.header, &message.payload, session::CHUNK_SIZE, &mut out);
+                }
                 sent += 1;
             }
             stream.write_all(&out).await?;
@@ -500,7 +511,11 @@ impl World {
 
     /// Where the first edge listens for RTMP.
     pub(crate) fn rtmp(&self) -> SocketAddr {
-        self.rtmp[0].plain.unwrap()
+        self.rtmp_at(0)
+    }
+
+    pub(crate) fn rtmp_at(&self, edge: usize) -> SocketAddr {
+        self.rtmp[edge].plain.unwrap()
     }
 
     /// Where it listens with TLS.

@@ -80,6 +80,12 @@ impl Truth {
         self.known.lock().unwrap().transcoding = Some((ladder.into(), allowed));
     }
 
+    /// The entries of the edges in Redis.
+    pub(crate) fn edges(&self) -> Vec<proto::fleet::EdgeInfo> {
+        let reply = self.redis(&["HVALS", keys::EDGES]);
+        reply.lines().filter(|line| line.starts_with('{')).map(|line| serde_json::from_str(line).unwrap()).collect()
+    }
+
     /// The newest health report.
     pub(crate) fn health(&self) -> Option<proto::api::HealthReport> {
         self.known.lock().unwrap().health.last().cloned()
@@ -304,7 +310,11 @@ impl Truth {
             _ if path == "/internal/v1/transcoding" => {
                 let asked: proto::internal::TranscodingRequest = serde_json::from_slice(&request.body).unwrap();
                 let (ladder, allowed) = known.transcoding.clone().unwrap_or((Vec::new(), true));
-                let policy = |stream| proto::internal::TranscodingPolicy { stream, ladder: ladder.clone(), allowed };
+                // Streams whose names begin with the same letter have the same owner.
+                let policy = |stream: StreamId| {
+                    let owner = Some(UserId::from_bytes([stream.as_str().as_bytes()[0]; 16]));
+                    proto::internal::TranscodingPolicy { stream, ladder: ladder.clone(), allowed, owner }
+                };
                 let policies: Vec<_> = asked.streams.into_iter().map(policy).collect();
                 Reply::Http(200, Vec::new(), serde_json::to_vec(&policies).unwrap())
             }

@@ -73,15 +73,16 @@ pub(crate) async fn finds_ten_planted_faults() {
     let mut cluster = Cluster::start(options, &config, &CancellationToken::new()).await.unwrap();
     let rtmp = format!("rtmp://127.0.0.1:{}", cluster.plan().ports.node_rtmp(0));
     let right = [("SRT_BASE_URL", ""), ("RTMP_BASE_URL", rtmp.as_str())];
-    let (healthy, findings) = eventually("both edges have reported their recording store", async || {
+    let (healthy, findings) = eventually("both edges have reported their recording store and encoder", async || {
         let reported = |finding: &Value| finding["check"] == "recordings" && finding["verdict"] != "warn";
-        Some(ask(&data, &right).await).filter(|(_, findings)| findings.iter().any(reported))
+        let tested = |finding: &Value| finding["check"] == "encoder" && finding["verdict"] != "skipped";
+        Some(ask(&data, &right).await).filter(|(_, all)| all.iter().any(reported) && all.iter().any(tested))
     })
     .await;
     let unsound: Vec<_> = findings.iter().filter(|f| f["verdict"] == "FAIL" || f["verdict"] == "warn").collect();
     // This cluster has built-in nodes, open registration and no quotas.
     assert!(healthy && unsound.iter().map(|f| &f["check"]).eq(["srs-version", "quotas"]), "{unsound:#?}");
-    for check in ["hls", "ffmpeg", "transcoding"] {
+    for check in ["hls", "ffmpeg", "encoder", "transcoding"] {
         assert!(findings.iter().any(|f| f["check"] == check && f["verdict"] == "ok"), "{check}: {findings:#?}");
     }
 

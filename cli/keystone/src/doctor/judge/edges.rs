@@ -2,6 +2,7 @@
 
 use super::{Finding, fail, ok, skipped, warn};
 use crate::doctor::facts::{Facts, Service};
+use std::collections::BTreeSet;
 
 /// Above this share of the transcoding budget, another stream is unlikely to fit.
 const TRANSCODING_WARN_PERCENT: u64 = 80;
@@ -9,10 +10,12 @@ const TRANSCODING_WARN_PERCENT: u64 = 80;
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let edges: Vec<_> = facts.services.iter().flatten().flatten().filter(|service| service.kind == "edge").collect();
     if edges.is_empty() {
-        return ["hls", "ffmpeg", "transcoding", "srt"].map(|check| skipped(check, "needs the edge list")).into();
+        return ["hls", "ffmpeg", "encoder", "transcoding", "srt"]
+            .map(|check| skipped(check, "needs the edge list"))
+            .into();
     }
     let mut findings = hls(&edges);
-    findings.extend([ffmpeg(&edges), transcoding(&edges), srt(facts, &edges)]);
+    findings.extend([ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(facts, &edges)]);
     findings
 }
 
@@ -57,9 +60,34 @@ fn ffmpeg(edges: &[&Service]) -> Finding {
     }
 }
 
+fn encoder(edges: &[&Service]) -> Finding {
+    let tests = || edges.iter().filter_map(|edge| Some((&edge.id, edge.encoder_test.as_ref()?)));
+    let failures: Vec<_> = tests()
+        .filter_map(|(id, test)| Some(format!("{} does not work on {id}: {}", test.encoder, test.error.as_ref()?)))
+        .collect();
+    let working: BTreeSet<_> = tests().map(|(_, test)| test.encoder.as_str()).collect();
+    if !failures.is_empty() {
+        let remedy =
+            "set EDGE_TRANSCODE_ENCODER to an encoder that works there, with FFmpeg 5.1 or later (docs/transcoding.md)";
+        fail("encoder", failures.join("; "), remedy)
+    } else if let Some(untested) = ids(edges, |edge| edge.transcoding.is_some() && edge.encoder_test.is_none()) {
+        skipped("encoder", &format!("no result from {untested}, which has just started or runs an older version"))
+    } else if working.is_empty() {
+        ok("encoder", "no edge needs one")
+    } else {
+        ok(
+            "encoder",
+            format!("encoded a test frame on every edge that transcodes: {}", Vec::from_iter(working).join(", ")),
+        )
+    }
+}
+
 fn transcoding(edges: &[&Service]) -> Finding {
     let capacities = edges.iter().filter_map(|edge| edge.transcoding);
     let (used, budget) = capacities.fold((0, 0), |sum, (used, budget)| (sum.0 + used, sum.1 + budget));
+    if budget == 0 && edges.iter().any(|edge| edge.encoder_test.is_some()) {
+        return skipped("transcoding", "needs a working encoder");
+    }
     if budget == 0 {
         return ok("transcoding", "off on all edges: streams get no ladder and no codec conversion");
     }

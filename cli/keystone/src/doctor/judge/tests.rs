@@ -167,7 +167,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
 
 #[test]
 fn edge_and_node_findings_name_their_cause() {
-    let cases: [(&str, Verdict, &str, Damage); 15] = [
+    let cases: [(&str, Verdict, &str, Damage); 18] = [
         ("transcoding", Verdict::Ok, "off on all edges", |f| edge(f).transcoding = None),
         ("transcoding", Verdict::Ok, "0.6 of 2.0 cores", |f| edge(f).transcoding = Some((600, 2_000))),
         ("transcoding", Verdict::Warn, "1.9 of 2.0 cores", |f| edge(f).transcoding = Some((1_900, 2_000))),
@@ -178,6 +178,14 @@ fn edge_and_node_findings_name_their_cause() {
         ("hls", Verdict::Warn, "normal latency", |f| edge(f).packages_hls = Some(false)),
         ("hls", Verdict::Skipped, "newer control-api", |f| edge(f).packages_hls = None),
         ("ffmpeg", Verdict::Warn, "no ffmpeg on e2:", |f| edge(f).has_ffmpeg = Some(false)),
+        ("encoder", Verdict::Ok, "test frame on every edge that transcodes: h264_nvenc", |f| {
+            edge(f).encoder_test = Some(proto::api::EncoderTest { encoder: "h264_nvenc".into(), error: None });
+        }),
+        ("encoder", Verdict::Fail, "h264_nvenc does not work on e2: Cannot load libcuda.so.1", |f| {
+            let error = Some("Cannot load libcuda.so.1".into());
+            edge(f).encoder_test = Some(proto::api::EncoderTest { encoder: "h264_nvenc".into(), error });
+        }),
+        ("encoder", Verdict::Skipped, "no result from e2", |f| edge(f).transcoding = Some((0, 1_000))),
         ("ffmpeg", Verdict::Skipped, "metrics", |f| edge(f).has_ffmpeg = None),
         ("srt", Verdict::Warn, "deprecated relay to SRS, which has no failover, carries encrypted SRT at e2", |f| {
             node(f).srt_encrypted = true;

@@ -1,0 +1,111 @@
+//! Estimates the CPU that a job needs, in thousandths of a core.
+
+use crate::{
+    codec::h264::DecoderConfig,
+    format::flv::{Content, Tag},
+};
+
+/// Assumed at ingest, where conversion starts before anything can be measured.
+pub const FRAME_RATE_DEFAULT: u32 = 30;
+pub(super) const FRAME_RATE_MAX: u32 = 120;
+/// The cost of a process, and of any audio.
+pub(super) const COST_MIN: u32 = 30;
+/// The cost of 720p30, measured with x264's `veryfast` preset.
+const DECODE_COST: u64 = 160;
+const ENCODE_COST: u64 = 440;
+const PIXEL_RATE_720P30: u64 = 1_280 * 720 * 30;
+/// The frame rate is measured over this much video.
+const RATE_INTERVAL_MS: u32 = 2_000;
+
+pub(super) type Size = (u32, u32);
+
+pub(super) fn cost(input: Size, outputs: impl IntoIterator<Item = Size>, frame_rate: u32) -> u32 {
+    let pixels = |(width, height): Size| u64::from(width.saturating_mul(height));
+    let per_frame = pixels(input) * DECODE_COST + outputs.into_iter().map(pixels).sum::<u64>() * ENCODE_COST;
+    let cost = per_frame * u64::from(frame_rate.min(FRAME_RATE_MAX)) / PIXEL_RATE_720P30;
+    u32::try_from(cost).unwrap_or(u32::MAX).max(COST_MIN)
+}
+
+/// A better estimate for a running conversion.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Revision {
+    /// The frame size is known, before the first frame.
+    Size(u32),
+    /// The frame rate is known, or has risen.
+    FrameRate(u32),
+}
+
+/// Learns the cost of a video conversion from its output.
+#[derive(Debug)]
+pub struct CostMeter {
+    input: Option<Size>,
+    output: Option<Size>,
+    /// The highest so far, so that a still screen does not give up the capacity that it needs when it moves again.
+    frame_rate: Option<u32>,
+    /// The timestamp at which the current measurement began, and the frames since.
+    interval: Option<(u32, u32)>,
+}
+
+impl CostMeter {
+    pub(super) const fn new(input: Option<Size>) -> Self {
+        Self { input, output: None, frame_rate: None, interval: None }
+    }
+
+    pub fn push(&mut self, tag: &Tag) -> Option<Revision> {
+        let packet = tag.packet()?;
+        match packet.content {
+            Content::SequenceHeader => {
+                self.output = DecoderConfig::parse(packet.data)?.dimensions();
+                self.cost().map(Revision::Size)
+            }
+            Content::Frame { .. } => {
+                let measured = self.measure(tag.timestamp)?;
+                // Measurements of a constant rate differ by a frame or two.
+                if self.frame_rate.is_some_and(|known| measured <= known + known / 5) {
+                    return None;
+                }
+                self.frame_rate = Some(measured);
+                self.cost().map(Revision::FrameRate)
+            }
+            Content::EndOfSequence => None,
+        }
+    }
+
+    fn measure(&mut self, timestamp: u32) -> Option<u32> {
+        let (start, frames) = self.interval.get_or_insert((timestamp, 0));
+        let elapsed = timestamp.wrapping_sub(*start);
+        if elapsed < RATE_INTERVAL_MS {
+            *frames = frames.saturating_add(1);
+            return None;
+        }
+        let rate = frames.saturating_mul(1_000).saturating_add(elapsed / 2) / elapsed;
+        self.interval = Some((timestamp, 1));
+        Some(rate.clamp(1, FRAME_RATE_MAX))
+    }
+
+    fn cost(&self) -> Option<u32> {
+        let output = self.output?;
+        Some(cost(self.input.unwrap_or(output), [output], self.frame_rate.unwrap_or(FRAME_RATE_DEFAULT)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The revisions while 720p video runs for 5 s at each frame rate.
+    fn revisions(rates: &[u32]) -> Vec<Revision> {
+        let mut meter = CostMeter { output: Some((1_280, 720)), ..CostMeter::new(None) };
+        let times =
+            (0..).zip(rates).flat_map(|(step, rate)| (0..5 * rate).map(move |n| step * 5_000 + n * 1_000 / rate));
+        times.filter_map(|time| meter.push(&Tag::new(9, time, vec![0x27, 1, 0, 0, 0, 0, 0, 0, 1, 1]))).collect()
+    }
+
+    #[test]
+    fn cost_follows_the_highest_frame_rate() {
+        assert_eq!(revisions(&[10]), [Revision::FrameRate(200)]);
+        assert_eq!(revisions(&[120]), [Revision::FrameRate(2_400)]);
+        assert_eq!(revisions(&[30, 1, 31]), [Revision::FrameRate(600)]);
+        assert_eq!(revisions(&[5, 60]).last(), Some(&Revision::FrameRate(1_200)));
+    }
+}
