@@ -6,7 +6,7 @@ use rustls::{
         WebPkiServerVerifier,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject as _},
+    pki_types::{CertificateDer, DnsName, PrivateKeyDer, ServerName, UnixTime, pem::PemObject as _},
 };
 use std::{path::Path, sync::Arc};
 
@@ -50,17 +50,36 @@ fn roots(ca_file: Option<&Path>) -> Result<RootCertStore, String> {
 
 /// A client configuration that accepts any certificate issued by `ca_file`, whichever host it names.
 pub fn chain_only_client_config(ca_file: &Path) -> Result<ClientConfig, String> {
-    let mut config = client_config(Some(ca_file))?;
-    let (roots, provider) = (Arc::new(roots(Some(ca_file))?), Arc::clone(config.crypto_provider()));
+    with_other_names(Some(ca_file), OtherNames::Any)
+}
+
+/// A client configuration for a cluster that announces its members by IP address. A member's certificate must be for that address or for one of
+/// `hosts`, the names under which the cluster was configured.
+pub fn cluster_client_config(ca_file: Option<&Path>, hosts: &[&str]) -> Result<ClientConfig, String> {
+    let names = hosts.iter().filter_map(|host| DnsName::try_from((*host).to_owned()).ok());
+    with_other_names(ca_file, OtherNames::ForAddresses(names.map(ServerName::DnsName).collect()))
+}
+
+fn with_other_names(ca_file: Option<&Path>, other_names: OtherNames) -> Result<ClientConfig, String> {
+    let mut config = client_config(ca_file)?;
+    let (roots, provider) = (Arc::new(roots(ca_file)?), Arc::clone(config.crypto_provider()));
     let full = WebPkiServerVerifier::builder_with_provider(roots, provider).build().map_err(|e| e.to_string())?;
-    config.dangerous().set_certificate_verifier(Arc::new(ChainOnly(full)));
+    config.dangerous().set_certificate_verifier(Arc::new(Verifier(full, other_names)));
     Ok(config)
 }
 
+/// What a certificate may name instead of the host that was dialled.
 #[derive(Debug)]
-struct ChainOnly(Arc<WebPkiServerVerifier>);
+enum OtherNames {
+    Any,
+    /// One of these, if the host is an IP address.
+    ForAddresses(Vec<ServerName<'static>>),
+}
 
-impl ServerCertVerifier for ChainOnly {
+#[derive(Debug)]
+struct Verifier(Arc<WebPkiServerVerifier>, OtherNames);
+
+impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -69,12 +88,21 @@ impl ServerCertVerifier for ChainOnly {
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        match self.0.verify_server_cert(certificate, intermediates, name, ocsp, now) {
-            // rustls checks the name last, after the chain.
-            Err(Error::InvalidCertificate(
-                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-            )) => Ok(ServerCertVerified::assertion()),
-            result => result,
+        let verify = |name: &ServerName<'_>| self.0.verify_server_cert(certificate, intermediates, name, ocsp, now);
+        let result = verify(name);
+        // rustls checks the name last, after the chain.
+        let Err(Error::InvalidCertificate(
+            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
+        )) = result
+        else {
+            return result;
+        };
+        match (&self.1, name) {
+            (OtherNames::Any, _) => Ok(ServerCertVerified::assertion()),
+            (OtherNames::ForAddresses(names), ServerName::IpAddress(_)) => {
+                names.iter().map(verify).find(Result::is_ok).unwrap_or(result)
+            }
+            (OtherNames::ForAddresses(_), _) => result,
         }
     }
 

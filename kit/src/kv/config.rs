@@ -60,7 +60,13 @@ impl RedisConfig {
         }
         let authority = env.text("REDIS_CA_FILE").map(PathBuf::from);
         if config.tls {
-            match crate::tls::client_config(authority.as_deref()) {
+            let hosts: Vec<&str> = config.nodes.iter().map(|node| &*node.host).collect();
+            let tls = if config.is_cluster() {
+                crate::tls::cluster_client_config(authority.as_deref(), &hosts)
+            } else {
+                crate::tls::client_config(authority.as_deref())
+            };
+            match tls {
                 Ok(verifying) => config.client.tls = Some(TlsConnector::from(verifying).into()),
                 Err(why) => env.mistake("REDIS_CA_FILE", &why),
             }

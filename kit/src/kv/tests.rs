@@ -177,3 +177,47 @@ async fn cluster_routes_commands_and_scans_every_shard() {
     let expected = PubSubMessage::Message { channel: "c".into(), payload: "hello".into() };
     assert_eq!(timeout(TIMEOUT, messages.recv()).await.unwrap(), Ok(expected));
 }
+
+/// Writes a self-signed certificate for `names` to `NAME.pem`, with its key in `NAME.key`.
+fn certificate(path: &std::path::Path, names: &str) {
+    let request =
+        "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -addext basicConstraints=CA:FALSE";
+    let mut command = Command::new("openssl");
+    command.args(request.split(' ')).args(["-subj", &format!("/CN={}", path.file_name().unwrap().display())]);
+    command.args(["-addext", &format!("subjectAltName={names}")]);
+    command.arg("-out").arg(path.with_extension("pem")).arg("-keyout").arg(path.with_extension("key"));
+    assert!(command.output().unwrap().status.success());
+}
+
+#[tokio::test]
+async fn tls_cluster_member_is_verified_by_its_address_or_the_configured_name() {
+    let dir = std::env::temp_dir().join(format!("keystone-kv-tls-{}", std::process::id()));
+    std::fs::create_dir_all(&dir).unwrap();
+    let certificates = [("name", "DNS:localhost"), ("address", "IP:127.0.0.1"), ("other", "DNS:other.example")];
+    certificates.iter().for_each(|(file, names)| certificate(&dir.join(file), names));
+    let trusted = certificates.map(|(file, _)| std::fs::read_to_string(dir.join(file).with_extension("pem")).unwrap());
+    let ca_file = dir.join("ca.pem").display().to_string();
+    std::fs::write(&ca_file, trusted.concat()).unwrap();
+    let identity = |file| format!("tls-cert-file {0}.pem\ntls-key-file {0}.key", dir.join(file).display());
+
+    let (ports, buses, mut shards) = ([free_port(), free_port()], [free_port(), free_port()], Vec::new());
+    for ((port, bus), slots) in ports.into_iter().zip(buses).zip(["0 8000", "8001 16383"]) {
+        let tls = format!("tls-port {port}\ntls-cluster yes\ntls-auth-clients no\ntls-ca-cert-file {ca_file}");
+        let shard =
+            Server::start(&format!("cluster-enabled yes\ncluster-port {bus}\n{tls}\n{}", identity("name")), &[]).await;
+        assert_eq!(cli(&shard.address, &format!("CLUSTER ADDSLOTSRANGE {slots}")), "OK");
+        shards.push(shard);
+    }
+    assert_eq!(cli(&shards[0].address, &format!("CLUSTER MEET 127.0.0.1 {} {}", ports[1], buses[1])), "OK");
+    let ready = |shard: &Server| cli(&shard.address, "CLUSTER INFO").contains("cluster_state:ok");
+    until("the cluster has formed", async || shards.iter().all(ready)).await;
+
+    let url = format!("rediss-cluster://localhost:{}", ports[0]);
+    let config = config(&[("REDIS_URL", &url), ("REDIS_CA_FILE", &ca_file)]);
+    for (file, is_valid) in [("name", true), ("address", true), ("other", false)] {
+        assert_eq!(cli(&shards[1].address, &format!("CONFIG SET {}", identity(file).replace('\n', " "))), "OK");
+        let result = Redis::check(&config).await;
+        assert_eq!(result.is_ok(), is_valid, "{file}: {result:?}");
+    }
+    std::fs::remove_dir_all(dir).unwrap();
+}
