@@ -190,6 +190,7 @@ async fn ports(config: &Config) -> anyhow::Result<Ports> {
     let kv = Redis::connect(&config.redis).await.map_err(operator("REDIS_URL"))?;
     let id = ControlId::parse(&format!("c-{}", kit::random::letters(10)))?;
     let metrics = Metrics::default();
+    routes::table().iter().for_each(|row| metrics.add_route(row.path, row.method.as_str()));
     Ok(Ports {
         srs: Srs::new()?,
         nodes: Arc::new(Nodes::new(enrolment::bootstrap(config))),

@@ -2,7 +2,7 @@
 
 use ::gossip::{Error, Event, Size};
 use cluster::{
-    hooks::Answered,
+    hooks::{Answered, Refusal},
     nodes::{health::Cause, heartbeat::VersionVerdict},
 };
 use kit::metrics::Book;
@@ -64,7 +64,7 @@ impl Default for Metrics {
             cluster: ClusterMetrics::new(&book),
             book,
         };
-        // A series that begins with its first event has no increase for an alert to see.
+        // Series that alerts use start at 0, because `rate` and `increase` leave out the first sample.
         let always: [(_, &[_]); 7] = [
             (&all.api.sign_ins, &["ok", "wrong", "limited", "busy"]),
             (&all.media.kicks, &["queued", "done", "failed", "given_up"]),
@@ -77,7 +77,15 @@ impl Default for Metrics {
         for (counter, labels) in always {
             labels.iter().for_each(|label| counter.with_label_values(&[*label]).reset());
         }
-        for cause in [Cause::TwoRefused, Cause::TwoMissed, Cause::Silence] {
+        for action in Action::ALL.map(Action::as_str) {
+            all.media.hook_seconds.with_label_values(&[action]);
+            for verdict in
+                Refusal::ALL.map(Answered::Refused).into_iter().chain([Answered::Accepted, Answered::Nothing])
+            {
+                all.media.hooks.with_label_values(&[action, verdict.as_str()]);
+            }
+        }
+        for cause in Cause::ALL {
             all.nodes.verdicts.with_label_values(&[NodeState::Down.as_str(), cause.as_str()]).reset();
         }
         all
@@ -85,6 +93,14 @@ impl Default for Metrics {
 }
 
 impl Metrics {
+    /// Starts a route's latency and server errors at 0.
+    pub fn add_route(&self, route: &str, method: &str) {
+        self.api.seconds.with_label_values(&[route, method]);
+        for status in ["500", "503"] {
+            self.api.requests.with_label_values(&[route, method, status]);
+        }
+    }
+
     pub fn http_answered(&self, route: &str, method: &str, status: u16, took: Duration) {
         let method = known_method(method);
         self.api.requests.with_label_values(&[route, method, &status.to_string()]).inc();

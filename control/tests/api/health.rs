@@ -36,6 +36,22 @@ async fn health_metrics_and_docs() {
 }
 
 #[actix_web::test]
+async fn counters_of_alerts_start_at_zero() {
+    let test = Test::start().await;
+    let scrape = test.control.request(Method::GET, "/metrics").send().await.unwrap().text().await.unwrap();
+    let rules = include_str!("../../../deploy/prometheus/rules.yml");
+    assert_eq!(kit::testing::unmatched_selectors(rules, "keystone_control_", &scrape), [""; 0]);
+    // These alerts select by regular expressions.
+    for series in [
+        r#"keystone_control_hooks_total{action="on_publish",verdict="token"} 0"#,
+        r#"keystone_control_http_requests_total{method="POST",route="/v1/streams",status="503"} 0"#,
+    ] {
+        assert!(scrape.lines().any(|line| line == series), "{series}");
+    }
+    test.stop().await;
+}
+
+#[actix_web::test]
 async fn request_ids_come_back() {
     let test = Test::start().await;
     let own = send(test.control.request(Method::GET, "/healthz").header("x-request-id", "mine-1")).await;

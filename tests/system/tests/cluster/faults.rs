@@ -17,6 +17,8 @@ const FULL: u16 = 2;
 const STUCK: usize = 60;
 /// How long they meet it at least: above a second, which is slow, and below the 5 s at which Postgres ends a statement.
 const LOCKED_SECONDS: f64 = 1.5;
+/// Publishers without a valid token, in one burst: more than one every two seconds over five minutes.
+const INTRUDERS: usize = 220;
 /// How long a control-api gets no turn.
 const FROZEN: Duration = Duration::from_secs(2);
 /// Sessions that begin meanwhile.
@@ -72,14 +74,12 @@ impl Watched {
             come.push((stream.clone(), self.at_node(&stream, &token)));
         }
         let read = format!("{}/api/v1/streams/{}", self.up.cluster.origin(), come[0].0);
-        // A series that begins with the fault has no increase to see: both are there before.
         let (stream, options) = come.remove(0);
         let first = (stream, media::publish(options).await.unwrap());
-        for _ in 0..SIDE_BY_SIDE {
-            assert!(self.http.get(&read).send().await.unwrap().status().is_success());
-        }
-        self.scraped("sum(keystone_control_hook_seconds_count{action=\"on_publish\"}) >= 1").await;
-        self.scraped("count(keystone_control_http_request_seconds_count{route=\"/v1/streams/{stream}\"}) == 2").await;
+        self.scraped(
+            "count(keystone_control_http_request_seconds_count{route=\"/v1/streams/{stream}\",method=\"GET\"}) == 2",
+        )
+        .await;
         let url = self.up.cluster.plan().postgres.url(local::services::DATABASE);
         let (mut holder, watcher) = (postgres::connect(&url).await.unwrap(), postgres::connect(&url).await.unwrap());
         let lock = holder.transaction().await.unwrap();
@@ -116,12 +116,9 @@ impl Watched {
             let stream = StreamId::parse(&format!("intruder{number}")).unwrap();
             media::publish(self.at_node(&stream, "not-a-token"))
         };
-        // No fixed number is enough: a rate leaves out the first sample of each control-api that the edge turns to.
-        let attempts = stream::iter(0..).map(intruder).buffer_unordered(SIDE_BY_SIDE);
-        tokio::select! {
-            () = self.rises(&["KeystoneHooksRefused"]) => {}
-            () = attempts.for_each(async |result| assert!(result.is_err())) => unreachable!("the attempts do not end"),
-        }
+        let attempts = stream::iter(0..INTRUDERS).map(intruder).buffer_unordered(SIDE_BY_SIDE);
+        assert_eq!(attempts.filter(|result| std::future::ready(result.is_err())).count().await, INTRUDERS);
+        self.rises(&["KeystoneHooksRefused"]).await;
     }
 
     /// Viewers come while a control-api gets no turn: it hears of them late. The one that took their hooks would hear of none, so each is stopped once.
@@ -148,11 +145,14 @@ impl Watched {
     /// An edge is left few descriptors, and clients that say nothing take most of them.
     async fn few_descriptors(&mut self) {
         let plan = self.up.cluster.plan();
-        let rtmp = plan.ports.edge_rtmp(1);
+        let (rtmp, metrics) =
+            (plan.ports.edge_rtmp(1), format!("http://127.0.0.1:{}/metrics", plan.ports.edge_http(1)));
         let running = self.up.cluster.children().running();
         let (_, pid) = *running.iter().find(|(name, _)| *name == "edge-1").unwrap();
         // Counted now: the last scrape may be of a busier moment.
-        let open = std::fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count() as u64;
+        let scrape = self.http.get(metrics).send().await.unwrap().text().await.unwrap();
+        let open: u64 =
+            scrape.lines().find_map(|line| line.strip_prefix("process_open_fds ")).unwrap().parse().unwrap();
         let pid = Pid::from_raw(i32::try_from(pid).unwrap());
         let few = Rlimit { current: Some(open + DESCRIPTORS.0), maximum: getrlimit(Resource::Nofile).maximum };
         let before = prlimit(pid, Resource::Nofile, few).unwrap();
