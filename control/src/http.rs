@@ -5,6 +5,7 @@ pub mod api_keys;
 pub mod auth;
 pub mod body;
 pub mod caller;
+pub mod cluster;
 pub mod diagnostics;
 pub mod edges;
 pub mod events;

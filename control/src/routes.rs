@@ -169,6 +169,7 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/nodes/{node}", Admin, http::nodes::get),
         row(Method::PATCH, "/v1/nodes/{node}", Admin, http::nodes::update),
         row(Method::DELETE, "/v1/nodes/{node}", Admin, http::nodes::delete),
+        row(Method::GET, "/v1/cluster", Admin, http::cluster::totals),
         row(Method::GET, "/v1/edges", Admin, http::edges::edges),
         row(Method::POST, "/v1/edges/{edge}:drain", Admin, http::edges::drain),
         row(Method::GET, "/v1/controls", Admin, http::nodes::controls),

@@ -153,6 +153,9 @@ impl Background {
         let edge =
             EdgeId::parse(&format!("edge-{}", kit::random::letters(EDGE_ID_LETTERS))).context("letters make an id")?;
         let metrics = Metrics::default();
+        for (method, routes) in http::MONITORED_ROUTES {
+            routes.split(' ').for_each(|route| metrics.add_route(route, method));
+        }
         metrics.edge.ffmpeg.set(config.ffmpeg.is_installed().into());
         let kv = Redis::connect(&config.redis).await.map_err(anyhow::Error::msg)?;
         let replica = Replica::new(config.secret.clone());

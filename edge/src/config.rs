@@ -10,11 +10,10 @@ mod upstream;
 
 pub use ffmpeg::Ffmpeg;
 pub use issuers::TokenIssuer;
-pub use lifecycle::{DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
+pub use lifecycle::{CpuLimit, DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
 pub use recordings::RecordingsConfig;
 pub use srt::SrtSettings;
 pub use transcode::TranscodeSettings;
-pub(crate) use transcode::cores;
 pub use upstream::Upstream;
 
 use kit::{

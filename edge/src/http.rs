@@ -62,6 +62,17 @@ pub(crate) struct Services {
     pub(crate) srt_feeds: Arc<crate::srt::Feeds>,
 }
 
+/// The names of the routes that clients and media nodes depend on, by their usual method.
+pub(crate) const MONITORED_ROUTES: [(&str, &str); 4] = [
+    ("POST", "whip whep srs-whip srs-whep srs-whip-play srs-publish srs-play hook heartbeat register"),
+    ("PATCH", "session"),
+    ("DELETE", "session"),
+    (
+        "GET",
+        "hls-playlist hls-segment http-flv thumbnail recording-playlist recording-segment recording-picture recording-mp4",
+    ),
+];
+
 /// Adds the routes. The app data holds [`Services`].
 pub(crate) fn configure(config: &mut ServiceConfig) {
     config.service(web::scope("").wrap(from_fn(dress)).configure(table).default_service(to(nothing_here)));

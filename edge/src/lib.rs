@@ -10,6 +10,7 @@ pub mod broker;
 pub mod cluster;
 pub mod config;
 pub mod control;
+mod cpu;
 mod drain;
 pub mod error;
 mod ffmpeg;

@@ -111,18 +111,29 @@ impl Default for Metrics {
             answered: Arc::default(),
             book,
         };
-        // A series that begins with its first event has no increase for an alert to see.
+        // Series that alerts use start at 0, because `rate` and `increase` leave out the first sample.
         Degraded::ALL.iter().for_each(|what| made.edge.degraded.with_label_values(&[what.as_str()]).reset());
         ProbeOutcome::ALL.iter().for_each(|outcome| made.nodes.reports.with_label_values(&[outcome.as_str()]).reset());
         DropReason::ALL.into_iter().for_each(|reason| made.media.dropped(reason, 0));
         for problem in TranscodingProblem::ALL {
             made.transcode.failures.with_label_values(&[problem.as_str()]);
         }
+        for kind in ["unread", "heartbeat", "register"] {
+            made.hooks.hooks.with_label_values(&[kind, "unauthenticated"]);
+        }
         made
     }
 }
 
 impl Metrics {
+    /// Starts a route's latency and server errors at 0.
+    pub fn add_route(&self, route: &str, method: &str) {
+        self.edge.latency.with_label_values(&[route]);
+        for status in ["500", "502", "503", "504"] {
+            self.edge.requests.with_label_values(&[route, method, status]);
+        }
+    }
+
     /// One HTTP request was answered. `route` is the pattern, never the path; `method` is upper case, `other` for unusual ones.
     pub fn http_answered(&self, route: &str, method: &str, status: u16, seconds: f64) {
         self.answered.fetch_add(1, Ordering::Relaxed);

@@ -8,7 +8,7 @@ use crate::{cluster::Cluster, config::Config, peers::Peer, transcode::Transcoder
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     SessionId,
-    fleet::{EdgeInfo, EdgeLoad, EdgeState},
+    fleet::{EdgeInfo, EdgeLoad, EdgeState, FLEET_ALIVE_MS},
     keys,
     session::Role,
     traffic::Sample,
@@ -97,9 +97,17 @@ pub(crate) async fn traffic(cluster: Arc<Cluster>, gateway: Arc<Gateway>, stop: 
 
 async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requests_per_second: u64) {
     let cluster = &transcoder.cluster;
-    let [sessions, publishers] = <[usize; 2]>::from(cluster.replica.sessions.counts()).map(|count| count as u64);
-    let (viewers, utilization_percent) = (sessions.saturating_sub(publishers), cluster.load.utilization_percent());
-    let load = EdgeLoad { requests_per_second, publishers, viewers, utilization_percent };
+    let (table, is_draining) = (&cluster.replica.sessions, cluster.drain.started.is_cancelled());
+    // A drain does not wait for HLS viewers, because their next request goes to another edge.
+    let ((connections, publishers), hls) = (table.counts(), if is_draining { 0 } else { table.owned_hls_count() });
+    let (sessions, publishers, egress) = ((connections + hls) as u64, publishers as u64, cluster.load.egress_kbps());
+    let load = EdgeLoad {
+        requests_per_second,
+        publishers,
+        viewers: sessions.saturating_sub(publishers),
+        kbps_out: Some(egress.values().sum()),
+        utilization_percent: cluster.load.utilization_percent(),
+    };
     let info = EdgeInfo {
         id: cluster.edge.clone(),
         listen: listen.to_string(),
@@ -107,7 +115,7 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         version: kit::VERSION.to_owned(),
         sessions,
         load,
-        state: if cluster.drain.started.is_cancelled() { EdgeState::Draining } else { EdgeState::Ready },
+        state: if is_draining { EdgeState::Draining } else { EdgeState::Ready },
         drain_deadline_ms: cluster.drain.deadline_ms(),
         packages_hls: true,
         has_srt_passphrase: config.srt.passphrase.is_some(),
@@ -117,14 +125,18 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
         seen_at_ms: kit::clock::unix_ms(),
     };
-    let json = match serde_json::to_vec(&info) {
+    let (info, egress) = match serde_json::to_vec(&info).and_then(|info| Ok((info, serde_json::to_vec(&egress)?))) {
         Ok(json) => json,
         Err(error) => {
             tracing::error!(%error, "an edge's entry cannot be written as JSON");
             return;
         }
     };
-    if let Err(error) = cluster.kv.one(Cmd::hset(keys::EDGES, cluster.edge.as_str(), json)).await {
+    let writes = vec![
+        Cmd::hset(keys::EDGES, cluster.edge.as_str(), info),
+        Cmd::set(&keys::egress(&cluster.edge), egress, Some(Duration::from_millis(FLEET_ALIVE_MS))),
+    ];
+    if let Err(error) = cluster.kv.run(writes).await {
         tracing::debug!(%error, "this edge could not be registered in Redis");
     }
 }

@@ -36,6 +36,8 @@ struct Table {
     /// Indexes HLS sessions, because segment URLs of public streams do not name their viewer.
     by_address: HashMap<(StreamId, IpAddr), VecDeque<SessionId>>,
     hls_count: usize,
+    /// Bytes sent since [`Sessions::take_egress`] that no row has: to sessions that have ended, and to anonymous HLS clients.
+    egress: HashMap<StreamId, u64>,
     outbox: outbox::Outbox,
 }
 
@@ -55,6 +57,9 @@ impl Table {
     fn remove(&mut self, id: SessionId) {
         let Some(session) = self.rows.remove(&id) else { return };
         let stream = &session.record.stream;
+        if !session.is_publisher() {
+            add_bytes(&mut self.egress, stream, session.traffic.take_sent());
+        }
         if session.is_hls() {
             self.hls_count -= 1;
             let key = (stream.clone(), session.record.client);
@@ -66,6 +71,14 @@ impl Table {
         } else if self.by_stream.get_mut(stream).is_some_and(|ids| ids.remove(&id) && ids.is_empty()) {
             self.by_stream.remove(stream);
         }
+    }
+}
+
+fn add_bytes(totals: &mut HashMap<StreamId, u64>, stream: &StreamId, bytes: u64) {
+    match totals.get_mut(stream) {
+        Some(total) => *total += bytes,
+        None if bytes > 0 => drop(totals.insert(stream.clone(), bytes)),
+        None => {}
     }
 }
 
@@ -132,6 +145,17 @@ impl Sessions {
     pub(crate) fn is_full(&self) -> bool {
         let table = self.table.lock();
         table.rows.len() - table.hls_count >= CONNECTIONS_MAX
+    }
+
+    /// The bytes sent to each stream's viewers since the previous call, and how many viewers got any.
+    pub(crate) fn take_egress(&self) -> (HashMap<StreamId, u64>, u32) {
+        let (mut totals, mut viewers) = (std::mem::take(&mut self.table.lock().egress), 0);
+        for session in self.filter(|session| !session.is_publisher()) {
+            let bytes = session.traffic.take_sent();
+            add_bytes(&mut totals, &session.record.stream, bytes);
+            viewers += u32::from(bytes > 0);
+        }
+        (totals, viewers)
     }
 
     /// The number of running sessions that have a connection, and of the publishers among them.

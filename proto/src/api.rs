@@ -36,8 +36,8 @@ pub use account::{
 };
 pub use api_keys::{ApiKey, CreateApiKey, NewApiKey, Scope};
 pub use cluster::{
-    AuditEntry, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining, RotateNodeSecret, RotatedNodeSecret,
-    UpdateNode,
+    AuditEntry, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining, RotateNodeSecret,
+    RotatedNodeSecret, UpdateNode,
 };
 pub use diagnostics::{Diagnostics, RestreamCounts, SealCounts, WebhookCounts};
 pub use encoders::{EncoderRole, Reconnecting, Standby, StandbyStatus};

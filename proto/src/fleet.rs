@@ -80,9 +80,12 @@ pub struct EdgeLoad {
     /// Publishers it let in that still publish.
     #[serde(default)]
     pub publishers: u64,
-    /// Viewers it let in that still watch.
+    /// Viewers that it admitted and that still watch, by any protocol. A draining edge leaves out HLS.
     #[serde(default)]
     pub viewers: u64,
+    /// What it sends to viewers of live streams, in kbit/s over the last 10 s. Edges of version 0.2 do not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kbps_out: Option<u64>,
     /// Its CPU or bandwidth as a share of the limit, whichever is higher. Near 100, new viewers are turned away.
     #[serde(default)]
     pub utilization_percent: u32,
@@ -108,7 +111,7 @@ pub struct EdgeInfo {
     pub url: String,
     /// Its version.
     pub version: String,
-    /// Sessions it opened that still run.
+    /// Its publishers and viewers together.
     pub sessions: u64,
     /// What it carries.
     #[serde(default)]

@@ -159,6 +159,11 @@ pub fn traffic(edge: &EdgeId) -> String {
     format!("ks:traffic:{edge}")
 }
 
+/// A JSON object with the kbit/s that one edge sends to the viewers of each stream. It expires unless the edge renews it.
+pub fn egress(edge: &EdgeId) -> String {
+    format!("ks:egress:{edge}")
+}
+
 /// How long an edge's [`traffic`] is kept after its last write, in seconds.
 pub const TRAFFIC_TTL_SECONDS: u64 = 60;
 

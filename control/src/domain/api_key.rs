@@ -36,7 +36,7 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
         }
         ("events", _) => Some((Scope::EventsRead, Scope::EventsRead)),
         ("webhooks", _) => Some((Scope::WebhooksRead, Scope::WebhooksWrite)),
-        ("nodes" | "edges" | "controls" | "diagnostics" | "recordings", _) => {
+        ("cluster" | "nodes" | "edges" | "controls" | "diagnostics" | "recordings", _) => {
             Some((Scope::NodesRead, Scope::NodesWrite))
         }
         _ => None,

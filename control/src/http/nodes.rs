@@ -75,9 +75,11 @@ impl NodeList {
                 // Without Redis, only this process's own rejections are known.
                 Err(_) => self.ports.nodes.why_refused(&id),
             };
+            let streams: Vec<_> = live.iter().filter(|held| held.from.node == id).map(|held| &held.stream).collect();
             Some(Node {
                 state: self.ports.health.state(&id).map_or("joining", |s| s.as_str()).to_owned(),
-                streams: live.iter().filter(|held| held.from.node == id).map(|_| 1).sum(),
+                streams: streams.len() as u64,
+                viewers: self.ports.sessions.viewers(&streams).into_iter().sum(),
                 sessions: self.ports.sessions.on_node(&id),
                 warnings: info.as_ref().map(|info| self.warnings(info)).unwrap_or_default(),
                 at: enrolment.at.clone(),

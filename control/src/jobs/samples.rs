@@ -2,6 +2,7 @@
 
 use crate::{
     ports::Ports,
+    sessions::traffic,
     store::{
         pg::samples::{self, Point},
         queue,
@@ -12,7 +13,7 @@ use cluster::{
     claims::ports::{ClaimStore as _, Leases as _},
 };
 use kit::clock;
-use proto::{StreamId, fleet::NodeInfo, keys, srs::api::Kbps};
+use proto::{StreamId, fleet::NodeInfo, keys};
 use std::{collections::HashMap, time::Duration};
 
 /// One control node samples at a time; shorter than the period.
@@ -32,36 +33,33 @@ pub async fn run_once(ports: &Ports) -> Result<(), Failure> {
     .await
 }
 
-/// What is live now. With Postgres away the sessions tell.
+/// A point for each live stream. While PostgreSQL is unavailable, the media nodes say which those are.
 async fn take(ports: &Ports) -> Result<Vec<Point>, Failure> {
     let nodes: Vec<NodeInfo> = ports.nodes.all().into_iter().filter_map(|(_, info)| info).collect();
     let asked = nodes.iter().map(|info| async {
         let api = ports.nodes.api(&info.id)?;
         ports.srs.streams(&api, &info.service).await.ok()
     });
-    let mut kbps: HashMap<StreamId, (Kbps, u64)> = HashMap::new();
+    let mut incoming = HashMap::new();
     for streams in futures_util::future::join_all(asked).await.into_iter().flatten() {
         for stream in streams.streams.iter().filter(|stream| stream.publish.active) {
             let name = stream.url.rsplit('/').next().unwrap_or_default();
-            if let Ok(id) = StreamId::parse(name) {
-                kbps.insert(id, (stream.kbps, stream.clients.saturating_sub(1)));
-            }
+            incoming.extend(StreamId::parse(name).map(|id| (id, stream.kbps.recv_30s)));
         }
     }
-    let at_ms = clock::unix_ms();
-    let live = ports.pg.live(None).await;
-    let streams: Vec<StreamId> = match &live {
-        Ok(live) => live.iter().map(|held| held.stream.clone()).collect(),
-        Err(_) => kbps.keys().cloned().collect(),
+    // A node's own figures for viewers and outgoing bitrate describe the edges' pulls.
+    let (outgoing, at_ms) = (traffic::egress(&ports.kv).await?, clock::unix_ms());
+    let streams: Vec<StreamId> = match ports.pg.live(None).await {
+        Ok(live) => live.into_iter().map(|held| held.stream).collect(),
+        Err(_) => incoming.keys().cloned().collect(),
     };
-    let known: Vec<&StreamId> = live.iter().flatten().map(|held| &held.stream).collect();
-    let counted: HashMap<&StreamId, u64> = known.iter().copied().zip(ports.sessions.viewers(&known)).collect();
-    let point = |stream: StreamId| {
-        let (kbps, at_node) = kbps.get(&stream).copied().unwrap_or_default();
-        let viewers = counted.get(&stream).copied().unwrap_or(at_node);
-        Point { stream, at_ms, viewers, kbps_in: kbps.recv_30s, kbps_out: kbps.send_30s }
+    let viewers = ports.sessions.viewers(&streams.iter().collect::<Vec<_>>());
+    let point = |(stream, viewers)| {
+        let kbps_in = incoming.get(&stream).copied().unwrap_or_default();
+        let kbps_out = outgoing.get(&stream).map_or(0, |kbps| i64::try_from(*kbps).unwrap_or(i64::MAX));
+        Point { stream, at_ms, viewers, kbps_in, kbps_out }
     };
-    Ok(streams.into_iter().map(point).collect())
+    Ok(streams.into_iter().zip(viewers).map(point).collect())
 }
 
 async fn keep(ports: &Ports, points: &[Point]) -> Result<(), Failure> {

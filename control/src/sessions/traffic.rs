@@ -7,7 +7,7 @@ use kit::{
     kv::{Cmd, Kv, KvError},
 };
 use proto::{
-    EdgeId, SessionId, TokenId,
+    EdgeId, SessionId, StreamId, TokenId,
     api::{SessionRead, View},
     keys,
     session::{Credential, Known, Protocol, Role, Session},
@@ -101,7 +101,7 @@ async fn samples(kv: &Kv, ids: &[SessionId]) -> HashMap<SessionId, Sample> {
     let ask = |edge: &EdgeId| {
         ids.iter().fold(Cmd::on("HMGET", &keys::traffic(edge)), |command, id| command.arg(id.to_string()))
     };
-    let Ok(replies) = kv.run(edges.iter().map(ask).collect()).await else { return found };
+    let Ok(replies) = kv.run(edges.iter().take(EDGES_MAX).map(ask).collect()).await else { return found };
     let now_ms = clock::unix_ms();
     for reply in replies {
         for (id, value) in ids.iter().zip(reply.list().unwrap_or_default()) {
@@ -114,7 +114,20 @@ async fn samples(kv: &Kv, ids: &[SessionId]) -> HashMap<SessionId, Sample> {
     found
 }
 
+/// What all edges together send to the viewers of each stream, in kbit/s.
+pub async fn egress(kv: &Kv) -> Result<HashMap<StreamId, u64>, KvError> {
+    let reads: Vec<_> = edges(kv).await?.iter().map(|edge| Cmd::get(&keys::egress(edge))).collect();
+    let replies = if reads.is_empty() { Vec::new() } else { kv.run(reads).await? };
+    let mut totals = HashMap::new();
+    let reports = replies.iter().filter_map(|reply| serde_json::from_str::<HashMap<StreamId, u64>>(reply.text()?).ok());
+    for (stream, kbps) in reports.flatten() {
+        let total: &mut u64 = totals.entry(stream).or_default();
+        *total = total.saturating_add(kbps);
+    }
+    Ok(totals)
+}
+
 async fn edges(kv: &Kv) -> Result<Vec<EdgeId>, KvError> {
     let names = kv.one(Cmd::on("HKEYS", keys::EDGES)).await?.texts()?;
-    Ok(names.iter().filter_map(|name| EdgeId::parse(name).ok()).take(EDGES_MAX).collect())
+    Ok(names.iter().filter_map(|name| EdgeId::parse(name).ok()).collect())
 }

@@ -94,7 +94,11 @@ async fn they_are_listed_counted_and_ended_like_all_others() {
         (&json!(0.4), &json!(0), &json!(240))
     );
     assert_eq!(shown["rendition"], "480p");
-    let edges = control.get("/v1/edges", Some(&control.admin("root").await)).await.is(200).body;
+    let root = control.admin("root").await;
+    let totals = control.get("/v1/cluster", Some(&root)).await.is(200).body;
+    assert_eq!(totals, json!({ "live_streams": 1, "publishers": 1, "viewers": 2 }), "this edge reports no bitrate");
+    assert_eq!(control.get("/v1/nodes", Some(&root)).await.is(200).body["items"][0]["viewers"], 2);
+    let edges = control.get("/v1/edges", Some(&root)).await.is(200).body;
     assert_eq!(edges["items"][0]["transcoding"], json!({ "budget_millicores": 2_000, "used_millicores": 600 }));
     assert_eq!(shown.get("round_trip_ms"), None, "what was not measured is not there");
     let list = control.get(&scene.path("/sessions?role=play"), owner).await.is(200).body;

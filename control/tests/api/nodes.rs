@@ -152,16 +152,29 @@ async fn viewers_and_bitrates_become_history_also_those_that_waited_in_redis() {
     let waited = json!({ "stream": scene.stream, "at_ms": clock::unix_ms() - 60_000, "viewers": 7, "kbps_in": 1, "kbps_out": 2 });
     let queue = Cmd::on("XADD", keys::HISTORY_QUEUE).arg("*").arg("p").arg(waited.to_string());
     control.parts.ports.kv.one(queue).await.unwrap();
+    // The node says that it sends 1,800 kbit/s, which is only what the edges pull.
+    for (id, kbps) in [("e1", 7_000), ("e2", 4_600)] {
+        let load = json!({ "kbps_out": kbps + 50 });
+        let edge = json!({ "id": id, "listen": "", "version": "1", "sessions": 0, "load": load, "seen_at_ms": clock::unix_ms() });
+        let egress = json!({ scene.stream.as_str(): kbps, "other": 50 }).to_string();
+        let writes = vec![
+            Cmd::hset(keys::EDGES, id, edge.to_string()),
+            Cmd::set(&keys::egress(&id.parse().unwrap()), egress, None),
+        ];
+        control.parts.ports.kv.run(writes).await.unwrap();
+    }
     control.parts.ports.kv.one(Cmd::del(&keys::lease("samples"))).await.unwrap();
     samples::run_once(&control.parts.ports).await.unwrap();
     let history = control.get(&scene.path("/history"), owner).await.is(200).body;
     let items = history["items"].as_array().unwrap();
     assert_eq!(items[0]["viewers"], 7, "{history}");
     let last = items.last().unwrap();
-    assert_eq!((&last["viewers"], &last["kbps_in"], &last["kbps_out"]), (&json!(1), &json!(900), &json!(1800)));
+    assert_eq!((&last["viewers"], &last["kbps_in"], &last["kbps_out"]), (&json!(1), &json!(900), &json!(11_600)));
     let broadcasts = control.get(&scene.path("/broadcasts"), owner).await.is(200).body;
     assert_eq!(broadcasts["items"][0]["peak_viewers"], 1, "a point from before it began is not its peak");
     let admin = control.admin("root").await;
+    let totals = control.get("/v1/cluster", Some(&admin)).await.is(200).body;
+    assert_eq!(totals, json!({ "live_streams": 1, "publishers": 1, "viewers": 1, "kbps_out": 11_700 }));
     let day = control.get("/v1/history", Some(&admin)).await.is(200).body;
     assert!(day["items"].as_array().unwrap().len() <= 2, "a point every 5 min: {day}");
     let all = control.get("/v1/broadcasts", Some(&admin)).await.is(200).body;
@@ -170,7 +183,7 @@ async fn viewers_and_bitrates_become_history_also_those_that_waited_in_redis() {
         (&json!(scene.stream), &json!("A stream")),
         "{all}"
     );
-    for path in ["/v1/history", "/v1/broadcasts"] {
+    for path in ["/v1/history", "/v1/broadcasts", "/v1/cluster"] {
         control.get(path, owner).await.is_problem(403, "forbidden");
     }
     let later = control.get(&scene.path("/history?from=2999-01-01T00:00:00Z"), owner).await.is(200).body;

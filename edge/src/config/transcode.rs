@@ -1,5 +1,6 @@
 //! The transcoding budget and encoder.
 
+use crate::cpu::Cpu;
 use kit::env::Env;
 
 const CORES_MAX: f64 = 4_096.0;
@@ -15,22 +16,23 @@ pub struct TranscodeSettings {
 impl TranscodeSettings {
     pub(super) fn read(env: &mut Env) -> Self {
         Self {
-            budget_millicores: env.read("EDGE_TRANSCODE_CORES", millicores).unwrap_or_else(|| cores() * 500),
+            budget_millicores: env
+                .read("EDGE_TRANSCODE_CORES", millicores)
+                .unwrap_or_else(|| thousandths(Cpu::detect().cores / 2.0)),
             encoder: env.read("EDGE_TRANSCODE_ENCODER", encoder).unwrap_or_else(|| "libx264".into()),
         }
     }
 }
 
-/// The cores that this process may use.
-pub(crate) fn cores() -> u32 {
-    std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1))
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
+fn thousandths(cores: f64) -> u32 {
+    (cores * 1_000.0).round() as u32
 }
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
-fn millicores(text: &str) -> Result<u32, String> {
+pub(super) fn millicores(text: &str) -> Result<u32, String> {
     match text.parse::<f64>() {
         _ if text == "off" => Ok(0),
-        Ok(cores @ 0.0..=CORES_MAX) => Ok((cores * 1_000.0).round() as u32),
+        Ok(cores @ 0.0..=CORES_MAX) => Ok(thousandths(cores)),
         _ => Err("must be a number of cores, such as 4 or 0.5, or `off`".into()),
     }
 }

@@ -9,6 +9,7 @@ use super::{
 use crate::{
     error::ApiError,
     hls::{Ask, Directives, Format, Freshness, SNAPSHOT_HEADER, StatusQuery, Variant, split_rendition},
+    sessions::Session,
 };
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -21,7 +22,7 @@ use actix_web::{
 use futures_util::StreamExt as _;
 use media::hls::Container;
 use proto::{StreamId, api::Rendition};
-use std::{convert::Infallible, str::FromStr};
+use std::{convert::Infallible, str::FromStr, sync::Arc};
 
 /// Splits `{stream}.{file}`. A stream id has no dot.
 fn target(req: &HttpRequest) -> Option<(StreamId, &str)> {
@@ -90,10 +91,16 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
     if compressed {
         response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }
-    if let Some(viewer) = served.viewer {
-        viewer.traffic.sent(sent);
-    }
+    count_sent(&services, served.viewer, (&stream, &ask), sent);
     Ok(response)
+}
+
+fn count_sent(services: &Services, viewer: Option<Arc<Session>>, (stream, ask): (&StreamId, &Ask), bytes: u64) {
+    match viewer {
+        Some(viewer) => viewer.traffic.sent(bytes),
+        None if bytes > 0 => services.cluster.replica.sessions.credit(stream, ask.client, bytes),
+        None => {}
+    }
 }
 
 async fn multivariant(req: &HttpRequest, services: &Services, stream: &StreamId) -> HttpResult {
@@ -116,11 +123,7 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     // A name always has the same content, so it serves as the entity tag.
     let (body, content_type) = served.content;
     let (response, sent) = file::answer(&req, body, &format!("\"{name}\""), content_type, cache.into());
-    match served.viewer {
-        Some(viewer) => viewer.traffic.sent(sent),
-        None if sent > 0 => services.cluster.replica.sessions.credit(&stream, ask.client, sent),
-        None => {}
-    }
+    count_sent(&services, served.viewer, (&stream, &ask), sent);
     Ok(response)
 }
 

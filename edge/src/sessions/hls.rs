@@ -1,6 +1,6 @@
 //! HLS sessions. They last while requests arrive, at this edge or any other. Times are [`Sessions::now_ms`].
 
-use super::{Session, Sessions};
+use super::{Session, Sessions, add_bytes};
 use proto::{SessionId, StreamId, internal::EdgeSession, session::Role};
 use std::{
     net::IpAddr,
@@ -78,14 +78,24 @@ impl Sessions {
         Some(session)
     }
 
-    /// Counts an anonymous segment for a viewer at the client's address, round robin.
+    /// Counts an anonymous response for a viewer at the client's address, round robin, or else for the stream alone.
     pub(crate) fn credit(&self, stream: &StreamId, client: IpAddr, bytes: u64) {
         let table = &mut *self.table.lock();
-        let Some(ids) = table.by_address.get_mut(&(stream.clone(), client)) else { return };
-        if let Some(session) = ids.front().and_then(|id| table.rows.get(id)) {
-            session.traffic.sent(bytes);
-            ids.rotate_left(1);
+        let ids = table.by_address.get_mut(&(stream.clone(), client));
+        match ids.and_then(|ids| Some((table.rows.get(ids.front()?)?, ids))) {
+            Some((session, ids)) => {
+                session.traffic.sent(bytes);
+                ids.rotate_left(1);
+            }
+            None => add_bytes(&mut table.egress, stream, bytes),
         }
+    }
+
+    /// The running HLS sessions that this edge reports. Each session has one such edge, whichever edges serve it.
+    pub(crate) fn owned_hls_count(&self) -> usize {
+        let is_counted =
+            |session: &&Arc<Session>| session.is_hls() && session.is_owned() && !session.ended.is_cancelled();
+        self.table.lock().rows.values().filter(is_counted).count()
     }
 
     /// HLS sessions that have timed out at this edge, or were ended.

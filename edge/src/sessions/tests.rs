@@ -117,6 +117,19 @@ fn anonymous_segments_are_shared_among_the_viewers_at_an_address() {
 }
 
 #[test]
+fn egress_includes_ended_sessions_and_anonymous_clients_once() {
+    let (sessions, cam) = (Sessions::default(), StreamId::parse("cam").unwrap());
+    let [stays, leaves] = [1, 2].map(|number| hls(&sessions, number, number == 1));
+    assert_eq!(sessions.owned_hls_count(), 1);
+    stays.traffic.sent(1);
+    leaves.traffic.sent(20);
+    sessions.remove(&leaves);
+    sessions.credit(&cam, [192, 0, 2, 9].into(), 300);
+    assert_eq!(sessions.take_egress(), ([(cam, 321)].into(), 1));
+    assert_eq!(sessions.take_egress(), Default::default());
+}
+
+#[test]
 fn session_of_another_edge_is_announced_while_it_is_served() {
     let sessions = Sessions::default();
     let (_, foreign) = (hls(&sessions, 1, true), hls(&sessions, 2, false));

@@ -31,7 +31,7 @@ impl Traffic {
     /// The bytes sent since the previous call.
     pub(crate) fn take_sent(&self) -> u64 {
         let sent = self.sent.load(Ordering::Relaxed);
-        sent.saturating_sub(self.taken.swap(sent, Ordering::Relaxed))
+        sent.saturating_sub(self.taken.fetch_max(sent, Ordering::Relaxed))
     }
 
     /// Updates the fields that `quality` has.

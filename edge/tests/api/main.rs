@@ -9,6 +9,7 @@ mod drain;
 mod encoders;
 mod endpoints;
 mod ffmpeg;
+mod figures;
 mod fleet;
 mod flv;
 mod grants;

@@ -9,6 +9,19 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use time::OffsetDateTime;
 
+/// `GET /v1/cluster`: the totals of the whole installation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct ClusterTotals {
+    /// Streams that have a publisher.
+    pub live_streams: u64,
+    pub publishers: u64,
+    /// Viewers by any protocol, except anonymous HLS viewers in CDN mode.
+    pub viewers: u64,
+    /// What the edges send to viewers of live streams, in kbit/s over the last 10 s. Absent while Redis is unavailable or an edge runs version 0.2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kbps_out: Option<u64>,
+}
+
 /// A media node, `GET /v1/nodes`.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Node {
@@ -18,8 +31,11 @@ pub struct Node {
     pub state: String,
     /// Live streams on it.
     pub streams: u64,
-    /// Open sessions on it.
+    /// Publishers, and viewers that are connected to the node itself.
     pub sessions: u64,
+    /// All viewers of its streams, most of whom the edges serve.
+    #[serde(default)]
+    pub viewers: u64,
     /// The control node that probes it, as the one that answers sees it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prober: Option<String>,

@@ -249,6 +249,12 @@ export const node = (id: string) =>
     refetchInterval: ({ state }) => (state.data?.drain ? 1_000 : SOON_MS),
   });
 
+export const totals = queryOptions({
+  queryKey: ["totals"],
+  queryFn: ({ signal }) => call("GET /v1/cluster", { signal }),
+  refetchInterval: SOON_MS,
+});
+
 export const edges = queryOptions({
   queryKey: ["edges"],
   queryFn: ({ signal }) => call("GET /v1/edges", { signal }),

@@ -59,10 +59,9 @@ export function History({
   if (samples.length < 2) return <p class="soft">{empty}</p>;
   const { times, of } = columns(samples, gap);
   const peak = Math.max(...samples.map(({ viewers }) => viewers));
-  // Nodes say what they carry after some seconds: what came before that is not known.
+  // A media node reports 0 until it has measured the incoming bitrate.
   const first = samples.findIndex(({ kbps_in }) => kbps_in > 0);
   const known = new Set(first < 0 ? [] : samples.slice(first));
-  const rates = (get: (s: Sample) => number) => of((s) => (known.has(s) ? get(s) : null));
   const mean = [...known].reduce((sum, { kbps_in }) => sum + kbps_in, 0) / Math.max(1, known.size);
   const lines: Line[] = [
     {
@@ -76,14 +75,14 @@ export function History({
     {
       label: studio.chart.incoming,
       colour: "--chart-2",
-      values: rates((s) => s.kbps_in),
+      values: of((s) => (known.has(s) ? s.kbps_in : null)),
       scale: "kbps",
       reads: bitrate,
     },
     {
       label: studio.chart.outgoing,
       colour: "--chart-3",
-      values: rates((s) => s.kbps_out),
+      values: of((s) => s.kbps_out),
       scale: "kbps",
       reads: bitrate,
     },

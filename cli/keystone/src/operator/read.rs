@@ -60,6 +60,14 @@ pub(crate) fn size(bytes: u64) -> String {
     }
 }
 
+/// A bitrate, such as `11.6 Mbit/s`.
+pub(crate) fn bitrate(kbps: u64) -> String {
+    match kbps {
+        0..1_000 => format!("{kbps} kbit/s"),
+        _ => format!("{}.{} Mbit/s", rounded(kbps, 100) / 10, rounded(kbps, 100) % 10),
+    }
+}
+
 fn rounded(value: u64, unit: u64) -> u64 {
     value.saturating_add(unit / 2) / unit
 }

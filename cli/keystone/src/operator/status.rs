@@ -4,9 +4,10 @@ use super::{
     client::{ApiClient, ClientError},
     health,
     nodes::node_table,
-    read::{age, number, since, span, text},
+    read::{age, bitrate, number, since, span, text},
     table::Table,
 };
+use proto::api::ClusterTotals;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -21,6 +22,8 @@ type Part = Result<Vec<Value>, ClientError>;
 /// Everything that was seen.
 #[derive(Debug)]
 pub(crate) struct Seen {
+    /// `None` if control-api is too old for them, or did not respond.
+    totals: Option<ClusterTotals>,
     nodes: Part,
     edges: Part,
     controls: Part,
@@ -43,7 +46,8 @@ impl Seen {
             Err(error) => (Err(error), false),
         };
         let health = stream_health(client, sessions.as_deref().unwrap_or_default()).await;
-        Self { nodes, edges, controls, sessions, more, health }
+        let totals = client.get("/v1/cluster").await.ok().and_then(|totals| serde_json::from_value(totals).ok());
+        Self { totals, nodes, edges, controls, sessions, more, health }
     }
 
     /// Whether every part answered.
@@ -61,6 +65,7 @@ impl Seen {
         let streams =
             streams.into_iter().map(|(id, stream)| stream.json(&id, self.health.get(&id))).collect::<Vec<_>>();
         let all = [
+            ("totals", json!(self.totals)),
             ("nodes", part(&self.nodes)),
             ("edges", part(&self.edges)),
             ("controls", part(&self.controls)),
@@ -71,15 +76,24 @@ impl Seen {
         super::read::pretty(&Value::Object(all))
     }
 
-    /// Everything in one line, such as `OK: 2 of 2 nodes up, 4 live, 9 sessions`.
+    /// Everything in one line, such as `OK: 2 of 2 nodes up, 4 live, 9 sessions, 5 viewers, 11.6 Mbit/s outgoing`.
     fn summary(&self) -> String {
         let nodes = self.nodes.as_deref().unwrap_or_default();
         let up = nodes.iter().filter(|node| node["state"] == "up").count();
         let sessions = self.sessions.as_deref().unwrap_or_default();
-        let live = streams(sessions).values().filter(|stream| stream.publishers > 0).count();
         let has_edge = self.edges.as_ref().is_ok_and(|edges| !edges.is_empty());
         let state = if self.whole() && has_edge && up > 0 && up == nodes.len() { "OK" } else { "PROBLEM" };
-        format!("{state}: {up} of {} nodes up, {live} live, {} sessions", nodes.len(), sessions.len())
+        let counts = match self.totals {
+            Some(ClusterTotals { live_streams, publishers, viewers, kbps_out }) => {
+                let outgoing = kbps_out.map(|kbps| format!(", {} outgoing", bitrate(kbps))).unwrap_or_default();
+                format!("{live_streams} live, {} sessions, {viewers} viewers{outgoing}", publishers + viewers)
+            }
+            None => {
+                let live = streams(sessions).values().filter(|stream| stream.publishers > 0).count();
+                format!("{live} live, {} sessions", sessions.len())
+            }
+        };
+        format!("{state}: {up} of {} nodes up, {counts}", nodes.len())
     }
 
     /// The summary and the tables, with at most `shown` sessions.
@@ -161,14 +175,28 @@ fn control_table(controls: &[Value], now_ms: u64) -> Table {
 }
 
 pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
-    let mut table =
-        Table::new(&["edge", "address", "version", "sessions", "last seen", "state", "load", "transcoding"]);
+    let mut table = Table::new(&[
+        "edge",
+        "address",
+        "version",
+        "sessions",
+        "last seen",
+        "state",
+        "outgoing",
+        "load",
+        "transcoding",
+    ]);
     for edge in edges {
         let cores = |field: &str| edge["transcoding"][field].as_f64().map(|millicores| millicores / 1_000.0);
         let capacity = cores("used_millicores").zip(cores("budget_millicores"));
         let mut cells = process_cells(edge, now_ms);
         let load = edge["load"]["utilization_percent"].as_u64();
-        cells.extend([edge_state(edge, now_ms), load.map_or_else(String::new, |percent| format!("{percent}%"))]);
+        let outgoing = number(edge, &["/load/kbps_out"]).map_or_else(|| "-".to_owned(), bitrate);
+        cells.extend([
+            edge_state(edge, now_ms),
+            outgoing,
+            load.map_or_else(String::new, |percent| format!("{percent}%")),
+        ]);
         cells.push(
             capacity.map_or_else(|| "off".to_owned(), |(used, budget)| format!("{used:.1} of {budget:.1} cores")),
         );
@@ -275,6 +303,7 @@ mod tests {
             json!({"id": "s3", "stream": "cam2", "role": "play", "protocol": "hls", "node": "node-1"}),
         ];
         Seen {
+            totals: None,
             nodes: Ok(vec![json!({"id": "node-0", "state": "up", "streams": 1, "sessions": 2})]),
             edges: Err(ClientError::UnexpectedResponse("dependency-unavailable: not now".into())),
             controls: Ok(Vec::new()),
@@ -289,6 +318,15 @@ mod tests {
         let edges = [json!({ "transcoding": { "budget_millicores": 2_000, "used_millicores": 600 } }), json!({})];
         let rows = edge_table(&edges, 0).lines();
         assert!(rows[1].ends_with("0.6 of 2.0 cores") && rows[2].ends_with("off"), "{rows:?}");
+    }
+
+    #[test]
+    fn summary_has_the_totals_of_the_cluster_and_edges_have_their_bitrate() {
+        let totals = Some(ClusterTotals { live_streams: 2, publishers: 2, viewers: 25_000, kbps_out: Some(11_649) });
+        let edges = Ok(vec![json!({ "id": "edge-1", "load": { "kbps_out": 580 } })]);
+        let lines = Seen { totals, edges, ..seen() }.lines(0, 0);
+        assert_eq!(lines[0], "OK: 1 of 1 nodes up, 2 live, 25002 sessions, 25000 viewers, 11.6 Mbit/s outgoing");
+        assert!(lines.iter().any(|line| line.contains("edge-1") && line.contains("580 kbit/s")), "{lines:?}");
     }
 
     #[test]

@@ -10,7 +10,7 @@ import { common } from "../../text/common";
 import { number } from "../../text/language";
 import { Refusal } from "../../ui/notice";
 import { State, Ticking, Waiting } from "../../ui/parts";
-import { ago, span } from "../../ui/time";
+import { ago, bitrate, span } from "../../ui/time";
 import { ConfirmDrain } from "./drain";
 
 const cores = (millicores: number): string => number(millicores / 1000, 1);
@@ -30,6 +30,7 @@ function Edge({ edge, refresh }: { edge: EdgeInfo; refresh: () => Promise<unknow
       </span>
       <span class="soft grow">
         {text.publishers(load?.publishers ?? 0)} · {common.viewers(load?.viewers ?? 0)} ·{" "}
+        {typeof load?.kbps_out === "number" && `${bitrate(load.kbps_out)} · `}
         {text.load(load?.utilization_percent ?? 0)} · {text.requests(load?.requests_per_second ?? 0)} ·{" "}
         {transcoding
           ? text.transcoding(cores(transcoding.used_millicores), cores(transcoding.budget_millicores))

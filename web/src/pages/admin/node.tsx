@@ -200,7 +200,8 @@ function Facts({ node }: { node: Node }): JSX.Element {
     <div class="panel">
       <dl class="figures">
         <Figure label={admin.tabs.streams} value={number(node.streams)} />
-        <Figure label={admin.overview.sessions} value={number(node.sessions)} />
+        <Figure label={admin.overview.viewers} value={number(node.viewers ?? 0)} />
+        <Figure label={admin.overview.directSessions} value={number(node.sessions)} />
         <Figure label={admin.overview.traffic} value={bitrate(info?.bandwidth_kbps ?? 0)} />
         <Figure label="CPU" value={percent(info?.cpu ?? 0)} />
         <Figure label={text.memory} value={`${number((info?.memory_kib ?? 0) / 1024)} MiB`} />

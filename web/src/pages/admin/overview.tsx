@@ -1,9 +1,10 @@
 /** The media nodes at a glance. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { lastDay, nodes as nodesQuery } from "../../api/queries";
+import { lastDay, nodes as nodesQuery, totals as totalsQuery } from "../../api/queries";
 import type { Node } from "../../api/schema";
 import { admin } from "../../text/admin";
+import { common } from "../../text/common";
 import { number } from "../../text/language";
 import { History } from "../../ui/charts";
 import { Copy } from "../../ui/copy";
@@ -22,6 +23,7 @@ const PUBLIC_SETTINGS = "KEYSTONE_DOMAIN=live.example.com\nPUBLIC_IP=203.0.113.7
 export function Overview(): JSX.Element {
   const text = admin.overview;
   const { data, error, refetch } = useQuery(nodesQuery);
+  const totals = useQuery(totalsQuery).data;
   if (data === undefined)
     return error ? <Refusal problem={error} again={() => void refetch()} /> : <Waiting what={text.loading} />;
   const nodes = data.items;
@@ -42,7 +44,8 @@ export function Overview(): JSX.Element {
       <dl class="figures">
         <Figure label={text.up} value={text.upOf(nodes.filter(({ state }) => state === "up").length, nodes.length)} />
         <Figure label={text.live} value={number(total(({ streams }) => streams))} />
-        <Figure label={text.sessions} value={number(total(({ sessions }) => sessions))} />
+        <Figure label={text.viewers} value={totals ? number(totals.viewers) : "–"} />
+        <Figure label={text.outgoing} value={typeof totals?.kbps_out === "number" ? bitrate(totals.kbps_out) : "–"} />
         <Figure label={text.nodesTraffic} value={bitrate(total(({ info }) => info?.bandwidth_kbps ?? 0))} />
       </dl>
       <div class="actions">
@@ -91,7 +94,7 @@ function Card({ node }: { node: Node }): JSX.Element {
       </span>
       <span class="node-figures">
         <span>{admin.streams(node.streams)}</span>
-        <span>{admin.sessions(node.sessions)}</span>
+        <span>{common.viewers(node.viewers ?? 0)}</span>
         <span>{bitrate(node.info?.bandwidth_kbps ?? 0)}</span>
       </span>
       <Bar share={cpu} label={`CPU ${percent(cpu)}`} tone={cpu > 0.8 ? "bad" : ""} />

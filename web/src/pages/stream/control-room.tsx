@@ -170,7 +170,7 @@ function Statistics({ stream, live }: { stream: Stream; live: Live }): JSX.Eleme
       <h2>{text.statistics}</h2>
       <dl class="figures">
         <Figure label={text.incoming} value={measured(stream.live && !stream.live.stalled ? incoming : undefined)} />
-        <Figure label={text.outgoing} value={measured(last?.kbps_out)} />
+        <Figure label={text.outgoing} value={last ? bitrate(last.kbps_out) : "–"} />
         <Figure label={text.source} value={protocolName(live.protocol)} />
         <Figure label={studio.mediaNode} value={live.node} />
       </dl>
@@ -181,7 +181,7 @@ function Statistics({ stream, live }: { stream: Stream; live: Live }): JSX.Eleme
   );
 }
 
-/** Nodes say what they carry after some seconds: until then there is no figure, rather than a broadcast of nothing. */
+/** The incoming bitrate is 0 until it has been measured. */
 function measured(kbps: number | undefined): string {
   return kbps ? bitrate(kbps) : "–";
 }

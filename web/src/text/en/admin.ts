@@ -33,7 +33,10 @@ export const admin = {
     up: "Nodes up",
     upOf: (up: number, all: number) => `${up} of ${all}`,
     live: "Live streams",
+    viewers: "Viewers",
+    outgoing: "Outgoing bitrate",
     sessions: "Sessions",
+    directSessions: "Direct sessions",
     traffic: "Traffic",
     nodesTraffic: "Node traffic",
     version: (version: string, span: string) =>
