@@ -80,9 +80,22 @@ if [ -d deploy/systemd ]; then
     check "systemd units" systemd-analyze units deploy/systemd/*.service
 fi
 
+# --- Debian package
+# Maintainer scripts run in a chroot, which needs root or a user namespace.
+package() {
+    if unshare --map-root-user true; then
+        unshare --map-root-user python3 tests/package.py
+    elif [ "$(id -u)" = 0 ]; then
+        python3 tests/package.py
+    else
+        sudo -n python3 tests/package.py
+    fi
+}
+check "the Debian package installs, upgrades and rolls back" apt-get package
+
 # --- scripts and workflows
 # shellcheck disable=SC2046 # a list of names
-check "shell scripts" shellcheck shellcheck --severity=warning $(git ls-files '*.sh' .ci/run tests/clients/setup deploy/setup.sh)
+check "shell scripts" shellcheck shellcheck --severity=warning $(git ls-files '*.sh' .ci/run tests/clients/setup deploy/setup.sh 'deploy/debian/p*rm' deploy/debian/postinst)
 # By a lock file with hashes, or by a version whose own lock file counts: else a package of next month can break everything.
 unpinned() { git grep -nE '\b(pip|npm|cargo)\b.*\binstall\b|\bnpx ' -- '*.sh' '*Dockerfile*' .ci .github Makefile tests/clients/setup ':!tests/deploy.sh' |
     grep -vE -- '--require-hashes|--locked (.*@|--git "file://)'; }

@@ -1,4 +1,4 @@
-# A tag v1.2.3 makes a release with Debian packages, archives and checksums, and the images, each for amd64 and arm64. Everything is signed with
+# A tag v1.2.3 makes a release with the Debian package keystone-live, an archive, checksums and images, each for amd64 and arm64. All are signed with
 # the workflow's own identity (no key to keep). The repository's secret REGISTRY says where images go (default: ghcr.io).
 # Verify an image:  cosign verify --certificate-identity-regexp '/release.yml@refs/tags/v' --certificate-oidc-issuer
 #                   https://token.actions.githubusercontent.com IMAGE@DIGEST
@@ -46,6 +46,8 @@ jobs:
       # In the oldest Debian that is to install them.
       - run: docker run --rm -v "$PWD:/src" -w /src rust:1.95-bookworm sh -c 'deploy/setup.sh test base && deploy/setup.sh demo tools && deploy/package.sh packages'
       - run: sudo chown -R "$(id -u)" packages
+      - name: the package is keystone-live at the tag's version
+        run: test "$(dpkg-deb --show --showformat '${Package} ${Version}' packages/*.deb)" = "keystone-live ${TAG#v}"
       - uses: sigstore/cosign-installer@d58896d6a1865668819e1d91763c7751a165e159 # v3.9.2
       - run: for file in packages/*; do cosign sign-blob --yes --bundle "$file.sigstore.json" "$file"; done
       - run: gh release upload "$TAG" packages/*
