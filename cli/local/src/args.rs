@@ -25,7 +25,10 @@ pub struct Up {
     /// Also start Prometheus with the alert rules and, if it is installed, Grafana with the dashboards.
     #[arg(long, conflicts_with = "deps_only")]
     pub observe: bool,
-    /// Serve on ports 80 and 443 and read service settings from the environment (docs/hosting.md). Requires SRS.
+    /// File with settings (docs/config.md), one `NAME=value` per line; overrides the environment.
+    #[arg(long, value_name = "FILE")]
+    pub env_file: Option<PathBuf>,
+    /// Serve on ports 80 and 443, and use the stores and addresses in the settings (docs/hosting.md). Requires SRS.
     #[arg(long, conflicts_with_all = ["deps_only", "observe", "host", "port_base"])]
     pub public: bool,
 }

@@ -6,6 +6,7 @@ use crate::{
     plan::{Options, Plan},
     ports::{Ports, on_loopback},
     ready::Ready,
+    settings::Vars,
     template::{TemplateError, fill},
 };
 use std::{
@@ -20,7 +21,7 @@ pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
     let mut spec = plan.spec("caddy");
     std::fs::create_dir_all(&spec.dir).map_err(at(&spec.dir))?;
     let file = spec.dir.join("Caddyfile");
-    std::fs::write(&file, caddyfile(&plan.options, plan.ports)?).map_err(at(&file))?;
+    std::fs::write(&file, caddyfile(&plan.options, plan.ports, &plan.settings)?).map_err(at(&file))?;
     // Where it would keep certificates and its last configuration.
     spec.env.extend(["XDG_DATA_HOME", "XDG_CONFIG_HOME"].map(|name| (name.into(), spec.dir.clone().into())));
     spec.args = ["run", "--config", "Caddyfile", "--adapter", "caddyfile"].map(Into::into).into();
@@ -32,7 +33,7 @@ pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
     Ok(Spec { program: program.to_path_buf(), ready: Ready::Http { url }, ..spec })
 }
 
-fn caddyfile(options: &Options, ports: Ports) -> Result<String, TemplateError> {
+fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String, TemplateError> {
     let loopback = IpAddr::V4(Ipv4Addr::LOCALHOST);
     let others = if options.host == loopback { String::new() } else { format!(" {}", options.host) };
     let (site, bind) = match &options.public {
@@ -41,8 +42,9 @@ fn caddyfile(options: &Options, ports: Ports) -> Result<String, TemplateError> {
     };
     let edges = on_loopback(options.shape.edges, |i| ports.edge_http(i), " ");
     let mut origins = vec![options.origin(ports)];
-    let hls = options.public.as_ref().and_then(|public| public.settings.get("HLS_BASE_URL"));
-    origins.extend(hls.and_then(|url| reqwest::Url::parse(url).ok()).map(|url| url.origin().ascii_serialization()));
+    let media = ["EDGE_BASE_URL", "HLS_BASE_URL"].into_iter().filter_map(|name| settings.get(name));
+    origins.extend(media.filter_map(|url| reqwest::Url::parse(url).ok()).map(|url| url.origin().ascii_serialization()));
+    origins.dedup();
     fill(
         TEMPLATE,
         &[
@@ -68,7 +70,7 @@ mod tests {
     }
 
     fn written(options: &Options) -> String {
-        caddyfile(options, Ports::new(0).unwrap()).unwrap()
+        caddyfile(options, Ports::new(0).unwrap(), &Vars::new()).unwrap()
     }
 
     #[test]
@@ -105,8 +107,9 @@ mod tests {
     #[test]
     fn content_security_policy_allows_the_cdn() {
         let settings = [("HLS_BASE_URL".to_owned(), "https://cdn.example/".to_owned())].into();
-        let public = Public { domain: Some("media.example".to_owned()), settings, ..Public::default() };
-        let text = written(&Options { public: Some(public), ..options() });
+        let public = Public { domain: Some("media.example".to_owned()), ..Public::default() };
+        let options = Options { public: Some(public), ..options() };
+        let text = caddyfile(&options, Ports::new(0).unwrap(), &settings).unwrap();
         for directive in ["img-src 'self'", "media-src 'self' blob:", "connect-src 'self'"] {
             assert_eq!(text.matches(&format!("{directive} https://media.example https://cdn.example;")).count(), 2);
         }
@@ -115,6 +118,9 @@ mod tests {
     #[test]
     fn a_web_root_with_a_quote_is_refused() {
         let hostile = Options { web_root: "/a\"b".into(), ..options() };
-        assert_eq!(caddyfile(&hostile, Ports::new(0).unwrap()), Err(TemplateError::Unsafe("WEB_ROOT".into())));
+        assert_eq!(
+            caddyfile(&hostile, Ports::new(0).unwrap(), &Vars::new()),
+            Err(TemplateError::Unsafe("WEB_ROOT".into()))
+        );
     }
 }

@@ -8,8 +8,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Variables that children get from us, besides all SSO settings; the rest of our environment stays here.
-const PASSED_ON: [&str; 25] = [
+/// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
+pub(crate) const INHERITED: [&str; 25] = [
     "PATH",
     "HOME",
     "LANG",
@@ -108,6 +108,8 @@ pub struct Config {
     pub passed_on: Env,
     /// The whole environment, which the services of `keystone up --public` get.
     pub all: Env,
+    /// The operator's settings for the services, which take precedence over the cluster's. Only `keystone up` selects any.
+    pub settings: BTreeMap<String, String>,
 }
 
 // Some of it holds secrets.
@@ -156,12 +158,13 @@ impl Config {
             public_ip: text("PUBLIC_IP"),
             log_filter: text("RUST_LOG"),
             path: get("PATH").map(|path| std::env::split_paths(path).collect()).unwrap_or_default(),
-            passed_on: PASSED_ON
+            passed_on: INHERITED
                 .into_iter()
                 .chain(vars.keys().filter_map(|name| name.to_str()).filter(|name| name.starts_with("OIDC_")))
                 .filter_map(|name| get(name).map(|value| (OsString::from(name), value.clone())))
                 .collect(),
             all: vars.iter().filter(|(_, v)| !v.is_empty()).map(|(n, v)| (n.clone(), v.clone())).collect(),
+            settings: BTreeMap::new(),
         })
     }
 

@@ -2,8 +2,9 @@
 
 use crate::{
     data::{DataError, write_private},
+    env_file::quoted,
     plan::Plan,
-    services::{Var, control, control_listen, edge, edge_listen},
+    services::{control, control_listen, edge, edge_listen, with_settings},
 };
 use std::path::Path;
 
@@ -17,15 +18,15 @@ pub fn write(file: &Path, plan: &Plan) -> Result<(), DataError> {
     vars.push(("KEYSTONE_CONTROL", format!("http://127.0.0.1:{}", plan.ports.control(0))));
     vars.push(("KEYSTONE_EDGE", format!("http://127.0.0.1:{}", plan.ports.edge_http(0))));
     vars.push(("POSTGRES_PASSWORD", plan.postgres.password.clone()));
-    write_private(file, render(&vars).as_bytes())
+    write_private(file, render(&with_settings(plan, vars)).as_bytes())
 }
 
 /// One `NAME='value'` a line, for `. ./.env` of a shell; the first of two equal names counts.
-fn render(vars: &[Var]) -> String {
+fn render(vars: &[(String, String)]) -> String {
     let mut text = String::from("# Written by `make up` at each start; changes are lost.\n");
     let mut seen = std::collections::HashSet::new();
-    for (name, value) in vars.iter().filter(|(name, _)| seen.insert(*name)) {
-        text.push_str(&format!("{name}='{}'\n", value.replace('\'', "'\\''")));
+    for (name, value) in vars.iter().filter(|(name, _)| seen.insert(name)) {
+        text.push_str(&format!("{name}={}\n", quoted(value)));
     }
     text
 }
@@ -36,7 +37,7 @@ mod tests {
 
     #[test]
     fn values_are_quoted_for_a_shell_and_names_come_once() {
-        let text = render(&[("A", "x?id=1&b".into()), ("A", "second".into()), ("B", "it's".into())]);
+        let text = render(&[("A", "x?id=1&b"), ("A", "second"), ("B", "it's")].map(|(n, v)| (n.into(), v.into())));
         assert_eq!(text.lines().skip(1).collect::<Vec<_>>(), ["A='x?id=1&b'", "B='it'\\''s'"]);
     }
 }

@@ -15,6 +15,7 @@ use crate::{
     users::{self, RunAs},
 };
 use std::{
+    collections::BTreeMap,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
 };
@@ -134,7 +135,6 @@ impl ClusterError {
 }
 
 /// Everything that is decided before the first child starts.
-#[derive(Debug)]
 pub struct Plan {
     pub options: Options,
     pub ports: Ports,
@@ -154,7 +154,12 @@ pub struct Plan {
     pub env: Env,
     /// All of it.
     pub environment: Env,
+    /// The operator's settings for the services.
+    pub settings: BTreeMap<String, String>,
 }
+
+// The environment and the settings may hold secrets.
+proto::debug_fields!(Plan { options, ports, data, media });
 
 /// The services and their front.
 #[derive(Debug)]
@@ -235,6 +240,7 @@ impl Plan {
             programs,
             env: config.passed_on.clone(),
             environment: config.all.clone(),
+            settings: config.settings.clone(),
         })
     }
 
@@ -277,10 +283,11 @@ fn check_prerequisites(config: &Config, options: &Options) -> Result<(), ToolErr
     tools::require_all(stores.into_iter().chain(caddy).chain(libsrt))
 }
 
-/// Public edges inherit the whole environment, which can turn SRT off or add library directories.
+/// The settings can turn SRT off. Public edges inherit the whole environment, which can also add library directories.
 fn needs_system_libsrt(config: &Config, options: &Options) -> bool {
     let mut inherited = config.all.iter().filter(|_| options.public.is_some());
     options.scope == Scope::All
+        && config.settings.get("EDGE_SRT_LISTEN").is_none_or(|listen| listen != "off")
         && !inherited.any(|(name, value)| name == "LD_LIBRARY_PATH" || (name == "EDGE_SRT_LISTEN" && value == "off"))
 }
 

@@ -145,6 +145,11 @@ impl Ports {
         1935 + self.shift + i
     }
 
+    /// RTMPS of the first edge, after the RTMP ports. Used only with a certificate.
+    pub fn edge_rtmps(self) -> u16 {
+        self.edge_rtmp(EDGES_MAX)
+    }
+
     /// SRT of edge `i`, UDP.
     pub fn edge_srt(self, i: u16) -> u16 {
         10080 + self.shift + i

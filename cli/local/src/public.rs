@@ -25,12 +25,12 @@ impl Public {
 
     /// Whether the database is elsewhere.
     pub fn has_postgres(&self) -> bool {
-        self.settings.contains_key("DATABASE_URL")
+        ["DATABASE_URL", "DATABASE_URL_FILE"].iter().any(|name| self.settings.contains_key(*name))
     }
 
     /// Whether Redis is elsewhere.
     pub fn has_redis(&self) -> bool {
-        ["REDIS_URL", "REDIS_ADDR"].iter().any(|name| self.settings.contains_key(*name))
+        ["REDIS_URL", "REDIS_URL_FILE", "REDIS_ADDR"].iter().any(|name| self.settings.contains_key(*name))
     }
 
     /// The origin of every URL; empty without a domain, so that the services take it from each request.

@@ -30,23 +30,36 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     rows.push(("web".into(), origin.to_owned()));
     rows.push(("API".into(), format!("{origin}/api/v1/streams   (docs: {origin}/api/docs)")));
     rows.push(("WHIP, WHEP".into(), format!("{origin}/rtc/v1/whip/STREAM   {origin}/rtc/v1/whep/STREAM")));
-    let rtmp = std::net::SocketAddr::new(plan.options.host, ports.edge_rtmp(0));
-    rows.push(("RTMP".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY")));
-    rows.push(("RTMP backup".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY&backup=1")));
-    let srt = std::net::SocketAddr::new(plan.options.host, ports.edge_srt(0));
-    rows.push(("SRT".into(), format!("srt://{srt}?streamid=STREAM_KEY")));
+    let at = |port| std::net::SocketAddr::new(plan.options.host, port);
+    let (has_rtmp, has_srt) = (!is_off(plan, "EDGE_RTMP_LISTEN"), !is_off(plan, "EDGE_SRT_LISTEN"));
+    if has_rtmp {
+        let rtmp = at(ports.edge_rtmp(0));
+        rows.push(("RTMP".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY")));
+        rows.push(("RTMP backup".into(), format!("rtmp://{rtmp}/live/STREAM?token=STREAM_KEY&backup=1")));
+    }
+    if plan.settings.contains_key("RTMP_TLS_CERT") && !plan.settings.contains_key("EDGE_RTMPS_LISTEN") {
+        rows.push(("RTMPS".into(), format!("rtmps://{}/live/STREAM?token=STREAM_KEY", at(ports.edge_rtmps()))));
+    }
+    if has_srt {
+        rows.push(("SRT".into(), format!("srt://{}?streamid=STREAM_KEY", at(ports.edge_srt(0)))));
+    }
     for i in 0..shape.controls {
         rows.push((format!("control-{i}"), format!("http://127.0.0.1:{}", ports.control(i))));
     }
     for i in 0..shape.edges {
-        let rtc = std::net::SocketAddr::new(plan.options.host, ports.edge_rtc(i));
-        let media = format!("webrtc {rtc}, rtmp {}, srt {}", ports.edge_rtmp(i), ports.edge_srt(i));
+        let port = |is_on: bool, port: u16| if is_on { port.to_string() } else { "off".to_owned() };
+        let (rtmp, srt) = (port(has_rtmp, ports.edge_rtmp(i)), port(has_srt, ports.edge_srt(i)));
+        let media = format!("webrtc {}, rtmp {rtmp}, srt {srt}", at(ports.edge_rtc(i)));
         rows.push((format!("edge-{i}"), format!("http://127.0.0.1:{}   {media}", ports.edge_http(i))));
     }
     rows.push((
         "administrator".into(),
         format!("admin@keystone.local, password in {}", plan.data.join("admin.json").display()),
     ));
+}
+
+fn is_off(plan: &Plan, name: &str) -> bool {
+    plan.settings.get(name).is_some_and(|value| value == "off")
 }
 
 /// What this cluster lacks, and how to get it.
@@ -59,7 +72,7 @@ pub fn notices(plan: &Plan, config: &Config) -> Vec<String> {
     if plan.options.scope == Scope::All && !plan.options.web_root.join("index.html").exists() {
         notices.push(format!("The web UI is not in {}. {GET_KEYSTONE}.", plan.options.web_root.display()));
     }
-    if config.on_path("ffmpeg").is_none() {
+    if config.on_path("ffmpeg").is_none() && !plan.settings.contains_key("EDGE_FFMPEG") {
         notices.push("ffmpeg is not on the PATH. Thumbnails and the built-in node's audio conversion need it.".into());
         notices.push("On Debian or Ubuntu, run `sudo apt install ffmpeg`.".into());
     }

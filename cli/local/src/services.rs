@@ -2,10 +2,12 @@
 
 use crate::{
     child::Spec,
+    env_file::quoted,
     node::Node,
     plan::{Plan, Programs},
     public::Public,
     ready::Ready,
+    settings::{LOOPBACK, without_file_suffix},
 };
 use std::{
     net::{IpAddr, Ipv6Addr, SocketAddr},
@@ -24,8 +26,6 @@ const VITE_ORIGINS: &str = "http://localhost:5173,http://127.0.0.1:5173";
 
 /// Name and value of one variable.
 pub type Var = (&'static str, String);
-
-const LOOPBACK: &str = "127.0.0.0/8,::1/128";
 
 /// What both services get.
 fn both(plan: &Plan) -> Vec<Var> {
@@ -87,11 +87,19 @@ pub fn edge(plan: &Plan, origin: &str) -> Vec<Var> {
 /// What `keystone doctor` compares the cluster with: the settings of both services, `NAME=value` a line.
 pub fn for_doctor(plan: &Plan) -> String {
     let origin = plan.origin();
-    let all = [control(plan, &origin), edge(plan, &origin), edge_listen(plan, 0)].concat();
-    let ours = all.iter().map(|(name, value)| format!("{name}={value}\n"));
-    // The last line of a name counts.
-    let given = plan.options.public.iter().flat_map(|public| &public.settings);
-    ours.chain(given.map(|(name, value)| format!("{name}={value}\n"))).collect()
+    let all = with_settings(plan, [control(plan, &origin), edge(plan, &origin), edge_listen(plan, 0)].concat());
+    let line = |(name, value): (String, String)| {
+        let is_plain = !value.contains(|letter: char| letter.is_whitespace() || "'\"#$".contains(letter));
+        format!("{name}={}\n", if is_plain && value.is_ascii() { value } else { quoted(&value) })
+    };
+    all.into_iter().map(line).collect()
+}
+
+/// The operator's settings, followed by those of `defaults` that they do not replace.
+pub fn with_settings(plan: &Plan, defaults: Vec<Var>) -> Vec<(String, String)> {
+    let is_replaced = |name: &str| plan.settings.keys().any(|given| without_file_suffix(given) == name);
+    let defaults = defaults.into_iter().filter(|(name, _)| !is_replaced(name));
+    plan.settings.clone().into_iter().chain(defaults.map(|(name, value)| (name.to_owned(), value))).collect()
 }
 
 /// Where control-api `i` listens: on loopback, Caddy and the nodes are there too.
@@ -105,13 +113,18 @@ pub fn edge_listen(plan: &Plan, i: u16) -> Vec<Var> {
     let host = if public.is_some() { IpAddr::V6(Ipv6Addr::UNSPECIFIED) } else { plan.options.host };
     let media = |port| SocketAddr::new(host, port).to_string();
     let rtc = media(plan.ports.edge_rtc(i));
-    vec![
+    let mut vars = vec![
         ("EDGE_LISTEN", format!("127.0.0.1:{}", plan.ports.edge_http(i))),
         ("EDGE_RTMP_LISTEN", media(plan.ports.edge_rtmp(i))),
         ("EDGE_SRT_LISTEN", media(plan.ports.edge_srt(i))),
         ("EDGE_RTC_LISTEN", rtc.clone()),
         ("WEBRTC_PUBLIC_ADDR", public.map_or(rtc, |public| public.address.clone().unwrap_or_default())),
-    ]
+    ];
+    // The edge's default port would ignore `--host` and `--port-base`, and is the second edge's RTMP port.
+    if public.is_none() && plan.settings.contains_key("RTMP_TLS_CERT") {
+        vars.push(("EDGE_RTMPS_LISTEN", media(plan.ports.edge_rtmps())));
+    }
+    vars
 }
 
 /// control-api `i`, serving.
@@ -124,7 +137,14 @@ pub fn control_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
 /// edge-gateway `i`, serving.
 pub fn edge_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
     let vars = [edge(plan, &plan.origin()), edge_listen(plan, i)].concat();
-    service(plan, &format!("edge-{i}"), &programs.edge, vars, plan.ports.edge_http(i))
+    let mut spec = service(plan, &format!("edge-{i}"), &programs.edge, vars, plan.ports.edge_http(i));
+    // There is one RTMPS port, and the first edge has it.
+    for (_, listen) in spec.env.iter_mut().filter(|(name, _)| i > 0 && name == "EDGE_RTMPS_LISTEN") {
+        *listen = "off".into();
+    }
+    let drain = plan.settings.get("EDGE_DRAIN_SECONDS").and_then(|seconds| seconds.parse::<u16>().ok());
+    spec.stop_within += Duration::from_secs(drain.map_or(0, u64::from));
+    spec
 }
 
 /// A command of control-api that ends by itself, e.g. `migrate`.
@@ -139,12 +159,14 @@ pub fn control_command(plan: &Plan, programs: &Programs, name: &str, args: &[&st
 }
 
 fn service(plan: &Plan, name: &str, program: &Path, vars: Vec<Var>, port: u16) -> Spec {
-    // A public cluster's services get the whole environment, and what it says is not ours to change.
+    // A public cluster's services inherit the whole environment.
     let given = if plan.options.public.is_some() { &plan.environment } else { &plan.env };
-    let ours = vars.into_iter().filter(|(name, _)| given.iter().all(|(known, _)| known != name));
+    let ours =
+        with_settings(plan, vars).into_iter().filter(|(name, _)| given.iter().all(|(known, _)| known != name.as_str()));
     Spec {
         env: given.iter().cloned().chain(ours.map(|(name, value)| (name.into(), value.into()))).collect(),
-        dir: plan.data.join("log"),
+        // Relative paths in settings are relative to the operator's working directory.
+        dir: ".".into(),
         ready: Ready::Http { url: format!("http://127.0.0.1:{port}/readyz") },
         program: program.to_path_buf(),
         ..plan.spec(name)

@@ -5,11 +5,14 @@ use crate::{
     child::Death,
     cluster::Cluster,
     config::Config,
-    dotenv, observe,
+    dotenv,
+    env_file::EnvFile,
+    observe,
     paths::{EmbeddedWebUi, repository},
     plan::{ClusterError, Options, Scope},
     public::Public,
     report, say,
+    settings::{self, Target},
 };
 use std::{process::ExitCode, time::Duration};
 use tokio::signal::unix::{SignalKind, signal};
@@ -20,6 +23,13 @@ const AGAIN: Duration = Duration::from_secs(10);
 
 /// Runs the command. Exit code 0 after Ctrl-C or SIGTERM.
 pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi>) -> anyhow::Result<ExitCode> {
+    let config = match with_settings(&args, &config) {
+        Ok(config) => config,
+        Err(mistakes) => {
+            mistakes.iter().for_each(|mistake| say::note(&format!("keystone: {mistake}")));
+            return Ok(ExitCode::from(kit::env::EXIT_CODE));
+        }
+    };
     let root = repository(&std::env::current_dir()?);
     let scope = if args.deps_only { Scope::Deps } else { Scope::All };
     let cancel = cancel_on_signal()?;
@@ -65,6 +75,25 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
     }
     finish(cluster).await;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Adds `--env-file` and the services' settings to `config`, and prints which are used. The error has one line per mistake.
+fn with_settings(args: &Up, config: &Config) -> Result<Config, Vec<String>> {
+    let origin = args.env_file.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
+    let mut entries = Vec::new();
+    if let Some(path) = &args.env_file {
+        let file = EnvFile::read(path).map_err(|error| vec![error.to_string()])?;
+        if !file.errors.is_empty() {
+            return Err(file.error_messages(path));
+        }
+        entries = file.entries;
+    }
+    let (vars, unknown) = settings::known_entries(&origin, entries);
+    let target = Target { public: args.public, edges: args.cluster.edge };
+    let (config, notices) =
+        settings::configure(config, (&origin, vars), target).map_err(|error| vec![format!("{origin}: {error}")])?;
+    unknown.iter().chain(&notices).for_each(|notice| say::note(notice));
+    Ok(config)
 }
 
 /// Starts again what dies, as whatever runs a cluster does. Never returns.

@@ -31,6 +31,7 @@ mod protocols;
 mod reconnect;
 mod recordings;
 mod rtmp;
+mod settings;
 mod srt;
 mod support;
 mod two_faced;
