@@ -1,17 +1,27 @@
 #!/usr/bin/env python3
-"""Captures the fixtures of a release with its own programs: capture.py CHECKOUT PROGRAMS FOLDER. Needs SRS."""
+"""Captures the fixtures of a release with its own programs: capture.py CHECKOUT PROGRAMS PACKAGE FOLDER. Needs SRS."""
 
 import json
 import shutil
 import sys
 import tempfile
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from harness import PASSWORD, Cluster, frames, run, totp, until, webhook_receiver
+from harness import PASSWORD, Cluster, audio_frames, frames, run, totp, until, webhook_receiver
 from surface import surface
 
-EVENTS = ["stream.live", "stream.ended", "session.started", "session.ended", "recording.ready"]
+EVENTS = ["stream.live", "stream.ended", "session.started", "session.ended", "recording.ready", "stream.encoder_changed"]
+CLIP = ["--from", "1.5", "--to", "3"]
+# The only rows that the programs do not write. They are short-lived, or need a crash or a returning player.
+SHORT_LIVED_ROWS = """
+INSERT INTO owed_kicks (node, service, client_id, reason, next_at) VALUES ('gone', 'a1b2c3d4', 'e5f6g7h8', 'kicked', now() + interval '1 hour');
+INSERT INTO node_failures (stream_id, node, service) SELECT id, 'gone', 'a1b2c3d4' FROM streams LIMIT 1;
+INSERT INTO merged_views (id, view_id, bytes) SELECT gen_random_uuid(), id, 0 FROM views LIMIT 1;
+INSERT INTO standbys (stream_id, session_id, protocol, credential_kind, credential, backup, lease_until)
+SELECT stream_id, gen_random_uuid(), protocol, 'stream_key', stream_key, true, now() FROM broadcasts WHERE backup ON CONFLICT DO NOTHING;
+"""
 
 
 def create_accounts(cluster: Cluster) -> dict[str, Any]:
@@ -33,43 +43,75 @@ def create_accounts(cluster: Cluster) -> dict[str, Any]:
     }
 
 
-def broadcast(cluster: Cluster, owner: str) -> dict[str, Any]:
-    """A recorded private broadcast with a viewer, a restream to a second stream, and a webhook."""
+def create_streams(cluster: Cluster, owner: str) -> dict[str, Any]:
+    """A private stream with a ladder and an SRT passphrase, restreamed by RTMP and by encrypted SRT to two others."""
+    source = cluster.api("POST", "/streams", owner, {"title": "Évening show", "visibility": "private", "record": True, "ladder": ["240p"]})
+    rtmp, srt = (cluster.api("POST", "/streams", owner, {"title": title, "visibility": "public"}) for title in ("RTMP copy", "SRT copy"))
+    path = f"/streams/{source['stream']['id']}"
+    passphrase = cluster.api("PUT", f"/streams/{srt['stream']['id']}/srt-passphrase", owner)["passphrase"]
+    srt_output = {"name": "SRT", "url": cluster.settings["SRT_BASE_URL"], "stream_key": srt["stream_key"], "passphrase": passphrase}
+    cluster.api("POST", f"{path}/outputs", owner, srt_output)
+    cluster.api("POST", f"{path}/outputs", owner, {"name": "RTMP", "url": cluster.rtmp, "stream_key": rtmp["stream_key"]})
+    cluster.api("POST", f"{path}/keys", owner, {"name": "Studio"})
+    quota = {"stored_bytes": 5_000_000_000, "live_streams": 9, "ingest_kbps": 20_000, "restreams": 4, "transcoded_streams": 2}
+    cluster.api("PUT", f"/users/{cluster.api('GET', '/auth/me', owner)['id']}/quota", owner, quota)
+    return {
+        "stream": source["stream"]["id"],
+        "stream_key": source["stream_key"],
+        "srt_passphrase": cluster.api("PUT", f"{path}/srt-passphrase", owner)["passphrase"],
+        "restream_target": rtmp["stream"]["id"],
+        "srt_restream_target": srt["stream"]["id"],
+    }
+
+
+def broadcast(cluster: Cluster, owner: str, stream: str, key: str) -> dict[str, Any]:
+    """A broadcast with a viewer, a webhook, a backup encoder that takes over, and two recordings, of which the second is published."""
     url, received = webhook_receiver()
     webhook = cluster.api("POST", "/webhooks", owner, {"url": url, "events": EVENTS})
-    source = cluster.api("POST", "/streams", owner, {"title": "Évening show", "visibility": "private", "record": True})
-    target = cluster.api("POST", "/streams", owner, {"title": "Restream", "visibility": "public"})
-    stream = source["stream"]["id"]
     path = f"/streams/{stream}"
-    cluster.api("POST", f"{path}/keys", owner, {"name": "Studio"})
-    cluster.api("POST", f"{path}/outputs", owner, {"name": "Copy", "url": cluster.rtmp, "stream_key": target["stream_key"]})
     link = cluster.api("POST", f"{path}/tokens", owner, {"action": "play", "link": True, "name": "Guests", "ttl_seconds": 86400})
-    with cluster.publish(source["stream_key"]):
-        until("the restream is live", lambda: cluster.api("GET", f"/streams/{target['stream']['id']}").get("live"))
-        run("ffmpeg", "-i", f"{cluster.rtmp}/{stream}?token={link['token']}", "-t", "3", "-f", "null", "-")
-        recording = cluster.api("GET", f"{path}/recordings", owner)["items"][0]["id"]
+    with ExitStack() as backup:
+        with cluster.publish(key):
+            recording = until("it is recorded", lambda: cluster.api("GET", f"{path}/recordings", owner)["items"])[0]["id"]
+            backup.enter_context(cluster.publish(f"{key}?backup=1"))
+            run("ffmpeg", "-analyzeduration", "1", "-i", f"{cluster.rtmp}/{stream}?token={link['token']}", "-t", "2", "-f", "null", "-")
+            until("the backup is ready", lambda: cluster.sql(f"SELECT 1 WHERE has_ready_standby('{stream}')"))
+        until("the backup has taken over", lambda: cluster.sql("SELECT 1 FROM reconnects"))
+        before = len(cluster.stored_segments(stream, recording))
+        until("the backup is recorded", lambda: len(cluster.stored_segments(stream, recording)) > before + 1)
         cluster.api("POST", f"{path}/recordings/{recording}:stop", owner)
+        cluster.ready_recording(stream, recording, owner)
+        published = cluster.api("POST", f"{path}/recordings", owner)["id"]
+        cluster.api("POST", f"{path}/recordings/{published}:stop", owner)
+        cluster.ready_recording(stream, published, owner)
+        cluster.api("PATCH", f"{path}/recordings/{published}", owner, {"private": False, "title": "Trailer"})
         until("a sample is stored", lambda: cluster.sql("SELECT 1 FROM samples"))
     until("all events are delivered", lambda: {json.loads(body)["type"] for _, body in received} == set(EVENTS))
-    until("both broadcasts have ended", lambda: not cluster.sql("SELECT 1 FROM broadcasts WHERE ended_at IS NULL"))
-    until("the restream is off", lambda: not cluster.sql("SELECT 1 FROM outputs WHERE lease_until > now()"))
-    cluster.cli("recordings", "download", stream, recording, cluster.home / "recording.mp4")
+    until("all broadcasts have ended", lambda: not cluster.sql("SELECT 1 FROM broadcasts WHERE ended_at IS NULL OR interrupted"))
+    until("the restreams are off", lambda: not cluster.sql("SELECT 1 FROM outputs WHERE lease_until > now()"))
     return {
-        "stream": stream,
-        "stream_key": source["stream_key"],
-        "restream_target": target["stream"]["id"],
         "link_code": link["code"],
         "webhook_secret": webhook["secret"],
         "events": {event["type"]: sorted(event["data"]) for event in (json.loads(body) for _, body in received)},
         "recording": recording,
-        "frames": frames(cluster.home / "recording.mp4"),
+        "published_recording": published,
+        "frames": frames(cluster.download(stream, recording)),
+        "audio_frames": audio_frames(cluster.download(stream, recording)),
+        "clip": {"flags": CLIP, "frames": frames(cluster.download(stream, recording, *CLIP))},
     }
 
 
+def responses(cluster: Cluster, owner: str, stream: str) -> dict[str, Any]:
+    parts = ("", "/keys", "/tokens", "/outputs", "/broadcasts", "/views", "/recordings")
+    paths = ["/auth/me", "/auth/api-keys", "/auth/quota", "/users", "/audit", *(f"/streams/{stream}{part}" for part in parts)]
+    found = {path: cluster.api("GET", path, owner) for path in paths}
+    # It grows when the spool is uploaded.
+    del found["/auth/quota"]["usage"]
+    return found
+
+
 def dump(cluster: Cluster) -> str:
-    # The only row that is not written by the programs: a pending kick lasts for milliseconds.
-    cluster.sql("""INSERT INTO owed_kicks (node, service, client_id, reason, next_at)
-                   VALUES ('gone', 'a1b2c3d4', 'e5f6g7h8', 'kicked', now() + interval '1 hour')""")
+    cluster.sql(SHORT_LIVED_ROWS)
     tables = cluster.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'").split()
     empty = [table for table in tables if not cluster.sql(f"SELECT 1 FROM {table} LIMIT 1")]
     assert not empty, f"add rows to {empty}"
@@ -77,25 +119,42 @@ def dump(cluster: Cluster) -> str:
     return "".join(line for line in lines if not line.startswith(("--", "\n", "\\restrict", "\\unrestrict", "SET transaction_timeout")))
 
 
-def main(checkout: Path, programs: Path, folder: Path) -> None:
+def copy_data(cluster: Cluster, blocked_stream: str, target: Path) -> None:
+    """Copies the data folder as it is once the store works again."""
+    shutil.copytree(cluster.data / "recordings", target / "recordings", ignore=shutil.ignore_patterns(blocked_stream))
+    shutil.copytree(cluster.home / "blocked", target / "recordings" / blocked_stream)
+    shutil.copytree(cluster.spool, target / cluster.spool.name)
+    for name in ("secrets.json", "version"):
+        shutil.copyfile(cluster.data / name, target / name)
+
+
+def copy_package(package: Path, target: Path) -> None:
+    run("dpkg-deb", "--control", package, target)
+    (target / "files.txt").write_text("".join(f"{line.split()[5][1:]}\n" for line in run("dpkg-deb", "--contents", package).splitlines()))
+
+
+def main(checkout: Path, programs: Path, package: Path, folder: Path) -> None:
     folder.mkdir()
     (folder / "surface.txt").write_text("".join(f"{line}\n" for line in sorted(surface(checkout, programs))))
+    copy_package(package, folder / "package")
     with tempfile.TemporaryDirectory() as home:
         cluster = Cluster(programs, Path(home))
         with cluster.up():
             expected = create_accounts(cluster)
             owner = cluster.login("owner")
-            expected |= broadcast(cluster, owner)
-            parts = ("", "/keys", "/tokens", "/outputs", "/broadcasts", "/views", "/recordings")
-            paths = ["/auth/me", "/auth/api-keys", "/users", "/audit", *(f"/streams/{expected['stream']}{part}" for part in parts)]
-            expected["responses"] = {path: cluster.api("GET", path, owner) for path in paths}
+            expected |= create_streams(cluster, owner)
+            expected |= broadcast(cluster, owner, expected["stream"], expected["stream_key"])
+            stream, recording = cluster.stall_recording(owner)
+            expected["responses"] = responses(cluster, owner, expected["stream"])
             expected["captured_at"] = cluster.sql("SELECT now()")
             (folder / "database.sql").write_text(dump(cluster))
+            copy_data(cluster, stream, folder / "data")
+            shutil.copyfile(cluster.profile, folder / "profile.json")
+            # What the release itself makes of its spool.
+            cluster.unblock_store(stream)
+            cluster.ready_recording(stream, recording, owner)
+            expected["spool"] = {"stream": stream, "recording": recording, "frames": frames(cluster.download(stream, recording))}
         (folder / "expected.json").write_text(json.dumps(expected, indent=1, ensure_ascii=False) + "\n")
-        shutil.copytree(cluster.data / "recordings", folder / "data" / "recordings")
-        for name in ("secrets.json", "version"):
-            shutil.copyfile(cluster.data / name, folder / "data" / name)
-        shutil.copyfile(cluster.profile, folder / "profile.json")
 
 
 if __name__ == "__main__":

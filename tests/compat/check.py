@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Checks this version against the fixtures of every release: check.py surface|upgrade PROGRAMS."""
+"""Checks this version against the fixtures of releases (README.md).
+
+check.py surface|upgrade PROGRAMS
+check.py rollback PROGRAMS PREVIOUS_PROGRAMS
+"""
 
 import base64
 import hmac
@@ -8,19 +12,25 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from harness import PASSWORD, Cluster, frames, request, run, totp, until, webhook_receiver
+from harness import PASSWORD, Cluster, audio_frames, frames, request, run, totp, until, webhook_receiver
+from schema import Schema
 from surface import breaks, surface
 
 HERE = Path(__file__).resolve().parent
+RELEASES = sorted((HERE / "tests").iterdir(), key=lambda folder: [int(part) for part in folder.name.split(".")])
+# Only a rollback to this release keeps the database.
+PREVIOUS = RELEASES[-1]
 # The edge has no API description.
 SIGNALLING = ["whip/x", "whep/x", "sessions/x", "whip/", "whep/", "whip-play/", "publish/", "play/"]
 MEDIA = ["{stream}.m3u8", "{stream}.flv", "{stream}.jpg", "{stream}/{recording}.m3u8", "{stream}/{recording}.jpg", "{stream}/{recording}.mp4"]
 # A restream URL may contain a stream key, so the audit log withholds it.
 INTENDED_DIFFERENCES = {"/audit.items[].detail.url is missing"}
 Expected = dict[str, Any]
+Deliveries = list[tuple[dict[str, str], bytes]]
 
 
 def url_path(url: str) -> str:
@@ -47,14 +57,17 @@ def differences(old: object, new: object, at: str) -> Iterator[str]:
 
 
 def migrate(cluster: Cluster, release: Path) -> None:
-    """Migrations keep every row and every column of the release."""
+    """Migrations keep every row and every column of the release, and leave the previous release's schema usable."""
     cluster.sql((release / "database.sql").read_text())
     queries = cluster.sql("""SELECT format('SELECT %L, %s FROM %I;', table_name, string_agg(quote_ident(column_name), ', '), table_name)
                              FROM information_schema.columns WHERE table_schema = 'public' GROUP BY table_name""")
     before = set(cluster.sql(queries).splitlines())
+    schema = Schema(cluster.sql)
     run(cluster.programs / "control-api", "migrate", env=cluster.settings)
     lost = before - set(cluster.sql(queries).splitlines())
     assert before and not lost, f"migrations changed these rows: {lost}"
+    if release == PREVIOUS:
+        schema.check()
 
 
 def move_to_present(cluster: Cluster, captured_at: str, webhook_url: str) -> None:
@@ -67,26 +80,53 @@ def move_to_present(cluster: Cluster, captured_at: str, webhook_url: str) -> Non
                     UPDATE webhooks SET url = '{webhook_url}';""")
 
 
-def check_accounts(cluster: Cluster, expected: Expected) -> None:
+def check_responses(cluster: Cluster, expected: Expected) -> None:
     owner = cluster.login("owner")
     changed = [line for path, old in expected["responses"].items() for line in differences(old, cluster.api("GET", path, owner), path)]
     assert set(changed) <= INTENDED_DIFFERENCES, "\n".join(changed)
+
+
+def check_accounts(cluster: Cluster, expected: Expected) -> None:
     cluster.login("careful", code=totp(expected["totp_secret"]))
     cluster.api("POST", "/auth/password:reset", body={"code": expected["reset_code"], "password": PASSWORD})
     cluster.login("invited")
     assert cluster.api("GET", f"/streams/{expected['stream']}", expected["api_key"])["visibility"] == "private"
 
 
-def check_recording(cluster: Cluster, release: Path, expected: Expected) -> None:
-    """The CLI downloads it with the old profile, and a guest plays it with the old share link."""
-    profile = json.loads((release / "profile.json").read_text())
-    cluster.profile.parent.mkdir()
+def use_profile(cluster: Cluster, profile: dict[str, Any]) -> None:
+    """Points a profile at this start's port. The CLI must use its refresh token."""
+    cluster.profile.parent.mkdir(exist_ok=True)
     cluster.profile.write_text(json.dumps({**profile, "api": f"{cluster.origin}/api", "expires_at": 0}))
-    stream, recording, file = expected["stream"], expected["recording"], cluster.home / "recording.mp4"
-    cluster.cli("recordings", "download", stream, recording, file)
+
+
+def check_recording(cluster: Cluster, expected: Expected) -> None:
+    """The CLI downloads it, and a guest plays it with the old share link."""
+    stream, recording = expected["stream"], expected["recording"]
+    file = cluster.download(stream, recording)
     assert frames(file) == expected["frames"], "the MP4 has other frames"
+    # The fixtures of 0.1.0 have neither.
+    if "clip" in expected:
+        assert audio_frames(file) == expected["audio_frames"], "the MP4 has other audio"
+        clip = cluster.download(stream, recording, *expected["clip"]["flags"])
+        assert frames(clip) == expected["clip"]["frames"], "the clip has other frames"
     token = cluster.api("POST", f"/streams/{stream}/tokens:open", body={"code": expected["link_code"]})["token"]
     assert frames(f"{cluster.origin}/live/{stream}/{recording}.m3u8?token={token}") == expected["frames"], "the playlist has other frames"
+
+
+def complete_recording(cluster: Cluster, stream: str, recording: str) -> list[str]:
+    """Waits for the spool to empty and the recording to complete without a gap, and decodes it."""
+    until("the spool is empty", lambda: not cluster.spooled_segments())
+    found = cluster.ready_recording(stream, recording, cluster.login("owner"))
+    assert not found["gaps"] and not found.get("problem"), found
+    decoded = frames(cluster.download(stream, recording))
+    assert decoded and frames(found["hls"]) == decoded, "the playlist and the MP4 have different frames"
+    return decoded
+
+
+def check_spool(cluster: Cluster, stream: str, recording: str, spooled: list[str]) -> list[str]:
+    decoded = complete_recording(cluster, stream, recording)
+    assert spooled and len(decoded) > len(spooled) and decoded[-len(spooled) :] == spooled, "the recording lacks the spool's frames"
+    return decoded
 
 
 def check_edge_routes(cluster: Cluster, expected: Expected) -> None:
@@ -100,12 +140,14 @@ def check_edge_routes(cluster: Cluster, expected: Expected) -> None:
     assert request("OPTIONS", f"{edge}/rtc/v1/unknown")[0] == 404
 
 
-def check_broadcast(cluster: Cluster, expected: Expected, received: list[tuple[dict[str, str], bytes]]) -> None:
-    """The old stream key publishes, the sealed restream key opens, and webhooks have their old secret and fields."""
-    cluster.sql(f"UPDATE outputs SET url = '{cluster.rtmp}'")
-    with cluster.publish(expected["stream_key"]):
-        until("the restream is live", lambda: cluster.api("GET", f"/streams/{expected['restream_target']}").get("live"))
-    until("the end is delivered", lambda: any(json.loads(body)["type"] == "stream.ended" for _, body in received))
+def check_broadcast(cluster: Cluster, expected: Expected, received: Deliveries) -> None:
+    """The old stream key and SRT passphrase publish, sealed restream secrets open, and webhooks have their old secret and fields."""
+    cluster.sql(f"UPDATE outputs SET url = CASE WHEN url LIKE 'srt:%' THEN '{cluster.settings['SRT_BASE_URL']}' ELSE '{cluster.rtmp}' END")
+    targets = [expected[name] for name in ("restream_target", "srt_restream_target") if name in expected]
+    with cluster.publish(expected["stream_key"], expected.get("srt_passphrase", "")):
+        until("the restreams are live", lambda: all(cluster.api("GET", f"/streams/{target}").get("live") for target in targets))
+        earlier = len(received)
+    until("the end is delivered", lambda: any(json.loads(body)["type"] == "stream.ended" for _, body in received[earlier:]))
     key = base64.b64decode(expected["webhook_secret"].removeprefix("whsec_"))
     for headers, body in received:
         signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
@@ -114,7 +156,9 @@ def check_broadcast(cluster: Cluster, expected: Expected, received: list[tuple[d
         assert set(expected["events"][event["type"]]) <= set(event["data"]), event
 
 
-def check_upgrade(release: Path, programs: Path) -> None:
+@contextmanager
+def upgraded(release: Path, programs: Path) -> Iterator[tuple[Cluster, Expected, Deliveries]]:
+    """A stopped cluster with the release's data, migrated by `programs`."""
     expected = json.loads((release / "expected.json").read_text())
     webhook_url, received = webhook_receiver()
     with tempfile.TemporaryDirectory() as home:
@@ -123,20 +167,87 @@ def check_upgrade(release: Path, programs: Path) -> None:
         with cluster.up(stores_only=True):
             migrate(cluster, release)
             move_to_present(cluster, expected["captured_at"], webhook_url)
+        yield cluster, expected, received
+
+
+def check_upgrade(release: Path, programs: Path) -> None:
+    with upgraded(release, programs) as (cluster, expected, received):
+        spooled = cluster.spooled_frames()
         with cluster.up():
+            check_responses(cluster, expected)
             check_accounts(cluster, expected)
-            check_recording(cluster, release, expected)
+            use_profile(cluster, json.loads((release / "profile.json").read_text()))
+            check_recording(cluster, expected)
+            if spool := expected.get("spool"):
+                assert check_spool(cluster, spool["stream"], spool["recording"], spooled) == spool["frames"], "the spool gave other frames"
             check_edge_routes(cluster, expected)
             check_broadcast(cluster, expected, received)
+        if release == PREVIOUS:
+            assert (cluster.data / "version").read_text() == (release / "data/version").read_text(), "a rollback would refuse the data folder"
 
 
-def check_surface(release: Path, programs: Path) -> None:
-    found = breaks(set((release / "surface.txt").read_text().splitlines()), surface(HERE.parent.parent, programs))
+def record(cluster: Cluster) -> tuple[str, str, list[str]]:
+    """Records a short broadcast. Returns the stream, the recording and its frames."""
+    with cluster.recorded_broadcast(cluster.login("owner"), "Short") as (stream, recording):
+        pass
+    return stream, recording, complete_recording(cluster, stream, recording)
+
+
+def check_rollback(programs: Path, previous_programs: Path) -> None:
+    """The previous release works on what this version migrated and wrote, and can be upgraded again."""
+    version = run(previous_programs / "control-api", "--version")
+    assert PREVIOUS.name in version.split(), f"expected the programs of {PREVIOUS.name}, found {version}"
+    with upgraded(PREVIOUS, programs) as (cluster, expected, received):
+        with cluster.up():
+            cluster.cli("login", cluster.origin, "--email", "owner@example.org", stdin=f"{PASSWORD}\n")
+            recordings = [record(cluster)]
+            stalled = cluster.stall_recording(cluster.login("owner"))
+        cluster.unblock_store(stalled[0])
+        spooled = cluster.spooled_frames()
+
+        cluster.programs = previous_programs
+        with cluster.up():
+            check_responses(cluster, expected)
+            check_accounts(cluster, expected)
+            use_profile(cluster, json.loads(cluster.profile.read_text()))
+            check_recording(cluster, expected)
+            recordings.append((*stalled, check_spool(cluster, *stalled, spooled)))
+            check_recordings(cluster, recordings)
+            recordings.append(record(cluster))
+            check_broadcast(cluster, expected, received)
+            # Rows in newer tables must not block a deletion.
+            cluster.api("DELETE", f"/streams/{recordings.pop(0)[0]}", cluster.login("owner"))
+
+        cluster.programs = programs
+        with cluster.up():
+            use_profile(cluster, json.loads(cluster.profile.read_text()))
+            check_recordings(cluster, recordings)
+
+
+def check_recordings(cluster: Cluster, recordings: list[tuple[str, str, list[str]]]) -> None:
+    for stream, recording, decoded in recordings:
+        assert complete_recording(cluster, stream, recording) == decoded, "a recording has other frames than in the version that wrote it"
+
+
+def check_surface(release: Path, current: set[str]) -> None:
+    found = breaks(set((release / "surface.txt").read_text().splitlines()), current)
     assert not found, "\n".join([f"clients of {release.name} would break:", *found])
 
 
+def main(what: str, programs: Path, *previous_programs: Path) -> None:
+    match what:
+        case "surface":
+            current = surface(HERE.parent.parent, programs)
+            for release in RELEASES:
+                check_surface(release, current)
+        case "upgrade":
+            for release in RELEASES:
+                check_upgrade(release, programs)
+        case "rollback":
+            check_rollback(programs, *previous_programs)
+        case _:
+            sys.exit(__doc__)
+
+
 if __name__ == "__main__":
-    releases = sorted((HERE / "tests").iterdir())
-    assert releases, "there are no fixtures"
-    for folder in releases:
-        {"surface": check_surface, "upgrade": check_upgrade}[sys.argv[1]](folder, Path(sys.argv[2]).resolve())
+    main(sys.argv[1], *(Path(argument).resolve() for argument in sys.argv[2:]))

@@ -65,10 +65,19 @@ def totp(secret: str) -> str:
     return f"{(int.from_bytes(digest[offset : offset + 4]) & 0x7FFFFFFF) % 1_000_000:06}"
 
 
+def checksums(source: str | Path, *selection: str) -> list[str]:
+    listing = run("ffmpeg", "-v", "error", "-i", source, *selection, "-f", "framecrc", "-")
+    return [line.split(", ")[5] for line in listing.splitlines() if not line.startswith("#")]
+
+
 def frames(source: str | Path) -> list[str]:
     """A checksum of each decoded video frame."""
-    listing = run("ffmpeg", "-v", "error", "-i", source, "-map", "0:v", "-fps_mode", "passthrough", "-f", "framecrc", "-")
-    return [line.split(", ")[-1] for line in listing.splitlines() if not line.startswith("#")]
+    return checksums(source, "-map", "0:v", "-fps_mode", "passthrough")
+
+
+def audio_frames(source: str | Path) -> list[str]:
+    """A checksum of each encoded audio frame. Decoded AAC differs between processors."""
+    return checksums(source, "-map", "0:a", "-c", "copy")
 
 
 def webhook_receiver() -> tuple[str, list[tuple[dict[str, str], bytes]]]:
@@ -93,6 +102,7 @@ class Cluster:
         self.programs = programs
         self.home = home
         self.data = home / "data"
+        self.spool = self.data / "recordings-waiting"
         self.profile = home / "keystone" / "default.json"
         self.settings: dict[str, str] = {}
         # PostgreSQL runs as another user when this script runs as root.
@@ -101,7 +111,9 @@ class Cluster:
     @contextmanager
     def up(self, stores_only: bool = False) -> Iterator[None]:
         flags = ["--control", "1", "--edge", "1", "--nodes", "1", "--port-base", "free", *(["--deps-only"] if stores_only else [])]
-        with process(self.home, self.programs / "keystone", "up", *flags, "--data", self.data) as output:
+        # Settings in the caller's environment must not reach this cluster.
+        inherited = [f"{name}={os.environ[name]}" for name in ("PATH", "HOME", "SRS_BIN", "KEYSTONE_MEDIA") if name in os.environ]
+        with process(self.home, "env", "-i", *inherited, self.programs / "keystone", "up", *flags, "--data", self.data) as output:
             assert any("Ctrl-C" in line for line in output), "the cluster did not start"
             lines = (self.home / ".env" if stores_only else self.data / "doctor.env").read_text().splitlines()
             self.settings = {name: value.strip("'") for name, _, value in (line.partition("=") for line in lines) if value}
@@ -136,9 +148,67 @@ class Cluster:
         env = {"XDG_CONFIG_HOME": str(self.home), "XDG_DATA_HOME": str(self.home)}
         return run(self.programs / "keystone", *arguments, stdin=stdin, env=env, cwd="/")
 
+    def download(self, stream: str, recording: str, *flags: str) -> Path:
+        """Saves a recording, or a clip of it, with the CLI."""
+        file = self.home / "recording.mp4"
+        file.unlink(missing_ok=True)
+        self.cli("recordings", "download", stream, recording, file, *flags)
+        return file
+
+    def ready_recording(self, stream: str, recording: str, owner: str) -> dict[str, Any]:
+        path = f"/streams/{stream}/recordings/{recording}"
+        until("the recording is complete", lambda: self.api("GET", path, owner)["state"] in ("ready", "failed"))
+        found = self.api("GET", path, owner)
+        assert found["state"] == "ready", found
+        return found
+
+    def stored_segments(self, stream: str, recording: str) -> list[Path]:
+        return sorted(self.data.glob(f"recordings/{stream}/{recording}/*.m4s"))
+
+    def spooled_segments(self) -> list[Path]:
+        return sorted(self.spool.glob("*/*.m4s*"))
+
     @contextmanager
-    def publish(self, key: str) -> Iterator[None]:
+    def recorded_broadcast(self, owner: str, title: str) -> Iterator[tuple[str, str]]:
+        """Publishes to a new stream. Yields the ids of the stream and its recording once a segment is stored."""
+        created = self.api("POST", "/streams", owner, {"title": title, "visibility": "public", "record": True})
+        stream = created["stream"]["id"]
+        with self.publish(created["stream_key"]):
+            recording = until("it is recorded", lambda: self.api("GET", f"/streams/{stream}/recordings", owner)["items"])[0]["id"]
+            until("a segment is stored", lambda: list(self.data.glob(f"recordings/{stream}/{recording}/parts/*.m3u8")))
+            yield stream, recording
+
+    def stall_recording(self, owner: str) -> tuple[str, str]:
+        """Records a broadcast whose first segments are stored, and whose others stay in the spool until `unblock_store`."""
+        with self.recorded_broadcast(owner, "Stalled") as (stream, recording):
+            folder = self.data / "recordings" / stream
+            folder.rename(self.home / "blocked")
+            # Unlike permissions, a file in place of the folder also stops root.
+            folder.touch(exist_ok=False)
+            until("segments wait in the spool", lambda: len(self.spooled_segments()) >= 2)
+        until("the edge has captured the end", lambda: self.sql(f"""SELECT 1 FROM recording_batches JOIN recording_publishes USING (recording_id)
+                                                                    WHERE recording_id = '{recording}' AND captured_epoch >= epoch"""))
+        return stream, recording
+
+    def unblock_store(self, stream: str) -> None:
+        folder = self.data / "recordings" / stream
+        folder.unlink()
+        (self.home / "blocked").rename(folder)
+
+    def spooled_frames(self) -> list[str]:
+        """Decodes the spool without Keystone. A file is the length of the init section in 8 bytes, that section and the segment."""
+        found = []
+        for segment in sorted(self.spooled_segments(), key=lambda file: file.name.split("-", 2)[2]):
+            (self.home / "segment.mp4").write_bytes(segment.read_bytes()[8:])
+            found += frames(self.home / "segment.mp4")
+        return found
+
+    @contextmanager
+    def publish(self, key: str, srt_passphrase: str = "") -> Iterator[None]:
+        """Publishes by RTMP or, with a passphrase, by SRT."""
+        srt = f"{self.settings['SRT_BASE_URL']}?streamid={key}&passphrase={srt_passphrase}"
+        target = ["-f", "mpegts", srt] if srt_passphrase else ["-f", "flv", f"{self.rtmp}/{key}"]
         sources = ["-re", "-f", "lavfi", "-i", "testsrc=s=64x48:r=5", "-f", "lavfi", "-i", "sine=r=8000"]
         codecs = ["-c:v", "libx264", "-tune", "zerolatency", "-pix_fmt", "yuv420p", "-g", "5", "-c:a", "aac", "-b:a", "8k"]
-        with process(self.home, "ffmpeg", "-v", "error", *sources, *codecs, "-f", "flv", f"{self.rtmp}/{key}"):
+        with process(self.home, "ffmpeg", "-v", "error", *sources, *codecs, *target):
             yield
