@@ -4,6 +4,7 @@ use crate::{
     cluster::Cluster,
     config::Config,
     plan::{Plan, Scope, store_users},
+    services::is_off,
     tools::{GET_KEYSTONE, GET_SRS, MediaChoice},
 };
 
@@ -56,10 +57,6 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
         "administrator".into(),
         format!("admin@keystone.local, password in {}", plan.data.join("admin.json").display()),
     ));
-}
-
-fn is_off(plan: &Plan, name: &str) -> bool {
-    plan.settings.get(name).is_some_and(|value| value == "off")
 }
 
 /// What this cluster lacks, and how to get it.

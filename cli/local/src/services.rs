@@ -27,6 +27,11 @@ const VITE_ORIGINS: &str = "http://localhost:5173,http://127.0.0.1:5173";
 /// Name and value of one variable.
 pub type Var = (&'static str, String);
 
+/// Whether the operator has set `name` to `off`.
+pub(crate) fn is_off(plan: &Plan, name: &str) -> bool {
+    plan.settings.get(name).is_some_and(|value| value == "off")
+}
+
 /// What both services get.
 fn both(plan: &Plan) -> Vec<Var> {
     let mut vars = vec![("TRUSTED_PROXIES", LOOPBACK.to_owned())];
@@ -54,10 +59,14 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         ("NODES_BOOTSTRAP", bootstrap.collect::<Vec<_>>().join(",")),
         ("NODES_SRT_ENCRYPTED", encrypted.collect::<Vec<_>>().join(",")),
         ("EDGE_BASE_URL", origin.to_owned()),
-        ("RTMP_BASE_URL", base("rtmp", plan.ports.edge_rtmp(0))),
-        ("SRT_BASE_URL", base("srt", plan.ports.edge_srt(0))),
         ("CONTROL_API_CORS_ORIGINS", public.map_or(VITE_ORIGINS.to_owned(), Public::origin)),
     ]);
+    if !is_off(plan, "EDGE_RTMP_LISTEN") {
+        vars.push(("RTMP_BASE_URL", base("rtmp", plan.ports.edge_rtmp(0))));
+    }
+    if !is_off(plan, "EDGE_SRT_LISTEN") {
+        vars.push(("SRT_BASE_URL", base("srt", plan.ports.edge_srt(0))));
+    }
     if public.is_none() {
         // Whoever tries webhooks here has their receiver here, too.
         vars.push(("WEBHOOK_NETWORKS", LOOPBACK.to_owned()));

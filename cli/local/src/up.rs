@@ -86,6 +86,9 @@ fn with_settings(args: &Up, config: &Config) -> Result<Config, Vec<String>> {
         if !file.errors.is_empty() {
             return Err(file.error_messages(path));
         }
+        if file.entries.is_empty() {
+            say::note(&format!("{origin} contains no settings."));
+        }
         entries = file.entries;
     }
     let (vars, unknown) = settings::known_entries(&origin, entries);
