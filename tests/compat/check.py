@@ -156,6 +156,14 @@ def check_broadcast(cluster: Cluster, expected: Expected, received: Deliveries) 
         assert set(expected["events"][event["type"]]) <= set(event["data"]), event
 
 
+def check_privacy(cluster: Cluster, expected: Expected) -> None:
+    """Making the stream public reveals only the recordings that its owner has published."""
+    path = f"/streams/{expected['stream']}"
+    cluster.api("PATCH", path, cluster.login("owner"), {"visibility": "public"})
+    listed = [recording["id"] for recording in cluster.api("GET", f"{path}/recordings")["items"]]
+    assert listed == ([expected["published_recording"]] if "published_recording" in expected else []), f"anyone can list {listed}"
+
+
 @contextmanager
 def upgraded(release: Path, programs: Path) -> Iterator[tuple[Cluster, Expected, Deliveries]]:
     """A stopped cluster with the release's data, migrated by `programs`."""
@@ -182,6 +190,7 @@ def check_upgrade(release: Path, programs: Path) -> None:
                 assert check_spool(cluster, spool["stream"], spool["recording"], spooled) == spool["frames"], "the spool gave other frames"
             check_edge_routes(cluster, expected)
             check_broadcast(cluster, expected, received)
+            check_privacy(cluster, expected)
         if release == PREVIOUS:
             assert (cluster.data / "version").read_text() == (release / "data/version").read_text(), "a rollback would refuse the data folder"
 
