@@ -273,6 +273,7 @@ fn every_package_has_the_newest_version_of_the_changelog() {
         ("web/package.json", format!("\"version\": \"{version}\"")),
         ("web/rtc/package.json", format!("\"version\": \"{version}\"")),
         ("web/rtc/README.md", format!("keystone-rtc-{version}.tgz")),
+        ("docs/webrtc.md", format!("keystone-rtc-{version}.tgz")),
         ("deploy/k8s/overlays/production/kustomization.yaml", format!("newTag: {version}")),
         ("deploy/k8s/overlays/single-region/kustomization.yaml", format!("newTag: {version}")),
         ("deploy/k8s/overlays/staging/kustomization.yaml", format!("newTag: {version}")),
