@@ -9,8 +9,11 @@ use std::{
 };
 
 /// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
-pub(crate) const INHERITED: [&str; 25] = [
+pub(crate) const INHERITED: [&str; 28] = [
     "PATH",
+    "LD_LIBRARY_PATH",
+    "CUDA_VISIBLE_DEVICES",
+    "LIBVA_DRIVER_NAME",
     "HOME",
     "LANG",
     "LC_ALL",
