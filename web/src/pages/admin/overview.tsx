@@ -95,11 +95,10 @@ function Card({ node }: { node: Node }): JSX.Element {
       <span class="node-figures">
         <span>{admin.streams(node.streams)}</span>
         <span>{common.viewers(node.viewers ?? 0)}</span>
-        <span>{bitrate(node.info?.bandwidth_kbps ?? 0)}</span>
       </span>
       <Bar share={cpu} label={`CPU ${percent(cpu)}`} tone={cpu > 0.8 ? "bad" : ""} />
       <span class="soft">
-        CPU {percent(cpu)}
+        CPU {percent(cpu)} · {text.traffic} {bitrate(node.info?.bandwidth_kbps ?? 0)}
         {node.info && <Ticking text={() => ` · ${admin.updated(ago(node.info?.seen_at_ms ?? 0))}`} />}
       </span>
       {node.warnings.length > 0 && (
