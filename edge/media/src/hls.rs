@@ -11,6 +11,7 @@ mod window;
 pub use event::Event;
 pub use name::Name;
 pub use playlist::PlaylistOptions;
+pub(crate) use segmenter::silent_frame;
 pub use segmenter::{RenditionSegmenter, Segmenter};
 pub use window::{Found, Reload, Window};
 

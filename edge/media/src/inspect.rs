@@ -14,6 +14,7 @@ use crate::{
         flv::{Content, Packet},
         rtp,
     },
+    loss::LossDetector,
     rtp::Packets,
     transcode::VideoProfile,
 };
@@ -93,6 +94,7 @@ pub struct Inspector {
     /// The state of an SRT publisher's connection.
     pub srt: Option<SrtConnection>,
     pub conversions: Conversions,
+    pub loss: LossDetector,
     /// The decoder configuration of the last [`Self::video_frame`].
     record: Bytes,
     timeline: Timeline,
@@ -113,7 +115,7 @@ impl Inspector {
             }
             (Content::SequenceHeader | Content::EndOfSequence, _) => {}
             (Content::Frame { keyframe }, _) => {
-                self.frame(now, track, codec, timestamp, data.len());
+                self.frame(now, track, codec, timestamp, data.len(), data);
                 match codec {
                     // Muxers also set the keyframe flag on recovery points, so only the bitstream shows IDR frames.
                     Codec::H264 => {
@@ -161,7 +163,7 @@ impl Inspector {
 
     /// Counts a frame whose codec cannot be inspected.
     pub fn unsupported(&mut self, now: Duration, track: TrackKind, codec: &'static str, dts: MediaTime, len: usize) {
-        self.frame(now, track, Codec::Unsupported(codec), dts.wrapping_ticks(1_000), len);
+        self.frame(now, track, Codec::Unsupported(codec), dts.wrapping_ticks(1_000), len, &[]);
     }
 
     pub fn fault(&mut self, now: Duration, fault: Fault) {
@@ -180,11 +182,11 @@ impl Inspector {
             // Padding is only a bandwidth probe.
             _ if payload.is_empty() => {}
             TrackKind::Audio => {
-                self.frame(now, track, Codec::Opus, timestamp / 48, payload.len());
+                self.frame(now, track, Codec::Opus, timestamp / 48, payload.len(), payload);
                 self.audio_config = AudioConfig::from_opus(payload);
             }
             TrackKind::Video => {
-                self.frame(now, track, Codec::H264, timestamp / 90, payload.len());
+                self.frame(now, track, Codec::H264, timestamp / 90, payload.len(), payload);
                 rtp::h264_units(payload).for_each(|nal| self.nal(nal));
             }
         }
@@ -197,11 +199,14 @@ impl Inspector {
         (probed && self.audio.is_some()) || now >= deadline
     }
 
-    fn frame(&mut self, now: Duration, kind: TrackKind, codec: Codec, timestamp: u32, bytes: usize) {
+    /// `data` is empty if the frame cannot be inspected.
+    fn frame(&mut self, now: Duration, kind: TrackKind, codec: Codec, timestamp: u32, bytes: usize, data: &[u8]) {
         self.first_frame.get_or_insert(now);
         let previous =
             self.timeline.position(kind).or(self.timeline.newest()).unwrap_or_default().millis().unsigned_abs();
-        let timestamp = self.timeline.map(now, kind, MediaTime::from_millis(timestamp.into())).millis().unsigned_abs();
+        let time = self.timeline.map(now, kind, MediaTime::from_millis(timestamp.into()));
+        self.loss.sent(now, kind, codec, time, data);
+        let timestamp = time.millis().unsigned_abs();
         // Audio is continuous, whereas video of a static screen may pause.
         let expected = if self.audio.is_some() { 0 } else { timestamp.saturating_sub(previous) };
         self.stalls.frame(now, Duration::from_millis(expected));

@@ -18,6 +18,7 @@ mod frame;
 pub mod health;
 pub mod hls;
 mod inspect;
+pub mod loss;
 mod pacer;
 pub mod rtp;
 pub mod select;

@@ -11,6 +11,7 @@ mod rendition;
 mod tracks;
 mod video;
 
+pub(crate) use audio::silent_frame;
 pub use rendition::RenditionSegmenter;
 
 use super::{Event, Window};

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod decoding;
+mod loss;
 mod packager;
 mod properties;
 mod rules;

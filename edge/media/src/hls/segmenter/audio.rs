@@ -67,8 +67,13 @@ impl Reader {
 
 /// A silent frame in the format of `sample`. `None` for unusual channel layouts.
 pub(super) fn silence(sample: &Sample) -> Option<Bytes> {
-    if sample.format.codec == mpegts::Codec::Mp3 {
-        return Some(mp3::Header::parse(&sample.data)?.silent_frame().into());
+    silent_frame(&sample.format, &sample.data).map(Bytes::from)
+}
+
+/// The same for a `frame` of `format`.
+pub(crate) fn silent_frame(format: &Format, frame: &[u8]) -> Option<Vec<u8>> {
+    if format.codec == mpegts::Codec::Mp3 {
+        return Some(mp3::Header::parse(frame)?.silent_frame());
     }
-    Some(aac::Config::parse(&sample.format.config)?.silent_frame()?.into())
+    aac::Config::parse(&format.config)?.silent_frame()
 }

@@ -1,0 +1,308 @@
+//! Finds the media that a publisher sent and its HLS segments lack.
+//!
+//! Segments do not show a loss by themselves: the segmenter closes gaps, and fills them with silence or a longer frame, exactly as it does when the
+//! publisher pauses. So every sample is traced back to the frame that was sent. Its last bytes identify that frame if they are unique. Converted
+//! and repetitive media is placed by its timestamp, at the offset between the two timelines. Frames that no sample accounts for are lost.
+
+use crate::{MediaTime, PerTrack, TrackKind, codec::Codec, format::cmaf, hls, time::ms};
+use std::{collections::VecDeque, time::Duration};
+
+/// Consecutive lost frames are a hole if they last longer than this.
+const TOLERANCE: MediaTime = ms(500);
+/// How long frames are remembered. One that is not in a segment by then is lost.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
+/// The same for a frame that the segments have passed by [`TRACK_SKEW_MAX`].
+const OVERTAKEN_TIMEOUT: Duration = Duration::from_secs(5);
+const TRACK_SKEW_MAX: MediaTime = ms(3_000);
+/// How far from its expected place a frame is recognized without being unique.
+const JITTER_MAX: MediaTime = ms(100);
+/// A converted track that starts up to this late may only be out of sync. If media is missing, that shows at the end.
+const SYNC_ERROR_MAX: MediaTime = ms(1_000);
+/// This much media within a pause of the publisher shows that the segmenter has closed the pause.
+const SURPLUS_MAX: MediaTime = ms(250);
+/// Opus packets that are further apart are discontinuous transmission (RFC 6716, section 2.1.9).
+const OPUS_PACKET_MAX: MediaTime = ms(120);
+const FRAMES_MAX: usize = 8_192;
+/// Holes per track that were not taken yet. Further ones extend the last.
+const HOLES_MAX: usize = 64;
+
+/// Consecutive frames of one track that no segment has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Hole {
+    pub track: TrackKind,
+    /// When its first and last frame arrived.
+    pub from: Duration,
+    pub until: Duration,
+    pub duration: MediaTime,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Sent {
+    time: MediaTime,
+    arrival: Duration,
+    duration: MediaTime,
+    fingerprint: u64,
+    /// It is its track's first frame after a pause of all tracks.
+    resumes: bool,
+}
+
+/// A sample of a segment.
+#[derive(Debug, Clone, Copy)]
+pub struct Packaged {
+    track: TrackKind,
+    time: MediaTime,
+    duration: MediaTime,
+    fingerprint: u64,
+    /// Silence as the edge inserts it.
+    is_filler: bool,
+}
+
+impl Packaged {
+    /// The samples of a segment in decoding order. A damaged segment has none.
+    pub fn list(segment: &hls::Segment) -> Vec<Self> {
+        let describe = |sample: cmaf::SampleInfo| {
+            let (track, data) = (segment.init.tracks[sample.track].as_ref()?, segment.data.get(sample.range)?);
+            Some(Self {
+                track: sample.track,
+                time: MediaTime::from_ticks(sample.dts.cast_signed(), track.timescale),
+                duration: MediaTime::from_ticks(sample.duration.into(), track.timescale),
+                fingerprint: fingerprint(data),
+                is_filler: sample.track == TrackKind::Audio
+                    && hls::silent_frame(&track.format, data).is_some_and(|silent| silent == data),
+            })
+        };
+        let samples = cmaf::samples(&segment.init, &segment.data).unwrap_or_default();
+        let mut all: Vec<Self> = samples.into_iter().filter_map(describe).collect();
+        all.sort_by_key(|sample| sample.time);
+        all
+    }
+
+    /// The segmenter moves such a frame to cover a pause, so its timestamp may be early.
+    fn is_long(&self) -> bool {
+        self.duration > TOLERANCE
+    }
+}
+
+/// The end of a frame is the same in FLV, RTP and MP4.
+fn fingerprint(data: &[u8]) -> u64 {
+    data.iter().rev().take(size_of::<u64>()).fold(0, |value, byte| value << 8 | u64::from(*byte))
+}
+
+#[derive(Debug, Default)]
+struct Track {
+    frames: VecDeque<Sent>,
+    /// How many of `frames` are known to be packaged or lost.
+    settled: usize,
+    /// The timestamp of the newest frame, and its distance from the one before.
+    newest: Option<(MediaTime, Option<MediaTime>)>,
+    is_converted: bool,
+    is_paused: bool,
+    /// Added to the common offset. `None` until the track's first sample.
+    skew: Option<MediaTime>,
+    /// The newest sample, on the publisher's timeline.
+    position: Option<MediaTime>,
+    /// The duration of the latest samples that no frame accounts for.
+    surplus: MediaTime,
+    packaged_at: Option<Duration>,
+    /// The frames lost since the last one that was packaged.
+    missing: Option<Hole>,
+    holes: Vec<Hole>,
+}
+
+impl Track {
+    fn pending(&self) -> Option<Sent> {
+        self.frames.get(self.settled).copied()
+    }
+
+    /// The frame that the sample is a copy of, if that is certain.
+    fn identify(&self, sample: &Packaged, expected: MediaTime) -> Option<Sent> {
+        if self.is_converted {
+            return None;
+        }
+        let is_equal = |frame: &&Sent| frame.fingerprint == sample.fingerprint;
+        let first = self.frames.partition_point(|frame| frame.time < expected - JITTER_MAX);
+        let near = self.frames.range(first.max(self.settled)..).take_while(|frame| frame.time <= expected + JITTER_MAX);
+        let unique = || {
+            let mut equal = self.frames.iter().filter(is_equal);
+            equal.next().filter(|_| !sample.is_filler && equal.next().is_none())
+        };
+        near.filter(is_equal).min_by_key(|frame| (frame.time - expected).abs()).or_else(unique).copied()
+    }
+
+    /// Accounts for a sample at `time`: the last frame up to there is packaged, and those since the previous sample are lost.
+    fn advance(&mut self, kind: TrackKind, time: MediaTime) {
+        let end = self.frames.partition_point(|frame| frame.time <= time);
+        while let Some(frame) = self.pending().filter(|_| self.settled < end) {
+            if self.settled + 1 == end || Some(frame.time) <= self.position {
+                (self.missing, self.packaged_at, self.surplus) = (None, Some(frame.arrival), MediaTime::ZERO);
+                self.settled += 1;
+            } else {
+                self.lose(kind, frame);
+            }
+        }
+        self.position = Some(time);
+    }
+
+    fn lose(&mut self, track: TrackKind, Sent { arrival, duration, .. }: Sent) {
+        self.settled += 1;
+        let empty = Hole { track, from: arrival, until: arrival, duration: MediaTime::ZERO };
+        let hole = self.missing.get_or_insert(empty);
+        (hole.until, hole.duration) = (arrival, hole.duration + duration);
+        if hole.duration > TOLERANCE {
+            let is_full = self.holes.len() >= HOLES_MAX;
+            match self.holes.last_mut() {
+                Some(last) if last.from == hole.from => *last = *hole,
+                Some(last) if is_full => last.until = arrival,
+                Some(_) | None => self.holes.push(*hole),
+            }
+        }
+    }
+
+    fn lose_while(&mut self, kind: TrackKind, is_lost: impl Fn(&Sent) -> bool) {
+        while let Some(frame) = self.pending().filter(&is_lost) {
+            self.lose(kind, frame);
+        }
+    }
+
+    fn forget_old_frames(&mut self, kind: TrackKind, now: Duration) {
+        while let Some(oldest) = self.frames.front().copied()
+            && (self.frames.len() > FRAMES_MAX || now.saturating_sub(oldest.arrival) > DELIVERY_TIMEOUT)
+        {
+            if self.settled == 0 {
+                self.lose(kind, oldest);
+            }
+            self.frames.pop_front();
+            self.settled -= 1;
+        }
+    }
+}
+
+/// Compares one publisher with its segments. Its memory is bounded.
+#[derive(Debug, Default)]
+pub struct LossDetector {
+    tracks: PerTrack<Track>,
+    /// The playlist's timeline minus the publisher's.
+    offset: Option<MediaTime>,
+}
+
+impl LossDetector {
+    /// Notes a frame, or a further part of one. Timestamps are on one timeline, and do not decrease within a track.
+    pub(crate) fn sent(&mut self, now: Duration, kind: TrackKind, codec: Codec, time: MediaTime, data: &[u8]) {
+        let newest = self.tracks.audio.newest.max(self.tracks.video.newest);
+        if newest.is_some_and(|(newest, _)| time - newest > TOLERANCE) {
+            (self.tracks.audio.is_paused, self.tracks.video.is_paused) = (true, true);
+        }
+        let (track, fingerprint) = (&mut self.tracks[kind], fingerprint(data));
+        if let Some(frame) = track.frames.back_mut().filter(|frame| frame.time >= time) {
+            frame.fingerprint = fingerprint;
+            return;
+        }
+        // One long step is a pause, and two are a low frame rate.
+        let step = track.newest.map(|(previous, _)| time - previous);
+        let before = track.newest.and_then(|(_, step)| step);
+        let duration = step.zip(before).map(|(step, before)| if step - before > before { before } else { step });
+        let duration = duration.filter(|duration| codec != Codec::Opus || *duration <= OPUS_PACKET_MAX);
+        (track.newest, track.is_converted) =
+            (Some((time, step)), !matches!(codec, Codec::H264 | Codec::Aac | Codec::Mp3));
+        let resumes = std::mem::take(&mut track.is_paused);
+        track.frames.push_back(Sent {
+            time,
+            arrival: now,
+            duration: duration.unwrap_or_default(),
+            fingerprint,
+            resumes,
+        });
+        track.forget_old_frames(kind, now);
+    }
+
+    /// The frames so far need not be packaged, as with a standby.
+    pub fn skip(&mut self) {
+        for kind in TrackKind::ALL {
+            let track = &mut self.tracks[kind];
+            (track.settled, track.missing, track.holes) = (track.frames.len(), None, Vec::new());
+        }
+    }
+
+    /// Takes the samples of the publisher's next segment.
+    pub fn packaged(&mut self, samples: &[Packaged]) {
+        for sample in samples {
+            if let Some(time) = self.locate(sample) {
+                self.tracks[sample.track].advance(sample.track, time);
+            }
+        }
+    }
+
+    /// Where a sample is on the publisher's timeline. `None` if it is none of the publisher's.
+    fn locate(&mut self, sample: &Packaged) -> Option<MediaTime> {
+        if self.offset.is_none() {
+            self.offset = self.pending().map(|frame| frame.time).min().map(|first| sample.time - first);
+        }
+        let (offset, track) = (self.offset.as_mut()?, &mut self.tracks[sample.track]);
+        let expected = sample.time - *offset - track.skew.unwrap_or_default();
+        if let Some(frame) = track.identify(sample, expected) {
+            if !sample.is_long() || frame.resumes {
+                (*offset, track.skew) = (*offset + expected - frame.time, Some(track.skew.unwrap_or_default()));
+            }
+            return Some(frame.time);
+        }
+        if sample.is_filler {
+            return None;
+        }
+        let Some(next) = track.pending() else { return Some(expected) };
+        if track.skew.is_none() && !sample.is_long() {
+            let skew = Some(expected - next.time).filter(|skew| *skew <= SYNC_ERROR_MAX).unwrap_or_default();
+            track.skew = Some(skew);
+            return Some(expected - skew);
+        }
+        let latest = if sample.is_long() { expected + JITTER_MAX } else { expected };
+        if next.time <= latest {
+            return Some(latest);
+        }
+        let surplus = track.surplus;
+        track.surplus = surplus + sample.duration;
+        if sample.is_long() && next.time <= latest + sample.duration {
+            Some(next.time)
+        } else if next.resumes && track.surplus > SURPLUS_MAX {
+            *offset = *offset + expected - next.time - surplus;
+            track.position = Some(next.time + surplus);
+            track.position
+        } else {
+            Some(expected)
+        }
+    }
+
+    fn pending(&self) -> impl Iterator<Item = Sent> {
+        TrackKind::ALL.into_iter().filter_map(|kind| self.tracks[kind].pending())
+    }
+
+    /// Gives up the frames that are overdue.
+    pub fn expire(&mut self, now: Duration) {
+        let position = self.tracks.audio.position.max(self.tracks.video.position);
+        for kind in TrackKind::ALL {
+            self.tracks[kind].forget_old_frames(kind, now);
+            self.tracks[kind].lose_while(kind, |frame| {
+                now.saturating_sub(frame.arrival) > OVERTAKEN_TIMEOUT && Some(frame.time + TRACK_SKEW_MAX) < position
+            });
+        }
+    }
+
+    /// No more segments follow.
+    pub fn finish(&mut self) {
+        TrackKind::ALL.into_iter().for_each(|kind| self.tracks[kind].lose_while(kind, |_| true));
+    }
+
+    /// When the oldest frame arrived that is still on its way to a segment.
+    pub fn pending_since(&self) -> Option<Duration> {
+        self.pending().map(|frame| frame.arrival).min()
+    }
+
+    /// When the newest frame of each track arrived that a segment has.
+    pub fn packaged_at(&self) -> PerTrack<Option<Duration>> {
+        PerTrack::from_fn(|kind| self.tracks[kind].packaged_at)
+    }
+
+    /// The holes that are new or have grown. One that has grown has the same [`Hole::from`].
+    pub fn take_holes(&mut self) -> Vec<Hole> {
+        TrackKind::ALL.into_iter().flat_map(|kind| std::mem::take(&mut self.tracks[kind].holes)).collect()
+    }
+}
