@@ -123,6 +123,7 @@ pub fn table() -> Vec<Row> {
         row(Method::PATCH, "/v1/streams/{stream}/recordings/{recording}", Owner, http::recordings::update),
         row(Method::DELETE, "/v1/streams/{stream}/recordings/{recording}", Owner, http::recordings::delete),
         row(Method::GET, "/v1/recordings/storage", Admin, http::recordings::storage),
+        row(Method::POST, "/v1/recordings/storage:adopt", Admin, http::recordings::adopt_store),
         row(Method::GET, "/v1/streams/{stream}/outputs", Owner, http::outputs::list),
         row(Method::POST, "/v1/streams/{stream}/outputs", Owner, http::outputs::create),
         row(Method::PATCH, "/v1/streams/{stream}/outputs/{output}", Owner, http::outputs::update),

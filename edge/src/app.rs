@@ -60,6 +60,8 @@ pub struct App {
     pub broker: Arc<Broker>,
     drain: DrainSettings,
     hls: Arc<Hls>,
+    /// Started with the server, because it stops at a point of its own.
+    recordings: Option<Arc<Recordings>>,
     /// The RTMP listener, which stops before the other tasks.
     ingest: Tasks,
     tasks: Tasks,
@@ -107,6 +109,7 @@ impl App {
             broker: broker.clone(),
             drain: config.drain,
             hls: services.hls.clone(),
+            recordings: services.recordings.clone(),
             ingest,
             tasks,
         })
@@ -114,9 +117,14 @@ impl App {
 
     /// Serves until a [drain](drain::run) is over, which `shutdown` or the API starts. The remaining sessions are then closed.
     pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
-        let Self { server, address, srt, broker, drain, hls, ingest, tasks, .. } = self;
+        let Self { server, address, srt, broker, drain, hls, recordings, ingest, tasks, .. } = self;
         let (cluster, gateway, handle) = (broker.cluster.clone(), broker.upstream.gateway.clone(), server.handle());
         tracing::info!(edge = %cluster.edge, pid = std::process::id(), %address, "edge-gateway serves on {address}");
+        let packaged = CancellationToken::new();
+        let record = |recordings: Arc<Recordings>| {
+            tokio::spawn(recordings.run(cluster.clone(), broker.upstream.on_air.subscribe(), packaged.clone()))
+        };
+        let (recording, stops_recording) = (recordings.map(record), packaged.clone().drop_guard());
         actix_web::rt::spawn(async move {
             drain::run(&cluster, drain, &shutdown).await;
             // The server only pauses for now, because `cluster.tasks` run on its threads.
@@ -128,12 +136,21 @@ impl App {
             if tokio::time::timeout(CLEAN_UP_TIMEOUT, cluster.tasks.wait()).await.is_err() {
                 tracing::warn!(left = cluster.tasks.len(), "some sessions were still being opened at the end");
             }
-            // Publishers stop before the packagers, and those before the server, so that other edges get every frame.
+            // Publishers stop before the packagers, and those before the server, so that recordings and other edges get every frame.
             tokio::join!(ingest.stop(BACKGROUND_TIMEOUT), gateway.stop());
             hls.channels.stop().await;
+            packaged.cancel();
             handle.stop(true).await;
         });
         let served = server.await;
+        drop(stops_recording);
+        // The edge stays registered while it uploads, so that operators see it and can change its deadline.
+        if let Some(recording) = recording {
+            tokio::select! {
+                result = recording => result.unwrap_or_else(|error| tracing::error!(%error, "recording failed")),
+                () = drain::follow_requests(&broker.cluster) => {}
+            }
+        }
         tasks.stop(BACKGROUND_TIMEOUT).await;
         broker.streams.stop();
         served.context("the HTTP server failed")
@@ -201,8 +218,8 @@ impl Background {
 
     /// Reads what Redis knows, and starts the tasks.
     async fn run(self, services: &Services, address: SocketAddr) -> Tasks {
-        let Services { config, cluster, broker, signaling, recordings, .. } = services;
-        let Cluster { edge, kv, replica, metrics, control, .. } = &**cluster;
+        let Services { config, cluster, broker, signaling, .. } = services;
+        let Cluster { kv, replica, metrics, control, .. } = &**cluster;
         let Upstream { keeper, srs, gateway, prober, transcoder, .. } = &*broker.upstream;
         let Inboxes { unknown, connected, silent } = self.inboxes;
         let mut tasks = Tasks::default();
@@ -235,10 +252,6 @@ impl Background {
         tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.clone(), stop.clone()));
         tasks.spawn("viewers", reports::viewers(cluster.clone(), stop.clone()));
         tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, connected, stop.clone()));
-        if let Some(recordings) = recordings {
-            let handover = cluster.drain.handover.clone();
-            tasks.spawn("recordings", recordings.clone().run(edge.clone(), control.clone(), handover, stop.clone()));
-        }
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.streams.clone(), stop.clone()));
         tasks.spawn("transcoder", transcoder.clone().run(stop.clone()));
         tasks.spawn("registration", reports::registration(transcoder.clone(), config.clone(), address, stop));

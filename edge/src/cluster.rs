@@ -12,7 +12,10 @@ use crate::{
 use kit::kv::Kv;
 use parking_lot::Mutex;
 use proto::{EdgeId, SessionId, internal::EndedSession, session::EndReason};
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::AtomicU64},
+    time::Duration,
+};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 /// How long the node connection of a publisher that another party ends is left open for that party's kick.
@@ -71,6 +74,8 @@ pub(crate) struct Drain {
     /// Cancelled when the remaining sessions are about to be cut.
     pub(crate) over: CancellationToken,
     pub(crate) deadlines: Mutex<Deadlines>,
+    /// Recorded segments that are overdue in the spool, which may not outlive this edge.
+    pub(crate) segments_waiting: AtomicU64,
 }
 
 /// In Unix milliseconds.
@@ -86,5 +91,9 @@ impl Drain {
     pub(crate) fn deadline_ms(&self) -> Option<u64> {
         let Deadlines { requested, signalled } = *self.deadlines.lock();
         requested.into_iter().chain(signalled).min()
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.deadline_ms().is_none_or(|at| at <= kit::clock::unix_ms())
     }
 }

@@ -1,4 +1,5 @@
-//! Draining: the edge takes no new sessions, passes its work to other edges, and stops once it is empty or at a deadline.
+//! Draining: the edge takes no new sessions, passes its work to other edges, and stops once it has no sessions and its spool is uploaded, or at
+//! a deadline.
 
 use crate::{cluster::Cluster, config::DrainSettings, peers::Peer};
 use kit::{
@@ -6,7 +7,7 @@ use kit::{
     kv::{Cmd, Reply},
 };
 use proto::{SessionId, keys, session::Protocol};
-use std::{future::pending, time::Duration};
+use std::{future::pending, sync::atomic::Ordering::Relaxed, time::Duration};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -39,16 +40,19 @@ async fn wait_until_drained(cluster: &Cluster, notice: Duration) {
     tracing::info!(seconds = notice.as_secs(), deadline_seconds, "draining: this edge takes no new sessions");
     sleep(notice).await;
     let reason = loop {
-        if cluster.replica.sessions.counts().0 == 0 {
+        let is_uploaded = cluster.drain.segments_waiting.load(Relaxed) == 0;
+        if is_uploaded && cluster.replica.sessions.counts().0 == 0 {
             break "it is empty";
         }
-        if cluster.drain.deadline_ms().is_none_or(|at| at <= unix_ms()) {
+        if cluster.drain.is_overdue() {
             break "the deadline has passed";
         }
-        if !has_successor(cluster) {
+        if has_successor(cluster) {
+            cluster.drain.handover.cancel();
+        } else if is_uploaded || cluster.drain.handover.is_cancelled() {
+            // After a handover nobody would record its sessions. Uploads continue without them.
             break "no other edge is ready";
         }
-        cluster.drain.handover.cancel();
         sleep(EMPTY_POLL_INTERVAL).await;
     };
     tracing::info!(sessions = cluster.replica.sessions.counts().0, "this edge stops: {reason}");
@@ -58,7 +62,8 @@ fn has_successor(cluster: &Cluster) -> bool {
     !cluster.peers.filter(Peer::is_ready).is_empty()
 }
 
-async fn follow_requests(cluster: &Cluster) {
+/// Applies the deadlines that are set through the API. Never returns.
+pub(crate) async fn follow_requests(cluster: &Cluster) {
     loop {
         sleep(REQUEST_POLL_INTERVAL).await;
         match cluster.kv.json::<u64>(&keys::edge_drain(&cluster.edge)).await {

@@ -2,12 +2,13 @@
 //!
 //! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] writes segments to the [`spool`], from where a
 //! [`batch`] uploads them to the [`store`]. Playback and [`mp4`] downloads go through [`lists`] and the [`reader`].
-//! Callers authorize a request before they read anything here.
+//! [`checks`] report what publishers sent and no segment has. Callers authorize a request before they read anything here.
 
 mod backoff;
 mod batch;
 mod capture;
 mod check;
+mod checks;
 mod cursor;
 mod index;
 mod legacy;
@@ -24,6 +25,7 @@ mod segments;
 mod spool;
 mod store;
 mod upload;
+mod version;
 
 pub use check::check_recordings;
 pub(crate) use lists::PlaylistRequest;
@@ -32,8 +34,8 @@ pub(crate) use mp4::Clip;
 pub(crate) use name::content_type;
 
 use crate::{
+    cluster::Cluster,
     config::{Ffmpeg, RecordingsConfig},
-    control::Control,
     error::ApiError,
     hls::{Hls, Jpeg},
     metrics::Metrics,
@@ -46,11 +48,12 @@ use moka::future::Cache;
 use monitor::Monitor;
 use mp4::{Download, Downloads};
 use name::{FileName, SegmentName};
-use proto::{EdgeId, RecordingId, StreamId};
+use proto::{RecordingId, StreamId};
 use reader::{FileCache, Reader};
 use scheduler::Scheduler;
 use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
 use store::Store;
+use tokio::sync::broadcast;
 use tokio_util::sync::CancellationToken;
 
 const THUMBNAIL_CACHE_BYTES: u64 = 32 * 1024 * 1024;
@@ -98,15 +101,14 @@ impl Recordings {
         })
     }
 
-    /// Works on this edge's recordings until `stop`.
+    /// Works on this edge's recordings until `stop`, which must come after the last segment. Then saves what is left.
     pub(crate) async fn run(
         self: Arc<Self>,
-        edge: EdgeId,
-        control: Control,
-        handover: CancellationToken,
+        cluster: Arc<Cluster>,
+        on_air: broadcast::Receiver<StreamId>,
         stop: CancellationToken,
     ) {
-        Box::pin(Scheduler::new(self, edge, control).run(handover, stop)).await;
+        Box::pin(Scheduler::new(self, cluster).run(on_air, stop)).await;
     }
 
     fn reader(&self, stream: &StreamId, id: RecordingId) -> Reader {

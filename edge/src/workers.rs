@@ -57,6 +57,11 @@ impl<K: Eq + Hash, T: PartialEq, O: Send + 'static> Workers<K, T, O> {
         self.tasks.shutdown().await;
     }
 
+    /// Waits until all tasks have ended by themselves.
+    pub(crate) async fn join(mut self) {
+        while self.tasks.join_next().await.is_some() {}
+    }
+
     /// Waits for the next task that ended; for ever while there is none.
     pub(crate) async fn next(&mut self) -> Result<O, JoinError> {
         match self.tasks.join_next().await {

@@ -47,7 +47,8 @@ pub use health::{
 pub use outputs::{CreateOutput, Output, OutputState, UpdateOutput};
 pub use quotas::{AccountQuota, Quota, QuotaExceeded, QuotaOverrides, QuotaUsage, Quotas};
 pub use recordings::{
-    EdgeStorage, Recording, RecordingProblem, RecordingState, RecordingStorage, StorageProblem, UpdateRecording,
+    AdoptStore, EdgeStorage, Recording, RecordingProblem, RecordingState, RecordingStorage, StorageProblem,
+    UpdateRecording,
 };
 pub use route::{Route, RouteNode, RoutePlacement, RouteVerdict};
 pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};

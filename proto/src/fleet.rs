@@ -122,6 +122,9 @@ pub struct EdgeInfo {
     /// While it is draining: when it disconnects its remaining sessions, in Unix milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain_deadline_ms: Option<u64>,
+    /// Recorded segments that are overdue in its spool. A drain waits for them.
+    #[serde(default)]
+    pub segments_waiting: u64,
     /// Whether it packages HLS itself. Edges of 0.1 serve the playlists of SRS.
     #[serde(default)]
     pub packages_hls: bool,

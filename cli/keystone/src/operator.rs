@@ -128,6 +128,7 @@ pub async fn recordings(api: ApiArgs, command: RecordingsCommand, config: Config
         RecordingsCommand::Delete { recording } => recordings::delete(&mut client, &recording).await?,
         RecordingsCommand::Publish { recording } => recordings::set_private(&mut client, &recording, false).await?,
         RecordingsCommand::Unpublish { recording } => recordings::set_private(&mut client, &recording, true).await?,
+        RecordingsCommand::AdoptStore { edge } => recordings::adopt_store(&mut client, &edge).await?,
     };
     shown.print(api.json);
     Ok(ExitCode::SUCCESS)

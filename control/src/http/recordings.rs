@@ -29,7 +29,7 @@ use actix_web::{
 use cluster::hooks::Hooks;
 use proto::{
     RecordingId, StreamId,
-    api::{Page, Recording, RecordingStorage, UpdateRecording},
+    api::{AdoptStore, Page, Recording, RecordingStorage, UpdateRecording},
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -197,4 +197,16 @@ pub async fn delete(
     responses((status = 200, body = RecordingStorage)))]
 pub async fn storage(_: Admin, pg: Data<Pg>) -> Result<web::Json<RecordingStorage>, ApiError> {
     Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await? }))
+}
+
+/// Makes the store that an edge sees the cluster's store. Recordings that are not in it cannot be played.
+#[utoipa::path(post, path = "/v1/recordings/storage:adopt", tag = "recordings", request_body = AdoptStore, security(("bearer" = [])),
+    responses((status = 204), (status = 404, description = "edge-not-found")))]
+pub async fn adopt_store(admin: Admin, body: Json<AdoptStore>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
+    let (edge, transaction) = (&body.value.edge, pg.begin().await?);
+    if !reports::adopt(&transaction, edge).await? {
+        return Err(ApiError::EdgeNotFound);
+    }
+    audit::commit(transaction, &admin.by, "edge.adopt_store", ("edge", edge), json!({})).await?;
+    Ok(HttpResponse::NoContent().finish())
 }

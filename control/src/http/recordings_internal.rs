@@ -10,7 +10,7 @@ use crate::{
     store::pg::{
         Pg,
         recordings::{
-            self as store,
+            self as store, checks,
             leases::{self, Room},
             reports,
         },
@@ -37,10 +37,13 @@ pub async fn work(
         return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
     }
     let batches = status.as_ref().map(|status| status.batches.as_slice()).unwrap_or_default();
-    if finished.len().max(deleted.len()).max(batches.len()) > WORK_ENTRIES_MAX {
+    let checks = status.as_ref().map(|status| status.checks.as_slice()).unwrap_or_default();
+    if finished.len().max(deleted.len()).max(batches.len()).max(checks.len()) > WORK_ENTRIES_MAX {
         return Err(ApiError::bad_request(format!("a list may have at most {WORK_ENTRIES_MAX} recordings")));
     }
     let discard = reports::batches(pg, batches).await?;
+    checks::save(pg, &edge, checks).await?;
+    let checks_saved = !checks.is_empty();
     for done in &finished {
         reports::finish(pg, &edge, done).await?;
     }
@@ -58,7 +61,7 @@ pub async fn work(
     let wrong_store = !same_store && status.marker.is_some();
     if status.leaving {
         leases::release(pg, &edge).await?;
-        return Ok(web::Json(RecordingsResponse::Full { work: Vec::new(), discard, wrong_store }));
+        return Ok(web::Json(RecordingsResponse::Full { work: Vec::new(), discard, wrong_store, checks_saved }));
     }
     let room = if wrong_store {
         status.problem = Some(StorageProblem::StoreNotShared);
@@ -69,7 +72,8 @@ pub async fn work(
         Room { recordings: room, overdue: status.capacity, deletions, legacy: false }
     };
     reports::status(pg, &edge, &status).await?;
-    Ok(web::Json(RecordingsResponse::Full { work: leases::lease(pg, &edge, room).await?, discard, wrong_store }))
+    let work = leases::lease(pg, &edge, room).await?;
+    Ok(web::Json(RecordingsResponse::Full { work, discard, wrong_store, checks_saved }))
 }
 
 /// `POST /internal/v1/recordings:access`.

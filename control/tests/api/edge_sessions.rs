@@ -33,6 +33,7 @@ async fn tell(scene: &Scene, what: Value) -> SessionsAnswer {
 async fn sign(scene: &Scene) {
     let info = EdgeInfo {
         drain_deadline_ms: None,
+        segments_waiting: 0,
         id: EdgeId::parse("edge-1").unwrap(),
         listen: "127.0.0.1:1".into(),
         url: "http://127.0.0.1:1".into(),

@@ -1,7 +1,9 @@
 //! Recordings: which edge works on them and for how long, and what their owner does with them.
 
 mod access;
+mod checks;
 mod leases;
+mod migration;
 
 use super::{
     edge::Edge,

@@ -20,6 +20,7 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
+use tokio_util::sync::CancellationToken;
 
 /// How long a stopped recording waits for its last segment. It then takes the parts that exist.
 const LAST_SEGMENT_TIMEOUT: Duration = Duration::from_secs(8);
@@ -40,12 +41,23 @@ pub(super) struct Capture {
     /// Set when this edge learns of the stop.
     deadline: Option<Instant>,
     is_complete: bool,
+    closing: CancellationToken,
 }
 
 impl Capture {
-    pub(super) fn new(shared: Arc<Recordings>, batch: Arc<Batch>) -> Self {
+    pub(super) fn new(shared: Arc<Recordings>, batch: Arc<Batch>, closing: CancellationToken) -> Self {
         let (cursor, progress) = (Cursor::new(kit::clock::unix_ms()), (None, Instant::now()));
-        Self { shared, batch, subscription: None, cursor, ended: None, progress, deadline: None, is_complete: false }
+        Self {
+            shared,
+            batch,
+            subscription: None,
+            cursor,
+            ended: None,
+            progress,
+            deadline: None,
+            is_complete: false,
+            closing,
+        }
     }
 
     pub(super) fn expects_last_segment(&self) -> bool {
@@ -59,8 +71,9 @@ impl Capture {
             self.subscription = None;
             return Ok(());
         }
-        let placement = self.shared.hls.placement(&work.stream).await;
-        if let Ok(at) = &placement {
+        // A slow lookup must not cost the last capture.
+        let placement = self.closing.run_until_cancelled(self.shared.hls.placement(&work.stream)).await;
+        if let Some(Ok(at)) = &placement {
             self.cursor.observe_publish(at.epoch, at.since_ms);
         }
         let is_overdue = self.deadline.is_some_and(|deadline| deadline < Instant::now());
@@ -78,7 +91,7 @@ impl Capture {
         if self.progress.0 != position {
             self.progress = (position, Instant::now());
         }
-        let is_gone = position.is_none() && matches!(placement, Err(ApiError::StreamNotLive));
+        let is_gone = position.is_none() && matches!(placement, Some(Err(ApiError::StreamNotLive)));
         self.is_complete |= is_gone && self.deadline.is_some() && self.progress.1.elapsed() > IDLE_TIMEOUT;
         let Some(last) = self.cursor.last else { return Ok(()) };
         let is_drained = open.is_none() && (is_ended || self.progress.1.elapsed() > IDLE_TIMEOUT);

@@ -3,6 +3,7 @@
 use super::{
     name::{FileName, SegmentName},
     segments::{Details, Entry, Segments},
+    version,
 };
 use media::hls::Container;
 use time::{OffsetDateTime, macros::format_description};
@@ -34,6 +35,9 @@ pub(super) fn render(segments: &Segments, Options { prefix, suffix, container, c
     let mut out = format!(
         "#EXTM3U\n#EXT-X-VERSION:{version}\n#EXT-X-TARGETDURATION:{target}\n#EXT-X-MEDIA-SEQUENCE:0\n#EXT-X-PLAYLIST-TYPE:{kind}\n"
     );
+    if is_stored {
+        out.push_str(&version::mark());
+    }
     for (previous, entry) in segments.with_previous() {
         if previous.map_or(is_stored && entry.discontinuity, |previous| entry.is_discontinuous(previous)) {
             out.push_str("#EXT-X-DISCONTINUITY\n");

@@ -1,12 +1,19 @@
 //! Works on one recording while this edge has its lease: captures, completes or deletes it.
 
-use super::{Recordings, backoff::Backoff, batch::Batch, capture::Capture, store::Folder};
+use super::{
+    Recordings,
+    backoff::Backoff,
+    batch::Batch,
+    capture::Capture,
+    store::{Completed, Folder},
+};
 use proto::{
     RecordingId,
     internal::{FinishedRecording, RecordingTask, RecordingWork},
 };
 use std::{io, sync::Arc, time::Duration};
 use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -16,15 +23,18 @@ pub(super) enum Outcome {
 }
 
 /// Runs until the recording is complete or deleted; `None` if the lease ends first. A deletion needs no `batch`.
+///
+/// After `closing`, it captures once more and ends.
 pub(super) async fn run(
     shared: Arc<Recordings>,
     mut lease: watch::Receiver<RecordingWork>,
     batch: Option<Arc<Batch>>,
+    closing: CancellationToken,
 ) -> Option<Outcome> {
-    let mut capture = batch.map(|batch| Capture::new(shared.clone(), batch));
+    let mut capture = batch.map(|batch| Capture::new(shared.clone(), batch, closing.clone()));
     let mut backoff = Backoff::default();
     loop {
-        let work = lease.borrow_and_update().clone();
+        let (work, is_last) = (lease.borrow_and_update().clone(), closing.is_cancelled());
         let folder = shared.store.recording(&work.stream, work.id);
         if let Some(capture) = &mut capture {
             match poll(capture, &work).await {
@@ -34,12 +44,15 @@ pub(super) async fn run(
                 Err(error) => _ = backoff.failed(&shared.metrics, &folder, &error),
             }
         }
-        let delay = match conclude(&folder, &work, capture.as_ref()).await {
-            Ok(Some(outcome)) => return Some(outcome),
-            Ok(None) => POLL_INTERVAL,
-            Err(error) => backoff.failed(&shared.metrics, &folder, &error),
+        if is_last {
+            return None;
+        }
+        let delay = match closing.run_until_cancelled(conclude(&folder, &work, capture.as_ref())).await {
+            Some(Ok(Some(outcome))) => return Some(outcome),
+            Some(Ok(None)) | None => POLL_INTERVAL,
+            Some(Err(error)) => backoff.failed(&shared.metrics, &folder, &error),
         };
-        if let Ok(Err(_)) = tokio::time::timeout(delay, lease.changed()).await {
+        if let Some(Ok(Err(_))) = closing.run_until_cancelled(tokio::time::timeout(delay, lease.changed())).await {
             return None;
         }
     }
@@ -73,9 +86,9 @@ async fn conclude(folder: &Folder, work: &RecordingWork, capture: Option<&Captur
     match work.task {
         RecordingTask::Finish if !pending => {
             let revision = work.details.as_ref().map(|details| details.revision);
-            let (duration_ms, bytes, gaps) = folder.complete().await?;
+            let Completed { duration_ms, bytes, gaps, dates_ms } = folder.complete().await?;
             tracing::info!(stream.id = %work.stream, recording = %work.id, duration_ms, gaps, "recording complete");
-            Ok(Some(Outcome::Finished(FinishedRecording { id: work.id, duration_ms, bytes, gaps, revision })))
+            Ok(Some(Outcome::Finished(FinishedRecording { id: work.id, duration_ms, bytes, gaps, revision, dates_ms })))
         }
         RecordingTask::Record | RecordingTask::Finish => Ok(None),
         RecordingTask::Delete => {

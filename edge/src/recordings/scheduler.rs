@@ -3,21 +3,27 @@
 use super::{
     Recordings,
     batch::Batch,
+    checks::Checks,
     recorder::{self, Outcome},
     spool::{self, BatchKey, blocking},
 };
-use crate::{control::Control, metrics::gauge, workers::Workers};
+use crate::{cluster::Cluster, metrics::gauge, workers::Workers};
 use proto::{
-    EdgeId, RecordingId,
+    RecordingId, StreamId,
     api::StorageProblem,
     internal::{
         RecorderStatus, RecordingTask, RecordingWork, RecordingsRequest, RecordingsResponse, WORK_ENTRIES_MAX,
         WORK_EVERY_SECONDS,
     },
 };
-use std::{sync::Arc, time::Duration};
+use std::{
+    collections::HashSet,
+    path::PathBuf,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 use tokio::{
-    sync::watch,
+    sync::{broadcast, watch},
     task::JoinSet,
     time::{MissedTickBehavior, timeout},
 };
@@ -30,13 +36,26 @@ const DELETIONS_MAX: usize = 16;
 /// Abandoned batches are adopted only up to this total. New recordings may add [`RECORDINGS_MAX`].
 const BATCHES_MAX: usize = 256;
 const SYNC_INTERVAL: Duration = Duration::from_secs(WORK_EVERY_SECONDS);
-/// At shutdown, pending uploads and the last report get this long each.
+/// At shutdown, each request to control-api gets this long, and uploads at least this long.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+const LAST_CAPTURE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// What the edge asks of control-api.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Intent {
+    Work,
+    /// Every recording that has no edge, because its last segments may be only in this edge's memory.
+    Rescue,
+    /// It gives up its leases.
+    Leave,
+}
 
 pub(super) struct Scheduler {
     shared: Arc<Recordings>,
-    edge: EdgeId,
-    control: Control,
+    cluster: Arc<Cluster>,
+    checks: Arc<Checks>,
+    /// Tells the recorders to capture once more and end.
+    closing: CancellationToken,
     recorders: Workers<RecordingId, RecordingWork, Option<Outcome>>,
     /// How many of the recorders delete.
     deletions: usize,
@@ -44,30 +63,63 @@ pub(super) struct Scheduler {
     outcomes: Vec<Outcome>,
     batches: Vec<Arc<Batch>>,
     uploads: JoinSet<()>,
+    /// Directories of the spool that cannot be resumed, and were logged.
+    unreadable: HashSet<PathBuf>,
     wrong_store: bool,
 }
 
 impl Scheduler {
-    pub(super) fn new(shared: Arc<Recordings>, edge: EdgeId, control: Control) -> Self {
-        let (recorders, outcomes, batches, uploads) = Default::default();
-        Self { shared, edge, control, recorders, deletions: 0, outcomes, batches, uploads, wrong_store: false }
+    pub(super) fn new(shared: Arc<Recordings>, cluster: Arc<Cluster>) -> Self {
+        let checks = Arc::new(Checks::new(cluster.clone(), shared.hls.clone()));
+        let (closing, recorders, deletions, outcomes, batches, uploads, unreadable, wrong_store) = Default::default();
+        Self {
+            shared,
+            cluster,
+            checks,
+            closing,
+            recorders,
+            deletions,
+            outcomes,
+            batches,
+            uploads,
+            unreadable,
+            wrong_store,
+        }
     }
 
-    /// Records until `handover` or `stop`, and uploads until `stop`. What is not uploaded by then stays in the spool.
-    pub(super) async fn run(mut self, handover: CancellationToken, stop: CancellationToken) {
-        let shared = self.shared.clone();
-        stop.run_until_cancelled(async { tokio::join!(shared.monitor.run(&shared.store), self.work(&handover)) }).await;
-        self.recorders = Workers::default();
-        let drained = timeout(SHUTDOWN_TIMEOUT, async { while self.uploads.join_next().await.is_some() {} }).await;
-        if drained.is_err() {
-            tracing::warn!(spool = %shared.spool.display(), "segments remain in the spool until an edge starts with it");
+    /// Records until a drain's handover or `stop`, and uploads until the drain's deadline. What is left then stays in the spool.
+    pub(super) async fn run(mut self, on_air: broadcast::Receiver<StreamId>, stop: CancellationToken) {
+        let (shared, checks) = (self.shared.clone(), self.checks.clone());
+        let all = async { tokio::join!(shared.monitor.run(&shared.store), checks.run(on_air), self.work()) };
+        stop.run_until_cancelled(all).await;
+        checks.poll(true);
+        self.sync_briefly(Intent::Rescue).await;
+        self.closing.cancel();
+        if timeout(LAST_CAPTURE_TIMEOUT, std::mem::take(&mut self.recorders).join()).await.is_err() {
+            tracing::error!("the last segments of recordings were not written to the spool in time");
         }
-        if timeout(SHUTDOWN_TIMEOUT, self.sync(true)).await.is_err() {
-            tracing::debug!("control-api did not take the last report; the leases will expire");
+        loop {
+            let uploads = async { while self.uploads.join_next().await.is_some() {} };
+            let is_uploaded = timeout(SHUTDOWN_TIMEOUT, uploads).await.is_ok();
+            let has_more_checks = self.sync_briefly(Intent::Leave).await && !checks.is_reported();
+            if (is_uploaded || self.cluster.drain.is_overdue()) && !has_more_checks {
+                break;
+            }
+        }
+        if let segments @ 1.. = self.batches.iter().map(|batch| batch.waiting()).sum::<usize>() {
+            tracing::warn!(spool = %shared.spool.display(), segments, "segments remain in the spool until an edge starts with it");
         }
     }
 
-    async fn work(&mut self, handover: &CancellationToken) {
+    /// Returns whether control-api saved checks.
+    async fn sync_briefly(&mut self, intent: Intent) -> bool {
+        timeout(SHUTDOWN_TIMEOUT, self.sync(intent)).await.unwrap_or_else(|_| {
+            tracing::debug!("control-api did not take a last report; the leases will expire");
+            false
+        })
+    }
+
+    async fn work(&mut self) {
         if timeout(SYNC_INTERVAL, self.shared.monitor.ready()).await.is_err() {
             tracing::debug!("asking for recordings before the store has responded");
         }
@@ -83,13 +135,13 @@ impl Scheduler {
                 Some(done) = self.uploads.join_next() => if let Err(error) = done {
                     tracing::error!(%error, "an upload failed");
                 },
-                _ = ticks.tick() => if handover.is_cancelled() {
+                _ = ticks.tick() => if self.cluster.drain.handover.is_cancelled() {
                     self.recorders = Workers::default();
                     self.shared.metrics.recordings.running.set(0);
-                    self.sync(true).await;
+                    self.sync(Intent::Leave).await;
                 } else {
                     self.adopt_abandoned().await;
-                    self.sync(false).await;
+                    self.sync(Intent::Work).await;
                 }
             }
         }
@@ -98,8 +150,15 @@ impl Scheduler {
     async fn adopt_abandoned(&mut self) {
         let (path, limit) = (self.shared.spool.clone(), BATCHES_MAX.saturating_sub(self.batches.len()));
         // The monitor reports a spool that cannot be used.
-        let Ok(found) = blocking(move || spool::abandoned(&path, limit)).await else { return };
-        for (key, directory, entries) in found {
+        let Ok(spool::Abandoned { batches, unreadable }) = blocking(move || spool::abandoned(&path, limit)).await
+        else {
+            return;
+        };
+        for (path, error) in unreadable.iter().filter(|(path, _)| !self.unreadable.contains(path)) {
+            tracing::warn!(path = %path.display(), %error, "cannot resume a spooled recording");
+        }
+        self.unreadable = unreadable.into_iter().map(|(path, _)| path).collect();
+        for (key, directory, entries) in batches {
             tracing::info!(stream.id = %key.stream, recording = %key.recording, segments = entries.len(), "resuming an upload");
             let batch = Arc::new(Batch::resume(key, directory, entries));
             self.uploads.spawn(batch.clone().upload(self.shared.clone()));
@@ -121,13 +180,15 @@ impl Scheduler {
             free_bytes: health.free_bytes(),
             marker: health.marker,
             batches: self.batches.iter().take(WORK_ENTRIES_MAX).map(|batch| batch.report()).collect(),
+            checks: self.checks.reports(),
         }
     }
 
-    fn request(&self, status: RecorderStatus) -> RecordingsRequest {
+    fn request(&self, status: RecorderStatus, intent: Intent) -> RecordingsRequest {
         // With a full disk it takes only what no other edge does, to stop it with that reason.
         let full = status.problem == Some(StorageProblem::DiskFull);
-        let room = if full { 0 } else { status.capacity.min(RECORDINGS_PER_REQUEST) };
+        let wanted = if intent == Intent::Rescue { u64::MAX } else { RECORDINGS_PER_REQUEST };
+        let room = if full { 0 } else { status.capacity.min(wanted) };
         let (mut finished, mut deleted) = (Vec::new(), Vec::new());
         for outcome in self.outcomes.iter().take(WORK_ENTRIES_MAX) {
             match outcome {
@@ -135,21 +196,35 @@ impl Scheduler {
                 Outcome::Deleted(id) => deleted.push(*id),
             }
         }
-        RecordingsRequest { edge: self.edge.clone(), room, finished, deleted, status: Some(status) }
+        RecordingsRequest { edge: self.cluster.edge.clone(), room, finished, deleted, status: Some(status) }
     }
 
-    async fn sync(&mut self, leaving: bool) {
-        let status = self.status(leaving);
+    /// Returns whether control-api saved checks.
+    async fn sync(&mut self, intent: Intent) -> bool {
+        let status = self.status(intent == Intent::Leave);
         self.update_metrics(&status);
-        let reports = status.batches.clone();
-        let (work, discard, wrong_store) = match self.control.recordings(&self.request(status)).await {
-            Ok(RecordingsResponse::Work(work)) => (work, Vec::new(), false),
-            Ok(RecordingsResponse::Full { work, discard, wrong_store }) => (work, discard, wrong_store),
-            // If another edge has taken over meanwhile, both save the same segments.
-            Err(error) => return tracing::debug!(%error, "no control-api assigns recordings; continuing"),
+        let (reports, checks) = (status.batches.clone(), status.checks.clone());
+        let response = self.cluster.control.recordings(&self.request(status, intent)).await;
+        let (work, discard, wrong_store, checks_saved) = match response {
+            Ok(RecordingsResponse::Work(work)) => (work, Vec::new(), false, false),
+            Ok(RecordingsResponse::Full { work, discard, wrong_store, checks_saved }) => {
+                (work, discard, wrong_store, checks_saved)
+            }
+            Err(error) => {
+                // If another edge has taken over meanwhile, both save the same segments.
+                tracing::debug!(%error, "no control-api assigns recordings; continuing");
+                return false;
+            }
         };
         if !std::mem::replace(&mut self.wrong_store, wrong_store) && wrong_store {
-            tracing::error!("RECORDINGS_URL is not the store that the other edges use; this edge takes no recordings");
+            tracing::error!(
+                "RECORDINGS_URL is not the cluster's store, so this edge takes no recordings. Mount the store or correct the setting. \
+                 If the store was replaced on purpose, run `keystone recordings adopt-store {}`",
+                self.cluster.edge
+            );
+        }
+        if checks_saved {
+            self.checks.set_saved(checks);
         }
         self.outcomes.drain(..self.outcomes.len().min(WORK_ENTRIES_MAX));
         // Reported batches move to the back, so that all get their turn.
@@ -162,12 +237,13 @@ impl Scheduler {
             }
             if report.closed { &mut closed } else { &mut self.batches }.push(batch);
         }
-        if !leaving {
+        if intent != Intent::Leave {
             self.assign(work);
         }
         for batch in closed {
             batch.remove().await;
         }
+        checks_saved
     }
 
     fn assign(&mut self, work: Vec<RecordingWork>) {
@@ -181,7 +257,7 @@ impl Scheduler {
                 self.batches.push(batch.clone());
                 batch
             });
-            recorder::run(self.shared.clone(), lease, batch)
+            recorder::run(self.shared.clone(), lease, batch, self.closing.clone())
         };
         self.recorders.adopt(work.into_iter().map(|item| (item.id, item)), start);
         self.shared.metrics.recordings.running.set(gauge(self.recorders.len()));
@@ -190,6 +266,8 @@ impl Scheduler {
     fn update_metrics(&self, status: &RecorderStatus) {
         let Recordings { metrics, storage_metrics, .. } = &*self.shared;
         metrics.recordings.waiting.set(status.segments_waiting.try_into().unwrap_or(i64::MAX));
+        let backlog = self.batches.iter().map(|batch| batch.report().backlog).sum();
+        self.cluster.drain.segments_waiting.store(backlog, Relaxed);
         storage_metrics.free_bytes.set(status.free_bytes.try_into().unwrap_or(i64::MAX));
         let current = if self.wrong_store { Some(StorageProblem::StoreNotShared) } else { status.problem };
         for problem in StorageProblem::ALL {

@@ -2,24 +2,26 @@
 //!
 //! | path | holds |
 //! |---|---|
-//! | `{stream}.{recording}.{batch}/lock` | locked by the process that uploads this directory, so edges can share a spool |
+//! | `{stream}.{recording}.{batch}/lock` | locked by the process that uploads this directory, so edges can share a spool. It holds the [`version`], because release 0.2 would not resume a directory with another file |
 //! | `{stream}.{recording}.{batch}/{duration}-{flags}-{name}@{details}` | a fragmented MP4 segment, after its init section |
 //! | `{stream}.{recording}.{batch}/{duration}-{flags}-{name}` | an MPEG-TS segment |
 
 use super::{
     name::{Checksums, SegmentName, checksum},
     segments::{Details, Entry},
+    version,
 };
 use bytes::{Buf as _, Bytes};
 use proto::{RecordingId, StreamId};
 use std::{
     fs::{self, DirBuilder, File, TryLockError},
-    io::{self, Write as _},
+    io::{self, Read as _, Write as _},
     os::unix::fs::DirBuilderExt as _,
     path::{Path, PathBuf},
 };
 
 const LOCK: &str = "lock";
+const LOCK_LEN_MAX: u64 = 1_024;
 /// A segment has this name until all of it is on disk.
 const PARTIAL: &str = "partial";
 
@@ -87,8 +89,10 @@ impl Directory {
         // Other edges must not find it before it is locked.
         let (hidden, path) = (spool.join(format!(".{name}")), spool.join(name));
         DirBuilder::new().recursive(true).mode(0o700).create(&hidden)?;
-        let lock = File::create(hidden.join(LOCK))?;
+        let mut lock = File::create(hidden.join(LOCK))?;
         lock.try_lock()?;
+        lock.write_all(version::mark().as_bytes())?;
+        lock.sync_all()?;
         fs::rename(hidden, &path)?;
         File::open(spool)?.sync_all()?;
         Ok(Self { path, _lock: lock })
@@ -96,13 +100,15 @@ impl Directory {
 
     /// Locks a directory and lists its segments; `None` if a process has it.
     fn adopt(path: PathBuf) -> io::Result<Option<(Self, Vec<Entry>)>> {
-        let lock = File::options().write(true).open(path.join(LOCK))?;
+        let lock = File::options().read(true).write(true).open(path.join(LOCK))?;
         match lock.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(error),
         }
-        let mut entries = Vec::new();
+        let (mut mark, mut entries) = (Vec::new(), Vec::new());
+        (&lock).take(LOCK_LEN_MAX).read_to_end(&mut mark)?;
+        version::check(&String::from_utf8_lossy(&mark)).map_err(io::Error::other)?;
         for item in fs::read_dir(&path)? {
             let name = item?.file_name();
             if name != LOCK && name != PARTIAL {
@@ -132,21 +138,30 @@ impl Directory {
     }
 }
 
+/// The directories that no process has.
+#[derive(Debug, Default)]
+pub(super) struct Abandoned {
+    pub(super) batches: Vec<(BatchKey, Directory, Vec<Entry>)>,
+    /// These are left as they are.
+    pub(super) unreadable: Vec<(PathBuf, io::Error)>,
+}
+
 /// Locks up to `limit` directories that no process has.
-pub(super) fn abandoned(spool: &Path, limit: usize) -> io::Result<Vec<(BatchKey, Directory, Vec<Entry>)>> {
-    let adopt = |item: fs::DirEntry| {
-        let key = BatchKey::parse(item.file_name().to_str()?)?;
-        match Directory::adopt(item.path()) {
-            Ok(adopted) => adopted.map(|(directory, entries)| (key, directory, entries)),
-            // Its owner is removing it.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => {
-                tracing::warn!(path = %item.path().display(), %error, "cannot resume a spooled recording");
-                None
-            }
+pub(super) fn abandoned(spool: &Path, limit: usize) -> io::Result<Abandoned> {
+    let mut found = Abandoned::default();
+    for item in fs::read_dir(spool)?.flatten() {
+        if found.batches.len() >= limit {
+            break;
         }
-    };
-    Ok(fs::read_dir(spool)?.flatten().filter_map(adopt).take(limit).collect())
+        let Some(key) = item.file_name().to_str().and_then(BatchKey::parse) else { continue };
+        match Directory::adopt(item.path()) {
+            Ok(adopted) => found.batches.extend(adopted.map(|(directory, entries)| (key, directory, entries))),
+            // Its owner is removing it.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => found.unreadable.push((item.path(), error)),
+        }
+    }
+    Ok(found)
 }
 
 #[cfg(test)]
@@ -162,12 +177,31 @@ mod tests {
         let directory = Directory::create(&spool, &key).unwrap();
         entries.iter().for_each(|entry| directory.write(entry, b"segment").unwrap());
         fs::write(directory.path.join(PARTIAL), "seg").unwrap();
-        assert!(abandoned(&spool, 9).unwrap().is_empty());
+        assert!(abandoned(&spool, 9).unwrap().batches.is_empty());
         drop(directory);
-        let (found, directory, listed) = abandoned(&spool, 9).unwrap().remove(0);
+        let (found, directory, listed) = abandoned(&spool, 9).unwrap().batches.remove(0);
         assert_eq!((found, listed), (key, entries.to_vec()));
         assert_eq!(fs::read(directory.path_of(&entries[1])).unwrap(), b"segment");
-        assert!(abandoned(&spool, 9).unwrap().is_empty());
+        assert!(abandoned(&spool, 9).unwrap().batches.is_empty());
+        fs::remove_dir_all(spool).unwrap();
+    }
+
+    #[test]
+    fn an_unmarked_directory_is_adopted_and_a_newer_one_is_left() {
+        let spool = std::env::temp_dir().join(format!("edge-spool-{}", kit::random::letters(8)));
+        let key = BatchKey { stream: "cam".parse().unwrap(), recording: RecordingId::from_bytes([1; 16]), batch: 7 };
+        let directory = Directory::create(&spool, &key).unwrap();
+        directory.write(&fmp4(1, 1), b"segment").unwrap();
+        let path = directory.path.clone();
+        drop(directory);
+        assert_eq!(fs::read_to_string(path.join(LOCK)).unwrap(), "#KEYSTONE-VERSION:1\n");
+        assert_eq!(fs::read_dir(&path).unwrap().count(), 2, "release 0.2 knows only the lock and segments");
+
+        fs::write(path.join(LOCK), "#KEYSTONE-VERSION:2\n").unwrap();
+        let Abandoned { batches, unreadable } = abandoned(&spool, 9).unwrap();
+        assert!(batches.is_empty() && unreadable[0].1.to_string().contains("a newer release"), "{unreadable:?}");
+        fs::write(path.join(LOCK), "").unwrap();
+        assert_eq!(abandoned(&spool, 9).unwrap().batches[0].2, [fmp4(1, 1)]);
         fs::remove_dir_all(spool).unwrap();
     }
 }

@@ -9,9 +9,9 @@
 
 mod folder;
 
-pub(super) use folder::{Folder, Listing};
+pub(super) use folder::{Completed, Folder, Listing};
 
-use super::name::content_type;
+use super::{name::content_type, version::NewerVersion};
 use crate::{config::RecordingsConfig, error::ApiError};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -45,11 +45,17 @@ pub(crate) enum StoreError {
     Timeout(Duration),
     #[error(transparent)]
     Failed(#[from] object_store::Error),
+    #[error("cannot read {0}: {1}")]
+    Newer(Path, NewerVersion),
 }
 
 impl From<StoreError> for ApiError {
     fn from(error: StoreError) -> Self {
-        tracing::debug!(%error, "cannot read the store of recordings");
+        if matches!(error, StoreError::Newer(..)) {
+            tracing::warn!(%error, "cannot serve a recording");
+        } else {
+            tracing::debug!(%error, "cannot read the store of recordings");
+        }
         Self::Unavailable { dependency: "the store of recordings" }
     }
 }

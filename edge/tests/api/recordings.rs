@@ -2,6 +2,7 @@
 
 mod access;
 mod clips;
+mod completeness;
 mod continuity;
 mod decoded;
 mod durability;

@@ -18,7 +18,7 @@ pub enum RecordingState {
     Failed,
 }
 
-/// Why a recording stopped early or failed.
+/// Why a recording stopped early, failed or lacks a track.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RecordingProblem {
@@ -30,6 +30,10 @@ pub enum RecordingProblem {
     NoMedia,
     /// Segments were captured, but none reached the store.
     SegmentsLost,
+    /// The publisher sent video, but the recording has none.
+    VideoMissing,
+    /// The publisher sent audio, but the recording has none.
+    AudioMissing,
 }
 
 /// A recording.
@@ -55,7 +59,7 @@ pub struct Recording {
     pub duration_ms: u64,
     /// Its size so far.
     pub bytes: u64,
-    /// Places where segments are missing, including its start and end, once it is ready.
+    /// Places where it lacks more than 0.5 s of a track that the publisher sent, including its start and end, once it is ready.
     pub gaps: u64,
     /// Its HLS playlist. A private stream or recording needs `?token=` or a Bearer besides.
     pub hls: String,
@@ -85,6 +89,14 @@ pub struct RecordingStorage {
     pub edges: Vec<EdgeStorage>,
 }
 
+/// `POST /v1/recordings/storage:adopt`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AdoptStore {
+    /// The edge whose store becomes the cluster's.
+    pub edge: EdgeId,
+}
+
 /// The spool and the store as one edge sees them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EdgeStorage {
@@ -104,7 +116,7 @@ crate::labels! {
     pub enum StorageProblem {
         /// The store cannot be read, written or listed.
         StoreUnavailable = "store_unavailable",
-        /// It is not the store that the other edges use.
+        /// It is not the cluster's store: it is not mounted, or is another one.
         StoreNotShared = "store_not_shared",
         /// The store refuses deletions.
         DeleteDenied = "delete_denied",

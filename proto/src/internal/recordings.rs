@@ -3,7 +3,7 @@
 use crate::{
     api::StorageProblem,
     fleet::Placement,
-    ids::{EdgeId, RecordingId, StreamId, TokenId},
+    ids::{EdgeId, RecordingId, SessionId, StreamId, TokenId},
 };
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +38,32 @@ pub struct RecorderStatus {
     pub segments_waiting: u64,
     pub free_bytes: u64,
     pub batches: Vec<BatchReport>,
+    pub checks: Vec<PublisherCheck>,
+}
+
+/// How the segments of one of the edge's publishers compare with what it sent. Times are Unix milliseconds.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PublisherCheck {
+    pub stream: StreamId,
+    pub session: SessionId,
+    /// Every frame that arrived earlier is in a segment, or known to be lost.
+    pub checked_ms: u64,
+    /// When the newest frame of each track arrived that a segment has.
+    pub audio_ms: Option<u64>,
+    pub video_ms: Option<u64>,
+    /// The date of its newest segment.
+    pub segment_ms: Option<u64>,
+    pub holes: Vec<MediaHole>,
+    /// The publisher has left, and this is the last report.
+    pub closed: bool,
+}
+
+/// Consecutive frames of one track that no segment has, by when the first and the last arrived.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MediaHole {
+    pub video: bool,
+    pub from_ms: u64,
+    pub until_ms: u64,
 }
 
 /// The state of a batch: what one edge captured of a recording without interruption.
@@ -68,6 +94,9 @@ pub struct FinishedRecording {
     /// [`WorkDetails::revision`] before the edge read the store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
+    /// The dates of its first and last segment, in Unix milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dates_ms: Option<(u64, u64)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,6 +110,9 @@ pub enum RecordingsResponse {
         discard: Vec<RecordingId>,
         /// The edge's marker is not the cluster's.
         wrong_store: bool,
+        /// [`RecorderStatus::checks`] were stored. An older control-api ignores them.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        checks_saved: bool,
     },
 }
 
@@ -105,7 +137,7 @@ pub struct WorkDetails {
     pub stopped_ms: Option<u64>,
     /// Increases when segments reach the store late.
     pub revision: u64,
-    /// Uploads are pending, so it must not be completed or deleted yet.
+    /// Uploads or a [`PublisherCheck`] are pending, so it must not be completed or deleted yet.
     pub hold: bool,
     /// A publish that ended lately, whose last segments no edge has captured.
     pub ended: Option<EndedPublish>,

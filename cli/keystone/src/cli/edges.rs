@@ -8,7 +8,7 @@ use std::time::Duration;
 pub enum EdgesCommand {
     /// List the running edges.
     List,
-    /// Move an edge's clients and work to other edges. It exits when it is empty, or at the deadline.
+    /// Move an edge's clients and work to other edges. It exits when it is empty and its spool is uploaded, or at the deadline.
     Drain {
         /// The edge's id.
         #[arg(value_parser = ids::id)]

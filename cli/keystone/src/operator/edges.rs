@@ -12,6 +12,8 @@ use std::time::Duration;
 
 const EDGES_MAX: usize = 10_000;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// An edge that is seen this close to its deadline has probably not emptied its spool.
+const LAST_REPORT_AGE_MS: u64 = 2_000;
 
 pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
     let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
@@ -32,24 +34,51 @@ pub(crate) async fn drain(
     }
     say::note(&format!("{edge} is draining; Ctrl-C doesn't stop that."));
     tokio::select! {
-        result = wait_for_exit(client, edge, quiet) => result.map(|()| Shown::line(format!("{edge} has exited."), response)),
+        result = wait_for_exit(client, edge, quiet) => result.map(|stranded| Shown::line(exited(edge, stranded), response)),
         _ = tokio::signal::ctrl_c() => Ok(Shown::line(format!("{edge} continues draining."), response)),
     }
 }
 
-/// Prints a line whenever the number of sessions or the deadline changes.
-async fn wait_for_exit(client: &mut ApiClient, edge: &str, quiet: bool) -> Result<(), ClientError> {
-    let mut shown = None;
+/// Prints a line whenever the number of sessions, that of waiting segments or the deadline changes. Returns the segments left at the deadline.
+async fn wait_for_exit(client: &mut ApiClient, edge: &str, quiet: bool) -> Result<u64, ClientError> {
+    let (mut shown, mut stranded) = (None, 0);
     loop {
         let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
-        let Some(info) = edges.iter().find(|info| info["id"] == edge) else { return Ok(()) };
-        if let Some((sessions, deadline_ms)) = number(info, &["/sessions"]).zip(number(info, &["/drain_deadline_ms"]))
-            && !quiet
-            && shown.replace((sessions, deadline_ms)) != Some((sessions, deadline_ms))
-        {
-            let left = span(deadline_ms.saturating_sub(kit::clock::unix_ms()));
-            say::out(&format!("sessions left: {sessions}; deadline in {left}"));
+        let Some(info) = edges.iter().find(|info| info["id"] == edge) else { return Ok(stranded) };
+        let waiting = number(info, &["/segments_waiting"]).unwrap_or(0);
+        if let Some((sessions, deadline_ms)) = number(info, &["/sessions"]).zip(number(info, &["/drain_deadline_ms"])) {
+            let left_ms = deadline_ms.saturating_sub(kit::clock::unix_ms());
+            stranded = if left_ms <= LAST_REPORT_AGE_MS { waiting } else { 0 };
+            if !quiet && shown.replace((sessions, waiting, deadline_ms)) != Some((sessions, waiting, deadline_ms)) {
+                say::out(&progress(sessions, waiting, left_ms));
+            }
         }
         tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn progress(sessions: u64, waiting: u64, left_ms: u64) -> String {
+    let spool = if waiting > 0 { format!("; segments waiting: {waiting}") } else { String::new() };
+    format!("sessions left: {sessions}{spool}; deadline in {}", span(left_ms))
+}
+
+fn exited(edge: &str, stranded: u64) -> String {
+    if stranded == 0 {
+        return format!("{edge} has exited.");
+    }
+    format!("{edge} has exited at its deadline. Keep its spool: it last reported {stranded} recorded segments there.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiting_segments_are_shown() {
+        assert_eq!(progress(2, 0, 5_000), "sessions left: 2; deadline in 5 s");
+        assert_eq!(progress(0, 9, 5_000), "sessions left: 0; segments waiting: 9; deadline in 5 s");
+        assert!(exited("e1", 9).contains("Keep its spool"));
+        let lines = edge_table(&[json!({ "id": "e1", "segments_waiting": 917 })], 0).lines();
+        assert!(lines[0].ends_with("segments waiting") && lines[1].ends_with("917"), "{lines:?}");
     }
 }

@@ -97,6 +97,11 @@ pub(crate) async fn delete(client: &mut ApiClient, recording: &RecordingArgs) ->
     Ok(Shown::line(format!("Recording {} is deleted.", recording.recording), json!({})))
 }
 
+pub(crate) async fn adopt_store(client: &mut ApiClient, edge: &str) -> Result<Shown, ClientError> {
+    client.post("/v1/recordings/storage:adopt", &json!({ "edge": edge })).await?;
+    Ok(Shown::line(format!("The store of {edge} is now the cluster's store."), json!({})))
+}
+
 pub(crate) async fn download(
     client: &mut ApiClient,
     recording: &RecordingArgs,

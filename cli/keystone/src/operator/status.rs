@@ -185,6 +185,7 @@ pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
         "outgoing",
         "load",
         "transcoding",
+        "segments waiting",
     ]);
     for edge in edges {
         let cores = |field: &str| edge["transcoding"][field].as_f64().map(|millicores| millicores / 1_000.0);
@@ -200,6 +201,7 @@ pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
         cells.push(
             capacity.map_or_else(|| "off".to_owned(), |(used, budget)| format!("{used:.1} of {budget:.1} cores")),
         );
+        cells.push(text(edge, &["/segments_waiting"]));
         table.row(cells);
     }
     table

@@ -1,5 +1,6 @@
 //! Recordings. Triggers begin them with their broadcasts; edges take them as work, for as long as a lease lasts.
 
+pub mod checks;
 pub mod leases;
 pub mod reports;
 
@@ -18,7 +19,8 @@ const DURATION_SECONDS_MIN: u64 = 2 * OTHERS_FIRST_SECONDS;
 /// How long other edges have to take a recording before the publisher's own does, in seconds: so one that fails seldom has both.
 pub(super) const OTHERS_FIRST_SECONDS: u64 = 4;
 
-const COLUMNS: &str = "id, stream_id AS stream, title, started_at, duration_ms, bytes, gaps, private, problem,
+const COLUMNS: &str = "id, stream_id AS stream, title, started_at, duration_ms, bytes, gaps, private,
+    coalesce(problem, missing_track) AS problem,
     CASE WHEN stopped_at IS NULL AND finished_at IS NULL THEN 'recording' WHEN finished_at IS NULL THEN 'saving'
          WHEN duration_ms = 0 THEN 'failed' ELSE 'ready' END AS state";
 

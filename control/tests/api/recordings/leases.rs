@@ -7,26 +7,26 @@ use proto::{
 };
 use serde_json::{Value, json};
 
-fn merged(mut base: Value, changes: Value) -> Value {
+pub(super) fn merged(mut base: Value, changes: Value) -> Value {
     base.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
     base
 }
 
 /// A status with one batch.
-fn batch(id: RecordingId, changes: Value) -> Value {
+pub(super) fn batch(id: RecordingId, changes: Value) -> Value {
     let report = json!({ "recording": id, "batch": 1, "bytes": 500, "backlog": 0, "captured_epoch": 0,
         "disk_full": false, "late": false, "closed": false });
     json!({ "batches": [merged(report, changes)] })
 }
 
 impl Scene {
-    async fn send_report(&self, edge: &'static str, status: Value, finished: Value) -> Value {
+    pub(super) async fn send_report(&self, edge: &'static str, status: Value, finished: Value) -> Value {
         let status = merged(json!({ "capacity": 200, "delete_room": 16, "marker": "shared" }), status);
         let body = json!({ "edge": edge, "room": 4, "status": status, "finished": finished });
         Edge::named(edge).post(self.control(), "/internal/v1/recordings", &body).await.is(200).body
     }
 
-    async fn report_status(&self, edge: &'static str, status: Value) -> Value {
+    pub(super) async fn report_status(&self, edge: &'static str, status: Value) -> Value {
         self.send_report(edge, status, json!([])).await
     }
 
@@ -35,7 +35,7 @@ impl Scene {
         self.send_report(edge, json!({}), finished).await;
     }
 
-    async fn stop_recording(&self, id: RecordingId) {
+    pub(super) async fn stop_recording(&self, id: RecordingId) {
         self.control().post(&self.path(&format!("/recordings/{id}:stop")), Some(&self.owner), json!({})).await.is(200);
     }
 }
@@ -119,7 +119,7 @@ async fn a_full_disk_stops_a_recording_and_a_deletion_waits_for_its_uploads_to_e
 }
 
 #[actix_web::test]
-async fn an_edge_with_another_store_gets_no_work_and_is_listed() {
+async fn an_edge_with_another_store_gets_no_work_until_an_operator_adopts_it() {
     let (scene, id) = Scene::recorded("public").await;
     let admin = scene.control().admin("root").await;
     scene.report_status("edge-2", json!({ "leaving": true })).await;
@@ -130,8 +130,15 @@ async fn an_edge_with_another_store_gets_no_work_and_is_listed() {
         listed["edges"],
         json!([{ "edge": "edge-3", "problem": "store_not_shared", "segments_waiting": 0, "free_bytes": 7 }])
     );
-    // All edges have moved to the other store.
-    scene.test.database.run("UPDATE recording_store SET reported_at = now() - interval '1 minute'").await;
+    scene.test.database.run("UPDATE recording_store SET reported_at = now() - interval '1 day'").await;
+    assert_eq!(separate().await["wrong_store"], true, "it may only have started before its store was mounted");
+
+    let adopt =
+        async |edge| scene.control().post("/v1/recordings/storage:adopt", Some(&admin), json!({ "edge": edge })).await;
+    adopt("edge-9").await.is_problem(404, "edge-not-found");
+    adopt("edge-3").await.is(204);
+    assert_eq!(scene.test.database.count("audit_log WHERE action = 'edge.adopt_store'").await, 1);
+    assert_eq!(scene.report_status("edge-4", json!({})).await["wrong_store"], true);
     assert_eq!(separate().await["work"][0]["id"], json!(id));
     scene.stop().await;
 }

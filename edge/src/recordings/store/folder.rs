@@ -1,10 +1,11 @@
 //! The objects of one recording.
 
-use super::{Store, StoreResult};
+use super::{Store, StoreError, StoreResult};
 use crate::recordings::{
     name::{FileName, SegmentName},
     playlist::{self, Options},
     segments::{Entry, Segments},
+    version,
 };
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
@@ -32,9 +33,22 @@ impl Listing {
         self.index_len.is_some()
     }
 
-    fn add(&mut self, playlist: &[u8]) {
-        self.segments.add(playlist::parse(&String::from_utf8_lossy(playlist)));
+    fn add(&mut self, folder: &Folder, playlist: &[u8]) -> StoreResult<()> {
+        let text = String::from_utf8_lossy(playlist);
+        version::check(&text).map_err(|newer| StoreError::Newer(folder.path.clone(), newer))?;
+        self.segments.add(playlist::parse(&text));
+        Ok(())
     }
+}
+
+/// What a complete recording holds.
+#[derive(Debug)]
+pub(crate) struct Completed {
+    pub(crate) duration_ms: u64,
+    pub(crate) bytes: u64,
+    pub(crate) gaps: u64,
+    /// The dates of its first and last segment.
+    pub(crate) dates_ms: Option<(u64, u64)>,
 }
 
 /// The files that the store has of a recording.
@@ -118,7 +132,7 @@ impl Folder {
     async fn read_index(&self) -> StoreResult<Option<Listing>> {
         let Some(index) = self.store.get(self.child(INDEX)).await? else { return Ok(None) };
         let mut listing = Listing { index_len: Some(index.len() as u64), ..Listing::default() };
-        listing.add(&index);
+        listing.add(self, &index)?;
         Ok(Some(listing))
     }
 
@@ -128,7 +142,7 @@ impl Folder {
             sizes.keys().filter(|path| listing.parts.get(path) != sizes.get(path)).cloned().collect();
         let mut parts = stream::iter(changed).map(|path| self.store.get(path)).buffer_unordered(CONCURRENT_READS);
         while let Some(part) = parts.next().await {
-            listing.add(&part?.unwrap_or_default());
+            listing.add(self, &part?.unwrap_or_default())?;
         }
         listing.parts = sizes;
         Ok(())
@@ -148,11 +162,11 @@ impl Folder {
         Ok(inventory)
     }
 
-    /// Merges the parts into the index. Returns the duration in milliseconds, the bytes and the gaps.
-    pub(crate) async fn complete(&self) -> StoreResult<(u64, u64, u64)> {
+    /// Merges the parts into the index.
+    pub(crate) async fn complete(&self) -> StoreResult<Completed> {
         let mut listing = Listing::default();
         self.read_parts(&mut listing).await?;
-        listing.add(&self.store.get(self.child(INDEX)).await?.unwrap_or_default());
+        listing.add(self, &self.store.get(self.child(INDEX)).await?.unwrap_or_default())?;
         let Listing { mut segments, parts, .. } = listing;
         let keeps_parts = segments.all().any(|entry| entry.part().is_some());
         let stored = self.inventory().await?;
@@ -164,7 +178,10 @@ impl Folder {
         if !keeps_parts && let Err(error) = self.store.remove(parts.into_keys().collect()).await {
             tracing::warn!(folder = %self, %error, "cannot delete the partial playlists of a complete recording");
         }
-        Ok((segments.duration_ms(), stored.media_bytes, segments.gaps() + u64::from(end_missing)))
+        let date = |entry: Option<&Entry>| Some(entry?.details?.unix_ms);
+        let dates_ms = date(segments.all().next()).zip(date(segments.all().next_back()));
+        let gaps = segments.gaps() + u64::from(end_missing);
+        Ok(Completed { duration_ms: segments.duration_ms(), bytes: stored.media_bytes, gaps, dates_ms })
     }
 
     pub(crate) async fn delete(&self) -> StoreResult<()> {

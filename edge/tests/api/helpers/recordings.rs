@@ -2,10 +2,11 @@
 
 use super::wire::{Reply, Request};
 use proto::{
-    EdgeId, RecordingId,
+    EdgeId, RecordingId, SessionId,
     internal::{
-        BatchReport, FinishedRecording, InventoryEntry, InventoryRequest, RecorderStatus, RecordingAccess,
-        RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest, RecordingsResponse, WorkDetails,
+        BatchReport, FinishedRecording, InventoryEntry, InventoryRequest, PublisherCheck, RecorderStatus,
+        RecordingAccess, RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest, RecordingsResponse,
+        WorkDetails,
     },
 };
 use serde_json::json;
@@ -22,6 +23,8 @@ pub(crate) struct Recorded {
     pub(crate) rows: BTreeMap<RecordingId, RecordingAccess>,
     pub(crate) batches: BTreeMap<u32, BatchReport>,
     pub(crate) status: RecorderStatus,
+    /// The newest report about each publisher.
+    pub(crate) checks: BTreeMap<SessionId, PublisherCheck>,
     /// Responds as a control-api that knows neither batches nor private recordings.
     pub(crate) older: bool,
 }
@@ -53,6 +56,7 @@ impl Recorded {
     fn assign(&mut self, request: RecordingsRequest) -> RecordingsResponse {
         self.status = request.status.unwrap();
         self.batches.extend(self.status.batches.iter().map(|report| (report.batch, *report)));
+        self.checks.extend(self.status.checks.iter().map(|check| (check.session, check.clone())));
         let id = self.work.as_ref().map(|work| work.id);
         let finished = request.finished.iter().find(|finished| Some(finished.id) == id);
         if finished.is_some() || id.is_some_and(|id| request.deleted.contains(&id)) {
@@ -75,6 +79,6 @@ impl Recorded {
         }
         let discard =
             self.batches.values().map(|batch| batch.recording).filter(|id| !self.rows.contains_key(id)).collect();
-        RecordingsResponse::Full { work, discard, wrong_store: false }
+        RecordingsResponse::Full { work, discard, wrong_store: false, checks_saved: !self.status.checks.is_empty() }
     }
 }

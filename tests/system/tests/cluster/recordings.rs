@@ -1,19 +1,21 @@
-//! A recording while its edge and its media node are killed.
+//! Recordings while edges and media nodes stop, and what they report as missing.
 use crate::{
     rtmp::{play_frames, publish},
-    support::{Up, eventually},
+    support::{Scratch, Up, eventually},
 };
 use proto::{
-    api::{CreateStream, NewStream, Page, Recording, RecordingState},
+    api::{CreateStream, NewStream, Page, Recording, RecordingProblem, RecordingState, Stream},
     stream::Visibility,
 };
 use reqwest::Method;
-use serde_json::Value;
 use std::time::{Duration, Instant};
+use tokio::process::Command;
 
 /// The frames in flight when the encoder is killed, and its lag on a busy machine.
 const LOST_MAX: Duration = Duration::from_secs(3);
 const FRAME_MS: u64 = 40;
+/// More missing media than this is a gap.
+const GAP_MS: u64 = 500;
 
 /// The checksums of all video frames, none of which may be damaged.
 async fn decode(url: &str) -> Vec<String> {
@@ -23,10 +25,45 @@ async fn decode(url: &str) -> Vec<String> {
     text.lines().filter_map(|line| line.split(',').nth(5)).map(str::to_owned).collect()
 }
 
+fn ffmpeg(arguments: &str) -> Command {
+    let mut command = Command::new("ffmpeg");
+    command.args(["-v", "error", "-nostdin"]).args(arguments.split_whitespace()).kill_on_drop(true);
+    command
+}
+
+/// The places where frames of the source are missing for longer than [`GAP_MS`], up to the last one that was recorded.
+fn count_gaps(source: &[String], recorded: &[String]) -> u64 {
+    let mut rest = source.iter();
+    let skipped = recorded.iter().map(|frame| rest.position(|sent| sent == frame).expect("no frame is repeated"));
+    skipped.filter(|frames| *frames as u64 * FRAME_MS > GAP_MS).count() as u64
+}
+
 impl Up {
     async fn playlist(&self, recording: &Recording) -> String {
         let answer = reqwest::get(&recording.hls).await.unwrap();
         if answer.status() == 200 { answer.text().await.unwrap() } else { String::new() }
+    }
+
+    /// A stream whose broadcasts are recorded, and its RTMP URL at the first edge.
+    async fn recorded_stream(&self) -> (Stream, String) {
+        let (title, visibility) = ("Recorded".to_owned(), Visibility::Public);
+        let body = CreateStream { title, visibility, record: true, ..CreateStream::default() };
+        let NewStream { stream, stream_key, .. } = self.user.create_stream(&body).await.unwrap();
+        let url = format!("{}?token={stream_key}", self.rtmp(0, &stream.id));
+        (stream, url)
+    }
+
+    async fn recording(&self, stream: &Stream) -> Option<Recording> {
+        let all = self.user.value(Method::GET, &format!("/v1/streams/{}/recordings", stream.id), None).await.ok()?;
+        serde_json::from_value::<Page<Recording>>(all).unwrap().items.pop()
+    }
+
+    /// Stops the stream's recording, and waits until it is ready.
+    async fn complete(&self, stream: &Stream) -> Recording {
+        let id = eventually("it is recorded", async || self.recording(stream).await).await.id;
+        self.user.value(Method::POST, &format!("/v1/streams/{}/recordings/{id}:stop", stream.id), None).await.unwrap();
+        let ready = async || self.recording(stream).await.filter(|found| found.state == RecordingState::Ready);
+        eventually("it is complete", ready).await
     }
 
     /// Waits until a recording has so many more segments.
@@ -39,18 +76,14 @@ impl Up {
 
 #[tokio::test]
 async fn a_recording_outlives_its_edge_and_its_media_node() {
+    let folder = Scratch::new("recording");
+    let source = folder.path().join("source.flv").display().to_string();
+    let encode = "-f lavfi -i testsrc2=s=160x90:r=25 -f lavfi -i sine -t 120 -c:v libx264 -preset ultrafast -g 25 -c:a aac -aac_coder fast";
+    assert!(ffmpeg(encode).arg(&source).status().await.unwrap().success());
     let mut up = Up::start_default(&[]).await;
-    let (title, visibility) = ("Recorded".to_owned(), Visibility::Public);
-    let body = CreateStream { title, visibility, record: true, ..CreateStream::default() };
-    let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
-    let at = up.cluster.plan().ports.edge_rtmp(0);
-    let mut publisher = publish(&format!("rtmp://127.0.0.1:{at}/live/{}?token={stream_key}", stream.id));
-    let path = format!("/v1/streams/{}/recordings", stream.id);
-    let recordings = async || {
-        let all: Value = up.user.value(Method::GET, &path, None).await.ok()?;
-        serde_json::from_value::<Page<Recording>>(all).unwrap().items.pop()
-    };
-    let recording = eventually("it is recorded", recordings).await;
+    let (stream, url) = up.recorded_stream().await;
+    let mut publisher = ffmpeg("-re -i").arg(&source).args(["-c", "copy", "-f", "flv", &url]).spawn().unwrap();
+    let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
     let began = Instant::now();
     up.grows(&recording, 3).await;
 
@@ -64,31 +97,68 @@ async fn a_recording_outlives_its_edge_and_its_media_node() {
     publisher.kill().await.unwrap();
     let published = began.elapsed();
 
-    let ready = async || {
-        let all: Value = up.user.value(Method::GET, &path, None).await.ok()?;
-        let last = serde_json::from_value::<Page<Recording>>(all).unwrap().items.pop()?;
-        (last.state == RecordingState::Ready).then_some(last)
-    };
     let gone = async || up.user.stream(&stream.id).await.ok()?.live.is_none().then_some(());
     eventually("its publisher is gone", gone).await;
-    // Without this, the encoder would have a while to come back.
-    let stop = format!("{path}/{}:stop", recording.id);
-    up.user.value(Method::POST, &stop, None).await.unwrap();
-    let ready = eventually("it is complete", ready).await;
+    let ready = up.complete(&stream).await;
     let list = up.playlist(&recording).await;
     println!(
         "published for {published:?}, recorded {} ms in {} segments",
         ready.duration_ms,
         list.matches("#EXTINF").count()
     );
-    assert_eq!(ready.gaps, 0, "{list}");
     assert_eq!(list.matches("#EXT-X-DISCONTINUITY\n").count(), 0, "{list}");
     assert!(Duration::from_millis(ready.duration_ms) + LOST_MAX > published, "{published:?}, {} ms", ready.duration_ms);
     let complete = async || up.playlist(&recording).await.ends_with("#EXT-X-ENDLIST\n").then_some(());
     eventually("the playlist is complete", complete).await;
     let frames = decode(&recording.mp4).await;
     assert_eq!(frames, decode(&recording.hls).await);
+    // The failover loses the rest of a GOP if the next one begins before the edge has connected to the new node.
+    assert_eq!(ready.gaps, count_gaps(&decode(&source).await, &frames), "{list}");
+    assert!(ready.gaps <= 1, "only the failover may lose frames: {list}");
     assert!((frames.len() as u64 * FRAME_MS).abs_diff(ready.duration_ms) < 500, "{} frames", frames.len());
     up.cluster.children().start_again("edge-1").await.unwrap();
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_rolling_restart_loses_no_frame_that_a_viewer_got() {
+    let mut up = Up::start_default(&[]).await;
+    let (stream, url) = up.recorded_stream().await;
+    let _publisher = publish(&url);
+    let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
+    let live = up.rtmp(0, &stream.id);
+    let watched = tokio::spawn(async move { play_frames(&live, 100_000).await });
+    eventually("the viewer plays", async || (up.live(&stream.id).await.viewers > 0).then_some(())).await;
+    up.grows(&recording, 2).await;
+    up.cluster.children().stop_one("edge-1").await.unwrap();
+    up.grows(&recording, 4).await;
+    up.cluster.children().stop_one("edge-0").await.unwrap();
+    let watched = String::from_utf8(watched.await.unwrap().stdout).unwrap();
+    let last_watched = watched.lines().last().unwrap().split(',').nth(5).unwrap().to_owned();
+    for edge in ["edge-0", "edge-1"] {
+        up.cluster.children().start_again(edge).await.unwrap();
+    }
+    let ready = up.complete(&stream).await;
+    assert!(decode(&ready.mp4).await.contains(&last_watched));
+    assert_eq!((ready.gaps, ready.problem), (0, None));
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_recording_admits_a_missing_track_but_not_one_that_was_never_sent() {
+    let up = Up::start_default(&[("EDGE_TRANSCODE_CORES", "off")]).await;
+    let record = async |options: &str| {
+        let (stream, url) = up.recorded_stream().await;
+        let input = "-re -f lavfi -i testsrc2=s=160x90 -re -f lavfi -i sine -t 6 -c:a aac -aac_coder fast";
+        assert!(ffmpeg(&format!("{input} {options} -f flv {url}")).status().await.unwrap().success());
+        up.complete(&stream).await
+    };
+    let (unusable, audio, slow) =
+        tokio::join!(record("-c:v flv1"), record("-vn"), record("-c:v libx264 -tune zerolatency -r 1 -an"));
+    assert_eq!((unusable.gaps, unusable.problem), (1, Some(RecordingProblem::VideoMissing)));
+    // A media node keeps no audio for a player that comes late, as the packager does on a busy machine.
+    for ready in [audio, slow] {
+        assert_eq!((ready.gaps, ready.problem), ((ready.duration_ms + GAP_MS < 6_000).into(), None), "{ready:?}");
+    }
     up.stop().await;
 }

@@ -41,7 +41,12 @@ fn problem(report: &EdgeStorage) -> Option<Finding> {
             ("the store is unavailable", "check RECORDINGS_URL, the credentials and the store's free space")
         }
         Some("store_not_shared") => {
-            ("uses a different store than the cluster", "give all edges the same bucket or shared directory")
+            let remedy = format!(
+                "mount the store, or give all edges the same bucket or shared directory; \
+                 if the store was replaced on purpose, run `keystone recordings adopt-store {}`",
+                report.edge
+            );
+            return Some(fail(CHECK, reason("does not see the cluster's store, and takes no recordings"), remedy));
         }
         Some("spool_unwritable") => ("cannot write to its spool", "make RECORDINGS_SPOOL writable for the edge"),
         Some("disk_full") => ("free space is below RECORDINGS_MIN_FREE_MB", "free up space or enlarge the disk"),

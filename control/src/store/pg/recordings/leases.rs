@@ -56,7 +56,8 @@ SELECT r.id, r.stream_id AS stream, r.turn, r.revision, r.stopped_at IS NOT NULL
     CASE WHEN r.problem IS NULL THEN (extract(epoch FROM r.stopped_at) * 1000)::int8 END AS stopped_ms,
     EXISTS (SELECT 1 FROM recording_batches b WHERE b.recording_id = r.id AND NOT b.closed AND CASE
         WHEN r.deleted_at IS NULL THEN b.backlog > 0 AND b.reported_at + $8 * interval '1 second' > now()
-        ELSE b.reported_at + $5 * interval '1 second' > now() END) AS hold,
+        ELSE b.reported_at + $5 * interval '1 second' > now() END)
+        OR (r.deleted_at IS NULL AND recording_awaits_check(r.id, r.stopped_at)) AS hold,
     p.node, p.service, p.epoch, p.session_id AS session, p.protocol,
     (extract(epoch FROM p.since) * 1000)::int8 AS since_ms, (extract(epoch FROM p.ended_at) * 1000)::int8 AS ended_ms
 FROM leased r LEFT JOIN recording_publishes p ON p.recording_id = r.id

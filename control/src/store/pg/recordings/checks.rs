@@ -1,0 +1,35 @@
+//! What publishers' edges find when they compare a publisher with its segments.
+
+use crate::store::pg::{Db, StoreResult};
+use proto::{EdgeId, internal::PublisherCheck};
+use serde_json::{Value, json};
+
+/// Adds each report to its stream's unfinished recordings, until it has passed their stop. A report can be repeated.
+pub async fn save(db: &impl Db, edge: &EdgeId, checks: &[PublisherCheck]) -> StoreResult<()> {
+    if checks.is_empty() {
+        return Ok(());
+    }
+    let sql = "WITH reported AS (
+        SELECT DISTINCT ON (r.id, session) r.id, (item ->> 0)::uuid AS session, c.*, stopped_ms, coalesce(r.edge = $2, true) AS only_copy
+        FROM jsonb_array_elements($1) item,
+            jsonb_to_record(item -> 1)
+                AS c (stream text, checked_ms int8, audio_ms int8, video_ms int8, segment_ms int8, closed bool, holes jsonb),
+            recordings r, coalesce((extract(epoch FROM r.stopped_at) * 1000)::int8, 9223372036854775807) AS stopped_ms
+        WHERE r.stream_id = c.stream AND r.finished_at IS NULL AND r.deleted_at IS NULL
+    ), checks AS (
+        INSERT INTO recording_checks AS known (recording_id, session_id, checked_ms, audio_ms, video_ms, segment_ms, closed, only_copy)
+        SELECT id, session, checked_ms, audio_ms, video_ms, CASE WHEN segment_ms < stopped_ms THEN segment_ms END,
+            closed OR checked_ms >= stopped_ms, only_copy
+        FROM reported
+        ON CONFLICT (recording_id, session_id) DO UPDATE SET checked_ms = excluded.checked_ms, audio_ms = excluded.audio_ms,
+            video_ms = excluded.video_ms, segment_ms = greatest(known.segment_ms, excluded.segment_ms), closed = excluded.closed,
+            only_copy = excluded.only_copy, reported_at = now()
+        WHERE NOT known.closed
+    )
+    INSERT INTO recording_holes AS known (recording_id, video, from_ms, until_ms)
+    SELECT id, video, from_ms, max(until_ms) FROM reported, jsonb_to_recordset(holes) AS h (video bool, from_ms int8, until_ms int8)
+    WHERE from_ms < stopped_ms GROUP BY id, video, from_ms
+    ON CONFLICT (recording_id, video, from_ms) DO UPDATE SET until_ms = excluded.until_ms WHERE known.until_ms < excluded.until_ms";
+    let items: Value = checks.iter().map(|check| json!([check.session.uuid(), check])).collect();
+    db.run(sql, &[&items, edge]).await.map(drop)
+}

@@ -1,0 +1,240 @@
+//! Compares each publisher of this edge with its segments, and keeps the results until control-api has them.
+//!
+//! Only the publisher's edge knows what was sent, whichever edge records. A recording can start at any time, so all publishers are checked.
+
+use crate::{
+    cluster::Cluster,
+    hls::{Hls, Subscription},
+    sessions::Session,
+};
+use kit::clock::unix_ms;
+use media::{
+    TrackKind,
+    hls::Segment,
+    loss::{LossDetector, Packaged},
+};
+use parking_lot::Mutex;
+use proto::{
+    SessionId, StreamId,
+    internal::{MediaHole, PublisherCheck},
+};
+use std::{
+    collections::HashMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::broadcast;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long the last segment of a publisher that has left is awaited.
+const LAST_SEGMENT_TIMEOUT: Duration = Duration::from_secs(5);
+/// A hole is reported for this long, because a recording that starts later includes earlier media.
+const HOLE_LIFETIME_MS: u64 = 30_000;
+/// How long a last report is kept while no control-api takes it.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(600);
+/// These keep a request within control-api's size limit.
+const CHECKS_PER_REQUEST: usize = 128;
+const HOLES_MAX: usize = 12;
+
+struct Check {
+    session: Arc<Session>,
+    /// The date at which the inspector's clock started.
+    opened_ms: u64,
+    /// `None` on standby and after the last segment.
+    window: Option<Subscription>,
+    /// The epochs of its segments. The last is final once the publisher has left.
+    epochs: (u64, u64),
+    was_standby: bool,
+    /// The epoch, date and sequence number of the last segment that was compared.
+    compared: Option<(u64, u64, u64)>,
+    /// When the publisher left, or its latest segment came after that.
+    ended_at: Option<Instant>,
+    report: PublisherCheck,
+    /// The holes that control-api has.
+    saved: Vec<MediaHole>,
+    reported_at: Option<Instant>,
+}
+
+impl Check {
+    fn new(session: Arc<Session>) -> Self {
+        let (stream, epoch) = (session.record.stream.clone(), session.record.epoch);
+        let (checked_ms, (audio_ms, video_ms, segment_ms, holes, closed)) = (unix_ms(), Default::default());
+        let report =
+            PublisherCheck { stream, session: session.id(), checked_ms, audio_ms, video_ms, segment_ms, holes, closed };
+        let (window, was_standby, compared, ended_at, saved, reported_at) = Default::default();
+        let age = session.probe.with(|_, now| now);
+        let opened_ms = checked_ms.saturating_sub(age.as_millis().try_into().unwrap_or(u64::MAX));
+        Self {
+            session,
+            opened_ms,
+            window,
+            epochs: (epoch, epoch),
+            was_standby,
+            compared,
+            ended_at,
+            report,
+            saved,
+            reported_at,
+        }
+    }
+
+    fn poll(&mut self, cluster: &Cluster, hls: &Hls, is_last: bool) {
+        if self.session.ended.is_cancelled() {
+            self.ended_at.get_or_insert_with(Instant::now);
+        }
+        let (session, is_standby) = (self.session.clone(), !self.session.is_on_air());
+        let live = cluster.replica.placements(|all| all.get(&self.report.stream).map(|at| (at.session, at.epoch)));
+        if let Some((_, epoch)) = live.filter(|(publisher, _)| *publisher == session.id()) {
+            self.epochs.1 = self.epochs.1.max(epoch);
+        }
+        if std::mem::replace(&mut self.was_standby, is_standby) || is_standby {
+            let first = live.map_or(0, |(publisher, epoch)| epoch + u64::from(publisher != session.id()));
+            self.epochs = (self.epochs.0.max(first), self.epochs.1.max(first));
+            session.probe.with(|inspector, _| inspector.loss.skip());
+        }
+        if is_standby {
+            return;
+        }
+        let samples = Vec::from_iter(self.new_segments(hls).iter().flat_map(Packaged::list));
+        session.probe.with(|inspector, now| {
+            let detector = &mut inspector.loss;
+            detector.packaged(&samples);
+            detector.expire(now);
+            let is_over = |at: Instant| detector.pending_since().is_none() || at.elapsed() >= LAST_SEGMENT_TIMEOUT;
+            if is_last || self.ended_at.is_some_and(is_over) {
+                detector.finish();
+                (self.report.closed, self.window) = (true, None);
+            }
+            self.update_report(detector, now);
+        });
+    }
+
+    fn new_segments(&mut self, hls: &Hls) -> Vec<Segment> {
+        if self.window.is_none() {
+            self.window = hls.subscribe(&self.report.stream).ok();
+        }
+        let Some(window) = &self.window else { return Vec::new() };
+        let order = |segment: &Segment| (segment.epoch, segment.unix_ms, segment.sequence);
+        let is_new = |segment: &&Segment| segment.epoch >= self.epochs.0 && Some(order(segment)) > self.compared;
+        let mut segments = window.read(|window| Vec::from_iter(window.segments().filter(is_new).cloned()));
+        if self.ended_at.is_none() {
+            self.epochs.1 = segments.iter().map(|segment| segment.epoch).fold(self.epochs.1, u64::max);
+        }
+        segments.retain(|segment| segment.epoch <= self.epochs.1);
+        if let Some(last) = segments.last() {
+            (self.compared, self.report.segment_ms) = (Some(order(last)), Some(last.unix_ms));
+            self.ended_at = self.ended_at.map(|_| Instant::now());
+        }
+        segments
+    }
+
+    fn update_report(&mut self, detector: &mut LossDetector, now: Duration) {
+        let (now_ms, report) = (unix_ms(), &mut self.report);
+        let date = |at: Duration| self.opened_ms + u64::try_from(at.as_millis()).unwrap_or(0);
+        report.checked_ms = date(detector.pending_since().unwrap_or(now));
+        (report.audio_ms, report.video_ms) =
+            (detector.packaged_at().audio.map(date), detector.packaged_at().video.map(date));
+        report.holes.retain(|hole| !self.saved.contains(hole) || hole.until_ms + HOLE_LIFETIME_MS > now_ms);
+        for found in detector.take_holes() {
+            let hole = MediaHole {
+                video: found.track == TrackKind::Video,
+                from_ms: date(found.from),
+                until_ms: date(found.until),
+            };
+            if add_hole(&mut report.holes, &self.saved, hole) {
+                tracing::warn!(stream.id = %report.stream, track = ?found.track, "HLS and recordings lack frames that the publisher sent");
+            }
+        }
+    }
+}
+
+/// Returns whether the hole is new. In a full list it replaces one that is `saved`, or else extends the last.
+fn add_hole(holes: &mut Vec<MediaHole>, saved: &[MediaHole], hole: MediaHole) -> bool {
+    if let Some(known) = holes.iter_mut().find(|known| (known.video, known.from_ms) == (hole.video, hole.from_ms)) {
+        known.until_ms = known.until_ms.max(hole.until_ms);
+        return false;
+    }
+    if holes.len() >= HOLES_MAX {
+        holes.retain(|known| !saved.contains(known));
+    }
+    match holes.get_mut(HOLES_MAX - 1) {
+        Some(last) => last.until_ms = last.until_ms.max(hole.until_ms),
+        None => holes.push(hole),
+    }
+    true
+}
+
+pub(super) struct Checks {
+    cluster: Arc<Cluster>,
+    hls: Arc<Hls>,
+    by_session: Mutex<HashMap<SessionId, Check>>,
+}
+
+impl Checks {
+    pub(super) fn new(cluster: Arc<Cluster>, hls: Arc<Hls>) -> Self {
+        Self { cluster, hls, by_session: Mutex::default() }
+    }
+
+    /// Never returns. `on_air` announces publishers, which may leave again before the next poll.
+    pub(super) async fn run(&self, mut on_air: broadcast::Receiver<StreamId>) {
+        let mut ticks = tokio::time::interval(POLL_INTERVAL);
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        loop {
+            tokio::select! {
+                _ = ticks.tick() => self.poll(false),
+                Ok(_) = on_air.recv() => self.add_publishers(),
+            }
+        }
+    }
+
+    fn add_publishers(&self) {
+        // A relayed publisher is inspected at its node, which is too late to see a loss.
+        let is_checked = |session: &Session| {
+            session.is_publisher() && session.is_connected() && !session.is_relayed() && !session.ended.is_cancelled()
+        };
+        let (publishers, mut checks) = (self.cluster.replica.sessions.filter(is_checked), self.by_session.lock());
+        for session in publishers {
+            checks.entry(session.id()).or_insert_with(|| Check::new(session));
+        }
+    }
+
+    /// The last poll closes all checks, because no more segments follow.
+    pub(super) fn poll(&self, is_last: bool) {
+        self.add_publishers();
+        self.by_session.lock().retain(|_, check| {
+            if !check.report.closed {
+                check.poll(&self.cluster, &self.hls, is_last);
+            }
+            let timeout = if check.was_standby { Duration::ZERO } else { REPORT_TIMEOUT };
+            !check.session.is_relayed() && check.ended_at.is_none_or(|at| at.elapsed() < timeout)
+        });
+    }
+
+    /// The reports that have waited longest.
+    pub(super) fn reports(&self) -> Vec<PublisherCheck> {
+        let mut checks = self.by_session.lock();
+        let mut due = Vec::from_iter(checks.values_mut().filter(|check| !check.was_standby));
+        due.sort_unstable_by_key(|check| check.reported_at);
+        let report = |check: &mut Check| {
+            check.reported_at = Some(Instant::now());
+            check.report.clone()
+        };
+        due.into_iter().take(CHECKS_PER_REQUEST).map(report).collect()
+    }
+
+    pub(super) fn set_saved(&self, reports: Vec<PublisherCheck>) {
+        let mut checks = self.by_session.lock();
+        for report in reports {
+            if report.closed {
+                checks.remove(&report.session);
+            } else if let Some(check) = checks.get_mut(&report.session) {
+                check.saved = report.holes;
+            }
+        }
+    }
+
+    /// Whether control-api has every last report.
+    pub(super) fn is_reported(&self) -> bool {
+        !self.by_session.lock().values().any(|check| check.report.closed)
+    }
+}
