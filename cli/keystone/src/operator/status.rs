@@ -319,7 +319,7 @@ mod tests {
     fn edges_show_their_transcoding_capacity() {
         let edges = [json!({ "transcoding": { "budget_millicores": 2_000, "used_millicores": 600 } }), json!({})];
         let rows = edge_table(&edges, 0).lines();
-        assert!(rows[1].ends_with("0.6 of 2.0 cores") && rows[2].ends_with("off"), "{rows:?}");
+        assert!(rows[1].contains(" 0.6 of 2.0 cores ") && rows[2].contains(" off "), "{rows:?}");
     }
 
     #[test]
