@@ -16,7 +16,7 @@ import { ConfirmDrain } from "./drain";
 const cores = (millicores: number): string => number(millicores / 1000, 1);
 
 function Edge({ edge, refresh }: { edge: EdgeInfo; refresh: () => Promise<unknown> }): JSX.Element {
-  const { id, url, listen, version, sessions, load, transcoding, seen_at_ms } = edge;
+  const { id, url, listen, version, sessions, load, transcoding, segments_waiting = 0, seen_at_ms } = edge;
   const text = admin.fleet;
   const [asking, setAsking] = useState(false);
   // The edge takes a moment to report a drain itself.
@@ -42,6 +42,7 @@ function Edge({ edge, refresh }: { edge: EdgeInfo; refresh: () => Promise<unknow
           }
         />
       </span>
+      {segments_waiting > 0 && <State is={text.segmentsWaiting(segments_waiting)} tone="warn" />}
       <State is={draining ? admin.states.draining : text.ready} tone={draining ? "warn" : "good"} />
       {!draining && (
         <button type="button" class="small" aria-label={`${admin.node.drain}: ${id}`} onClick={() => setAsking(true)}>

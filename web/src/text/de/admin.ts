@@ -149,9 +149,10 @@ export const admin: typeof english = {
     requests: (perSecond) => `${perSecond} Anfragen/s`,
     transcoding: (used, budget) => `Transcoding auf ${used} von ${budget} Kernen`,
     noTranscoding: "kein Transcoding",
+    segmentsWaiting: (count) => (count === 1 ? "1 Segment wartet" : `${count} Segmente warten`),
     load: (percent) => `${percent} % Last`,
     drainMeans: (sessions) =>
-      `Dieser Edge nimmt dann keine neuen Sitzungen mehr an und beendet sich, sobald er leer ist. Gerade hat er ${sessions}. Browser wechseln von selbst zu einem anderen Edge; Encoder und andere Player bleiben bis zum Ende der Frist.`,
+      `Dieser Edge nimmt dann keine neuen Sitzungen mehr an und beendet sich, sobald er leer ist und seine Aufzeichnungen hochgeladen hat. Gerade hat er ${sessions}. Browser wechseln von selbst zu einem anderen Edge; Encoder und andere Player bleiben bis zum Ende der Frist.`,
     exits: (span) => `endet spätestens in ${span}`,
     ready: "Bereit",
     controls: "Control-APIs",
@@ -307,6 +308,7 @@ export const admin: typeof english = {
     actions: {
       "node.cordon": (who, what) => `${who} hat den Node ${what} gesperrt`,
       "edge.drain": (who, what) => `${who} leert den Edge ${what}`,
+      "edge.adopt_store": (who, what) => `${who} hat den Aufzeichnungsspeicher des Edges ${what} übernommen`,
       "node.drain": (who, what) => `${who} leert den Node ${what}`,
       "node.undrain": (who, what) => `${who} hat den Node ${what} wieder freigegeben`,
       "node.enrol": (who, what) => `${who} hat den Node ${what} hinzugefügt`,

@@ -256,6 +256,10 @@ export const studio: typeof english = {
       disk_full: "Beendet: Der Speicher des Servers ist fast voll. Wende dich an einen Administrator.",
       no_media: "Es kam weder abspielbares Video noch Ton an.",
       segments_lost: "Die Aufzeichnung konnte nicht gespeichert werden. Wende dich an einen Administrator.",
+      video_missing:
+        "Dein Encoder hat Video gesendet, aber es konnte nicht aufgezeichnet werden. Prüfe den Zustand des Streams, wenn du live bist.",
+      audio_missing:
+        "Dein Encoder hat Ton gesendet, aber er konnte nicht aufgezeichnet werden. Prüfe den Zustand des Streams, wenn du live bist.",
     },
     rename: "Umbenennen",
     deleteWhat: (title) => `${title} löschen`,

@@ -156,9 +156,10 @@ export const admin = {
     requests: (perSecond: number) => `${perSecond} requests/s`,
     transcoding: (used: string, budget: string) => `transcoding on ${used} of ${budget} cores`,
     noTranscoding: "no transcoding",
+    segmentsWaiting: (count: number) => `${count} ${count === 1 ? "segment" : "segments"} waiting`,
     load: (percent: number) => `${percent}% load`,
     drainMeans: (sessions: string) =>
-      `This edge will accept no new sessions, and exit when it is empty. It has ${sessions} now. Browsers move to another edge by themselves; encoders and other players stay until the deadline.`,
+      `This edge will accept no new sessions, and exit when it is empty and has uploaded its recordings. It has ${sessions} now. Browsers move to another edge by themselves; encoders and other players stay until the deadline.`,
     exits: (span: string) => `exits within ${span}`,
     ready: "Ready",
     controls: "Control APIs",
@@ -317,6 +318,7 @@ export const admin = {
     actions: {
       "node.cordon": (who: string, what: string) => `${who} cordoned node ${what}`,
       "edge.drain": (who: string, what: string) => `${who} started draining edge ${what}`,
+      "edge.adopt_store": (who: string, what: string) => `${who} adopted the recording store of edge ${what}`,
       "node.drain": (who: string, what: string) => `${who} started draining node ${what}`,
       "node.undrain": (who: string, what: string) => `${who} put node ${what} back into service`,
       "node.enrol": (who: string, what: string) => `${who} added node ${what}`,

@@ -259,6 +259,10 @@ export const studio = {
       disk_full: "Stopped: the server's disk is almost full. Contact an administrator.",
       no_media: "No playable video or audio was received.",
       segments_lost: "The recording could not be saved. Contact an administrator.",
+      video_missing:
+        "Your encoder sent video, but it could not be recorded. Check the stream's health when you're live.",
+      audio_missing:
+        "Your encoder sent audio, but it could not be recorded. Check the stream's health when you're live.",
     },
     rename: "Rename",
     deleteWhat: (title: string) => `Delete ${title}`,
