@@ -34,18 +34,20 @@ impl Accounts {
         // Of an account that is new or linked now; nobody knows it.
         let hash = self.hasher.hash(kit::random::letters(UNKNOWN_LETTERS)).await?;
         let transaction = self.pg.begin().await?;
-        let (user, revoked) = match users::by_subject(&transaction, &who.issuer, &subject).await? {
+        let linked = users::by_subject(&transaction, &who.issuer, &subject).await?;
+        let before = linked.as_ref().map(|user| user.role);
+        let (user, revoked) = match linked {
             Some(known) => (known, Vec::new()),
             None => self.link(&transaction, who, &subject, &hash, client).await?,
         };
         if user.disabled_at.is_some() {
             return Err(ApiError::AccountDisabled);
         }
-        let before = (user.sso, user.role);
+        users::note_verification(&transaction, user.id, who.email_verified.then_some(&who.email)).await?;
         let user = with_role(&transaction, User { sso: true, ..user }, who.admin).await?;
         let hash = users::password_hash(&transaction, user.id).await?.ok_or(ApiError::Unauthenticated)?;
         let granted = self.grant(transaction, user, &hash, client).await?;
-        if before != (true, granted.user.role) {
+        if before != Some(granted.user.role) {
             self.rights_changed(granted.user.id).await;
         }
         for (_, token) in &revoked {
@@ -69,9 +71,12 @@ impl Accounts {
         client: &Client,
     ) -> Result<(User, Vec<(StreamId, Token)>), ApiError> {
         let (user, revoked) = match users::by_email(transaction, &who.email).await? {
-            Some((known, _)) if known.sso => return Err(ApiError::SsoAccountConflict),
+            Some((known, _)) if known.sso && !who.email_verified => return Err(ApiError::SsoAccountConflict),
             Some(_) if !who.email_verified => return Err(ApiError::EmailUnverified),
             Some((known, _)) => {
+                if known.sso && !users::unlink_unverified(transaction, known.id).await? {
+                    return Err(ApiError::SsoAccountConflict);
+                }
                 users::set_password(transaction, known.id, None, hash).await?;
                 takeover::revoke_credentials(transaction, known.id).await?;
                 let revoked = takeover::revoke_sharing(transaction, known.id).await?;

@@ -49,7 +49,7 @@ pub struct Identity {
 pub enum Refusal {
     #[error("the provider sent no `{0}` claim; check OIDC_SCOPES and the user's profile")]
     MissingClaim(&'static str),
-    #[error("OIDC_ALLOWED_DOMAINS needs a verified email")]
+    #[error("the provider marks the email as unverified, or does not mark it and OIDC_ALLOWED_DOMAINS is set")]
     Unverified,
     #[error("the user's domain is not in OIDC_ALLOWED_DOMAINS")]
     Domain,
@@ -65,7 +65,8 @@ fn string<'a>(claims: &'a Claims, name: &str) -> Option<&'a str> {
 
 /// Entra ID has no `email_verified`; its optional `xms_edov` means the same.
 fn verified(claims: &Claims) -> Option<bool> {
-    let flag = claims.get("email_verified").or_else(|| claims.get("xms_edov"))?;
+    let flag =
+        ["email_verified", "xms_edov"].iter().filter_map(|name| claims.get(*name)).find(|flag| !flag.is_null())?;
     Some(flag == true || flag == "true" || flag == "1")
 }
 
@@ -108,6 +109,9 @@ impl Policy {
         let email_verified = address("email").is_some() && verified(claims) == Some(true);
         // Entra ID users without a mailbox only have their principal name.
         let email = address("email").or_else(|| address("preferred_username")).ok_or(Refusal::MissingClaim("email"))?;
+        if verified(claims) == Some(false) {
+            return Err(Refusal::Unverified);
+        }
         if !self.allowed_domains.is_empty() {
             if !email_verified {
                 return Err(Refusal::Unverified);

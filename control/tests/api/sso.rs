@@ -176,6 +176,53 @@ async fn linking_needs_a_verified_email_and_revokes_sharing() {
 }
 
 #[actix_web::test]
+async fn an_email_that_is_marked_unverified_never_signs_in() {
+    let test = Test::start().await;
+    let sso = Sso::start(&test, &[]).await;
+    let unmarked = json!({ "sub": "a", "email": "ann@example.org" });
+    for accounts in [0, 1] {
+        for flag in
+            [json!({ "email_verified": false }), json!({ "email_verified": "false" }), json!({ "xms_edov": false })]
+        {
+            let marked = with(unmarked.clone(), flag);
+            assert_eq!(sso.sign_in_with(marked.clone(), json!({})).await.unwrap_err(), "email-unverified");
+            assert_eq!(sso.sign_in_with(unmarked.clone(), marked).await.unwrap_err(), "email-unverified");
+        }
+        assert_eq!(test.database.count("users").await, accounts);
+        sso.sign_in(json!({})).await.unwrap();
+    }
+    test.stop().await;
+}
+
+#[actix_web::test]
+async fn a_verified_owner_wins_over_an_unverified_link() {
+    let test = Test::start().await;
+    let (control, sso) = (&test.control, Sso::start(&test, &[]).await);
+    let unmarked = async |subject: &str| sso.sign_in(json!({ "sub": subject, "email_verified": null })).await;
+    let stranger = unmarked("stranger").await.unwrap();
+    let path = format!("/v1/streams/{}", control.stream(&stranger, "private").await.stream.id);
+    control.post(&format!("{path}/tokens"), Some(&stranger), json!({ "action": "play" })).await.is(201);
+    test.database.run("UPDATE tokens SET expires_at = now()").await;
+    assert_eq!(unmarked("other").await.unwrap_err(), "sso-account-conflict");
+
+    let owner = sso.sign_in(json!({})).await.unwrap();
+    assert_eq!(owner.token.user.id, stranger.token.user.id);
+    control.patch(&path, Some(&stranger), json!({ "title": "Mine" })).await.is(401);
+    assert_eq!(test.database.count("tokens WHERE revoked_at IS NULL").await, 0, "sessions outlast their token");
+    assert_eq!(unmarked("stranger").await.unwrap_err(), "sso-account-conflict");
+    unmarked("a").await.unwrap();
+    assert_eq!(sso.sign_in(json!({ "sub": "b" })).await.unwrap_err(), "sso-account-conflict", "it stays verified");
+
+    test.database.run("UPDATE users SET company_verified = NULL").await;
+    assert_eq!(
+        sso.sign_in(json!({ "sub": "b" })).await.unwrap_err(),
+        "sso-account-conflict",
+        "an older release's link"
+    );
+    test.stop().await;
+}
+
+#[actix_web::test]
 async fn domains_and_groups_are_checked_at_every_sign_in() {
     let test = Test::start().await;
     let sso =

@@ -67,10 +67,10 @@ pub async fn revoke(db: &impl Db, stream: &StreamId, id: TokenId) -> StoreResult
     db.run(&sql, &[&id, stream]).await?.first(token)
 }
 
-/// Revokes all valid tokens of a stream and gives them back.
+/// Revokes and returns a stream's tokens that are valid, or have expired within a day: sessions and playbacks outlast their token.
 pub async fn revoke_all(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<Token>> {
     let sql = format!(
-        "UPDATE tokens SET revoked_at = now() WHERE stream_id = $1 AND revoked_at IS NULL AND expires_at > now()
+        "UPDATE tokens SET revoked_at = now() WHERE stream_id = $1 AND revoked_at IS NULL AND expires_at > now() - interval '1 day'
          RETURNING {COLUMNS}"
     );
     db.run(&sql, &[stream]).await?.all(token)

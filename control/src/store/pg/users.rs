@@ -66,8 +66,22 @@ pub async fn by_subject(db: &impl Db, issuer: &str, subject: &str) -> StoreResul
 
 /// Links an account to an SSO identity; false if it has one.
 pub async fn link(db: &impl Db, id: UserId, issuer: &str, subject: &str) -> StoreResult<bool> {
-    let sql = "UPDATE users SET company_issuer = $2, company_subject = $3 WHERE id = $1 AND company_subject IS NULL";
+    let sql = "UPDATE users SET company_issuer = $2, company_subject = $3, company_verified = NULL
+               WHERE id = $1 AND company_subject IS NULL";
     Ok(db.run(sql, &[&id, &issuer, &subject]).await?.changed == 1)
+}
+
+/// Records what a sign-in shows about the account's email. `verified` is the identity's email if the provider has verified it.
+pub async fn note_verification(db: &impl Db, id: UserId, verified: Option<&Email>) -> StoreResult<()> {
+    let sql = "UPDATE users SET company_verified = $2::text IS NOT NULL
+               WHERE id = $1 AND coalesce(lower(email) = lower($2), company_verified IS NULL)";
+    db.run(sql, &[&id, &verified]).await.map(drop)
+}
+
+/// Removes a link whose identity has not proved that it owns the account's email; false if the link is another kind.
+pub async fn unlink_unverified(db: &impl Db, id: UserId) -> StoreResult<bool> {
+    let sql = "UPDATE users SET company_issuer = NULL, company_subject = NULL WHERE id = $1 AND NOT company_verified";
+    Ok(db.run(sql, &[&id]).await?.changed == 1)
 }
 
 /// False if there is no such account.
@@ -112,7 +126,8 @@ pub async fn update_own(
     change: &OwnChange,
 ) -> StoreResult<Option<User>> {
     let sql = format!(
-        "UPDATE users SET display_name = coalesce($2, display_name), email = coalesce($3, email)
+        "UPDATE users SET display_name = coalesce($2, display_name), email = coalesce($3, email),
+             company_verified = CASE WHEN lower($3) <> lower(email) THEN false ELSE company_verified END
          WHERE id = $1 AND ($4::text IS NULL OR password_hash = $4) RETURNING {COLUMNS}"
     );
     db.run(&sql, &[&id, &change.display_name, &change.email, &known]).await?.first(user)
