@@ -28,10 +28,7 @@ use crate::{
 };
 use kit::kv::{Cmd, Kv, KvError, Reply};
 use proto::{
-    SessionId, StreamId, TokenId,
-    fleet::{Placement, StreamCache},
-    internal::Credential,
-    keys,
+    SessionId, StreamId, TokenId, fleet::Placement, internal::Credential, keys, stream::StreamAccess,
     token::MediaClaims,
 };
 use std::{net::IpAddr, sync::Arc, time::Duration};
@@ -63,17 +60,18 @@ pub struct Admitted {
     pub taken: Option<TokenId>,
     /// The stream's placement, if it was asked for and Redis has one.
     pub placement: Option<Placement>,
-    /// What a token is good for besides.
     pub bounds: Bounds,
 }
 
-/// How far a token reaches; nothing is bounded where none was needed.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+/// The limits of an admission.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Bounds {
-    /// Unix seconds at which it expires.
+    /// When its token expires, in Unix seconds.
     pub expires_at: Option<u64>,
-    /// The only address it is good for.
+    /// The only address that its token is valid for.
     pub client: Option<IpAddr>,
+    /// The viewer gets no media that was received earlier, in Unix milliseconds. 0 with a token.
+    pub not_before_ms: u64,
 }
 
 /// Decides admissions; every clone shares its caches.
@@ -187,7 +185,7 @@ impl Admission {
     }
 
     /// Asks control-api for a stream's visibility, believing "no such stream" for a second.
-    async fn stream_of_control(&self, stream: &StreamId) -> Result<Option<StreamCache>, ApiError> {
+    async fn stream_of_control(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ApiError> {
         if self.no_such_stream.contains_key(stream) {
             return Err(ApiError::StreamNotFound);
         }

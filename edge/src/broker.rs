@@ -11,7 +11,7 @@ pub use grant::Grant;
 pub(crate) use grant::TokenUse;
 
 use crate::{
-    admit::Admission,
+    admit::{Admission, Bounds},
     cluster::Cluster,
     error::ApiError,
     sessions::{Lease, Session},
@@ -94,14 +94,22 @@ impl Broker {
     }
 
     /// Adds a session to the table. `demand` lasts as long as the session.
-    pub(crate) fn lease(self: &Arc<Self>, record: EdgeSession, role: Role, demand: Option<Demand>) -> Lease {
+    pub(crate) fn lease(
+        self: &Arc<Self>,
+        record: EdgeSession,
+        role: Role,
+        bounds: Bounds,
+        demand: Option<Demand>,
+    ) -> Lease {
         let (broker, replica) = (self.clone(), &self.cluster.replica);
         let (id, token) = (record.id, record.credential.token());
         let on_end = move |session: &Session, reason| {
             drop(demand);
             broker.disconnected(session, reason);
         };
-        let lease = Lease::new(&replica.sessions, Session::new(record, role), Box::new(on_end));
+        let mut session = Session::new(record, role);
+        session.bounds = bounds;
+        let lease = Lease::new(&replica.sessions, session, Box::new(on_end));
         // These events may have arrived before the row existed.
         if replica.closed(&id) || token.is_some_and(|token| replica.revoked(&token)) {
             lease.session.ended.cancel();

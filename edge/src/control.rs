@@ -17,7 +17,7 @@ use proto::{
         EndedSession, InventoryEntry, InventoryRequest, NodeFailure, OutputWork, OutputsRequest, RecordingAccess,
         RecordingAccessRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest, Reservation, ReserveRequest,
         RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport, StandbyAnswer, StandbyRequest,
-        StreamAnswer, TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
+        TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
     },
     journal::JournalRequest,
     node::NodeReport,
@@ -126,7 +126,7 @@ impl Control {
     }
 
     /// Asks for a stream's visibility and owner.
-    pub async fn stream(&self, stream: &StreamId) -> Result<Option<StreamAnswer>, ControlError> {
+    pub async fn stream(&self, stream: &StreamId) -> Result<Option<proto::stream::StreamAccess>, ControlError> {
         found(self.get(&format!("/internal/v1/streams/{stream}")).await)
     }
 

@@ -29,7 +29,7 @@ mod viewers;
 
 pub(crate) use channel::Subscription;
 pub(crate) use playlist::{Variant, gzip, split_rendition};
-pub(crate) use replication::{PEER_PATH, SNAPSHOT_HEADER, StatusQuery};
+pub(crate) use replication::{PEER_PATH, SNAPSHOT_HEADER};
 pub(crate) use serve::{Directives, Format, Freshness};
 pub(crate) use thumbnail::{Jpeg, KEPT_FOR};
 

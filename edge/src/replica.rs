@@ -17,7 +17,7 @@ use proto::{
     keys::CLOSED_SESSION_TTL_SECONDS,
     secret::{ClusterSecret, Keyring, PublishedSecrets},
     session::EndReason,
-    stream::Visibility,
+    stream::StreamAccess,
     ticket,
 };
 use std::{
@@ -66,7 +66,7 @@ pub struct Replica {
     state: Arc<RwLock<State>>,
     fixed: Option<Keyring>,
     closed: moka::sync::Cache<SessionId, Option<EndReason>>,
-    visibility: moka::sync::Cache<StreamId, Visibility>,
+    visibility: moka::sync::Cache<StreamId, StreamAccess>,
     changes: Arc<AtomicU64>,
     /// Sessions whose media passes this edge.
     pub sessions: Sessions,
@@ -188,9 +188,9 @@ impl Replica {
     }
 
     /// Remembers who may play a stream, for when nobody can be asked. `asked_at`: [`Replica::changes`] before it was.
-    pub fn learn_visibility(&self, stream: &StreamId, visibility: Visibility, asked_at: u64) {
-        if self.visibility.get(stream) != Some(visibility) {
-            self.visibility.insert(stream.clone(), visibility);
+    pub fn learn_visibility(&self, stream: &StreamId, access: &StreamAccess, asked_at: u64) {
+        if self.visibility.get(stream).as_ref() != Some(access) {
+            self.visibility.insert(stream.clone(), access.clone());
         }
         if self.changes() != asked_at {
             self.visibility.invalidate(stream);
@@ -198,7 +198,7 @@ impl Replica {
     }
 
     /// Who might play a stream when it was last asked; forgotten when the stream changes.
-    pub fn visibility(&self, stream: &StreamId) -> Option<Visibility> {
+    pub fn visibility(&self, stream: &StreamId) -> Option<StreamAccess> {
         self.visibility.get(stream)
     }
 
@@ -245,9 +245,13 @@ impl Replica {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
-    use proto::ControlId;
+    use proto::{ControlId, UserId, fleet::StreamCache, stream::Visibility};
+
+    pub(crate) fn access(visibility: Visibility) -> StreamAccess {
+        StreamAccess { stream: StreamCache { visibility, owner: UserId::from_bytes([1; 16]) }, private_media_ms: None }
+    }
 
     fn control(id: &str, seen_at_ms: u64) -> ControlInfo {
         ControlInfo {
@@ -301,10 +305,10 @@ mod tests {
         let (replica, cam) = (Replica::new(None), StreamId::parse("cam").unwrap());
         let asked_at = replica.changes();
         replica.forget_stream(&cam);
-        replica.learn_visibility(&cam, Visibility::Public, asked_at);
+        replica.learn_visibility(&cam, &access(Visibility::Public), asked_at);
         assert_eq!(replica.visibility(&cam), None);
-        replica.learn_visibility(&cam, Visibility::Private, replica.changes());
-        assert_eq!(replica.visibility(&cam), Some(Visibility::Private));
+        replica.learn_visibility(&cam, &access(Visibility::Private), replica.changes());
+        assert_eq!(replica.visibility(&cam), Some(access(Visibility::Private)));
     }
 
     #[test]

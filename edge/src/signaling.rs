@@ -124,6 +124,7 @@ impl Signaling {
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes()).map_err(unanswerable)?;
         let mut description = gateway.describe(sealed.clone(), &grant.record, offer, (&answer, sources), link);
         (description.backup, description.rendition) = (grant.request.backup, grant.request.rendition);
+        description.bounds = grant.bounds;
         self.share(handle.session, &description, &secrets).await;
         let token = grant.commit();
         let session = self.expect(handle, description, false).await?;
@@ -150,7 +151,7 @@ impl Signaling {
         let (protocol, credential, tracks) = (Protocol::Webrtc, description.credential.clone(), description.media());
         let record =
             EdgeSession { id, stream: stream.clone(), protocol, node, service, epoch, client, credential, opened_ms };
-        let lease = self.broker.lease(record, role, demand);
+        let lease = self.broker.lease(record, role, description.bounds, demand);
         let session = lease.session.clone();
         upstream.gateway.expect(lease, &secrets, description, adopted, direction);
         if role == Role::Publish {

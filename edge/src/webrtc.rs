@@ -34,6 +34,7 @@ pub(crate) use side::{PublisherUpdate, RenditionUpdate, SidePacket};
 pub(crate) use socket::Sent;
 
 use crate::{
+    admit::Bounds,
     config::MediaSettings,
     replica::{Replica, Secrets},
     sessions::{Lease, Session},
@@ -195,6 +196,7 @@ impl Gateway {
             asked_ms: record.opened_ms,
             backup: false,
             rendition: None,
+            bounds: Bounds::default(),
             fingerprints: offer.fingerprints().to_vec(),
             active: answer.active,
             certificate: self.encoded.clone(),

@@ -1,11 +1,12 @@
 //! Streams and the pages of streamers: what titles, names of keys, handles and schedules must be, and who may know of a stream and its sessions.
 
 use super::text::name;
-use cluster::Invalid;
+use cluster::{Invalid, claims::records::Present};
 use proto::{
     StreamId, UserId,
     api::{Rendition, UserRole},
-    stream::Visibility,
+    fleet::StreamCache,
+    stream::{StreamAccess, Visibility},
 };
 use std::ops::RangeInclusive;
 use time::{Duration, OffsetDateTime};
@@ -54,6 +55,20 @@ pub struct Facts {
     pub id: StreamId,
     pub owner: UserId,
     pub visibility: Visibility,
+    /// See [`StreamAccess::private_media_ms`].
+    pub private_media_ms: Option<u64>,
+}
+
+impl Facts {
+    pub const fn present(id: StreamId, present: &Present) -> Self {
+        Self { id, owner: present.owner, visibility: present.visibility, private_media_ms: present.private_media_ms }
+    }
+
+    /// What edges need for admission.
+    pub const fn for_edges(&self) -> StreamAccess {
+        let stream = StreamCache { visibility: self.visibility, owner: self.owner };
+        StreamAccess { stream, private_media_ms: self.private_media_ms }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,7 +146,8 @@ mod tests {
     #[test]
     fn strangers_do_not_learn_of_private_streams() {
         let (owner, other) = (UserId::from_bytes([1; 16]), UserId::from_bytes([2; 16]));
-        let stream = |visibility| Facts { id: StreamId::parse("cam").unwrap(), owner, visibility };
+        let stream =
+            |visibility| Facts { id: StreamId::parse("cam").unwrap(), owner, visibility, private_media_ms: None };
         assert_eq!(access(&stream(Visibility::Private), None), Access::Nothing);
         assert_eq!(access(&stream(Visibility::Private), Some((other, UserRole::User))), Access::Nothing);
         assert_eq!(access(&stream(Visibility::Private), Some((other, UserRole::Admin))), Access::Full);

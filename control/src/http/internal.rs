@@ -31,13 +31,14 @@ use cluster::{
 };
 use proto::{
     NodeId, SessionId, StreamId,
-    fleet::{KeyCache, StreamCache},
+    fleet::KeyCache,
     internal::{
         Credential, PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest, RouteAnswer, SESSIONS_BATCH_MAX,
         SessionAnswer, SessionsAnswer, SessionsRequest, VerifyKeyRequest,
     },
     journal::{BATCH_MAX, JournalRequest},
     node::{LookRequest, NodeReport},
+    stream::StreamAccess,
 };
 use serde::Deserialize;
 
@@ -116,12 +117,12 @@ pub async fn stream(
     path: web::Path<String>,
     pg: Data<Pg>,
     cache: Data<Cache>,
-) -> Result<web::Json<StreamCache>, ApiError> {
+) -> Result<web::Json<StreamAccess>, ApiError> {
     let id = stream_id(&path)?;
     let present = pg.of_stream(&id).await?.ok_or(ApiError::StreamNotFound)?;
-    let facts = Facts { id, owner: present.owner, visibility: present.visibility };
+    let facts = Facts::present(id, &present);
     cache.write("stream", vec![cache::stream_read(&facts)]).await;
-    Ok(web::Json(StreamCache { visibility: present.visibility, owner: present.owner }))
+    Ok(web::Json(facts.for_edges()))
 }
 
 /// `GET /internal/v1/route/{stream}`: where it is live.

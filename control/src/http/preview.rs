@@ -37,7 +37,7 @@ pub async fn page(
     pg: Data<Pg>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let StreamRow(stream) = public_stream(&pg, StreamId::parse(&path).ok()).await?;
+    let stream = public_stream(&pg, StreamId::parse(&path).ok()).await?.0;
     let origin = public::page_origin(&req, &config);
     let api = format!("{origin}{}", config.public_path);
     let preview = Preview {
@@ -94,7 +94,7 @@ pub async fn oembed(
     config: Data<Config>,
 ) -> Result<web::Json<Embed>, ApiError> {
     let origin = public::page_origin(&req, &config);
-    let StreamRow(stream) = public_stream(&pg, stream_at(&query.url, &origin)).await?;
+    let stream = public_stream(&pg, stream_at(&query.url, &origin)).await?.0;
     let preview = Preview {
         stream: &stream.id,
         title: &stream.title,

@@ -159,7 +159,7 @@ impl HookPorts for Ports {
     }
 
     async fn cache_stream(&self, stream: &StreamId, present: &Present) {
-        let facts = Facts { id: stream.clone(), owner: present.owner, visibility: present.visibility };
+        let facts = Facts::present(stream.clone(), present);
         self.cache.write("stream", vec![cache::stream_read(&facts)]).await;
     }
 

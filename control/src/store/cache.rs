@@ -10,7 +10,7 @@ use proto::{
     StreamId, TokenId, UserId,
     api::Token,
     event::Event,
-    fleet::{KeyCache, Placement, StreamCache},
+    fleet::{KeyCache, Placement},
     keys,
 };
 use std::{
@@ -164,16 +164,12 @@ const CACHED_FOR: Duration = Duration::from_secs(keys::STREAM_TTL_SECONDS);
 
 /// The command that caches a stream for admission as a change has left it.
 pub fn stream(facts: &Facts) -> Cmd {
-    Cmd::set(&keys::stream(&facts.id), stream_json(facts), Some(CACHED_FOR))
+    Cmd::set(&keys::stream(&facts.id), json(&facts.for_edges()), Some(CACHED_FOR))
 }
 
 /// The command that caches a stream as it was read a moment ago. What a change wrote since then stands.
 pub fn stream_read(facts: &Facts) -> Cmd {
-    Cmd::set_new(&keys::stream(&facts.id), stream_json(facts), CACHED_FOR)
-}
-
-fn stream_json(facts: &Facts) -> Vec<u8> {
-    json(&StreamCache { visibility: facts.visibility, owner: facts.owner })
+    Cmd::set_new(&keys::stream(&facts.id), json(&facts.for_edges()), CACHED_FOR)
 }
 
 /// The command that caches a stream key for admission as a change has left it: until it ends, at most for a minute.

@@ -1,7 +1,8 @@
 //! What guests learn of a stream.
 
 use crate::media::Scene;
-use proto::{fleet::StreamCache, keys};
+use kit::kv::Cmd;
+use proto::{fleet::StreamCache, keys, stream::StreamAccess};
 use serde_json::json;
 
 #[actix_web::test]
@@ -31,4 +32,50 @@ async fn a_share_link_does_not_reveal_its_name() {
     let opened = scene.control().post(&scene.path("/tokens:open"), None, json!({ "code": link["code"] })).await.is(200);
     assert_eq!(opened.body.get("name"), None);
     scene.stop().await;
+}
+
+#[actix_web::test]
+async fn edges_learn_until_when_a_stream_had_private_media() {
+    let scene = Scene::start("private").await;
+    let (control, key) = (scene.control(), keys::stream(&scene.stream));
+    let cached = async || control.parts.ports.kv.json::<StreamAccess>(&key).await.unwrap().unwrap();
+    let change = async |body| {
+        control.patch(&scene.path(""), Some(&scene.owner), body).await.is(200);
+        let written = cached().await;
+        control.parts.ports.kv.one(Cmd::del(&key)).await.unwrap();
+        let path = format!("/internal/v1/streams/{}", scene.stream);
+        assert_eq!(scene.edge.get(control, &path).await.is(200).read::<StreamAccess>(), written);
+        assert_eq!(cached().await, written, "after Redis has lost it");
+        written.public_from_ms()
+    };
+    assert_eq!(change(json!({ "visibility": "public" })).await, Some(0), "it has never been live");
+    scene.live("c1").await;
+    for visibility in ["public", "unlisted"] {
+        assert_eq!(change(json!({ "visibility": "private" })).await, None);
+        let switched_ms = kit::clock::unix_ms();
+        let from_ms = change(json!({ "visibility": visibility })).await;
+        assert!(from_ms > Some(switched_ms));
+        assert_eq!(change(json!({ "title": "Renamed", "visibility": "public" })).await, from_ms);
+    }
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_recording_whose_last_segment_reaches_into_private_media_is_private() {
+    for (seconds_later, is_live, private) in [(0, true, 1), (4, true, 0), (0, false, 0)] {
+        let scene = Scene::start("public").await;
+        let (control, owner, database) = (scene.control(), Some(&scene.owner), &scene.test.database);
+        database.run("UPDATE streams SET record = true").await;
+        scene.live("c1").await;
+        if !is_live {
+            control.post(&scene.path(":end"), owner, json!({})).await.is(204);
+        }
+        database.run(&format!("UPDATE recordings SET stopped_at = now() - interval '{seconds_later} s'")).await;
+        control.patch(&scene.path(""), owner, json!({ "visibility": "private" })).await.is(200);
+        assert_eq!(
+            (database.count("recordings").await, database.count("recordings WHERE private").await),
+            (1, private)
+        );
+        scene.stop().await;
+    }
 }

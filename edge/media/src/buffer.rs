@@ -17,6 +17,16 @@ const FRAMES_MAX: usize = 16_384;
 /// A track has ended when the other one has advanced this far without it.
 pub(crate) const TRACK_TIMEOUT: MediaTime = ms(10_000);
 
+/// A source that was just connected has sent its cached GOP after this long.
+const CACHE_BURST_MS: u64 = 1_000;
+/// SRS caches at most 2,500 frames, which is less than this at the usual frame rates.
+const CACHE_AGE_MAX_MS: u64 = 120_000;
+
+/// The earliest time at which a GOP that a source has cached can have been received, in Unix milliseconds.
+pub(crate) fn cached_gop_ms(now_ms: u64, published_ms: u64) -> u64 {
+    published_ms.max(now_ms.saturating_sub(CACHE_AGE_MAX_MS))
+}
+
 /// The frames of both tracks in arrival order. A frame's position counts all frames before it, including evicted ones.
 #[derive(Debug)]
 pub struct Buffer<P = Sample> {
@@ -24,12 +34,22 @@ pub struct Buffer<P = Sample> {
     /// The position of the oldest frame.
     first: u64,
     /// Where a reader can start: keyframes, and audio frames while there is no video to start with.
-    entry_points: VecDeque<u64>,
+    entry_points: VecDeque<EntryPoint>,
+    now_ms: u64,
+    /// When the current source's publish began, and when its first entry point was written.
+    source: Option<(u64, Option<u64>)>,
     newest: PerTrack<Option<MediaTime>>,
     /// The first audio timestamp after the newest video frame.
     audio_only_since: Option<MediaTime>,
     size: usize,
     share: Share,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct EntryPoint {
+    position: u64,
+    /// The cluster received it at this time or later, in Unix milliseconds.
+    received_ms: u64,
 }
 
 /// A reader's position in a [`Buffer`]. The default starts at the newest entry point.
@@ -39,9 +59,20 @@ pub struct Cursor {
     /// The reader is older than the stream, and starts at its beginning.
     from_oldest: bool,
     skipped: u64,
+    not_before_ms: u64,
 }
 
 impl Cursor {
+    /// Makes a reader that has not started wait for an entry point that was received at this time or later.
+    pub const fn set_not_before(&mut self, unix_ms: u64) {
+        self.not_before_ms = unix_ms;
+    }
+
+    /// Continues at the newest entry point.
+    pub fn restart(&mut self) {
+        *self = Self { not_before_ms: self.not_before_ms, ..Self::default() };
+    }
+
     /// How many frames the reader has lost by falling behind since the last call.
     pub fn take_skipped(&mut self) -> u64 {
         std::mem::take(&mut self.skipped)
@@ -51,7 +82,23 @@ impl Cursor {
 impl<P: Payload> Buffer<P> {
     pub fn new(share: Share) -> Self {
         let (frames, entry_points, newest) = Default::default();
-        Self { frames, first: 0, entry_points, newest, audio_only_since: None, size: 0, share }
+        Self { frames, first: 0, entry_points, now_ms: 0, source: None, newest, audio_only_since: None, size: 0, share }
+    }
+
+    /// Dates the following frames, for [`Cursor::set_not_before`].
+    pub const fn set_time(&mut self, unix_ms: u64) {
+        self.now_ms = unix_ms;
+    }
+
+    /// The following frames come from a new connection, which starts with a cached GOP of a publish that began at `published_ms`.
+    pub const fn expect_cached_gop(&mut self, published_ms: u64) {
+        self.source = Some((published_ms, None));
+    }
+
+    fn date_entry_point(&mut self) -> u64 {
+        let Some((published_ms, first_ms)) = &mut self.source else { return self.now_ms };
+        let is_cached = self.now_ms < *first_ms.get_or_insert(self.now_ms) + CACHE_BURST_MS;
+        if is_cached { cached_gop_ms(self.now_ms, *published_ms) } else { self.now_ms }
     }
 
     /// Appends a frame and returns its position.
@@ -73,7 +120,8 @@ impl<P: Payload> Buffer<P> {
             TrackKind::Audio => keyframe.is_none() || !self.has_video(),
         };
         if is_entry_point {
-            self.entry_points.push_back(position);
+            let received_ms = self.date_entry_point();
+            self.entry_points.push_back(EntryPoint { position, received_ms });
         }
         self.size += size(&frame);
         self.share.set_used(self.size);
@@ -92,7 +140,7 @@ impl<P: Payload> Buffer<P> {
         while self.frames.len() > 1
             && let Some(oldest) = self.frames.front()
         {
-            let is_entry_point = self.entry_points.front() == Some(&self.first);
+            let is_entry_point = self.entry_points.front().is_some_and(|entry| entry.position == self.first);
             let expired = self.first < keep_from || (!is_entry_point && self.age(oldest) >= RETENTION);
             if !expired && self.size <= limit && self.frames.len() <= FRAMES_MAX {
                 break;
@@ -124,7 +172,7 @@ impl<P: Payload> Buffer<P> {
 
     /// The frames at which a reader can start and their positions, oldest first.
     pub fn entry_points(&self) -> impl DoubleEndedIterator<Item = (u64, &Frame<P>)> {
-        self.entry_points.iter().filter_map(|position| Some((*position, self.get(*position)?)))
+        self.entry_points.iter().filter_map(|entry| Some((entry.position, self.get(entry.position)?)))
     }
 
     /// The highest decode timestamp that a track has had.
@@ -155,10 +203,12 @@ impl<P: Payload> Buffer<P> {
 
     /// The next frame for a reader; `None` if it is up to date or waits for a keyframe.
     pub fn read(&self, cursor: &mut Cursor) -> Option<&Frame<P>> {
+        let is_permitted = |entry: &&EntryPoint| entry.received_ms >= cursor.not_before_ms;
         let position = match cursor.next {
             Some(next) if next >= self.first => next,
-            None if cursor.from_oldest => *self.entry_points.front()?,
-            Some(_) | None => *self.entry_points.back()?,
+            None if cursor.from_oldest => self.entry_points.iter().find(is_permitted)?.position,
+            None => self.entry_points.back().filter(is_permitted)?.position,
+            Some(_) => self.entry_points.back()?.position,
         };
         let frame = self.get(position)?;
         cursor.skipped += cursor.next.replace(position + 1).map_or(0, |next| position - next);

@@ -13,11 +13,11 @@ use kit::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    fleet::{KeyCache, Placement, StreamCache},
+    fleet::{KeyCache, Placement},
     internal::Credential,
     keys,
     session::{EndReason, Known, Role},
-    stream::Visibility,
+    stream::StreamAccess,
     stream_key::StreamKey,
     token::MediaClaims,
     viewer::Viewer,
@@ -136,6 +136,7 @@ impl Admission {
         }
         let replies = asked?;
         let reply = replies.as_ref().and_then(|replies| replies.first());
+        let mut bounds = Bounds::default();
         let credential = match claimed? {
             None => Credential::Open,
             Some(Claimed::Key { hash }) => {
@@ -147,10 +148,11 @@ impl Admission {
                     Some(reply) if claims.single_use => self.taken(&claims, reply, ask.session).await?,
                     Some(_) | None => self.check_token(&claims, reply).await?,
                 }
+                bounds.expires_at = Some(claims.exp);
                 Credential::Token { jti: claims.jti }
             }
         };
-        Ok(Admitted { credential, taken, placement: None, bounds: Bounds::default() })
+        Ok(Admitted { credential, taken, placement: None, bounds })
     }
 
     /// What the credential says by itself.
@@ -234,13 +236,15 @@ impl Admission {
         if open {
             return by(Credential::Open, None, Bounds::default());
         }
-        let visibility = self.visible(ask.stream, stream.as_ref(), asked_at).await?;
-        match (self.by_token(claimed, token.as_ref(), ask).await, visibility) {
+        let access = self.visible(ask.stream, stream.as_ref(), asked_at).await?;
+        match (self.by_token(claimed, token.as_ref(), ask).await, access.map(|access| access.public_from_ms())) {
             (Ok((MediaClaims { jti, exp, ip, .. }, taken)), _) => {
-                by(Credential::Token { jti }, taken, Bounds { expires_at: Some(exp), client: ip })
+                by(Credential::Token { jti }, taken, Bounds { expires_at: Some(exp), client: ip, not_before_ms: 0 })
             }
-            (Err(refusal), Some(Visibility::Private)) => Err(refusal),
-            (Err(_), Some(_)) => by(Credential::Open, None, Bounds::default()),
+            (Err(refusal), Some(None)) => Err(refusal),
+            (Err(_), Some(Some(not_before_ms))) => {
+                by(Credential::Open, None, Bounds { not_before_ms, ..Bounds::default() })
+            }
             (Err(_), None) => Err(VISIBILITY_UNKNOWN),
         }
     }
@@ -265,16 +269,16 @@ impl Admission {
         stream: &StreamId,
         reply: Option<&Reply>,
         asked_at: u64,
-    ) -> Result<Option<Visibility>, ApiError> {
-        let cached = reply.and_then(|reply| reply.json::<StreamCache>().ok().flatten());
+    ) -> Result<Option<StreamAccess>, ApiError> {
+        let cached = reply.and_then(|reply| reply.json::<StreamAccess>().ok().flatten());
         let known = match cached {
             Some(cache) => Some(cache),
             None => self.stream_of_control(stream).await?,
         };
         match known {
             Some(cache) => {
-                self.replica.learn_visibility(stream, cache.visibility, asked_at);
-                Ok(Some(cache.visibility))
+                self.replica.learn_visibility(stream, &cache, asked_at);
+                Ok(Some(cache))
             }
             None => Ok(self.replica.visibility(stream)),
         }
@@ -302,7 +306,8 @@ impl Admission {
         let asked_at = self.replica.changes();
         let replies = self.kv.run(commands).await.ok();
         let (session, right) = replies.as_ref().map_or((None, None), |all| (all.first(), all.get(1)));
-        if public && self.visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)? == Visibility::Private {
+        if public && self.visible(stream, right, asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?.public_from_ms().is_none()
+        {
             return Err(ApiError::TokenMissing);
         }
         if token.is_some() && right.is_some_and(Reply::is_nil) && self.filled().await {
@@ -319,14 +324,14 @@ impl Admission {
         }))
     }
 
-    /// Whether anybody plays the stream without a token.
-    pub async fn is_public(&self, stream: &StreamId) -> Result<bool, ApiError> {
+    /// See [`StreamAccess::public_from_ms`].
+    pub async fn public_from_ms(&self, stream: &StreamId) -> Result<Option<u64>, ApiError> {
         if self.mode == AuthMode::Open {
-            return Ok(true);
+            return Ok(Some(0));
         }
         let asked_at = self.replica.changes();
         let reply = self.kv.one(Cmd::get(&keys::stream(stream))).await.ok();
-        Ok(self.visible(stream, reply.as_ref(), asked_at).await?.ok_or(VISIBILITY_UNKNOWN)? != Visibility::Private)
+        Ok(self.visible(stream, reply.as_ref(), asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?.public_from_ms())
     }
 }
 

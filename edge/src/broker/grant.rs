@@ -5,7 +5,7 @@ use super::{
     place::{Client, Place},
 };
 use crate::{
-    admit::Ask,
+    admit::{Ask, Bounds},
     error::ApiError,
     nodes::NodeAddress,
     sessions::{Lease, new_session_id},
@@ -56,6 +56,7 @@ pub struct Grant {
     broker: Arc<Broker>,
     pub(crate) request: SessionRequest,
     pub(crate) record: EdgeSession,
+    pub(crate) bounds: Bounds,
     /// Where a publisher or a relayed SRT viewer connects.
     pub(crate) target: Target,
     place: Place,
@@ -88,7 +89,7 @@ impl Grant {
         };
         let (record, place) = token.refund_on_error(placed).await?;
         let target = target(&broker, &record, request.role, deadline)?;
-        Ok(Self { broker, request, record, target, place, token, may_retry: true })
+        Ok(Self { broker, request, record, bounds: admitted.bounds, target, place, token, may_retry: true })
     }
 
     pub const fn node(&self) -> &NodeAddress {
@@ -137,13 +138,14 @@ impl Grant {
 
     /// Opens the session of an RTMP or HTTP-FLV viewer.
     pub(crate) async fn watch(self) -> Result<(Lease, Watched), ApiError> {
-        let watched = self.broker.streams.watch(&self.record.stream).await?;
+        let mut watched = self.broker.streams.watch(&self.record.stream).await?;
+        watched.media.set_not_before(self.bounds.not_before_ms);
         Ok((self.open_viewer(), watched))
     }
 
     /// Opens the session of a viewer that no node knows.
     pub(crate) fn open_viewer(self) -> Lease {
-        let lease = self.broker.lease(self.record.clone(), Role::Play, None);
+        let lease = self.broker.lease(self.record.clone(), Role::Play, self.bounds, None);
         self.broker.cluster.replica.sessions.report_start(&lease.session);
         self.commit().spend();
         lease
@@ -157,7 +159,7 @@ impl Grant {
     /// Opens a session that the node has accepted, or a standby.
     pub(crate) async fn open(self, uplink: Uplink) -> Result<Lease, ApiError> {
         let (streams, standby) = (self.broker.streams.clone(), self.standby());
-        let lease = self.broker.lease(self.record.clone(), self.request.role, None);
+        let lease = self.broker.lease(self.record.clone(), self.request.role, self.bounds, None);
         let (token, session) = (self.commit(), lease.session.clone());
         session.relayed.store(matches!(uplink, Uplink::Relay), Ordering::Relaxed);
         match session.role {

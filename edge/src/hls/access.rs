@@ -6,6 +6,8 @@
 //! | a token | [`crate::admit::Admission::play`] admits it, as for every other protocol |
 //! | a viewer value made from a token | the token was not revoked |
 //! | nothing, or a viewer value made without a token | neither the stream nor the recording is private |
+//!
+//! Without a token, a request gets only the live media that was received after the stream stopped being private.
 
 use super::{Ask, Hls, RECHECK_INTERVAL};
 use crate::{
@@ -16,7 +18,7 @@ use crate::{
 };
 use moka::sync::Cache;
 use proto::{
-    RecordingId, SessionId, StreamId,
+    RecordingId, SessionId, StreamId, TokenId,
     internal::{RecordingAccess, RecordingAccessRequest},
     session::EndReason,
     viewer::Viewer,
@@ -52,12 +54,45 @@ pub(super) enum Pass {
     Value(Viewer),
 }
 
+impl Pass {
+    fn token(&self) -> Option<TokenId> {
+        match self {
+            Self::Anonymous => None,
+            Self::Admitted(_, admitted) => admitted.credential.token(),
+            Self::Value(value) => value.token,
+        }
+    }
+}
+
+/// What an authorized request may have of the live media.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Right {
+    pub(super) client: IpAddr,
+    pub(super) token: Option<TokenId>,
+    /// See [`crate::admit::Bounds::not_before_ms`].
+    pub(super) from_ms: u64,
+}
+
+impl Right {
+    pub(super) fn admitted(admitted: &Admitted, client: IpAddr) -> Self {
+        Self { client, token: admitted.credential.token(), from_ms: admitted.bounds.not_before_ms }
+    }
+}
+
 /// Recent answers, each with the [`crate::replica::Replica::changes`] under which it is valid.
 #[derive(Debug)]
 pub(super) struct Lookups {
-    /// Whether a stream is public; `None` if nobody could tell.
-    streams: Cache<StreamId, (Option<bool>, u64)>,
+    streams: Cache<StreamId, (Openness, u64)>,
     recordings: Cache<RecordingAccessRequest, (RecordingAccess, u64, Instant)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Openness {
+    /// See [`proto::stream::StreamAccess::public_from_ms`].
+    PublicFrom(u64),
+    Private,
+    /// Neither Redis nor control-api could tell.
+    Unknown,
 }
 
 impl Default for Lookups {
@@ -77,17 +112,25 @@ fn playback_id(recording: RecordingId, session: SessionId) -> SessionId {
 
 impl Hls {
     /// Decides whether the client may have this media. A refusal uses up no single-use token.
-    pub(super) async fn authorize(&self, stream: &StreamId, media: Media, ask: &Ask) -> Result<Pass, ApiError> {
-        let pass = match (&ask.viewer, &ask.credential) {
-            (Some(text), _) => Pass::Value(self.check_value(stream, text, ask.client).await?),
+    pub(super) async fn authorize(
+        &self,
+        stream: &StreamId,
+        media: Media,
+        ask: &Ask,
+    ) -> Result<(Pass, Right), ApiError> {
+        let (pass, from_ms) = match (&ask.viewer, &ask.credential) {
+            (Some(text), _) => {
+                let value = self.check_value(stream, text, ask.client)?;
+                let from_ms = self.check_stream(stream, value.token.is_some(), None).await?;
+                (Pass::Value(value), from_ms)
+            }
             (None, Some(_)) => {
                 let session = new_session_id();
-                Pass::Admitted(
-                    session,
-                    Box::new(Box::pin(self.admission.play(ask.right_to(stream, session), false)).await?),
-                )
+                let admitted = Box::pin(self.admission.play(ask.right_to(stream, session), false)).await?;
+                let from_ms = admitted.bounds.not_before_ms;
+                (Pass::Admitted(session, Box::new(admitted)), from_ms)
             }
-            (None, None) => self.check_stream(stream, None, ask.client).await.map(|()| Pass::Anonymous)?,
+            (None, None) => (Pass::Anonymous, self.check_stream(stream, false, Some(ask.client)).await?),
         };
         if let Media::Recording(recording) = media
             && let Err(refusal) = self.check_recording(stream, recording, &pass, ask.client).await
@@ -95,7 +138,17 @@ impl Hls {
             self.release(&pass).await;
             return Err(refusal);
         }
-        Ok(pass)
+        let right = Right { client: ask.client, token: pass.token(), from_ms };
+        Ok((pass, right))
+    }
+
+    /// Checks that a request still has its right after it has waited for media.
+    pub(super) async fn confirm(&self, stream: &StreamId, right: Right) -> Result<(), ApiError> {
+        match right.token {
+            Some(token) if self.cluster.replica.revoked(&token) => Err(ApiError::TokenInvalid(Fault::Revoked)),
+            None if self.check_stream(stream, false, None).await? > right.from_ms => Err(ApiError::TokenMissing),
+            Some(_) | None => Ok(()),
+        }
     }
 
     /// Returns the single-use token that a request took, if any.
@@ -115,7 +168,7 @@ impl Hls {
         ask: &Ask,
         head: bool,
     ) -> Result<Option<String>, ApiError> {
-        let pass = self.authorize(stream, Media::Recording(recording), ask).await?;
+        let (pass, _) = self.authorize(stream, Media::Recording(recording), ask).await?;
         if head {
             self.release(&pass).await;
         }
@@ -128,7 +181,7 @@ impl Hls {
         }
     }
 
-    async fn check_value(&self, stream: &StreamId, text: &str, client: IpAddr) -> Result<Viewer, ApiError> {
+    fn check_value(&self, stream: &StreamId, text: &str, client: IpAddr) -> Result<Viewer, ApiError> {
         let replica = &self.cluster.replica;
         let secrets = replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })?;
         let value = Viewer::open(text, &secrets.keyring, stream).map_err(|_| ApiError::TokenInvalid(Fault::Unknown))?;
@@ -141,28 +194,32 @@ impl Hls {
         if replica.end_of(&value.session).is_some_and(EndReason::is_final) {
             return Err(ApiError::SessionNotFound);
         }
-        self.check_stream(stream, Some(&value), client).await?;
         Ok(value)
     }
 
-    /// Checks that the stream exists, and that it is public unless a token stands behind `value`. Token holders also pass during an outage.
-    async fn check_stream(&self, stream: &StreamId, value: Option<&Viewer>, client: IpAddr) -> Result<(), ApiError> {
-        let (changes, has_token) = (self.cluster.replica.changes(), value.is_some_and(|value| value.token.is_some()));
-        let public = match self.lookups.streams.get(stream) {
-            Some((public, at)) if at == changes && (has_token || public.is_some()) => public,
+    /// Checks that the stream exists, and that it is public unless there is a token. Token holders also pass during an outage. A lookup counts
+    /// against the rate limit of `limited`. Returns [`Right::from_ms`].
+    async fn check_stream(&self, stream: &StreamId, has_token: bool, limited: Option<IpAddr>) -> Result<u64, ApiError> {
+        let changes = self.cluster.replica.changes();
+        let openness = match self.lookups.streams.get(stream) {
+            Some((openness, at)) if at == changes && (has_token || openness != Openness::Unknown) => openness,
             Some(_) | None => {
-                if value.is_none() {
+                if let Some(client) = limited {
                     self.admission.limit(RATE_LIMIT, client).await?;
                 }
-                let public = match self.admission.is_public(stream).await {
-                    Err(ApiError::Unavailable { .. }) if has_token => None,
-                    public => Some(public?),
+                let openness = match self.admission.public_from_ms(stream).await {
+                    Err(ApiError::Unavailable { .. }) if has_token => Openness::Unknown,
+                    from_ms => from_ms?.map_or(Openness::Private, Openness::PublicFrom),
                 };
-                self.lookups.streams.insert(stream.clone(), (public, changes));
-                public
+                self.lookups.streams.insert(stream.clone(), (openness, changes));
+                openness
             }
         };
-        if has_token || public == Some(true) { Ok(()) } else { Err(ApiError::TokenMissing) }
+        match openness {
+            _ if has_token => Ok(0),
+            Openness::PublicFrom(from_ms) => Ok(from_ms),
+            Openness::Private | Openness::Unknown => Err(ApiError::TokenMissing),
+        }
     }
 
     async fn check_recording(
@@ -172,11 +229,7 @@ impl Hls {
         pass: &Pass,
         client: IpAddr,
     ) -> Result<(), ApiError> {
-        let token = match pass {
-            Pass::Anonymous => None,
-            Pass::Admitted(_, admitted) => admitted.credential.token(),
-            Pass::Value(value) => value.token,
-        };
+        let token = pass.token();
         let access =
             self.recording_access(RecordingAccessRequest { stream: stream.clone(), recording, token }, client).await?;
         if !access.exists {

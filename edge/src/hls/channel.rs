@@ -57,7 +57,9 @@ impl Packaging {
 #[derive(Debug, Default)]
 pub(super) struct State {
     pub(super) window: Window,
-    pub(super) playlists: Playlists,
+    playlists: Playlists,
+    /// The latest [`Window::since`] that was needed, with its time and playlists.
+    restricted: Mutex<Option<Arc<(u64, Window, Playlists)>>>,
     pub(super) packaging: Option<Packaging>,
     /// The last known placement.
     pub(super) placement: Option<Placement>,
@@ -70,6 +72,19 @@ pub(super) struct State {
 }
 
 impl State {
+    /// Reads the window as a viewer sees it who may not have media from before `from_ms`.
+    pub(super) fn view<T>(&self, from_ms: u64, read: impl FnOnce(&Window, &Playlists) -> T) -> T {
+        if from_ms == 0 || !self.window.has_media_before(from_ms) {
+            return read(&self.window, &self.playlists);
+        }
+        let restricted = {
+            let mut cached = self.restricted.lock();
+            cached.take_if(|cached| cached.0 != from_ms);
+            cached.get_or_insert_with(|| Arc::new((from_ms, self.window.since(from_ms), Playlists::default()))).clone()
+        };
+        read(&restricted.1, &restricted.2)
+    }
+
     /// Whether players have had their time to finish an ended stream.
     pub(super) fn is_expired(&self) -> bool {
         self.ended_at.is_some_and(|at| at.elapsed() >= LINGER)
@@ -139,7 +154,7 @@ impl Channel {
         let size = state.window.size();
         memory.used.fetch_add(size, Relaxed);
         memory.used.fetch_sub(std::mem::replace(&mut state.size, size), Relaxed);
-        state.playlists = Playlists::default();
+        (state.playlists, state.restricted) = Default::default();
         state.ended_at = state.window.is_ended().then(|| state.ended_at.unwrap_or_else(Instant::now));
     }
 

@@ -26,7 +26,9 @@ pub(super) struct Packager<'a> {
 
 impl<'a> Packager<'a> {
     pub(super) fn new(channel: &'a Channel, (frames, _demand): (Frames, Demand), renditions: Renditions) -> Self {
-        let segmenter = channel.read(|state| Segmenter::new(new_run(), &state.window));
+        let mut segmenter = channel.read(|state| Segmenter::new(new_run(), &state.window));
+        let published_ms = channel.read(|state| state.placement.as_ref().map_or(0, |at| at.since_ms));
+        segmenter.expect_cached_gop(kit::clock::unix_ms(), published_ms);
         let (renditions, ladder) = (Box::new(renditions), BTreeMap::new());
         Self {
             channel,

@@ -47,6 +47,13 @@ pub(crate) struct StatusQuery {
     pub(super) assign: bool,
 }
 
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct KeyframeQuery {
+    /// The keyframe must have been received at this time or later, in Unix milliseconds.
+    from_ms: u64,
+}
+
 /// The responding side.
 impl Channels {
     pub(crate) async fn status(self: &Arc<Self>, stream: &StreamId, query: StatusQuery) -> Result<Status, ApiError> {
@@ -82,8 +89,9 @@ impl Channels {
         Some((snapshot.iter().map(Bytes::len).sum(), stream::iter(snapshot).chain(live)))
     }
 
-    pub(crate) fn keyframe(&self, stream: &StreamId) -> Option<Bytes> {
-        self.get(stream)?.read(|state| if state.window.is_ended() { None } else { state.window.keyframe() })
+    pub(crate) fn keyframe(&self, stream: &StreamId, query: KeyframeQuery) -> Option<Bytes> {
+        let keyframe = |window: &Window| if window.is_ended() { None } else { window.keyframe() };
+        self.get(stream)?.read(|state| state.view(query.from_ms, |window, _| keyframe(window)))
     }
 }
 
@@ -130,9 +138,10 @@ impl Channels {
             .map_err(|_| SrsError::BadAnswer("not a status"))
     }
 
-    pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId) -> anyhow::Result<Bytes> {
+    pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId, from_ms: u64) -> anyhow::Result<Bytes> {
         let request = self.cluster.peers.get(&self.peer(edge)?, &format!("{PEER_PATH}/{stream}/keyframe"));
-        Ok(srs::read(request.timeout(READ_TIMEOUT).send().await?.error_for_status()?, KEYFRAME_BYTES_MAX).await?)
+        let request = request.query(&KeyframeQuery { from_ms }).timeout(READ_TIMEOUT);
+        Ok(srs::read(request.send().await?.error_for_status()?, KEYFRAME_BYTES_MAX).await?)
     }
 
     /// Replaces the channel's window by that of another edge.

@@ -2,6 +2,7 @@
 
 use super::{
     Ask, Hls,
+    access::Right,
     channel::{Channel, State},
     legacy,
     playlist::{Playlist, Variant, split_rendition},
@@ -13,7 +14,7 @@ use crate::{
 use bytes::Bytes;
 use media::{
     format::cmaf,
-    hls::{Container, Found, Name, Reload, Segment},
+    hls::{Container, Found, Name, Reload, Segment, Window},
 };
 use moka::{policy::EvictionPolicy, sync::Cache};
 use proto::{StreamId, api::Rendition, session::Role};
@@ -78,9 +79,9 @@ impl Hls {
         head: bool,
     ) -> Result<(String, Freshness), ApiError> {
         if self.cdn && ask.credential.is_none() && !self.relays_to_legacy() {
-            self.live_viewer(stream, ask).await?;
+            let (right, _) = self.live_viewer(stream, ask).await?;
             let channel = self.live_channel(stream).await?;
-            return Ok((self.describe(&channel, format.requested, None).await?, Freshness::Latest));
+            return Ok((self.describe(&channel, right, format.requested, None).await?, Freshness::Latest));
         }
         let result = self.admit(stream, ask, format.requested.or(format.preferred), head).await;
         self.cluster.metrics.admission(Role::Play, result.as_ref().map_or_else(|error| error.row().code, |_| "ok"));
@@ -102,7 +103,7 @@ impl Hls {
             let text = if self.relays_to_legacy() {
                 legacy::multivariant(stream, &value)
             } else {
-                self.describe(&channel, container, Some(&value)).await?
+                self.describe(&channel, Right::admitted(&admitted, ask.client), container, Some(&value)).await?
             };
             if !head {
                 self.cluster.load.admit_viewer()?;
@@ -128,10 +129,11 @@ impl Hls {
     async fn describe(
         &self,
         channel: &Channel,
+        right: Right,
         container: Option<Container>,
         value: Option<&str>,
     ) -> Result<String, ApiError> {
-        let render = |State { window, .. }: &State| {
+        let render = |_: &State, window: &Window| {
             let container = container.unwrap_or_else(|| window.container());
             let variant = if container == Container::Ts { Variant::Ts } else { Variant::Fmp4 };
             let is_ready = window.is_playable(container) && !window.is_ended() && !window.awaits_renditions(container);
@@ -139,7 +141,7 @@ impl Hls {
                 window.multivariant_playlist(|rendition| variant.uri(&channel.stream, rendition, value), container)
             })
         };
-        self.block("playlist", channel, render).await?.ok_or(ApiError::StreamNotLive)
+        self.block("playlist", channel, right, render).await?.ok_or(ApiError::StreamNotLive)
     }
 
     pub(crate) async fn media_playlist(
@@ -149,7 +151,7 @@ impl Hls {
         ask: &Ask,
         directives: Directives,
     ) -> Result<Served<(Arc<Playlist>, Freshness)>, ApiError> {
-        let viewer = self.live_viewer(stream, ask).await?;
+        let (right, viewer) = self.live_viewer(stream, ask).await?;
         if viewer.is_none() && !self.cdn {
             return Err(ApiError::SessionNotFound);
         }
@@ -160,23 +162,26 @@ impl Hls {
             return Ok(Served { content: (Playlist::new(text), Freshness::Private), viewer: None });
         }
         let block_until = directives.block_until.filter(|_| variant == Variant::Fmp4);
-        let reload = self
-            .block("playlist", &channel, |state| self.reload(stream, state, (rendition, variant), block_until))
-            .await?;
-        let reached = reload.transpose()?.is_some();
+        let reload = |state: &State, window: &Window| {
+            self.reload(stream, state.settled, window, (rendition, variant), block_until)
+        };
+        let reached = self.block("playlist", &channel, right, reload).await?.transpose()?.is_some();
         // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
-        let current = channel.read(|State { window, playlists, .. }| {
-            window.position().ok_or(ApiError::StreamNotLive)?;
-            let has_ladder = Rendition::ALL.into_iter().filter(|name| window.rendition(*name).is_some()).count() > 1;
-            let window = window.rendition(rendition).ok_or(ApiError::SegmentNotFound)?;
-            Ok::<_, ApiError>((
-                playlists.get(window, stream, (rendition, variant), directives.skip),
-                window.target_duration(),
-                has_ladder,
-            ))
+        let current = channel.read(|state| {
+            state.view(right.from_ms, |window, playlists| {
+                window.position().ok_or(ApiError::StreamNotLive)?;
+                let has_ladder =
+                    Rendition::ALL.into_iter().filter(|name| window.rendition(*name).is_some()).count() > 1;
+                let window = window.rendition(rendition).ok_or(ApiError::SegmentNotFound)?;
+                Ok::<_, ApiError>((
+                    playlists.get(window, stream, (rendition, variant), directives.skip),
+                    window.target_duration(),
+                    has_ladder,
+                ))
+            })
         });
         let (template, target, has_ladder) = current?;
-        let Some((viewer, has_token)) = viewer else {
+        let Some(viewer) = viewer else {
             let freshness = if reached && block_until.is_some() { Freshness::Versioned } else { Freshness::Latest };
             return Ok(Served { content: (template.fill(None), freshness), viewer: None });
         };
@@ -184,7 +189,7 @@ impl Hls {
         if has_ladder {
             viewer.traffic.watching(rendition);
         }
-        let playlist = template.fill(ask.viewer.as_deref().filter(|_| has_token));
+        let playlist = template.fill(ask.viewer.as_deref().filter(|_| right.token.is_some()));
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
     }
 
@@ -192,19 +197,20 @@ impl Hls {
     fn reload(
         &self,
         stream: &StreamId,
-        state: &State,
+        settled: bool,
+        source: &Window,
         (rendition, variant): (Rendition, Variant),
         block_until: Option<(u64, Option<u32>)>,
     ) -> Option<Result<(), ApiError>> {
-        if !state.window.is_playable(variant.container()) && !state.window.is_ended() {
+        if !source.is_playable(variant.container()) && !source.is_ended() {
             let is_offline = self.cluster.replica.placements(|all| all.get(stream).is_none());
-            return (state.settled && is_offline).then_some(Ok(()));
+            return (settled && is_offline).then_some(Ok(()));
         }
         // Another edge may already have admitted this viewer to the next broadcast.
-        if state.window.is_ended() && self.cluster.replica.placements(|all| all.get(stream).is_some()) {
+        if source.is_ended() && self.cluster.replica.placements(|all| all.get(stream).is_some()) {
             return None;
         }
-        let Some(window) = state.window.rendition(rendition) else { return Some(Err(ApiError::SegmentNotFound)) };
+        let Some(window) = source.rendition(rendition) else { return Some(Err(ApiError::SegmentNotFound)) };
         if !window.is_playable(variant.container()) && !window.is_ended() {
             return None;
         }
@@ -212,11 +218,7 @@ impl Hls {
             Reload::Ready => Some(Ok(())),
             Reload::Pending => None,
             // A player that switches takes the position from the source, which is ahead.
-            Reload::TooFar
-                if block_until.is_some_and(|(msn, part)| state.window.reload(msn, part) != Reload::TooFar) =>
-            {
-                None
-            }
+            Reload::TooFar if block_until.is_some_and(|(msn, part)| source.reload(msn, part) != Reload::TooFar) => None,
             Reload::TooFar => {
                 Some(Err(ApiError::BadRequest("_HLS_msn or _HLS_part is too far ahead of the playlist".into())))
             }
@@ -230,22 +232,19 @@ impl Hls {
         file: &str,
         ask: &Ask,
     ) -> Result<Served<(Bytes, &'static str)>, ApiError> {
-        let viewer = self.live_viewer(stream, ask).await?.map(|(viewer, _)| viewer);
+        let (right, viewer) = self.live_viewer(stream, ask).await?;
         let (rendition, name) = split_rendition(file);
         let Some(name) = Name::parse(name) else {
             return Ok(Served { content: self.relay_segment(stream, file, ask).await?, viewer });
         };
-        let find = |state: &State| match state
-            .window
-            .rendition(rendition)
-            .map_or(Found::Absent, |window| window.find(&name))
-        {
-            found @ (Found::Ready(_) | Found::Remux(_)) => Some(found),
+        let find_in = |window: &Window| window.rendition(rendition).map_or(Found::Absent, |window| window.find(&name));
+        let find = |state: &State, permitted: &Window| match find_in(&state.window) {
+            Found::Ready(_) | Found::Remux(_) => Some(find_in(permitted)),
             Found::Pending | Found::Absent if !state.settled => None,
             Found::Pending if state.placement.is_some() => None,
             Found::Pending | Found::Absent => Some(Found::Absent),
         };
-        let body = match self.block("segment", &*self.channels.open(stream)?, find).await? {
+        let body = match self.block("segment", &*self.channels.open(stream)?, right, find).await? {
             Some(Found::Ready(body)) => body,
             Some(Found::Remux(segment)) => self.remux(stream, rendition, name, &segment)?,
             Some(Found::Pending | Found::Absent) | None => return Err(ApiError::SegmentNotFound),
@@ -262,26 +261,31 @@ impl Hls {
             })
     }
 
-    /// Waits for `check` to have a result, within the limits on the number and duration of blocked requests.
+    /// Waits for `check` to have a result, within the limits on the number and duration of blocked requests. It gets the part of the
+    /// window that the client may have.
     async fn block<T>(
         &self,
         kind: &str,
         channel: &Channel,
-        check: impl Fn(&State) -> Option<T>,
+        right: Right,
+        check: impl Fn(&State, &Window) -> Option<T>,
     ) -> Result<Option<T>, ApiError> {
-        let result = channel.read(&check);
+        let check = |state: &State| state.view(right.from_ms, |window, _| check(state, window));
+        let result = channel.read(check);
         self.cluster.metrics.hls.asked(kind, result.is_some());
         if result.is_some() {
             return Ok(result);
         }
         let _permit = self.blocked.try_acquire().map_err(|_| ApiError::EdgeFull)?;
-        let timeout = channel.read(|State { window, .. }| {
-            let is_running = window.position().is_some() && !window.is_ended();
-            if is_running { window.target_duration().saturating_mul(BLOCK_TARGET_DURATIONS) } else { START_TIMEOUT }
+        let timeout = channel.read(|state| {
+            state.view(right.from_ms, |window, _| {
+                let is_running = window.position().is_some() && !window.is_ended();
+                if is_running { window.target_duration().saturating_mul(BLOCK_TARGET_DURATIONS) } else { START_TIMEOUT }
+            })
         });
         match channel.wait_for(timeout, check).await {
             None if channel.read(|state| state.closed) => Err(ApiError::Leaving),
-            result => Ok(result),
+            result => self.confirm(&channel.stream, right).await.map(|()| result),
         }
     }
 }

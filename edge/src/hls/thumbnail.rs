@@ -3,7 +3,7 @@
 //! One a stream in 10 s, two at once, and only while somebody asks. The child reads at most 4 MiB from a pipe, knows one demuxer, and is killed when it
 //! takes too long.
 
-use super::{Ask, Hls, StatusQuery, etag, serve::START_TIMEOUT};
+use super::{Ask, Hls, etag, replication::StatusQuery, serve::START_TIMEOUT};
 use crate::{config::Ffmpeg, error::ApiError};
 use bytes::Bytes;
 use media::hls::{Container, Window};
@@ -39,7 +39,8 @@ pub(crate) struct Jpeg {
 #[derive(Debug)]
 pub(super) struct Thumbnails {
     ffmpeg: Ffmpeg,
-    kept: moka::future::Cache<StreamId, Option<Arc<Jpeg>>>,
+    /// By stream and [`super::access::Right::from_ms`].
+    kept: moka::future::Cache<(StreamId, u64), Option<Arc<Jpeg>>>,
     room: Semaphore,
 }
 
@@ -102,11 +103,11 @@ impl Hls {
     }
 
     /// Asks the packager first, so that a page of thumbnails does not make this edge replicate every stream.
-    async fn keyframe(&self, stream: &StreamId) -> Option<Bytes> {
+    async fn keyframe(&self, stream: &StreamId, from_ms: u64) -> Option<Bytes> {
         if self.channels.get(stream).is_none()
             && let Some((edge, _)) = self.channels.survey(stream, 0, StatusQuery::default()).await.packager(stream)
         {
-            match self.channels.keyframe_of(edge, stream).await {
+            match self.channels.keyframe_of(edge, stream, from_ms).await {
                 Ok(keyframe) => return Some(keyframe),
                 Err(error) => {
                     tracing::debug!(stream.id = %stream, peer = %edge, %error, "no keyframe from the packager")
@@ -115,28 +116,31 @@ impl Hls {
         }
         let channel = self.channels.get(stream).or_else(|| self.channels.open(stream).ok())?;
         let has_segment = |window: &Window| window.is_playable(Container::Ts) && !window.is_ended();
-        channel.wait_for(START_TIMEOUT, |state| has_segment(&state.window).then(|| state.window.keyframe())).await?
+        let keyframe = |window: &Window| has_segment(window).then(|| window.keyframe());
+        channel.wait_for(START_TIMEOUT, |state| state.view(from_ms, |window, _| keyframe(window))).await?
     }
 
     /// A picture of a live stream, at most 10 s old.
     pub(crate) async fn thumbnail(self: &Arc<Self>, stream: &StreamId, ask: &Ask) -> Result<Arc<Jpeg>, ApiError> {
-        match self.may_watch(stream, ask).await {
-            Ok(()) => {}
+        let right = match self.may_watch(stream, ask).await {
+            Ok(right) => right,
             Err(ApiError::StreamNotLive | ApiError::StreamNotFound) => return Err(ApiError::ThumbnailAbsent),
             Err(error) => return Err(error),
-        }
+        };
         let count = |hls: &Self, outcome| hls.cluster.metrics.hls.thumbnails.with_label_values(&[outcome]).inc();
         if self.thumbnails.ffmpeg == Ffmpeg::Off {
             return Err(ApiError::ThumbnailsOff);
         }
-        if let Some(kept) = self.thumbnails.kept.get(stream).await {
+        let key = (stream.clone(), right.from_ms);
+        if let Some(kept) = self.thumbnails.kept.get(&key).await {
             count(self, "kept");
             return kept.ok_or(ApiError::ThumbnailAbsent);
         }
-        let (inner, stream) = (self.clone(), stream.clone());
+        let inner = self.clone();
         let cut = async move {
+            let (stream, from_ms) = &key;
             let make = async {
-                let keyframe = inner.keyframe(&stream).await.ok_or(ApiError::ThumbnailAbsent)?;
+                let keyframe = inner.keyframe(stream, *from_ms).await.ok_or(ApiError::ThumbnailAbsent)?;
                 match inner.thumbnails.extract(&keyframe, Container::Fmp4).await {
                     Ok(jpeg) => {
                         count(&inner, "cut");
@@ -151,9 +155,10 @@ impl Hls {
                     }
                 }
             };
-            inner.thumbnails.kept.try_get_with(stream.clone(), make).await.map_err(|error| ApiError::clone(&error))
+            inner.thumbnails.kept.try_get_with(key.clone(), make).await.map_err(|error| ApiError::clone(&error))
         };
         // A task of its own: others wait for it when this client hangs up.
-        tokio::spawn(cut).await.map_err(|_| ApiError::Internal)??.ok_or(ApiError::ThumbnailAbsent)
+        let jpeg = tokio::spawn(cut).await.map_err(|_| ApiError::Internal)??.ok_or(ApiError::ThumbnailAbsent)?;
+        self.confirm(stream, right).await.map(|()| jpeg)
     }
 }

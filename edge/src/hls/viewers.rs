@@ -2,7 +2,7 @@
 
 use super::{
     Ask, Hls, RECHECK_INTERVAL,
-    access::{Media, Pass},
+    access::{Media, Pass, Right},
     channel::State,
     serve::START_TIMEOUT,
 };
@@ -29,9 +29,9 @@ const REPORT_TIMEOUT_SECONDS: u64 = 15;
 
 impl Hls {
     /// Checks that the stream is live and that the client may watch it, without opening a session.
-    pub(crate) async fn may_watch(&self, stream: &StreamId, ask: &Ask) -> Result<(), ApiError> {
-        self.live_viewer(stream, ask).await?;
-        self.placement(stream).await.map(drop)
+    pub(crate) async fn may_watch(&self, stream: &StreamId, ask: &Ask) -> Result<Right, ApiError> {
+        let (right, _) = self.live_viewer(stream, ask).await?;
+        self.placement(stream).await.map(|_| right)
     }
 
     /// The viewer value of an admitted client.
@@ -49,15 +49,15 @@ impl Hls {
         Ok(value.seal(&secrets.keyring.current, stream))
     }
 
-    /// Authorizes a request for live media. For a viewer value, returns its session and whether a token stands behind it.
+    /// Authorizes a request for live media. For a viewer value, also returns its session.
     pub(super) async fn live_viewer(
         &self,
         stream: &StreamId,
         ask: &Ask,
-    ) -> Result<Option<(Arc<Session>, bool)>, ApiError> {
-        let pass = self.authorize(stream, Media::Live, ask).await?;
+    ) -> Result<(Right, Option<Arc<Session>>), ApiError> {
+        let (pass, right) = self.authorize(stream, Media::Live, ask).await?;
         self.release(&pass).await;
-        let Pass::Value(value) = pass else { return Ok(None) };
+        let Pass::Value(value) = pass else { return Ok((right, None)) };
         let (now_ms, changes) = (self.cluster.replica.sessions.now_ms(), self.cluster.replica.changes());
         let known = self.cluster.replica.sessions.get(&value.session).filter(|known| !known.ended.is_cancelled());
         if let Some(known) = &known
@@ -66,13 +66,13 @@ impl Hls {
                 < RECHECK_INTERVAL
         {
             known.polling.seen_ms.store(now_ms, Ordering::Relaxed);
-            return Ok(Some((known.clone(), value.token.is_some())));
+            return Ok((right, Some(known.clone())));
         }
         let viewer = Box::pin(self.recheck(stream, &value, ask.client, known)).await?;
         viewer.polling.checked_ms.store(now_ms, Ordering::Relaxed);
         viewer.polling.checked_at.store(changes, Ordering::Relaxed);
         viewer.polling.seen_ms.store(now_ms, Ordering::Relaxed);
-        Ok(Some((viewer, value.token.is_some())))
+        Ok((right, Some(viewer)))
     }
 
     /// Checks the session and token of a viewer value. This edge then serves the session for its owner, or owns it if nobody does.

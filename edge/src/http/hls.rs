@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    hls::{Ask, Directives, Format, Freshness, SNAPSHOT_HEADER, StatusQuery, Variant, split_rendition},
+    hls::{Ask, Directives, Format, Freshness, SNAPSHOT_HEADER, Variant, split_rendition},
     sessions::Session,
 };
 use actix_web::{
@@ -127,6 +127,11 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     Ok(response)
 }
 
+fn query<T: serde::de::DeserializeOwned>(req: &HttpRequest) -> Result<T, ApiError> {
+    let query = web::Query::from_query(req.query_string());
+    query.map(web::Query::into_inner).map_err(|error| ApiError::BadRequest(error.to_string()))
+}
+
 /// Requests of other edges.
 pub(super) async fn peer(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let is_peer = request::is_from_peer(&req, &services.cluster.peers);
@@ -134,18 +139,16 @@ pub(super) async fn peer(req: HttpRequest, services: web::Data<Services>) -> Htt
         StreamId::parse(req.match_info().query("stream")).ok().filter(|_| is_peer).ok_or(ApiError::RouteNotFound)?;
     let channels = &services.hls.channels;
     match request::last(&req) {
-        "status" => {
-            let query = web::Query::<StatusQuery>::from_query(req.query_string());
-            let query = query.map_err(|error| ApiError::BadRequest(error.to_string()))?;
-            Ok(HttpResponse::Ok().json(channels.status(&stream, *query).await?))
-        }
+        "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
         "events" => {
             let (snapshot_len, events) = channels.events(&stream).ok_or(ApiError::StreamNotLive)?;
             Ok(HttpResponse::Ok()
                 .insert_header((SNAPSHOT_HEADER, snapshot_len))
                 .streaming(events.map(Ok::<_, Infallible>)))
         }
-        "keyframe" => Ok(HttpResponse::Ok().body(channels.keyframe(&stream).ok_or(ApiError::ThumbnailAbsent)?)),
+        "keyframe" => {
+            Ok(HttpResponse::Ok().body(channels.keyframe(&stream, query(&req)?).ok_or(ApiError::ThumbnailAbsent)?))
+        }
         _ => Err(ApiError::RouteNotFound),
     }
 }

@@ -38,6 +38,7 @@ impl Intake {
 
     /// The following messages come from a new pull.
     pub(crate) fn switch_source(&mut self) {
+        self.buffer.expect_cached_gop();
         let previous = std::mem::replace(&mut self.publisher, self.buffer.publisher());
         if previous.is_some() && previous == self.publisher {
             self.receiver.fail_over();

@@ -35,6 +35,11 @@ impl Reader {
         Self { buffer, cursor, muxer: Muxer::default(), batch: VecDeque::new(), metrics, skips }
     }
 
+    /// See [`Cursor::set_not_before`].
+    pub(crate) const fn set_not_before(&mut self, unix_ms: u64) {
+        self.cursor.set_not_before(unix_ms);
+    }
+
     /// The next tag, if there is one.
     pub(crate) fn next(&mut self) -> Option<Tag> {
         self.fill_batch();
@@ -87,7 +92,8 @@ impl Reader {
 
     /// Continues with the headers and the newest keyframe, as after a pause.
     pub(crate) fn restart(&mut self) {
-        (self.cursor, self.batch) = Default::default();
+        self.cursor.restart();
+        self.batch.clear();
         self.muxer.repeat_headers();
     }
 

@@ -30,7 +30,11 @@ impl SharedBuffer {
 
     /// Returns the number of frames that the tap has lost.
     pub(super) fn write(&self, write: impl FnOnce(&mut Buffer)) -> u64 {
-        write(&mut self.buffer.write());
+        {
+            let buffer = &mut self.buffer.write();
+            buffer.set_time(kit::clock::unix_ms());
+            write(buffer);
+        }
         self.changed.notify_waiters();
         self.read(|buffer| self.tap.lock().forward(buffer))
     }
@@ -38,6 +42,12 @@ impl SharedBuffer {
     /// Names the source of the following frames.
     pub(crate) fn follow(&self, publish: Publish) {
         self.read(|buffer| self.tap.lock().follow(publish, buffer));
+    }
+
+    /// The following frames come from a new connection to a node.
+    pub(super) fn expect_cached_gop(&self) {
+        let published_ms = self.tap.lock().publish.map_or(0, |publish| publish.since_ms);
+        self.buffer.write().expect_cached_gop(published_ms);
     }
 
     pub(super) fn publisher(&self) -> Option<proto::SessionId> {

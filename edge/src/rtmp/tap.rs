@@ -12,6 +12,8 @@ const QUEUE_FRAMES_MAX: usize = 4_096;
 pub(crate) struct Publish {
     pub(crate) session: SessionId,
     pub(crate) epoch: u64,
+    /// When the claim began, in Unix milliseconds.
+    pub(crate) since_ms: u64,
 }
 
 pub(crate) type Frames = mpsc::Receiver<(Publish, Frame)>;
@@ -72,7 +74,10 @@ mod tests {
         let mut frames = None;
         for second in 0..60 {
             let publisher = u8::from(second >= 2);
-            tap.follow(Publish { session: SessionId::from_bytes([publisher; 16]), epoch: publisher.into() }, &buffer);
+            tap.follow(
+                Publish { session: SessionId::from_bytes([publisher; 16]), epoch: publisher.into(), since_ms: 0 },
+                &buffer,
+            );
             let at = MediaTime::from_millis(second * 1_000);
             buffer.push(demuxer.push(Tag::avc_frame(at, at, true, &[1])).unwrap());
             assert_eq!(tap.forward(&buffer), 0);

@@ -7,6 +7,7 @@ use super::{
     probe::Probe,
     traffic::{Activity, Traffic},
 };
+use crate::admit::Bounds;
 use media::{health::Vantage, source::Instance};
 use proto::{
     SessionId,
@@ -29,6 +30,7 @@ pub struct Session {
     /// The session as it was admitted. A failover does not change its node and epoch here.
     pub(crate) record: EdgeSession,
     pub(crate) role: Role,
+    pub(crate) bounds: Bounds,
     /// Cancelled when the session has ended for any reason. Its media must stop at once.
     pub ended: CancellationToken,
     /// Set if its own connection ended the session. Otherwise whoever ended it also closes it at the media node.
@@ -53,6 +55,7 @@ impl Session {
         Self {
             record,
             role,
+            bounds: Bounds::default(),
             ended: CancellationToken::new(),
             disconnected: OnceLock::new(),
             traffic: Traffic::default(),

@@ -88,7 +88,7 @@ impl Admission {
     async fn plays_relayed_publisher(&self, grant: &Grant) -> bool {
         let publisher = grant.placement().filter(|at| at.protocol == Protocol::Srt);
         match publisher.filter(|_| grant.node().at.srt_port() == Some(SrtPort::Encrypted)) {
-            Some(publisher) => self.feeds.open(publisher.session).await.is_none(),
+            Some(publisher) => self.feeds.open(publisher).await.is_none(),
             None => false,
         }
     }

@@ -33,7 +33,7 @@ impl Viewer<'_> {
                 |at: &Placement| ended.is_some_and(|(id, since)| id == at.session && since.elapsed() < REOPEN_DELAY);
             if let Some(at) = self.placement().await.filter(|at| !has_ended(at)) {
                 let is_srt = at.protocol == Protocol::Srt;
-                match if is_srt { self.feeds.open(at.session).await } else { None } {
+                match if is_srt { self.feeds.open(&at).await } else { None } {
                     Some(feed) => self.forward(feed, at.session, &mut sender).await?,
                     None => return self.remux(&mut sender).await,
                 }
@@ -54,6 +54,7 @@ impl Viewer<'_> {
         publisher: SessionId,
         sender: &mut Sender<impl Fn(u64)>,
     ) -> Result<(), Error> {
+        feed.set_not_before(self.session.bounds.not_before_ms);
         let mut received_at = Instant::now();
         while received_at.elapsed() < FEED_TIMEOUT {
             match timeout(PLACEMENT_INTERVAL, feed.next()).await {
@@ -71,6 +72,8 @@ impl Viewer<'_> {
 
     async fn remux(&self, sender: &mut Sender<impl Fn(u64)>) -> Result<Infallible, Error> {
         let watched = self.broker.streams.watch(&self.session.record.stream).await;
-        sender.remux(&mut watched.map_err(|error| Error::Call(error.to_string()))?.media).await
+        let mut watched = watched.map_err(|error| Error::Call(error.to_string()))?;
+        watched.media.set_not_before(self.session.bounds.not_before_ms);
+        sender.remux(&mut watched.media).await
     }
 }

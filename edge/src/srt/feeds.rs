@@ -10,7 +10,7 @@ use media::{
     format::mpegts::{Aligner, Chunk, Slicer},
 };
 use parking_lot::Mutex;
-use proto::SessionId;
+use proto::{SessionId, fleet::Placement};
 use std::{
     collections::HashMap,
     sync::{Arc, Weak},
@@ -63,7 +63,8 @@ impl Feeds {
     }
 
     /// `None` if no reachable edge terminates this publisher.
-    pub(super) async fn open(&self, publisher: SessionId) -> Option<Reader> {
+    pub(super) async fn open(&self, at: &Placement) -> Option<Reader> {
+        let publisher = at.session;
         for attempt in 0..OPEN_ATTEMPTS {
             if attempt > 0 {
                 sleep(OPEN_RETRY_INTERVAL).await;
@@ -72,7 +73,7 @@ impl Feeds {
                 return Some(reader);
             }
             let slot = self.copy_slot(publisher);
-            slot.get_or_init(|| self.copy(publisher)).await;
+            slot.get_or_init(|| self.copy(at)).await;
             if let Some(reader) = Reader::new(slot) {
                 return Some(reader);
             }
@@ -92,10 +93,11 @@ impl Feeds {
     }
 
     /// Asks every edge, and copies from the one that has the publisher for as long as there are readers.
-    async fn copy(&self, publisher: SessionId) -> Option<watch::Receiver<Buffer<Chunk>>> {
+    async fn copy(&self, at: &Placement) -> Option<watch::Receiver<Buffer<Chunk>>> {
         let mut response =
-            self.cluster.peers.get_from_any(&format!("{PEER_PATH}/{publisher}"), RESPONSE_TIMEOUT).await?;
+            self.cluster.peers.get_from_any(&format!("{PEER_PATH}/{}", at.session), RESPONSE_TIMEOUT).await?;
         let (mut writer, mut aligner) = (self.writer(), Aligner::default());
+        writer.buffer.send_modify(|buffer| buffer.expect_cached_gop(at.since_ms));
         let feed = writer.buffer.subscribe();
         tokio::spawn(async move {
             loop {
@@ -126,7 +128,10 @@ pub(super) struct Writer {
 impl Writer {
     pub(super) fn push(&mut self, packets: Bytes) {
         for chunk in self.slicer.push(self.started.elapsed(), packets) {
-            self.buffer.send_modify(|buffer| _ = buffer.push(chunk));
+            self.buffer.send_modify(|buffer| {
+                buffer.set_time(kit::clock::unix_ms());
+                buffer.push(chunk);
+            });
         }
     }
 }
@@ -144,6 +149,11 @@ impl Reader {
         let buffer = slot.get()?.clone()?;
         let cursor = buffer.borrow().cursor();
         Some(Self { buffer, cursor, has_started: false, _slot: slot })
+    }
+
+    /// See [`Cursor::set_not_before`].
+    pub(super) const fn set_not_before(&mut self, unix_ms: u64) {
+        self.cursor.set_not_before(unix_ms);
     }
 
     /// `None` after the end of the feed. Cancel safe.

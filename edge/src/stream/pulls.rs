@@ -113,7 +113,7 @@ impl Pulls {
 
     /// Directs the pulls to the stream's node.
     pub(super) fn follow(&mut self, placement: Option<&Arc<Placement>>) {
-        self.publish = placement.map(|at| Publish { session: at.session, epoch: at.epoch });
+        self.publish = placement.map(|at| Publish { session: at.session, epoch: at.epoch, since_ms: at.since_ms });
         if let Some((running, publish)) = self.rtmp.as_ref().zip(self.publish) {
             running.output.follow(publish);
         }

@@ -2,6 +2,7 @@
 //! edges. It waits in Redis, sealed with the cluster secret.
 
 use super::{dtls::Certificate, node::NodeSession};
+use crate::admit::Bounds;
 use data_encoding::BASE64URL_NOPAD;
 use media::rtp::VideoCodec;
 use proto::{
@@ -29,6 +30,8 @@ pub(crate) struct Description {
     /// The rendition that a viewer has chosen.
     #[serde(default)]
     pub(crate) rendition: Option<Rendition>,
+    #[serde(default)]
+    pub(crate) bounds: Bounds,
     pub(super) fingerprints: Vec<String>,
     /// The edge opens the handshake.
     pub(super) active: bool,

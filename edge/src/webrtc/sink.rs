@@ -101,8 +101,12 @@ impl Sink {
     }
 
     /// `formats` are those of audio and video, each with its SSRC.
-    pub(super) fn viewer([audio, video]: [Option<(Format, u32)>; 2], pinned: Option<Rendition>) -> Self {
-        let video = video.map(|(format, ssrc)| ViewerVideo::new(format, ssrc, first_index(), pinned));
+    pub(super) fn viewer(
+        [audio, video]: [Option<(Format, u32)>; 2],
+        pinned: Option<Rendition>,
+        not_before: Option<Mono>,
+    ) -> Self {
+        let video = video.map(|(format, ssrc)| ViewerVideo::new(format, ssrc, first_index(), pinned, not_before));
         Self { video, ..Self::new([audio.map(|(format, ssrc)| (format.payload_type, ssrc)), None], false) }
     }
 

@@ -25,9 +25,15 @@ pub(super) struct ViewerVideo {
 }
 
 impl ViewerVideo {
-    pub(super) fn new(format: Format, ssrc: u32, first_index: u64, pinned: Option<Rendition>) -> Self {
+    pub(super) fn new(
+        format: Format,
+        ssrc: u32,
+        first_index: u64,
+        pinned: Option<Rendition>,
+        not_before: Option<Mono>,
+    ) -> Self {
         let (rtx, transport_wide) = (format.retransmission.is_some(), format.transport_wide.is_some());
-        let sender = Sender::new(SenderOptions { first_index, rtx, transport_wide, pinned });
+        let sender = Sender::new(SenderOptions { first_index, rtx, transport_wide, pinned, not_before });
         Self { sender, format, ssrc, sent: (0, 0), meter: Meter::default() }
     }
 

@@ -9,13 +9,17 @@ use proto::{
 };
 use time::OffsetDateTime;
 
-/// A stream as stored. Its viewers are counted in Redis, so `live` says 0 of them.
+/// The columns of [`Facts`].
+const FACTS: &str =
+    "id, owner_id AS owner, visibility, (extract(epoch FROM private_media_at) * 1000)::int8 AS private_media_ms";
+
+/// A stream as stored, and its [`Facts::private_media_ms`]. Viewers are not stored, so `live` has 0 of them.
 #[derive(Debug, Clone)]
-pub struct StreamRow(pub Stream);
+pub struct StreamRow(pub Stream, Option<u64>);
 
 impl StreamRow {
     pub fn facts(&self) -> Facts {
-        Facts { id: self.0.id.clone(), owner: self.0.owner, visibility: self.0.visibility }
+        Facts { id: self.0.id.clone(), owner: self.0.owner, visibility: self.0.visibility, private_media_ms: self.1 }
     }
 
     /// Without what only its owner and admins may know.
@@ -34,6 +38,7 @@ pub(super) const SELECT: &str =
         (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
         (SELECT jsonb_build_object('since', time_text(ended_at), 'until', time_text(reconnect_until))
          FROM broadcasts WHERE stream_id = s.id AND interrupted LIMIT 1) AS reconnecting,
+        (extract(epoch FROM s.private_media_at) * 1000)::int8 AS private_media_ms,
         h.media, h.health -> 'status' AS health, u.disabled_at IS NOT NULL AS owner_disabled,
         (SELECT jsonb_build_object('at', time_text(b.ended_at), 'reason', b.reason)
          FROM (SELECT ended_at, reason, interrupted FROM broadcasts WHERE stream_id = s.id ORDER BY started_at DESC, id DESC LIMIT 1) b
@@ -70,11 +75,11 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             ladder
         }
     );
-    stream.map(StreamRow)
+    Ok(StreamRow(stream?, column(row, "private_media_ms")?))
 }
 
 fn facts(row: &Row) -> StoreResult<Facts> {
-    read!(row, Facts { id, owner, visibility })
+    read!(row, Facts { id, owner, visibility, private_media_ms })
 }
 
 /// A stream that was not deleted.
@@ -84,29 +89,29 @@ pub async fn get(db: &impl Db, id: &StreamId) -> StoreResult<Option<StreamRow>> 
 
 /// Those of `ids` that are private.
 pub async fn private_of(db: &impl Db, ids: &[StreamId]) -> StoreResult<Vec<Facts>> {
-    let sql = "SELECT id, owner_id AS owner, visibility FROM streams WHERE id = ANY ($1) AND visibility = 'private'";
-    db.run(sql, &[&ids]).await?.all(facts)
+    let sql = format!("SELECT {FACTS} FROM streams WHERE id = ANY ($1) AND visibility = 'private'");
+    db.run(&sql, &[&ids]).await?.all(facts)
 }
 
 /// Streams that changed in the last 2 minutes, twice as long as a cache of them is believed, and whether each is deleted or hidden.
 pub async fn changed_lately(db: &impl Db) -> StoreResult<Vec<(Facts, bool)>> {
-    let sql = "SELECT id, owner_id AS owner, visibility, deleted_at IS NOT NULL
+    let sql = format!("SELECT {FACTS}, deleted_at IS NOT NULL
                    OR EXISTS (SELECT 1 FROM users u WHERE u.id = owner_id AND u.disabled_at IS NOT NULL) AS deleted FROM streams
-               WHERE updated_at > now() - interval '2 minutes'";
-    db.run(sql, &[]).await?.all(|row| Ok((facts(row)?, column(row, "deleted")?)))
+               WHERE updated_at > now() - interval '2 minutes'");
+    db.run(&sql, &[]).await?.all(|row| Ok((facts(row)?, column(row, "deleted")?)))
 }
 
 /// Streams of one owner that were not deleted.
 pub async fn of_owner(db: &impl Db, owner: UserId) -> StoreResult<Vec<Facts>> {
-    let sql = "SELECT id, owner_id AS owner, visibility FROM streams WHERE owner_id = $1 AND deleted_at IS NULL";
-    db.run(sql, &[&owner]).await?.all(facts)
+    let sql = format!("SELECT {FACTS} FROM streams WHERE owner_id = $1 AND deleted_at IS NULL");
+    db.run(&sql, &[&owner]).await?.all(facts)
 }
 
 /// Marks an owner's streams as changed, so that a refill of Redis includes them.
 pub async fn touch_all(db: &impl Db, owner: UserId) -> StoreResult<Vec<Facts>> {
-    let sql = "UPDATE streams SET updated_at = now() WHERE owner_id = $1 AND deleted_at IS NULL
-               RETURNING id, owner_id AS owner, visibility";
-    db.run(sql, &[&owner]).await?.all(facts)
+    let sql =
+        format!("UPDATE streams SET updated_at = now() WHERE owner_id = $1 AND deleted_at IS NULL RETURNING {FACTS}");
+    db.run(&sql, &[&owner]).await?.all(facts)
 }
 
 /// Locks the owner's account until the transaction ends and counts their streams, so that two requests at once cannot pass the limit.

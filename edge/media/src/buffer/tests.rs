@@ -35,6 +35,31 @@ fn read(buffer: &Buffer<Size>, cursor: &mut Cursor) -> Vec<i64> {
 }
 
 #[test]
+fn restricted_reader_starts_at_a_keyframe_that_is_known_to_be_new_enough() {
+    const NOW_MS: u64 = 1_000_000;
+    // When a cached GOP's publish began, the restriction, and the first frame.
+    for (published_ms, not_before_ms, first) in [
+        (None, NOW_MS, 0),
+        (None, NOW_MS + 1, 1_000),
+        (Some(NOW_MS - 9_000), NOW_MS - 9_000, 0),
+        (Some(NOW_MS - 9_000), NOW_MS - 8_000, 1_000),
+        (Some(0), NOW_MS - CACHE_AGE_MAX_MS, 0),
+    ] {
+        let mut buffer = buffer();
+        published_ms.into_iter().for_each(|at| buffer.expect_cached_gop(at));
+        let mut readers = [buffer.cursor(), Cursor::default()].map(|cursor| (cursor, Vec::new()));
+        readers.iter_mut().for_each(|(cursor, _)| cursor.set_not_before(not_before_ms));
+        readers[1].0.restart();
+        for at in (0..2_000).step_by(500) {
+            buffer.set_time(NOW_MS + at);
+            buffer.push(frame(Video, at.cast_signed(), 1));
+            readers.iter_mut().for_each(|(cursor, frames)| frames.extend(read(&buffer, cursor)));
+        }
+        assert_eq!(readers.map(|(_, frames)| frames[0]), [first; 2], "{published_ms:?}, {not_before_ms}");
+    }
+}
+
+#[test]
 fn slow_reader_skips_to_the_newest_keyframe() {
     let mut buffer = buffer();
     let mut cursor = buffer.cursor();

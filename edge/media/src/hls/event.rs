@@ -29,7 +29,7 @@ pub enum Event {
     /// Completes the open segment and ends the playlist. Any edge may apply it.
     End,
     /// The state in a snapshot that depends on expired segments.
-    Restore { listed_from: u64, keyframe: Bytes },
+    Restore { listed_from: u64, keyframe: Bytes, keyframe_ms: u64 },
     /// An event for the window of a rendition.
     Rendition { name: Rendition, event: Box<Self> },
     /// How many renditions are being made.
@@ -49,6 +49,8 @@ pub struct Header {
     pub(super) discontinuity_sequence: u64,
     pub(super) init_number: u64,
     pub(super) unix_ms: u64,
+    /// The cluster received its start at this time or later. Unlike `unix_ms`, this never runs ahead of the clock.
+    pub(super) received_ms: u64,
     /// The date is well after the end of the previous segment, although the media continues it.
     pub(super) date_jumps: bool,
     pub(super) start: MediaTime,
@@ -85,13 +87,15 @@ impl Event {
                 out.put_u8(part.independent.into());
                 put_bytes(out, &part.data);
                 out.put_u8(header.as_ref().is_some_and(|header| header.date_jumps).into());
+                header.iter().for_each(|header| out.put_u64(header.received_ms));
             }
             Self::Complete => out.put_u8(COMPLETE),
             Self::End => out.put_u8(END),
-            Self::Restore { listed_from, keyframe } => {
+            Self::Restore { listed_from, keyframe, keyframe_ms } => {
                 out.put_u8(RESTORE);
                 out.put_u64(*listed_from);
                 put_bytes(out, keyframe);
+                out.put_u64(*keyframe_ms);
             }
             Self::Rendition { name, event } => {
                 out.put_u8(RENDITION);
@@ -132,7 +136,10 @@ impl Event {
         let (last, header) = (flag(body)?, flag(body)?.then(|| Header::read(body)).transpose()?);
         let part = Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? };
         let date_jumps = body.has_remaining() && flag(body)?;
-        Ok(Self::Part { header: header.map(|header| Header { date_jumps, ..header }), part, last })
+        let received_ms = if header.is_some() { trailing_number(body)? } else { None };
+        let header =
+            header.map(|header| Header { date_jumps, received_ms: received_ms.unwrap_or(header.unix_ms), ..header });
+        Ok(Self::Part { header, part, last })
     }
 
     /// `None` for an unknown kind.
@@ -141,7 +148,11 @@ impl Event {
             Ok(PART) => Self::read_part(body)?,
             Ok(COMPLETE) => Self::Complete,
             Ok(END) => Self::End,
-            Ok(RESTORE) => Self::Restore { listed_from: number(body)?, keyframe: detached(body)? },
+            Ok(RESTORE) => Self::Restore {
+                listed_from: number(body)?,
+                keyframe: detached(body)?,
+                keyframe_ms: trailing_number(body)?.unwrap_or(0),
+            },
             Ok(WITHDRAW) => Self::Withdraw,
             Ok(ANNOUNCE) => Self::Announce { renditions: body.try_get_u8()? },
             _ => return Ok(None),
@@ -180,6 +191,7 @@ impl Header {
             discontinuity_sequence: number(body)?,
             init_number: number(body)?,
             unix_ms: number(body)?,
+            received_ms: 0,
             date_jumps: false,
             start: time(body)?,
             init: Arc::new(Init::parse(detached(body)?)?),
@@ -198,6 +210,11 @@ fn flag(body: &mut Bytes) -> Result<bool, Error> {
 
 fn number(body: &mut Bytes) -> Result<u64, Error> {
     Some(body.try_get_u64()?).filter(|number| *number <= NUMBER_MAX).ok_or(Error::Malformed)
+}
+
+/// A field that 0.2.0 does not send.
+fn trailing_number(body: &mut Bytes) -> Result<Option<u64>, Error> {
+    body.has_remaining().then(|| number(body)).transpose()
 }
 
 fn time(body: &mut Bytes) -> Result<MediaTime, Error> {

@@ -1,6 +1,8 @@
 //! The most recent segments of a stream.
 
+mod keyframe;
 mod renditions;
+mod restricted;
 
 use super::{
     Container, Error, Event, HOLD_BACK, Name, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX, Segment,
@@ -9,8 +11,7 @@ use super::{
     name::Kind,
 };
 use crate::{
-    MediaTime, TrackKind,
-    codec::h264,
+    MediaTime,
     format::{cmaf, mpegts::Codec},
     time::ms,
 };
@@ -35,8 +36,6 @@ const SEGMENT_PARTS_MAX: usize = 16;
 /// The Advance Part Limit: three seconds of parts (6.2.5.2).
 const PARTS_AHEAD_MAX: u32 = 15;
 const SEGMENTS_AHEAD_MAX: u64 = 2;
-/// The most segment data that is handed to a decoder for one frame.
-const RECOVERY_SIZE_MAX: usize = 16 * 1024 * 1024;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
@@ -93,18 +92,6 @@ impl Entry {
     fn starts_with_keyframe(&self) -> bool {
         self.segment.independent && self.header.init.tracks.video.is_some()
     }
-
-    /// Whether the first frame may be only the start of an intra refresh.
-    fn needs_recovery(&self) -> bool {
-        let (init, data) = (&self.header.init, self.chunks().next().unwrap_or_default());
-        let first = self.samples().find(|sample| sample.track == TrackKind::Video);
-        let units = h264::length_prefixed(first.and_then(|sample| data.get(sample.range)).unwrap_or_default(), 4);
-        init.iter().any(|track| track.format.codec == Codec::H264) && h264::is_idr(units) == Some(false)
-    }
-
-    fn first_part_as_file(&self) -> Bytes {
-        concat([&*self.header.init.data].into_iter().chain(self.chunks().take(1)))
-    }
 }
 
 fn concat<'a>(chunks: impl Iterator<Item = &'a [u8]>) -> Bytes {
@@ -120,6 +107,8 @@ pub struct Window {
     ended: bool,
     /// An MP4 file with the newest keyframe if its segment has expired, otherwise empty.
     expired_keyframe: Bytes,
+    /// The [`Header::received_ms`] of that segment.
+    expired_keyframe_ms: u64,
     renditions: BTreeMap<Rendition, Self>,
     announced: u8,
 }
@@ -149,11 +138,12 @@ impl Window {
             Event::Rendition { name, event } => self.apply_to_rendition(name, *event)?,
             Event::Announce { renditions } => self.announced = renditions,
             Event::Withdraw => return Err(Error::Malformed),
-            Event::Restore { listed_from, keyframe } => {
+            Event::Restore { listed_from, keyframe, keyframe_ms } => {
                 if !self.entries().any(|entry| entry.header.sequence == listed_from) {
                     return Err(Error::OutOfOrder);
                 }
-                (self.listed_from, self.expired_keyframe) = (listed_from, keyframe);
+                (self.listed_from, self.expired_keyframe, self.expired_keyframe_ms) =
+                    (listed_from, keyframe, keyframe_ms);
             }
         }
         Ok(())
@@ -231,7 +221,8 @@ impl Window {
             }
         }
         if oldest.starts_with_keyframe() && !self.entries().any(|entry| entry.segment.independent) {
-            self.expired_keyframe = oldest.first_part_as_file();
+            (self.expired_keyframe, self.expired_keyframe_ms) =
+                (oldest.first_part_as_file(), oldest.header.received_ms);
         }
     }
 
@@ -255,7 +246,8 @@ impl Window {
         }
         if !events.is_empty() {
             events.extend(self.open.is_none().then_some(if self.ended { Event::End } else { Event::Complete }));
-            events.push(Event::Restore { listed_from: self.listed_from, keyframe: self.expired_keyframe.clone() });
+            let (keyframe, keyframe_ms) = (self.expired_keyframe.clone(), self.expired_keyframe_ms);
+            events.push(Event::Restore { listed_from: self.listed_from, keyframe, keyframe_ms });
         }
         events.extend(self.rendition_snapshots());
         events
@@ -356,28 +348,6 @@ impl Window {
         } else {
             Reload::Pending
         }
-    }
-
-    /// An MP4 file whose first decodable frame is recent and complete. `None` without video.
-    pub fn keyframe(&self) -> Option<Bytes> {
-        self.newest()?.header.init.tracks.video.as_ref()?;
-        let mut candidates = self.entries().rev().filter(|entry| entry.starts_with_keyframe());
-        let Some(newest) = candidates.next() else {
-            return Some(self.expired_keyframe.clone()).filter(|file| !file.is_empty());
-        };
-        if !newest.needs_recovery() {
-            return Some(newest.first_part_as_file());
-        }
-        // The refresh that began at the previous recovery point has finished.
-        let (first, mut size) = (&candidates.next().unwrap_or(newest).header, 0);
-        let entries = self
-            .entries()
-            .filter(|entry| entry.header.sequence >= first.sequence && entry.header.init_number == first.init_number);
-        let chunks = entries.flat_map(Entry::chunks).take_while(|chunk| {
-            size += chunk.len();
-            size <= RECOVERY_SIZE_MAX
-        });
-        Some(concat([&*first.init.data].into_iter().chain(chunks)))
     }
 
     pub(super) fn entries(&self) -> impl DoubleEndedIterator<Item = &Entry> {

@@ -32,6 +32,8 @@ pub struct SenderOptions {
     pub rtx: bool,
     pub transport_wide: bool,
     pub pinned: Option<Rendition>,
+    /// Video starts at a keyframe that arrived at this time or later.
+    pub not_before: Option<Duration>,
 }
 
 /// A packet to encrypt.
@@ -173,6 +175,9 @@ impl Sender {
         let stream = video.stream(rendition)?;
         let first = stream.viewer_start(TrackKind::Video)?;
         let keyframe = stream.frame(TrackKind::Video, first)?;
+        if self.options.not_before.is_some_and(|earliest| stream.arrival(keyframe) < Some(earliest.into())) {
+            return None;
+        }
         let (first_index, first_timestamp) = (self.next_index(), keyframe.pts.wrapping_ticks(CLOCK_RATE));
         let mut next = Span { rendition, first, first_index, first_timestamp, shift: 0, overlap: 0 };
         if let Some(span) = self.span {

@@ -184,6 +184,14 @@ impl Stream {
             .then_some(keyframe.payload.first)
     }
 
+    /// When a buffered video frame arrived. That of a cached GOP is reckoned from the first frame that came live.
+    pub(super) fn arrival(&self, frame: &Frame<Packets>) -> Option<MediaTime> {
+        let later = self.buffer.frames_from(0).filter(|later| later.track == frame.track && later.dts >= frame.dts);
+        std::iter::once(frame)
+            .chain(later)
+            .find_map(|later| Some(MediaTime::from(later.payload.arrival()?) - (later.dts - frame.dts)))
+    }
+
     /// Where a media node starts: at a keyframe that a previous node has forwarded, so that viewers' edges find an overlap, with the audio since then.
     pub fn node_start(&self, track: TrackKind) -> Option<u64> {
         let forwarded = self.keyframes().find(|frame| self.buffer.age(frame) >= FORWARDING_DELAY_MAX);

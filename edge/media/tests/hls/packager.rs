@@ -26,7 +26,7 @@ pub(crate) struct Packager {
     pub(crate) window: Window,
     /// Every complete segment so far.
     pub(crate) recording: Vec<Segment>,
-    segmenter: Segmenter,
+    pub(crate) segmenter: Segmenter,
     demuxer: Demuxer,
     replica: Window,
     rules: Rules,

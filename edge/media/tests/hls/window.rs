@@ -80,6 +80,34 @@ fn new_viewers_of_a_long_gop_are_sent_to_its_keyframe() {
 }
 
 #[test]
+fn a_restricted_window_starts_at_a_keyframe_that_was_received_late_enough() {
+    let starts = |window: &Window| Vec::from_iter(window.segments().map(|segment| segment.start.millis() - 10_000));
+    // GOPs of 4 s have two segments each.
+    let window = Packager::new(video(0..16_500, &[200], 20)).window;
+    assert!(!window.has_media_before(START_MS) && window.since(START_MS) == window);
+    assert!(window.has_media_before(START_MS + 1));
+    assert_eq!(starts(&window.since(START_MS + 4_000))[0], 4_000);
+    assert_eq!(starts(&window.since(START_MS + 4_001))[0], 8_000);
+    let empty = window.since(START_MS + 16_001);
+    assert_eq!((empty.size(), empty.keyframe()), (0, None));
+
+    // The dates of an encoder that sends faster than real time run ahead.
+    let hurried = Packager::new(arriving(video(0..16_500, &[200], 10), |at| at / 4)).window;
+    assert!(hurried.segments().any(|segment| segment.unix_ms > START_MS + 5_000));
+    assert_eq!(hurried.since(START_MS + 5_000).size(), 0);
+
+    let mut endless = Packager::new(video(0..45_000, &[200], 9_999));
+    endless.resubscribe();
+    assert!(endless.window.since(START_MS).keyframe().is_some() && endless.window.has_media_before(START_MS + 1));
+    assert_eq!(endless.window.since(START_MS + 1).keyframe(), None);
+
+    let mut cached = Packager::new(Vec::new());
+    cached.segmenter.expect_cached_gop(START_MS, START_MS - 60_000);
+    cached.push(video(0..16_500, &[200], 20));
+    assert_eq!([60_000, 59_999].map(|age| starts(&cached.window.since(START_MS - age))[0]), [0, 4_000]);
+}
+
+#[test]
 fn the_multivariant_playlist_is_measured_and_declares_captions() {
     let mut tags = both(0..2_100, 50);
     let window = Packager::new(tags.clone()).window;

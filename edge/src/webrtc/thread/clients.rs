@@ -113,7 +113,13 @@ impl Thread {
         let Expected { lease, key, terms, media } = expected;
         self.registry.metrics.of(lease.session.role).inc();
         let (flow, feed, partner) = match media {
-            Media::Play { feed, formats, pinned } => (Flow::Out(Sink::viewer(formats, pinned)), feed, None),
+            Media::Play { feed, formats, pinned } => {
+                let not_before =
+                    Some(lease.session.bounds.not_before_ms).filter(|unix_ms| *unix_ms > 0).map(|unix_ms| {
+                        (now + std::time::Duration::from_millis(unix_ms)).saturating_sub(kit::clock::since_epoch())
+                    });
+                (Flow::Out(Sink::viewer(formats, pinned, not_before)), feed, None)
+            }
             Media::Publish { formats, upload, side } => {
                 // The stream is this thread's alone.
                 let feed = FeedId { thread: self.number, number: owner.number };

@@ -17,7 +17,7 @@ use proto::{
     node::{Member, Membership, NodeReport, ProbeOutcome},
     secret::Keyring,
     session::{EndReason, Protocol, Role},
-    stream::Visibility,
+    stream::{StreamAccess, Visibility},
     ticket::{Scope, Ticket, ufrag_hash},
 };
 use serde_json::{Value, json};
@@ -34,7 +34,7 @@ struct Claim {
 
 #[derive(Default)]
 struct Known {
-    streams: BTreeMap<StreamId, StreamCache>,
+    streams: BTreeMap<StreamId, StreamAccess>,
     keys: BTreeMap<String, Value>,
     claims: BTreeMap<StreamId, Claim>,
     epochs: BTreeMap<StreamId, u64>,
@@ -115,9 +115,14 @@ impl Truth {
         self.redis(&["PUBLISH", keys::EVENTS, &serde_json::to_string(event).unwrap()]);
     }
 
+    /// Also changes a stream's visibility, without an event.
     pub(crate) fn add_stream(&self, name: &str, visibility: Visibility) -> StreamId {
         let id = StreamId::parse(name).unwrap();
-        let cache = StreamCache { visibility, owner: UserId::from_bytes([7; 16]) };
+        let before = self.known.lock().unwrap().streams.get(&id).cloned();
+        let private_media_ms =
+            before.and_then(|was| was.public_from_ms().map_or(Some(kit::clock::unix_ms()), |_| was.private_media_ms));
+        let stream = StreamCache { visibility, owner: UserId::from_bytes([7; 16]) };
+        let cache = StreamAccess { stream, private_media_ms };
         self.redis(&["SET", &keys::stream(&id), &serde_json::to_string(&cache).unwrap()]);
         self.known.lock().unwrap().streams.insert(id.clone(), cache);
         id

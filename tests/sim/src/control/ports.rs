@@ -144,7 +144,7 @@ impl ClaimStore for Ports {
 
     async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<Present>> {
         let live = self.pg(|pg, _| pg.live().into_iter().find(|held| held.stream == *stream)).await?;
-        Ok(Some(Present { owner: crate::pg::OWNER, visibility: Visibility::Public, live }))
+        Ok(Some(Present { owner: crate::pg::OWNER, visibility: Visibility::Public, private_media_ms: None, live }))
     }
 
     async fn streams_by_node(&self) -> StoreResult<BTreeMap<NodeId, u32>> {

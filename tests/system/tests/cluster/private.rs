@@ -1,4 +1,7 @@
 //! A public stream becomes private while people watch it by every protocol: strangers are cut at once, whoever showed a token goes on.
+
+mod rehearsal;
+
 use crate::support::{PATIENCE, Up, eventually};
 use proto::{
     StreamId,

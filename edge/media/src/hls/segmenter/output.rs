@@ -1,12 +1,14 @@
 //! Numbers, dates and writes parts.
 
 use super::{
+    Segmenter,
     clock::WallClock,
     cut::{Cut, Draft, Formats},
     tracks::Tracks,
 };
 use crate::{
     MediaTime, PerTrack,
+    buffer::cached_gop_ms,
     format::cmaf::{self, Init, Sample},
     hls::{
         Event, Window,
@@ -43,6 +45,15 @@ pub(super) struct Output {
     segment_has_video: bool,
     position: MediaTime,
     next_part: u64,
+    /// During the first GOP, the earliest time at which it can have been received.
+    cached_ms: Option<u64>,
+}
+
+impl Segmenter {
+    /// The first GOP comes from a cache, and belongs to a publish that began at `published_ms`.
+    pub fn expect_cached_gop(&mut self, now_ms: u64, published_ms: u64) {
+        self.output.cached_ms = Some(cached_gop_ms(now_ms, published_ms));
+    }
 }
 
 impl Output {
@@ -60,6 +71,7 @@ impl Output {
             segment_has_video: false,
             position: window.entries().rev().take(2).map(media_end).max().unwrap_or(ORIGIN),
             next_part: newest.map_or(0, Entry::next_part),
+            cached_ms: None,
         }
     }
 
@@ -77,8 +89,8 @@ impl Output {
             let event = if cut.end == self.position || is_full {
                 Event::Complete
             } else {
-                let unix_ms = clock.date(self.position - tracks.offset, self.end_unix_ms);
-                let header = self.open.is_none().then(|| self.next_header(&draft, unix_ms, clock.now())).transpose();
+                let timestamp = self.position - tracks.offset;
+                let header = self.open.is_none().then(|| self.next_header(&draft, timestamp, clock)).transpose();
                 let samples = draft.take(cut, tracks);
                 let part = header.and_then(|header| self.part(&draft, header, cut, samples));
                 // The limits on samples keep them within what MP4 can express.
@@ -91,7 +103,16 @@ impl Output {
         }
     }
 
-    fn next_header(&self, draft: &Draft, unix_ms: u64, now: u64) -> Result<Header, cmaf::Error> {
+    fn received_ms(&mut self, draft: &Draft, estimate_ms: u64) -> u64 {
+        let previous = self.header.as_ref();
+        self.cached_ms.take_if(|_| draft.is_decodable() && previous.is_some_and(|previous| previous.run == self.run));
+        estimate_ms.min(self.cached_ms.unwrap_or(u64::MAX)).max(previous.map_or(0, |previous| previous.received_ms))
+    }
+
+    /// `timestamp` is the segment's start on the source's clock.
+    fn next_header(&mut self, draft: &Draft, timestamp: MediaTime, clock: &WallClock) -> Result<Header, cmaf::Error> {
+        let (unix_ms, now) = (clock.date(timestamp, self.end_unix_ms), clock.now());
+        let received_ms = self.received_ms(draft, clock.date(timestamp, None));
         let (run, epoch, start, previous) = (self.run, self.epoch, draft.start, self.header.as_ref());
         let by_clock = now.saturating_sub(SEQUENCE_ORIGIN_MS) / SEQUENCE_INTERVAL_MS % SEQUENCE_RANGE;
         let sequence = previous.map_or(by_clock, |previous| previous.sequence + 1);
@@ -104,6 +125,7 @@ impl Output {
                 sequence,
                 discontinuity_sequence: previous.discontinuity_sequence + u64::from(date_jumps),
                 unix_ms: jump_from.filter(|_| !date_jumps).unwrap_or(unix_ms),
+                received_ms,
                 date_jumps,
                 start,
                 ..previous.clone()
@@ -117,6 +139,7 @@ impl Output {
             discontinuity_sequence: previous.map_or(0, |previous| previous.discontinuity_sequence + 1),
             init_number: sequence,
             unix_ms,
+            received_ms,
             date_jumps: false,
             start,
             init: Arc::new(Init::new(PerTrack::from_fn(|kind| draft.formats[kind].as_deref()))?),

@@ -61,7 +61,7 @@ impl World {
             renditions: Renditions::default(),
             packetizers: Default::default(),
             stopped: [false; 3],
-            sender: Sender::new(SenderOptions { first_index: 65_000, rtx, transport_wide, pinned }),
+            sender: Sender::new(SenderOptions { first_index: 65_000, rtx, transport_wide, pinned, not_before: None }),
             link_free_at: 0,
             queue_peak: 0,
             in_flight: VecDeque::new(),
@@ -269,5 +269,19 @@ proptest! {
             world.run(seconds, Link { kbps, loss_permille, queue_ms });
         }
         world.check_timestamps();
+    }
+}
+
+#[test]
+fn restricted_viewer_waits_for_a_keyframe_that_is_new_enough() {
+    for (pinned, not_before_ms, first_ms) in [(Source, 2_000, 2_000), (Source, 2_001, 4_000), (P240, 3_001, 4_000)] {
+        let mut world = World::new(true, true, None);
+        world.run(2, link(10_000));
+        world.now += 100;
+        let not_before = Some(Duration::from_millis(not_before_ms));
+        world.sender = Sender::new(SenderOptions { pinned: Some(pinned), not_before, ..SenderOptions::default() });
+        (world.sealed, world.frames, world.in_flight) = Default::default();
+        world.run(2, link(10_000));
+        assert_eq!(world.frames[0].2 * FRAME_MS, first_ms, "{pinned:?}");
     }
 }

@@ -1,0 +1,100 @@
+//! A private rehearsal goes public while live. Its video is red, and no viewer without a token sees that.
+use crate::support::{PATIENCE, Up, eventually};
+use futures_util::future::join_all;
+use proto::{
+    StreamId,
+    api::{CreateStream, NewStream},
+    session::Role,
+    stream::Visibility,
+};
+use reqwest::Method;
+use serde_json::json;
+use std::{
+    cell::Cell,
+    process::Stdio,
+    time::{Duration, Instant},
+};
+use tokio::{io::AsyncWriteExt as _, process::Command};
+use trials::media::{self, PlayOptions};
+
+const GOP_FRAMES: u32 = 50;
+
+/// Publishes 25 fps until it is dropped, in red until `is_public` is set. `sent` counts the frames.
+async fn publish(format: &str, url: &str, is_public: &Cell<bool>, sent: &Cell<u32>) {
+    let args = format!(
+        "-v error -f rawvideo -pix_fmt rgb24 -s 64x64 -r 25 -probesize 32 -i - -c:v libx264 -preset ultrafast -tune zerolatency \
+         -profile:v baseline -g {GOP_FRAMES} -sc_threshold 0 -pix_fmt yuv420p -flush_packets 1 -f {format} {url}"
+    );
+    let mut command = Command::new("ffmpeg");
+    let mut child = command.args(args.split_whitespace()).stdin(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
+    let (mut input, mut pace) = (child.stdin.take().unwrap(), tokio::time::interval(Duration::from_millis(40)));
+    loop {
+        pace.tick().await;
+        let pixel = if is_public.get() { [0, 0, 255] } else { [255, 0, 0] };
+        input.write_all(&pixel.repeat(64 * 64)).await.unwrap();
+        sent.set(sent.get() + 1);
+    }
+}
+
+async fn starts_red(url: &str) -> bool {
+    let args = format!(
+        "-v error -nostdin -analyzeduration 1 -fpsprobesize 0 -i {url} -frames:v 1 -s 2x2 -pix_fmt rgb24 -f rawvideo -"
+    );
+    let player = Command::new("ffmpeg").args(args.split(' ')).kill_on_drop(true).output();
+    let output = tokio::time::timeout(PATIENCE, player).await.expect(url).unwrap();
+    assert_eq!(output.stdout.len(), 12, "{url}: {}", String::from_utf8_lossy(&output.stderr));
+    output.stdout[0] > output.stdout[2]
+}
+
+/// When a new WHEP viewer has its first frame.
+async fn first_whep_frame(up: &Up, edge: u16, stream: &StreamId) -> Instant {
+    let url = format!("http://127.0.0.1:{}/rtc/v1/whep/{stream}", up.cluster.plan().ports.edge_http(edge));
+    let options = PlayOptions { url, local_ip: Some(up.cluster.plan().options.host), ..PlayOptions::default() };
+    let viewer = media::play(options).await.unwrap();
+    viewer.until(PATIENCE, |stats| stats.frames_video > 0).await.unwrap();
+    Instant::now()
+}
+
+async fn goes_public(up: &Up, format: &str, address: &str) {
+    let body =
+        CreateStream { title: "Rehearsal".to_owned(), visibility: Visibility::Private, ..CreateStream::default() };
+    let NewStream { stream, stream_key } = up.user.create_stream(&body).await.unwrap();
+    let (id, ports, is_public, sent) = (stream.id, &up.cluster.plan().ports, Cell::new(false), Cell::new(0));
+    let watch = async {
+        up.live(&id).await;
+        assert!(starts_red(&format!("{}?token={}", up.rtmp(0, &id), up.token(&id, Role::Play).await.token)).await);
+        // Early in a GOP, so that every cache has its red keyframe when the viewers come.
+        eventually("a GOP has begun", async || (5..15).contains(&(sent.get() % GOP_FRAMES)).then_some(())).await;
+        is_public.set(true);
+        let switched = Instant::now();
+        up.user
+            .value(Method::PATCH, &format!("/v1/streams/{id}"), Some(&json!({ "visibility": "public" })))
+            .await
+            .unwrap();
+        let mut urls = vec![up.rtmp(0, &id), up.rtmp(1, &id)];
+        urls.extend([0, 1].map(|edge| format!("srt://127.0.0.1:{}?streamid={id}", ports.edge_srt(edge))));
+        urls.extend(["flv", "m3u8"].map(|file| format!("{}/live/{id}.{file}", up.cluster.origin())));
+        let (red, whep) = tokio::join!(
+            join_all(urls.iter().map(|url| starts_red(url))),
+            join_all([0, 1].map(|edge| first_whep_frame(up, edge, &id)))
+        );
+        let leaks = Vec::from_iter(urls.iter().zip(red).filter_map(|(url, red)| red.then_some(url)));
+        // The WHEP client does not decode, but the next keyframe is more than a second away.
+        let waits = Vec::from_iter(whep.into_iter().map(|at| at - switched));
+        assert!(leaks.is_empty() && waits.iter().all(|wait| wait.as_secs() >= 1), "{leaks:?}; WHEP after {waits:?}");
+    };
+    let url = address.replace("KEY", &stream_key);
+    tokio::select! {
+        () = publish(format, &url, &is_public, &sent) => {}
+        () = watch => {}
+    }
+}
+
+#[tokio::test]
+async fn no_protocol_starts_with_the_private_gop() {
+    let up = Up::start_default(&[]).await;
+    let ports = &up.cluster.plan().ports;
+    Box::pin(goes_public(&up, "flv", &format!("rtmp://127.0.0.1:{}/live/KEY", ports.edge_rtmp(0)))).await;
+    Box::pin(goes_public(&up, "mpegts", &format!("srt://127.0.0.1:{}?streamid=KEY", ports.edge_srt(0)))).await;
+    up.stop().await;
+}
