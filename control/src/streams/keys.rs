@@ -59,7 +59,7 @@ impl Streams {
         self.tell_retired(id, &retired, true).await
     }
 
-    /// Gives a stream a new main key. The old one goes on for the overlap; without one it ends at once, and its publisher with it.
+    /// Gives a stream a new main key. The old one stays valid for the overlap. Without one, the encoders of all replaced keys are disconnected.
     pub async fn rotate_key(&self, id: &StreamId, overlap_seconds: u32, by: &Actor) -> Result<RotatedKey, ApiError> {
         let overlap_seconds = key_overlap(overlap_seconds)?;
         let key = self.draw_key(id)?;

@@ -1,5 +1,6 @@
 //! The reconnect window: what continues when an encoder is lost, and what ends it.
 
+mod credentials;
 mod ending;
 mod standby;
 mod views;

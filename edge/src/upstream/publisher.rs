@@ -133,7 +133,14 @@ impl Task {
         let (EdgeSession { id, stream, .. }, mut changed) = (&self.session.record, self.encoders_changed.clone());
         while !self.session.ended.is_cancelled() {
             let state = if self.silence.borrow().is_receiving() { StandbyState::Ready } else { StandbyState::Silent };
-            match self.renew(standby, state).await {
+            let answer = self.renew(standby, state).await;
+            // control-api does not know the tokens of other issuers, and may be down.
+            if self.session.bounds.expires_at.is_some_and(|at| at <= kit::clock::unix()) {
+                tracing::info!(session.id = %id, stream.id = %stream, "the token of a standby encoder has expired");
+                self.upstream.cluster.replica.learn_closed(*id);
+                break;
+            }
+            match answer {
                 StandbyAnswer::Wait => {}
                 StandbyAnswer::End => return self.upstream.cluster.replica.learn_closed(*id),
                 StandbyAnswer::TakeOver { replaces } => match self.take_over(standby, replaces, push).await {

@@ -88,6 +88,21 @@ async fn standby_releases_its_lease_and_can_be_ended_without_affecting_the_prima
 }
 
 #[actix_web::test]
+async fn standby_ends_with_its_token_and_the_active_encoder_does_not() {
+    let (world, _nodes) = World::with_rtmp(1, &[]).await;
+    let token = world.token_with("cam", Role::Publish, |claims| claims.exp = claims.iat + 2);
+    let connect = async |query: &str| {
+        let name = format!("cam?token={token}{query}");
+        Caller::connect(world.rtmp(), Role::Publish, "rtmp://edge.example/live", &name).await.accepted()
+    };
+    let mut primary = connect("").await;
+    let active = world.lease_ids(0);
+    let mut standby = connect("&backup=1").await;
+    while_sending(&mut primary, while_sending(&mut standby, standby_is(&world, StandbyState::Closed))).await;
+    until("only the standby is disconnected", || async { world.lease_ids(0) == active }).await;
+}
+
+#[actix_web::test]
 async fn whip_standby_opens_and_deletes_nothing_at_the_node() {
     let world = World::start().await;
     world.publish().await;

@@ -160,7 +160,7 @@ pub struct KeyInfo {
     pub name: Option<String>,
     #[serde(with = "time::serde::rfc3339")]
     pub created_at: OffsetDateTime,
-    /// When it ends by itself: it was replaced.
+    /// When a replaced key expires. An expired key is listed while an encoder that connected with it is on air.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<OffsetDateTime>,
     /// Whether somebody publishes with it now.
@@ -184,7 +184,7 @@ pub struct NewKey {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RotateKey {
-    /// Seconds for which the old key goes on working, 0 to 604800; 0 when absent, and a publisher on the old key is then ended.
+    /// Seconds for which the old key goes on working, 0 to 604800; 0 when absent, which disconnects the encoders of every replaced key.
     #[serde(default)]
     #[schema(maximum = 604_800)]
     pub overlap_seconds: u32,

@@ -108,7 +108,8 @@ pub trait EncoderStore {
     ) -> impl Future<Output = StoreResult<Vec<ClosedWindow>>> + Send;
     /// `None` when there is no such stream.
     fn encoders(&self, stream: &StreamId) -> impl Future<Output = StoreResult<Option<Encoders>>> + Send;
-    /// Grants or renews the standby lease. False if the `expected` holder has been replaced, or a lease to renew is gone.
+    /// Grants or renews the standby lease. False if its key or token has ended, the `expected` holder has been replaced, or a lease
+    /// to renew is gone.
     fn lease_standby(
         &self,
         request: &StandbyRequest,

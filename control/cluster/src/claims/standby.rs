@@ -71,7 +71,7 @@ impl Encoders {
 }
 
 impl<P: Ports> Claims<P> {
-    /// Grants, renews or releases a stream's standby lease.
+    /// Grants, renews or releases a stream's standby lease. A takeover is the answer to a renewal, so both need a valid credential.
     pub async fn standby(&self, request: &StandbyRequest) -> StoreResult<StandbyAnswer> {
         if request.state == StandbyState::Closed {
             return self.end_standby(Target::Session(request.session)).await.map(|()| StandbyAnswer::End);
@@ -84,6 +84,9 @@ impl<P: Ports> Claims<P> {
         }
         let expected = encoders.standby.as_ref().map(|lease| lease.session);
         if !encoders.admits(request) || !store.lease_standby(request, expected).await? {
+            if expected == Some(request.session) {
+                self.end_standby(Target::Session(request.session)).await?;
+            }
             return Ok(StandbyAnswer::End);
         }
         if encoders.is_changed_by(request) {

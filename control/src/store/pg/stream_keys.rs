@@ -19,7 +19,7 @@ fn info(row: &Row) -> StoreResult<KeyInfo> {
     read!(row, KeyInfo { id, name, created_at, expires_at, in_use, last_used_at })
 }
 
-/// A stream's valid keys, the main one first, then the newest.
+/// A stream's keys that are valid or in use, the main one first, then the newest.
 pub async fn list(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<KeyInfo>> {
     let sql = "SELECT k.id, k.name, k.created_at, k.expires_at, coalesce(b.in_use, false) AS in_use, b.last_used_at
                FROM stream_keys k LEFT JOIN LATERAL (
@@ -29,7 +29,7 @@ pub async fn list(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<KeyInfo>> 
                    UNION ALL SELECT true, now() FROM standbys WHERE stream_id = k.stream_id AND credential = k.hash AND lease_until > now()
                    ORDER BY in_use DESC, last_used_at DESC LIMIT 1
                ) b ON true
-               WHERE k.stream_id = $1 AND (k.expires_at IS NULL OR k.expires_at > now())
+               WHERE k.stream_id = $1 AND (k.expires_at IS NULL OR k.expires_at > now() OR b.in_use)
                ORDER BY k.name IS NOT NULL, k.created_at DESC, k.id LIMIT $2";
     db.run(sql, &[stream, &LISTED_MAX]).await?.all(info)
 }
@@ -55,11 +55,12 @@ pub enum Which {
     All,
 }
 
-/// Gives keys an end in so many seconds, and ends earlier those that were to live longer: what is rotated away with no overlap takes the older
-/// ones with it.
+/// Makes keys expire after the overlap at the latest. The result includes expired keys whose encoder is still connected.
 pub async fn retire(db: &impl Db, stream: &StreamId, which: Which, overlap_seconds: u32) -> StoreResult<Vec<Retired>> {
     let sql = "UPDATE stream_keys SET expires_at = least(expires_at, now() + $2 * interval '1 second')
-               WHERE stream_id = $1 AND (expires_at IS NULL OR expires_at > now())
+               WHERE stream_id = $1 AND (expires_at IS NULL OR expires_at > now() OR hash IN (
+                     SELECT credential FROM claims WHERE stream_id = $1 AND state <> 'free'
+                     UNION ALL SELECT credential FROM standbys WHERE stream_id = $1))
                  AND (NOT $3 OR name IS NULL) AND ($4::uuid IS NULL OR id = $4)
                RETURNING hash, expires_at AS until";
     let id = if let Which::One(id) = which { Some(id) } else { None };

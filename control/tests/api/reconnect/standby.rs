@@ -3,12 +3,16 @@
 use super::{Scene, merged, new_session, other_credential, until};
 use proto::{
     SessionId,
-    internal::StandbyAnswer::{self, End, TakeOver, Wait},
+    internal::{
+        Credential,
+        StandbyAnswer::{self, End, TakeOver, Wait},
+    },
+    secret::sha256_hex,
 };
 use serde_json::{Value, json};
 
 impl Scene {
-    async fn standby_with(&self, session: SessionId, fields: Value) -> StandbyAnswer {
+    pub(super) async fn standby_with(&self, session: SessionId, fields: Value) -> StandbyAnswer {
         let request = json!({ "stream": self.stream, "session": session, "edge": self.edge.id(), "protocol": "rtmp",
             "credential": self.key, "client": "198.51.100.5", "backup": true, "state": "connecting" });
         self.edge
@@ -98,11 +102,11 @@ async fn a_primary_stands_by_while_the_backup_holds_the_reservation() {
 
 #[actix_web::test]
 async fn an_ended_standby_does_not_take_over() {
-    let scene = Scene::start("public").await;
-    let (control, owner) = (scene.control(), Some(&scene.owner));
-    let stranger = control.user("stranger").await;
+    let mut scene = Scene::start("public").await;
+    let stranger = scene.control().user("stranger").await;
     scene.live_with("c1", new_session(), json!({ "credential": other_credential() })).await;
     for action in ["close", "delete", "kick", "revoke", "end"] {
+        let (control, owner) = (scene.control(), Some(&scene.owner));
         let backup = scene.ready_standby(true).await;
         let path = format!("/v1/sessions/{backup}");
         control.delete(&path, Some(&stranger)).await.is_problem(404, "session-not-found");
@@ -110,7 +114,11 @@ async fn an_ended_standby_does_not_take_over() {
             "close" => assert_eq!(scene.standby(backup, "closed").await, End),
             "delete" => drop(scene.ending(backup, "client_left").await.is(409)),
             "kick" => drop(control.delete(&path, owner).await.is(204)),
-            "revoke" => drop(control.post(&scene.path(":rotate-key"), owner, json!({})).await.is(200)),
+            "revoke" => {
+                let rotated = control.post(&scene.path(":rotate-key"), owner, json!({})).await.is(200).body;
+                scene.key =
+                    Credential::StreamKey { hash: sha256_hex(rotated["stream_key"].as_str().unwrap().as_bytes()) };
+            }
             _ => scene.end_broadcast().await,
         }
         assert_eq!(scene.standby(backup, "ready").await, End, "{action}");

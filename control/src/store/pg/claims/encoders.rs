@@ -10,7 +10,7 @@ use cluster::claims::{
 };
 use proto::{
     SessionId, StreamId, UserId,
-    internal::{STANDBY_LEASE, SilenceReport, StandbyRequest, StandbyState},
+    internal::{Credential, STANDBY_LEASE, SilenceReport, StandbyRequest, StandbyState},
     session::EndReason,
 };
 use std::time::Duration;
@@ -117,6 +117,9 @@ impl EncoderStore for Pg {
     }
 
     async fn lease_standby(&self, request: &StandbyRequest, expected: Option<SessionId>) -> StoreResult<bool> {
+        if has_ended(self, &request.credential).await? {
+            return Ok(false);
+        }
         let StandbyRequest { stream, session, protocol, backup, state, .. } = request;
         let seconds = STANDBY_LEASE.as_secs();
         let answer = if expected == Some(*session) {
@@ -134,6 +137,21 @@ impl EncoderStore for Pg {
                    AND ($3 IS NULL OR (credential_kind, credential) = ($3, $4)) RETURNING s.id, s.owner_id";
         run_for(self, sql, target, &[]).await?.first(stream_and_owner)
     }
+}
+
+/// Whether a key or token has expired or was revoked. Tokens of other issuers are not stored, so their edge watches their expiry.
+async fn has_ended(pg: &Pg, credential: &Credential) -> StoreResult<bool> {
+    let rows = match credential {
+        Credential::StreamKey { hash } => {
+            pg.urgent("SELECT 1 FROM stream_keys WHERE hash = $1 AND expires_at <= now()", &[hash]).await?
+        }
+        Credential::Token { jti } => {
+            let sql = "SELECT 1 FROM tokens WHERE id = $1 AND (revoked_at IS NOT NULL OR expires_at <= now())";
+            pg.urgent(sql, &[jti]).await?
+        }
+        Credential::Open => return Ok(false),
+    };
+    Ok(rows.changed > 0)
 }
 
 /// The stream for which a session stands by, and its owner.
