@@ -10,10 +10,11 @@
 //! | [`supervisor`], [`presence`], [`core`] | whether this edge packages a stream or follows another edge |
 //! | [`packager`], [`replication`] | the two ways to fill a window |
 //! | [`access`], [`viewers`] | authorization and sessions |
-//! | [`playlist`], [`serve`], [`thumbnail`] | responses |
+//! | [`playlist`], [`serve`], [`blocked`], [`thumbnail`] | responses |
 //! | [`legacy`] | rolling upgrades from 0.1 |
 
 mod access;
+mod blocked;
 mod channel;
 mod channels;
 mod core;
@@ -78,7 +79,7 @@ pub(crate) struct Hls {
     admission: Admission,
     cdn: bool,
     lookups: Lookups,
-    blocked: Semaphore,
+    blocked: blocked::Blocked,
     relays: Semaphore,
     remuxed: serve::Remuxed,
     thumbnails: Thumbnails,
@@ -96,7 +97,7 @@ impl Hls {
             admission: broker.admission.clone(),
             cdn: config.hls_cdn,
             lookups: Lookups::default(),
-            blocked: Semaphore::new(config.hls_blocked_max),
+            blocked: blocked::Blocked::new(config.hls_blocked_max),
             relays: Semaphore::new(legacy::RELAYS_MAX),
             remuxed: serve::remux_cache(remuxed_bytes),
             thumbnails: Thumbnails::new(config.ffmpeg.clone()),

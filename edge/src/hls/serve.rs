@@ -276,7 +276,7 @@ impl Hls {
         if result.is_some() {
             return Ok(result);
         }
-        let _permit = self.blocked.try_acquire().map_err(|_| ApiError::EdgeFull)?;
+        let _place = self.blocked.enter(right.client).ok_or(ApiError::EdgeFull)?;
         let timeout = channel.read(|state| {
             state.view(right.from_ms, |window, _| {
                 let is_running = window.position().is_some() && !window.is_ended();

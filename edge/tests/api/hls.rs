@@ -184,6 +184,25 @@ async fn blocked_requests_get_the_next_part_and_are_bounded() {
 }
 
 #[actix_web::test]
+async fn one_address_cannot_take_all_blocked_requests() {
+    let world = World::with_segments(1, &[("EDGE_HLS_BLOCKED_MAX", "40")]).await;
+    let list = world.reload_until(0, &world.viewer(0, "").await, |list| list.seconds() > 7.5).await;
+    let hint = world.url(&format!("/live/{}", list.tagged("#EXT-X-PRELOAD-HINT:")[0]));
+    let get = async |address: String| {
+        let response = world.http.get(&hint).header("x-forwarded-for", address).send().await.unwrap();
+        response.status().as_u16()
+    };
+    let crowd = futures_util::future::join_all((0..40).map(|host| get(format!("2001:db8::{host}"))));
+    let (crowd, other) = tokio::join!(crowd, async {
+        let waiting = r#"keystone_edge_hls_requests_total{cache="miss",file="segment"}"#;
+        until("all have arrived", || async { world.metric(waiting).await == Some(40) }).await;
+        get("203.0.113.5".to_owned()).await
+    });
+    assert_eq!(other, 404, "it has waited for the part");
+    assert_eq!(crowd.iter().filter(|status| **status == 503).count(), 10);
+}
+
+#[actix_web::test]
 async fn heads_ranges_entity_tags_and_gzip() {
     let world = World::with_segments(1, &[]).await;
     let own = world.viewer(0, "").await;
