@@ -25,7 +25,7 @@ use proto::{
     node::SrtPort,
     session::{EndReason, Protocol, Role},
 };
-use std::{net::IpAddr, sync::Arc};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 #[derive(Clone)]
 pub struct SessionRequest {
@@ -113,6 +113,15 @@ impl Broker {
         // These events may have arrived before the row existed.
         if replica.closed(&id) || token.is_some_and(|token| replica.revoked(&token)) {
             lease.session.ended.cancel();
+        }
+        // The stream's owner can neither see nor end a preview, so it must not outlast its token.
+        if let Some(expires_at) = bounds.expires_at.filter(|_| token.is_some_and(|token| token.is_preview())) {
+            let (left, replica) =
+                (Duration::from_secs(expires_at).saturating_sub(kit::clock::since_epoch()), replica.clone());
+            tokio::spawn(lease.session.ended.clone().run_until_cancelled_owned(async move {
+                tokio::time::sleep(left).await;
+                replica.learn_closed(id);
+            }));
         }
         lease
     }

@@ -126,7 +126,7 @@ impl Cache {
         let old = clock::unix().saturating_sub(REVOKED_KEPT_SECONDS);
         let mut commands = revocation(token);
         commands.push(Cmd::on("ZREMRANGEBYSCORE", keys::REVOKED).num(0).num(old));
-        commands.push(event(&Event::TokenRevoked { jti: token.id, expires_at: unix(token.expires_at) }));
+        commands.push(event(&Event::TokenRevoked { jti: token.id, expires_at: revoked_until(token) }));
         self.tell("token", commands).await;
     }
 }
@@ -212,8 +212,12 @@ pub fn spent(jti: &TokenId, expires_at: u64) -> Cmd {
 
 /// The commands by which a token stops being valid.
 pub fn revocation(token: &Token) -> Vec<Cmd> {
-    let expires_at = unix(token.expires_at);
-    vec![Cmd::del(&keys::token(&token.id)), Cmd::zadd(keys::REVOKED, expires_at, token.id.to_string())]
+    vec![Cmd::del(&keys::token(&token.id)), Cmd::zadd(keys::REVOKED, revoked_until(token), token.id.to_string())]
+}
+
+/// How long edges remember a revocation. Sessions outlast their token, and an HLS session can be resumed for as long as its end is known.
+fn revoked_until(token: &Token) -> u64 {
+    unix(token.expires_at).max(clock::unix() + keys::CLOSED_SESSION_TTL_SECONDS)
 }
 
 pub fn unix(at: time::OffsetDateTime) -> u64 {

@@ -161,3 +161,17 @@ async fn a_revocation_is_carried_out_to_its_end_though_the_client_hangs_up() {
         .await;
     test.stop().await;
 }
+
+#[actix_web::test]
+async fn the_revocation_of_an_expired_token_outlasts_its_sessions() {
+    let scene = crate::media::Scene::start("private").await;
+    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let issued = control.post(&scene.path("/tokens"), owner, json!({ "action": "play" })).await.is(201).body;
+    let id = issued["id"].as_str().unwrap();
+    scene.test.database.run("UPDATE tokens SET expires_at = now() - interval '2 hours'").await;
+    let needed_until = kit::clock::unix() + keys::CLOSED_SESSION_TTL_SECONDS;
+    control.delete(&scene.path(&format!("/tokens/{id}")), owner).await.is(204);
+    let listed = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(needed_until).arg("+inf");
+    assert_eq!(control.parts.ports.kv.one(listed).await.unwrap().texts().unwrap(), [id]);
+    scene.stop().await;
+}

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | a token | [`crate::admit::Admission::play`] admits it, as for every other protocol |
 //! | a viewer value made from a token | the token was not revoked |
+//! | a playback value, which a recording's playlist gives out | the token was not revoked, and the request is for that recording |
 //! | nothing, or a viewer value made without a token | neither the stream nor the recording is private |
 //!
 //! Without a token, a request gets only the live media that was received after the stream stopped being private.
@@ -36,8 +37,9 @@ const STALE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// A playback may outlast its token by the recording's duration plus this allowance for pauses, up to the maximum.
 const PAUSE_ALLOWANCE_SECONDS: u64 = 15 * 60;
 const PLAYBACK_SECONDS_MAX: u64 = 12 * 3_600;
-/// A playback has no session. Its viewer value repeats so many bytes of the recording's id in the session id.
+/// A playback has no session. In place of a session id, its viewer value has so many bytes of the recording's id, and then the mark.
 const PLAYBACK_PREFIX_LEN: usize = 8;
+const PLAYBACK_MARK: &[u8; 8] = b"playback";
 
 /// What a request is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,10 +106,28 @@ impl Default for Lookups {
     }
 }
 
-fn playback_id(recording: RecordingId, session: SessionId) -> SessionId {
-    let mut bytes = *session.as_bytes();
-    bytes[..PLAYBACK_PREFIX_LEN].copy_from_slice(&recording.as_bytes()[..PLAYBACK_PREFIX_LEN]);
+fn playback_id(recording: RecordingId) -> SessionId {
+    let mut bytes = *recording.as_bytes();
+    bytes[PLAYBACK_PREFIX_LEN..].copy_from_slice(PLAYBACK_MARK);
     SessionId::from_bytes(bytes)
+}
+
+/// Playback values of 0.2.0 have the prefix without the mark.
+fn is_playback_of(value: &Viewer, recording: RecordingId) -> bool {
+    value.session.as_bytes().starts_with(&recording.as_bytes()[..PLAYBACK_PREFIX_LEN])
+}
+
+fn is_playback(value: &Viewer) -> bool {
+    value.session.as_bytes().ends_with(PLAYBACK_MARK)
+}
+
+/// Checks what a viewer value needs for live media besides its session.
+fn check_live(value: &Viewer) -> Result<(), ApiError> {
+    if is_playback(value) {
+        return Err(ApiError::TokenInvalid(Fault::Unknown));
+    }
+    let has_expired = value.token.is_some_and(|token| token.is_preview()) && value.expires_at <= kit::clock::unix();
+    if has_expired { Err(ApiError::TokenInvalid(Fault::Expired)) } else { Ok(()) }
 }
 
 impl Hls {
@@ -122,6 +142,9 @@ impl Hls {
             (Some(text), _) => {
                 let value = self.check_value(stream, text, ask.client)?;
                 let from_ms = self.check_stream(stream, value.token.is_some(), None).await?;
+                if media == Media::Live {
+                    check_live(&value)?;
+                }
                 (Pass::Value(value), from_ms)
             }
             (None, Some(_)) => {
@@ -173,8 +196,8 @@ impl Hls {
             self.release(&pass).await;
         }
         match pass {
-            Pass::Admitted(session, admitted) if admitted.credential.token().is_some() => {
-                self.mint(stream, playback_id(recording, session), &admitted).map(Some)
+            Pass::Admitted(_, admitted) if admitted.credential.token().is_some() => {
+                self.mint(stream, playback_id(recording), &admitted).map(Some)
             }
             Pass::Value(_) => Ok(ask.viewer.clone()),
             Pass::Admitted(..) | Pass::Anonymous => Ok(None),
@@ -242,7 +265,10 @@ impl Hls {
             return Err(ApiError::TokenMissing);
         }
         if let Pass::Value(value) = pass {
-            let begun = access.duration_seconds.filter(|_| playback_id(recording, value.session) == value.session);
+            if is_playback(value) && !is_playback_of(value, recording) {
+                return Err(ApiError::TokenInvalid(Fault::Unknown));
+            }
+            let begun = access.duration_seconds.filter(|_| is_playback_of(value, recording));
             let extension = begun.map_or(0, |seconds| seconds.saturating_add(PAUSE_ALLOWANCE_SECONDS));
             if value.expires_at.saturating_add(extension.min(PLAYBACK_SECONDS_MAX)) < kit::clock::unix() {
                 return Err(ApiError::TokenInvalid(Fault::Expired));

@@ -85,28 +85,34 @@ impl Hls {
     ) -> Result<Arc<Session>, ApiError> {
         let standing = self.admission.standing(stream, value).await?;
         let now = kit::clock::unix();
+        let is_accounted_for =
+            |known: &Arc<Session>| known.is_owned() || known.polling.was_listed.load(Ordering::Relaxed);
+        // Any other session that control-api does not know is reported by this edge, or ends with its token.
+        let may_be_unknown = now.saturating_sub(value.minted_at) < REPORT_TIMEOUT_SECONDS
+            || value.token.is_some_and(|token| token.is_preview())
+            || known.as_ref().is_some_and(is_accounted_for);
         let owned = match standing {
             Standing::Ended(reason) if reason.is_final() => {
                 self.cluster.replica.learn_ended(value.session, reason);
                 return Err(ApiError::SessionNotFound);
             }
             Standing::Open | Standing::Unasked => false,
-            Standing::Unknown if now.saturating_sub(value.minted_at) < REPORT_TIMEOUT_SECONDS || known.is_some() => {
-                false
-            }
+            Standing::Unknown if may_be_unknown => false,
             // The edge that owned it has failed.
             Standing::Ended(EndReason::NodeLost) => true,
             Standing::Ended(_) | Standing::Unknown if now < value.expires_at => true,
             Standing::Ended(_) | Standing::Unknown => return Err(ApiError::TokenInvalid(Fault::Expired)),
         };
-        if let Some(known) = known.filter(|_| !owned) {
-            return Ok(known);
-        }
         let credential = value.token.map_or(Credential::Open, |jti| Credential::Token { jti });
         if owned {
             self.cluster.replica.learn_opened(&value.session);
         }
-        self.insert_session(stream, value.session, credential, client, owned).await
+        let session = match known.filter(|_| !owned) {
+            Some(known) => known,
+            None => self.insert_session(stream, value.session, credential, client, owned).await?,
+        };
+        session.polling.was_listed.fetch_or(standing == Standing::Open, Ordering::Relaxed);
+        Ok(session)
     }
 
     /// `owned`: this edge reports the session to control-api. A viewer who is only finishing an ended stream is not reported again.

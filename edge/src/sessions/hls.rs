@@ -6,7 +6,7 @@ use std::{
     net::IpAddr,
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
     time::Duration,
 };
@@ -27,6 +27,8 @@ pub(crate) struct Polling {
     /// The latest check of the viewer's rights, and [`crate::replica::Replica::changes`] at that time.
     pub(crate) checked_ms: AtomicU64,
     pub(crate) checked_at: AtomicU64,
+    /// control-api has listed the session, so the stream's owner can see and end it.
+    pub(crate) was_listed: AtomicBool,
     announced_ms: AtomicU64,
     target_ms: AtomicU64,
 }

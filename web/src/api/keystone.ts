@@ -60,7 +60,7 @@ const TOKEN_SECONDS = 120;
 /** HLS shows its token again with every playlist. */
 const HLS_TOKEN_SECONDS = 4 * 3600;
 
-/** A token of one's own stream for one start, now; for HLS, for an evening. A `preview` does not count as a viewer. */
+/** A token of one's own stream for one start, now; for HLS, for an evening. A `preview` does not count as a viewer, and ends with its token. */
 export async function tokenFor(
   stream: string,
   action: "publish" | "play",
@@ -69,7 +69,7 @@ export async function tokenFor(
 ): Promise<string> {
   const body = {
     action,
-    ttl_seconds: often ? HLS_TOKEN_SECONDS : TOKEN_SECONDS,
+    ttl_seconds: often || preview ? HLS_TOKEN_SECONDS : TOKEN_SECONDS,
     single_use: !often,
     ...(preview && { preview }),
   };

@@ -5,13 +5,14 @@ use super::{
     clips::{encode, has_ffmpeg},
 };
 use crate::{
-    helpers::{World, header, live, refused, until},
+    helpers::{WITHIN, World, header, live, refused, until},
     hls::List,
 };
-use proto::{RecordingId, TokenId, event::Event, keys, session::Role, stream::Visibility};
+use proto::{RecordingId, SessionId, TokenId, event::Event, keys, session::Role, stream::Visibility, viewer::Viewer};
 use reqwest::Method;
 
 const TOKEN: TokenId = TokenId::from_bytes([0x44; 16]);
+const COLUMNS: usize = 8;
 const SEGMENT: &str = "/0000000000000000.ts";
 
 #[derive(Debug, Clone, Copy)]
@@ -27,16 +28,28 @@ enum Change {
 }
 
 /// The status of live media and of the recording, by credential:
-/// none, the viewer value of an anonymous viewer, another stream's token, a token, the viewer value of that token.
-const EXPECTED: [(Change, [u16; 5], [u16; 5]); 7] = [
-    (Change::None, [200; 5], [200; 5]),
-    (Change::StreamPrivate, [401, 401, 403, 200, 200], [401, 401, 403, 200, 200]),
-    (Change::RecordingPrivate, [200; 5], [401, 401, 401, 200, 200]),
-    (Change::StreamPrivateAndTokenRevoked, [401, 401, 403, 401, 401], [401, 401, 403, 401, 401]),
-    (Change::RecordingPrivateAndTokenRevoked, [200, 200, 200, 200, 401], [401; 5]),
-    (Change::RecordingDeleted, [200; 5], [404; 5]),
-    (Change::StreamDeletedOrOwnerDisabled, [404; 5], [404; 5]),
+/// none, the viewer value of an anonymous viewer, another stream's token, a token, the viewer value of that token, that of a preview,
+/// the playback value of the recording, and that of another recording.
+const EXPECTED: [(Change, [u16; COLUMNS], [u16; COLUMNS]); 7] = [
+    (Change::None, [200, 200, 200, 200, 200, 200, 401, 401], [200, 200, 200, 200, 200, 200, 200, 401]),
+    (Change::StreamPrivate, [401, 401, 403, 200, 200, 200, 401, 401], [401, 401, 403, 200, 200, 200, 200, 401]),
+    (Change::RecordingPrivate, [200, 200, 200, 200, 200, 200, 401, 401], [401, 401, 401, 200, 200, 200, 200, 401]),
+    (Change::StreamPrivateAndTokenRevoked, REFUSED, REFUSED),
+    (Change::RecordingPrivateAndTokenRevoked, [200, 200, 200, 200, 401, 401, 401, 401], [401; COLUMNS]),
+    (Change::RecordingDeleted, [200, 200, 200, 200, 200, 200, 401, 401], [404; COLUMNS]),
+    (Change::StreamDeletedOrOwnerDisabled, [404; COLUMNS], [404; COLUMNS]),
 ];
+const REFUSED: [u16; COLUMNS] = [401, 401, 403, 401, 401, 401, 401, 401];
+
+fn preview() -> TokenId {
+    TokenId::preview([0x45; 16])
+}
+
+/// The query that a recording's playlist gives its segments.
+async fn playback_value(world: &World, id: RecordingId, token: &str) -> String {
+    let list = List::of(world.get(0, &format!("/live/cam/{id}.m3u8?{token}")).await).await;
+    list.uris[0].split_once('?').unwrap().1.to_owned()
+}
 
 async fn announce_change(world: &World) {
     let before = world.broker(0).cluster.replica.changes();
@@ -58,8 +71,10 @@ async fn apply(world: &World, id: RecordingId, change: Change) {
         Change::StreamDeletedOrOwnerDisabled => truth.remove_stream("cam"),
     }
     if matches!(change, Change::StreamPrivateAndTokenRevoked | Change::RecordingPrivateAndTokenRevoked) {
-        truth.redis(&["DEL", &keys::token(&TOKEN)]);
-        truth.tell(&Event::TokenRevoked { jti: TOKEN, expires_at: u64::from(u32::MAX) });
+        for jti in [TOKEN, preview()] {
+            truth.redis(&["DEL", &keys::token(&jti)]);
+            truth.tell(&Event::TokenRevoked { jti, expires_at: u64::from(u32::MAX) });
+        }
     }
     announce_change(world).await;
 }
@@ -69,7 +84,7 @@ async fn expect(
     id: RecordingId,
     live_segment: &str,
     queries: &[String],
-    (change, live, recorded): (Change, [u16; 5], [u16; 5]),
+    (change, live, recorded): (Change, [u16; COLUMNS], [u16; COLUMNS]),
 ) {
     let live = ["cam.m3u8", live_segment, "cam.jpg", "cam.flv"].map(|file| (format!("/live/{file}"), live));
     let recorded = [".m3u8", SEGMENT, ".jpg", ".mp4"].map(|file| (format!("/live/cam/{id}{file}"), recorded));
@@ -104,12 +119,51 @@ async fn every_media_url_follows_every_change_of_access() {
         let value =
             async |query: &str| world.viewer(0, &format!("?{query}")).await.split_once('?').unwrap().1.to_owned();
         let other = format!("token={}", world.token("other", Role::Play));
-        let queries = [String::new(), value("").await, other, token.clone(), value(&token).await];
+        let preview = format!("token={}", world.token_with("cam", Role::Play, |claims| claims.jti = preview()));
+        let queries = [
+            String::new(),
+            value("").await,
+            other,
+            token.clone(),
+            value(&token).await,
+            value(&preview).await,
+            playback_value(&world, id, &token).await,
+            playback_value(&world, folder.store(&world, &clip), &token).await,
+        ];
         expect(&world, id, &segment, &queries, EXPECTED[0]).await;
         apply(&world, id, row.0).await;
         expect(&world, id, &segment, &queries, *row).await;
         refused(world.get(0, &format!("/live/cam/{id}.m3u8?v=x")).await, 401, "token-invalid").await;
     }
+}
+
+#[actix_web::test]
+async fn only_sessions_that_the_owner_can_see_outlast_their_token() {
+    let world = World::with_segments(1, &[]).await;
+    world.truth.add_stream("cam", Visibility::Private);
+    world.viewer(0, &format!("?token={}", world.token("cam", Role::Play))).await;
+    let (mut sessions, expiry) = (Vec::new(), kit::clock::unix() + 3);
+    for jti in [TOKEN, preview()] {
+        let token = world.token_with("cam", Role::Play, |claims| (claims.jti, claims.exp) = (jti, expiry));
+        let flv = world.get(0, &format!("/live/cam.flv?token={token}")).await.error_for_status().unwrap();
+        sessions.push((world.viewer(0, &format!("?token={token}")).await, flv));
+    }
+    // A value whose session nobody reports, such as a playback value of 0.2.0.
+    let (session, edge) = (SessionId::from_bytes([3; 16]), "gone".parse().unwrap());
+    let value = Viewer { session, token: Some(TOKEN), client: None, edge, minted_at: expiry - 12, expires_at: expiry };
+    let unreported =
+        format!("/live/cam.fmp4.m3u8?v={}", value.seal(&world.truth.keyring().current, &"cam".parse().unwrap()));
+    assert_eq!(world.get(0, &unreported).await.status(), 200);
+    let ((preview_hls, preview_flv), (viewer_hls, _viewer_flv)) = (sessions.remove(1), sessions.remove(0));
+    for path in [preview_hls, unreported] {
+        until("it is refused", || async {
+            assert_eq!(world.get(0, &viewer_hls).await.status(), 200);
+            world.get(0, &path).await.status() == 401
+        })
+        .await;
+    }
+    tokio::time::timeout(WITHIN, preview_flv.bytes()).await.expect("the preview is disconnected").unwrap();
+    assert_eq!(world.metric("keystone_edge_sessions").await, Some(1));
 }
 
 async fn stored(folder: &Folder) -> (World, RecordingId) {
