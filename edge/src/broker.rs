@@ -8,7 +8,7 @@ mod place;
 
 pub use grant::Grant;
 
-pub(crate) use grant::TokenUse;
+pub(crate) use grant::{Permit, TokenUse};
 
 use crate::{
     admit::{Admission, Bounds},
@@ -82,14 +82,31 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// Admits a client. This runs in its own task, so a client that disconnects meanwhile leaves no reservation behind.
+    /// Admits a client.
     pub async fn grant(self: &Arc<Self>, request: SessionRequest) -> Result<Grant, ApiError> {
+        self.run(request.role, Grant::new(self.clone(), request)).await
+    }
+
+    /// The first half of [`Self::grant`], for a client that has yet to prove something.
+    pub(crate) async fn permit(self: &Arc<Self>, request: SessionRequest) -> Result<Permit, ApiError> {
+        self.run(request.role, Permit::new(self.clone(), request)).await
+    }
+
+    /// The second half.
+    pub(crate) async fn place(&self, permit: Permit) -> Result<Grant, ApiError> {
+        self.run(permit.request.role, permit.place()).await
+    }
+
+    /// Runs a step of an admission in its own task, so a client that disconnects meanwhile leaves no reservation behind.
+    async fn run<T: Send + 'static>(
+        &self,
+        role: Role,
+        step: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+    ) -> Result<T, ApiError> {
         if self.cluster.drain.started.is_cancelled() {
             return Err(ApiError::Leaving);
         }
-        let role = request.role;
-        let result =
-            self.cluster.tasks.spawn(Grant::new(self.clone(), request)).await.unwrap_or(Err(ApiError::Internal));
+        let result = self.cluster.tasks.spawn(step).await.unwrap_or(Err(ApiError::Internal));
         result.inspect_err(|error| self.cluster.metrics.admission(role, error.row().code))
     }
 

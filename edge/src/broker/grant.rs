@@ -5,7 +5,7 @@ use super::{
     place::{Client, Place},
 };
 use crate::{
-    admit::{Ask, Bounds},
+    admit::{Admitted, Ask, Bounds},
     error::ApiError,
     nodes::NodeAddress,
     sessions::{Lease, new_session_id},
@@ -52,6 +52,49 @@ impl Drop for TokenUse {
     }
 }
 
+/// A client whose credential is valid. It has not affected the stream yet.
+pub(crate) struct Permit {
+    broker: Arc<Broker>,
+    pub(super) request: SessionRequest,
+    session: SessionId,
+    admitted: Admitted,
+    token: TokenUse,
+    opened_ms: u64,
+    deadline: Instant,
+}
+
+impl Permit {
+    pub(super) async fn new(broker: Arc<Broker>, request: SessionRequest) -> Result<Self, ApiError> {
+        let (deadline, opened_ms, session) = (Instant::now() + OPEN_TIMEOUT, kit::clock::unix_ms(), new_session_id());
+        broker.cluster.secrets()?;
+        if broker.cluster.replica.sessions.is_full() {
+            return Err(ApiError::EdgeFull);
+        }
+        let ask =
+            Ask { stream: &request.stream, credential: request.credential.as_deref(), client: request.client, session };
+        let admitted = match request.role {
+            Role::Publish => broker.admission.publish(ask).await?,
+            Role::Play => broker.admission.play(ask, !broker.streams.is_cached(&request.stream)).await?,
+        };
+        let token = TokenUse { broker: broker.clone(), taken: admitted.taken.map(|token| (token, session)) };
+        Ok(Self { broker, request, session, admitted, token, opened_ms, deadline })
+    }
+
+    /// Locates the stream for a viewer, or reserves it for a publisher, which can evict the current one.
+    pub(super) async fn place(self) -> Result<Grant, ApiError> {
+        let Self { broker, request, session, admitted, mut token, opened_ms, deadline } = self;
+        let client =
+            Client { broker: &broker, request: &request, session, credential: &admitted.credential, opened_ms };
+        let placed = match request.role {
+            Role::Publish => client.place_publisher().await,
+            Role::Play => client.place_viewer(admitted.placement).await,
+        };
+        let (record, place) = token.refund_on_error(placed).await?;
+        let target = target(&broker, &record, request.role, deadline)?;
+        Ok(Grant { broker, request, record, bounds: admitted.bounds, target, place, token, may_retry: true })
+    }
+}
+
 pub struct Grant {
     broker: Arc<Broker>,
     pub(crate) request: SessionRequest,
@@ -69,27 +112,7 @@ proto::debug_fields!(Grant { request });
 
 impl Grant {
     pub(crate) async fn new(broker: Arc<Broker>, request: SessionRequest) -> Result<Self, ApiError> {
-        let (deadline, opened_ms, session) = (Instant::now() + OPEN_TIMEOUT, kit::clock::unix_ms(), new_session_id());
-        broker.cluster.secrets()?;
-        if broker.cluster.replica.sessions.is_full() {
-            return Err(ApiError::EdgeFull);
-        }
-        let ask =
-            Ask { stream: &request.stream, credential: request.credential.as_deref(), client: request.client, session };
-        let admitted = match request.role {
-            Role::Publish => broker.admission.publish(ask).await?,
-            Role::Play => broker.admission.play(ask, !broker.streams.is_cached(&request.stream)).await?,
-        };
-        let mut token = TokenUse { broker: broker.clone(), taken: admitted.taken.map(|token| (token, session)) };
-        let client =
-            Client { broker: &broker, request: &request, session, credential: &admitted.credential, opened_ms };
-        let placed = match request.role {
-            Role::Publish => client.place_publisher().await,
-            Role::Play => client.place_viewer(admitted.placement).await,
-        };
-        let (record, place) = token.refund_on_error(placed).await?;
-        let target = target(&broker, &record, request.role, deadline)?;
-        Ok(Self { broker, request, record, bounds: admitted.bounds, target, place, token, may_retry: true })
+        Permit::new(broker, request).await?.place().await
     }
 
     pub const fn node(&self) -> &NodeAddress {

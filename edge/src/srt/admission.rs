@@ -2,7 +2,7 @@
 
 use super::{feeds::Feeds, refusal::reason};
 use crate::{
-    broker::{Broker, Grant, SessionRequest},
+    broker::{Broker, Grant, Permit, SessionRequest},
     config::SrtSettings,
     error::ApiError,
     metrics::Degraded,
@@ -21,9 +21,25 @@ const REMEMBERED_MAX: u64 = 100_000;
 
 pub(super) enum Backend {
     /// libsrt in this process.
-    Edge { passphrase: Option<String> },
+    Edge { admitted: Admitted, passphrase: Option<String> },
     /// Deprecated: a node that alone has the passphrase.
-    Node,
+    Node(Box<Grant>),
+}
+
+/// A caller whose passphrase has not been checked yet.
+pub(super) enum Admitted {
+    Viewer(Box<Grant>),
+    /// It reserves the stream only after the handshake, because that can evict the current publisher or standby.
+    Publisher(Box<Permit>),
+}
+
+impl Admitted {
+    pub(super) async fn into_grant(self, broker: Arc<Broker>) -> Result<Grant, ApiError> {
+        match self {
+            Self::Viewer(grant) => Ok(*grant),
+            Self::Publisher(permit) => broker.place(*permit).await,
+        }
+    }
 }
 
 pub(super) struct Admission {
@@ -39,7 +55,7 @@ impl Admission {
     }
 
     /// An error is SRT's reject reason.
-    pub(super) async fn admit(&self, mut request: SessionRequest, encrypted: bool) -> Result<(Grant, Backend), u32> {
+    pub(super) async fn admit(&self, mut request: SessionRequest, encrypted: bool) -> Result<Backend, u32> {
         let has_port = |port| self.broker.cluster.nodes.look(|table| table.has_srt_port(port));
         let has_encrypted_nodes = has_port(SrtPort::Encrypted);
         if !encrypted && (self.settings.require_encryption || (has_encrypted_nodes && !has_port(SrtPort::Plain))) {
@@ -52,21 +68,30 @@ impl Admission {
             self.broker.admission.limit("srt", request.client).await.map_err(refused)?;
             if own.insert(self.passphrase_of(&request.stream).await).is_none() {
                 request.srt = Some(SrtPort::Encrypted);
-                return Ok((self.broker.grant(request).await.map_err(refused)?, Backend::Node));
+                return Ok(Backend::Node(Box::new(self.broker.grant(request).await.map_err(refused)?)));
             }
         }
-        let grant = self.broker.grant(request).await.map_err(refused)?;
+        let stream = request.stream.clone();
+        let admitted = match request.role {
+            Role::Play => Admitted::Viewer(Box::new(self.broker.grant(request).await.map_err(refused)?)),
+            Role::Publish => Admitted::Publisher(Box::new(self.broker.permit(request).await.map_err(refused)?)),
+        };
         let own = match own {
             Some(known) => known,
-            None => self.passphrase_of(&grant.request.stream).await,
+            None => self.passphrase_of(&stream).await,
         };
-        if own.is_none() && nodes_have_passphrase && self.plays_relayed_publisher(&grant).await {
-            return if encrypted { Ok((grant, Backend::Node)) } else { Err(reject::UNSECURE) };
-        }
+        let admitted = match admitted {
+            Admitted::Viewer(grant)
+                if own.is_none() && nodes_have_passphrase && self.plays_relayed_publisher(&grant).await =>
+            {
+                return if encrypted { Ok(Backend::Node(grant)) } else { Err(reject::UNSECURE) };
+            }
+            admitted @ (Admitted::Viewer(_) | Admitted::Publisher(_)) => admitted,
+        };
         let shared = self.settings.passphrase.as_ref().filter(|_| encrypted);
         let passphrase = own.or_else(|| shared.map(|text| text.expose_secret().to_owned()));
         if passphrase.is_some() == encrypted {
-            Ok((grant, Backend::Edge { passphrase }))
+            Ok(Backend::Edge { admitted, passphrase })
         } else {
             Err(reject::UNSECURE)
         }

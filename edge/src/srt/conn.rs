@@ -1,7 +1,7 @@
 //! One caller's task, from its conclusion to its end: admission, the handshake with its backend, and the relay of what that sends.
 
 use super::{
-    admission::{Backend, refused},
+    admission::{Admitted, Backend, refused},
     caller::{Caller, Side, Upstream},
     callers::Callers,
     loopback::Invitation,
@@ -67,8 +67,8 @@ pub(super) async fn run(
     };
     let admitted = shard.shared.main.spawn(async move { shared.admission.admit(wanted, encrypted).await }).await;
     match admitted.unwrap_or(Err(reject::INTERNAL)) {
-        Ok((grant, Backend::Edge { passphrase })) => conn.dial_loopback(grant, passphrase),
-        Ok((grant, Backend::Node)) => conn.dial_node(Ok(grant)).await,
+        Ok(Backend::Edge { admitted, passphrase }) => conn.dial_loopback(admitted, passphrase),
+        Ok(Backend::Node(grant)) => conn.dial_node(Ok(*grant)).await,
         Err(why) => conn.refuse(why),
     }
     conn.serve().await;
@@ -81,10 +81,10 @@ struct Conn<'a> {
     caller: &'a Rc<Caller>,
     tracks: TrackSelection,
     encrypted: bool,
-    /// Held until the backend has accepted.
+    /// Set during the handshake with a node.
     grant: Option<Grant>,
     /// Set during the handshake with libsrt.
-    invitation: Option<Invitation>,
+    invitation: Option<(Invitation, Admitted)>,
     /// Set while the session ends at this edge.
     disconnect: Option<oneshot::Sender<Ended>>,
     /// Cancelled when the session is over by events.
@@ -225,14 +225,14 @@ impl Conn<'_> {
         })
     }
 
-    fn dial_loopback(&mut self, grant: Grant, passphrase: Option<String>) {
+    fn dial_loopback(&mut self, admitted: Admitted, passphrase: Option<String>) {
         let invitation = self.shard.shared.loopback.invite(passphrase);
-        self.grant = Some(grant);
-        match upstream(invitation.address) {
+        let (address, stream_id) = (invitation.address, invitation.stream_id.clone());
+        self.invitation = Some((invitation, admitted));
+        match upstream(address) {
             Ok(upstream) => {
                 self.caller.set_upstream(Some(upstream));
-                self.step(Input::Dial(&invitation.stream_id));
-                self.invitation = Some(invitation);
+                self.step(Input::Dial(&stream_id));
             }
             Err(error) => {
                 tracing::error!(%error, "cannot open a socket towards libsrt");
@@ -297,16 +297,20 @@ impl Conn<'_> {
         if !self.callers.alias(self.caller, server) {
             return self.step(Input::End);
         }
-        let Some(grant) = self.grant.take() else { return };
-        if let Some(mut invitation) = self.invitation.take() {
+        if let Some((mut invitation, admitted)) = self.invitation.take() {
             let Some(socket) = invitation.accepted().await else { return self.refuse(reject::INTERNAL) };
-            match Box::pin(session::start(self.shard.shared.clone(), grant, socket, (self.tracks, self.encrypted)))
-                .await
-            {
+            let shared = self.shard.shared.clone();
+            let start = async {
+                let granted = shared.main.spawn(admitted.into_grant(shared.broker.clone())).await;
+                let grant = granted.unwrap_or(Err(ApiError::Internal))?;
+                session::start(shared.clone(), grant, socket, (self.tracks, self.encrypted)).await
+            };
+            match Box::pin(start).await {
                 Ok(handle) => (self.disconnect, self.ended) = (Some(handle.disconnect), Some(handle.ended)),
                 Err(error) => return self.refuse(refused(error)),
             }
         } else {
+            let Some(grant) = self.grant.take() else { return };
             let Ok(Ok(lease)) = self.shard.shared.main.spawn(grant.relay()).await else {
                 return self.step(Input::End);
             };

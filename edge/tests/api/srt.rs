@@ -167,6 +167,19 @@ async fn each_refusal_has_its_reason() {
 }
 
 #[actix_web::test]
+async fn a_caller_that_fails_the_handshake_takes_nothing_over() {
+    let settings = [("EDGE_SRT_LISTEN", "127.0.0.1:0"), ("EDGE_SRT_PASSPHRASE", "a-passphrase-of-the-test")];
+    let (world, _nodes) = World::with_rtmp(1, &settings).await;
+    let _publisher = world.publish_rtmp().await;
+    for option in ["takeover", "backup"] {
+        let stream_id = format!("#!::r=live/cam,m=publish,token={},{option}=1", world.stream_key("cam"));
+        assert!(Caller::call(world.srt(0), Call::encrypted(&stream_id)).await.is_err(), "its key material is invalid");
+    }
+    assert!(world.truth.claimed(&cam()));
+    assert_eq!(world.truth.publishers(|all| all.standby_states.clone()), []);
+}
+
+#[actix_web::test]
 async fn an_event_ends_both_sides_at_once() {
     let srt = Srt::start().await;
     let publisher = srt.open(&srt.publish("cam")).await;

@@ -131,6 +131,12 @@ pub(crate) async fn own_passphrase(up: &Up) {
 
     let _publisher = publish(&url(edge(up, 0), &own(32), &key));
     assert_eq!(health(up, &id).await["srt"]["encrypted"], true);
+    let session = up.live(&id).await.session;
+    let takeover = format!("{key}?takeover=1");
+    assert_eq!(reason(edge(up, 1), &takeover).await, 11, "a takeover without the passphrase");
+    let wrong = publish(&url(edge(up, 1), &format!("passphrase={PASSPHRASE}&"), &takeover));
+    assert!(words(&wrong.wait_with_output().await.unwrap()).contains("Incorrect passphrase"));
+    assert_eq!(up.user.stream(&id).await.unwrap().live.and_then(|live| live.session), session, "it is still on air");
     assert_eq!(reason(edge(up, 1), id.as_str()).await, 11, "a player without the passphrase");
     let players = [url(edge(up, 0), &own(16), id.as_str()), url(edge(up, 1), &own(24), id.as_str()), up.rtmp(1, &id)];
     futures_util::future::join_all(players.iter().map(|url| plays(url))).await;
