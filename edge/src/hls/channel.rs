@@ -4,7 +4,11 @@ use super::{core::Term, playlist::Playlists};
 use bytes::Bytes;
 use media::hls::{Error, Event, Window};
 use parking_lot::{Mutex, RwLock};
-use proto::{StreamId, fleet::Placement};
+use proto::{
+    StreamId,
+    fleet::Placement,
+    internal::{RECORDING_LEASE_SECONDS, WORK_EVERY_SECONDS},
+};
 use std::{
     sync::{
         Arc,
@@ -20,7 +24,11 @@ pub(super) const LINGER: Duration = Duration::from_secs(30);
 /// A follower that falls this many events behind is disconnected, and starts again with a snapshot.
 const FEED_EVENTS_MAX: usize = 256;
 
-/// The memory of all windows. Above the limit, each is held to an equal share.
+/// What the window of a recorded stream keeps in any case. A takeover needs the lease to expire and up to two requests for work. The rest is
+/// for the segments that the failed edge had not stored, and for copying the window.
+const TAKEOVER_DURATION: Duration = Duration::from_secs(RECORDING_LEASE_SECONDS + 2 * WORK_EVERY_SECONDS + 6);
+
+/// The memory of all windows. Above the limit, each is held to an equal share, as far as its least duration allows.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     limit: usize,
@@ -97,6 +105,8 @@ pub(super) struct Channel {
     state: RwLock<State>,
     changed: watch::Sender<()>,
     used_at: Mutex<Instant>,
+    /// When a recording last read this window, or a copy of it at a follower.
+    recorded_at: Mutex<Option<Instant>>,
     memory: Arc<Memory>,
 }
 
@@ -108,6 +118,7 @@ impl Channel {
             state: RwLock::default(),
             changed: watch::Sender::new(()),
             used_at: Instant::now().into(),
+            recorded_at: Mutex::default(),
             memory,
         }
     }
@@ -149,7 +160,8 @@ impl Channel {
     fn window_changed(&self, state: &mut State) {
         let memory = &self.memory;
         if memory.used() > memory.limit {
-            state.window.shrink(memory.limit / memory.windows.load(Relaxed).max(1));
+            let kept = if self.is_recorded() { TAKEOVER_DURATION } else { Duration::ZERO };
+            state.window.shrink_keeping(memory.limit / memory.windows.load(Relaxed).max(1), kept);
         }
         let size = state.window.size();
         memory.used.fetch_add(size, Relaxed);
@@ -176,6 +188,15 @@ impl Channel {
         *self.used_at.lock() = Instant::now();
     }
 
+    pub(super) fn mark_recorded(&self) {
+        *self.recorded_at.lock() = Some(Instant::now());
+    }
+
+    /// It stays true for a while after the recording edge has failed.
+    pub(super) fn is_recorded(&self) -> bool {
+        self.recorded_at.lock().is_some_and(|at| at.elapsed() < LINGER)
+    }
+
     pub(super) fn is_idle(&self) -> bool {
         self.changed.receiver_count() == 0 && self.used_at.lock().elapsed() >= LINGER
     }
@@ -188,7 +209,7 @@ impl Drop for Channel {
     }
 }
 
-/// Keeps a window current for as long as it is held.
+/// Keeps a window current for a recording, for as long as it is held.
 #[derive(Debug)]
 pub(crate) struct Subscription {
     channel: Arc<Channel>,
@@ -198,10 +219,12 @@ pub(crate) struct Subscription {
 
 impl Subscription {
     pub(super) fn new(channel: Arc<Channel>) -> Self {
+        channel.mark_recorded();
         Self { _receiver: channel.changed.subscribe(), channel }
     }
 
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Window) -> T) -> T {
+        self.channel.mark_recorded();
         self.channel.read(|state| read(&state.window))
     }
 }

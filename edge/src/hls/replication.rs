@@ -49,6 +49,13 @@ pub(crate) struct StatusQuery {
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 #[serde(default)]
+pub(crate) struct EventsQuery {
+    /// The caller records the stream, so the window must keep enough for its successor.
+    recorded: bool,
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct KeyframeQuery {
     /// The keyframe must have been received at this time or later, in Unix milliseconds.
     from_ms: u64,
@@ -77,16 +84,22 @@ impl Channels {
     }
 
     /// The length of the snapshot, and the response body.
-    pub(crate) fn events(&self, stream: &StreamId) -> Option<(usize, impl Stream<Item = Bytes> + use<>)> {
-        let (snapshot, feed) = self
-            .get(stream)?
-            .read(|state| (state.window.snapshot(), state.packaging.as_ref().map(|own| own.feed.subscribe())));
+    pub(crate) fn events(
+        &self,
+        stream: &StreamId,
+        query: EventsQuery,
+    ) -> Option<(usize, impl Stream<Item = Bytes> + use<>)> {
+        let channel = self.get(stream)?;
+        let (snapshot, feed) =
+            channel.read(|state| (state.window.snapshot(), state.packaging.as_ref().map(|own| own.feed.subscribe())));
         let snapshot: Vec<Bytes> = snapshot.iter().map(Event::encode).collect();
         let live = stream::unfold(feed, |mut feed| async move {
             let next = timeout(KEEPALIVE_INTERVAL, feed.as_mut()?.recv()).await;
             Some((next.unwrap_or(Ok(Bytes::from_static(Event::KEEPALIVE))).ok()?, feed))
         });
-        Some((snapshot.iter().map(Bytes::len).sum(), stream::iter(snapshot).chain(live)))
+        let recorded = query.recorded.then_some(channel);
+        let mark = move |_: &Bytes| recorded.iter().for_each(|channel| channel.mark_recorded());
+        Some((snapshot.iter().map(Bytes::len).sum(), stream::iter(snapshot).chain(live).inspect(mark)))
     }
 
     pub(crate) fn keyframe(&self, stream: &StreamId, query: KeyframeQuery) -> Option<Bytes> {
@@ -146,16 +159,21 @@ impl Channels {
 
     /// Replaces the channel's window by that of another edge.
     pub(super) async fn copy_from(&self, edge: &EdgeId, channel: &Channel) -> anyhow::Result<Feed> {
-        let result = self.snapshot_of(edge, &channel.stream).await;
+        let result = self.snapshot_of(edge, &channel.stream, EventsQuery { recorded: channel.is_recorded() }).await;
         self.cluster.metrics.hls.fetched("playlist", if result.is_ok() { "found" } else { "failed" });
         let (window, feed) = result?;
         channel.replace(window);
         Ok(feed)
     }
 
-    async fn snapshot_of(&self, edge: &EdgeId, stream: &StreamId) -> anyhow::Result<(Window, Feed)> {
+    async fn snapshot_of(
+        &self,
+        edge: &EdgeId,
+        stream: &StreamId,
+        query: EventsQuery,
+    ) -> anyhow::Result<(Window, Feed)> {
         let request = self.cluster.peers.get(&self.peer(edge)?, &format!("{PEER_PATH}/{stream}/events"));
-        let response = timeout(READ_TIMEOUT, request.send()).await??.error_for_status()?;
+        let response = timeout(READ_TIMEOUT, request.query(&query).send()).await??.error_for_status()?;
         let mut remaining: usize =
             response.headers().get(SNAPSHOT_HEADER).context("no snapshot length")?.to_str()?.parse()?;
         let (mut window, mut feed, mut input) =

@@ -101,16 +101,20 @@ impl Supervisor {
     }
 
     async fn follow(&mut self, edge: &EdgeId, term: Term) -> anyhow::Result<()> {
-        let channel = self.channel.clone();
+        let (channel, was_recorded) = (self.channel.clone(), self.channel.is_recorded());
         let feed = self.channels.copy_from(edge, &channel).await?;
         channel.update(|state| state.settled = true);
         self.orphaned_since = None;
         let publisher =
             || channel.read(|state| state.placement.as_ref().map(|at| at.session)).filter(|_| term.at_ingest);
         self.followed = publisher();
+        // The packager learns of a recording from the request, so a change needs a new one.
+        let is_outdated = |now: Presence| {
+            now.term().is_some_and(|own| own.at_ingest && own > term) || channel.is_recorded() != was_recorded
+        };
         let result = tokio::select! {
             result = feed.follow(&channel) => result,
-            () = self.wait_until(|now| now.term().is_some_and(|own| own.at_ingest && own > term)) => Ok(()),
+            () = self.wait_until(is_outdated) => Ok(()),
         };
         // A packager stops cleanly when a publisher connects elsewhere. If it fails, it still had the current one.
         result.inspect_err(|_| self.followed = publisher())

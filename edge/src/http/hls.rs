@@ -141,7 +141,7 @@ pub(super) async fn peer(req: HttpRequest, services: web::Data<Services>) -> Htt
     match request::last(&req) {
         "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
         "events" => {
-            let (snapshot_len, events) = channels.events(&stream).ok_or(ApiError::StreamNotLive)?;
+            let (snapshot_len, events) = channels.events(&stream, query(&req)?).ok_or(ApiError::StreamNotLive)?;
             Ok(HttpResponse::Ok()
                 .insert_header((SNAPSHOT_HEADER, snapshot_len))
                 .streaming(events.map(Ok::<_, Infallible>)))

@@ -9,7 +9,7 @@ use super::{
     },
     hls::List,
 };
-use proto::{keys, session::Role};
+use proto::{RecordingId, internal::RecordingTask, keys, session::Role};
 use serde_json::json;
 
 pub(crate) async fn add_peer(world: &mut World) -> usize {
@@ -102,6 +102,47 @@ async fn next_broadcast_lists_nothing_of_the_previous_one() {
         let list = world.reload_until(0, &own, List::is_ended).await;
         assert_eq!(decode(world.concatenate(0, &list).await).0, 10 * usize::from(seconds));
     }
+}
+
+#[actix_web::test]
+async fn a_packager_that_is_short_of_memory_keeps_enough_for_a_recordings_takeover() {
+    let tags = clip(16, "-r 5 -g 10 -vf scale=960:540,noise=alls=100:allf=t -preset ultrafast -qp 1");
+    assert!(tags.iter().map(|tag| tag.body.len()).sum::<usize>() > 48 << 20, "8 s must exceed the memory for windows");
+    let folder = std::env::temp_dir().join(format!("edge-takeover-{}", kit::random::letters(8)));
+    let (url, spool) = (format!("file://{}", folder.display()), folder.join("spool").display().to_string());
+    let settings = [
+        ("EDGE_HLS_CACHE", "32"),
+        ("RECORDINGS_URL", &url),
+        ("RECORDINGS_SPOOL", &spool),
+        ("RECORDINGS_MIN_FREE_MB", "0"),
+    ];
+    let ((mut world, _nodes), id) = (World::with_media(1, &settings).await, RecordingId::from_bytes([5; 16]));
+    let (mut publisher, (first, rest)) = (world.publish_rtmp().await, split(&tags, 4_000));
+    publisher.send_tags(first).await;
+    until("the first edge asks for work", || async { world.truth.recordings(|all| all.edge.is_some()) }).await;
+    world.truth.recordings(|all| all.gone = all.edge.take());
+    // The recording edge has a viewer before it has the recording.
+    let recorder = add_peer(&mut world).await;
+    let own = world.viewer(recorder, "").await;
+    let start = world.reload_until(recorder, &own, |list| list.seconds() > 3.5).await.next_sequence();
+    world.truth.record(id, "cam", RecordingTask::Record);
+    until("it records", || async { world.get(recorder, &format!("/live/cam/{id}.m3u8")).await.status() == 200 }).await;
+    let copies = r#"keystone_edge_hls_fetches_total{file="playlist",outcome="found"}"#;
+    until("it has told the packager", || async {
+        world.get(recorder, "/metrics").await.text().await.unwrap().contains(&format!("{copies} 2"))
+    })
+    .await;
+    world.stop(recorder);
+    until("it has left", || async { world.truth.recordings(|all| all.edge.is_none()) }).await;
+
+    publisher.send_tags(rest).await;
+    world.reload_until(0, &own, |list| list.next_sequence() >= start + 6).await;
+    world.truth.recordings(|all| all.gone = None);
+    world.truth.record(id, "cam", RecordingTask::Finish);
+    until("the publisher's edge has finished it", || async { world.truth.recorded() }).await;
+    std::fs::remove_dir_all(folder).unwrap();
+    let finished = world.truth.finished().unwrap();
+    assert!(finished.gaps == 0 && finished.duration_ms > 15_500, "{finished:?}");
 }
 
 #[actix_web::test]

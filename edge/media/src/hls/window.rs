@@ -228,7 +228,12 @@ impl Window {
 
     /// Drops the oldest segments until the size is at most `bytes`, but keeps the three target durations that must be listed.
     pub fn shrink(&mut self, bytes: usize) {
-        while self.size() > bytes && total_duration(self.segments().skip(1)) >= HOLD_BACK {
+        self.shrink_keeping(bytes, Duration::ZERO);
+    }
+
+    /// The same, but it also keeps at least `kept`.
+    pub fn shrink_keeping(&mut self, bytes: usize, kept: Duration) {
+        while self.size() > bytes && total_duration(self.segments().skip(1)) >= HOLD_BACK.max(kept.into()) {
             self.drop_oldest();
         }
     }
