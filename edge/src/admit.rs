@@ -25,6 +25,7 @@ use crate::{
     error::{ApiError, Fault},
     metrics::{Degraded, Metrics},
     replica::Replica,
+    sessions::Bounds,
 };
 use kit::kv::{Cmd, Kv, KvError, Reply};
 use proto::{
@@ -61,17 +62,6 @@ pub struct Admitted {
     /// The stream's placement, if it was asked for and Redis has one.
     pub placement: Option<Placement>,
     pub bounds: Bounds,
-}
-
-/// The limits of an admission.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Bounds {
-    /// When its token expires, in Unix seconds.
-    pub expires_at: Option<u64>,
-    /// The only address that its token is valid for.
-    pub client: Option<IpAddr>,
-    /// The viewer gets no media that was received earlier, in Unix milliseconds. 0 with a token.
-    pub not_before_ms: u64,
 }
 
 /// Decides admissions; every clone shares its caches.

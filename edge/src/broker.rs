@@ -11,10 +11,10 @@ pub use grant::Grant;
 pub(crate) use grant::{Permit, TokenUse};
 
 use crate::{
-    admit::{Admission, Bounds},
+    admit::Admission,
     cluster::Cluster,
     error::ApiError,
-    sessions::{Lease, Session},
+    sessions::{Bounds, Lease, Session},
     stream::{Demand, Streams, Update},
     upstream::Upstream,
 };

@@ -21,6 +21,7 @@ use proto::{
     },
     journal::JournalRequest,
     node::NodeReport,
+    stream::StreamAccess,
 };
 use reqwest::{Method, RequestBuilder, StatusCode, header};
 use serde::{Serialize, de::DeserializeOwned};
@@ -126,7 +127,7 @@ impl Control {
     }
 
     /// Asks for a stream's visibility and owner.
-    pub async fn stream(&self, stream: &StreamId) -> Result<Option<proto::stream::StreamAccess>, ControlError> {
+    pub async fn stream(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ControlError> {
         found(self.get(&format!("/internal/v1/streams/{stream}")).await)
     }
 

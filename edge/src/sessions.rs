@@ -10,7 +10,7 @@ mod probe;
 mod session;
 mod traffic;
 
-pub use session::{Lease, Session};
+pub use session::{Bounds, Lease, Session};
 
 use parking_lot::Mutex;
 use proto::{SessionId, StreamId};

@@ -34,10 +34,9 @@ pub(crate) use side::{PublisherUpdate, RenditionUpdate, SidePacket};
 pub(crate) use socket::Sent;
 
 use crate::{
-    admit::Bounds,
     config::MediaSettings,
     replica::{Replica, Secrets},
-    sessions::{Lease, Session},
+    sessions::{Bounds, Lease, Session},
     srs::Accepted,
 };
 use dtls::{Certificate, Terms};

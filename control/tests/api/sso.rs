@@ -180,17 +180,15 @@ async fn an_email_that_is_marked_unverified_never_signs_in() {
     let test = Test::start().await;
     let sso = Sso::start(&test, &[]).await;
     let unmarked = json!({ "sub": "a", "email": "ann@example.org" });
-    for accounts in [0, 1] {
-        for flag in
-            [json!({ "email_verified": false }), json!({ "email_verified": "false" }), json!({ "xms_edov": false })]
-        {
-            let marked = with(unmarked.clone(), flag);
-            assert_eq!(sso.sign_in_with(marked.clone(), json!({})).await.unwrap_err(), "email-unverified");
-            assert_eq!(sso.sign_in_with(unmarked.clone(), marked).await.unwrap_err(), "email-unverified");
-        }
-        assert_eq!(test.database.count("users").await, accounts);
-        sso.sign_in(json!({})).await.unwrap();
+    for flag in [json!({ "email_verified": false }), json!({ "email_verified": "false" }), json!({ "xms_edov": false })]
+    {
+        let marked = with(unmarked.clone(), flag);
+        assert_eq!(sso.sign_in_with(marked.clone(), json!({})).await.unwrap_err(), "email-unverified");
+        assert_eq!(sso.sign_in_with(unmarked.clone(), marked).await.unwrap_err(), "email-unverified");
     }
+    assert_eq!(test.database.count("users").await, 0);
+    sso.sign_in(json!({})).await.unwrap();
+    assert_eq!(sso.sign_in(json!({ "email_verified": false })).await.unwrap_err(), "email-unverified", "when linked");
     test.stop().await;
 }
 

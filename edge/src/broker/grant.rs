@@ -5,10 +5,10 @@ use super::{
     place::{Client, Place},
 };
 use crate::{
-    admit::{Admitted, Ask, Bounds},
+    admit::{Admitted, Ask},
     error::ApiError,
     nodes::NodeAddress,
-    sessions::{Lease, new_session_id},
+    sessions::{Bounds, Lease, new_session_id},
     srs::SrsError,
     stream::Watched,
     upstream::{Publisher, Standby, Target, Uplink},

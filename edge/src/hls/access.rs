@@ -71,7 +71,7 @@ impl Pass {
 pub(crate) struct Right {
     pub(super) client: IpAddr,
     pub(super) token: Option<TokenId>,
-    /// See [`crate::admit::Bounds::not_before_ms`].
+    /// See [`crate::sessions::Bounds::not_before_ms`].
     pub(super) from_ms: u64,
 }
 

@@ -7,7 +7,6 @@ use super::{
     probe::Probe,
     traffic::{Activity, Traffic},
 };
-use crate::admit::Bounds;
 use media::{health::Vantage, source::Instance};
 use proto::{
     SessionId,
@@ -18,6 +17,7 @@ use proto::{
 };
 use std::{
     any::Any,
+    net::IpAddr,
     sync::{
         Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
@@ -25,6 +25,17 @@ use std::{
     time::Duration,
 };
 use tokio_util::sync::CancellationToken;
+
+/// The limits of an admission.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Bounds {
+    /// When its token expires, in Unix seconds.
+    pub expires_at: Option<u64>,
+    /// The only address that its token is valid for.
+    pub client: Option<IpAddr>,
+    /// The viewer gets no media that was received earlier, in Unix milliseconds. 0 with a token.
+    pub not_before_ms: u64,
+}
 
 pub struct Session {
     /// The session as it was admitted. A failover does not change its node and epoch here.

@@ -2,7 +2,7 @@
 //! edges. It waits in Redis, sealed with the cluster secret.
 
 use super::{dtls::Certificate, node::NodeSession};
-use crate::admit::Bounds;
+use crate::sessions::Bounds;
 use data_encoding::BASE64URL_NOPAD;
 use media::rtp::VideoCodec;
 use proto::{

@@ -106,7 +106,7 @@ async fn next_broadcast_lists_nothing_of_the_previous_one() {
 
 #[actix_web::test]
 async fn a_packager_that_is_short_of_memory_keeps_enough_for_a_recordings_takeover() {
-    let tags = clip(16, "-r 5 -g 10 -vf scale=960:540,noise=alls=100:allf=t -preset ultrafast -qp 1");
+    let tags = clip(16, "-r 5 -g 10 -vf scale=736:414,noise=alls=100:allf=t -preset ultrafast -qp 1");
     assert!(tags.iter().map(|tag| tag.body.len()).sum::<usize>() > 48 << 20, "8 s must exceed the memory for windows");
     let folder = std::env::temp_dir().join(format!("edge-takeover-{}", kit::random::letters(8)));
     let (url, spool) = (format!("file://{}", folder.display()), folder.join("spool").display().to_string());
@@ -138,6 +138,8 @@ async fn a_packager_that_is_short_of_memory_keeps_enough_for_a_recordings_takeov
     publisher.send_tags(rest).await;
     world.reload_until(0, &own, |list| list.next_sequence() >= start + 6).await;
     world.truth.recordings(|all| all.gone = None);
+    let recorded = world.reload_until(0, &format!("/live/cam/{id}.m3u8"), |list| list.seconds() > 15.5).await;
+    assert!(!recorded.text.contains("DISCONTINUITY"), "{}", recorded.text);
     world.truth.record(id, "cam", RecordingTask::Finish);
     until("the publisher's edge has finished it", || async { world.truth.recorded() }).await;
     std::fs::remove_dir_all(folder).unwrap();

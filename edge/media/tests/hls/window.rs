@@ -1,7 +1,7 @@
 //! What a window serves.
 
 use crate::{
-    packager::{OPTIONS, Packager},
+    packager::{OPTIONS, Packager, START_MS},
     source::{arriving, both, ms, video},
 };
 use bytes::BytesMut;
@@ -83,11 +83,15 @@ fn new_viewers_of_a_long_gop_are_sent_to_its_keyframe() {
 fn a_restricted_window_starts_at_a_keyframe_that_was_received_late_enough() {
     let starts = |window: &Window| Vec::from_iter(window.segments().map(|segment| segment.start.millis() - 10_000));
     // GOPs of 4 s have two segments each.
-    let window = Packager::new(video(0..16_500, &[200], 20)).window;
+    let (mut window, name) = (Packager::new(video(0..16_500, &[200], 20)).window, proto::api::Rendition::P240);
+    for event in window.snapshot() {
+        window.apply(Event::Rendition { name, event: Box::new(event) }).unwrap();
+    }
     assert!(!window.has_media_before(START_MS) && window.since(START_MS) == window);
     assert!(window.has_media_before(START_MS + 1));
     assert_eq!(starts(&window.since(START_MS + 4_000))[0], 4_000);
     assert_eq!(starts(&window.since(START_MS + 4_001))[0], 8_000);
+    assert_eq!(starts(window.since(START_MS + 4_001).rendition(name).unwrap())[0], 8_000);
     let empty = window.since(START_MS + 16_001);
     assert_eq!((empty.size(), empty.keyframe()), (0, None));
 

@@ -60,7 +60,7 @@ impl Relay {
             sink: if upload {
                 Sink::node([Some((AUDIO, 1)), Some((VIDEO, 2))])
             } else {
-                Sink::viewer([format(AUDIO, None).zip(Some(1)), format(VIDEO, None).zip(Some(2))], None)
+                Sink::viewer([format(AUDIO, None).zip(Some(1)), format(VIDEO, None).zip(Some(2))], None, None)
             },
             train: Train::default(),
             way: Way::Udp { socket: Arc::new(Udp::node(to).unwrap()), to, from: None },

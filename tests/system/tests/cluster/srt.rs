@@ -220,13 +220,15 @@ async fn reason(at: SocketAddr, stream_id: &str) -> u32 {
     let socket: u32 = u32::from_be_bytes(kit::random::bytes()) | 1;
     let bare = |kind: u32| {
         let mut out = vec![0x80, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0];
-        let words = [if kind == 1 { 4 } else { 5_u32 }, 2, 42, 1500, 8192, kind, socket, 0, 0x0100_007f, 0, 0, 0];
+        let (version, extension) = if kind == 1 { (4, 2) } else { (5, 1) };
+        let words = [version, extension, 42_u32, 1500, 8192, kind, socket, 0, 0x0100_007f, 0, 0, 0];
         words.iter().for_each(|field| out.extend(field.to_be_bytes()));
         assert_eq!(out.len(), HANDSHAKE_BYTES);
         out
     };
     let cookie = receive(&udp, &bare(1)).await.1;
-    let conclusion = bare(u32::MAX);
+    // With an HSREQ extension, so that libsrt accepts it: a stream is reported as busy only after the handshake.
+    let conclusion = [&bare(u32::MAX)[..], &[0, 1, 0, 3, 0, 1, 5, 1, 0, 0, 0, 0xbf, 0, 0x78, 0, 0]].concat();
     let conclusion = conclude(&Handshake::read(&conclusion).unwrap(), cookie, stream_id).unwrap();
     match receive(&udp, &conclusion).await.0 {
         Kind::Rejection(reason) => reason,
