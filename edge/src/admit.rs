@@ -29,7 +29,7 @@ use crate::{
 };
 use kit::kv::{Cmd, Kv, KvError, Reply};
 use proto::{
-    SessionId, StreamId, TokenId, fleet::Placement, internal::Credential, keys, stream::StreamAccess,
+    SessionId, StreamId, TokenId, access::StreamAccess, fleet::Placement, internal::Credential, keys,
     token::MediaClaims,
 };
 use std::{net::IpAddr, sync::Arc, time::Duration};

@@ -11,6 +11,7 @@ use crate::{
 };
 use proto::{
     EdgeId, NodeId, RecordingId, SessionId, StreamId,
+    access::StreamAccess,
     api::{HealthReport, SrtPassphrase},
     fleet::{KeyCache, Placement},
     internal::{
@@ -21,7 +22,6 @@ use proto::{
     },
     journal::JournalRequest,
     node::NodeReport,
-    stream::StreamAccess,
 };
 use reqwest::{Method, RequestBuilder, StatusCode, header};
 use serde::{Serialize, de::DeserializeOwned};

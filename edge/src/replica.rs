@@ -13,11 +13,11 @@ use data_encoding::BASE64URL_NOPAD;
 use kit::token::MediaKeys;
 use proto::{
     SessionId, StreamId, TokenId,
+    access::StreamAccess,
     fleet::{ControlInfo, FLEET_ALIVE_MS},
     keys::CLOSED_SESSION_TTL_SECONDS,
     secret::{ClusterSecret, Keyring, PublishedSecrets},
     session::EndReason,
-    stream::StreamAccess,
     ticket,
 };
 use std::{

@@ -60,7 +60,7 @@ pub fn issuer(name: &str) -> String {
     format!("ks:issuer:{}", crate::secret::sha256_hex(name.as_bytes()))
 }
 
-/// [`crate::stream::StreamAccess`] JSON, for admission; expires after [`STREAM_TTL_SECONDS`].
+/// [`crate::access::StreamAccess`] JSON, for admission; expires after [`STREAM_TTL_SECONDS`].
 pub fn stream(stream: &StreamId) -> String {
     format!("ks:stream:{stream}")
 }

@@ -4,9 +4,10 @@ use super::text::name;
 use cluster::{Invalid, claims::records::Present};
 use proto::{
     StreamId, UserId,
+    access::StreamAccess,
     api::{Rendition, UserRole},
     fleet::StreamCache,
-    stream::{StreamAccess, Visibility},
+    stream::Visibility,
 };
 use std::ops::RangeInclusive;
 use time::{Duration, OffsetDateTime};

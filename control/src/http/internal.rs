@@ -31,6 +31,7 @@ use cluster::{
 };
 use proto::{
     NodeId, SessionId, StreamId,
+    access::StreamAccess,
     fleet::KeyCache,
     internal::{
         Credential, PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest, RouteAnswer, SESSIONS_BATCH_MAX,
@@ -38,7 +39,6 @@ use proto::{
     },
     journal::{BATCH_MAX, JournalRequest},
     node::{LookRequest, NodeReport},
-    stream::StreamAccess,
 };
 use serde::Deserialize;
 

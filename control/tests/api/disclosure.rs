@@ -2,7 +2,7 @@
 
 use crate::media::Scene;
 use kit::kv::Cmd;
-use proto::{fleet::StreamCache, keys, stream::StreamAccess};
+use proto::{access::StreamAccess, fleet::StreamCache, keys};
 use serde_json::json;
 
 #[actix_web::test]

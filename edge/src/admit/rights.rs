@@ -13,11 +13,11 @@ use kit::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
+    access::StreamAccess,
     fleet::{KeyCache, Placement},
     internal::Credential,
     keys,
     session::{EndReason, Known, Role},
-    stream::StreamAccess,
     stream_key::StreamKey,
     token::MediaClaims,
     viewer::Viewer,

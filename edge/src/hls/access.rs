@@ -90,7 +90,7 @@ pub(super) struct Lookups {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Openness {
-    /// See [`proto::stream::StreamAccess::public_from_ms`].
+    /// See [`proto::access::StreamAccess::public_from_ms`].
     PublicFrom(u64),
     Private,
     /// Neither Redis nor control-api could tell.

@@ -243,7 +243,7 @@ impl Held {
 pub struct Present {
     pub owner: UserId,
     pub visibility: Visibility,
-    /// See [`proto::stream::StreamAccess::private_media_ms`].
+    /// See [`proto::access::StreamAccess::private_media_ms`].
     pub private_media_ms: Option<u64>,
     pub live: Option<Held>,
 }

@@ -7,6 +7,7 @@ use super::{
 };
 use proto::{
     NodeId, RecordingId, ServiceId, SessionId, StreamId, UserId,
+    access::StreamAccess,
     event::Event,
     fleet::{Placement, StreamCache},
     internal::{
@@ -17,7 +18,7 @@ use proto::{
     node::{Member, Membership, NodeReport, ProbeOutcome},
     secret::Keyring,
     session::{EndReason, Protocol, Role},
-    stream::{StreamAccess, Visibility},
+    stream::Visibility,
     ticket::{Scope, Ticket, ufrag_hash},
 };
 use serde_json::{Value, json};

@@ -1,0 +1,25 @@
+//! What edges need to know to admit a viewer without a token.
+
+use crate::{fleet::StreamCache, stream::Visibility};
+use serde::{Deserialize, Serialize};
+
+/// Covers the difference between the clocks of PostgreSQL and the edges, and a frame's round trip through its media node.
+const SWITCH_MARGIN_MS: u64 = 1_000;
+
+/// Who may play a stream, and which of its media. This is the whole value at [`crate::keys::stream`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StreamAccess {
+    #[serde(flatten)]
+    pub stream: StreamCache,
+    /// When the stream last had media while it was private, in Unix milliseconds. Set once it stops being private.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub private_media_ms: Option<u64>,
+}
+
+impl StreamAccess {
+    /// Media received from this time on needs no token, in Unix milliseconds. `None` for a private stream.
+    pub fn public_from_ms(&self) -> Option<u64> {
+        let from_ms = self.private_media_ms.map_or(0, |ms| ms.saturating_add(SWITCH_MARGIN_MS));
+        (self.stream.visibility != Visibility::Private).then_some(from_ms)
+    }
+}
