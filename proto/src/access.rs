@@ -3,8 +3,9 @@
 use crate::{fleet::StreamCache, stream::Visibility};
 use serde::{Deserialize, Serialize};
 
-/// Covers the difference between the clocks of PostgreSQL and the edges, and a frame's round trip through its media node.
-const SWITCH_MARGIN_MS: u64 = 1_000;
+/// Edges date frames when they come back from the media node. This covers the second for which SRT ingest may hold a frame, the round trip,
+/// and the difference between the clocks of PostgreSQL and the edges.
+const SWITCH_MARGIN_MS: u64 = 2_000;
 
 /// Who may play a stream, and which of its media. This is the whole value at [`crate::keys::stream`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -72,7 +72,8 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
     }
     let wanted = SessionRequest::new(Role::Play, Protocol::HttpFlv, stream, ask.credential, ask.client);
     let (lease, watched) = services.broker.grant(wanted).await?.watch().await?;
-    if tokio::time::timeout(FIRST_WITHIN, watched.media.ready()).await.is_err() {
+    let withheld = Duration::from_millis(lease.session.bounds.not_before_ms.saturating_sub(kit::clock::unix_ms()));
+    if tokio::time::timeout(FIRST_WITHIN + withheld, watched.media.ready()).await.is_err() {
         return Err(ApiError::MediaLate.into());
     }
     let (give, take) = mpsc::channel(PIECES_MAX);

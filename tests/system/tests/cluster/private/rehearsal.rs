@@ -79,9 +79,9 @@ async fn goes_public(up: &Up, format: &str, address: &str) {
             join_all([0, 1].map(|edge| first_whep_frame(up, edge, &id)))
         );
         let leaks = Vec::from_iter(urls.iter().zip(red).filter_map(|(url, red)| red.then_some(url)));
-        // The WHEP client does not decode, but the next keyframe is more than a second away.
+        // The WHEP client does not decode, but no keyframe of the first two seconds may reach it.
         let waits = Vec::from_iter(whep.into_iter().map(|at| at - switched));
-        assert!(leaks.is_empty() && waits.iter().all(|wait| wait.as_secs() >= 1), "{leaks:?}; WHEP after {waits:?}");
+        assert!(leaks.is_empty() && waits.iter().all(|wait| wait.as_secs() >= 2), "{leaks:?}; WHEP after {waits:?}");
     };
     let url = address.replace("KEY", &stream_key);
     tokio::select! {
