@@ -26,18 +26,25 @@ CHAOS_ARGS ?=
 MATRIX_ARGS ?=
 PLAYERS_ARGS ?=
 HOSTILE_ARGS ?=
-# Passed to nextest: make test TEST_ARGS="-p edge whip"
+# Passed to nextest: make test TEST_ARGS=whip
 TEST_ARGS ?=
+# The stages of `make test`, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
+QUICK_STAGES := runner unit deploy cluster ui
+SLOW_STAGES := check soak clients builtin browser install openapi stores sim docs audit matrix chaos
+STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(SLOW_STAGES))
+# These need no debug build.
+LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim docs audit matrix chaos)
 # What the page is built from
 PAGE := $(shell find web -name node_modules -prune -o -name dist -prune -o -name tests -prune -o -type f -print)
 COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
 
-.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-prepare test-setup test-build test test-all test-deploy test-containers chaos matrix players hostile bench sim fuzz docs
+.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-reset test-prepare test-setup test-build test test-all $(STAGE_TARGETS) test-containers chaos matrix players hostile bench sim fuzz docs
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
+	@echo "  make test-STAGE      Run one stage: $(QUICK_STAGES) $(SLOW_STAGES)"
 
 setup: ## Install missing prerequisites (PostgreSQL, Redis, Caddy, Node, ffmpeg, Chromium)
 	@deploy/setup.sh test base
@@ -107,29 +114,29 @@ lint-scripts:
 	@npm --prefix web run --silent check
 	@tests/lint-scripts.sh
 
-# Packages are downloaded while the compiler runs.
-test-prepare:
+test-reset:
 	@$(STAGE) --reset
+# Packages are downloaded while the compiler runs.
+test-prepare: test-reset
 	@deploy/setup.sh test base
 	@$(MAKE) --no-print-directory -j test-setup test-build
 test-setup:
 	@$(STAGE) "setup" $(MAKE) --no-print-directory setup-test-packages setup-test-tools
 	@$(STAGE) "web UI build" $(MAKE) -s web/dist/index.html
-	@$(STAGE) "web UI and script lint" $(MAKE) -s lint-scripts
 test-build:
-	@$(STAGE) "rustfmt and clippy" $(MAKE) -s lint-rust
 	@$(STAGE) "build" deploy/build.sh $(BUILD) --bins --tests
 
-test: test-prepare ## Run the checks and the unit, API, cluster and browser tests (TEST_ARGS=whip)
-	@$(DEV) test-stores -- tests/run.sh quick $(TEST_ARGS)
+test: test-prepare ## Run the unit, API, cluster, web UI and deployment tests (TEST_ARGS=whip)
+	@tests/run.sh "$(if $(TEST_ARGS),selected,$(QUICK_STAGES))" $(TEST_ARGS)
 
-test-all: test-prepare ## Also run the soak, third-party client and installation tests, and audit dependencies
-	@deploy/setup.sh machete
-	@tests/clients/setup
-	@$(DEV) test-stores -- tests/run.sh all $(TEST_ARGS)
+test-all: test-prepare ## Run every stage, one after the other
+	@tests/run.sh "$(QUICK_STAGES) $(SLOW_STAGES)"
 
-test-deploy: setup ## Validate the deployment files, scripts and workflows
-	@tests/deploy.sh
+$(LIGHT_TARGETS): test-reset setup
+$(filter-out $(LIGHT_TARGETS),$(STAGE_TARGETS)): test-prepare
+test-matrix: web
+$(STAGE_TARGETS):
+	@tests/run.sh $(@:test-%=%) $(TEST_ARGS)
 
 test-containers: setup ## Test the Compose deployment and the all-in-one image (needs Docker)
 	@tests/containers.sh

@@ -1,83 +1,91 @@
 #!/bin/sh
-# The tests of `make test` (quick) and `make test-all` (all), inside `keystone-dev test-stores`, which counts what they print.
-# With further arguments, those are nextest's and nothing else is run: tests/run.sh quick -p edge whip
+# Runs stages of the tests, each with its own log, and ends with a summary. `make test-STAGE` builds what a stage needs and calls this.
+#   tests/run.sh "STAGE…" [ARGUMENT…]     the arguments go to nextest
 # With KEYSTONE_TEST_STRICT=1, a test that is skipped for lack of a tool fails the run.
 set -u
 cd "$(dirname "$0")/.." || exit 1
-mode=$1
+stages=${1:?which stages?}
 shift
-failed=0
-run() { "$@" || failed=1; }
-skipped() {
-    echo "skipped $1: $2" >>"${KEYSTONE_TEST_SKIPS:-/dev/stderr}"
-    # One that counts as passed is taken back for each line of skips.
-    echo "# pass 1"
-}
-stage() { run tests/stage.sh "$@"; }
-
-soak='test(/(^|::)all_only::/) | test(=every_broken_rule_is_caught) | (binary_id(dev::cluster) & test(/^(chaos|demo)::/))'
-case $mode in
-quick) filter="not ($soak)" ;;
-all) filter='all()' ;;
-*) echo "run.sh: quick or all, not $mode" >&2; exit 64 ;;
-esac
+built=${CARGO_TARGET_DIR:-target}
+logs=$PWD/.keystone/stages
 
 # Three slots per core (see nextest.toml), limited by the connections of the shared PostgreSQL.
 slots=$((3 * $(nproc)))
 export NEXTEST_TEST_THREADS="${NEXTEST_TEST_THREADS:-$((slots > 12 ? 12 : slots))}"
-if [ $# -gt 0 ]; then
-    exec cargo nextest run --locked --config-file tests/nextest.toml -E "$filter" "$@"
-fi
-# nextest STAGE PROFILE FILTER
-nextest() { stage "$1" cargo nextest run --locked --workspace --config-file tests/nextest.toml --profile "$2" -E "($filter) & $3"; }
-nextest "unit and API tests" default 'not binary_id(dev::cluster)'
 
-deploy_log=$(mktemp)
-trap 'rm -f "$deploy_log"' EXIT
-# These use the CPU time that the cluster tests leave.
-tests/stage.sh "deployment checks" nice tests/deploy.sh >"$deploy_log" 2>&1 &
-deploy_checks=$!
-nextest "cluster tests" cluster 'binary_id(dev::cluster)'
-stage "web UI tests" npm --prefix web run --silent test
-run wait $deploy_checks
-cat "$deploy_log"
+system='binary_id(dev::cluster)'
+slow="(test(/(^|::)all_only::/) | test(=every_broken_rule_is_caught) | ($system & test(/^(chaos|demo)::/)))"
+clients='test(/^all_only::every_client/)'
 
-if [ "$mode" = all ]; then
-    if command -v "${SRS_BIN:-srs}" >/dev/null; then
-        stage "built-in node" env KEYSTONE_MEDIA=builtin cargo nextest run --locked --workspace --config-file tests/nextest.toml \
-            --profile builtin -E 'binary_id(dev::cluster) & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)'
-    fi
-    # The rest of the seeds; the tests above run the first.
-    if cargo build --locked --quiet --release -p sim && "${CARGO_TARGET_DIR:-target}/release/sim" --seeds 10000; then
-        echo "# pass 1"
-    else
-        echo "# fail 1"
-        failed=1
-    fi
-    stage "browser scenarios" env KEYSTONE_BIN="$(realpath "${CARGO_TARGET_DIR:-target}")/debug/keystone" node tests/browser/run.mjs all
-    stage "installation" tests/install.sh
-    stage "OpenAPI conformance" .keystone/venv/bin/python tests/api/openapi.py
-    stage "managed stores" python3 tests/stores/managed.py
-    if [ -x .keystone/venv/bin/properdocs ]; then
-        run deploy/docs.sh
-    else
-        skipped documentation "there is no properdocs in .keystone/venv: make setup"
-    fi
-    # Crates of all platforms are read, and a build fetches only this one's.
-    run cargo fetch --locked --quiet
-    run cargo deny --offline check licenses bans sources
-    # The advisories are a git repository elsewhere.
+with_stores() { "$built/debug/keystone-dev" test-stores -- "$@"; }
+# nextest PROFILE FILTER [ARGUMENT…]
+nextest() {
+    profile=$1 filter=$2
+    shift 2
+    # Cargo ignores -p beside --workspace.
+    case " $* " in *" -p "* | *" --package"*) ;; *) set -- --workspace "$@" ;; esac
+    with_stores cargo nextest run --locked --config-file tests/nextest.toml --profile "$profile" -E "$filter" "$@"
+}
+# trial NAME: a real-time trial, with optimised programs.
+trial() { make -s build-optimised && "$built/release/keystone-trials" "$1"; }
+
+stage_selected() { nextest default "not $slow" "$@"; }
+stage_unit() { nextest default "not $slow & not $system" "$@"; }
+stage_cluster() { nextest cluster "not $slow & $system" "$@"; }
+stage_ui() { npm --prefix web run --silent test; }
+stage_deploy() { nice tests/deploy.sh; }
+stage_runner() { python3 -B tests/test_run.py; }
+
+stage_check() { make -s check; }
+stage_soak() { nextest soak "$slow & not $clients" "$@"; }
+stage_clients() { tests/clients/setup && nextest clients "$clients" "$@"; }
+stage_builtin() {
+    export KEYSTONE_MEDIA=builtin
+    nextest builtin "$system & test(/^(ends|failover|lost_edge|outputs|path|protocols|reconnect)::/) - test(real_srs)" "$@"
+}
+stage_browser() { KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
+stage_install() { tests/install.sh; }
+stage_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py; }
+stage_stores() { python3 tests/stores/managed.py; }
+stage_sim() { make -s sim SEEDS=10000; }
+stage_docs() { deploy/docs.sh; }
+stage_audit() {
+    # cargo-deny reads the crates of all platforms, and a build fetches only this one's.
+    deploy/setup.sh machete && cargo fetch --locked --quiet || return
+    cargo deny --offline check licenses bans sources && cargo machete || return
+    echo "# pass 2"
     if cargo deny fetch db; then
-        run cargo deny --offline check advisories
+        cargo deny --offline check advisories && echo "# pass 1"
     else
-        skipped advisories "their database cannot be fetched"
+        echo "skipped advisories: their database cannot be fetched"
     fi
-    run cargo machete
-fi
+}
+stage_matrix() { tests/clients/setup matrix && trial matrix; }
+stage_chaos() { trial chaos; }
 
-tests/stage.sh --report
-if [ "${KEYSTONE_TEST_STRICT:-}" = 1 ] && grep -qs '^skipped ' "$deploy_log" "${KEYSTONE_TEST_SKIPS:-/dev/null}"; then
-    echo "FAILED: tests were skipped, and KEYSTONE_TEST_STRICT is set" >&2
-    failed=1
-fi
-exit $failed
+# run STAGE [ARGUMENT…]
+run() (
+    name=$1 start=$(date +%s)
+    shift
+    echo "$name: running"
+    export KEYSTONE_TEST_SKIPS="$logs/$name.skips"
+    ("stage_$name" "$@") </dev/null >"$logs/$name.log" 2>&1
+    status=$?
+    tests/stage.sh --record "$name" "$start" $status
+    [ $status = 0 ] || echo "$name: FAILED"
+)
+
+for stage in $stages; do
+    command -v "stage_$stage" >/dev/null || { echo "run.sh: there is no stage $stage" >&2; exit 64; }
+done
+[ -f "$logs/start" ] || tests/stage.sh --reset
+for stage in $stages; do
+    case $stage in
+    # This uses the CPU time that the following stages leave.
+    deploy) run deploy & ;;
+    *) run "$stage" "$@" ;;
+    esac
+done
+wait
+# shellcheck disable=SC2086 # a list of names
+exec python3 tests/report.py "$logs" $stages

@@ -1,33 +1,28 @@
 #!/bin/sh
-# Measures the stages of `make test`.
-#   tests/stage.sh --reset         starts a run
-#   tests/stage.sh NAME COMMAND…   runs COMMAND and records its wall time
-#   tests/stage.sh --report        prints the times; some stages overlap, so their sum exceeds the total
+# Records the times and exit statuses of stages, for tests/report.py.
+#   tests/stage.sh --reset                      starts a run
+#   tests/stage.sh NAME COMMAND…                runs COMMAND as a stage
+#   tests/stage.sh --record NAME START STATUS   records a stage that began at the Unix time START
 set -u
 dir=$(dirname "$0")/../.keystone/stages
-mkdir -p "$dir"
-row() {
-    elapsed=$(($(date +%s) - $2))
-    printf '  %-24s %3d:%02d%s\n' "$1" $((elapsed / 60)) $((elapsed % 60)) "${3:-}"
+record() {
+    mkdir -p "$dir"
+    printf '%s\t%s\t%s\n' "$1" $(($(date +%s) - $2)) "$3" >>"$dir/times"
 }
 
 case $1 in
 --reset)
+    rm -rf "$dir"
+    mkdir -p "$dir"
     date +%s >"$dir/start"
-    : >"$dir/times"
     ;;
---report)
-    echo "Time by stage (min:s)"
-    cat "$dir/times"
-    [ ! -f "$dir/start" ] || row total "$(cat "$dir/start")"
-    rm -r "$dir"
-    ;;
+--record) record "$2" "$3" "$4" ;;
 *)
     name=$1 start=$(date +%s)
     shift
     "$@"
     status=$?
-    row "$name" "$start" "$([ $status = 0 ] || echo '  FAILED')" >>"$dir/times"
+    record "$name" "$start" $status
     exit $status
     ;;
 esac

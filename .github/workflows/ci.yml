@@ -33,7 +33,7 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/tools-from-images.sh
-      - run: .ci/run
+      - run: make test
         env:
           KEYSTONE_TEST_STRICT: "1"
   # Says what the newest versions of everything would break, before somebody needs them.
@@ -57,10 +57,9 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - run: deploy/setup.sh tools
-      - run: deploy/setup.sh machete
-      - run: cargo deny --locked check
-      - run: cargo machete
+      - run: make test-audit
+        env:
+          KEYSTONE_TEST_STRICT: "1"
   images:
     runs-on: ubuntu-24.04
     timeout-minutes: 60

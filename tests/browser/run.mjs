@@ -1,6 +1,6 @@
 /**
  * The page in real browsers against a real cluster. `node tests/browser/run.mjs [short|all|NAME…]`, names as in `scenarios.mjs`; `short` is what `make test`
- * runs. Prints one JSON line for each scenario; exit 1 when one failed.
+ * runs. Prints one JSON line for each scenario, and the counts; exit 1 when one failed.
  *
  * KEYSTONE_URL          a running cluster's address; without it `keystone up` is started for the run and ended after it
  * KEYSTONE_BIN          the program `keystone`, target/debug/keystone
@@ -68,7 +68,7 @@ const seconds = Number(process.env.KEYSTONE_E2E_SECONDS ?? 5);
 const wanted = process.argv.slice(2).flatMap((name) => ({ short: SHORT, all: ALL })[name] ?? [name]);
 const names = wanted.length > 0 ? wanted : ALL;
 
-let failed = false;
+let failed = 0;
 await mkdir(folder, { recursive: true });
 const cluster = process.env.KEYSTONE_URL
   ? { base: process.env.KEYSTONE_URL.replace(/\/+$/, ""), stop: async () => undefined }
@@ -78,6 +78,7 @@ try {
 } finally {
   await cluster.stop();
 }
+console.log(`# pass ${names.length - failed}\n# fail ${failed}`);
 process.exitCode = failed ? 1 : 0;
 
 async function one(name) {
@@ -106,7 +107,7 @@ async function one(name) {
     });
     console.log(JSON.stringify({ ok: true, scenario: name, ms: Date.now() - started, ...result }));
   } catch (cause) {
-    failed = true;
+    failed += 1;
     const pages = [browser, blocked].flatMap((each) => each?.contexts().flatMap((context) => context.pages()) ?? []);
     const take = (page, index) =>
       page.screenshot({ path: `${folder}/failed-${name}-${index}.png` }).catch(() => undefined);

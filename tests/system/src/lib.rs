@@ -4,5 +4,4 @@ pub mod cli;
 pub mod demo;
 pub mod demo_line;
 pub mod dev_settings;
-pub mod tally;
 pub mod test_stores;

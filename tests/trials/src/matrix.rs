@@ -62,10 +62,7 @@ const STRIDE: usize = 13;
 
 /// Runs the command. The exit code is 1 if a cell failed.
 pub async fn command(args: cli::Matrix, config: Config) -> anyhow::Result<ExitCode> {
-    if local::tools::media(&config, Media::Srs).is_err() {
-        say::note("matrix: skipped: no srs binary (SRS_BIN, or `srs` on the PATH)");
-        return Ok(ExitCode::SUCCESS);
-    }
+    local::tools::media(&config, Media::Srs)?;
     trial::command("matrix", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
         say::out(&format!("{}\n{}", outcome.remarks(), outcome.summary()));

@@ -1,0 +1,81 @@
+"""Tests the test runner, on a copy of its scripts whose stages are stand-ins."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+SCRIPTS = {"deploy": "tests/deploy.sh", "install": "tests/install.sh", "docs": "deploy/docs.sh"}
+
+
+def run(strict: str = "", **stages: str) -> tuple[int, list[str]]:
+    """Runs stages that consist of these shell commands. Returns the exit status and the output."""
+    with tempfile.TemporaryDirectory() as name:
+        root = Path(name)
+        for folder in ("tests", "deploy"):
+            (root / folder).mkdir()
+        for script in ("run.sh", "stage.sh", "report.py"):
+            shutil.copy(ROOT / "tests" / script, root / "tests")
+        for stage, commands in stages.items():
+            (root / SCRIPTS[stage]).write_text(f"#!/bin/sh\n{commands}\n")
+            (root / SCRIPTS[stage]).chmod(0o755)
+        env = {**os.environ, "KEYSTONE_TEST_STRICT": strict}
+        done = subprocess.run([root / "tests/run.sh", " ".join(stages)], env=env, capture_output=True, text=True)
+        return done.returncode, done.stdout.splitlines()
+
+
+class Runner(unittest.TestCase):
+    def assert_ends(self, commands: str, status: int, closing: str) -> None:
+        actual, lines = run(install=commands)
+        self.assertEqual((actual, lines[-1]), (status, closing))
+
+    def test_counts_nextest_without_its_filtered_tests(self) -> None:
+        summary = "\x1b[32;1m  Summary\x1b[0m [ 1s] 7 tests run: 4 passed (1 slow), 1 failed, 1 timed out, 1 exec failed"
+        self.assert_ends(f"echo '{summary}, 9 skipped'; exit 100", 1, "4 passed, 3 failed, 0 skipped")
+
+    def test_counts_vitest_and_tap_but_no_other_lines(self) -> None:
+        lines = "   Tests  3 passed | 2 skipped (5)\n# pass 2\n# fail 0\n100 passed\ntest result: ok. 7 passed"
+        self.assert_ends(f"echo '{lines}'", 0, "5 passed, 0 failed, 2 skipped")
+
+    def test_a_stage_without_counts_is_one_test(self) -> None:
+        self.assert_ends("true", 0, "1 passed, 0 failed, 0 skipped")
+        self.assert_ends("false", 1, "0 passed, 1 failed, 0 skipped")
+        self.assert_ends("echo 'skipped it: no tool'", 0, "0 passed, 0 failed, 1 skipped")
+
+    def test_either_the_status_or_a_count_fails_a_stage(self) -> None:
+        self.assert_ends("echo '# pass 2'; exit 3", 1, "2 passed, 1 failed, 0 skipped")
+        self.assert_ends("echo '# fail 2'", 1, "0 passed, 2 failed, 0 skipped")
+
+    def test_a_pass_that_checked_nothing_is_a_skip(self) -> None:
+        commands = """echo 'skipped a: no SRS' >>"$KEYSTONE_TEST_SKIPS"; echo '# pass 2'"""
+        self.assert_ends(commands, 0, "1 passed, 0 failed, 1 skipped")
+        status, lines = run(strict="1", install=commands)
+        self.assertEqual(status, 1)
+        self.assertIn("skipped a: no SRS", lines)
+
+    def test_failures_come_first_and_stop_no_other_stage(self) -> None:
+        status, lines = run(install="echo quiet; echo 'skipped b: why'", deploy="echo broken; false", docs="true")
+        self.assertEqual((status, lines[-1]), (1, "1 passed, 1 failed, 1 skipped"))
+        self.assertLess(lines.index("broken"), lines.index("skipped b: why"))
+        self.assertNotIn("quiet", lines)
+
+    def test_every_stage_has_a_target_and_a_job(self) -> None:
+        def names(path: str, pattern: str) -> list[str]:
+            found = re.findall(pattern, (ROOT / path).read_text(), re.MULTILINE)
+            return sorted(re.findall(r"[a-z]+", " ".join(found)))
+
+        stages = names("tests/run.sh", r"^stage_(?!selected)(\w+)\(\)")
+        self.assertEqual(names("Makefile", r"^(?:QUICK|SLOW)_STAGES := (.*)"), stages)
+        self.assertEqual(names(".github/workflows/nightly.yml", r"stage: \[(.*)\]"), stages)
+
+
+if __name__ == "__main__":
+    result = unittest.main(exit=False).result
+    failed = len(result.failures) + len(result.errors)
+    print(f"# pass {result.testsRun - failed}\n# fail {failed}")
+    sys.exit(1 if failed else 0)
