@@ -38,7 +38,7 @@ use anyhow::{Context as _, ensure};
 use case::{Case, Publisher, Setting};
 use cell::Row;
 use clients::EdgeAddress;
-use futures_util::{StreamExt as _, TryStreamExt as _, future::try_join_all, stream};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use lab::Lab;
 use local::{
     cluster::Cluster,
@@ -54,6 +54,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
+/// In addition to the time that a case takes to play and to decode.
 const CASE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 /// Starting a case's clients takes a burst of CPU, so cases start at least this far apart.
 const START_INTERVAL: Duration = Duration::from_secs(3);
@@ -65,7 +66,7 @@ pub async fn command(args: cli::Matrix, config: Config) -> anyhow::Result<ExitCo
     local::tools::media(&config, Media::Srs)?;
     trial::command("matrix", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
-        say::out(&format!("{}\n{}", outcome.remarks(), outcome.summary()));
+        say::out(&format!("{}\n{}\n{}", outcome.remarks(), outcome.summary(), outcome.counts()));
         Ok((outcome.markdown(), outcome.count(false)))
     })
     .await
@@ -91,9 +92,7 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
         let played = place.with_cluster(options, async |cluster| {
             say::note(&format!("matrix: the {folder} cluster is up after {} s", began.elapsed().as_secs()));
             let lab = Lab::new(cluster, &browser, &place.root)?;
-            let mut rows = play(&lab, &cases, args.jobs).await?;
-            outcome.overloaded |= repeat_timing_failures(&lab, &mut rows, args.jobs).await?;
-            Ok(rows)
+            play(&lab, &cases, args.jobs).await
         });
         let (rows, media) = Box::pin(played).await?;
         outcome.rows.extend(rows);
@@ -101,7 +100,8 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
     }
     browser.stop().await?;
     outcome.rows.sort_by_key(|row| cases.iter().position(|case| case.name == row.case.name));
-    outcome.overloaded |= outcome.rows.first().is_some_and(Row::failed);
+    let repeated = outcome.rows.iter().any(|row| !row.first_attempt.is_empty());
+    outcome.overloaded = repeated || outcome.rows.first().is_some_and(Row::failed);
     Ok(Outcome { took: began.elapsed(), ..outcome })
 }
 
@@ -131,40 +131,33 @@ async fn prepare(only: &[String], place: &Place, outcome: &mut Outcome) -> anyho
 /// Plays the cases, `jobs` at a time.
 async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<Row>> {
     let (slots, starting) = (Semaphore::new(jobs.into()), Mutex::new(()));
-    let play_one = async |case: &&Case| {
+    let play_once = async |case: &Case| {
         let slot = slots.acquire_many(if case.setting == Setting::Alone { jobs.into() } else { 1 }).await?;
         let turn = starting.lock().await;
         let hold_back_next = async move {
             sleep(START_INTERVAL).await;
             drop(turn);
         };
-        let (row, ()) = tokio::join!(timeout(CASE_TIMEOUT, round::play(lab, case, slot)), hold_back_next);
+        let limit = CASE_TIMEOUT + Duration::from_secs(2 * u64::from(case.window.end));
+        let (row, ()) = tokio::join!(timeout(limit, Box::pin(round::play(lab, case, slot))), hold_back_next);
         let row = row.with_context(|| format!("the case {} hangs", case.name))?;
         page::lines(&row).iter().for_each(|line| say::out(line));
         Ok(row)
     };
     let mut cases: Vec<_> = cases.iter().enumerate().collect();
     cases.sort_by_key(|(index, case)| (case.setting == Setting::Alone, index % STRIDE));
-    try_join_all(cases.into_iter().map(|(_, case)| play_one(case))).await
+    // While `jobs` cases play, as many are decoded. No more may wait for a slot, so that a control follows its case closely.
+    let rows = stream::iter(cases).map(|(_, case)| play_with_control(case, &play_once));
+    rows.buffer_unordered(2 * usize::from(jobs)).try_collect().await
 }
 
-/// Plays once more, with only the control beside it, each case whose failures a busy machine could have caused.
-/// Returns whether the machine is overloaded, which is when both fail.
-async fn repeat_timing_failures(lab: &Lab<'_>, rows: &mut [Row], jobs: u16) -> anyhow::Result<bool> {
-    let control = cases::control();
-    for row in rows.iter_mut().filter(|row| row.may_be_overload()) {
-        say::note(&format!("matrix: repeating {} beside the control", row.case.name));
-        let mut cases = vec![&control, &row.case];
-        cases.dedup_by_key(|case| &case.name);
-        let mut repeated = play(lab, &cases, jobs).await?;
-        let overloaded = repeated.iter().all(Row::failed);
-        let first_attempt = row.describe_failures();
-        *row = Row { first_attempt, ..repeated.pop().context("no result")? };
-        if overloaded {
-            return Ok(true);
-        }
+/// Repeats a case only if a busy machine could have caused its failures, and the control then fails too.
+async fn play_with_control(case: &Case, play: impl AsyncFn(&Case) -> anyhow::Result<Row>) -> anyhow::Result<Row> {
+    let first = play(case).await?;
+    if !first.may_be_overload() || !play(&cases::control()).await?.failed() {
+        return Ok(first);
     }
-    Ok(false)
+    Ok(Row { first_attempt: first.describe_failures(), ..play(case).await? })
 }
 
 /// Where clients come in at edge `i`.
@@ -175,5 +168,38 @@ pub fn edge_address(cluster: &Cluster, i: u16) -> EdgeAddress {
         http: format!("http://127.0.0.1:{}", plan.ports.edge_http(i)),
         rtmp: media(plan.ports.edge_rtmp(i)),
         srt: media(plan.ports.edge_srt(i)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use case::{Output, Subject};
+    use judge::{Fault, Verdict};
+    use std::cell::RefCell;
+
+    /// Plays a case whose runs, and those of its control, end as listed. All of them must take place.
+    async fn outcome(runs: &[(&str, Option<Fault>)]) -> Row {
+        let (case, runs) = (Case { name: "case".to_owned(), ..cases::control() }, RefCell::new(runs.iter()));
+        let play = async |case: &Case| {
+            let (name, fault) = runs.borrow_mut().next().unwrap();
+            assert_eq!(case.name, *name);
+            Ok(Row::new(case, [(Subject::Output(Output::Page), fault.clone().map(Verdict::from).unwrap_or_default())]))
+        };
+        let row = play_with_control(&case, play).await.unwrap();
+        assert!(runs.borrow_mut().next().is_none());
+        row
+    }
+
+    #[tokio::test]
+    async fn a_case_is_repeated_only_if_the_control_fails_too() {
+        let late = || Some(Fault::OutOfSync(90.0));
+        assert!(!outcome(&[("case", None)]).await.failed());
+        assert!(outcome(&[("case", Some(Fault::Damaged(1)))]).await.failed());
+        assert!(outcome(&[("case", late()), ("control", None)]).await.failed());
+        assert!(outcome(&[("case", late()), ("control", late()), ("case", late())]).await.failed());
+        let repeated = outcome(&[("case", late()), ("control", late()), ("case", None)]).await;
+        assert!(!repeated.failed());
+        assert_eq!(repeated.first_attempt, ["Page: audio is +90 ms from video"]);
     }
 }

@@ -52,6 +52,7 @@ pub(crate) fn all(commands: &[Command]) -> Vec<Case> {
         reconnects(),
         dropouts(),
         connections(),
+        vec![long()],
     ]
     .concat()
 }
@@ -273,6 +274,17 @@ fn connections() -> Vec<Case> {
         rtmp("round-robin", "HLS requests alternate between edges").check(Check::Segments),
     ];
     cases.map(|case| case.only(&[Flv]).window(4..8)).into()
+}
+
+/// Drift and rare stalls show only over minutes. The noise makes the encoder use its bitrate.
+fn long() -> Case {
+    const SECONDS: u32 = 5 * 60;
+    let case = rtmp("720p", "720p at 2.5 Mbit/s for five minutes").setting(Setting::Alone);
+    let window = case.window.start..case.window.start + SECONDS;
+    case.window(window).clip(Clip { seconds: Clip::CLEAN.seconds + SECONDS, ..Clip::CLEAN }).video(
+        "-s 1280x720 -vf scale=1280:720:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset superfast \
+         -profile:v baseline -g 60 -sc_threshold 0 -b:v 2500k -maxrate 2500k -bufsize 2500k",
+    )
 }
 
 /// The cases that `--only` names, or all. A trailing `*` matches any rest of a name.

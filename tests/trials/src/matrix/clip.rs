@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Long enough for an HLS player to reach the end of any window while the stream is still live.
+/// The usual length, with which an HLS player reaches the end of the window while the stream is still live.
 pub(crate) const SECONDS: u32 = 48;
 /// After this many frames, a clip with [`Clip::opening`] changes its encoding.
 const OPENING_FRAMES: u32 = 10;
@@ -22,6 +22,7 @@ pub(crate) struct Clip {
     pub(crate) video: Option<&'static str>,
     pub(crate) audio: Option<&'static str>,
     pub(crate) frame_rate: u32,
+    pub(crate) seconds: u32,
     pub(crate) layout: Layout,
     /// Different video options for the first frames, so that a second sequence header follows them. FLV only.
     pub(crate) opening: Option<&'static str>,
@@ -33,6 +34,7 @@ impl Clip {
         video: Some("-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0"),
         audio: Some("-c:a aac -aac_coder fast"),
         frame_rate: 30,
+        seconds: SECONDS,
         layout: Layout::Stereo,
         opening: None,
     };
@@ -56,8 +58,8 @@ impl Clip {
 
     /// The unencoded signal: greyscale frames, and interleaved 16-bit samples.
     pub(crate) fn raw(&self) -> (Vec<u8>, Vec<u8>) {
-        let frames = (0..SECONDS * self.frame_rate).flat_map(signal::draw).collect();
-        (frames, signal::synthesize(self.layout, SECONDS).into_iter().flat_map(i16::to_le_bytes).collect())
+        let frames = (0..self.seconds * self.frame_rate).flat_map(signal::draw).collect();
+        (frames, signal::synthesize(self.layout, self.seconds).into_iter().flat_map(i16::to_le_bytes).collect())
     }
 
     async fn encode(&self, dir: &Path, name: &str) -> anyhow::Result<()> {

@@ -8,7 +8,8 @@ use anyhow::{Context as _, ensure};
 use std::{ffi::OsStr, fs::File, path::Path, process::Stdio, time::Duration};
 use tokio::process::{Child, Command};
 
-const BATCH_TIMEOUT: Duration = Duration::from_secs(180);
+/// Enough to encode the longest clip.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 const MESSAGE_CHARS_MAX: usize = 160;
 const QUIET: &str = "-hide_banner -loglevel error -nostdin -y";
 /// The tracks that a player picks. Like `ffplay`, this skips an empty track.

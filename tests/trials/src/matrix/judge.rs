@@ -90,6 +90,8 @@ pub(crate) struct Verdict {
     pub(crate) frames_percent: Option<u32>,
     /// Positive when audio is late.
     pub(crate) sync_ms: Option<f64>,
+    /// The offset as played, if a WebRTC receiver's own lag was subtracted from `sync_ms`.
+    pub(crate) raw_sync_ms: Option<f64>,
 }
 
 impl From<Fault> for Verdict {
@@ -117,7 +119,9 @@ pub(crate) fn judge(playback: &Playback, expected: &Expected) -> Verdict {
     let blocks = signal::analyse(playback.audio.iter().filter(near), layout);
     verdict.faults.extend(audio(&blocks, &span));
     if complete && !shown.is_empty() && !verdict.faults.contains(&Fault::NoAudio) {
-        verdict.sync_ms = sync(&shown, &beeps(&blocks), &playback.skews, &span);
+        let beeps = beeps(&blocks);
+        verdict.sync_ms = sync(&shown, &beeps, &playback.skews, &span);
+        verdict.raw_sync_ms = sync(&shown, &beeps, &[], &span).filter(|_| !playback.skews.is_empty());
         match verdict.sync_ms {
             Some(offset) if offset.abs() > SYNC_MAX_MS => verdict.faults.push(Fault::OutOfSync(offset)),
             None if verdict.faults.is_empty() => verdict.faults.push(Fault::Other("no beeps in the audio".into())),
@@ -255,7 +259,10 @@ mod tests {
     #[test]
     fn clean_playback_passes() {
         let verdict = judge(&clean(), &EXPECTED);
-        assert_eq!(verdict, Verdict { faults: vec![], frames_percent: Some(100), sync_ms: Some(0.0) });
+        assert_eq!(
+            verdict,
+            Verdict { faults: vec![], frames_percent: Some(100), sync_ms: Some(0.0), raw_sync_ms: None }
+        );
     }
 
     #[test]
@@ -361,6 +368,15 @@ mod tests {
         assert!(late(120.0, 100.0).is_empty());
         assert_eq!(late(120.0, 30.0), ["audio is +90 ms from video"]);
         assert_eq!(late(400.0, 400.0), ["audio is +200 ms from video"]);
+    }
+
+    #[test]
+    fn the_raw_offset_includes_the_lag_of_the_receiver() {
+        let mut playback = clean();
+        playback.audio.iter_mut().for_each(|chunk| chunk.at_ms += 120.0);
+        playback.skews = (0..30).map(|index| (f64::from(index * 330), 100.0)).collect();
+        let verdict = judge(&playback, &EXPECTED);
+        assert_eq!([verdict.sync_ms, verdict.raw_sync_ms].map(|offset| offset.unwrap().round()), [20.0, 120.0]);
     }
 
     #[test]

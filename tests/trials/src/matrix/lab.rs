@@ -20,7 +20,8 @@ use tokio::{sync::Mutex, time::Instant};
 
 pub(crate) const SRT_PASSPHRASE: &str = "keystone-matrix-passphrase";
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-const SIGN_IN_INTERVAL: Duration = Duration::from_secs(5 * 60);
+/// An access token is valid for 15 minutes, most of which the longest case needs.
+const SIGN_IN_INTERVAL: Duration = Duration::from_secs(60);
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(crate) struct Lab<'a> {

@@ -10,7 +10,8 @@ use std::time::Duration;
 const TOP: &str = "# What plays where
 
 `make matrix` writes this page. It publishes each input below, plays it on every output, and judges the result as a viewer would.
-A passing cell shows the share of frames played and the offset of audio from video in milliseconds. A cell with – was not played.
+A passing cell shows the share of frames played and the offset of audio from video in milliseconds. For WebRTC, `raw` is that offset as
+played, before Chromium's own lag is subtracted. A cell with – was not played.
 
 ";
 const HOW: &str = include_str!("how.txt");
@@ -26,7 +27,7 @@ pub(crate) struct Outcome {
     pub(crate) media: String,
     pub(crate) cores: usize,
     pub(crate) took: Duration,
-    /// The control failed, so other failures are inconclusive.
+    /// The control failed at some time, so other failures are inconclusive.
     pub(crate) overloaded: bool,
 }
 
@@ -56,6 +57,12 @@ impl Outcome {
             self.count(false),
             if self.overloaded { overload } else { "" }
         )
+    }
+
+    /// The end of a run's output, as `tests/report.py` reads it.
+    pub(crate) fn counts(&self) -> String {
+        let skipped: String = self.skipped.iter().map(|why| format!("skipped {why}\n")).collect();
+        format!("{skipped}# pass {}\n# fail {}", self.count(true), self.count(false))
     }
 
     /// Everything that needs a reader's attention, as Markdown sections.
@@ -95,7 +102,9 @@ fn table_row(row: &Row) -> Vec<String> {
 fn measurements(row: &Row, cell: &Cell) -> String {
     let frames = cell.verdict.frames_percent.map_or("ok".to_owned(), |percent| format!("{percent}%"));
     // Adding zero turns a negative zero into a positive one.
-    let sync = cell.verdict.sync_ms.map(|offset| format!(" {:+}", offset.round() + 0.0)).unwrap_or_default();
+    let offset =
+        |label: &str, ms: Option<f64>| ms.map(|ms| format!("{label} {:+}", ms.round() + 0.0)).unwrap_or_default();
+    let sync = offset("", cell.verdict.sync_ms) + &offset(", raw", cell.verdict.raw_sync_ms);
     let by_hls = row.page_used_hls && cell.subject == Subject::Output(Output::Page);
     format!("{frames}{sync}{}", if by_hls { " (HLS)" } else { "" })
 }
@@ -119,13 +128,14 @@ mod tests {
     #[test]
     fn the_page_keeps_passes_and_failures_apart() {
         let case = control();
-        let good = Verdict { faults: vec![], frames_percent: Some(99), sync_ms: Some(-12.3) };
-        let verdicts = [(Output::Page, good.clone()), (Output::Whep, good), (Output::Rtmp, Fault::NoAudio.into())];
+        let good = Verdict { faults: vec![], frames_percent: Some(99), sync_ms: Some(-12.3), raw_sync_ms: None };
+        let webrtc = Verdict { raw_sync_ms: Some(140.2), ..good.clone() };
+        let verdicts = [(Output::Page, good), (Output::Whep, webrtc), (Output::Rtmp, Fault::NoAudio.into())];
         let row = Row::new(&case, verdicts.map(|(output, verdict)| (Subject::Output(output), verdict)));
         let page = Outcome { rows: vec![Row { page_used_hls: true, ..row }], overloaded: true, ..Outcome::default() }
             .markdown();
         for expected in [
-            "| 99% -12 (HLS) | 99% -12 | – | – | – | **failed** | – |",
+            "| 99% -12 (HLS) | 99% -12, raw +140 | – | – | – | **failed** | – |",
             "2 cells passed, 1 failed. The clean control",
             "## Failures\n\n- `control`, RTMP: no audio\n",
         ] {
