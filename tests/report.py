@@ -27,6 +27,13 @@ class Stage:
     log: list[str]
     skips: list[str]
 
+    def expected_failures(self) -> list[str]:
+        return [line for line in self.log if line.startswith("expected failure ")]
+
+    def describe(self) -> str:
+        expected = len(self.expected_failures())
+        return describe(self.counts) + (f", {expected} failed as expected" if expected else "")
+
 
 def counts_in(line: str) -> list[tuple[str, str]]:
     """The counts in a summary of nextest or vitest, or in a TAP comment such as `# pass 3`."""
@@ -92,11 +99,11 @@ def main(folder: Path, names: list[str]) -> int:
     refused = os.environ.get("KEYSTONE_TEST_STRICT") == "1" and total["skipped"] > 0
     if refused:
         out += ["", "FAILED: tests were skipped, and KEYSTONE_TEST_STRICT is set"]
-    out += [line for stage in stages for line in stage.log if line.startswith("expected failure ")]
+    out += [line for stage in stages for line in stage.expected_failures()]
     out += [line for stage in stages for line in stage.skips]
     out += ["", "Time by stage (min:s); some overlap"]
     out += [row(name, seconds) for name, (seconds, _) in times.items() if name not in names]
-    out += [row(stage.name, stage.seconds, describe(stage.counts)) for stage in stages]
+    out += [row(stage.name, stage.seconds, stage.describe()) for stage in stages]
     out += [row("total", int(time.time()) - int((folder / "start").read_text())), describe(total)]
     (folder / "start").unlink()
     print("\n".join(out))

@@ -58,6 +58,11 @@ class Runner(unittest.TestCase):
         self.assertEqual(status, 1)
         self.assertIn("skipped a: no SRS", lines)
 
+    def test_an_expected_failure_is_listed_and_is_no_pass(self) -> None:
+        status, lines = run(install="echo 'expected failure a: freezes\n# pass 0\n# fail 0'")
+        self.assertEqual((status, lines[-1]), (0, "0 passed, 0 failed, 0 skipped"))
+        self.assertIn("expected failure a: freezes", lines)
+
     def test_failures_come_first_and_stop_no_other_stage(self) -> None:
         status, lines = run(install="echo quiet; echo 'skipped b: why'", deploy="echo broken; false", docs="true")
         self.assertEqual((status, lines[-1]), (1, "1 passed, 1 failed, 1 skipped"))

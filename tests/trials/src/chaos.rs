@@ -1,7 +1,7 @@
 //! `keystone-trials chaos`: a whole cluster with an audience, broken in every way that it promises to survive; the table says what each cost, and a
 //! broken promise fails the run.
 //!
-//! Clients are real WebRTC sessions over Caddy and the edges, with one small keyframe a second; whoever loses media POSTs again, as a player
+//! Clients are real WebRTC sessions over Caddy and the edges, with five small keyframes a second; whoever loses media POSTs again, as a player
 //! or an encoder would. Probes come anew all the time, so that the longest time without a good answer is known for each fault.
 //! A few FFmpeg processes also publish and play by RTMP and SRT.
 
@@ -19,6 +19,7 @@ pub use tally::{At, ClientId, Doubles, Event, FeedLosses, Losses, Try, What, lon
 
 use crate::{
     cli,
+    expected::{ExpectedFailure, Results},
     media::Clip,
     trial::{self, Place},
 };
@@ -40,10 +41,11 @@ use tokio::time::Instant;
 const SPARE: u16 = 8;
 /// Streams of one account: creating more at once meets the limit on changing requests (60, then 5 a second).
 const STREAMS_PER_USER: usize = 40;
-/// Between two pictures of a publisher.
-const PICTURE_EVERY: Duration = Duration::from_secs(1);
+const FRAME_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait until the whole audience has media for the first time.
 const SEATED_WITHIN: Duration = Duration::from_secs(60);
+/// Promises that are known to break. A check is named by the title of its fault.
+const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
 /// What came of a run.
 #[derive(Debug)]
@@ -57,12 +59,20 @@ pub struct Outcome {
     pub took: Duration,
 }
 
-/// Runs the command. Exit code 1 when a promise was broken.
+impl Outcome {
+    fn results(&self) -> Results {
+        let mut results = Results::default();
+        self.rows.iter().for_each(|row| results.add(row.kind.title(), &row.broken(), EXPECTED_FAILURES));
+        results
+    }
+}
+
+/// Runs the command. The exit code is 1 if a promise broke unexpectedly, or an expected failure passed.
 pub async fn command(args: cli::Chaos, config: Config) -> anyhow::Result<ExitCode> {
     trial::command("chaos", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
         page::sum(&outcome).iter().for_each(|line| say::out(line));
-        Ok((page::markdown(&args, &outcome, &hardware()), outcome.rows.iter().map(|row| row.broken().len()).sum()))
+        Ok((page::markdown(&args, &outcome, &hardware()), outcome.results().failed.len()))
     })
     .await
 }
@@ -113,7 +123,7 @@ async fn play(
     let scene = Scene {
         origin: cluster.origin(),
         local_ip: cluster.plan().options.host,
-        still: Clip::still(PICTURE_EVERY).await?,
+        still: Clip::still(FRAME_INTERVAL).await?,
         began: Instant::now(),
         edges: Edges::default(),
         events: Arc::default(),

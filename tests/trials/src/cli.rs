@@ -39,11 +39,11 @@ pub struct Chaos {
     /// Media nodes.
     #[arg(long, value_name = "K", default_value_t = 4)]
     pub nodes: u16,
-    /// Publishers, each of a stream of its own. The default is 15 per core, up to 60.
-    #[arg(long, value_name = "N", default_value_t = 15 * cores().min(4))]
+    /// Publishers, each of a stream of its own.
+    #[arg(long, value_name = "N", default_value_t = 60)]
     pub publishers: u16,
-    /// Viewers, shared out among the streams. The default is 50 per core, up to 200.
-    #[arg(long, value_name = "N", default_value_t = 50 * cores().min(4))]
+    /// Viewers, shared out among the streams.
+    #[arg(long, value_name = "N", default_value_t = 200)]
     pub viewers: u16,
     /// Which media nodes; `KEYSTONE_MEDIA` when absent.
     #[arg(long, value_name = "KIND")]

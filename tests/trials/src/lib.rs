@@ -2,6 +2,7 @@
 
 pub mod chaos;
 pub mod cli;
+mod expected;
 pub mod hls;
 pub mod hostile;
 pub mod matrix;

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 const MEDIA_WITHIN: Duration = Duration::from_secs(6);
 /// First wait before another POST, and the last, which doubling ends at; each is drawn between a half and the whole.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(400), Duration::from_secs(2));
-/// A client gives a session up when nothing came for this long (to a publisher: no datagram): three frames.
+/// A client abandons its session after this long without a frame, or for a publisher, without a datagram.
 const PATIENCE: Duration = Duration::from_secs(3);
 /// How often a client looks whether media still comes.
 const LOOK_EVERY: Duration = Duration::from_millis(200);

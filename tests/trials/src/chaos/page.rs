@@ -32,6 +32,7 @@ pub(crate) fn sum(outcome: &Outcome) -> Vec<String> {
         outcome.media,
         seconds(outcome.took)
     ));
+    lines.extend(outcome.results().lines());
     lines
 }
 
@@ -74,12 +75,11 @@ Made by `make chaos`: a whole cluster on one machine with an audience, broken in
 const HOW: &str = include_str!("how.txt");
 
 pub(crate) fn markdown(args: &cli::Chaos, outcome: &Outcome, hardware: &str) -> String {
-    let broken =
-        |row: &Row| row.broken().into_iter().map(|why| format!("{}: {why}", row.kind.title())).collect::<Vec<_>>();
-    let broken: Vec<_> = outcome.rows.iter().flat_map(broken).collect();
+    let results = outcome.results();
     format!(
         "{TOP}{} control-api, {} edges, {} media nodes ({}), {} publishers and {} viewers, of whom {} had media before the first fault; {} in all.\n\n\
-         Hardware: {hardware}, shared by the cluster and its clients.\n\n{}\n## RTMP and SRT\n\n{}\n## Broken promises\n\n{}\n{HOW}",
+         Hardware: {hardware}, shared by the cluster and its clients.\n\n{}\n## RTMP and SRT\n\n{}\n## Broken promises\n\n{}\n\
+         ## Expected failures\n\n{}\n{HOW}",
         args.control,
         args.edge,
         args.nodes,
@@ -90,7 +90,8 @@ pub(crate) fn markdown(args: &cli::Chaos, outcome: &Outcome, hardware: &str) -> 
         seconds(outcome.took),
         trial::table(&HEAD, outcome.rows.iter().map(Row::cells)),
         trial::table(&FEEDS_HEAD, outcome.rows.iter().map(Row::feed_cells)),
-        trial::list(&broken, "None."),
+        trial::list(&results.failed, "None."),
+        trial::list(&results.expected, "None."),
     )
 }
 
