@@ -263,7 +263,7 @@ async fn a_name_that_srs_aliases_is_refused_from_the_first_hook_on() {
 #[actix_web::test]
 async fn every_captured_hook_gets_a_strict_answer() {
     let scene = Scene::start("public").await;
-    let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/hook-bodies");
+    let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../proto/tests/vectors/srs/hooks");
     for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         let mut body: serde_json::Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
