@@ -1,13 +1,12 @@
 #!/bin/sh
 # `make bench`: prints tables on the terminal and writes JSON lines to .keystone/bench.jsonl.
-#   bench/run.sh [whip|hls|hls-soak|hooks|replace|rtmp|srt|webrtc|crowds|startup|backup|compare|transcode|fanout|soak|all] [--baseline FILE]
+#   bench/run.sh [hls|hls-soak|replace|srt|startup|backup|transcode|fanout|soak|all] [--baseline FILE]
 #                [--only PART,…] [--minutes N] [--runs N] [--publishers N] [--strict]
-# Builds in release mode, unless KEYSTONE_BIN_DIR names a folder with bench, keystone-dev, control-api and edge-gateway.
+# Builds in release mode, unless KEYSTONE_BIN_DIR names a folder with bench, control-api and edge-gateway.
 set -eu
 cd "$(dirname "$0")/.."
 bin=${KEYSTONE_BIN_DIR:-${CARGO_TARGET_DIR:-target}/release}
-[ -n "${KEYSTONE_BIN_DIR:-}" ] || cargo build --locked --release -p control -p edge -p dev -p bench --bins
+[ -n "${KEYSTONE_BIN_DIR:-}" ] || cargo build --locked --release -p control -p edge -p bench --bins
 case ${1:-all} in hls* | transcode | fanout | all | -*) tests/clients/setup node ;; esac
 mkdir -p .keystone
-# `test-stores` provides PostgreSQL; the benchmarks start everything else.
-exec "$bin/keystone-dev" test-stores -- "$bin/bench" "$@" >.keystone/bench.jsonl
+exec "$bin/bench" "$@" >.keystone/bench.jsonl

@@ -58,8 +58,6 @@ missing_wanted() {
     [ "$goal" != demo ] || return 0
     have_chromium || echo chromium
     have nginx || echo nginx-light
-    have haproxy || echo haproxy
-    have wrk || echo wrk
     have ip || echo iproute2
     have prometheus || echo prometheus
     have pgbouncer || echo pgbouncer

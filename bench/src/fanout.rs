@@ -9,7 +9,7 @@ use crate::{
     ffmpeg::{Clip, KEYFRAME_INTERVAL},
     process::{Process, Scratch},
     report::Report,
-    webrtc::{PATIENCE, Sample},
+    viewers::{PATIENCE, Sample},
 };
 use std::{path::Path, time::Duration};
 use tokio::time::sleep;

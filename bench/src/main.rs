@@ -1,13 +1,10 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{
-    backup, compare, crowds, fanout, hls, hooks, replace, report::Report, rtmp, soak, srt, startup, transcode, webrtc,
-    whip,
-};
+use bench::{backup, fanout, hls, replace, report::Report, soak, srt, startup, transcode};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
-    tools::{self, MediaChoice},
+    tools,
 };
 use std::{collections::BTreeSet, path::PathBuf, process::ExitCode};
 
@@ -20,8 +17,8 @@ struct Cli {
     /// Exit 1 when a figure is over its bound, not only when a measurement failed.
     #[arg(long)]
     strict: bool,
-    /// The edge-gateway binary that `compare` measures against, and `fanout` too if it is given.
-    #[arg(long, value_name = "FILE", required_if_eq("what", "compare"))]
+    /// Another edge-gateway for the part `peers` of `fanout` to measure.
+    #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
     /// Only these parts of `fanout`, `hls` or `transcode`.
     #[arg(long, value_name = "PART", value_delimiter = ',', value_parser = part_names())]
@@ -39,35 +36,23 @@ struct Cli {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum What {
-    /// WHIP POST through the edge and through nginx.
-    Whip,
-    /// LL-HLS beside MediaMTX and nginx; needs SRS.
+    /// LL-HLS beside MediaMTX and nginx.
     Hls,
-    /// HLS viewers while a media node is killed every minute; needs SRS.
+    /// HLS viewers while a media node is killed every minute.
     HlsSoak,
-    /// Hook decisions of control-api; needs `TEST_DATABASE_URL`.
-    Hooks,
-    /// Media nodes that are killed, frozen, restarted and drained: how long nobody has a picture; needs SRS.
+    /// Media nodes that are killed, frozen, restarted and drained: the gap in video.
     Replace,
-    /// RTMP publishers through the edge and through `HAProxy`, CPU for a gigabyte.
-    Rtmp,
-    /// SRT ingest on a lossy link beside `srt-live-transmit`, and its cost beside MediaMTX; needs SRS.
+    /// SRT ingest on a lossy link beside `srt-live-transmit`, and its cost beside MediaMTX.
     Srt,
-    /// WebRTC viewers through the edge and at SRS itself; needs SRS.
-    Webrtc,
-    /// 600 WebRTC viewers of 50 streams through one data thread and through all; needs SRS.
-    Crowds,
-    /// Time to the first keyframe for the first and later WHEP viewers of an RTMP stream; needs SRS.
+    /// Time to the first keyframe for the first and later WHEP viewers of an RTMP stream.
     Startup,
-    /// Time from a failure of the primary encoder to the backup's video; needs SRS.
+    /// Time from a failure of the primary encoder to the backup's video.
     Backup,
-    /// CPU per WebRTC packet beside another edge-gateway; needs SRS and `--baseline`.
-    Compare,
-    /// Conversion and adaptive bitrate in Chromium; needs SRS.
+    /// Conversion and adaptive bitrate in Chromium.
     Transcode,
-    /// WHEP beside SRS and MediaMTX, at ten times the load, and at twice an edge's limit; needs SRS.
+    /// WHEP beside SRS and MediaMTX, at ten times the load, and at twice an edge's limit.
     Fanout,
-    /// Mixed protocols with reconnecting encoders and viewer churn, and what is left afterwards; needs SRS.
+    /// Mixed protocols with reconnecting encoders and viewer churn, and what is left afterwards.
     Soak,
     /// Everything but `soak`.
     All,
@@ -83,13 +68,6 @@ fn part_names() -> PossibleValuesParser {
 }
 
 impl Cli {
-    /// `all` leaves out the benchmarks that need SRS if it is not installed.
-    fn wants_with_srs(&self, what: What) -> anyhow::Result<bool> {
-        let has_srs =
-            || anyhow::Ok(matches!(tools::media(&Config::from_process()?, Media::Auto)?, MediaChoice::Srs { .. }));
-        Ok(self.what == what || (self.what == What::All && has_srs()?))
-    }
-
     /// The selected parts of one benchmark. With `all`, a name may belong to another one.
     fn parts<P: ValueEnum>(&self) -> anyhow::Result<Vec<P>> {
         if self.only.is_empty() {
@@ -104,38 +82,21 @@ impl Cli {
 #[tokio::main]
 async fn main() -> anyhow::Result<ExitCode> {
     let cli = Cli::parse();
+    tools::media(&Config::from_process()?, Media::Srs)?;
     let wants = |what| cli.what == what || cli.what == What::All;
     let mut within_bounds = true;
     let mut tell = |report: Report| {
         within_bounds &= report.is_within_bounds();
         report.print()
     };
-    if wants(What::Whip) {
-        tell(whip::run().await?)?;
-    }
-    if wants(What::Hooks) {
-        tell(hooks::run().await?)?;
-    }
-    if wants(What::Rtmp) {
-        tell(Box::pin(rtmp::run()).await?)?;
-    }
-    if cli.wants_with_srs(What::Webrtc)? {
-        tell(Box::pin(webrtc::run()).await?)?;
-    }
-    if cli.wants_with_srs(What::Crowds)? {
-        tell(Box::pin(crowds::run()).await?)?;
-    }
-    if cli.wants_with_srs(What::Replace)? {
+    if wants(What::Replace) {
         tell(Box::pin(replace::run()).await?)?;
     }
-    if cli.wants_with_srs(What::Startup)? {
+    if wants(What::Startup) {
         tell(Box::pin(startup::run()).await?)?;
     }
-    if cli.wants_with_srs(What::Backup)? {
+    if wants(What::Backup) {
         tell(Box::pin(backup::run()).await?)?;
-    }
-    if let Some(baseline) = cli.baseline.as_ref().filter(|_| wants(What::Compare)) {
-        tell(Box::pin(compare::run(baseline)).await?)?;
     }
     let mut complete = true;
     // A missing peer must not keep the other parts from running.
@@ -147,11 +108,11 @@ async fn main() -> anyhow::Result<ExitCode> {
             Ok(())
         }
     };
-    if cli.wants_with_srs(What::Srt)? {
+    if wants(What::Srt) {
         tell_part("SRT, loss", Box::pin(srt::loss(cli.runs)).await)?;
         tell_part("SRT, publishers", Box::pin(srt::publishers(cli.publishers)).await)?;
     }
-    if cli.wants_with_srs(What::Fanout)? {
+    if wants(What::Fanout) {
         for part in cli.parts()? {
             tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
         }
@@ -159,17 +120,17 @@ async fn main() -> anyhow::Result<ExitCode> {
     if cli.what == What::Soak {
         tell_part("Soak", Box::pin(soak::run(cli.minutes.unwrap_or(60))).await)?;
     }
-    if cli.wants_with_srs(What::Hls)? {
+    if wants(What::Hls) {
         for part in cli.parts()? {
             tell_part(&format!("HLS, {part:?}"), hls::run(part).await)?;
         }
     }
-    if cli.wants_with_srs(What::Transcode)? {
+    if wants(What::Transcode) {
         for part in cli.parts()? {
             tell_part(&format!("Transcoding, {part:?}"), transcode::run(part, cli.minutes.unwrap_or(5)).await)?;
         }
     }
-    if cli.wants_with_srs(What::HlsSoak)? {
+    if wants(What::HlsSoak) {
         tell(Box::pin(hls::soak(cli.minutes.unwrap_or(10))).await?)?;
     }
     Ok(if complete && (within_bounds || !cli.strict) { ExitCode::SUCCESS } else { ExitCode::FAILURE })

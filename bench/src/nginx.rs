@@ -1,4 +1,4 @@
-//! The peer: nginx passing the same requests to the same node, and checking nothing.
+//! nginx as an HLS cache.
 
 use crate::process::Process;
 use anyhow::{Context as _, ensure};
@@ -11,15 +11,8 @@ use std::{
 
 const CDN_CONFIG: &str = "deploy/nginx/hls-cache.conf";
 
-/// Starts nginx on `port` in front of `node`. As many workers as the edge has threads here; connections of clients are kept, each
-/// request to the node has its own, as SRS needs it.
-pub fn start(port: u16, node: SocketAddr, workers: usize, dir: &Path) -> anyhow::Result<Process> {
-    let location = format!("location / {{ proxy_pass http://{node}; proxy_set_header X-Forwarded-For $remote_addr; }}");
-    launch(workers, dir, &server(port, &location))
-}
-
 /// Starts nginx on `port` as the cheapest cache of `origin`: playlists for a second and media for an hour, whatever their headers say.
-pub fn start_cache(port: u16, origin: SocketAddr, workers: usize, dir: &Path) -> anyhow::Result<Process> {
+pub(crate) fn start_cache(port: u16, origin: SocketAddr, workers: usize, dir: &Path) -> anyhow::Result<Process> {
     let cached = |pattern: &str, valid: &str| {
         format!(
             "location ~ {pattern} {{ proxy_pass http://{origin}; proxy_cache hls; proxy_cache_valid 200 {valid}; }}"
@@ -39,7 +32,7 @@ pub fn start_cache(port: u16, origin: SocketAddr, workers: usize, dir: &Path) ->
 }
 
 /// Starts nginx in front of `edge` with the cache configuration that the repository `root` ships.
-pub fn start_cdn(listen: SocketAddr, edge: SocketAddr, root: &Path, dir: &Path) -> anyhow::Result<Process> {
+pub(crate) fn start_cdn(listen: SocketAddr, edge: SocketAddr, root: &Path, dir: &Path) -> anyhow::Result<Process> {
     let mut config = fs::read_to_string(root.join(CDN_CONFIG)).context(CDN_CONFIG)?;
     for (shipped, local) in [
         ("server 127.0.0.1:8082;", format!("server {edge};")),

@@ -21,14 +21,13 @@ const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 /// A child; gone when dropped.
 #[derive(Debug)]
-pub struct Process {
+pub(crate) struct Process {
     child: Child,
-    name: String,
 }
 
 impl Process {
     /// Starts a program with these arguments and only this environment. Its words go to `log`.
-    pub fn start(program: &Path, args: &[&str], env: &[(&str, String)], log: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn start(program: &Path, args: &[&str], env: &[(&str, String)], log: &Path) -> anyhow::Result<Self> {
         let out = fs::File::create(log).with_context(|| log.display().to_string())?;
         let child = Command::new("setpriv")
             .args(["--pdeathsig", "KILL", "--"])
@@ -42,35 +41,26 @@ impl Process {
             .stdout(out)
             .spawn()
             .with_context(|| format!("{}: is it built, and setpriv installed?", program.display()))?;
-        Ok(Self { child, name: program.display().to_string() })
-    }
-
-    /// Waits for its end and wants it to be a good one.
-    pub fn finish(mut self) -> anyhow::Result<()> {
-        let status = self.child.wait()?;
-        if !status.success() {
-            bail!("{} ended with {status}", self.name);
-        }
-        Ok(())
+        Ok(Self { child })
     }
 
     /// CPU seconds, user and system, of it and its children that live.
-    pub fn cpu_seconds(&self) -> anyhow::Result<f64> {
+    pub(crate) fn cpu_seconds(&self) -> anyhow::Result<f64> {
         let pids = std::iter::once(self.child.id()).chain(children(self.child.id()));
         pids.map(cpu_seconds).sum()
     }
 
     /// CPU time in nanoseconds, for intervals in which the 10 ms ticks of [`Self::cpu_seconds`] are too coarse.
-    pub fn thread_times(&self) -> anyhow::Result<ThreadTimes> {
+    pub(crate) fn thread_times(&self) -> anyhow::Result<ThreadTimes> {
         thread_times(self.id())
     }
 
     /// Resident memory in bytes.
-    pub fn resident(&self) -> anyhow::Result<u64> {
+    pub(crate) fn resident(&self) -> anyhow::Result<u64> {
         resident(self.id())
     }
 
-    pub fn id(&self) -> u32 {
+    pub(crate) fn id(&self) -> u32 {
         self.child.id()
     }
 }
@@ -95,16 +85,16 @@ impl Drop for Process {
 
 /// The CPU time of each thread of a process.
 #[derive(Debug)]
-pub struct ThreadTimes(HashMap<PathBuf, Duration>);
+pub(crate) struct ThreadTimes(HashMap<PathBuf, Duration>);
 
 impl ThreadTimes {
     /// Threads that have exited meanwhile are not counted.
-    pub fn since(&self, earlier: &Self) -> Duration {
+    pub(crate) fn since(&self, earlier: &Self) -> Duration {
         self.named_since("", earlier)
     }
 
     /// The same for the threads whose name starts with `prefix`. Call it while they are running.
-    pub fn named_since(&self, prefix: &str, earlier: &Self) -> Duration {
+    pub(crate) fn named_since(&self, prefix: &str, earlier: &Self) -> Duration {
         let is_named =
             |thread: &Path| fs::read_to_string(thread.join("comm")).is_ok_and(|name| name.starts_with(prefix));
         self.0
@@ -154,28 +144,28 @@ pub(crate) fn free_udp_address() -> std::io::Result<SocketAddr> {
 }
 
 /// A program in `KEYSTONE_BIN_DIR`, or else beside this one.
-pub fn beside(name: &'static str) -> anyhow::Result<PathBuf> {
+pub(crate) fn beside(name: &'static str) -> anyhow::Result<PathBuf> {
     Ok(tools::ours(&Config::from_process()?, name)?)
 }
 
 /// A folder that is gone with the value.
 #[derive(Debug)]
-pub struct Scratch(PathBuf);
+pub(crate) struct Scratch(PathBuf);
 
 impl Scratch {
     /// Makes it.
-    pub fn new(name: &str) -> anyhow::Result<Self> {
+    pub(crate) fn new(name: &str) -> anyhow::Result<Self> {
         let dir = std::env::temp_dir().join(format!("keystone-bench-{name}-{}", kit::random::letters(8)));
         fs::create_dir_all(&dir)?;
         Ok(Self(dir))
     }
 
     /// Leaves the folder in place.
-    pub fn keep(self) -> PathBuf {
+    pub(crate) fn keep(self) -> PathBuf {
         std::mem::take(&mut std::mem::ManuallyDrop::new(self).0)
     }
 
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.0
     }
 }

@@ -11,10 +11,6 @@ impl Latencies {
         self.0.push(u32::try_from(latency.as_micros()).unwrap_or(u32::MAX));
     }
 
-    pub fn join(&mut self, other: Self) {
-        self.0.extend(other.0);
-    }
-
     /// The value that `percent` of them do not exceed, in milliseconds; 0 without any.
     pub fn percentile(&mut self, percent: usize) -> f64 {
         self.0.sort_unstable();

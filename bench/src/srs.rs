@@ -1,9 +1,6 @@
 //! A real SRS without hooks: its API takes everybody.
 
-use crate::{
-    process::Process,
-    world::{NODE, answers},
-};
+use crate::{process::Process, wire::answers};
 use anyhow::Context as _;
 use kit::testing::free_port;
 use local::{
@@ -12,20 +9,22 @@ use local::{
 };
 use std::path::Path;
 
-/// Ends with the value.
+pub(crate) const NODE: &str = "node-0";
+
+/// Stopped when dropped.
 #[derive(Debug)]
-pub struct Srs {
-    pub process: Process,
+pub(crate) struct Srs {
+    pub(crate) process: Process,
     /// Its entry for `SRS_UPSTREAM`.
-    pub upstream: String,
-    pub service: String,
+    pub(crate) upstream: String,
+    pub(crate) service: String,
     api: u16,
     rtmp: u16,
 }
 
 impl Srs {
     /// Starts one that keeps its files in `dir`.
-    pub async fn start(dir: &Path) -> anyhow::Result<Self> {
+    pub(crate) async fn start(dir: &Path) -> anyhow::Result<Self> {
         let MediaChoice::Srs { program, .. } = tools::media(&Config::from_process()?, Media::Srs)? else {
             anyhow::bail!("there is no srs on the PATH");
         };
@@ -47,12 +46,12 @@ impl Srs {
         Ok(Self { process, upstream, service, api, rtmp })
     }
 
-    pub fn rtmp_url(&self, stream: &str) -> String {
+    pub(crate) fn rtmp_url(&self, stream: &str) -> String {
         format!("rtmp://127.0.0.1:{}/live/{stream}", self.rtmp)
     }
 
     /// Where a stream is published (`whip`) or played (`whep`).
-    pub fn url(&self, what: &str, stream: &str) -> String {
+    pub(crate) fn url(&self, what: &str, stream: &str) -> String {
         format!("http://127.0.0.1:{}/rtc/v1/{what}/?app=live&stream={stream}", self.api)
     }
 }

@@ -1,7 +1,12 @@
 //! HTTP/1.1 as a load generator needs it: whole requests out, status and body in, one after another on a kept connection. Raw, so that the
 //! generator costs as little of the shared machine as it can.
 
-use std::{io, net::SocketAddr};
+use anyhow::bail;
+use std::{
+    io,
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -9,10 +14,11 @@ use tokio::{
 
 /// Longest head or body that is read, in bytes.
 const LIMIT: usize = 1024 * 1024;
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const END_OF_HEAD: &[u8] = b"\r\n\r\n";
 
 #[derive(Debug)]
-pub struct Conn {
+pub(crate) struct Conn {
     to: SocketAddr,
     socket: Option<TcpStream>,
     buffer: Vec<u8>,
@@ -20,20 +26,19 @@ pub struct Conn {
 
 /// An answer; borrowed from the connection.
 #[derive(Debug)]
-pub struct Answer<'a> {
-    pub status: u16,
-    pub head: &'a str,
-    pub body: &'a [u8],
+pub(crate) struct Answer<'a> {
+    pub(crate) status: u16,
+    pub(crate) body: &'a [u8],
 }
 
 impl Conn {
     /// Connects when first asked.
-    pub fn new(to: SocketAddr) -> Self {
+    pub(crate) fn new(to: SocketAddr) -> Self {
         Self { to, socket: None, buffer: Vec::new() }
     }
 
     /// Sends one request and reads its answer. Connects again when the last answer closed the connection.
-    pub async fn ask(&mut self, request: &[u8]) -> io::Result<Answer<'_>> {
+    pub(crate) async fn ask(&mut self, request: &[u8]) -> io::Result<Answer<'_>> {
         let mut socket = match self.socket.take() {
             Some(socket) => socket,
             None => {
@@ -59,32 +64,43 @@ impl Conn {
         if keep {
             self.socket = Some(socket);
         }
-        let (head, body) = self.buffer.split_at_checked(head_len).ok_or_else(|| bad("short answer"))?;
-        Ok(Answer { status, head: text(head)?, body })
+        let body = self.buffer.get(head_len..).ok_or_else(|| bad("short answer"))?;
+        Ok(Answer { status, body })
     }
 }
 
-/// A `POST` as bytes; `headers` are whole lines, each with its CRLF.
-pub fn post(path: &str, kind: &str, headers: &str, body: &[u8]) -> Vec<u8> {
-    let length = body.len();
-    let head = format!(
-        "POST {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: {kind}\r\n{headers}Content-Length: {length}\r\n\r\n"
-    );
-    [head.as_bytes(), body].concat()
+/// Waits for `/readyz` to say 200.
+pub(crate) async fn ready(at: SocketAddr, log: &std::path::Path) -> anyhow::Result<()> {
+    answers(at, "/readyz", log).await.map(drop)
+}
+
+/// Waits for a path to answer 200, and gives its body.
+pub(crate) async fn answers(at: SocketAddr, path: &str, log: &std::path::Path) -> anyhow::Result<Vec<u8>> {
+    let deadline = Instant::now() + READY_TIMEOUT;
+    while Instant::now() < deadline {
+        if let Ok(answer) = Conn::new(at).ask(&get(path)).await
+            && answer.status == 200
+        {
+            return Ok(answer.body.to_vec());
+        }
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    let text = std::fs::read_to_string(log).unwrap_or_default();
+    bail!("{at} is not ready within {READY_TIMEOUT:?}: {}", text.lines().last().unwrap_or("its log is empty"))
 }
 
 /// A `GET` as bytes.
-pub fn get(path: &str) -> Vec<u8> {
+pub(crate) fn get(path: &str) -> Vec<u8> {
     get_with(path, "")
 }
 
 /// `headers` are whole lines, each with its CRLF.
-pub fn get_with(path: &str, headers: &str) -> Vec<u8> {
+pub(crate) fn get_with(path: &str, headers: &str) -> Vec<u8> {
     format!("GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\n{headers}\r\n").into_bytes()
 }
 
 /// Reads up to the end of a head into `buffer` and gives its length. More may have been read behind it.
-pub async fn read_head(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> io::Result<usize> {
+pub(crate) async fn read_head(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> io::Result<usize> {
     loop {
         if let Some(at) = buffer.windows(END_OF_HEAD.len()).position(|window| window == END_OF_HEAD) {
             return Ok(at + END_OF_HEAD.len());
@@ -99,7 +115,12 @@ pub async fn read_head(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> io::Resu
 }
 
 /// Reads until `buffer` has `length` bytes behind its first `head_len`.
-pub async fn read_body(socket: &mut TcpStream, buffer: &mut Vec<u8>, head_len: usize, length: usize) -> io::Result<()> {
+pub(crate) async fn read_body(
+    socket: &mut TcpStream,
+    buffer: &mut Vec<u8>,
+    head_len: usize,
+    length: usize,
+) -> io::Result<()> {
     if length > LIMIT {
         return Err(bad("body over the limit"));
     }
@@ -112,12 +133,12 @@ pub async fn read_body(socket: &mut TcpStream, buffer: &mut Vec<u8>, head_len: u
 }
 
 /// The value of a header, by its name in any case.
-pub fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
+pub(crate) fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
     let mut lines = head.split("\r\n").skip(1).filter_map(|line| line.split_once(':'));
     lines.find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim())
 }
 
-pub fn text(bytes: &[u8]) -> io::Result<&str> {
+pub(crate) fn text(bytes: &[u8]) -> io::Result<&str> {
     std::str::from_utf8(bytes).map_err(|_| bad("not UTF-8"))
 }
 

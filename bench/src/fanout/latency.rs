@@ -8,8 +8,8 @@ use crate::{
     cluster::{first_edge, public_stream, root, until_live, with_cluster},
     mediamtx::MediaMtx,
     report::{Report, median},
-    webrtc::{crowd, leave},
-    world::answers,
+    viewers::{crowd, leave},
+    wire::answers,
 };
 use local::ports::Shape;
 use tokio::try_join;

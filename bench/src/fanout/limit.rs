@@ -5,7 +5,7 @@ use crate::{
     process::{Scratch, beside},
     report::Report,
     srs::Srs,
-    webrtc::{leave, seen},
+    viewers::{leave, seen},
     world::World,
 };
 use anyhow::{bail, ensure};
@@ -25,8 +25,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     let (clip, srs) = (clip_720p(&dir).await?, Srs::start(dir.path()).await?);
     let (mut report, mut encoder) = (Report::new("twice the viewers that an edge admits"), None);
     for (name, value) in LIMITS {
-        let (edge, stream) =
-            World::with_program(&beside("edge-gateway")?, &srs.upstream, &srs.service, &[(name, value)]).await?;
+        let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[(name, value)]).await?;
         if encoder.is_none() {
             encoder = Some(clip.publish(&srs.rtmp_url(&stream))?);
         }

@@ -7,7 +7,7 @@ use crate::{
     process::{Process, Scratch, beside},
     report::{Report, median},
     srs::Srs,
-    webrtc::{crowd, leave},
+    viewers::{crowd, leave},
     world::World,
 };
 use std::path::Path;
@@ -30,9 +30,9 @@ pub(super) async fn run(baseline: Option<&Path>) -> anyhow::Result<Report> {
     let dir = Scratch::new("fanout")?;
     let (clip, srs, mediamtx) =
         (clip_720p(&dir).await?, Srs::start(dir.path()).await?, MediaMtx::for_whep(&root()?).await?);
-    let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs.upstream, &srs.service, &[]).await?;
+    let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[]).await?;
     let baseline = match baseline {
-        Some(program) => Some(World::with_program(&program.canonicalize()?, &srs.upstream, &srs.service, &[]).await?.0),
+        Some(program) => Some(World::with_program(&program.canonicalize()?, &srs, &[]).await?.0),
         None => None,
     };
     let _encoders = [clip.publish(&srs.rtmp_url(&stream))?, clip.publish_with(&OPUS, &mediamtx.srt_url(0))?];

@@ -5,7 +5,7 @@ use crate::{
     process::Scratch,
     report::Report,
     srs::Srs,
-    webrtc::{PATIENCE, crowd, leave},
+    viewers::{PATIENCE, crowd, leave},
     world::World,
 };
 use futures_util::future::try_join_all;
@@ -19,9 +19,9 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     let dir = Scratch::new("scale")?;
     let srs = Srs::start(dir.path()).await?;
     let mut report = Report::new("an edge at ten times the viewers, and at ten times the streams");
-    let streams = World::with_srs(STREAMS[1], &srs.upstream, &srs.service, false).await?.1;
+    let streams = World::with_streams(STREAMS[1], &srs).await?.1;
 
-    let encoder = clip_720p(&dir).await?.publish(&srs.rtmp_url(&streams[0].stream))?;
+    let encoder = clip_720p(&dir).await?.publish(&srs.rtmp_url(&streams[0]))?;
     let costs = [cost(&srs, 1, VIEWERS[0]).await?, cost(&srs, 1, VIEWERS[1]).await?];
     add(&mut report, "viewer", VIEWERS, costs);
     drop(encoder);
@@ -31,7 +31,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     let srs = Srs::start(second.path()).await?;
     let clip = Clip::moving(20).await?;
     let publishers = try_join_all(streams.iter().map(async |one| {
-        let (url, source) = (srs.url("whip", &one.stream), Source::Clip(clip.clone()));
+        let (url, source) = (srs.url("whip", one), Source::Clip(clip.clone()));
         let publisher = media::publish(PublishOptions { url, source, ..PublishOptions::default() }).await?;
         publisher.until(PATIENCE, |stats| stats.frames_video > 1).await?;
         anyhow::Ok(publisher)
@@ -45,8 +45,8 @@ pub(super) async fn run() -> anyhow::Result<Report> {
 
 /// Thousandths of a core and KiB per viewer of a new edge, above its idle memory, and the packets lost.
 async fn cost(srs: &Srs, streams: usize, viewers: usize) -> anyhow::Result<([f64; 2], u64)> {
-    let (edge, streams) = World::with_srs(streams, &srs.upstream, &srs.service, false).await?;
-    let urls: Vec<_> = streams.iter().map(|one| edge.whep(&one.stream)).collect();
+    let (edge, streams) = World::with_streams(streams, srs).await?;
+    let urls: Vec<_> = streams.iter().map(|one| edge.whep(one)).collect();
     let idle = edge.process.resident()?;
     let all = crowd(&urls, viewers).await?;
     let sample = sample(&edge.process, &all).await?;

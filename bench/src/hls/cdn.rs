@@ -7,8 +7,7 @@ use crate::{
     nginx,
     process::Scratch,
     report::Report,
-    wire::{Conn, get, text},
-    world::answers,
+    wire::{Conn, answers, get, text},
 };
 use anyhow::{Context as _, ensure};
 use kit::testing::free_port;

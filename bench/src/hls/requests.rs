@@ -7,8 +7,7 @@ use crate::{
     nginx,
     process::{self, Scratch},
     report::{Report, median},
-    wire::get_with,
-    world::ready,
+    wire::{get_with, ready},
 };
 use anyhow::Context as _;
 use kit::testing::free_port;

@@ -6,7 +6,7 @@ use crate::{
     ffmpeg::ffmpeg,
     process::thread_times,
     report::{Report, median},
-    webrtc::{PATIENCE, leave, seen},
+    viewers::{PATIENCE, leave, seen},
 };
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
