@@ -67,7 +67,7 @@ async fn a_broadcast_that_ends_before_the_lease_is_recorded_whole_and_without_it
     let folder = Folder::new();
     let (world, _nodes) = World::with_store(&folder, &[]).await;
     let current = || world.broker(0).cluster.replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned());
-    let (clips, mut last) = ([clip(4, "-s 32x32"), clip(5, "-g 250")], None);
+    let (clips, mut last) = ([clip(4, "-s 32x32"), clip(5, "")], None);
     for tags in &clips {
         let mut publisher = world.publish_rtmp().await;
         publisher.send_tags(tags).await;

@@ -54,7 +54,7 @@ async fn a_day_is_served_within_bounded_memory() {
     let (mut download, mut received) =
         (http.get(format!("{url}.mp4")).header("range", "bytes=100000000-").send().await.unwrap(), 0);
     assert!(download.content_length() > Some(u32::MAX.into()), "offsets need 64 bits");
-    while received < 4_000_000 {
+    while received < 2 * MEMORY_GROWTH_MAX_KB * 1024 {
         received += download.chunk().await.unwrap().unwrap().len() as u64;
     }
     let last_gop = Decoded::from_url(format!("{url}.mp4"), &["-ss", "86398"]).await;

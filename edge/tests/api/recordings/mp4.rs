@@ -98,7 +98,7 @@ async fn mp3_without_video_downloads_and_plays_as_mpegts() {
 #[actix_web::test]
 async fn audio_keeps_its_speed_when_the_encoder_returns_with_another_sample_rate() {
     let folder = Folder::new();
-    let world = World::recorded(&folder, &[], &[&clip(2, "-bf 0 -ac 2"), &clip(10, "-bf 0 -g 250 -ar 44100")]).await;
+    let world = World::recorded(&folder, &[], &[&clip(2, "-bf 0 -ac 2"), &clip(10, "-bf 0 -ar 44100")]).await;
     let tracks = folder.probe(&world.fetch(&format!("/live/cam/{ID}.mp4")).await);
     assert!(tracks[0].frames == 120 && (tracks[1].sample_seconds - 12.0).abs() < 0.3, "{tracks:?}");
     assert!((tracks[0].last - tracks[1].last).abs() < 0.2, "{tracks:?}");
