@@ -6,7 +6,10 @@ use super::{
 };
 use media::format::flv::Tag;
 use std::{
+    fs,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
     io::Write as _,
+    path::Path,
     process::{Command, Stdio},
 };
 
@@ -16,13 +19,32 @@ pub(crate) fn clip(seconds: u32, options: &str) -> Vec<Tag> {
         "-v error -f lavfi -i testsrc2=s=64x64:r=10 -f lavfi -i sine=r=48000 -t {seconds} -c:v libx264 -g 20 -sc_threshold 0
          -c:a aac -aac_coder fast {options} -f flv -flvflags no_duration_filesize -"
     );
-    let output =
-        Command::new("ffmpeg").args(arguments.split_whitespace()).output().expect("ffmpeg is installed: `make setup`");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let mut rest = &output.stdout[13..];
+    let file = encoded(&arguments);
+    let mut rest = &file[13..];
     let tags =
         std::iter::from_fn(|| Tag::take(&mut rest)).map(|tag| Tag::new(tag.tag_type, tag.timestamp, tag.body.to_vec()));
     tags.filter(|tag| tag.track().is_some()).collect()
+}
+
+/// FFmpeg's output for these arguments. Each test is a process, so it is cached in a file, until FFmpeg is replaced.
+fn encoded(arguments: &str) -> Vec<u8> {
+    let paths = std::env::var_os("PATH").unwrap_or_default();
+    let ffmpeg = std::env::split_paths(&paths).find_map(|dir| dir.join("ffmpeg").metadata().ok());
+    let ffmpeg = ffmpeg.expect("ffmpeg is installed: `make setup`");
+    let mut hasher = DefaultHasher::new();
+    (arguments, ffmpeg.len(), ffmpeg.modified().unwrap()).hash(&mut hasher);
+    let cache = Path::new(env!("CARGO_TARGET_TMPDIR")).join("clips");
+    let file = cache.join(format!("{:016x}.flv", hasher.finish()));
+    fs::read(&file).unwrap_or_else(|_| {
+        let output = Command::new("ffmpeg").args(arguments.split_whitespace()).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        // Other tests must never read half a file.
+        let partial = file.with_extension(kit::random::letters(8));
+        fs::create_dir_all(&cache).unwrap();
+        fs::write(&partial, &output.stdout).unwrap();
+        fs::rename(partial, &file).unwrap();
+        output.stdout
+    })
 }
 
 /// The tags before and from a timestamp.
