@@ -5,7 +5,6 @@
 use crate::{
     cluster::{public_stream, until, until_live, with_cluster},
     ffmpeg::{Clip, KEYFRAME_INTERVAL, KeyframeTail, RtmpViewer, random_phase},
-    process::Scratch,
     report::{Latencies, Report},
 };
 use anyhow::{Context as _, ensure};
@@ -17,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use trials::{
     matrix::edge_address,
     media::{self, PlayOptions},
+    trial::Scratch,
 };
 
 const SHAPE: Shape = Shape { controls: 2, edges: 3, nodes: 2 };
@@ -40,7 +40,7 @@ impl Encoder {
 }
 
 pub async fn run() -> anyhow::Result<Report> {
-    let dir = Scratch::new("backup")?;
+    let dir = Scratch::new("backup");
     let (primary, backup) = tokio::try_join!(Encoder::new(&dir, 1), Encoder::new(&dir, 2))?;
     ensure!(!primary.keyframes.iter().any(|tail| backup.keyframes.contains(tail)), "the clips are indistinguishable");
     with_cluster(SHAPE, async |cluster, api| {

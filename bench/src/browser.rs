@@ -1,46 +1,36 @@
-//! Viewers in one Chromium, controlled through `tests/clients/node/viewers.mjs`.
+//! Viewers in Chromium that record what they play.
 
 pub(crate) mod latency;
 pub(crate) mod recording;
-mod relay;
 
-use crate::{
-    cluster::{first_edge, root, until},
-    line::{Line, Link},
-};
-use anyhow::{Context as _, ensure};
+use crate::cluster::{first_edge, root, until};
+use anyhow::ensure;
 use local::cluster::Cluster;
 use recording::Recording;
-use relay::TcpRelay;
 use serde_json::{Value, json};
-use std::{net::Ipv4Addr, process::Stdio, sync::Arc, time::Duration};
-use tokio::{
-    io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines},
-    process::{ChildStdin, ChildStdout, Command},
-    sync::Mutex,
-    time::timeout,
+use std::net::Ipv4Addr;
+use trials::{
+    link::{Link, Relay},
+    matrix::{Browser, PlayerSettings},
+    trial::Scratch,
 };
-use trials::matrix::PlayerSettings;
 
-const CALL_TIMEOUT: Duration = Duration::from_secs(60);
-
-pub(crate) struct Browser(Mutex<(ChildStdin, Lines<BufReader<ChildStdout>>)>);
-
-pub(crate) async fn with_browser<T>(measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let dir = root()?.join("tests/clients/node");
-    ensure!(dir.join("node_modules").exists(), "the browser's driver is missing: run `tests/clients/setup node`");
-    let mut driver = Command::new("node")
-        .arg(dir.join("viewers.mjs"))
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .context("starting Node")?;
-    let (input, output) = driver.stdin.take().zip(driver.stdout.take()).context("no pipes to Node")?;
-    let browser = Browser(Mutex::new((input, BufReader::new(output).lines())));
+/// `tabs` are opened in advance, for [`trials::matrix::Screen`]s.
+pub(crate) async fn with_browser<T>(
+    tabs: u16,
+    measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let (root, dir) = (root()?, Scratch::new("browser"));
+    ensure!(
+        root.join("tests/clients/node/node_modules").exists(),
+        "the browser's driver is missing: run `tests/clients/setup node`"
+    );
+    let browser = match Browser::start(&root, &dir.path().join("browser.log"), tabs).await {
+        Ok(browser) => browser,
+        Err(error) => return Err(error.context(format!("logs are in {}", dir.keep().display()))),
+    };
     let result = Box::pin(measure(&browser)).await;
-    // The driver exits when its input is closed.
-    drop(browser);
-    timeout(CALL_TIMEOUT, driver.wait()).await??;
+    browser.stop().await?;
     result
 }
 
@@ -48,60 +38,51 @@ pub(crate) fn now_ms() -> f64 {
     kit::clock::unix_ms() as f64
 }
 
-impl Browser {
-    async fn call(&self, request: Value) -> anyhow::Result<Value> {
-        let (input, output) = &mut *self.0.lock().await;
-        input.write_all(format!("{request}\n").as_bytes()).await?;
-        let line = timeout(CALL_TIMEOUT, output.next_line()).await??;
-        Ok(serde_json::from_str(&line.with_context(|| format!("Chromium failed at {request}"))?)?)
-    }
-
-    /// `inspect` reads frame numbers and beeps, which takes CPU.
-    pub(crate) async fn whep(
-        &self,
-        cluster: &Cluster,
-        url: &str,
-        link: Option<&Arc<Link>>,
-        inspect: bool,
-    ) -> anyhow::Result<Viewer<'_>> {
-        let edge = (Ipv4Addr::LOCALHOST, cluster.plan().ports.edge_rtc(0)).into();
-        let line = match link {
-            Some(link) => Some(Line::over(edge, Arc::clone(link)).await?),
-            None => None,
-        };
-        let id = self.call(json!(["whep", url, line.as_ref().map(|line| line.at.port()), inspect])).await?;
-        Viewer { browser: self, id, _line: line, _relay: None }.playing(url).await
-    }
-
-    pub(crate) async fn hls(
-        &self,
-        cluster: &Cluster,
-        playlist: &str,
-        link: &Arc<Link>,
-        settings: PlayerSettings,
-    ) -> anyhow::Result<Viewer<'_>> {
-        let relay = TcpRelay::open(first_edge(cluster), Arc::clone(link)).await?;
-        let url = format!("http://{}{playlist}", relay.address);
-        let id = self.call(json!(["hls", url, settings == PlayerSettings::WatchPage])).await?;
-        Viewer { browser: self, id, _line: None, _relay: Some(relay) }.playing(&url).await
-    }
-}
-
 pub(crate) struct Viewer<'a> {
     browser: &'a Browser,
     id: Value,
-    _line: Option<Line>,
-    _relay: Option<TcpRelay>,
+    _relay: Option<Relay>,
 }
 
-impl Viewer<'_> {
+impl<'a> Viewer<'a> {
+    /// `inspect` reads frame numbers and beeps, which takes CPU.
+    pub(crate) async fn whep(
+        browser: &'a Browser,
+        cluster: &Cluster,
+        url: &str,
+        link: Option<&Link>,
+        inspect: bool,
+    ) -> anyhow::Result<Self> {
+        let edge = (Ipv4Addr::LOCALHOST, cluster.plan().ports.edge_rtc(0)).into();
+        let relay = match link {
+            Some(link) => Some(Relay::udp(edge, link.clone()).await?),
+            None => None,
+        };
+        let id =
+            browser.viewers(&json!(["whep", url, relay.as_ref().map(|relay| relay.address.port()), inspect])).await?;
+        Self { browser, id, _relay: relay }.playing(url).await
+    }
+
+    pub(crate) async fn hls(
+        browser: &'a Browser,
+        cluster: &Cluster,
+        playlist: &str,
+        link: &Link,
+        settings: PlayerSettings,
+    ) -> anyhow::Result<Self> {
+        let relay = Relay::tcp(first_edge(cluster), link.clone()).await?;
+        let url = format!("http://{}{playlist}", relay.address);
+        let id = browser.viewers(&json!(["hls", url, settings == PlayerSettings::WatchPage])).await?;
+        Self { browser, id, _relay: Some(relay) }.playing(&url).await
+    }
+
     async fn playing(self, url: &str) -> anyhow::Result<Self> {
-        let is_playing = async || Ok(self.browser.call(json!(["isPlaying", self.id])).await? == true);
+        let is_playing = async || Ok(self.browser.viewers(&json!(["isPlaying", self.id])).await? == true);
         until(&format!("{url} plays"), is_playing).await?;
         Ok(self)
     }
 
     pub(crate) async fn close(self) -> anyhow::Result<Recording> {
-        Recording::parse(self.browser.call(json!(["close", self.id])).await?)
+        Recording::parse(self.browser.viewers(&json!(["close", self.id])).await?)
     }
 }

@@ -1,26 +1,14 @@
 //! A whole cluster with SRS, for benchmarks in which control-api and the hooks take part.
 
-use crate::process::Scratch;
 use anyhow::{Context as _, ensure};
-use local::{
-    api::Api,
-    cluster::Cluster,
-    config::{Config, Media},
-    paths::repository,
-    plan::{Options, PortBase},
-    ports::Shape,
-};
-use proto::{
-    StreamId,
-    api::{CreateStream, NewStream},
-    stream::Visibility,
-};
+use local::{api::Api, cluster::Cluster, config::Media, paths::repository, plan::Options, ports::Shape};
+use proto::{StreamId, api::NewStream};
 use std::{
     net::{Ipv4Addr, SocketAddr},
     path::PathBuf,
     time::{Duration, Instant},
 };
-use tokio_util::sync::CancellationToken;
+use trials::trial::{self, Place, Scratch};
 
 const POLL_TIMEOUT: Duration = Duration::from_secs(40);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -39,24 +27,14 @@ pub(crate) async fn with_settings<T>(
     settings: &[(&str, &str)],
     measure: impl AsyncFnOnce(&mut Cluster, &Api) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    let mut config = Config::from_process()?;
-    config.passed_on.extend(settings.iter().map(|(name, value)| (name.into(), value.into())));
-    let dir = Scratch::new("cluster")?;
-    let options = Options {
-        shape,
-        ports: PortBase::Free,
-        media: Some(Media::Srs),
-        data: dir.path().join("data"),
-        rate_limits: false,
-        ..Options::in_repository(&std::env::current_dir()?)
-    };
-    let mut cluster = Cluster::start(options, &config, &CancellationToken::new()).await?;
-    let admin = cluster.admin();
-    let result = match Api::new(&admin.api).sign_in(&admin.email, &admin.password).await {
-        Ok(api) => Box::pin(measure(&mut cluster, &api)).await,
-        Err(error) => Err(error.into()),
-    };
-    cluster.stop().await;
+    let dir = Scratch::new("bench");
+    let place = Place::new(&dir, settings)?;
+    let options = Options { shape, media: Some(Media::Srs), ..place.options() };
+    let measured = place.with_cluster(options, async |cluster| {
+        let api = trial::admin(cluster).await?;
+        Box::pin(measure(cluster, &api)).await
+    });
+    let result = measured.await.map(|(result, _)| result);
     result.with_context(|| format!("the benchmark failed; logs are in {}", dir.keep().display()))
 }
 
@@ -74,9 +52,7 @@ pub(crate) fn pid(cluster: &mut Cluster, name: &str) -> anyhow::Result<u32> {
 }
 
 pub(crate) async fn public_stream(api: &Api) -> anyhow::Result<NewStream> {
-    let body =
-        CreateStream { title: "Benchmark".to_owned(), visibility: Visibility::Public, ..CreateStream::default() };
-    Ok(api.create_stream(&body).await?)
+    Ok(trial::stream(api, "Benchmark").await?)
 }
 
 pub(crate) async fn until(what: &str, holds: impl AsyncFn() -> anyhow::Result<bool>) -> anyhow::Result<()> {

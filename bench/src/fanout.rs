@@ -7,13 +7,13 @@ mod scale;
 
 use crate::{
     ffmpeg::{Clip, KEYFRAME_INTERVAL},
-    process::{Process, Scratch},
+    process::Process,
     report::Report,
     viewers::{PATIENCE, Sample},
 };
 use std::{path::Path, time::Duration};
 use tokio::time::sleep;
-use trials::media::SessionHandle;
+use trials::{media::SessionHandle, trial::Scratch};
 
 /// A whole number of GOPs.
 const SAMPLE_DURATION: Duration = KEYFRAME_INTERVAL.saturating_mul(2);

@@ -1,12 +1,13 @@
 //! FFmpeg as an RTMP or SRT publisher and an RTMP viewer. Clips are encoded in advance, so that publishing takes little CPU.
 
-use crate::{process::Scratch, random};
+use crate::random;
 use anyhow::{Context as _, ensure};
 use std::{path::PathBuf, process::Stdio, time::Duration};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, BufReader},
     process::{Child, ChildStdout, Command},
 };
+use trials::trial::Scratch;
 
 pub(crate) const KEYFRAME_INTERVAL: Duration = Duration::from_secs(2);
 const FRAME_RATE: u64 = 30;

@@ -9,8 +9,8 @@ mod requests;
 pub use failover::soak;
 
 use crate::{
+    browser::with_browser,
     cluster::{first_edge, pid, public_stream, root, until_live},
-    process::Scratch,
     report::Report,
 };
 use anyhow::ensure;
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use tokio::process::Child;
 use trials::{
     hls::Follower,
-    matrix::{Browser, PlayerSettings, Presented, Programme, Screen, edge_address},
+    matrix::{PlayerSettings, Presented, Programme, Screen, edge_address},
 };
 
 /// 2 Mbit/s with the audio, and a keyframe every 2 s. The noise makes the encoder use that rate.
@@ -55,21 +55,6 @@ pub async fn run(part: Part) -> anyhow::Result<Report> {
         Part::Cdn => Box::pin(cdn::run()).await,
         Part::Packaging => Box::pin(packaging::run()).await,
     }
-}
-
-async fn with_browser<T>(tabs: u16, measure: impl AsyncFnOnce(&Browser) -> anyhow::Result<T>) -> anyhow::Result<T> {
-    let (root, dir) = (root()?, Scratch::new("browser")?);
-    ensure!(
-        root.join("tests/clients/node/node_modules").exists(),
-        "the browser's driver is missing: run `tests/clients/setup node`"
-    );
-    let browser = match Browser::start(&root, &dir.path().join("browser.log"), tabs).await {
-        Ok(browser) => browser,
-        Err(error) => return Err(error.context(format!("logs are in {}", dir.keep().display()))),
-    };
-    let result = Box::pin(measure(&browser)).await;
-    browser.stop().await?;
-    result
 }
 
 /// Waits until `find` finds a frame among those presented.

@@ -9,7 +9,6 @@ mod cluster;
 pub mod fanout;
 mod ffmpeg;
 pub mod hls;
-pub mod line;
 mod load;
 mod mediamtx;
 mod metrics;

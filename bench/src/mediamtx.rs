@@ -2,7 +2,7 @@
 
 use crate::{
     cluster::until,
-    process::{Process, Scratch, free_udp_address},
+    process::{Process, free_udp_address},
 };
 use anyhow::ensure;
 use kit::testing::free_port;
@@ -11,6 +11,7 @@ use std::{
     path::{Path, PathBuf},
 };
 use tokio::net::TcpStream;
+use trials::trial::Scratch;
 
 const VERSION: &str = "1.17.1";
 
@@ -47,7 +48,7 @@ impl MediaMtx {
             "MediaMTX is missing: run `micromamba create -y -p {} -c conda-forge mediamtx={VERSION}`",
             prefix.display()
         );
-        let dir = Scratch::new("mediamtx")?;
+        let dir = Scratch::new("mediamtx");
         let [rtmp, hls, whep] =
             [free_port(), free_port(), free_port()].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let srt = free_udp_address()?;

@@ -147,31 +147,3 @@ pub(crate) fn free_udp_address() -> std::io::Result<SocketAddr> {
 pub(crate) fn beside(name: &'static str) -> anyhow::Result<PathBuf> {
     Ok(tools::ours(&Config::from_process()?, name)?)
 }
-
-/// A folder that is gone with the value.
-#[derive(Debug)]
-pub(crate) struct Scratch(PathBuf);
-
-impl Scratch {
-    /// Makes it.
-    pub(crate) fn new(name: &str) -> anyhow::Result<Self> {
-        let dir = std::env::temp_dir().join(format!("keystone-bench-{name}-{}", kit::random::letters(8)));
-        fs::create_dir_all(&dir)?;
-        Ok(Self(dir))
-    }
-
-    /// Leaves the folder in place.
-    pub(crate) fn keep(self) -> PathBuf {
-        std::mem::take(&mut std::mem::ManuallyDrop::new(self).0)
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        drop(fs::remove_dir_all(&self.0));
-    }
-}

@@ -1,6 +1,5 @@
 //! SRT ingest beside `srt-live-transmit` and MediaMTX. `bench/README.md` describes each method.
 
-mod link;
 mod loss;
 mod publishers;
 
@@ -8,12 +7,12 @@ use crate::{
     cluster::{root, with_cluster},
     ffmpeg::Clip,
     mediamtx::MediaMtx,
-    process::Scratch,
     report::Report,
 };
 use anyhow::ensure;
 use local::{cluster::Cluster, config::Config, ports::Shape};
 use std::net::SocketAddr;
+use trials::trial::Scratch;
 
 const SHAPE: Shape = Shape { controls: 1, edges: 1, nodes: 1 };
 
@@ -21,14 +20,14 @@ const SHAPE: Shape = Shape { controls: 1, edges: 1, nodes: 1 };
 pub async fn loss(runs: u16) -> anyhow::Result<Report> {
     let installed = Config::from_process()?.on_path("srt-live-transmit").is_some();
     ensure!(installed, "srt-live-transmit is missing: install Debian's srt-tools");
-    let dir = Scratch::new("srt")?;
+    let dir = Scratch::new("srt");
     let clip = Clip::encode(&dir, 1).await?;
     with_cluster(SHAPE, async |cluster, api| loss::run(cluster, api, &clip, runs).await).await
 }
 
 /// The cost of `count` publishers.
 pub async fn publishers(count: u16) -> anyhow::Result<Report> {
-    let (peer, dir) = (MediaMtx::start(&root()?).await?, Scratch::new("srt")?);
+    let (peer, dir) = (MediaMtx::start(&root()?).await?, Scratch::new("srt"));
     let clip = Clip::encode(&dir, 1).await?;
     with_cluster(SHAPE, async |cluster, api| publishers::run(cluster, api, &clip, &peer, count).await).await
 }

@@ -5,7 +5,6 @@
 use crate::{
     cluster::{public_stream, until_live, with_cluster},
     ffmpeg::{Clip, KEYFRAME_INTERVAL, random_phase},
-    process::Scratch,
     report::{Latencies, Report},
     srs::Srs,
 };
@@ -15,6 +14,7 @@ use std::time::{Duration, Instant};
 use trials::{
     matrix::edge_address,
     media::{self, PlayOptions, SessionHandle},
+    trial::Scratch,
 };
 
 const SHAPE: Shape = Shape { controls: 1, edges: 2, nodes: 1 };
@@ -33,7 +33,7 @@ struct Sample {
 }
 
 pub async fn run() -> anyhow::Result<Report> {
-    let dir = Scratch::new("startup")?;
+    let dir = Scratch::new("startup");
     let (clip, srs) = (Clip::encode(&dir, 1).await?, Srs::start(dir.path()).await?);
     let _encoder = clip.publish(&srs.rtmp_url(SRS_STREAM))?;
     let samples = with_cluster(SHAPE, async |cluster, api| {

@@ -1,7 +1,7 @@
 //! One edge and its Redis in front of an SRS, without control-api, so that a benchmark measures the edge alone.
 
 use crate::{
-    process::{Process, Scratch, beside},
+    process::{Process, beside},
     serve::serve_health,
     srs::{NODE, Srs},
     wire::ready,
@@ -28,6 +28,7 @@ use std::{
     net::{Ipv4Addr, SocketAddr},
     path::Path,
 };
+use trials::trial::Scratch;
 
 /// Stopped when dropped.
 #[derive(Debug)]
@@ -64,7 +65,7 @@ impl World {
         srs: &Srs,
         settings: &[(&str, &str)],
     ) -> anyhow::Result<(Self, Vec<String>)> {
-        let (dir, redis) = (Scratch::new("edge")?, TestRedis::start());
+        let (dir, redis) = (Scratch::new("edge"), TestRedis::start());
         let mut pairs = vec![(keys::SECRETS.to_owned(), secrets()?), (keys::FILLED.to_owned(), "1".to_owned())];
         let streams: Vec<_> = (0..count).map(|number| format!("bench{number:07}")).collect();
         for stream in &streams {

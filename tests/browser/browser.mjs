@@ -1,23 +1,11 @@
 /** What every run in a real browser needs: Chromium with fake devices, pages that remember what they said, and the ways through the page. */
-import { createRequire } from "node:module";
-
-const { chromium } = createRequire(new URL("../../web/", import.meta.url))("playwright-core");
+import { launchChromium } from "./chromium.mjs";
 
 /** For every single thing waited for, ms. */
 export const PATIENCE = 20_000;
 
 const FLAGS = [
-  "--no-sandbox",
-  "--disable-gpu",
-  "--disable-quic",
-  "--no-first-run",
-  "--disable-background-networking",
-  "--disable-component-update",
-  "--disable-sync",
-  // More cameras to change to, of which the second (depth pictures) cannot be encoded; a screen is given as well.
-  "--use-fake-device-for-media-stream=device-count=3",
   "--use-fake-ui-for-media-stream",
-  "--autoplay-policy=no-user-gesture-required",
   // Candidates as addresses rather than as mDNS names.
   "--disable-features=WebRtcHideLocalIpsWithMdns,LocalNetworkAccessChecks",
 ];
@@ -25,11 +13,7 @@ const FLAGS = [
 /** Chromium with a fake camera and microphone; what the camera sees may be a file (`KEYSTONE_E2E_CAMERA`, .mjpeg or .y4m). */
 export function launch(flags = []) {
   const camera = process.env.KEYSTONE_E2E_CAMERA;
-  return chromium.launch({
-    executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-    headless: true,
-    args: [...FLAGS, ...flags, ...(camera ? [`--use-file-for-fake-video-capture=${camera}`] : [])],
-  });
+  return launchChromium([...FLAGS, ...flags, ...(camera ? [`--use-file-for-fake-video-capture=${camera}`] : [])]);
 }
 
 /** A page of its own context; what it complains of goes into `said`. */

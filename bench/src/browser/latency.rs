@@ -1,12 +1,12 @@
 //! Encoder-to-screen latency of WHEP viewers, read from the frame numbers that Chromium displays.
 
-use super::{Browser, now_ms, recording::FRAME_MS};
+use super::{Viewer, now_ms, recording::FRAME_MS};
 use crate::cluster::root;
 use anyhow::Context as _;
 use local::cluster::Cluster;
 use std::time::Duration;
 use tokio::time::sleep;
-use trials::matrix::Programme;
+use trials::matrix::{Browser, Programme};
 
 /// FFmpeg's options, and the timestamp of the clip's first video frame. A clip starts with its earliest packet: without B-frames that is
 /// the AAC encoder's priming frame.
@@ -48,7 +48,7 @@ impl Tally {
         origin: f64,
     ) -> anyhow::Result<()> {
         let opened = now_ms();
-        let viewer = browser.whep(cluster, url, None, true).await?;
+        let viewer = Viewer::whep(browser, cluster, url, None, true).await?;
         sleep(SETTLE).await;
         let start = now_ms();
         sleep(MEASURED).await;

@@ -32,7 +32,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
         let urls = [format!("http://{}/rtc/v1/whep/{}", first_edge(cluster), created.stream.id), mediamtx.whep_url(0)];
         until_live(api, &created.stream.id).await?;
         answers(mediamtx.hls, &MediaMtx::playlist_path(0), &mediamtx.log).await?;
-        with_browser(async |browser| {
+        with_browser(0, async |browser| {
             for _ in 0..SESSIONS {
                 try_join!(
                     ours.watch(browser, cluster, &urls[0], origin),

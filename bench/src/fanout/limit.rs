@@ -2,7 +2,7 @@
 
 use super::{clip_720p, sample};
 use crate::{
-    process::{Scratch, beside},
+    process::beside,
     report::Report,
     srs::Srs,
     viewers::{leave, seen},
@@ -11,7 +11,10 @@ use crate::{
 use anyhow::{bail, ensure};
 use std::time::Duration;
 use tokio::time::{Instant, MissedTickBehavior, interval};
-use trials::media::{self, MediaError, PlayOptions};
+use trials::{
+    media::{self, MediaError, PlayOptions},
+    trial::Scratch,
+};
 
 const LIMITS: [(&str, &str); 2] = [("EDGE_BANDWIDTH_LIMIT", "600"), ("EDGE_CPU_LIMIT", "10")];
 const ARRIVAL_INTERVAL: Duration = Duration::from_millis(20);
@@ -21,7 +24,7 @@ const VIEWERS_MAX: usize = 2_000;
 const LOSS_MAX_PERCENT: f64 = 0.1;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
-    let dir = Scratch::new("limit")?;
+    let dir = Scratch::new("limit");
     let (clip, srs) = (clip_720p(&dir).await?, Srs::start(dir.path()).await?);
     let (mut report, mut encoder) = (Report::new("twice the viewers that an edge admits"), None);
     for (name, value) in LIMITS {

@@ -4,14 +4,14 @@ use super::{Sample, clip_720p, sample};
 use crate::{
     cluster::{root, until},
     mediamtx::MediaMtx,
-    process::{Process, Scratch, beside},
+    process::{Process, beside},
     report::{Report, median},
     srs::Srs,
     viewers::{crowd, leave},
     world::World,
 };
 use std::path::Path;
-use trials::media::SessionHandle;
+use trials::{media::SessionHandle, trial::Scratch};
 
 const VIEWERS: usize = 150;
 const ROUNDS: usize = 3;
@@ -27,7 +27,7 @@ struct Server<'a> {
 }
 
 pub(super) async fn run(baseline: Option<&Path>) -> anyhow::Result<Report> {
-    let dir = Scratch::new("fanout")?;
+    let dir = Scratch::new("fanout");
     let (clip, srs, mediamtx) =
         (clip_720p(&dir).await?, Srs::start(dir.path()).await?, MediaMtx::for_whep(&root()?).await?);
     let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[]).await?;

@@ -2,21 +2,23 @@
 
 use super::{clip_720p, sample};
 use crate::{
-    process::Scratch,
     report::Report,
     srs::Srs,
     viewers::{PATIENCE, crowd, leave},
     world::World,
 };
 use futures_util::future::try_join_all;
-use trials::media::{self, Clip, PublishOptions, Source};
+use trials::{
+    media::{self, Clip, PublishOptions, Source},
+    trial::Scratch,
+};
 
 const VIEWERS: [usize; 2] = [100, 1_000];
 const STREAMS: [usize; 2] = [5, 50];
 const GROWTH_MAX: f64 = 1.1;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
-    let dir = Scratch::new("scale")?;
+    let dir = Scratch::new("scale");
     let srs = Srs::start(dir.path()).await?;
     let mut report = Report::new("an edge at ten times the viewers, and at ten times the streams");
     let streams = World::with_streams(STREAMS[1], &srs).await?.1;
@@ -27,7 +29,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     drop(encoder);
 
     // The first SRS may not have noticed yet that its publisher has left.
-    let second = Scratch::new("scale")?;
+    let second = Scratch::new("scale");
     let srs = Srs::start(second.path()).await?;
     let clip = Clip::moving(20).await?;
     let publishers = try_join_all(streams.iter().map(async |one| {

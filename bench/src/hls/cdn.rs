@@ -5,7 +5,6 @@ use crate::{
     cluster::with_settings,
     metrics::Metrics,
     nginx,
-    process::Scratch,
     report::Report,
     wire::{Conn, answers, get, text},
 };
@@ -21,6 +20,7 @@ use tokio::{
 use trials::{
     hls::{Playlist, Position, variant},
     matrix::Programme,
+    trial::Scratch,
 };
 
 const SHAPE: Shape = Shape { controls: 1, edges: 1, nodes: 1 };
@@ -39,7 +39,7 @@ type Parsed = Mutex<HashMap<String, (String, Arc<Playlist>)>>;
 
 pub(super) async fn run() -> anyhow::Result<Report> {
     trials::hostile::raise_files()?;
-    let (programme, dir) = (Programme::start(&root()?, VIDEO).await?, Scratch::new("nginx")?);
+    let (programme, dir) = (Programme::start(&root()?, VIDEO).await?, Scratch::new("nginx"));
     with_settings(SHAPE, &[("EDGE_HLS_CDN", "true")], async |cluster, api| {
         let edge = first_edge(cluster);
         let cache = SocketAddr::new(edge.ip(), free_port());

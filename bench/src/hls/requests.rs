@@ -4,8 +4,7 @@ use super::{Broadcast, WARM_UP, first_edge, pid, root};
 use crate::{
     cluster::with_cluster,
     load::{Source, Target, Until, closed},
-    nginx,
-    process::{self, Scratch},
+    nginx, process,
     report::{Report, median},
     wire::{get_with, ready},
 };
@@ -13,7 +12,7 @@ use anyhow::Context as _;
 use kit::testing::free_port;
 use local::ports::Shape;
 use std::{net::SocketAddr, sync::Arc, time::Duration};
-use trials::{hls::Follower, matrix::Programme};
+use trials::{hls::Follower, matrix::Programme, trial::Scratch};
 
 const SHAPE: Shape = Shape { controls: 1, edges: 1, nodes: 1 };
 /// 1 Mbit/s with the audio.
@@ -38,7 +37,7 @@ const WORKLOADS: [Workload; 2] = [
 ];
 
 pub(super) async fn run() -> anyhow::Result<Report> {
-    let (programme, dir) = (Programme::start(&root()?, VIDEO).await?, Scratch::new("nginx")?);
+    let (programme, dir) = (Programme::start(&root()?, VIDEO).await?, Scratch::new("nginx"));
     with_cluster(SHAPE, async |cluster, api| {
         let (edge, edge_pid) = (first_edge(cluster), pid(cluster, "edge-0")?);
         let cache = SocketAddr::new(edge.ip(), free_port());

@@ -1,7 +1,7 @@
 //! Encoders of recorded streams that crash and return through the other edge. Each connection crosses its protocol's timestamp wrap.
 
 use super::SHAPE;
-use crate::{cluster::root, ffmpeg::Clip, process::Scratch, random};
+use crate::{cluster::root, ffmpeg::Clip, random};
 use local::{api::Api, cluster::Cluster, say};
 use proto::{StreamId, api::CreateStream, stream::Visibility};
 use std::{cell::Cell, ops::Range, time::Duration};
@@ -12,6 +12,7 @@ use tokio::{
 use trials::{
     matrix::{Programme, edge_address},
     media::{self, PublishOptions, Source},
+    trial::Scratch,
 };
 
 const BASELINE: &str = "-c:v libx264 -profile:v baseline -g 30";
@@ -71,7 +72,7 @@ impl Encoder {
                 Input::Rtmp(Programme::start(&root()?, video).await?.wrapping(wrap_bits))
             }
             Ingest::Srt => {
-                let dir = Scratch::new("soak")?;
+                let dir = Scratch::new("soak");
                 Input::Srt { clip: Clip::encode_as(&dir, 1, "320x180", "300k").await?, _dir: dir }
             }
             Ingest::Whip => Input::Whip(media::Clip::moving(20).await?),

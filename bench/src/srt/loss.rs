@@ -2,7 +2,7 @@
 //!
 //! Each SRT packet carries a numbered marker, and markers are counted behind both receivers, so neither one's statistics are trusted.
 
-use super::{edge, link::Link};
+use super::edge;
 use crate::{
     cluster::{public_stream, until_live},
     ffmpeg::Clip,
@@ -23,6 +23,7 @@ use tokio::{
     process::{Child, Command},
     time::{Instant, sleep_until, timeout_at},
 };
+use trials::link::{Conditions, Link, Relay};
 
 const TS_PACKET_BYTES: usize = 188;
 /// With the marker, this fills SRT's usual payload of 1,316 bytes.
@@ -35,6 +36,7 @@ const MUX_RATE: usize = MEDIA_BYTES * 8 * PACKETS_PER_SECOND as usize;
 /// The packets that are counted. Those before them settle the round-trip estimate, and those after them reveal the last losses.
 const MEASURED: Range<u32> = 2 * PACKETS_PER_SECOND..9 * PACKETS_PER_SECOND;
 const PACKETS: u32 = MEASURED.end + PACKETS_PER_SECOND;
+const LOSSY: Conditions = Conditions { loss_percent: 10, ..Conditions::REMOTE };
 /// The default of libsrt.
 const LATENCY_MS: u32 = 120;
 const DATAGRAM_BYTES_MAX: usize = 2_048;
@@ -68,11 +70,12 @@ async fn missed(edge: SocketAddr, api: &Api, media: &[u8], seed: u16) -> anyhow:
     let (peer, inputs) = (free_udp_address()?, [free_udp_address()?, free_udp_address()?]);
     let sinks = [UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?, UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?];
     let [edge_sink, peer_sink] = [sinks[0].local_addr()?, sinks[1].local_addr()?].map(|sink| format!("udp://{sink}"));
-    let links = [Link::open(edge, seed).await?, Link::open(peer, seed).await?];
+    let links = [(); 2].map(|()| Link::new(Conditions::REMOTE, seed));
+    let relays = [Relay::udp(edge, links[0].clone()).await?, Relay::udp(peer, links[1].clone()).await?];
 
     let _receiver = transmit(&format!("srt://{peer}?mode=listener&latency={LATENCY_MS}"), &peer_sink)?;
     let send = |index: usize| {
-        let url = format!("srt://{}?latency={LATENCY_MS}&streamid={}", links[index].address, created.stream_key);
+        let url = format!("srt://{}?latency={LATENCY_MS}&streamid={}", relays[index].address, created.stream_key);
         transmit(&format!("udp://{}", inputs[index]), &url)
     };
     let _senders = [send(0)?, send(1)?];
@@ -83,7 +86,7 @@ async fn missed(edge: SocketAddr, api: &Api, media: &[u8], seed: u16) -> anyhow:
         for (number, media) in (0..PACKETS).zip(media.chunks(MEDIA_BYTES)) {
             sleep_until(due(number)).await;
             if number == MEASURED.start {
-                links.iter().for_each(Link::start_losing);
+                links.iter().for_each(|link| link.set(LOSSY));
             }
             for input in inputs {
                 socket.send_to(&[media, &marker(number)].concat(), input).await?;

@@ -2,18 +2,18 @@
 
 use super::{Broadcast, FAST_KBPS, SLOW_KBPS, SOURCE_HEIGHT, SYNC_MAX_MS, noisy_programme, with_edge};
 use crate::{
-    browser::{Browser, now_ms, recording::Recording, with_browser},
+    browser::{Viewer, now_ms, recording::Recording, with_browser},
     report::worst,
 };
 use crate::{
     ffmpeg::random_phase,
     hls::PLAYERS,
-    line::Link,
     report::{Report, median},
 };
 use local::cluster::Cluster;
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::{ops::Range, time::Duration};
 use tokio::time::sleep;
+use trials::{link::Link, matrix::Browser};
 
 /// How long viewers get to find their rendition after they join.
 const SETTLE: Duration = Duration::from_secs(20);
@@ -39,25 +39,28 @@ pub(super) async fn run(minutes: u32) -> anyhow::Result<Report> {
     with_edge(1, async |cluster, api| {
         let broadcast = Broadcast::start(cluster, api, &programme).await?;
         broadcast.add_ladder(cluster, api).await?;
-        with_browser(async |browser| measure(browser, cluster, &broadcast, minutes).await).await
+        with_browser(0, async |browser| measure(browser, cluster, &broadcast, minutes).await).await
     })
     .await
 }
 
 async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, minutes: u32) -> anyhow::Result<Report> {
     let mut links = vec![Link::remote(FAST_KBPS, 0)];
-    let whep = browser.whep(cluster, &broadcast.whep, links.first(), true).await?;
+    let whep = Viewer::whep(browser, cluster, &broadcast.whep, links.first(), true).await?;
     let (mut players, mut steady) = (Vec::new(), Vec::new());
     for (name, settings) in PLAYERS {
         let link = Link::remote(FAST_KBPS, 0);
-        players.push((format!("HLS, {name}"), browser.hls(cluster, &broadcast.playlist(), &link, settings).await?));
+        players.push((
+            format!("HLS, {name}"),
+            Viewer::hls(browser, cluster, &broadcast.playlist(), &link, settings).await?,
+        ));
         links.push(link);
     }
     for (name, kbps, loss, fits) in STEADY {
         steady.push((
             name,
             fits,
-            browser.whep(cluster, &broadcast.whep, Some(&Link::remote(kbps, loss)), false).await?,
+            Viewer::whep(browser, cluster, &broadcast.whep, Some(&Link::remote(kbps, loss)), false).await?,
         ));
     }
     sleep(SETTLE).await;
@@ -94,7 +97,7 @@ async fn measure(browser: &Browser, cluster: &Cluster, broadcast: &Broadcast, mi
     Ok(report)
 }
 
-async fn hold(links: &[Arc<Link>], kbps: u32, period: Duration) -> Range<f64> {
+async fn hold(links: &[Link], kbps: u32, period: Duration) -> Range<f64> {
     links.iter().for_each(|link| link.set_rate(kbps));
     let start = now_ms();
     sleep(period).await;

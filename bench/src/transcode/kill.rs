@@ -2,10 +2,9 @@
 
 use super::{Broadcast, FAST_KBPS, LADDER, SLOW_KBPS, SYNC_MAX_MS, noisy_programme, transcoder, with_edge};
 use crate::{
-    browser::{Browser, now_ms, with_browser},
+    browser::{Viewer, now_ms, with_browser},
     ffmpeg::random_phase,
     hls::PLAYERS,
-    line::Link,
     report::{Report, worst},
 };
 use anyhow::Context as _;
@@ -13,6 +12,7 @@ use local::{api::Api, cluster::Cluster};
 use rustix::process::{Pid, Signal, kill_process};
 use std::time::Duration;
 use tokio::time::sleep;
+use trials::{link::Link, matrix::Browser};
 
 /// How long viewers are watched before the first kill and after each.
 const PERIOD: Duration = Duration::from_secs(20);
@@ -22,7 +22,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     with_edge(2, async |cluster, api| {
         let broadcast = Broadcast::start(cluster, api, &programme).await?;
         broadcast.add_ladder(cluster, api).await?;
-        with_browser(async |browser| measure(browser, cluster, api, &broadcast).await).await
+        with_browser(0, async |browser| measure(browser, cluster, api, &broadcast).await).await
     })
     .await
 }
@@ -35,13 +35,13 @@ async fn measure(browser: &Browser, cluster: &mut Cluster, api: &Api, broadcast:
         ("WHEP pinned", &pinned, FAST_KBPS),
         ("WHEP at 0.6 Mbit/s", url, SLOW_KBPS),
     ] {
-        viewers.push((name, true, browser.whep(cluster, url, Some(&Link::remote(kbps, 0)), true).await?));
+        viewers.push((name, true, Viewer::whep(browser, cluster, url, Some(&Link::remote(kbps, 0)), true).await?));
     }
     for (name, kbps) in [("HLS at 5 Mbit/s", FAST_KBPS), ("HLS at 0.6 Mbit/s", SLOW_KBPS)] {
         viewers.push((
             name,
             false,
-            browser.hls(cluster, &broadcast.playlist(), &Link::remote(kbps, 0), PLAYERS[0].1).await?,
+            Viewer::hls(browser, cluster, &broadcast.playlist(), &Link::remote(kbps, 0), PLAYERS[0].1).await?,
         ));
     }
     sleep(PERIOD).await;

@@ -23,7 +23,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
             Broadcast::start(cluster, api, &defaults.programme),
             Broadcast::start(cluster, api, &baseline.programme)
         )?;
-        with_browser(async |browser| {
+        with_browser(0, async |browser| {
             for _ in 0..SESSIONS {
                 try_join!(
                     converted.watch(browser, cluster, &with_b_frames.whep, defaults.origin),

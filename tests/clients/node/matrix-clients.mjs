@@ -1,4 +1,4 @@
-/** Bare WHEP and HLS players and a WHIP publisher. Bundled by matrix.mjs. */
+/** Bare WHEP and HLS players and a WHIP publisher. Bundled by driver.mjs. */
 import { WHIPClient } from "whip-whep/whip.js";
 import { holdLatency, LIVE_CONFIG } from "../../../web/src/play/hls-tuning.ts";
 
@@ -33,7 +33,7 @@ export async function whep(url) {
 export const report = { errors: [] };
 
 /**
- * Plays with hls.js and no error handling. matrix.mjs loads the library first.
+ * Plays with hls.js and no error handling. driver.mjs loads the library first.
  * @param {string} url
  * @param {boolean} [tuned] whether to use the watch page's settings instead of the defaults
  */

@@ -1,6 +1,6 @@
 /**
- * Bare WHEP and hls.js viewers of the test signal, which record what they play. Bundled by viewers.mjs.
- * The format is that of `Recording` in bench/src/transcode/recording.rs. Times are Unix milliseconds.
+ * Bare WHEP and hls.js viewers of the test signal, which record what they play. Bundled by driver.mjs.
+ * The format is that of `Recording` in bench/src/browser/recording.rs. Times are Unix milliseconds.
  */
 import { holdLatency, LIVE_CONFIG } from "../../../web/src/play/hls-tuning.ts";
 

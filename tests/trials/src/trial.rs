@@ -1,4 +1,4 @@
-//! What the three trials share: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
+//! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
 
 use anyhow::Context as _;
 use local::{
@@ -27,7 +27,36 @@ use tokio_util::sync::CancellationToken;
 /// How long a sleep is whose lateness is measured.
 const STALL_LOOK: Duration = Duration::from_millis(50);
 
-/// Where a trial is made.
+/// A temporary folder, removed when dropped.
+#[derive(Debug)]
+pub struct Scratch(PathBuf);
+
+impl Scratch {
+    /// # Panics
+    /// If the system's temporary folder is not writable.
+    pub fn new(name: &str) -> Self {
+        let dir = std::env::temp_dir().join(format!("keystone-{name}-{:08x}", uuid::Uuid::new_v4().as_fields().0));
+        std::fs::create_dir(&dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display()));
+        Self(dir)
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
+    /// Leaves the folder in place.
+    pub fn keep(self) -> PathBuf {
+        std::mem::take(&mut std::mem::ManuallyDrop::new(self).0)
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        drop(std::fs::remove_dir_all(&self.0));
+    }
+}
+
+/// Where a test starts its clusters.
 #[derive(Debug, Clone)]
 pub struct Place {
     /// The repository.
@@ -39,8 +68,16 @@ pub struct Place {
 }
 
 impl Place {
+    /// With the data in `dir`, and further environment variables for the services.
+    pub fn new(dir: &Scratch, settings: &[(&str, &str)]) -> anyhow::Result<Self> {
+        let mut config = Config::from_process()?;
+        config.passed_on.extend(settings.iter().map(|(name, value)| (name.into(), value.into())));
+        let root = repository(&std::env::current_dir()?);
+        Ok(Self { root, data: dir.path().join("data"), config, cancel: CancellationToken::new() })
+    }
+
     /// For clusters on free ports, without limits by address: the whole crowd has the same one.
-    pub(crate) fn options(&self) -> Options {
+    pub fn options(&self) -> Options {
         Options {
             ports: PortBase::Free,
             data: self.data.clone(),
@@ -49,13 +86,18 @@ impl Place {
         }
     }
 
-    /// Starts a cluster, lets `work` have it, and ends it. Gives also what its media nodes are.
-    pub(crate) async fn with_cluster<T>(
+    /// `options` are [`Self::options`], changed as needed.
+    pub async fn start(&self, options: Options) -> Result<Cluster, ClusterError> {
+        Cluster::start(options, &self.config, &self.cancel).await
+    }
+
+    /// Runs `work` on a new cluster, and stops it. Also returns the name of its media nodes.
+    pub async fn with_cluster<T>(
         &self,
         options: Options,
         work: impl AsyncFnOnce(&mut Cluster) -> anyhow::Result<T>,
     ) -> anyhow::Result<(T, String)> {
-        let mut cluster = Cluster::start(options, &self.config, &self.cancel).await?;
+        let mut cluster = self.start(options).await?;
         let done = self.cancel.run_until_cancelled(work(&mut cluster)).await;
         let media = cluster.plan().media.to_string();
         finish(cluster).await;
@@ -99,8 +141,14 @@ pub(crate) fn chosen<T: clap::ValueEnum>(only: &[T]) -> &[T] {
     if only.is_empty() { T::value_variants() } else { only }
 }
 
+/// Signs in as the cluster's administrator.
+pub async fn admin(cluster: &Cluster) -> Result<Api, ApiError> {
+    let admin = cluster.admin();
+    Api::new(&admin.api).sign_in(&admin.email, &admin.password).await
+}
+
 /// A new user of a cluster.
-pub(crate) async fn account(cluster: &Cluster) -> Result<Api, ApiError> {
+pub async fn account(cluster: &Cluster) -> Result<Api, ApiError> {
     let anyone = Api::new(&cluster.admin().api);
     let (email, password) = (format!("{}@keystone.local", uuid::Uuid::new_v4().simple()), random_text());
     anyone.register(&email, &password, "Trial").await?;
@@ -108,7 +156,7 @@ pub(crate) async fn account(cluster: &Cluster) -> Result<Api, ApiError> {
 }
 
 /// A stream that anybody may watch.
-pub(crate) async fn stream(owner: &Api, title: &str) -> Result<NewStream, ApiError> {
+pub async fn stream(owner: &Api, title: &str) -> Result<NewStream, ApiError> {
     owner
         .create_stream(&CreateStream {
             title: title.to_owned(),

@@ -1,9 +1,8 @@
 //! The short form of `make chaos`: a media node is killed and an edge, with a small audience on the built-in node. What it costs in time is promised for a
 //! machine that has nothing else to do, so only `make chaos` judges that.
-use crate::support::{Scratch, repository};
-use local::config::{Config, Media};
+use crate::support::Scratch;
+use local::config::Media;
 use std::time::Duration;
-use tokio_util::sync::CancellationToken;
 use trials::{
     chaos::{Kind, Outcome, run},
     cli::Chaos,
@@ -27,8 +26,7 @@ async fn sessions_that_can_live_outlive_a_node_and_an_edge_and_the_others_come_b
         write: None,
         data: None,
     };
-    let (root, data, cancel) = (repository(), dir.path().join("data"), CancellationToken::new());
-    let place = Place { root, data, config: Config::from_process().unwrap(), cancel };
+    let place = Place::new(&dir, &[]).unwrap();
     let Outcome { rows, seated, .. } = Box::pin(run(&args, &place)).await.unwrap();
     assert_eq!(seated, 18, "everybody has media before anything is broken");
     let [node, edge] = rows.as_slice() else { panic!("{rows:?}") };

@@ -1,15 +1,10 @@
 //! `keystone doctor`: clean on a right cluster, and each planted fault found by its check.
 use crate::support::{Scratch, eventually, program, repository};
-use local::{
-    cluster::Cluster,
-    config::{Config, Media},
-    plan::{Options, PortBase},
-    postgres,
-};
+use local::{cluster::Cluster, config::Media, plan::Options, postgres};
 use serde_json::Value;
 use std::{collections::BTreeMap, path::Path, process::Stdio};
 use tokio::process::Command;
-use tokio_util::sync::CancellationToken;
+use trials::trial::Place;
 
 /// What the doctor says of the cluster in `data`, with some settings changed: its exit code, and its findings.
 async fn ask(data: &Path, changed: &[(&str, &str)]) -> (bool, Vec<Value>) {
@@ -61,16 +56,9 @@ pub(crate) async fn finds_ten_planted_faults() {
     let web = dir.path().join("web");
     std::fs::create_dir_all(&web).unwrap();
     std::fs::write(web.join("index.html"), "page").unwrap();
-    let data = dir.path().join("data");
-    let options = Options {
-        ports: PortBase::Free,
-        media: Some(Media::Builtin),
-        data: data.clone(),
-        web_root: web,
-        ..Options::in_repository(&repository())
-    };
-    let config = Config::from_process().unwrap();
-    let mut cluster = Cluster::start(options, &config, &CancellationToken::new()).await.unwrap();
+    let place = Place::new(&dir, &[]).unwrap();
+    let options = Options { media: Some(Media::Builtin), web_root: web, rate_limits: true, ..place.options() };
+    let (mut cluster, data) = (place.start(options).await.unwrap(), place.data);
     let rtmp = format!("rtmp://127.0.0.1:{}", cluster.plan().ports.node_rtmp(0));
     let right = [("SRT_BASE_URL", ""), ("RTMP_BASE_URL", rtmp.as_str())];
     let (healthy, findings) = eventually("both edges have reported their recording store and encoder", async || {

@@ -1,28 +1,21 @@
 //! Clusters beside each other.
-use crate::support::{Scratch, repository};
+use crate::support::Scratch;
 use futures_util::poll;
 use local::{
     cluster::Cluster,
-    config::{Config, Media},
-    plan::{ClusterError, Options, PortBase},
+    config::Media,
+    plan::{ClusterError, Options},
     ports::{Ports, Shape, free_shift},
 };
 use std::{
     net::{Ipv4Addr, TcpListener},
     pin::pin,
 };
-use tokio_util::sync::CancellationToken;
+use trials::trial::Place;
 
 async fn start(dir: &Scratch) -> Result<Cluster, ClusterError> {
-    let options = Options {
-        shape: Shape { controls: 1, edges: 1, nodes: 1 },
-        ports: PortBase::Free,
-        media: Some(Media::Builtin),
-        data: dir.path().join("data"),
-        durable: false,
-        ..Options::in_repository(&repository())
-    };
-    Cluster::start(options, &Config::from_process().unwrap(), &CancellationToken::new()).await
+    let (place, shape) = (Place::new(dir, &[]).unwrap(), Shape { controls: 1, edges: 1, nodes: 1 });
+    place.start(Options { shape, media: Some(Media::Builtin), durable: false, ..place.options() }).await
 }
 
 /// One of them also loses a port to another program after it has drawn it.

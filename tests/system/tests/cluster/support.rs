@@ -3,8 +3,7 @@ use local::{
     api::Api,
     cluster::Cluster,
     config::{Config, Media},
-    plan::{Options, PortBase},
-    secrets::random_text,
+    plan::Options,
 };
 use proto::{
     api::{CreateStream, CreateToken, IssuedToken, Live, Stream},
@@ -17,8 +16,11 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
-use tokio_util::sync::CancellationToken;
-use trials::media::{self, PlayOptions, PublishOptions, SessionHandle, Source, TestPicture};
+pub(crate) use trials::trial::Scratch;
+use trials::{
+    media::{self, PlayOptions, PublishOptions, SessionHandle, Source, TestPicture},
+    trial::{self, Place},
+};
 
 /// Longest wait for anything; a condition that holds returns at once.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
@@ -33,28 +35,6 @@ pub(crate) fn repository() -> PathBuf {
 /// One of our programs that other crates make.
 pub(crate) fn program(name: &'static str) -> PathBuf {
     local::tools::ours(&Config::from_process().unwrap(), name).unwrap_or_else(|error| panic!("{error}"))
-}
-
-/// A folder that is gone with the value.
-pub(crate) struct Scratch(PathBuf);
-
-impl Scratch {
-    pub(crate) fn new(name: &str) -> Self {
-        let dir = std::env::temp_dir().join(format!("keystone-{name}-{}", std::process::id()));
-        drop(std::fs::remove_dir_all(&dir));
-        std::fs::create_dir_all(&dir).unwrap();
-        Self(dir)
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.0));
-    }
 }
 
 /// A running cluster and an account on it.
@@ -94,23 +74,10 @@ impl Up {
         change: impl FnOnce(Options) -> Options,
     ) -> Self {
         let dir = Scratch::new("cluster");
-        let options = Options {
-            ports: PortBase::Free,
-            media: Some(media),
-            data: dir.path().join("data"),
-            durable: false,
-            ..Options::in_repository(&repository())
-        };
-        let (options, mut config) = (change(options), Config::from_process().unwrap());
-        config.passed_on.extend(settings.iter().map(|(name, value)| (name.into(), value.into())));
-        let cluster =
-            Cluster::start(options, &config, &CancellationToken::new()).await.unwrap_or_else(|error| panic!("{error}"));
-        let account = cluster.admin();
-        let anyone = Api::new(&account.api);
-        let admin = anyone.sign_in(&account.email, &account.password).await.unwrap();
-        let (email, password) = (format!("t{}@example.com", std::process::id()), random_text());
-        anyone.register(&email, &password, "Tester").await.unwrap();
-        let user = anyone.sign_in(&email, &password).await.unwrap();
+        let place = Place::new(&dir, settings).unwrap();
+        let options = Options { media: Some(media), rate_limits: true, durable: false, ..place.options() };
+        let cluster = place.start(change(options)).await.unwrap_or_else(|error| panic!("{error}"));
+        let (admin, user) = (trial::admin(&cluster).await.unwrap(), trial::account(&cluster).await.unwrap());
         Self { cluster, admin, user, _dir: dir }
     }
 

@@ -1,10 +1,11 @@
-//! The one Chromium of a run, controlled through `tests/clients/node/matrix.mjs`.
+//! The one Chromium of a run, controlled through `tests/clients/node/driver.mjs`.
 
 use super::{
     ffmpeg,
     judge::{Frame, Playback},
     signal::{self, Chunk},
 };
+use crate::trial::Scratch;
 use anyhow::{Context as _, ensure};
 use data_encoding::BASE64;
 use serde::{Deserialize, de::DeserializeOwned};
@@ -21,19 +22,23 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Browser {
     /// Closes Chromium and exits when its standard input is closed.
     driver: Child,
-    url: String,
     http: reqwest::Client,
+    _socket_dir: Scratch,
 }
 
 impl Browser {
     pub async fn start(root: &Path, log: &Path, tabs: u16) -> anyhow::Result<Self> {
-        let mut command = ffmpeg::program("node", &format!("tests/clients/node/matrix.mjs {tabs}"));
+        let dir = Scratch::new("browser");
+        let socket = dir.path().join("socket");
+        let mut command = ffmpeg::program("node", "tests/clients/node/driver.mjs");
+        command.arg(&socket).arg(tabs.to_string());
         command.current_dir(root).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(false);
         let mut driver = ffmpeg::spawn(&mut command, log)?;
         let mut lines = BufReader::new(driver.stdout.take().context("no pipe from Node")?).lines();
-        let url = tokio::time::timeout(REQUEST_TIMEOUT, lines.next_line()).await??;
-        let url = url.with_context(|| format!("Chromium did not start; see {}", log.display()))?;
-        Ok(Self { driver, url, http: reqwest::Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()? })
+        let ready = tokio::time::timeout(REQUEST_TIMEOUT, lines.next_line()).await??;
+        ready.with_context(|| format!("Chromium did not start; see {}", log.display()))?;
+        let http = reqwest::Client::builder().no_proxy().unix_socket(socket).timeout(REQUEST_TIMEOUT).build()?;
+        Ok(Self { driver, http, _socket_dir: dir })
     }
 
     pub async fn stop(mut self) -> anyhow::Result<()> {
@@ -41,12 +46,17 @@ impl Browser {
         Ok(())
     }
 
+    /// Calls a function of `tests/clients/node/viewers-page.mjs`. `call` is an array of its name and arguments.
+    pub async fn viewers(&self, call: &Value) -> anyhow::Result<Value> {
+        self.call("viewers", call).await
+    }
+
     pub(crate) async fn open(&self, request: &Value) -> anyhow::Result<Tab<'_>> {
         Ok(Tab { browser: self, id: self.call("open", request).await? })
     }
 
     async fn call<T: DeserializeOwned>(&self, command: &str, body: &Value) -> anyhow::Result<T> {
-        let response = self.http.post(format!("{}/{command}", self.url)).json(body).send().await?;
+        let response = self.http.post(format!("http://localhost/{command}")).json(body).send().await?;
         ensure!(response.status().is_success(), "Chromium: {}", ffmpeg::last_message(&response.text().await?));
         Ok(response.json().await?)
     }

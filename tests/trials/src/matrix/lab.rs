@@ -63,8 +63,7 @@ impl<'a> Lab<'a> {
         if let Some(accounts) = cached.as_ref().filter(|accounts| accounts.signed_in.elapsed() < SIGN_IN_INTERVAL) {
             return Ok(accounts.clone());
         }
-        let admin = self.cluster.admin();
-        let admin = Api::new(&admin.api).sign_in(&admin.email, &admin.password).await?;
+        let admin = trial::admin(self.cluster).await?;
         let owner = trial::account(self.cluster).await?;
         Ok(cached.insert(Accounts { owner, admin, signed_in: Instant::now() }).clone())
     }

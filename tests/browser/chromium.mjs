@@ -1,0 +1,27 @@
+/** Starts Chromium for tests and benchmarks. */
+import { existsSync } from "node:fs";
+import { createRequire } from "node:module";
+
+const { chromium } = createRequire(new URL("../../web/", import.meta.url))("playwright-core");
+
+const FLAGS = [
+  "--disable-gpu",
+  "--disable-quic",
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
+  "--autoplay-policy=no-user-gesture-required",
+  // Three cameras, of which the second (depth frames) cannot be encoded, and a screen.
+  "--use-fake-device-for-media-stream=device-count=3",
+];
+
+/**
+ * @param {string[]} flags further ones
+ * @param {{light?: boolean}} [options] `light` prefers the headless shell, which needs much less CPU
+ * @returns {Promise<import("playwright-core").Browser>}
+ */
+export function launchChromium(flags, { light = false } = {}) {
+  const shell = "/usr/bin/chromium-headless-shell";
+  const installed = light && existsSync(shell) ? shell : "/usr/bin/chromium";
+  return chromium.launch({ executablePath: process.env.CHROMIUM ?? installed, args: [...FLAGS, ...flags] });
+}

@@ -1,0 +1,155 @@
+/**
+ * The Chromium of trials and benchmarks. tests/trials/src/matrix/browser.rs posts `commands` to the Unix socket SOCKET.
+ * Prints a line when it is ready, and runs until its standard input is closed.
+ *
+ *     node driver.mjs SOCKET TABS      TABS: how many to open in advance
+ */
+import { once } from "node:events";
+import http from "node:http";
+import { json } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
+import { launchChromium } from "../../browser/chromium.mjs";
+
+const [socket, tabCount] = process.argv.slice(2);
+const FLAGS = [
+  "--allow-loopback-in-peer-connection",
+  // The cadence algorithm drops WebRTC frames that arrived in time, depending on the phase of the simulated display.
+  "--disable-rtc-smoothness-algorithm",
+  "--no-proxy-server",
+  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+];
+const HLS_LIBRARY = "../../../web/node_modules/hls.js/dist/hls.min.js";
+/** With these, Chromium offers its addresses instead of announcing mDNS names. */
+const PERMISSIONS = ["camera", "microphone"];
+/** Small, because every pixel is composited in software. */
+const VIEWPORT = { width: 360, height: 320 };
+
+/** @type {(name: string) => string} */
+const here = (name) => fileURLToPath(new URL(name, import.meta.url));
+
+/**
+ * The probe sees audio before the output device plays it. That delay depends on the buffer size, which differs between WebRTC and other media.
+ * @returns {Promise<{interactive: number, playback: number}>} milliseconds
+ */
+async function outputLatency() {
+  const tab = await browser.newPage();
+  const latency = {};
+  for (const hint of ["interactive", "playback"]) {
+    const audio = await tab.evaluateHandle((latencyHint) => new AudioContext({ latencyHint }), hint);
+    const measured = await tab.waitForFunction((output) => output.outputLatency * 1000, audio);
+    latency[hint] = await measured.jsonValue();
+  }
+  await tab.close();
+  console.error("audio output latency:", latency);
+  return latency;
+}
+
+/** @type {Map<string, string>} */
+const bundles = new Map();
+
+/**
+ * Loads a module into a tab as the global `name`. Only this needs the packages of `tests/clients/setup`.
+ * @type {(tab: import("playwright-core").Page, file: string, name: string) => Promise<void>}
+ */
+async function inject(tab, file, name) {
+  if (!bundles.has(file)) {
+    const { build } = await import("esbuild");
+    const { outputFiles } = await build({ entryPoints: [here(file)], bundle: true, write: false, globalName: name });
+    bundles.set(file, outputFiles[0].text);
+  }
+  await tab.addScriptTag({ content: bundles.get(file) });
+}
+
+const browser = await launchChromium(FLAGS, { light: true });
+const latencyMs = await outputLatency();
+
+/** @type {import("playwright-core").Page[]} */
+const tabs = [];
+/** @type {number[]} Tabs are reused, because starting one takes enough CPU to disturb the others. */
+const idle = [];
+
+/** @returns {Promise<number>} the tab's id */
+async function createTab() {
+  // A context has its own window; background tabs of a shared one are rendered once a second.
+  const context = await browser.newContext({ viewport: VIEWPORT, locale: "en", reducedMotion: "reduce", permissions: PERMISSIONS });
+  await context.addInitScript((outputLatencyMs) => Object.assign(window, { outputLatencyMs }), latencyMs);
+  await context.addInitScript({ path: here("matrix-probe.mjs") });
+  const tab = await context.newPage();
+  tab.on("pageerror", (error) => console.error(`${tab.url()}: ${error}`));
+  await tab.goto(origin);
+  return tabs.push(tab) - 1;
+}
+
+/** @type {(tab: import("playwright-core").Page) => Promise<void>} */
+async function clearCache(tab) {
+  const session = await tab.context().newCDPSession(tab);
+  await session.send("Network.clearBrowserCache");
+  await session.detach();
+}
+
+/** @type {Promise<import("playwright-core").Page> | undefined} One page has all viewers of viewers-page.mjs. */
+let viewersPage;
+
+/** @returns {Promise<import("playwright-core").Page>} */
+async function createViewersPage() {
+  const page = await browser.newPage({ viewport: { width: 300, height: 120 }, permissions: PERMISSIONS });
+  page.on("pageerror", (error) => console.error(String(error)));
+  await page.goto(origin);
+  await page.addScriptTag({ path: here(HLS_LIBRARY) });
+  await inject(page, "viewers-page.mjs", "viewers");
+  return page;
+}
+
+const commands = {
+  /** @type {(call: [string, ...unknown[]]) => Promise<unknown>} Calls a function of viewers-page.mjs. */
+  async viewers(call) {
+    viewersPage ??= createViewersPage();
+    const run = async ([name, ...args]) => JSON.stringify((await window.viewers[name](...args)) ?? null);
+    return JSON.parse(await (await viewersPage).evaluate(run, call));
+  },
+  /**
+   * @param {{role: "page" | "whep" | "hls" | "whip", url: string, token?: string, signal?: object, tuned?: boolean}} request
+   * @returns {Promise<number>} the tab's id
+   */
+  async open({ role, url, token, signal, tuned }) {
+    const id = idle.pop() ?? (await createTab());
+    try {
+      if (role === "hls") await clearCache(tabs[id]);
+      if (role === "hls") await tabs[id].addScriptTag({ path: here(HLS_LIBRARY) });
+      if (role !== "page") await inject(tabs[id], "matrix-clients.mjs", "clients");
+      if (role === "page") await tabs[id].goto(url, { waitUntil: "commit" });
+      else if (role === "hls") await tabs[id].evaluate((args) => window.clients.hls(...args), [url, tuned]);
+      else await tabs[id].evaluate(([name, ...args]) => window.clients[name](...args), [role, url, token, signal]);
+    } catch (error) {
+      await commands.close({ id });
+      throw error;
+    }
+    return id;
+  },
+  /** @type {(request: {id: number}) => Promise<object>} */
+  take: async ({ id }) => JSON.parse(await tabs[id].evaluate(() => window.takeSamples())),
+  /** @type {(request: {id: number}) => Promise<null>} */
+  async close({ id }) {
+    await tabs[id].evaluate(() => window.clients?.stop()).finally(() => tabs[id].goto(origin));
+    idle.push(id);
+    return null;
+  },
+};
+
+const control = http.createServer(async (request, response) => {
+  try {
+    response.end(JSON.stringify(await commands[request.url.slice(1)](await json(request))));
+  } catch (error) {
+    response.writeHead(500).end(String(error.message).split("\n")[0]);
+  }
+});
+control.keepAliveTimeout = 0;
+const blank = http.createServer((_, response) => response.setHeader("content-type", "text/html").end("<!doctype html><body>"));
+await Promise.all([control.listen(socket), blank.listen(0, "127.0.0.1")].map((server) => once(server, "listening")));
+const origin = `http://127.0.0.1:${blank.address().port}`;
+while (idle.length < Number(tabCount)) idle.push(await createTab());
+console.log("ready");
+
+await once(process.stdin.resume(), "end");
+await browser.close();
+for (const server of [control, blank]) server.close().closeAllConnections();
