@@ -22,15 +22,16 @@ DEMO_ARGS ?=
 UP_ARGS ?=
 # Passed to `keystone-trials chaos`: make chaos CHAOS_ARGS="--only node --runs 30 --publishers 8 --viewers 16"
 CHAOS_ARGS ?=
-# Passed to `keystone-trials matrix`, `players` and `hostile`
+# Passed to `keystone-trials matrix`, `players`, `hosts` and `hostile`
 MATRIX_ARGS ?=
 PLAYERS_ARGS ?=
+HOSTS_ARGS ?=
 HOSTILE_ARGS ?=
 # Passed to nextest: make test TEST_ARGS=whip
 TEST_ARGS ?=
 # The stages of `make test`, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
 QUICK_STAGES := runner unit deploy cluster ui
-SLOW_STAGES := check soak clients builtin browser install openapi stores sim docs audit matrix chaos
+SLOW_STAGES := check soak clients builtin browser install openapi stores sim docs audit matrix chaos hosts
 STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(SLOW_STAGES))
 # These need no debug build.
 LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim docs audit matrix chaos)
@@ -40,7 +41,7 @@ COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
 
-.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-reset test-prepare test-setup test-build test test-all $(STAGE_TARGETS) test-containers chaos matrix players hostile bench sim fuzz docs
+.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-reset test-prepare test-setup test-build test test-all $(STAGE_TARGETS) test-containers chaos matrix hosts players hostile bench sim fuzz docs
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
@@ -154,6 +155,10 @@ chaos: build-optimised ## Inject failures into a loaded cluster and write docs/c
 matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
 	@tests/clients/setup matrix
 	@exec $(BUILT)/release/keystone-trials matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
+
+hosts: build web ## Run a cluster across network namespaces, with faults between its hosts (HOSTS_ARGS="--only outage")
+	@deploy/setup.sh hosts
+	@exec $(TRIALS) hosts $(HOSTS_ARGS)
 
 players: build ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
 	@tests/clients/setup players

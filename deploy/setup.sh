@@ -6,7 +6,8 @@
 #       base      what the other parts start with: C compiler, OpenSSL, Git, Python
 #       packages  the other Debian packages
 #       tools     packages of Python and Node
-#   deploy/setup.sh machete              what looks for unused dependencies (`make test-all`)
+#   deploy/setup.sh machete              what looks for unused dependencies (`make test-audit`)
+#   deploy/setup.sh hosts                what `make hosts` builds its network with
 #   deploy/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is
 set -eu
 cd "$(dirname "$0")/.."
@@ -64,6 +65,14 @@ missing_wanted() {
     have redis-sentinel || echo redis-sentinel
     have openssl || echo openssl
     have shellcheck || echo shellcheck
+}
+missing_hosts() {
+    have ip || echo iproute2
+    have nft || echo nftables
+    have socat || echo socat
+    have openssl || echo openssl
+    have_chromium || echo chromium
+    ls /usr/lib/*/faketime/libfaketimeMT.so.1 >/dev/null 2>&1 || echo libfaketime
 }
 
 as_root() {
@@ -203,6 +212,7 @@ base) install_base ;;
 packages) install_packages "$(list missing_required)" "$(list missing_wanted)" ;;
 tools) install_tools ;;
 machete) install_machete ;;
+hosts) install_packages "$(list missing_hosts)" "" ;;
 --check) check ;;
 *) die "there is no part $1: see the head of deploy/setup.sh" ;;
 esac

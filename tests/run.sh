@@ -62,6 +62,7 @@ stage_audit() {
 }
 stage_matrix() { tests/clients/setup matrix && trial matrix; }
 stage_chaos() { trial chaos; }
+stage_hosts() { deploy/setup.sh hosts && "$built/debug/keystone-trials" hosts; }
 
 # run STAGE [ARGUMENT…]
 run() (

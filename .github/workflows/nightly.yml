@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [runner, unit, deploy, cluster, ui, check, soak, clients, builtin, browser, install, openapi, stores, sim, docs, audit, matrix, chaos]
+        stage: [runner, unit, deploy, cluster, ui, check, soak, clients, builtin, browser, install, openapi, stores, sim, docs, audit, matrix, chaos, hosts]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
@@ -23,6 +23,9 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/tools-from-images.sh
+      # Ubuntu denies capabilities in user namespaces by default.
+      - if: matrix.stage == 'hosts'
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make "test-$STAGE"
         env:
           STAGE: ${{ matrix.stage }}

@@ -2,21 +2,25 @@
  * The Chromium of trials and benchmarks. tests/trials/src/matrix/browser.rs posts `commands` to the Unix socket SOCKET.
  * Prints a line when it is ready, and runs until its standard input is closed.
  *
- *     node driver.mjs SOCKET TABS      TABS: how many to open in advance
+ *     node driver.mjs SOCKET TABS [SITE]
+ *
+ * TABS are opened in advance. SITE is the only name that Chromium resolves, and its certificate is not verified.
  */
 import { once } from "node:events";
 import http from "node:http";
 import { json } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { cameraOn, signIn } from "../../browser/browser.mjs";
 import { launchChromium } from "../../browser/chromium.mjs";
 
-const [socket, tabCount] = process.argv.slice(2);
+const [socket, tabCount, site] = process.argv.slice(2);
 const FLAGS = [
   "--allow-loopback-in-peer-connection",
-  // The cadence algorithm drops WebRTC frames that arrived in time, depending on the phase of the simulated display.
-  "--disable-rtc-smoothness-algorithm",
   "--no-proxy-server",
-  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1".concat(site ? `, EXCLUDE ${site}` : ""),
+  // The cadence algorithm drops some WebRTC frames that arrived in time, depending on the phase of the simulated display.
+  // It stays on for a site, whose viewers lose late frames to it.
+  site ? "--ignore-certificate-errors" : "--disable-rtc-smoothness-algorithm",
 ];
 const HLS_LIBRARY = "../../../web/node_modules/hls.js/dist/hls.min.js";
 /** With these, Chromium offers its addresses instead of announcing mDNS names. */
@@ -67,6 +71,8 @@ const latencyMs = await outputLatency();
 const tabs = [];
 /** @type {number[]} Tabs are reused, because starting one takes enough CPU to disturb the others. */
 const idle = [];
+/** @type {Set<import("playwright-core").Page>} */
+const signedIn = new Set();
 
 /** @returns {Promise<number>} the tab's id */
 async function createTab() {
@@ -85,6 +91,23 @@ async function clearCache(tab) {
   const session = await tab.context().newCDPSession(tab);
   await session.send("Network.clearBrowserCache");
   await session.detach();
+}
+
+/**
+ * @param {import("playwright-core").Page} tab
+ * @param {string} url the page of a stream
+ * @param {string[]} account the email and password of its owner
+ * @returns {Promise<void>}
+ */
+async function pressGoLive(tab, url, account) {
+  if (!signedIn.has(tab)) {
+    await signIn(tab, new URL(url).origin, ...account);
+    await tab.getByRole("heading", { name: "My streams" }).waitFor();
+    signedIn.add(tab);
+  }
+  await tab.goto(url);
+  await cameraOn(tab);
+  await tab.getByRole("button", { name: "Go live" }).click();
 }
 
 /** @type {Promise<import("playwright-core").Page> | undefined} One page has all viewers of viewers-page.mjs. */
@@ -108,16 +131,17 @@ const commands = {
     return JSON.parse(await (await viewersPage).evaluate(run, call));
   },
   /**
-   * @param {{role: "page" | "whep" | "hls" | "whip", url: string, token?: string, signal?: object, tuned?: boolean}} request
+   * @param {{role: "page" | "whep" | "hls" | "whip" | "studio", url: string, token?: string, account?: string[], signal?: object, tuned?: boolean}} request
    * @returns {Promise<number>} the tab's id
    */
-  async open({ role, url, token, signal, tuned }) {
+  async open({ role, url, token, account, signal, tuned }) {
     const id = idle.pop() ?? (await createTab());
     try {
       if (role === "hls") await clearCache(tabs[id]);
       if (role === "hls") await tabs[id].addScriptTag({ path: here(HLS_LIBRARY) });
-      if (role !== "page") await inject(tabs[id], "matrix-clients.mjs", "clients");
+      if (role !== "page" && role !== "studio") await inject(tabs[id], "matrix-clients.mjs", "clients");
       if (role === "page") await tabs[id].goto(url, { waitUntil: "commit" });
+      else if (role === "studio") await pressGoLive(tabs[id], url, account);
       else if (role === "hls") await tabs[id].evaluate((args) => window.clients.hls(...args), [url, tuned]);
       else await tabs[id].evaluate(([name, ...args]) => window.clients[name](...args), [role, url, token, signal]);
     } catch (error) {

@@ -146,10 +146,12 @@ window.takeSamples = () => {
     frames: frames.splice(0),
     audio: audio.splice(0).map(({ timestamp, clock, samples }) => [timestamp + clock.offset, samples]),
     skews: skews.splice(0),
+    now: performance.now(),
     time_origin: performance.timeOrigin,
     ...window.clients?.report,
     player: {
       hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
+      phase: document.querySelector(".stage[data-phase]")?.dataset.phase,
       captions_button: document.querySelector(".stage button[aria-label*=caption i]") !== null,
     },
   });

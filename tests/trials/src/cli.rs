@@ -21,6 +21,8 @@ pub enum Command {
     Chaos(Chaos),
     /// Publish what encoders send to a cluster of real SRS nodes, and judge every output as a viewer would (`make matrix`).
     Matrix(Matrix),
+    /// Run a cluster across network namespaces, with faults between its hosts (`make hosts`).
+    Hosts(Hosts),
     /// Play a stream live and recorded in third-party HLS players (tests/clients/README.md).
     Players(Players),
     /// Attack an edge beside live streams and measure what their viewers notice (`make hostile`).
@@ -83,6 +85,50 @@ pub struct Matrix {
     /// Keep the clusters' folders, with all logs and captures.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
+}
+
+/// `keystone-trials hosts`.
+#[derive(Debug, Clone, Args)]
+pub struct Hosts {
+    /// Only these cases.
+    #[arg(long, value_name = "CASE", value_delimiter = ',')]
+    pub only: Vec<HostsCase>,
+    /// Keep the logs of each case here.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+    /// How the program calls itself inside the namespaces of a case.
+    #[arg(long, hide = true, requires = "data")]
+    pub inside: Option<HostsCase>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum HostsCase {
+    /// The stream's media node dies silently.
+    DeadNode,
+    /// An edge dies silently behind the balancer.
+    DeadEdge,
+    /// The edge that takes a node's hooks is killed.
+    LostHooks,
+    /// The viewers' edge cannot reach the stream's node.
+    NodeCut,
+    /// The host of control-api and the stores is unreachable for 25 s.
+    StoresCut,
+    /// An edge's clock is three minutes behind.
+    WrongClock,
+    /// An edge is 80 ms from the other servers, and then loses 1%.
+    DistantEdge,
+    /// The viewer's link is slower than the stream.
+    SlowLink,
+    /// The viewer is 150 ms away and loses 5%.
+    LossyLink,
+    /// The viewer is offline for 5 s, and its HTTP for 5 s more.
+    Outage,
+    /// The client's firewall allows only TCP port 443.
+    OnlyHttps,
+    /// The client connects by IPv6.
+    Ipv6,
+    /// The client's path has an MTU of 1,280 bytes.
+    SmallMtu,
 }
 
 /// `keystone-trials players`.

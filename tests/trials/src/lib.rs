@@ -5,6 +5,7 @@ pub mod cli;
 mod expected;
 pub mod hls;
 pub mod hostile;
+pub mod hosts;
 pub mod link;
 pub mod matrix;
 pub mod media;

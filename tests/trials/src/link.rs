@@ -55,6 +55,7 @@ struct Lane {
     random: u64,
     /// When each queued packet will have left, and its size.
     queue: VecDeque<(Instant, usize)>,
+    offered_bytes: u64,
 }
 
 impl Lane {
@@ -104,9 +105,15 @@ impl Link {
     pub(crate) fn send(&self, direction: Direction, bytes: usize, now: Instant) -> Option<Instant> {
         let State { conditions, lanes } = &mut *locked(&self.0);
         let lane = &mut lanes[direction as usize];
+        lane.offered_bytes += bytes as u64;
         let lost = conditions.loss_percent > 0 && lane.loses(conditions.loss_percent);
         let fits = lane.queued_bytes(now) + bytes <= conditions.queue_bytes;
         (fits && !lost).then(|| lane.enqueue(bytes, conditions.kbps, now) + conditions.round_trip / 2)
+    }
+
+    /// All that was sent so far, including what was dropped.
+    pub(crate) fn offered_bytes(&self, direction: Direction) -> u64 {
+        locked(&self.0).lanes[direction as usize].offered_bytes
     }
 
     /// When bytes of a response have left. Nothing is dropped, because the sender waits for that.

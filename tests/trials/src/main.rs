@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use trials::{
     chaos,
     cli::{Cli, Command},
-    hostile, matrix,
+    hostile, hosts, matrix,
 };
 
 // Children end with the thread that started them, so all of them are started from this one.
@@ -15,6 +15,7 @@ async fn main() -> ExitCode {
     local::program::run("keystone-trials", async |config| match cli.command {
         Command::Chaos(args) => Box::pin(chaos::command(args, config)).await,
         Command::Matrix(args) => Box::pin(matrix::command(args, config)).await,
+        Command::Hosts(args) => Box::pin(hosts::command(args, config)).await,
         Command::Players(args) => Box::pin(matrix::players::command(args, config)).await,
         Command::Hostile(args) => Box::pin(hostile::command(args, config)).await,
     })

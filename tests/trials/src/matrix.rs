@@ -22,11 +22,13 @@ mod programme;
 mod publish;
 mod round;
 mod screen;
-mod signal;
+pub(crate) mod signal;
 mod viewers;
 
 pub use browser::Browser;
+pub(crate) use browser::Tab;
 pub use clients::Source;
+pub(crate) use lab::poll;
 pub use programme::Programme;
 pub use screen::{PlayerSettings, Presented, Screen};
 

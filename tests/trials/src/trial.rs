@@ -119,6 +119,9 @@ pub(crate) async fn command(
     let (page, broken) = match run(&place).await {
         Err(error) if matches!(error.downcast_ref(), Some(ClusterError::Cancelled)) => {
             say::note(&format!("{name}: interrupted; all of it was ended"));
+            if !keep && place.data.exists() {
+                std::fs::remove_dir_all(&place.data)?;
+            }
             return Ok(ExitCode::FAILURE);
         }
         made => made?,

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use std::{path::Path, process::Stdio, time::Duration};
 use tokio::{
     io::{AsyncBufReadExt as _, BufReader},
-    process::Child,
+    process::{Child, Command},
 };
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -28,10 +28,20 @@ pub struct Browser {
 
 impl Browser {
     pub async fn start(root: &Path, log: &Path, tabs: u16) -> anyhow::Result<Self> {
+        Self::start_with(ffmpeg::program("node", ""), None, root, log, tabs).await
+    }
+
+    /// `command` runs Node. `site` is a name that Chromium may visit, whatever its certificate.
+    pub(crate) async fn start_with(
+        mut command: Command,
+        site: Option<&str>,
+        root: &Path,
+        log: &Path,
+        tabs: u16,
+    ) -> anyhow::Result<Self> {
         let dir = Scratch::new("browser");
         let socket = dir.path().join("socket");
-        let mut command = ffmpeg::program("node", "tests/clients/node/driver.mjs");
-        command.arg(&socket).arg(tabs.to_string());
+        command.arg("tests/clients/node/driver.mjs").arg(&socket).arg(tabs.to_string()).args(site);
         command.current_dir(root).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(false);
         let mut driver = ffmpeg::spawn(&mut command, log)?;
         let mut lines = BufReader::new(driver.stdout.take().context("no pipe from Node")?).lines();
@@ -93,6 +103,9 @@ pub(crate) struct Samples {
     /// The Unix time from which the other milliseconds count.
     #[serde(default)]
     pub(crate) time_origin: f64,
+    /// When these samples were taken.
+    #[serde(default)]
+    pub(crate) now: f64,
     /// When the bare HLS player was opened, and all its errors so far.
     #[serde(default)]
     pub(crate) opened: f64,
@@ -105,9 +118,17 @@ pub(crate) struct Samples {
 pub(crate) struct Player {
     pub(crate) hls: bool,
     pub(crate) captions_button: bool,
+    /// Only the studio has one.
+    pub(crate) phase: Option<String>,
 }
 
 impl Samples {
+    pub(crate) fn intact_frames(&self) -> anyhow::Result<Vec<Frame>> {
+        let mut playback = Playback::default();
+        self.append_to(&mut playback)?;
+        Ok(playback.frames.into_iter().filter(|frame| frame.number.is_some()).collect())
+    }
+
     pub(crate) fn append_to(&self, playback: &mut Playback) -> anyhow::Result<()> {
         playback.skews.extend(&self.skews);
         for &(at_ms, uninspected, ref pixels) in &self.frames {

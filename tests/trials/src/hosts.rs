@@ -1,0 +1,107 @@
+//! `keystone-trials hosts`: option B of the hosting guide on separate hosts, with faults in the network between them.
+//!
+//! Each case runs this program again as the first process of new network, mount, IPC and PID namespaces. No interface leads out of
+//! them, and the kernel removes them with every process in them when that one ends, however it ends.
+
+mod cases;
+mod clients;
+mod deployment;
+mod network;
+mod wan;
+
+use crate::{
+    cli::{self, HostsCase},
+    expected::Results,
+    matrix::ffmpeg,
+    trial::{self, Place},
+};
+use anyhow::{Context as _, ensure};
+use cases::{Check, EXPECTED_FAILURES};
+use clap::ValueEnum as _;
+use clients::Lab;
+use deployment::{CERTIFICATE, Deployment, Programs, SITE};
+use local::{config::Config, paths::repository, plan::ClusterError, say, tools, users};
+use network::{Host, Network};
+use std::{
+    path::Path,
+    process::{ExitCode, Stdio},
+    time::Duration,
+};
+use tokio::time::{Instant, timeout};
+
+const CASE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+const NAMESPACES: &str = "--net --mount --ipc --pid --fork --kill-child --mount-proc";
+/// PostgreSQL refuses to run as root, so the user stays the same and only gets capabilities.
+const USER_NAMESPACE: &str = "--user --map-current-user --keep-caps";
+/// Programs and their Debian packages.
+const TOOLS: [(&str, &str); 7] = [
+    ("unshare", "util-linux"),
+    ("nsenter", "util-linux"),
+    ("ip", "iproute2"),
+    ("nft", "nftables"),
+    ("socat", "socat"),
+    ("openssl", "openssl"),
+    ("ffmpeg", "ffmpeg"),
+];
+
+/// Runs the command. The exit code is 1 if a check failed unexpectedly, or an expected failure passed.
+pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCode> {
+    let programs = Programs::find(&config)?;
+    if let Some((case, logs)) = args.inside.zip(args.data.as_deref()) {
+        let checks = Box::pin(play(case, programs, logs, &config)).await?;
+        say::out(&serde_json::to_string(&checks)?);
+        return Ok(ExitCode::SUCCESS);
+    }
+    for (program, package) in TOOLS {
+        tools::system(&config, program, package)?;
+    }
+    trial::command("hosts", (args.data, None), config, async |place| {
+        ensure!(place.root.join("web/dist/index.html").exists(), "web/dist is missing: run `make web`");
+        let mut results = Results::default();
+        for case in trial::chosen(&args.only) {
+            let name = case.to_possible_value().context("a case without a name")?.get_name().to_owned();
+            let started = Instant::now();
+            let checks = place.cancel.run_until_cancelled(in_namespaces(&name, place)).await;
+            match checks.ok_or(ClusterError::Cancelled)? {
+                Ok(checks) => checks
+                    .iter()
+                    .for_each(|check| results.add(&check.name, check.failure.as_slice(), EXPECTED_FAILURES)),
+                Err(error) => results.failed.push(format!("{name}: not carried out: {error:#}")),
+            }
+            say::note(&format!("hosts: {name} took {} s", started.elapsed().as_secs()));
+        }
+        results.lines().iter().for_each(|line| say::out(line));
+        Ok((String::new(), results.failed.len()))
+    })
+    .await
+}
+
+/// Everything that the hosts write, except their logs, goes to file systems that end with the namespaces.
+async fn in_namespaces(case: &str, place: &Place) -> anyhow::Result<Vec<Check>> {
+    let logs = std::path::absolute(place.data.join(case))?;
+    std::fs::create_dir_all(&logs)?;
+    let prepare = format!(
+        "mount -t tmpfs hosts /run; mount -t tmpfs hosts /dev/shm; mkdir /run/tmp
+         printf '127.0.0.1 localhost\\n{} {SITE}\\n' >/run/hosts; mount --bind /run/hosts /etc/hosts
+         PATH=$PATH:/usr/sbin:/sbin; exec \"$@\"",
+        Host::Balancer.public()
+    );
+    let user = if users::our_uid() == 0 { "" } else { USER_NAMESPACE };
+    let mut command = ffmpeg::program("setpriv", &format!("--pdeathsig KILL unshare {user} {NAMESPACES} sh -ec"));
+    command.args([&prepare, "sh"]).arg(std::env::current_exe()?).args(["hosts", "--inside", case, "--data"]).arg(&logs);
+    command.envs([("HOME", "/run/tmp"), ("TMPDIR", "/run/tmp"), ("SSL_CERT_FILE", CERTIFICATE), ("no_proxy", "*")]);
+    // In a process group of its own, so that Ctrl-C reaches only this process.
+    let output = timeout(CASE_TIMEOUT, command.process_group(0).stdout(Stdio::piped()).output()).await;
+    let output = output.context("it hangs")??;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(serde_json::from_slice(&output.stdout)?)
+}
+
+/// Runs inside the namespaces.
+async fn play(case: HostsCase, programs: Programs, logs: &Path, config: &Config) -> anyhow::Result<Vec<Check>> {
+    let network = Network::build().await?;
+    let root = repository(&std::env::current_dir()?);
+    let deployment = Box::pin(Deployment::start(programs, &root, logs, config)).await?;
+    let mut lab = Lab { network, deployment, root, logs: logs.to_owned() };
+    cases::play(case, &mut lab).await
+}

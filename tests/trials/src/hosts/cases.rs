@@ -1,0 +1,66 @@
+//! The cases, and the checks that are known to fail.
+//!
+//! A case first sees that what it will check works without the fault. If that does not hold, or the fault does not take effect, it returns
+//! an error, which no expected failure excuses.
+
+mod access;
+mod servers;
+
+use super::clients::Lab;
+use crate::{cli::HostsCase, expected::ExpectedFailure};
+use serde::{Deserialize, Serialize};
+
+const fn expected(check: &'static str, reason: &'static str) -> ExpectedFailure {
+    ExpectedFailure { check, reason }
+}
+
+pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
+    expected("new streams go live when a node's hooks fail", "stays offline"),
+    expected("a new WHEP viewer plays when its node's hooks fail", "no video"),
+    expected("WHEP plays or ends when its edge cannot reach the node", "the session is open without video"),
+    expected("HTTP-FLV plays or ends when its edge cannot reach the node", "the session is open without video"),
+    expected("an edge with a wrong clock works or is not ready", "it is ready, and its WHEP viewer gets no video"),
+    expected("the doctor finds an edge's wrong clock", "no skew detected"),
+    expected("an encoder outlasts a cut to the stores", "it was disconnected when control-api returned"),
+    expected("the balancer retries requests to a silent edge", "requests failed"),
+    expected("a distant edge fetches a stream once", "times its bitrate"),
+    expected("HTTP-FLV at a distant edge survives 1% loss", "of the frames arrive"),
+    expected("an edge does not flood a slow link", "times the link's rate"),
+    expected("video moves on a slow link", "it freezes for"),
+    expected("the watch page soon falls back to HLS", "later than by WebRTC"),
+    expected("the studio reports a blocked network", "it is still going live"),
+    expected("a stream is not live before its publisher connects", "it is listed as live"),
+    expected("RTMP plays by IPv6", "no video"),
+    expected("SRT plays by IPv6", "no video"),
+    expected("SRT plays with an MTU of 1280", "no video"),
+    expected("the watch page is smooth at 150 ms and 5% loss", "of the frames are shown"),
+    expected("the watch page resumes soon after an outage", "it freezes for"),
+];
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Check {
+    pub(super) name: String,
+    pub(super) failure: Option<String>,
+}
+
+fn check(name: &str, holds: bool, otherwise: &str) -> Check {
+    Check { name: name.to_owned(), failure: (!holds).then(|| otherwise.to_owned()) }
+}
+
+pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    match case {
+        HostsCase::DeadNode => Box::pin(servers::dead_node(lab)).await,
+        HostsCase::DeadEdge => Box::pin(servers::dead_edge(lab)).await,
+        HostsCase::LostHooks => Box::pin(servers::lost_hooks(lab)).await,
+        HostsCase::NodeCut => Box::pin(servers::node_cut(lab)).await,
+        HostsCase::StoresCut => Box::pin(servers::stores_cut(lab)).await,
+        HostsCase::WrongClock => Box::pin(servers::wrong_clock(lab)).await,
+        HostsCase::DistantEdge => Box::pin(servers::distant_edge(lab)).await,
+        HostsCase::SlowLink => Box::pin(access::slow_link(lab)).await,
+        HostsCase::LossyLink => Box::pin(access::lossy_link(lab)).await,
+        HostsCase::Outage => Box::pin(access::outage(lab)).await,
+        HostsCase::OnlyHttps => Box::pin(access::only_https(lab)).await,
+        HostsCase::Ipv6 => Box::pin(access::ipv6(lab)).await,
+        HostsCase::SmallMtu => Box::pin(access::small_mtu(lab)).await,
+    }
+}

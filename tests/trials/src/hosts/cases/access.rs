@@ -1,0 +1,176 @@
+//! Faults of the client's network.
+
+use super::{Check, check};
+use crate::{
+    hosts::{
+        clients::{HEALTHY_TIMEOUT, Lab, Page, VIDEO},
+        deployment::SITE,
+        network::Host,
+    },
+    link::{Conditions, Direction, Link},
+    matrix::{Browser, poll},
+};
+use anyhow::{Context as _, ensure};
+use std::{
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
+use tokio::time::sleep;
+
+/// Lower than in the matrix, because these cases are about much larger losses.
+const FRAMES_PERCENT_MIN: u32 = 85;
+const SAMPLE_DURATION: Duration = Duration::from_secs(8);
+/// FFmpeg has started and decoded a keyframe by then, with time to spare.
+const PLAY_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Sets the conditions between the client and every public host, each of which has a link of its own.
+async fn set_access(lab: &mut Lab, conditions: Conditions) -> anyhow::Result<Vec<Link>> {
+    let mut links = Vec::new();
+    for host in [Host::EdgeA, Host::EdgeB, Host::Balancer] {
+        links.push(lab.network.set(Host::Client, host, conditions).await?);
+    }
+    Ok(links)
+}
+
+/// Opens the watch page, and sees it play smoothly by WebRTC.
+async fn smooth_page<'a>(browser: &'a Browser, stream: &str) -> anyhow::Result<Page<'a>> {
+    let page = Page::open(browser, stream).await?;
+    ensure!(!page.uses_hls, "the watch page does not use WebRTC, even without the fault");
+    let percent = page.watch(SAMPLE_DURATION).await?.frames_percent;
+    ensure!(percent >= FRAMES_PERCENT_MIN, "the watch page shows {percent}% of the frames, even without the fault");
+    Ok(page)
+}
+
+pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    /// Keyframes are many times larger than other frames, as those of a camera are.
+    const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset ultrafast -g 60 \
+                         -b:v 1500k -maxrate 1500k -bufsize 1500k -x264-params ipratio=10";
+    const KBPS: u32 = 1_000;
+    const SECONDS: u32 = 20;
+    /// Keyframes alone would fit, and come every 2 s.
+    const FREEZE_MAX: Duration = Duration::from_secs(5);
+    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    let links = set_access(lab, Conditions::REMOTE).await?;
+    let page = smooth_page(&browser, &broadcast.id).await?;
+    // The queue holds 250 ms.
+    set_access(lab, Conditions { kbps: Some(KBPS), queue_bytes: 31_250, ..Conditions::REMOTE }).await?;
+    let sent = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
+    let (before, freeze) = (sent(), page.watch(Duration::from_secs(SECONDS.into())).await?.longest_freeze);
+    let load = (sent() - before) as f64 * 8.0 / f64::from(KBPS * 1_000 * SECONDS);
+    Ok(vec![
+        // The stream itself has 1.7 times that rate.
+        check("an edge does not flood a slow link", load <= 2.0, &format!("it sends {load:.1} times the link's rate")),
+        check("video moves on a slow link", freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
+    ])
+}
+
+pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    const DISTANT: Conditions = Conditions { round_trip: Duration::from_millis(150), ..Conditions::PERFECT };
+    /// For the jitter buffer to grow.
+    const ADAPTATION: Duration = Duration::from_secs(3);
+    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    set_access(lab, DISTANT).await?;
+    let page = smooth_page(&browser, &broadcast.id).await?;
+    set_access(lab, Conditions { loss_percent: 5, ..DISTANT }).await?;
+    sleep(ADAPTATION).await;
+    let percent = page.watch(2 * SAMPLE_DURATION).await?.frames_percent;
+    let failure = format!("{percent}% of the frames are shown");
+    Ok(vec![check("the watch page is smooth at 150 ms and 5% loss", percent >= FRAMES_PERCENT_MIN, &failure)])
+}
+
+pub(super) async fn outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    const OUTAGE: Duration = Duration::from_secs(5);
+    /// A session that is kept resumes at the next keyframe, at the latest.
+    const FREEZE_MAX: Duration = Duration::from_millis(7_500);
+    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    set_access(lab, Conditions::REMOTE).await?;
+    let page = smooth_page(&browser, &broadcast.id).await?;
+    let interruption = async {
+        set_access(lab, Conditions::CUT).await?;
+        sleep(OUTAGE).await;
+        // How long TCP's backoff delays HTTP after an outage is a matter of chance. A second outage stands in for it.
+        for edge in Host::EDGES {
+            lab.network.set(Host::Client, edge, Conditions::REMOTE).await?;
+        }
+        sleep(OUTAGE).await;
+        set_access(lab, Conditions::REMOTE).await?;
+        sleep(2 * SAMPLE_DURATION).await;
+        Ok(())
+    };
+    let freeze = page.during(interruption).await?.longest_freeze;
+    ensure!(freeze > OUTAGE / 2, "the outage did not stop the video");
+    ensure!(page.watch(OUTAGE).await?.frames_percent > 0, "the watch page never resumed");
+    Ok(vec![check(
+        "the watch page resumes soon after an outage",
+        freeze <= FREEZE_MAX,
+        &format!("it freezes for {freeze:.1?}"),
+    )])
+}
+
+pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    const FALLBACK_MAX: Duration = Duration::from_secs(3);
+    const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
+    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    let open = Page::open(&browser, &broadcast.id).await?;
+    let usual_startup = open.startup;
+    ensure!(!open.uses_hls, "the watch page does not use WebRTC, even without the fault");
+    open.close().await?;
+    let (studio, _) = lab.studio(&browser).await?;
+    let live =
+        poll(HEALTHY_TIMEOUT, async || studio.take().await.ok()?.player.phase.filter(|phase| phase == "live")).await;
+    live.context("the studio does not go live, even without the fault")?;
+    studio.close().await?;
+
+    lab.network.allow_only_https().await?;
+    let blocked = Page::open(&browser, &broadcast.id).await?;
+    let delay = blocked.startup.saturating_sub(usual_startup);
+    ensure!(blocked.uses_hls, "the firewall lets WebRTC pass");
+    blocked.close().await?;
+    let (studio, stream) = lab.studio(&browser).await?;
+    let is_starting = async || anyhow::Ok(studio.take().await?.player.phase.as_deref() == Some("starting"));
+    let (listed, ()) = tokio::join!(poll(REPORT_TIMEOUT, async || lab.live(&stream).await), sleep(REPORT_TIMEOUT));
+    Ok(vec![
+        check(
+            "the watch page soon falls back to HLS",
+            delay <= FALLBACK_MAX,
+            &format!("it starts {delay:.1?} later than by WebRTC"),
+        ),
+        check("the studio reports a blocked network", !is_starting().await?, "it is still going live"),
+        check("a stream is not live before its publisher connects", listed.is_none(), "it is listed as live"),
+    ])
+}
+
+fn rtmp_url(edge: IpAddr, stream: &str) -> String {
+    format!("rtmp://{}/live/{stream}", SocketAddr::new(edge, 1935))
+}
+
+fn srt_url(edge: IpAddr, stream: &str) -> String {
+    format!("srt://{}?streamid=%23!::r=live/{stream},m=request", SocketAddr::new(edge, 10080))
+}
+
+pub(super) async fn ipv6(lab: &Lab) -> anyhow::Result<Vec<Check>> {
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let (ipv4, ipv6) = (IpAddr::from(Host::EdgeA.public()), IpAddr::from(Host::EdgeA.ipv6()));
+    let mut connect = Host::Client.command("socat", &format!("-u /dev/null TCP6:[{ipv6}]:8000,connect-timeout=10"));
+    ensure!(connect.status().await?.success(), "the client does not reach the edge's WebRTC port by IPv6");
+    let mut checks = Vec::new();
+    for (protocol, url) in [("RTMP", rtmp_url as fn(IpAddr, &str) -> String), ("SRT", srt_url)] {
+        lab.player(Some(Host::Client), &url(ipv4, &broadcast.id))?.playing(protocol).await?;
+        let plays = lab.player(Some(Host::Client), &url(ipv6, &broadcast.id))?.advances(PLAY_TIMEOUT).await;
+        checks.push(check(&format!("{protocol} plays by IPv6"), plays, "no video"));
+    }
+    Ok(checks)
+}
+
+pub(super) async fn small_mtu(lab: &Lab) -> anyhow::Result<Vec<Check>> {
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let (edge, id) = (Host::EdgeA.public().into(), &broadcast.id);
+    lab.player(Some(Host::Client), &srt_url(edge, id))?.playing("SRT").await?;
+    lab.network.set_client_mtu(1_280).await?;
+    let mut checks = Vec::new();
+    for (protocol, url) in [("HTTP-FLV", format!("https://{SITE}/live/{id}.flv")), ("SRT", srt_url(edge, id))] {
+        let plays = lab.player(Some(Host::Client), &url)?.advances(PLAY_TIMEOUT).await;
+        checks.push(check(&format!("{protocol} plays with an MTU of 1280"), plays, "no video"));
+    }
+    Ok(checks)
+}

@@ -1,0 +1,234 @@
+//! Faults of the servers, and of the network between them.
+
+use super::{Check, check};
+use crate::{
+    hosts::{
+        clients::{FRAME_RATE, HEALTHY_TIMEOUT, Lab, Player, VIDEO},
+        deployment::{SITE, edge_url, readiness_url},
+        network::Host,
+    },
+    link::{Conditions, Direction},
+    matrix::poll,
+};
+use anyhow::{Context as _, ensure};
+use futures_util::future::join_all;
+use reqwest::Client;
+use serde_json::Value;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// Five seconds to recover, and one to play.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(6);
+/// Frames that were on their way when a fault began have arrived after this time.
+const DRAIN_TIME: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
+
+fn flv(lab: &Lab, edge: Host, stream: &str) -> anyhow::Result<Player> {
+    lab.player(None, &format!("{}/live/{stream}.flv", edge_url(edge)))
+}
+
+fn http() -> reqwest::Result<Client> {
+    Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()
+}
+
+async fn kill_silently(lab: &mut Lab, host: Host) -> anyhow::Result<()> {
+    lab.network.isolate(host).await?;
+    lab.deployment.kill(host).await
+}
+
+pub(super) async fn dead_node(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let viewer = Player::whep(Host::EdgeB, &broadcast.id).await?.playing("WHEP").await?;
+    kill_silently(lab, broadcast.node).await?;
+    sleep(DRAIN_TIME).await;
+    Ok(vec![check("WHEP outlasts the silent death of its node", viewer.advances(RECOVERY_TIMEOUT).await, "no video")])
+}
+
+pub(super) async fn dead_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    const REQUESTS: u32 = 10;
+    const REQUEST_INTERVAL: Duration = Duration::from_millis(250);
+    let (broadcast, http) = (lab.broadcast(Host::EdgeA, VIDEO).await?, http()?);
+    let url = format!("https://{SITE}/live/{}.m3u8", broadcast.id);
+    let failures = async || {
+        let results = join_all((0..REQUESTS).map(async |index| {
+            sleep(REQUEST_INTERVAL * index).await;
+            http.get(&url).send().await?.error_for_status()
+        }));
+        results.await.iter().filter(|result| result.is_err()).count()
+    };
+    let healthy = poll(HEALTHY_TIMEOUT, async || (failures().await == 0).then_some(())).await;
+    healthy.context("the playlist is not served, even without the fault")?;
+    kill_silently(lab, Host::EdgeB).await?;
+    let failed = failures().await;
+    let direct = http.get(format!("{}/live/{}.m3u8", edge_url(Host::EdgeA), broadcast.id)).send().await?;
+    direct.error_for_status().context("the other edge does not serve the playlist")?;
+    let failure = format!("{failed} of {REQUESTS} requests failed");
+    Ok(vec![check("the balancer retries requests to a silent edge", failed == 0, &failure)])
+}
+
+pub(super) async fn lost_hooks(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    /// More than the load bound admits to one of two nodes.
+    const STREAMS: usize = 8;
+    const LIGHT_VIDEO: &str = "-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0";
+    const TIME_TO_NOTICE: Duration = Duration::from_secs(18);
+    const LIVE_TIMEOUT: Duration = Duration::from_secs(15);
+    let mut broadcasts = Vec::new();
+    for _ in 0..STREAMS {
+        broadcasts.push(lab.broadcast(Host::EdgeB, LIGHT_VIDEO).await?);
+    }
+    let on_a = broadcasts.iter().position(|broadcast| broadcast.node == Host::NodeA);
+    let kept = broadcasts.swap_remove(on_a.context("no stream was placed on the first node")?);
+    // At the edge that will die, so that the other one has no WebRTC pull yet.
+    Player::whep(Host::EdgeA, &kept.id).await?.playing("WHEP").await?;
+    drop(broadcasts);
+
+    lab.deployment.kill(Host::EdgeA).await?;
+    sleep(TIME_TO_NOTICE).await;
+    ensure!(lab.live(&kept.created).await.is_some(), "a stream ended with an edge that it did not use");
+    let plays = Player::whep(Host::EdgeB, &kept.id).await?.advances(LIVE_TIMEOUT).await;
+    let mut encoders = Vec::new();
+    while encoders.len() < STREAMS {
+        let stream = lab.stream().await?;
+        let encoder = lab.publish(&stream, Host::EdgeB, LIGHT_VIDEO).await?;
+        if poll(LIVE_TIMEOUT, async || lab.live(&stream).await).await.is_none() {
+            break;
+        }
+        encoders.push(encoder);
+    }
+    ensure!(!encoders.is_empty(), "the other node takes no streams either");
+    let failure = format!("stream {} of {STREAMS} stays offline", encoders.len() + 1);
+    Ok(vec![
+        check("new streams go live when a node's hooks fail", encoders.len() == STREAMS, &failure),
+        check("a new WHEP viewer plays when its node's hooks fail", plays, "no video"),
+    ])
+}
+
+pub(super) async fn node_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let control = Player::whep(Host::EdgeA, &broadcast.id).await?.playing("WHEP").await?;
+    let viewers = [
+        ("WHEP", Player::whep(Host::EdgeB, &broadcast.id).await?.playing("WHEP").await?),
+        ("HTTP-FLV", flv(lab, Host::EdgeB, &broadcast.id)?.playing("HTTP-FLV").await?),
+    ];
+    lab.network.set(Host::EdgeB, broadcast.node, Conditions::CUT).await?;
+    sleep(DRAIN_TIME).await;
+    let checks = join_all(viewers.iter().map(async |(protocol, viewer)| {
+        let holds = viewer.advances(RECOVERY_TIMEOUT).await || viewer.progress().ended;
+        let name = format!("{protocol} plays or ends when its edge cannot reach the node");
+        check(&name, holds, "the session is open without video")
+    }))
+    .await;
+    control.playing("WHEP at the other edge").await?;
+    Ok(checks)
+}
+
+pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    const CUT: Duration = Duration::from_secs(25);
+    /// Several rounds of reconciliation.
+    const AFTERMATH: Duration = Duration::from_secs(15);
+    let mut broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let viewer = flv(lab, Host::EdgeB, &broadcast.id)?.playing("HTTP-FLV").await?;
+    lab.network.isolate(Host::Stores).await?;
+    sleep(CUT).await;
+    let during = viewer.advances(RECOVERY_TIMEOUT).await;
+    lab.network.reconnect(Host::Stores).await?;
+    ensure!(during && broadcast.encoder.try_wait()?.is_none(), "media stopped during the cut");
+    lab.deployment.until_nodes_are_up().await?;
+    let connected = tokio::time::timeout(AFTERMATH, broadcast.encoder.wait()).await.is_err();
+    Ok(vec![check(
+        "an encoder outlasts a cut to the stores",
+        connected,
+        "it was disconnected when control-api returned",
+    )])
+}
+
+pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    const SHIFT_SECONDS: i32 = -180;
+    const READY_TIMEOUT: Duration = Duration::from_secs(15);
+    let (broadcast, http) = (lab.broadcast(Host::EdgeA, VIDEO).await?, http()?);
+    Player::whep(Host::EdgeB, &broadcast.id).await?.playing("WHEP").await?;
+    let before = clock_finding(lab).await?;
+    ensure!(before["verdict"] == "ok", "the doctor finds a wrong clock, even without the fault: {before}");
+
+    let old =
+        lab.deployment.api.edges().await?.items.into_iter().find(|edge| edge.url.starts_with(&edge_url(Host::EdgeB)));
+    let old = old.context("the edge is not listed")?.id;
+    lab.deployment.shift_clock(Host::EdgeB, SHIFT_SECONDS).await?;
+    // The doctor would take the ageing entry of the killed process for a slow clock.
+    let edges = async || lab.deployment.api.edges().await.ok();
+    let forgotten =
+        poll(HEALTHY_TIMEOUT, async || edges().await.filter(|all| all.items.iter().all(|edge| edge.id != old)));
+    forgotten.await.context("the killed edge stays listed")?;
+    let shifted = poll(HEALTHY_TIMEOUT, async || second_of_day(&http, Host::EdgeB).await).await;
+    let (shifted, true_time) = shifted.zip(second_of_day(&http, Host::EdgeA).await).context("an edge tells no time")?;
+    let error = (true_time + SHIFT_SECONDS - shifted + 5).rem_euclid(86_400);
+    ensure!(error <= 10, "the edge's clock was not shifted");
+
+    let is_ready = async || http.get(readiness_url(Host::EdgeB)).send().await.ok()?.error_for_status().ok();
+    let plays = poll(READY_TIMEOUT, is_ready).await.is_some()
+        && match poll(RECOVERY_TIMEOUT, async || Player::whep(Host::EdgeB, &broadcast.id).await.ok()).await {
+            Some(viewer) => viewer.advances(RECOVERY_TIMEOUT).await,
+            None => false,
+        };
+    let (works, finding) = (plays || is_ready().await.is_none(), clock_finding(lab).await?);
+    Player::whep(Host::EdgeA, &broadcast.id).await?.playing("WHEP at the other edge").await?;
+    Ok(vec![
+        check(
+            "an edge with a wrong clock works or is not ready",
+            works,
+            "it is ready, and its WHEP viewer gets no video",
+        ),
+        check("the doctor finds an edge's wrong clock", finding["verdict"] != "ok", &finding["reason"].to_string()),
+    ])
+}
+
+async fn clock_finding(lab: &Lab) -> anyhow::Result<Value> {
+    let findings = lab.deployment.doctor().await?;
+    findings.into_iter().find(|finding| finding["check"] == "clock").context("the doctor does not check clocks")
+}
+
+/// From the header `Date: Sun, 06 Nov 1994 08:49:37 GMT`.
+async fn second_of_day(http: &Client, edge: Host) -> Option<i32> {
+    let response = http.get(format!("{}/healthz", edge_url(edge))).send().await.ok()?;
+    let time = response.headers().get("date")?.to_str().ok()?.split(' ').nth(4)?;
+    time.split(':').try_fold(0, |seconds, part| Some(seconds * 60 + part.parse::<i32>().ok()?))
+}
+
+pub(super) async fn distant_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=20:c0f=t -c:v libx264 -preset ultrafast -g 60 \
+                         -b:v 4000k -maxrate 4000k -bufsize 4000k";
+    /// With the audio.
+    const BYTES_PER_SECOND: u64 = 4_130_000 / 8;
+    const SECONDS: u64 = 12;
+    const DISTANT: Conditions =
+        Conditions { round_trip: Duration::from_millis(80), queue_bytes: 1 << 20, ..Conditions::PERFECT };
+    let mut links = Vec::new();
+    for host in [Host::EdgeA, Host::NodeA, Host::NodeB, Host::Stores] {
+        links.push(lab.network.set(Host::EdgeB, host, DISTANT).await?);
+    }
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let _whep = Player::whep(Host::EdgeB, &broadcast.id).await?.playing("WHEP").await?;
+    let flv = flv(lab, Host::EdgeB, &broadcast.id)?.playing("HTTP-FLV").await?;
+    let _hls =
+        lab.player(None, &format!("{}/live/{}.m3u8", edge_url(Host::EdgeB), broadcast.id))?.playing("HLS").await?;
+    let received = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
+    let percent_of_frames = async || {
+        let before = flv.progress().frames;
+        sleep(Duration::from_secs(SECONDS)).await;
+        (flv.progress().frames - before) * 100 / (SECONDS * u64::from(FRAME_RATE))
+    };
+
+    let (before, clean) = (received(), percent_of_frames().await);
+    let copies = (received() - before) as f64 / (SECONDS * BYTES_PER_SECOND) as f64;
+    ensure!(clean >= 90 && copies > 0.9, "without loss, {clean}% of the frames arrive in {copies:.1} copies");
+    links.iter().for_each(|link| link.set(Conditions { loss_percent: 1, ..DISTANT }));
+    let lossy = percent_of_frames().await;
+    Ok(vec![
+        check(
+            "a distant edge fetches a stream once",
+            copies < 1.5,
+            &format!("it receives {copies:.1} times its bitrate"),
+        ),
+        check("HTTP-FLV at a distant edge survives 1% loss", lossy >= 90, &format!("{lossy}% of the frames arrive")),
+    ])
+}

@@ -1,0 +1,208 @@
+//! The encoders and viewers of a case.
+
+use super::{
+    deployment::{ADMIN_EMAIL, Deployment, SITE, edge_url},
+    network::{CORE_PUBLIC, Host, Network},
+};
+use crate::{
+    matrix::{
+        Browser, Programme, Tab, ffmpeg, poll,
+        signal::{self, FRAME_BYTES, HEIGHT, WIDTH},
+    },
+    media::{self, PlayOptions, SessionHandle},
+    trial::{self, Notes, locked},
+};
+use anyhow::{Context as _, ensure};
+use proto::api::{Live, NewStream};
+use serde_json::json;
+use std::{path::PathBuf, process::Stdio, time::Duration};
+use tokio::{
+    io::AsyncReadExt as _,
+    process::Child,
+    time::{Instant, sleep},
+};
+
+/// For anything that must happen in a healthy cluster.
+pub(super) const HEALTHY_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const FRAME_RATE: u32 = 30;
+/// The noise makes the encoder use its bitrate. A keyframe comes every 2 s.
+pub(super) const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset ultrafast -g 60 \
+                                -b:v 1500k -maxrate 1500k -bufsize 1500k";
+
+/// What a case works with.
+pub(super) struct Lab {
+    pub(super) network: Network,
+    pub(super) deployment: Deployment,
+    pub(super) root: PathBuf,
+    pub(super) logs: PathBuf,
+}
+
+/// A live stream, and its FFmpeg on a perfect link.
+pub(super) struct Broadcast {
+    pub(super) created: NewStream,
+    pub(super) id: String,
+    pub(super) node: Host,
+    pub(super) encoder: Child,
+}
+
+impl Lab {
+    pub(super) async fn stream(&self) -> anyhow::Result<NewStream> {
+        Ok(trial::stream(&self.deployment.api, "Hosts").await?)
+    }
+
+    /// Publishes a new stream by RTMP at `edge`. `video` are FFmpeg's options.
+    pub(super) async fn broadcast(&self, edge: Host, video: &'static str) -> anyhow::Result<Broadcast> {
+        let created = self.stream().await?;
+        let encoder = self.publish(&created, edge, video).await?;
+        let live =
+            poll(HEALTHY_TIMEOUT, async || self.live(&created).await).await.context("the stream does not go live")?;
+        let node = Host::NODES.into_iter().find(|node| live.node.as_ref().is_some_and(|id| id.as_str() == node.name()));
+        Ok(Broadcast {
+            id: created.stream.id.to_string(),
+            created,
+            node: node.context("the stream has no node")?,
+            encoder,
+        })
+    }
+
+    pub(super) async fn publish(&self, stream: &NewStream, edge: Host, video: &'static str) -> anyhow::Result<Child> {
+        let url = format!("rtmp://{}/live/{}?token={}", edge.public(), stream.stream.id, stream.stream_key);
+        Programme::start(&self.root, video).await?.publish(&url)
+    }
+
+    pub(super) async fn live(&self, stream: &NewStream) -> Option<Live> {
+        self.deployment.api.stream(&stream.stream.id).await.ok()?.live
+    }
+
+    /// Starts FFmpeg as a player, on a host or on the core.
+    pub(super) fn player(&self, host: Option<Host>, url: &str) -> anyhow::Result<Player> {
+        let args = format!(
+            "-loglevel error -nostdin -threads 1 -analyzeduration 500000 -i {url} -map 0:v:0 -filter_threads 1 \
+             -vf scale={WIDTH}:{HEIGHT}:flags=area,format=gray -fps_mode passthrough -flush_packets 1 -f rawvideo pipe:1"
+        );
+        let mut command = host.map_or_else(|| ffmpeg::program("ffmpeg", &args), |host| host.command("ffmpeg", &args));
+        let mut child = ffmpeg::spawn(command.stdout(Stdio::piped()), &self.logs.join("players.log"))?;
+        let mut pipe = child.stdout.take().context("no pipe from FFmpeg")?;
+        let progress = Notes::<Progress>::start(async move |progress| {
+            let mut pixels = [0; FRAME_BYTES];
+            while pipe.read_exact(&mut pixels).await.is_ok() {
+                locked(&progress).frames += u64::from(signal::frame_number(&pixels).is_some());
+            }
+            locked(&progress).ended = true;
+        });
+        Ok(Player::Ffmpeg { progress, _child: Box::new(child) })
+    }
+
+    /// Chromium on the client's host.
+    pub(super) async fn browser(&self) -> anyhow::Result<Browser> {
+        Browser::start_with(Host::Client.command("node", ""), Some(SITE), &self.root, &self.logs.join("browser.log"), 1)
+            .await
+    }
+
+    /// Signs in, and presses "Go live" in the studio of a new stream.
+    pub(super) async fn studio<'a>(&self, browser: &'a Browser) -> anyhow::Result<(Tab<'a>, NewStream)> {
+        let stream = self.stream().await?;
+        let url = format!("https://{SITE}/streams/{}", stream.stream.id);
+        let request = json!({ "role": "studio", "url": url, "account": [ADMIN_EMAIL, self.deployment.password] });
+        Ok((browser.open(&request).await?, stream))
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Progress {
+    /// Intact video frames.
+    pub(super) frames: u64,
+    pub(super) ended: bool,
+}
+
+/// A viewer without a browser.
+pub(super) enum Player {
+    Ffmpeg { progress: Notes<Progress>, _child: Box<Child> },
+    Whep(Box<SessionHandle>),
+}
+
+impl Player {
+    /// Plays at `edge` from the core.
+    pub(super) async fn whep(edge: Host, stream: &str) -> anyhow::Result<Self> {
+        let url = format!("{}/rtc/v1/whep/{stream}", edge_url(edge));
+        let session =
+            media::play(PlayOptions { url, local_ip: Some(CORE_PUBLIC.into()), ..PlayOptions::default() }).await?;
+        Ok(Self::Whep(Box::new(session)))
+    }
+
+    pub(super) fn progress(&self) -> Progress {
+        match self {
+            Self::Ffmpeg { progress, .. } => *progress.read(),
+            Self::Whep(session) => {
+                Progress { frames: session.stats().frames_video, ended: session.stats().state.ended() }
+            }
+        }
+    }
+
+    /// Whether it gets another second of video within `timeout`.
+    pub(super) async fn advances(&self, timeout: Duration) -> bool {
+        let wanted = self.progress().frames + u64::from(FRAME_RATE);
+        poll(timeout, async || Some(self.progress()).filter(|now| now.frames >= wanted || now.ended)).await;
+        self.progress().frames >= wanted
+    }
+
+    /// The precondition of most cases.
+    pub(super) async fn playing(self, name: &str) -> anyhow::Result<Self> {
+        ensure!(self.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
+        Ok(self)
+    }
+}
+
+/// The watch page, through the balancer.
+pub(super) struct Page<'a> {
+    tab: Tab<'a>,
+    /// From opening it to its first frame.
+    pub(super) startup: Duration,
+    pub(super) uses_hls: bool,
+}
+
+/// What the page showed during some time.
+pub(super) struct Shown {
+    pub(super) frames_percent: u32,
+    pub(super) longest_freeze: Duration,
+}
+
+impl<'a> Page<'a> {
+    /// Waits for the first frame.
+    pub(super) async fn open(browser: &'a Browser, stream: &str) -> anyhow::Result<Self> {
+        let tab = browser.open(&json!({ "role": "page", "url": format!("https://{SITE}/watch/{stream}") })).await?;
+        let first = async || {
+            let samples = tab.take().await.ok()?;
+            Some((samples.intact_frames().ok()?.first()?.at_ms, samples.player.hls))
+        };
+        let (first_ms, uses_hls) = poll(HEALTHY_TIMEOUT, first).await.context("the watch page shows no video")?;
+        Ok(Self { tab, startup: Duration::try_from_secs_f64(first_ms / 1_000.0)?, uses_hls })
+    }
+
+    pub(super) async fn watch(&self, duration: Duration) -> anyhow::Result<Shown> {
+        self.during(async {
+            sleep(duration).await;
+            Ok(())
+        })
+        .await
+    }
+
+    pub(super) async fn during(&self, events: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<Shown> {
+        let (start_ms, started) = (self.tab.take().await?.now, Instant::now());
+        events.await?;
+        let samples = self.tab.take().await?;
+        let (frames, elapsed_ms) = (samples.intact_frames()?, started.elapsed().as_millis().max(1));
+        let count: u128 = frames.iter().map(|frame| u128::from(1 + frame.uninspected)).sum();
+        let times: Vec<_> =
+            [start_ms].into_iter().chain(frames.iter().map(|frame| frame.at_ms)).chain([samples.now]).collect();
+        let freeze_ms = times.windows(2).map(|pair| pair[1] - pair[0]).fold(0.0, f64::max);
+        Ok(Shown {
+            frames_percent: u32::try_from(count * 100 * 1_000 / (elapsed_ms * u128::from(FRAME_RATE)))?,
+            longest_freeze: Duration::try_from_secs_f64(freeze_ms / 1_000.0)?,
+        })
+    }
+
+    pub(super) async fn close(self) -> anyhow::Result<()> {
+        self.tab.close().await
+    }
+}

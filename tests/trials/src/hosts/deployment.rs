@@ -1,0 +1,313 @@
+//! Keystone on the hosts, set up from the files in `deploy/systemd/` by the steps of the hosting guide's option B.
+//!
+//! Programs are started as their units start them, but without systemd and its sandbox.
+
+use super::network::Host;
+use crate::matrix::{ffmpeg, poll};
+use anyhow::{Context as _, bail, ensure};
+use local::{
+    api::Api,
+    child::{Env, Spec},
+    config::{Config, Media},
+    postgres::Postgres,
+    ready::Ready,
+    redis::Redis,
+    secrets::random_text,
+    supervisor::{Supervisor, run_once},
+    tools::{self, MediaChoice},
+    users::{self, RunAs},
+};
+use serde_json::Value;
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+pub(super) const SITE: &str = "keystone.example.com";
+pub(super) const CERTIFICATE: &str = "/run/site.pem";
+pub(super) const ADMIN_EMAIL: &str = "you@example.com";
+const KEY: &str = "/run/site.key";
+const CONTROL_ENV: &str = "/run/control.env";
+const START_TIMEOUT: Duration = Duration::from_secs(40);
+/// The private and the public address of the edge in the shipped files.
+const SHIPPED_ADDRESSES: [&str; 2] = ["10.0.0.5", "203.0.113.7"];
+
+pub(super) struct Programs {
+    control: PathBuf,
+    edge: PathBuf,
+    keystone: PathBuf,
+    srs: PathBuf,
+    caddy: PathBuf,
+    redis: PathBuf,
+    postgres: PathBuf,
+    libfaketime: PathBuf,
+}
+
+impl Programs {
+    pub(super) fn find(config: &Config) -> anyhow::Result<Self> {
+        let MediaChoice::Srs { program: srs, .. } = tools::media(config, Media::Srs)? else { bail!("SRS is missing") };
+        let mut libraries =
+            fs::read_dir("/usr/lib")?.flatten().map(|dir| dir.path().join("faketime/libfaketimeMT.so.1"));
+        Ok(Self {
+            control: tools::ours(config, "control-api")?,
+            edge: tools::ours(config, "edge-gateway")?,
+            keystone: tools::ours(config, "keystone")?,
+            srs,
+            caddy: tools::system(config, "caddy", "caddy")?,
+            redis: tools::system(config, "redis-server", "redis-server")?,
+            postgres: tools::postgres_bin(config)?,
+            libfaketime: libraries
+                .find(|file| file.exists())
+                .context("libfaketime is missing: run `deploy/setup.sh hosts`")?,
+        })
+    }
+}
+
+pub(super) struct Deployment {
+    /// The administrator, at control-api's private address.
+    pub(super) api: Api,
+    pub(super) password: String,
+    token: String,
+    supervisor: Supervisor,
+    services: Vec<(Host, Spec)>,
+    programs: Programs,
+    root: PathBuf,
+    logs: PathBuf,
+    env: Env,
+}
+
+impl Deployment {
+    pub(super) async fn start(programs: Programs, root: &Path, logs: &Path, config: &Config) -> anyhow::Result<Self> {
+        ffmpeg::run(&mut ffmpeg::program("openssl", &format!(
+            "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN={SITE} -keyout {KEY} -out {CERTIFICATE} \
+             -addext subjectAltName=DNS:{SITE} -addext basicConstraints=CA:FALSE"
+        )))
+        .await?;
+        let mut deployment = Self {
+            api: Api::new(&control_url()),
+            password: random_text(),
+            token: String::new(),
+            supervisor: Supervisor::default(),
+            services: Vec::new(),
+            programs,
+            root: root.to_owned(),
+            logs: logs.to_owned(),
+            env: config.passed_on.clone(),
+        };
+        let (database_url, redis_url) = deployment.start_stores().await?;
+        deployment.start_control(&database_url, &redis_url).await?;
+        deployment.start_edges(&redis_url).await?;
+        for (node, edge) in Host::NODES.into_iter().zip(Host::EDGES) {
+            deployment.start_node(node, edge).await?;
+        }
+        deployment.start_balancer().await?;
+        deployment.until_nodes_are_up().await?;
+        Ok(deployment)
+    }
+
+    async fn start_stores(&mut self) -> anyhow::Result<(String, String)> {
+        let postgres = Postgres {
+            bin: self.programs.postgres.clone(),
+            stores: "/run".into(),
+            user: users::of_store("postgres"),
+            port: 5432,
+            password: random_text(),
+            log: self.logs.join("postgres.log"),
+            env: self.env.clone(),
+            durable: false,
+        };
+        postgres.prepare().await?;
+        self.run(Host::Stores, Spec { ready: Ready::Running, ..postgres.spec() }).await?;
+
+        let (program, password) = (self.programs.redis.clone(), random_text());
+        let redis =
+            Redis { program, dir: "/run/redis".into(), user: RunAs::Us, port: 6379, password: password.clone() };
+        redis.prepare()?;
+        let address = (Host::Stores.private(), redis.port).into();
+        let mut spec = redis.spec(self.spec("redis", &redis.program, "", ""));
+        spec.args.extend(["--bind".into(), Host::Stores.private().to_string().into()]);
+        self.run(Host::Stores, Spec { ready: Ready::Redis { address, password: password.clone() }, ..spec }).await?;
+        Ok((postgres.url("postgres"), format!("redis://:{password}@{address}")))
+    }
+
+    async fn start_control(&mut self, database_url: &str, redis_url: &str) -> anyhow::Result<()> {
+        let settings = self
+            .shipped("control.env.example", &[(SHIPPED_ADDRESSES[1], &Host::EdgeA.public().to_string())])?
+            + &format!(
+                "DATABASE_URL={database_url}\nDATABASE_URL_DIRECT={database_url}\nREDIS_URL={redis_url}\nJWT_SECRET={}\n\
+                 QUOTA_LIVE_STREAMS=\n",
+                random_text()
+            );
+        fs::write(
+            CONTROL_ENV,
+            variables(&settings).iter().map(|(name, value)| format!("{name}={value}\n")).collect::<String>(),
+        )?;
+        let control = |name, args: &str| self.spec(name, &self.programs.control, args, &settings);
+        // It fails until PostgreSQL has started.
+        let migrate = on(Host::Stores, control("migrate", "migrate"));
+        if poll(START_TIMEOUT, async || run_once(&migrate, "").await.ok()).await.is_none() {
+            run_once(&migrate, "").await?;
+        }
+        let create = control("admin-create", &format!("admin create --email {ADMIN_EMAIL} --password-stdin"));
+        run_once(&on(Host::Stores, create), &self.password).await?;
+        let ready = Ready::Http { url: format!("{}/readyz?only=secrets,sessions", control_url()) };
+        self.run(Host::Stores, Spec { ready, ..control("control-api", "") }).await?;
+        self.token = self.api.login(ADMIN_EMAIL, &self.password, None).await?.access_token;
+        self.api = self.api.with_bearer(&self.token);
+        Ok(())
+    }
+
+    async fn start_edges(&mut self, redis_url: &str) -> anyhow::Result<()> {
+        for edge in Host::EDGES {
+            let (name, [private, public]) = (edge.name(), [edge.private(), edge.public()].map(|ip| ip.to_string()));
+            let addresses = [(SHIPPED_ADDRESSES[0], private.as_str()), (SHIPPED_ADDRESSES[1], public.as_str())];
+            let settings = self.shipped("edge.env.example", &addresses)?
+                + &format!("REDIS_URL={redis_url}\nRECORDINGS_SPOOL=/run/{name}-spool\n");
+            let ready = Ready::Http { url: readiness_url(edge) };
+            self.run(edge, Spec { ready, ..self.spec(name, &self.programs.edge, "", &settings) }).await?;
+        }
+        Ok(())
+    }
+
+    async fn start_node(&mut self, node: Host, edge: Host) -> anyhow::Result<()> {
+        let (name, ip, hooks) = (node.name(), node.private().to_string(), format!("{}:8082", edge.private()));
+        let enrolled = self.keystone(&format!(
+            "nodes add {name} --api {ip}:1985 --http {ip}:8080 --rtmp {ip}:11935 --srt {ip}:20080 --rtc {ip}:18000 --hooks-to {hooks}"
+        ))
+        .await?;
+        let secret = enrolled.split_whitespace().last().context("`keystone nodes add` printed no secret")?;
+        let changes =
+            [(SHIPPED_ADDRESSES[0], ip.as_str()), ("127.0.0.1:8082", &hooks), ("srs-0", name), ("SECRET", secret)];
+        let dir = Path::new("/run").join(name);
+        let settings = self.shipped("srs.env.example", &changes)? + &format!("SRS_PID={}/pid\n", dir.display());
+        fs::create_dir_all(dir.join("objs/nginx/html"))?;
+        fs::copy(self.root.join("deploy/srs.conf.container"), dir.join("srs.conf"))?;
+        let ready = Ready::Srs { url: format!("http://{ip}:1985/api/v1/versions") };
+        self.run(node, Spec { ready, dir, ..self.spec(name, &self.programs.srs, "-c srs.conf", &settings) }).await
+    }
+
+    async fn start_balancer(&mut self) -> anyhow::Result<()> {
+        let shipped = ffmpeg::run(&mut ffmpeg::program(self.root.join("deploy/systemd/caddyfile.sh"), "")).await?;
+        let changes = [
+            ("127.0.0.1:8082", Host::EDGES.map(|edge| format!("{}:8082", edge.private())).join(" ")),
+            ("/usr/share/keystone/web", self.root.join("web/dist").display().to_string()),
+            // With a certificate of its own, Caddy asks no authority for one.
+            (&format!("{SITE} {{"), format!("{SITE} {{\ntls {CERTIFICATE} {KEY}")),
+        ];
+        let changes = changes.each_ref().map(|(from, to)| (*from, to.as_str()));
+        fs::write("/run/Caddyfile", replace(String::from_utf8(shipped)?, &changes)?)?;
+        let ready = Ready::Http { url: format!("https://{SITE}/api/healthz") };
+        let caddy = self.spec("caddy", &self.programs.caddy, "run --adapter caddyfile --config /run/Caddyfile", "");
+        self.run(Host::Balancer, Spec { ready, ..caddy }).await
+    }
+
+    pub(super) async fn until_nodes_are_up(&self) -> anyhow::Result<()> {
+        let up = async || Some(self.api.nodes().await.ok()?.items.iter().filter(|node| node.state == "up").count());
+        let all_up = poll(START_TIMEOUT, async || up().await.filter(|up| *up == Host::NODES.len())).await;
+        all_up.map(drop).context("the media nodes are not up")
+    }
+
+    /// Kills the host's services. Unless it is isolated, its kernel then refuses connections.
+    pub(super) async fn kill(&mut self, host: Host) -> anyhow::Result<()> {
+        for (_, spec) in self.services.iter().filter(|(on, _)| *on == host) {
+            self.supervisor.kill(&spec.name).await?;
+        }
+        Ok(())
+    }
+
+    /// Restarts the host's services with a wall clock that is off by `seconds`. It does not wait for them, as they may never be ready.
+    pub(super) async fn shift_clock(&mut self, host: Host, seconds: i32) -> anyhow::Result<()> {
+        self.kill(host).await?;
+        let (services, others) = std::mem::take(&mut self.services).into_iter().partition(|(on, _)| *on == host);
+        self.services = others;
+        for (_, mut spec) in services {
+            spec.env.push(("LD_PRELOAD".into(), self.programs.libfaketime.clone().into()));
+            spec.env.push(("FAKETIME".into(), format!("{seconds:+}").into()));
+            spec.env.push(("FAKETIME_DONT_FAKE_MONOTONIC".into(), "1".into()));
+            self.run(host, Spec { name: format!("{} at {seconds:+} s", spec.name), ready: Ready::Running, ..spec })
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// The findings of `keystone doctor`.
+    pub(super) async fn doctor(&self) -> anyhow::Result<Vec<Value>> {
+        // Its exit status says whether the cluster is healthy.
+        let output = self.keystone_command(&format!("doctor --json --env-file {CONTROL_ENV}")).output().await?;
+        let report: Value = serde_json::from_slice(&output.stdout).context("the doctor printed no report")?;
+        report["checks"].as_array().cloned().context("the doctor's report has no checks")
+    }
+
+    async fn keystone(&self, args: &str) -> anyhow::Result<String> {
+        Ok(String::from_utf8(ffmpeg::run(&mut self.keystone_command(args)).await?)?)
+    }
+
+    fn keystone_command(&self, args: &str) -> tokio::process::Command {
+        let mut command = Host::Stores.command(&self.programs.keystone, args);
+        command.env("KEYSTONE_API", control_url()).env("KEYSTONE_TOKEN", &self.token).current_dir("/run");
+        command
+    }
+
+    fn shipped(&self, file: &str, changes: &[(&str, &str)]) -> anyhow::Result<String> {
+        replace(fs::read_to_string(self.root.join("deploy/systemd").join(file))?, changes).context(file.to_owned())
+    }
+
+    /// `settings` are the text of an environment file.
+    fn spec(&self, name: &str, program: &Path, args: &str, settings: &str) -> Spec {
+        let settings = variables(settings).into_iter().map(|(name, value)| (name.into(), value.into()));
+        Spec {
+            name: name.to_owned(),
+            program: program.to_owned(),
+            args: args.split_whitespace().map(Into::into).collect(),
+            env: self.env.iter().cloned().chain(settings).collect(),
+            dir: "/run".into(),
+            log: self.logs.join(format!("{name}.log")),
+            ready_within: START_TIMEOUT,
+            ..Spec::default()
+        }
+    }
+
+    async fn run(&mut self, host: Host, spec: Spec) -> anyhow::Result<()> {
+        self.services.push((host, spec.clone()));
+        Ok(self.supervisor.start(vec![on(host, spec)]).await?)
+    }
+}
+
+fn control_url() -> String {
+    format!("http://{}:8081", Host::Stores.private())
+}
+
+pub(super) fn edge_url(edge: Host) -> String {
+    format!("http://{}:8082", edge.private())
+}
+
+/// What the unit and the balancer ask.
+pub(super) fn readiness_url(edge: Host) -> String {
+    format!("{}/readyz?only=edge,secrets", edge_url(edge))
+}
+
+/// The same child on a host. Its user changes only afterwards, because entering the host takes privileges.
+fn on(host: Host, spec: Spec) -> Spec {
+    let mut args = vec![host.namespace().into()];
+    if let RunAs::Other { uid, gid, .. } = spec.user {
+        args.extend([format!("--setuid={uid}").into(), format!("--setgid={gid}").into()]);
+    }
+    args.push(spec.program.into());
+    args.extend(spec.args);
+    Spec { program: "nsenter".into(), args, user: RunAs::Us, ..spec }
+}
+
+/// The variables of an environment file. As in systemd, the last assignment counts.
+fn variables(file: &str) -> BTreeMap<&str, &str> {
+    file.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('=')).collect()
+}
+
+fn replace(mut text: String, changes: &[(&str, &str)]) -> anyhow::Result<String> {
+    for (from, to) in changes {
+        ensure!(text.contains(from), "the shipped file does not contain `{from}`");
+        text = text.replace(from, to);
+    }
+    Ok(text)
+}
