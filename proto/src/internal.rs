@@ -11,7 +11,7 @@ pub use transcoding::*;
 
 use crate::{
     api::OutputState,
-    fleet::{Placement, StreamCache},
+    fleet::Placement,
     ids::{EdgeId, IdError, NodeId, ServiceId, SessionId, StreamId},
     node::SrtPort,
     secret::{ClusterSecret, Keyring, Purpose, mac, same},
@@ -95,9 +95,6 @@ pub struct VerifyKeyRequest {
     /// SHA-256 of the key in hexadecimal.
     pub hash: String,
 }
-
-/// Answer of `GET /internal/v1/streams/{id}`; 404 when there is no such stream.
-pub type StreamAnswer = StreamCache;
 
 /// Answer of `GET /internal/v1/route/{id}`: where a live stream is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

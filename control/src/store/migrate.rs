@@ -39,6 +39,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V32__reconnects", include_str!("../../migrations/0032_reconnects.sql")),
     ("V33__srt", include_str!("../../migrations/0033_srt.sql")),
     ("V34__transcoding", include_str!("../../migrations/0034_transcoding.sql")),
+    ("V35__access", include_str!("../../migrations/0035_access.sql")),
     ("V36__recording_checks", include_str!("../../migrations/0036_recording_checks.sql")),
 ];
 
