@@ -32,7 +32,13 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          fetch-depth: 0
       - run: .ci/tools-from-images.sh
+      - name: Build the previous release, for the rollback test
+        run: |
+          git worktree add "$RUNNER_TEMP/previous" 3bc687b314f9529aa0de4f1104184a289e915696
+          cargo build --locked --workspace --bins --manifest-path "$RUNNER_TEMP/previous/Cargo.toml"
+          echo "KEYSTONE_PREVIOUS_BIN_DIR=$RUNNER_TEMP/previous/target/debug" >>"$GITHUB_ENV"
       - run: make test
         env:
           KEYSTONE_TEST_STRICT: "1"
