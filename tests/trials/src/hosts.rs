@@ -55,6 +55,8 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
     for (program, package) in TOOLS {
         tools::system(&config, program, package)?;
     }
+    let tun = std::fs::File::options().read(true).write(true).open("/dev/net/tun");
+    tun.context("the link emulator needs /dev/net/tun; run this as root, or as a user who may open it")?;
     trial::command("hosts", (args.data, None), config, async |place| {
         ensure!(place.root.join("web/dist/index.html").exists(), "web/dist is missing: run `make web`");
         let mut results = Results::default();
