@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 
 const dist = fileURLToPath(new URL("../dist/", import.meta.url));
 /** kB (1,000 bytes) of gzipped script. The first is the promise of the watch page; the others keep players and charts out of what needs none. German
- * has the texts of all pages besides. */
+ * has the texts of the streamers' pages besides. */
 const BUDGETS = [
   ["watch", "index.html", ["src/pages/watch.tsx"], 45],
   ["watch-german", "index.html", ["src/pages/watch.tsx", "src/text/de.ts"], 61],

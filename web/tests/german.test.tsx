@@ -5,6 +5,7 @@ import { client } from "../src/api/keystone";
 import { queries } from "../src/api/queries";
 import { App } from "../src/app";
 import * as german from "../src/text/de";
+import { admin as germanAdmin } from "../src/text/de/admin";
 import { admin } from "../src/text/en/admin";
 import { common } from "../src/text/en/common";
 import { studio } from "../src/text/en/studio";
@@ -13,7 +14,7 @@ import answers from "./answers.json";
 
 const texts = (part: unknown): string[] =>
   typeof part === "string" ? [part] : typeof part === "object" && part ? Object.values(part).flatMap(texts) : [];
-const inGerman = new Set(texts({ ...german }));
+const inGerman = new Set(texts({ ...german, germanAdmin }));
 const onlyEnglish = new Set(texts([common, studio, admin]).filter((text) => !inGerman.has(text)));
 
 /** Everything on the page that is read, aloud or not. */

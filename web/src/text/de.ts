@@ -1,4 +1,3 @@
-/** All of the German texts. */
-export { admin } from "./de/admin";
+/** The German texts, except those that load with their pages (`admin.ts`, `warnings.ts`). */
 export { common } from "./de/common";
 export { studio } from "./de/studio";

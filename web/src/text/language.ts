@@ -45,10 +45,15 @@ export const useLanguage = (): Language => useStore(subscribe, () => now);
 
 /** The texts of some pages. A change of the language replaces them in place, so they are read when they are shown, never kept. */
 export function texts<Area extends keyof Translation>(area: Area, english: Translation[Area]): Translation[Area] {
-  const shown = { ...english };
-  const read = () => Object.assign(shown, translation?.[area] ?? english);
-  read();
-  listeners.add(read);
+  return follow(() => translation?.[area] ?? english);
+}
+
+/** Like {@link texts}, for pages that bring all their languages with them. */
+export const bundled = <Texts extends object>(all: Record<Language, Texts>): Texts => follow(() => all[now]);
+
+function follow<Texts extends object>(current: () => Texts): Texts {
+  const shown = { ...current() };
+  listeners.add(() => Object.assign(shown, current()));
   return shown;
 }
 
