@@ -3,7 +3,21 @@ import { type ESTree, parseSync } from "vite";
 import { expect, test } from "vitest";
 
 /** The same in every language. */
-const NAMES = ["Keystone", "Bearer", "CPU", "HLS", "HTTP", "OBS", "RTMP", "SRT", "UDP", "WHIP", "WebRTC"];
+const NAMES = [
+  "Keystone",
+  "Bearer",
+  "CPU",
+  "HLS",
+  "HTTP",
+  "Larix",
+  "Moblin",
+  "OBS",
+  "RTMP",
+  "SRT",
+  "UDP",
+  "WHIP",
+  "WebRTC",
+];
 /** As `node-9`, `srs.conf` and `GET /v1/site`. */
 const IDENTIFIER = /^([a-z]+[-./][a-z0-9]|[A-Z]+ \/v1\/)/;
 

@@ -72,7 +72,10 @@ describe("recipes", () => {
     srt_passphrase_set: false,
   };
   const texts = (key: string | undefined) =>
-    recipes(ingest, "Show", key).flatMap(({ fields, qr }) => [...fields.map(({ value }) => value), qr?.text ?? ""]);
+    recipes(ingest, "Show", key).flatMap(({ fields, codes = [] }) => [
+      ...fields.map(({ value }) => value),
+      ...codes.map(({ url }) => url),
+    ]);
   test("every one has the key where it belongs, and none a placeholder left over", () => {
     const all = texts("sk_cam1_x");
     expect(all.join("\n")).not.toContain("{key}");
@@ -103,6 +106,39 @@ describe("recipes", () => {
     expect(texts(undefined).join("\n")).toContain(NO_KEY);
     for (const recipe of recipes(ingest, "Show", undefined))
       expect(recipe.fields.some(({ secret }) => secret)).toBe(false);
+  });
+  const links = (change: Partial<typeof ingest>, passphrase?: string, title = "A & B #1 ü") => {
+    const all = recipes({ ...ingest, ...change }, title, "sk_cam1_x", passphrase).flatMap(({ codes = [] }) => codes);
+    return Object.fromEntries(all.map(({ label, url }) => [label, url]));
+  };
+  test("Larix gets the stream ID and the passphrase in fields of their own", () => {
+    const url = new URL(links({ srt_passphrase_set: true }, "a&b+c%20-long")["Larix (SRT)"] as string);
+    expect(Object.fromEntries(url.searchParams)).toMatchObject({
+      "conn[][url]": "srt://live.example:10080",
+      "conn[][mode]": "va",
+      "conn[][srtmode]": "c",
+      "conn[][srtstreamid]": "sk_cam1_x",
+      "conn[][srtpass]": "a&b+c%20-long",
+    });
+  });
+  test("Moblin gets one stream as JSON", () => {
+    const [scheme, json = ""] = (links({})["Moblin (SRT)"] as string).split("?");
+    expect(scheme).toBe("moblin://");
+    expect(JSON.parse(decodeURIComponent(json)).streams).toMatchObject([
+      { name: "A & B #1 ü", url: "srt://live.example:10080?streamid=sk_cam1_x", video: { codec: "H.264/AVC" } },
+    ]);
+  });
+  test.each([
+    [{ srt: "" }, undefined, ["Larix (RTMP)", "Moblin (RTMP)"]],
+    [{ rtmp_server: "" }, undefined, ["Larix (SRT)", "Moblin (SRT)"]],
+    [{ srt_passphrase_set: true }, undefined, ["Larix (RTMP)", "Moblin (RTMP)"]],
+    [{ srt_passphrase_set: true }, "letters-and-123", ["Larix (SRT)", "Larix (RTMP)", "Moblin (RTMP)"]],
+  ])("with %j and the passphrase %j, only codes that can connect are offered", (change, passphrase, labels) => {
+    expect(Object.keys(links(change, passphrase))).toEqual(labels);
+  });
+  test("a long title is cut between characters", () => {
+    const url = new URL(links({}, undefined, `a${"🎥".repeat(99)}`)["Larix (SRT)"] as string);
+    expect(url.searchParams.get("conn[][name]")).toBe(`a${"🎥".repeat(39)}`);
   });
   test("the phone's link survives a title with everything in it", () => {
     const url = new URL(larix("rtmp://h/live/a?token=b&c=d", "A & B #1 ü"));

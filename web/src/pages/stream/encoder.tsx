@@ -10,7 +10,7 @@ import { lazy } from "../../ui/lazy";
 import { Note, Refusal } from "../../ui/notice";
 import { Waiting } from "../../ui/parts";
 import { useKey } from "./keys";
-import { NO_KEY, type Recipe, recipes } from "./recipes";
+import { type AppLink, NO_KEY, type Recipe, recipes } from "./recipes";
 import { SrtPassphrase } from "./srt-passphrase";
 
 const Qr = lazy(() => import("../../ui/qr").then((module) => module.Qr));
@@ -61,12 +61,8 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
             <Copy key={`${recipe.id} ${field.label}`} {...field} />
           ))}
         </div>
-        {recipe.qr &&
-          (key === undefined ? (
-            <p class="soft qr-none">{studio.encoder.noCode}</p>
-          ) : (
-            <Qr text={recipe.qr.text} label={recipe.qr.label} />
-          ))}
+        {recipe.codes &&
+          (key === undefined ? <p class="soft qr-none">{studio.encoder.noCode}</p> : <Codes codes={recipe.codes} />)}
       </div>
       {recipe.usesSrt && data.srt_backup && (
         <SrtPassphrase
@@ -85,6 +81,29 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
           ))}
         </section>
       )}
+    </div>
+  );
+}
+
+/** One code at a time, so that a camera cannot pick the wrong one. */
+function Codes({ codes }: { codes: AppLink[] }): JSX.Element | null {
+  const [chosen, setChosen] = useState<string>();
+  const code = codes.find(({ label }) => label === chosen) ?? codes[0];
+  if (!code) return null;
+  return (
+    <div class="stack codes">
+      <label>
+        {studio.encoder.app}
+        <select value={code.label} onChange={({ currentTarget }) => setChosen(currentTarget.value)}>
+          {codes.map(({ label }) => (
+            <option key={label}>{label}</option>
+          ))}
+        </select>
+      </label>
+      <Qr text={code.url} label={studio.encoder.codeFor(code.label)} />
+      <a class="button" href={code.url}>
+        {studio.encoder.openApp}
+      </a>
     </div>
   );
 }

@@ -19,8 +19,13 @@ export interface Recipe {
   backup: Field[];
   /** Whether it includes SRT, so that the stream's passphrase applies. */
   usesSrt?: boolean;
-  /** What a phone's camera reads. */
-  qr?: { text: string; label: string };
+  /** Links that set up a phone app, shown as QR codes. */
+  codes?: AppLink[];
+}
+
+export interface AppLink {
+  label: string;
+  url: string;
 }
 
 /** Stands where the key would, while this window does not know it. */
@@ -143,7 +148,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
         { label: text.server, value: ingest.rtmp_server },
         { label: studio.streamKey, value: shown, secret },
       ],
-      qr: { text: larix(rtmp, title), label: text.larix },
+      codes: appLinks(ingest, title, shown, passphrase),
     },
   ];
   if (ingest.srt !== "") return all;
@@ -153,7 +158,36 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
     .map((recipe) => ({ ...recipe, fields: recipe.fields.filter(({ label }) => label !== "SRT") }));
 }
 
-/** Larix Broadcaster's own link ("Larix Grove"): one connection, video and sound. */
-export function larix(url: string, name: string): string {
-  return `larix://set/v1?conn[][url]=${encodeURIComponent(url)}&conn[][name]=${encodeURIComponent(name)}&conn[][mode]=av`;
+/** In characters. A long title would make the QR code too dense to scan. */
+const APP_NAME_MAX = 40;
+
+/** SRT comes first, because it copes better with mobile networks. It is left out where the app could not connect with it. */
+function appLinks(ingest: Ingest, title: string, key: string, passphrase: string | undefined): AppLink[] {
+  const name = [...title].slice(0, APP_NAME_MAX).join("");
+  const rtmp = `${ingest.rtmp_server}/${key}`;
+  const srt = ingest.srt.replace(/\?.*/, "");
+  const encrypted = ingest.srt_passphrase_set;
+  const encryption = encrypted && passphrase ? { srtpass: passphrase, srtpbkl: "16" } : undefined;
+  const links: AppLink[] = [];
+  if (srt && (!encrypted || encryption)) {
+    const options = { srtmode: "c", srtstreamid: key, srtlatency: "2000", ...encryption };
+    links.push({ label: "Larix (SRT)", url: larix(srt, name, options) });
+  }
+  if (ingest.rtmp_server) links.push({ label: "Larix (RTMP)", url: larix(rtmp, name) });
+  // Moblin's own SRT implementation has no encryption.
+  if (srt && !encrypted) links.push({ label: "Moblin (SRT)", url: moblin(`${srt}?streamid=${key}`, name) });
+  if (ingest.rtmp_server) links.push({ label: "Moblin (RTMP)", url: moblin(rtmp, name) });
+  return links;
+}
+
+/** A Larix Grove link. It replaces a connection of the same name, because Larix would otherwise publish to both. */
+export function larix(url: string, name: string, options: Record<string, string> = {}): string {
+  const fields = Object.entries({ url, name, mode: "va", overwrite: "on", ...options });
+  return `larix://set/v1?${fields.map(([field, value]) => `conn[][${field}]=${encodeURIComponent(value)}`).join("&")}`;
+}
+
+/** The fields are those of Moblin's `MoblinSettingsUrl.swift`. This video reaches every viewer without conversion. */
+function moblin(url: string, name: string): string {
+  const video = { codec: "H.264/AVC", bFrames: false, maxKeyFrameInterval: 2 };
+  return `moblin://?${encodeURIComponent(JSON.stringify({ streams: [{ name, url, selected: true, video }] }))}`;
 }

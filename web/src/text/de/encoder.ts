@@ -59,9 +59,11 @@ export const encoder: typeof english = {
   gstreamer: ["WHIP braucht gst-plugins-rs (ab 1.22), RTMP ist in gst-plugins-bad enthalten."],
   phone: "Handy-App",
   phoneSteps: [
-    "Installiere Larix Broadcaster (Android oder iPhone) und scanne den Code mit der Handykamera. Das richtet die Verbindung ein. Drück dann auf Aufnahme.",
+    "Installiere Larix Broadcaster (Android oder iPhone) oder Moblin (iPhone), wähle die App hier aus und scanne den Code mit der Handykamera. Starte dann den Stream in der App.",
     "Jede andere App, die mit RTMP streamt, nimmt die Adresse unten: am Stück oder in zwei Teilen.",
   ],
   rtmpAddress: "RTMP-Adresse",
-  larix: "Verbindung für Larix Broadcaster",
+  app: "App und Protokoll",
+  codeFor: (app) => `QR-Code für ${app}`,
+  openApp: "Auf diesem Handy öffnen",
 };

@@ -57,9 +57,11 @@ export const encoder = {
   gstreamer: ["WHIP needs gst-plugins-rs (1.22 or later); RTMP comes with gst-plugins-bad."],
   phone: "Phone app",
   phoneSteps: [
-    "Install Larix Broadcaster (Android or iPhone) and scan the code with the phone's camera: it sets the connection up. Then press record.",
+    "Install Larix Broadcaster (Android or iPhone) or Moblin (iPhone), choose it here, and scan the code with the phone's camera. Then start streaming in the app.",
     "In other RTMP apps, enter the RTMP address, or the server and stream key separately.",
   ],
   rtmpAddress: "RTMP address",
-  larix: "Connection for Larix Broadcaster",
+  app: "App and protocol",
+  codeFor: (app: string) => `QR code for ${app}`,
+  openApp: "Open on this phone",
 };
