@@ -1,6 +1,7 @@
 /** The player's controls and statistics. Loaded separately, so that they do not delay the first frame. */
 import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { bar } from "../text/bar";
 import { common } from "../text/common";
 import { locale } from "../text/language";
 import { Icon, type IconName } from "../ui/icons";
@@ -27,7 +28,6 @@ export function Bar(props: Props): JSX.Element {
   const { video, playing, controls, theatre, children } = props;
   const { paused, togglePause, fullScreen, float } = controls;
   const { state, phase, flowing, way } = playing;
-  const { player } = common;
   const [stats, setStats] = useState(false);
   const shown = controls.shown || paused || !flowing;
   const timeline = useTimeline(video.current, playing, paused, shown);
@@ -44,15 +44,15 @@ export function Bar(props: Props): JSX.Element {
           {timeline && <SeekBar timeline={timeline} />}
           <Press
             icon={paused ? "play" : "pause"}
-            label={paused ? player.play : player.pause}
+            label={paused ? common.player.play : bar.pause}
             keys="k"
             act={togglePause}
           />
-          {timeline && <Press icon="rewind" label={player.rewind} keys="j" act={() => timeline.skip(-SKIP_S)} />}
+          {timeline && <Press icon="rewind" label={bar.rewind} keys="j" act={() => timeline.skip(-SKIP_S)} />}
           {timeline && (
             <Press
               icon="forward"
-              label={player.forward}
+              label={bar.forward}
               keys="l"
               act={() => timeline.skip(SKIP_S)}
               aria-disabled={timeline.live}
@@ -62,12 +62,12 @@ export function Bar(props: Props): JSX.Element {
           <span class="spring" />
           {children}
           {captions && (
-            <Press icon="captions" label={player.captions} keys="c" act={captions.toggle} aria-pressed={captions.on} />
+            <Press icon="captions" label={bar.captions} keys="c" act={captions.toggle} aria-pressed={captions.on} />
           )}
           <Settings {...props} stats={stats} onStats={setStats} />
-          {canFloat() && <Press icon="float" label={player.float} keys="i" act={float} />}
-          {theatre && <Press icon="theatre" label={player.theatre} keys="t" act={theatre} />}
-          <Press icon="full" label={player.fullScreen} keys="f" act={fullScreen} />
+          {canFloat() && <Press icon="float" label={bar.float} keys="i" act={float} />}
+          {theatre && <Press icon="theatre" label={bar.theatre} keys="t" act={theatre} />}
+          <Press icon="full" label={bar.fullScreen} keys="f" act={fullScreen} />
         </div>
       )}
     </>
@@ -94,19 +94,18 @@ function useCaptions({ video, playing, choice, onChoose }: Props): { on: boolean
 }
 
 function Volume({ sound, setSound }: Controls): JSX.Element {
-  const { player } = common;
   const silent = sound.muted || sound.volume === 0;
   return (
     <span class="volume">
       <Press
         icon={silent ? "mute" : "sound"}
-        label={silent ? player.unmute : player.mute}
+        label={silent ? common.player.unmute : bar.mute}
         keys="m"
         act={() => setSound({ muted: !sound.muted, ...(sound.volume === 0 ? { volume: 1 } : {}) })}
       />
       <input
         type="range"
-        aria-label={player.volume}
+        aria-label={bar.volume}
         min={0}
         max={1}
         step={0.05}
@@ -151,7 +150,7 @@ const SPEEDS = [0.5, 0.75, 1, 1.25, 1.5, 2];
 function Speed({ video }: { video: HTMLVideoElement }): JSX.Element {
   return (
     <label class="setting">
-      {common.player.speed}
+      {bar.speed}
       <select
         value={video.playbackRate}
         onInput={({ currentTarget }) => {
@@ -171,29 +170,28 @@ function Speed({ video }: { video: HTMLVideoElement }): JSX.Element {
 /** A menu of the renditions, or the video's size if there is only one. */
 function Quality({ playing: { quality, rates } }: { playing: Playing }): JSX.Element | null {
   const { renditions, pinned, pin } = quality;
-  const { player } = common;
   const size = rates && rates.width > 0 ? rates : undefined;
   if (renditions.length < 2) {
     return size ? (
       <p>
-        {player.quality} <small>{player.original(`${size.width} × ${size.height}`)}</small>
+        {bar.quality} <small>{bar.original(`${size.width} × ${size.height}`)}</small>
       </p>
     ) : null;
   }
   return (
     <label class="setting">
       <span>
-        {player.quality} <small>{size ? player.nowPlaying(shortSide(size)) : common.loading}</small>
+        {bar.quality} <small>{size ? bar.nowPlaying(shortSide(size)) : common.loading}</small>
       </span>
       <select
         name="quality"
         value={pinned ?? ""}
         onInput={({ currentTarget }) => pin(currentTarget.value || undefined)}
       >
-        <option value="">{player.automatic}</option>
+        <option value="">{bar.automatic}</option>
         {renditions.map((rendition) => (
           <option key={rendition.name} value={rendition.name}>
-            {rendition.name === "source" ? player.original(shortSide(rendition)) : shortSide(rendition)}
+            {rendition.name === "source" ? bar.original(shortSide(rendition)) : shortSide(rendition)}
           </option>
         ))}
       </select>
@@ -207,7 +205,6 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
   const { video, choice, onChoose, stats, onStats } = props;
   const { way } = props.playing;
   const { root, open, set } = usePopover();
-  const { player } = common;
   return (
     <div class="settings" ref={root}>
       <button type="button" class="press" aria-label={common.settings} aria-expanded={open} onClick={() => set(!open)}>
@@ -219,7 +216,7 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
             <Speed video={video.current} />
           ) : (
             <fieldset>
-              <legend>{player.playback}</legend>
+              <legend>{bar.playback}</legend>
               {CHOICES.map((value) => (
                 <label key={value}>
                   <input
@@ -230,7 +227,7 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
                     onChange={() => onChoose(value)}
                   />
                   <span>
-                    {player.choices[value].label} <small>{player.choices[value].means}</small>
+                    {bar.choices[value].label} <small>{bar.choices[value].means}</small>
                   </span>
                 </label>
               ))}
@@ -239,7 +236,7 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
           <Quality playing={props.playing} />
           <label>
             <input type="checkbox" checked={stats} onChange={({ currentTarget }) => onStats(currentTarget.checked)} />
-            <span>{player.stats}</span>
+            <span>{bar.stats}</span>
           </label>
         </div>
       )}
@@ -249,7 +246,7 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
 
 /** What this browser measures, for those who want to know. */
 function Stats({ playing: { rates, flowing, way }, shown }: { playing: Playing; shown: boolean }): JSX.Element {
-  const { figures } = common.player;
+  const { figures } = bar;
   const now = flowing ? rates : undefined;
   const figure = (value: number | undefined, text: (known: number) => string) =>
     value === undefined ? "–" : text(value);

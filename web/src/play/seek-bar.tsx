@@ -1,6 +1,7 @@
 /** The time, the seek bar with its thumbnails, and the "Live" button. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { bar } from "../text/bar";
 import { common } from "../text/common";
 import { position as clock } from "../ui/time";
 import type { Timeline } from "./timeline";
@@ -48,8 +49,8 @@ export function SeekBar({ timeline }: { timeline: Timeline }): JSX.Element {
         {/* For keyboards and screen readers only, because iOS ignores taps on the track of a range input. */}
         <input
           type="range"
-          aria-label={common.player.seek}
-          aria-valuetext={live ? common.live : common.player.position(clock(position), clock(length))}
+          aria-label={bar.seek}
+          aria-valuetext={live ? common.live : bar.position(clock(position), clock(length))}
           max={Math.floor(length)}
           value={Math.floor(position)}
           onInput={({ currentTarget }) => timeline.skip(Number(currentTarget.value) - position)}

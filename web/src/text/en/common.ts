@@ -1,5 +1,4 @@
 import type { Visibility } from "../../api/schema";
-import type { Choice } from "../../play/use-player";
 import type { Theme } from "../../ui/theme";
 import { counted } from "../language";
 
@@ -131,41 +130,7 @@ export const common = {
   player: {
     player: "Player",
     play: "Play",
-    pause: "Pause",
-    rewind: "Rewind",
-    forward: "Forward",
-    seek: "Seek",
-    position: (position: string, length: string) => `${position} of ${length}`,
-    captions: "Captions",
-    speed: "Speed",
-    mute: "Mute",
     unmute: "Unmute",
-    volume: "Volume",
-    float: "Picture-in-picture",
-    theatre: "Theatre mode",
-    fullScreen: "Full screen",
-    playback: "Playback",
-    choices: {
-      auto: { label: "Automatic", means: "Real time where possible" },
-      webrtc: { label: "Real time", means: "WebRTC, under a second behind" },
-      hls: { label: "Smooth", means: "HLS, 1 to 2 seconds behind" },
-    } satisfies Record<Choice, { label: string; means: string }>,
-    quality: "Quality",
-    original: (size: string) => `Original, ${size}`,
-    automatic: "Auto",
-    nowPlaying: (rendition: string) => `Playing ${rendition}`,
-    stats: "Stats for nerds",
-    figures: {
-      way: "Protocol",
-      size: "Resolution",
-      fps: "Frames per second",
-      kbps: "Bitrate",
-      latency: "Latency",
-      rtt: "Round trip",
-      lost: "Packets lost",
-      frames: "Frames decoded",
-      audio: "Audio packets",
-    },
     blocked: "Real-time video is blocked",
     blockedWhy: "Your network doesn't allow it. Smooth playback works almost everywhere, 1 to 2 seconds behind.",
     unsupported: "This browser can't play real-time video",

@@ -1,0 +1,38 @@
+import type { bar as english } from "../en/bar";
+
+export const bar: typeof english = {
+  pause: "Pause",
+  rewind: "Zurückspulen",
+  forward: "Vorspulen",
+  seek: "Wiedergabeposition",
+  position: (position, length) => `${position} von ${length}`,
+  captions: "Untertitel",
+  speed: "Geschwindigkeit",
+  mute: "Ton aus",
+  volume: "Lautstärke",
+  float: "Bild-im-Bild",
+  theatre: "Kinomodus",
+  fullScreen: "Vollbild",
+  playback: "Wiedergabe",
+  choices: {
+    auto: { label: "Automatisch", means: "Echtzeit, wo es geht" },
+    webrtc: { label: "Echtzeit", means: "WebRTC, unter einer Sekunde Verzögerung" },
+    hls: { label: "Flüssig", means: "HLS, 1 bis 2 Sekunden Verzögerung" },
+  },
+  quality: "Qualität",
+  original: (size) => `Original, ${size}`,
+  automatic: "Auto",
+  nowPlaying: (rendition) => `Aktuell ${rendition}`,
+  stats: "Statistik für Technikfans",
+  figures: {
+    way: "Protokoll",
+    size: "Auflösung",
+    fps: "Bilder pro Sekunde",
+    kbps: "Bitrate",
+    latency: "Latenz",
+    rtt: "Umlaufzeit",
+    lost: "Verlorene Pakete",
+    frames: "Decodierte Bilder",
+    audio: "Audiopakete",
+  },
+};

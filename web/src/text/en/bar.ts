@@ -1,0 +1,38 @@
+import type { Choice } from "../../play/use-player";
+
+export const bar = {
+  pause: "Pause",
+  rewind: "Rewind",
+  forward: "Forward",
+  seek: "Seek",
+  position: (position: string, length: string) => `${position} of ${length}`,
+  captions: "Captions",
+  speed: "Speed",
+  mute: "Mute",
+  volume: "Volume",
+  float: "Picture-in-picture",
+  theatre: "Theatre mode",
+  fullScreen: "Full screen",
+  playback: "Playback",
+  choices: {
+    auto: { label: "Automatic", means: "Real time where possible" },
+    webrtc: { label: "Real time", means: "WebRTC, under a second behind" },
+    hls: { label: "Smooth", means: "HLS, 1 to 2 seconds behind" },
+  } satisfies Record<Choice, { label: string; means: string }>,
+  quality: "Quality",
+  original: (size: string) => `Original, ${size}`,
+  automatic: "Auto",
+  nowPlaying: (rendition: string) => `Playing ${rendition}`,
+  stats: "Stats for nerds",
+  figures: {
+    way: "Protocol",
+    size: "Resolution",
+    fps: "Frames per second",
+    kbps: "Bitrate",
+    latency: "Latency",
+    rtt: "Round trip",
+    lost: "Packets lost",
+    frames: "Frames decoded",
+    audio: "Audio packets",
+  },
+};
