@@ -311,3 +311,21 @@ test("packets that cannot be decoded are not a dropout", async () => {
   expect(stalls).toEqual([]);
   expect(sessions).toHaveLength(2);
 });
+
+test("a page that returns from the back-forward cache plays again, unless the player was stopped", async () => {
+  const show = (persisted: boolean) => dispatchEvent(Object.assign(new Event("pageshow"), { persisted }));
+  show(false);
+  dispatchEvent(new Event("pagehide"));
+  await pass(60_000);
+  expect(sessions).toHaveLength(1);
+  expect(last().stop).toHaveBeenCalled();
+  show(true);
+  await pass(0);
+  expect(sessions).toHaveLength(2);
+  expect(video.srcObject).toBe(last().media);
+  player.stop();
+  expect(last().stop).toHaveBeenCalled();
+  show(true);
+  await pass(0);
+  expect(sessions).toHaveLength(2);
+});

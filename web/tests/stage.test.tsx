@@ -270,3 +270,66 @@ test.each([
     screen.getByText("The stream has ended");
   },
 );
+
+/** A live stream that plays, with a way to change the element as the browser does. */
+async function playingElement() {
+  render(<Player stream={live({})} />);
+  await receive(7);
+  await screen.findByRole("button", { name: "Pause" });
+  const video = document.querySelector("video") as HTMLVideoElement;
+  const set = (values: object) => {
+    for (const [name, value] of Object.entries(values))
+      Object.defineProperty(video, name, { value, configurable: true });
+  };
+  set({ readyState: 4, paused: false, play: async () => set({ paused: false }), pause: () => set({ paused: true }) });
+  const fire = (event: string, values = {}) =>
+    act(() => {
+      set(values);
+      video.dispatchEvent(new Event(event));
+    });
+  return { video, fire };
+}
+const showsPaused = () => screen.queryByRole("button", { name: "Pause" }) === null;
+
+test("the player follows a pause and a resume by the system", async () => {
+  const { fire } = await playingElement();
+  await fire("pause", { paused: true });
+  expect(showsPaused()).toBe(true);
+  await fire("play", { paused: false });
+  expect(showsPaused()).toBe(false);
+});
+
+test.each([{ ended: true }, { error: {} }, { readyState: 0 }])("a source with %j is no pause", async (cause) => {
+  const { fire } = await playingElement();
+  await fire("pause", { paused: true, ...cause });
+  expect(showsPaused()).toBe(false);
+});
+
+test.each([
+  ["pause", "webkitendfullscreen"],
+  ["webkitendfullscreen", "pause"],
+])("an iPhone plays on after %s and %s", async (...events) => {
+  const { video, fire } = await playingElement();
+  for (const event of events) await fire(event, event === "pause" ? { paused: true } : {});
+  expect([video.paused, showsPaused()]).toEqual([false, false]);
+});
+
+test("a pause in an iPhone's full screen outlasts it", async () => {
+  const { video, fire } = await playingElement();
+  await fire("pause", { paused: true });
+  vi.spyOn(performance, "now").mockReturnValue(performance.now() + 5_000);
+  await fire("webkitendfullscreen");
+  expect([video.paused, showsPaused()]).toEqual([true, true]);
+});
+
+test("the player takes the video's shape, and keeps it between sessions", async () => {
+  const { video, fire } = await playingElement();
+  for (const [videoWidth, videoHeight] of [
+    [720, 1280],
+    [2, 2],
+    [0, 0],
+  ]) {
+    await fire("resize", { videoWidth, videoHeight });
+    expect(video.parentElement?.style.getPropertyValue("--shape")).toBe("0.5625");
+  }
+});

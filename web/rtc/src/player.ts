@@ -85,6 +85,25 @@ function selectTracks(video: HTMLVideoElement, media: MediaStream, { frames, aud
  * `autoplay`.
  */
 export function play(video: HTMLVideoElement, url: string, options: PlayOptions = {}): Player {
+  let current = playWhileShown(video, url, options);
+  const onHide = (): void => current.stop();
+  // The Back button restores a page from the back-forward cache without running its scripts again.
+  const onShow = ({ persisted }: PageTransitionEvent): void => {
+    if (persisted) current = playWhileShown(video, url, options);
+  };
+  addEventListener("pagehide", onHide);
+  addEventListener("pageshow", onShow);
+  return {
+    stop() {
+      removeEventListener("pagehide", onHide);
+      removeEventListener("pageshow", onShow);
+      current.stop();
+    },
+    wake: () => current.wake(),
+  };
+}
+
+function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptions): Player {
   const { token, onState, onRates, onStall } = options;
   let stopped = false;
   let tries = 0;
@@ -216,12 +235,10 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
   };
   const stop = (): void => {
     stopped = true;
-    removeEventListener("pagehide", stop);
     clearTimeout(timer);
     drop();
     video.srcObject = null;
   };
-  addEventListener("pagehide", stop);
   void start();
   return {
     stop,

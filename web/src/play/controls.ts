@@ -2,6 +2,7 @@
 import type { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isPaused, PAUSE_CHANGE, setPaused } from "./pause";
+import { followSystemPauses } from "./system-pause";
 
 /** The bar fades when nothing was moved or pressed for this long, ms. */
 const FADES_MS = 3_000;
@@ -75,8 +76,10 @@ export function useControls(
   }, [sound]);
   useEffect(() => {
     const element = video.current;
-    element?.addEventListener(PAUSE_CHANGE, () => showPaused(isPaused(element)));
-    element?.addEventListener("volumechange", () =>
+    if (!element) return;
+    followSystemPauses(element);
+    element.addEventListener(PAUSE_CHANGE, () => showPaused(isPaused(element)));
+    element.addEventListener("volumechange", () =>
       set((now) => (now.muted === element.muted ? now : { ...now, muted: element.muted })),
     );
   }, []);

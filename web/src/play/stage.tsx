@@ -16,6 +16,8 @@ const Bar = lazy(() => import("./bar").then((module) => module.Bar), null);
 
 /** Two taps within this time are one double tap, ms. */
 const DOUBLE_MS = 300;
+/** In pixels. Between sessions the element is empty, or has a tiny black frame, and the player keeps its shape. */
+const VIDEO_HEIGHT_MIN = 16;
 
 interface Props {
   video: RefObject<HTMLVideoElement | null>;
@@ -43,6 +45,7 @@ export function Stage(props: Props): JSX.Element {
   const { state, flowing, frozen, way } = playing;
   const controls = useControls(video, stage, props.preview ? "preview" : way === "recording" ? way : "live");
   const [buffering, setBuffering] = useState(false);
+  const [shape, setShape] = useState<number>();
   const tapped = useRef(0);
   const { sound, paused } = controls;
   const pressed = ({ pointerType, button }: PointerEvent) => {
@@ -57,6 +60,7 @@ export function Stage(props: Props): JSX.Element {
     <section
       ref={stage}
       class="stage"
+      style={{ "--shape": shape }}
       tabIndex={-1}
       aria-label={common.player.player}
       data-state={state.state}
@@ -71,6 +75,9 @@ export function Stage(props: Props): JSX.Element {
         ref={video}
         muted
         playsInline
+        onResize={({ currentTarget: { videoWidth, videoHeight } }) =>
+          videoHeight >= VIDEO_HEIGHT_MIN && setShape(videoWidth / videoHeight)
+        }
         onWaiting={() => setBuffering(true)}
         onPlaying={() => setBuffering(false)}
         onPointerUp={pressed}
