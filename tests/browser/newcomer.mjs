@@ -41,6 +41,7 @@ export async function newcomer({ browser, base, said, step, shot }) {
   await shot(phone, "newcomer-live");
 
   step("let colleagues watch, and nobody else");
+  await tap("button", "Share");
   await tap("button", "Create share link");
   const link = await phone.locator("code.secret", { hasText: "?k=" }).textContent();
   await shot(phone, "newcomer-link");

@@ -31,7 +31,8 @@ vi.mock("../src/api/keystone", () => ({
   client: { subscribe: () => () => undefined, who: { phase: "in" } },
 }));
 vi.mock("../rtc/src/stats", () => ({ follow: () => () => undefined }));
-const track = () => Object.assign(new EventTarget(), { kind: "video", enabled: true, stop: vi.fn() });
+const track = () =>
+  Object.assign(new EventTarget(), { kind: "video", enabled: true, getSettings: () => ({}), stop: vi.fn() });
 let camera: ReturnType<typeof track>;
 vi.mock("../src/pages/live/devices", async (original) => ({
   ...(await original<object>()),

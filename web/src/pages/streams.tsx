@@ -49,8 +49,11 @@ export function Streams(): JSX.Element {
       )}
       <ul class="rows">
         {streams.map((stream) => (
-          <li key={stream.id}>
+          <li key={stream.id} class="own-stream">
             <Row stream={stream} />
+            <a class="button" href={`/streams/${stream.id}/live`} aria-label={`${common.goLive}: ${stream.title}`}>
+              <Icon name="live" /> {common.goLive}
+            </a>
           </li>
         ))}
       </ul>

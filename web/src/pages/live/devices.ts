@@ -23,6 +23,8 @@ export interface CaptureSettings {
   /** Device ids; empty for whatever the browser prefers. */
   camera: string;
   microphone: string;
+  /** Which of a phone's cameras, if `camera` is empty. */
+  facing?: "user" | "environment";
 }
 
 /** Phones have none to share. */
@@ -50,28 +52,51 @@ export function size({ source, quality }: CaptureSettings): MediaTrackConstraint
   };
 }
 
+/** The problem's code when the user or the browser has denied access. */
+export const BLOCKED = "camera-blocked";
+/** How Chromium and Firefox report a device that is in use. */
+const BUSY = ["NotReadableError", "AbortError"];
+
 /**
- * Starts what the settings say. What is on already and still wanted goes on in the answer, so that another microphone does not ask for the screen
- * again. Throws a {@link Problem} that says what to do; then what is on is as it was.
+ * Opens the devices of `settings`, and reuses the tracks of `on` that still fit, so that another microphone does not ask for the screen again.
+ * Throws a {@link Problem} that says what to do. The tracks that were to be replaced may have ended by then: iOS ends them itself, and many Android
+ * phones open a second camera only after the first is closed.
  */
 export async function capture(settings: CaptureSettings, on?: On): Promise<MediaStream> {
   if (!navigator.mediaDevices?.getUserMedia) {
     throw new Problem(0, "insecure", studio.problems.insecure);
   }
-  const picture = on && samePicture(settings, on.settings) ? track(on.media, "video") : undefined;
-  const sound = on && sameSound(settings, on.settings) ? track(on.media, "audio") : undefined;
+  const video = on && samePicture(settings, on.settings) ? track(on.media, "video") : undefined;
+  const audio = on && sameSound(settings, on.settings) ? track(on.media, "audio") : undefined;
+  const open = async (): Promise<MediaStream> => {
+    if (video) return new MediaStream([video, ...(await voice(settings, audio))]);
+    return settings.source === "screen" ? screen(settings, audio) : camera(settings, audio);
+  };
   try {
-    if (picture) return new MediaStream([picture, ...(await voice(settings, sound))]);
-    return await (settings.source === "screen" ? screen(settings, sound) : camera(settings, sound));
+    return await open().catch((cause) => {
+      const cameras = settings.source === "camera" && on?.settings.source === "camera" ? on.media.getTracks() : [];
+      const replaced = cameras.filter((each) => each.readyState === "live" && each !== video && each !== audio);
+      if (replaced.length === 0 || !BUSY.includes(nameOf(cause))) throw cause;
+      for (const each of replaced) each.stop();
+      return open();
+    });
   } catch (cause) {
     throw problemOf(cause, settings.source);
   }
 }
 
+/** The settings for the camera on the other side. Cameras that do not report a side are taken in turn. */
+export async function flipped({ facingMode, deviceId }: MediaTrackSettings): Promise<Partial<CaptureSettings>> {
+  if (facingMode) return { camera: "", facing: facingMode === "user" ? "environment" : "user" };
+  const { cameras } = await devices();
+  return { camera: cameras[(cameras.findIndex(({ id }) => id === deviceId) + 1) % cameras.length]?.id ?? "" };
+}
+
 /** A screen's own sound comes only with its picture. */
 function samePicture(settings: CaptureSettings, on: CaptureSettings): boolean {
   if (settings.source !== on.source) return false;
-  return settings.source === "screen" ? settings.microphone !== "" : settings.camera === on.camera;
+  if (settings.source === "screen") return settings.microphone !== "";
+  return settings.camera === on.camera && settings.facing === on.facing;
 }
 
 /** With no microphone chosen, it may be a screen's own sound. */
@@ -94,7 +119,9 @@ function soundOf(microphone: string): MediaTrackConstraints {
 }
 
 async function camera(settings: CaptureSettings, sound: MediaStreamTrack | undefined): Promise<MediaStream> {
-  const video = { ...size(settings), ...(settings.camera === "" ? {} : { deviceId: { exact: settings.camera } }) };
+  const video = size(settings);
+  if (settings.camera !== "") video.deviceId = { exact: settings.camera };
+  else if (settings.facing) video.facingMode = { exact: settings.facing };
   const get = (audio: MediaTrackConstraints | false) => navigator.mediaDevices.getUserMedia({ video, audio });
   if (sound) return new MediaStream([...(await get(false)).getTracks(), sound]);
   try {
@@ -129,7 +156,11 @@ function problemOf(cause: unknown, source: Source): Problem {
   // What a browser says as well when the dialog was closed.
   if (source === "screen" && name === "NotAllowedError") return new Problem(0, "no-screen", studio.problems.noScreen);
   const known: Record<string, string> = studio.problems.devices;
-  return new Problem(0, "camera", known[name] ?? studio.problems.notStarted(String(cause)));
+  return new Problem(
+    0,
+    name === "NotAllowedError" ? BLOCKED : "camera",
+    known[name] ?? studio.problems.notStarted(String(cause)),
+  );
 }
 
 function nameOf(cause: unknown): string {

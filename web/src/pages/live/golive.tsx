@@ -1,6 +1,6 @@
 /** `/streams/{stream}/live`: camera, microphone or screen, published by WHIP. */
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
 import type { Rates } from "../../../rtc/src/stats";
 import { canSendH264, canSendVideo } from "../../../rtc/src/whip";
@@ -11,8 +11,11 @@ import { Icon } from "../../ui/icons";
 import { Note, Refusal } from "../../ui/notice";
 import { useOnAir } from "../../ui/onair";
 import { Empty, Figure } from "../../ui/parts";
+import { useStore } from "../../ui/store";
 import { bitrate, delay } from "../../ui/time";
 import { WatchLink } from "../stream/share";
+import { Connection, useLimitation } from "./connection";
+import { Buttons, PhoneButtons } from "./controls";
 import {
   type CaptureSettings,
   canShareScreen,
@@ -25,6 +28,7 @@ import {
 import { Elsewhere } from "./elsewhere";
 import { Meter } from "./meter";
 import { type Phase, type Publisher, type Shown, usePublisher } from "./publisher";
+import "../../styles/studio.css";
 
 export function GoLive({ stream }: { stream: Stream }): JSX.Element {
   const onAir = useOnAir();
@@ -39,70 +43,132 @@ export function GoLive({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
+/** A phone, upright or sideways. */
+const PHONE = "(max-width: 40rem), (orientation: landscape) and (max-height: 30rem)";
+
+function useMedia(query: string): boolean {
+  const list = useMemo(() => matchMedia(query), [query]);
+  return useStore(
+    (listener) => {
+      list.addEventListener("change", listener);
+      return () => list.removeEventListener("change", listener);
+    },
+    () => list.matches,
+  );
+}
+
+type Devices = Awaited<ReturnType<typeof devices>>;
+
+/** Read again for new `media`, because devices are named only after access was granted. */
+function useDevices(media: MediaStream | undefined): Devices {
+  const [known, setKnown] = useState<Devices>({ cameras: [], microphones: [] });
+  useEffect(() => {
+    const read = () => void devices().then(setKnown);
+    read();
+    navigator.mediaDevices?.addEventListener?.("devicechange", read);
+    return () => navigator.mediaDevices?.removeEventListener?.("devicechange", read);
+  }, [media]);
+  return known;
+}
+
 function Here({ stream }: { stream: Stream }): JSX.Element {
   const [publisher, shown] = usePublisher(stream.id);
-  const { phase, media, problem, settings } = shown;
+  const { phase, media, problem, settings, rates } = shown;
   /** Devices were on in this page, or shall be. */
   const [chosen, setChosen] = useState(false);
   useEffect(() => {
     if (phase !== "off") setChosen(true);
   }, [phase]);
-  const wasLive = useRef(false);
-  wasLive.current ||= phase === "live";
+  const known = useDevices(media);
+  const limitation = useLimitation(rates);
+  const full = useMedia(PHONE) && media !== undefined;
+  const touch = useMedia("(pointer: coarse)");
   const elsewhere = phase === "off" && !chosen && problem === undefined && Boolean(stream.live || stream.reconnecting);
-  const preview = useRef<HTMLVideoElement>(null);
-  useEffect(() => {
-    if (preview.current) preview.current.srcObject = media ?? null;
-  }, [media, elsewhere]);
-  const turnOn = (change: Partial<CaptureSettings>) => void publisher.open(change);
-  const choose = (change: Partial<CaptureSettings>) => (media ? turnOn(change) : publisher.prefer(change));
-  // As people know themselves; but what a phone's back camera sees is read, as on the air.
-  const facing = media?.getVideoTracks()[0]?.getSettings().facingMode;
-  const mirrored = settings.source === "camera" && facing !== "environment";
-  const busy = problem instanceof Problem && problem.code === "stream-busy";
   if (elsewhere) return <Elsewhere stream={stream} onHere={() => setChosen(true)} />;
   if (!canSendVideo()) return <NoH264 stream={stream} />;
+  const choose = (change: Partial<CaptureSettings>) => (media ? void publisher.open(change) : publisher.prefer(change));
+  const canFlip = (full || touch) && settings.source === "camera" && known.cameras.length > 1;
+  const share = <WatchLink stream={stream} />;
+  const sent = phase === "live" && <Sent rates={rates} limitation={limitation} quality={settings.quality} />;
+  const choices = <Choices shown={shown} known={known} onChange={choose} publisher={publisher} />;
   return (
-    <div class="golive">
+    <div class={full ? "golive full" : "golive"}>
       <div class="stack">
         <div class="stage" data-phase={phase}>
-          <video ref={preview} autoplay muted playsInline class={mirrored ? "mirror" : undefined} />
-          <span class={`lamp on-video ${phase === "live" ? "live" : ""}`} role="status">
-            {studio.live.phases[phase]}
-          </span>
-          {(phase === "off" || phase === "opening") && (
-            <Sources phase={phase} onChoose={(source) => turnOn({ source })} />
-          )}
+          <Preview shown={shown} />
+          <div class="status">
+            <span class={`lamp on-video ${phase === "live" ? "live" : ""}`} role="status">
+              {studio.live.phases[phase]}
+            </span>
+            <Connection phase={phase} rates={rates} limitation={limitation} />
+          </div>
+          {!media && <Sources phase={phase} onChoose={(source) => void publisher.open({ source })} />}
         </div>
-        {!canSendH264() && <Note tone="info">{studio.live.vp8}</Note>}
-        {busy && (
-          <Note tone="warn">
-            <p>{studio.live.busy}</p>
-            <button type="button" onClick={() => publisher.start(true)}>
-              {studio.live.here}
-            </button>
-          </Note>
-        )}
-        <Refusal problem={busy ? undefined : problem}>
-          {shown.dropped && (
-            <button type="button" class="primary" onClick={() => void publisher.restart()}>
-              <Icon name="live" /> {studio.live.again}
-            </button>
-          )}
-        </Refusal>
-        {phase === "reconnecting" && <Note tone="warn">{studio.live.lost}</Note>}
-        {phase === "idle" && wasLive.current && problem === undefined && <Note tone="good">{studio.live.stopped}</Note>}
+        <Notes publisher={publisher} shown={shown} />
         {media && <Meter media={media} />}
-        <Buttons publisher={publisher} shown={shown} />
-        {phase === "live" && (
-          <section class="stack">
-            <h2>{common.share}</h2>
-            <WatchLink stream={stream} />
-          </section>
+        {full ? (
+          <PhoneButtons {...{ publisher, shown, canFlip, share }} settings={[choices, sent]} />
+        ) : (
+          <>
+            <Buttons publisher={publisher} shown={shown} canFlip={canFlip} />
+            {phase === "live" && (
+              <section class="stack">
+                <h2>{common.share}</h2>
+                {share}
+              </section>
+            )}
+            {sent}
+          </>
         )}
-        {phase === "live" && <Sent rates={shown.rates} quality={settings.quality} />}
       </div>
-      <Choices shown={shown} onChange={choose} publisher={publisher} />
+      {!full && choices}
+    </div>
+  );
+}
+
+function Preview({ shown: { media, settings } }: { shown: Shown }): JSX.Element {
+  const video = useRef<HTMLVideoElement>(null);
+  useEffect(() => {
+    const element = video.current;
+    if (!element) return;
+    element.srcObject = media ?? null;
+    // Phones pause videos in the background. A refusal affects only the preview.
+    const resume = () => media && !document.hidden && element.play().catch(() => undefined);
+    document.addEventListener("visibilitychange", resume);
+    return () => document.removeEventListener("visibilitychange", resume);
+  }, [media]);
+  // People expect a mirror of themselves, but not of what the back camera sees.
+  const facing = useMemo(() => media?.getVideoTracks()[0]?.getSettings().facingMode, [media]);
+  const mirrored = settings.source === "camera" && facing !== "environment";
+  return <video ref={video} autoplay muted playsInline class={mirrored ? "mirror" : undefined} />;
+}
+
+function Notes({ publisher, shown }: { publisher: Publisher; shown: Shown }): JSX.Element {
+  const { phase, problem } = shown;
+  const wasLive = useRef(false);
+  wasLive.current ||= phase === "live";
+  const busy = problem instanceof Problem && problem.code === "stream-busy";
+  return (
+    <div class="notes">
+      {!canSendH264() && <Note tone="info">{studio.live.vp8}</Note>}
+      {busy && (
+        <Note tone="warn">
+          <p>{studio.live.busy}</p>
+          <button type="button" onClick={() => publisher.start(true)}>
+            {studio.live.here}
+          </button>
+        </Note>
+      )}
+      <Refusal problem={busy ? undefined : problem}>
+        {shown.dropped && (
+          <button type="button" class="primary" onClick={() => void publisher.restart()}>
+            <Icon name="live" /> {studio.live.again}
+          </button>
+        )}
+      </Refusal>
+      {shown.interrupted && <Note tone="warn">{studio.live.interrupted}</Note>}
+      {phase === "reconnecting" && <Note tone="warn">{studio.live.lost}</Note>}
+      {phase === "idle" && wasLive.current && problem === undefined && <Note tone="good">{studio.live.stopped}</Note>}
     </div>
   );
 }
@@ -145,72 +211,20 @@ function Sources({ phase, onChoose }: { phase: Phase; onChoose: (source: Source)
   );
 }
 
-function Buttons({ publisher, shown: { phase, media } }: { publisher: Publisher; shown: Shown }): JSX.Element | null {
-  if (phase === "off" || phase === "opening") return null;
-  return (
-    <div class="actions">
-      {phase === "idle" ? (
-        <>
-          <button type="button" class="primary big" onClick={() => publisher.start(false)}>
-            <Icon name="live" /> {common.goLive}
-          </button>
-          <button type="button" onClick={() => publisher.close()}>
-            {studio.live.turnOff}
-          </button>
-        </>
-      ) : (
-        <button type="button" class="danger big" onClick={() => publisher.stop()}>
-          {common.stop}
-        </button>
-      )}
-      {media && <Toggles media={media} />}
-    </div>
-  );
+interface SentProps {
+  rates: Rates | undefined;
+  limitation: string | undefined;
+  quality: Quality;
 }
 
-/** Microphone and picture off and on again without a break. */
-function Toggles({ media }: { media: MediaStream }): JSX.Element {
-  const [, turn] = useState(0);
-  const on = (kind: string): boolean => media.getTracks().some((track) => track.kind === kind && track.enabled);
-  const toggle = (kind: string) => {
-    const next = !on(kind);
-    for (const track of media.getTracks()) if (track.kind === kind) track.enabled = next;
-    turn((n) => n + 1);
-  };
-  return (
-    <>
-      {media.getAudioTracks().length > 0 && (
-        <button type="button" aria-pressed={!on("audio")} onClick={() => toggle("audio")}>
-          <Icon name="mic" /> {on("audio") ? studio.live.mute : studio.live.unmute}
-        </button>
-      )}
-      <button type="button" aria-pressed={!on("video")} onClick={() => toggle("video")}>
-        <Icon name="camera" /> {on("video") ? studio.live.hidePicture : studio.live.showPicture}
-      </button>
-    </>
-  );
-}
-
-/** Every session begins slowly: readings in a row before a lower quality is worth a word. */
-const LIMITED_READINGS = 8;
-
-/** A bitrate that grows by more than this from one reading to the next is still on its way up. */
-const RISES = 1.08;
-
-function Sent({ rates, quality }: { rates: Rates | undefined; quality: Quality }): JSX.Element {
-  const row = useRef({ at: 0, kbps: 0, count: 0 });
-  if (rates && rates.at !== row.current.at) {
-    const { kbps, count } = row.current;
-    const limited = rates.limited !== undefined && rates.kbps <= kbps * RISES;
-    row.current = { at: rates.at, kbps: rates.kbps, count: limited ? count + 1 : 0 };
-  }
+function Sent({ rates, limitation, quality }: SentProps): JSX.Element {
   const lower = QUALITIES[QUALITIES.indexOf(quality) - 1];
   const text = studio.live;
   return (
     <>
-      {rates?.limited !== undefined && row.current.count >= LIMITED_READINGS && (
+      {limitation && (
         <Note tone="warn">
-          {rates.limited === "cpu" ? text.cpu(quality.label) : text.bandwidth(quality.label)}{" "}
+          {limitation === "cpu" ? text.cpu(quality.label) : text.bandwidth(quality.label)}{" "}
           {lower && text.lower(lower.label)}
         </Note>
       )}
@@ -226,21 +240,16 @@ function Sent({ rates, quality }: { rates: Rates | undefined; quality: Quality }
 }
 
 function Choices({
-  shown: { phase, media, settings, simulcast },
+  shown: { phase, settings, simulcast },
+  known,
   onChange,
   publisher,
 }: {
   shown: Shown;
+  known: Devices;
   onChange: (change: Partial<CaptureSettings>) => void;
   publisher: Publisher;
 }): JSX.Element {
-  const [known, setKnown] = useState<{ cameras: Device[]; microphones: Device[] }>({ cameras: [], microphones: [] });
-  useEffect(() => {
-    const look = () => void devices().then(setKnown);
-    look();
-    navigator.mediaDevices?.addEventListener?.("devicechange", look);
-    return () => navigator.mediaDevices?.removeEventListener?.("devicechange", look);
-  }, [media]);
   const on = phase !== "off" && phase !== "opening";
   return (
     <aside class="panel choices">

@@ -11,7 +11,8 @@ import { RTC_BASE } from "../../config";
 import { studio } from "../../text/studio";
 import { setOnAir } from "../../ui/onair";
 import { useStore } from "../../ui/store";
-import { type CaptureSettings, capture, QUALITIES, type Quality, size, stopAll } from "./devices";
+import { BLOCKED, type CaptureSettings, capture, flipped, QUALITIES, type Quality, size, stopAll } from "./devices";
+import { Recovery } from "./recovery";
 import { assertMayResume } from "./resume";
 
 export type Phase = "off" | "opening" | "idle" | "starting" | "live" | "reconnecting";
@@ -26,6 +27,10 @@ export interface Shown {
   problem: unknown;
   /** The problem ended a broadcast, and the devices are off. */
   dropped: boolean;
+  /** Other devices are being opened. */
+  switching: boolean;
+  /** The system has muted or taken the camera or microphone. The broadcast waits for it. */
+  interrupted: boolean;
 }
 
 const SETTINGS: CaptureSettings = { source: "camera", quality: QUALITIES[1] as Quality, camera: "", microphone: "" };
@@ -37,6 +42,8 @@ const OFF: Shown = {
   rates: undefined,
   problem: undefined,
   dropped: false,
+  switching: false,
+  interrupted: false,
 };
 const ON_AIR: readonly Phase[] = ["starting", "live", "reconnecting"];
 
@@ -49,6 +56,9 @@ export class Publisher {
   /** Count starts and openings, so that one which was given up does not go live behind the user's back. */
   #turn = 0;
   #opening = 0;
+  /** Of the video track when it was opened. An ended track may report nothing. */
+  #camera: MediaTrackSettings = {};
+  #recovery: Recovery | undefined;
 
   constructor(readonly stream: string) {}
 
@@ -61,30 +71,32 @@ export class Publisher {
     return ON_AIR.includes(this.shown.phase);
   }
 
-  /** Devices on, or others in their place; while live, without a break. What does not start changes nothing. */
+  /** Turns devices on, or replaces them within the session. If the new ones do not start, the previous ones continue. */
   async open(change: Partial<CaptureSettings>): Promise<void> {
     const mine = ++this.#opening;
-    // Two changes in one go: the second does not undo the first.
+    // A second change does not undo one that is still pending.
     this.#wanted = { ...(this.#wanted ?? this.shown.settings), ...change };
     const settings = this.#wanted;
-    this.#show({ problem: undefined, dropped: false, ...(this.onAir ? {} : { phase: "opening" }) });
+    this.#show({ problem: undefined, dropped: false, switching: true, ...(this.onAir ? {} : { phase: "opening" }) });
     try {
-      const { media, settings: answered } = this.shown;
-      const next = await capture(settings, media && { settings: answered, media });
-      const before = this.shown.media;
-      if (this.#opening !== mine) return stopAll(next, before);
+      const { media, settings: current } = this.shown;
+      const next = await capture(settings, media && { settings: current, media });
+      if (this.#opening !== mine) return stopAll(next, this.shown.media);
       this.#wanted = undefined;
-      staysOff(before, next);
-      // Ended from outside: the browser's own "stop sharing", or a device pulled out.
-      for (const track of next.getTracks()) track.addEventListener("ended", () => this.#lostSource(track));
-      this.#show({ media: next, settings, ...(this.onAir ? {} : { phase: "idle" }) });
-      await this.#broadcast?.replace(next);
-      stopAll(before, next);
-    } catch (refused) {
+      await this.#adopt(next, { settings, switching: false, ...(this.onAir ? {} : { phase: "idle" }) });
+    } catch (problem) {
       if (this.#opening !== mine) return;
       this.#wanted = undefined;
-      this.#show({ problem: refused, ...(this.onAir ? {} : { phase: this.shown.media ? "idle" : "off" }) });
+      this.#show({ problem, switching: false, ...(this.onAir ? {} : { phase: this.shown.media ? "idle" : "off" }) });
+    } finally {
+      this.#checkDevices();
     }
+  }
+
+  /** Switches between the front and the back camera. */
+  async flip(): Promise<void> {
+    const change = await flipped(this.#camera);
+    if (this.shown.media && !this.shown.switching) await this.open(change);
   }
 
   /** For when it is turned on. */
@@ -164,17 +176,78 @@ export class Publisher {
   close(): void {
     this.#opening++;
     this.#wanted = undefined;
+    this.#stopRecovery();
     stopAll(this.shown.media);
-    this.#show({ media: undefined });
+    this.#show({ media: undefined, switching: false, interrupted: false });
     this.stop();
   }
 
-  #lostSource(track: MediaStreamTrack): void {
+  async #adopt(next: MediaStream, change: Partial<Shown> = {}): Promise<void> {
+    const before = this.shown.media;
+    staysOff(before, next);
+    for (const track of next.getTracks()) {
+      if (before?.getTracks().includes(track)) continue;
+      if (track.kind === "video") this.#camera = track.getSettings();
+      track.addEventListener("ended", () => this.#onEnded(track));
+      for (const event of ["mute", "unmute"]) track.addEventListener(event, () => this.#checkDevices());
+    }
+    this.#stopRecovery();
+    this.#show({ ...change, media: next });
+    await this.#broadcast?.replace(next);
+    stopAll(before, next);
+  }
+
+  #onEnded(track: MediaStreamTrack): void {
     if (!this.shown.media?.getTracks().includes(track)) return;
+    // The browser's own "Stop sharing" is deliberate, and a screen cannot be reopened without the user.
+    if (this.shown.settings.source === "screen") this.#endWithoutSource();
+    else this.#checkDevices();
+  }
+
+  /** Starts the recovery of devices that have ended, other than those being replaced. */
+  #checkDevices(): void {
+    const { media, settings, switching } = this.shown;
+    if (!media || switching) return;
+    const tracks = settings.source === "camera" ? media.getTracks() : [];
+    const ended = tracks.some(({ readyState }) => readyState === "ended");
+    this.#show({ interrupted: ended || tracks.some(({ muted }) => muted) });
+    if (!ended) return;
+    this.#recovery ??= new Recovery(
+      () => this.#reopen(),
+      () => this.#endWithoutSource(),
+    );
+    this.#recovery.retry();
+  }
+
+  async #reopen(): Promise<void> {
+    const { media, switching } = this.shown;
+    if (!media || switching) return;
+    const mine = ++this.#opening;
+    // Pinned, so that a camera which the streamer did not choose never goes on air.
+    const settings = { ...this.shown.settings, camera: this.#camera.deviceId ?? this.shown.settings.camera };
+    try {
+      const next = await capture(settings, { settings, media });
+      if (this.#opening !== mine || this.#recovery?.expired) return stopAll(next, this.shown.media);
+      await this.#adopt(next);
+      this.#checkDevices();
+    } catch (problem) {
+      // Any other failure is retried.
+      const blocked = problem instanceof Problem && problem.code === BLOCKED && !document.hidden;
+      if (blocked && this.#opening === mine) this.#endWithoutSource();
+    }
+  }
+
+  #stopRecovery(): void {
+    this.#recovery?.stop();
+    this.#recovery = undefined;
+  }
+
+  #endWithoutSource(): void {
     const { onAir } = this;
     this.close();
     const { sourceEnded, sourceEndedLive } = studio.problems;
-    this.#show({ problem: new Problem(0, "source-ended", onAir ? sourceEndedLive : sourceEnded) });
+    const problem = new Problem(0, "source-ended", onAir ? sourceEndedLive : sourceEnded);
+    this.#show({ problem, dropped: onAir && this.shown.settings.source === "camera" });
   }
 
   #show(change: Partial<Shown>): void {
