@@ -42,7 +42,7 @@ export function Connection({ phase, rates, limitation }: Props): JSX.Element | n
         <path d="M10 0h3v12h-3z" />
       </svg>
       <span role="status">{studio.live.connection[state]}</span>
-      {phase === "live" && rates && <span>{bitrate(rates.kbps)}</span>}
+      {phase === "live" && rates && rates.kbps > 0 && <span>{bitrate(rates.kbps)}</span>}
     </span>
   );
 }
