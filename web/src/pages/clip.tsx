@@ -1,6 +1,7 @@
 /** Downloads a part of a recording. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { clip } from "../text/clip";
 import { common } from "../text/common";
 import { position } from "../ui/time";
 
@@ -21,7 +22,6 @@ interface Props {
 }
 
 export function Clip({ mp4, length, playhead }: Props): JSX.Element {
-  const { clip } = common.recordings;
   const [range, setRange] = useState(() => {
     const from = playhead() < length - 1 ? playhead() : 0;
     return { from: position(from), to: position(Math.min(from + DEFAULT_LENGTH_S, Math.ceil(length))) };
@@ -31,7 +31,7 @@ export function Clip({ mp4, length, playhead }: Props): JSX.Element {
   url.searchParams.set("from", String(from));
   url.searchParams.set("to", String(to));
   return (
-    <section class="panel clip" aria-label={clip.title}>
+    <section class="panel clip" aria-label={common.recordings.clip}>
       {(["from", "to"] as const).map((end) => (
         <div key={end}>
           <label>

@@ -135,7 +135,7 @@ function Details({
             {common.recordings.download}
           </a>
           <button type="button" aria-expanded={clipping} onClick={() => setClipping(!clipping)}>
-            {common.recordings.clip.title}
+            {common.recordings.clip}
           </button>
         </div>
       </header>

@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { streamer } from "../api/queries";
 import { go, useTitle } from "../router";
-import { common } from "../text/common";
+import { streamerTexts } from "../text/streamer";
 import { Cards } from "../ui/card";
 import { Refusal } from "../ui/notice";
 import { Empty, Head, Waiting, watchPath } from "../ui/parts";
@@ -26,7 +26,7 @@ export function StreamerPage({ handle }: { handle: string }): JSX.Element {
       </section>
     );
   const { display_name, live, scheduled, recent } = data;
-  const text = common.streamer;
+  const text = streamerTexts;
   return (
     <section class="stack">
       <div class="streamer">

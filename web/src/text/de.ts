@@ -1,3 +1,3 @@
-/** The German texts, except those that load with their pages (`admin.ts`, `bar.ts`, `warnings.ts`). */
+/** The German texts, except those that load with their pages (see `bundled` in `language.ts`). */
 export { common } from "./de/common";
 export { studio } from "./de/studio";

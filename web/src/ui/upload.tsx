@@ -4,6 +4,7 @@ import { useRef } from "preact/hooks";
 import { client } from "../api/keystone";
 import { API_BASE } from "../config";
 import { common } from "../text/common";
+import { uploadTexts } from "../text/upload";
 import { Refusal } from "./notice";
 import { useWork } from "./work";
 
@@ -35,7 +36,7 @@ export function PictureField({
   /** What it looks like now. */
   children: ComponentChildren;
 }): JSX.Element {
-  const text = common.picture;
+  const text = uploadTexts;
   const file = useRef<HTMLInputElement>(null);
   const { busy, problem, run } = useWork();
   const send = (method: "PUT" | "DELETE", body?: Blob) =>
@@ -82,7 +83,7 @@ export function PictureField({
 /** The middle of a picture in another shape. What its file says of place and camera is left behind. */
 async function cut(file: File, { width, height }: Shape): Promise<Blob> {
   const picture = await createImageBitmap(file).catch(() => {
-    throw new Error(common.picture.unreadable);
+    throw new Error(uploadTexts.unreadable);
   });
   const scale = Math.max(width / picture.width, height / picture.height);
   const [across, down] = [width / scale, height / scale];
@@ -94,5 +95,5 @@ async function cut(file: File, { width, height }: Shape): Promise<Blob> {
     const blob = await new Promise<Blob | null>((done) => canvas.toBlob(done, "image/jpeg", quality));
     if (blob && blob.size <= BYTES_MAX) return blob;
   }
-  throw new Error(common.picture.unreadable);
+  throw new Error(uploadTexts.unreadable);
 }

@@ -54,12 +54,6 @@ export const common: typeof english = {
   },
   search: "Suchen",
   noMatch: "Nichts gefunden.",
-  picture: {
-    choose: (what) => `${what} hinzufügen`,
-    change: (what) => `${what} ändern`,
-    remove: "Entfernen",
-    unreadable: "Diese Datei ist kein Bild, das dein Browser lesen kann.",
-  },
   copy: {
     copy: "Kopieren",
     what: (label) => `${label} kopieren`,
@@ -88,13 +82,6 @@ export const common: typeof english = {
     noMatch: (search) => `Keine Livestreams für „${search}“`,
     noMatchNext: "Prüfe die Schreibweise, oder suche nach dem Namen eines Streamers.",
   },
-  streamer: {
-    offline: (name) => `${name} ist gerade nicht live`,
-    next: "Der nächste Stream steht unten.",
-    later: "Sobald ein Stream beginnt, erscheint er hier.",
-    scheduled: "Geplant",
-    recent: "Letzte Streams",
-  },
   recordings: {
     title: "Aufzeichnungen",
     loading: "Aufzeichnungen werden geladen …",
@@ -104,14 +91,7 @@ export const common: typeof english = {
     toStream: "Zum Stream",
     toLive: "Zurück zu live",
     download: "Herunterladen",
-    clip: {
-      title: "Ausschnitt",
-      from: "Anfang",
-      to: "Ende",
-      here: { from: "Hier beginnen", to: "Hier enden" },
-      download: "Ausschnitt herunterladen",
-      invalid: "Gib Zeiten innerhalb der Aufzeichnung ein, etwa 1:30. Der Anfang muss vor dem Ende liegen.",
-    },
+    clip: "Ausschnitt",
     playFrom: (position) => `Ab ${position} abspielen`,
     failed: "Diese Aufzeichnung lässt sich gerade nicht abspielen.",
   },

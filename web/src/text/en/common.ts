@@ -55,12 +55,6 @@ export const common = {
   },
   search: "Search",
   noMatch: "Nothing found.",
-  picture: {
-    choose: (what: string) => `Add ${what}`,
-    change: (what: string) => `Change ${what}`,
-    remove: "Remove",
-    unreadable: "This file isn't an image that your browser can read.",
-  },
   copy: {
     copy: "Copy",
     what: (label: string) => `Copy ${label}`,
@@ -86,13 +80,6 @@ export const common = {
     noMatch: (search: string) => `No live streams match “${search}”`,
     noMatchNext: "Check the spelling, or search for a streamer's name.",
   },
-  streamer: {
-    offline: (name: string) => `${name} isn't live right now`,
-    next: "The next stream is scheduled below.",
-    later: "When a stream starts, it appears here.",
-    scheduled: "Scheduled",
-    recent: "Recent streams",
-  },
   recordings: {
     title: "Recordings",
     loading: "Loading recordings…",
@@ -102,14 +89,7 @@ export const common = {
     toStream: "Go to stream",
     toLive: "Back to live",
     download: "Download",
-    clip: {
-      title: "Clip",
-      from: "Start",
-      to: "End",
-      here: { from: "Start here", to: "End here" },
-      download: "Download clip",
-      invalid: "Enter times within the recording, such as 1:30, with the start before the end.",
-    },
+    clip: "Clip",
     playFrom: (position: string) => `Play from ${position}`,
     failed: "This recording can't be played right now.",
   },

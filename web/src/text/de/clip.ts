@@ -1,0 +1,9 @@
+import type { clip as english } from "../en/clip";
+
+export const clip: typeof english = {
+  from: "Anfang",
+  to: "Ende",
+  here: { from: "Hier beginnen", to: "Hier enden" },
+  download: "Ausschnitt herunterladen",
+  invalid: "Gib Zeiten innerhalb der Aufzeichnung ein, etwa 1:30. Der Anfang muss vor dem Ende liegen.",
+};
