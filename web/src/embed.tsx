@@ -9,21 +9,33 @@ import "./styles/embed.css";
 import { problemOf } from "../rtc/src/problem";
 import type { Recording } from "./api/schema";
 import { API_BASE } from "./config";
-import { behind, givenToken, startToken } from "./play/given";
+import { behind, currentToken, givenToken, startToken } from "./play/given";
 import { Stage } from "./play/stage";
 import type { StreamStatus } from "./play/status";
 import { type Choice, usePlayer } from "./play/use-player";
 import { common } from "./text/common";
 import { preferred, speak } from "./text/language";
+import { Icon } from "./ui/icons";
+import { lazy } from "./ui/lazy";
 
 const STATUS_INTERVAL_MS = 10_000;
 
 const [, id, recording] = /^\/embed\/([A-Za-z0-9_-]{1,64})(?:\/([0-9a-f]{32}))?\/?$/.exec(location.pathname) ?? [];
 
+const FrameMessages = lazy(() => import("./play/frame-messages").then((module) => module.FrameMessages), null);
+
+/** A switch in the URL, such as `?autoplay=0`. */
+function option(name: string, fallback: boolean): boolean {
+  const value = new URLSearchParams(location.search).get(name);
+  return value === null ? fallback : value !== "0" && value !== "false";
+}
+
 function Embedded({ id }: { id: string }) {
   const video = useRef<HTMLVideoElement>(null);
   const [choice, setChoice] = useState<Choice>("auto");
   const [turn, setTurn] = useState(0);
+  const [started, setStarted] = useState(option("autoplay", true));
+  const [muted, setMuted] = useState(option("muted", started));
   const [stream, setStream] = useState<StreamStatus>();
   const [running, setRunning] = useState<string>();
   // The player reports refusals itself, and keeps playing while control-api is down.
@@ -41,15 +53,33 @@ function Embedded({ id }: { id: string }) {
   }, [onAir]);
   const token = () => startToken(id, () => get(id));
   const start = recording ? { id: recording, position: 0 } : undefined;
-  const playing = usePlayer(video, { id, choice, ready: true, turn, token, stream, refresh, running, start });
+  const playing = usePlayer(video, { id, choice, ready: started, turn, token, stream, refresh, running, start });
+  const again = () => setTurn(turn + 1);
+  const play = () => setStarted(true);
+  const bare = !option("controls", true);
+  // The watch page would need the credential, and a link would hand it to the viewer.
+  const linked = option("link", true) && !behind() && !currentToken();
   return (
     <main class="embed">
       <h1 class="sr">{common.watch.frame}</h1>
-      <Stage video={video} playing={playing} choice={choice} onChoose={setChoice} again={() => setTurn(turn + 1)}>
-        <a class="press" href={location.pathname.replace("embed", "watch") + behind()} target="_blank" rel="noopener">
-          {common.watch.open}
-        </a>
-      </Stage>
+      {started ? (
+        <Stage {...{ video, playing, choice, again, muted, bare }} onChoose={setChoice}>
+          {linked && (
+            <a class="press" href={location.pathname.replace("embed", "watch")} target="_blank" rel="noopener">
+              {common.watch.open}
+            </a>
+          )}
+        </Stage>
+      ) : (
+        <div class="curtain">
+          {!bare && (
+            <button type="button" class="primary big" onClick={play}>
+              <Icon name="play" /> {common.player.play}
+            </button>
+          )}
+        </div>
+      )}
+      {parent !== window && <FrameMessages {...{ video, playing, muted, setMuted, again, refresh }} start={play} />}
     </main>
   );
 }

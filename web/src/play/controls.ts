@@ -45,15 +45,16 @@ function storedVolume(): number {
   return stored > 0 && stored <= 1 ? stored : 1;
 }
 
-/** Until the viewer chooses, only recordings outside a frame start with sound. A preview always starts muted. */
+/** Until the viewer chooses, only recordings outside a frame start with sound. A preview always starts muted. `muted` is the choice of an embedding page. */
 export function useControls(
   video: RefObject<HTMLVideoElement | null>,
   stage: RefObject<HTMLElement | null>,
   source: "live" | "recording" | "preview",
+  muted?: boolean,
 ): Controls {
   const [sound, set] = useState<Sound>(() => {
     if (source === "recording" && window === top) startsMuted ??= false;
-    return { muted: source === "preview" || (startsMuted ?? true), volume: storedVolume() };
+    return { muted: source === "preview" || (muted ?? startsMuted ?? true), volume: storedVolume() };
   });
   const [soundChosen, setSoundChosen] = useState(source === "preview");
   const [paused, showPaused] = useState(false);
@@ -80,7 +81,10 @@ export function useControls(
     followSystemPauses(element);
     element.addEventListener(PAUSE_CHANGE, () => showPaused(isPaused(element)));
     element.addEventListener("volumechange", () =>
-      set((now) => (now.muted === element.muted ? now : { ...now, muted: element.muted })),
+      set((now) => {
+        const { muted, volume } = element;
+        return now.muted === muted && now.volume === volume ? now : { muted, volume };
+      }),
     );
   }, []);
   return {

@@ -10,8 +10,18 @@ const KEPT_MS = 3_600_000;
 
 let kept: { path: string; until: number; token: Promise<string> } | undefined;
 
-const code = (): string | null => new URLSearchParams(location.search).get("k");
+/** From the page around the frame. It replaces what came with the link, and never enters a URL of this page. */
+let replacement: string | undefined;
+
+const code = (): string | null => (replacement ? null : new URLSearchParams(location.search).get("k"));
 const token = (): string | null => new URLSearchParams(location.hash.slice(1)).get("token");
+
+/** `undefined` also for a code, whose tokens are renewed here. */
+export const currentToken = (): string | undefined => replacement ?? token() ?? undefined;
+
+export function replaceToken(next: string): void {
+  replacement = next;
+}
 
 /** It goes on with links to the same stream; empty where nothing came. */
 export function behind(): string {
@@ -22,7 +32,7 @@ export function behind(): string {
 /** The play token of the link. For a new start of the player it is `fresh`: only then is it known whether the link is still good. */
 export async function givenToken(id: string, fresh = false): Promise<string | undefined> {
   const given = code();
-  if (given === null) return token() ?? undefined;
+  if (given === null) return currentToken();
   const path = `${API_BASE}/v1/streams/${id}/tokens:open`;
   if (fresh || kept?.path !== path || kept.until < Date.now())
     kept = { path, until: Date.now() + KEPT_MS, token: exchange(path, given) };

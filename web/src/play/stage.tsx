@@ -35,21 +35,30 @@ interface Props {
   theatre?: () => void;
   /** The owner's preview, which does not prompt to unmute: that could feed back into the microphone. */
   preview?: boolean;
+  /** Overrides whether playback starts muted. */
+  muted?: boolean;
+  /** No controls: the page around the player brings its own. */
+  bare?: boolean;
   /** More buttons. */
   children?: ComponentChildren;
 }
 
 export function Stage(props: Props): JSX.Element {
-  const { video, playing, choice, onChoose, theatre, children } = props;
+  const { video, playing, choice, onChoose, theatre, bare, children } = props;
   const stage = useRef<HTMLElement>(null);
   const { state, flowing, frozen, way } = playing;
-  const controls = useControls(video, stage, props.preview ? "preview" : way === "recording" ? way : "live");
+  const controls = useControls(
+    video,
+    stage,
+    props.preview ? "preview" : way === "recording" ? way : "live",
+    props.muted,
+  );
   const [buffering, setBuffering] = useState(false);
   const [shape, setShape] = useState<number>();
   const tapped = useRef(0);
   const { sound, paused } = controls;
   const pressed = ({ pointerType, button }: PointerEvent) => {
-    if (button !== 0) return;
+    if (button !== 0 || bare) return;
     if (pointerType === "mouse") return controls.togglePause();
     const now = performance.now();
     if (now - tapped.current < DOUBLE_MS) controls.fullScreen();
@@ -81,22 +90,22 @@ export function Stage(props: Props): JSX.Element {
         onWaiting={() => setBuffering(true)}
         onPlaying={() => setBuffering(false)}
         onPointerUp={pressed}
-        onDblClick={controls.fullScreen}
+        onDblClick={bare ? undefined : controls.fullScreen}
       />
       {!flowing && props.picture && <img class="backdrop" src={pictureAt(props.picture)} alt="" />}
       {!flowing && <Curtain {...props} />}
       {flowing && !paused && <Banner playing={playing} buffering={buffering} />}
-      {flowing && paused && (
+      {flowing && paused && !bare && (
         <button type="button" class="centre" onClick={controls.togglePause}>
           <Icon name="play" /> {common.player.play}
         </button>
       )}
-      {flowing && !frozen && !paused && sound.muted && !controls.soundChosen && !playing.silent && (
+      {flowing && !frozen && !paused && sound.muted && !controls.soundChosen && !playing.silent && !bare && (
         <button type="button" class="centre" onClick={() => controls.setSound({ muted: false })}>
           <Icon name="mute" /> {common.player.unmute}
         </button>
       )}
-      <Bar {...{ video, playing, controls, choice, onChoose, theatre, children }} />
+      {!bare && <Bar {...{ video, playing, controls, choice, onChoose, theatre, children }} />}
     </section>
   );
 }

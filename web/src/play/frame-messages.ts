@@ -1,0 +1,89 @@
+/** The `postMessage` interface of the embedded player (docs/player.md). Only the parent window is heard, and no message contains a token. */
+import type { RefObject } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { currentToken, replaceToken } from "./given";
+import { PAUSE_CHANGE } from "./pause";
+import { execute, needsToken, renewalDelay, stateOf, type Target } from "./remote";
+import type { Playing } from "./use-player";
+
+const PREFIX = "keystone:";
+/** Refusals in a row that ask for a token. More would loop with a page whose tokens are all refused. */
+const TOKEN_REQUESTS_MAX = 3;
+
+interface Props {
+  video: RefObject<HTMLVideoElement | null>;
+  playing: Playing;
+  /** Whether playback is going to start muted. */
+  muted: boolean;
+  setMuted: (muted: boolean) => void;
+  start: () => void;
+  /** Opens a new session. */
+  again: () => void;
+  /** Reads the stream's status again. */
+  refresh: () => unknown;
+}
+
+const post = (type: string, fields?: object): void => parent.postMessage({ type: PREFIX + type, ...fields }, "*");
+
+export function FrameMessages(props: Props): null {
+  const { video, playing } = props;
+  const [token, showToken] = useState(currentToken);
+  const refused = needsToken(playing);
+  const target = (): Target => ({
+    video: video.current,
+    playing,
+    start: props.start,
+    setMuted(muted) {
+      if (video.current) video.current.muted = muted;
+      else props.setMuted(muted);
+    },
+    setToken(next) {
+      replaceToken(next);
+      showToken(next);
+      props.refresh();
+      if (refused) props.again();
+    },
+  });
+  const posted = useRef("");
+  const report = (always = false): void => {
+    const state = stateOf(target(), props.muted);
+    if (always || posted.current !== JSON.stringify(state)) post("state", state);
+    posted.current = JSON.stringify(state);
+  };
+  const latest = useRef({ target, report });
+  latest.current = { target, report };
+
+  useEffect(() => {
+    const onMessage = ({ source, data }: MessageEvent): void => {
+      if (source !== parent || typeof data?.type !== "string" || !data.type.startsWith(PREFIX)) return;
+      const command = data.type.slice(PREFIX.length);
+      if (command === "get-state") latest.current.report(true);
+      else {
+        const error = execute(latest.current.target(), command, data.value);
+        if (error) post("rejected", { command, error });
+      }
+    };
+    const onChange = (): void => latest.current.report();
+    const listening = new AbortController();
+    const { signal } = listening;
+    addEventListener("message", onMessage, { signal });
+    // Media events do not bubble, and the element may not exist yet.
+    for (const event of [PAUSE_CHANGE, "volumechange"]) addEventListener(event, onChange, { signal, capture: true });
+    post("ready");
+    return () => listening.abort();
+  }, []);
+  useEffect(() => report());
+
+  useEffect(() => {
+    const delay = renewalDelay(token, Date.now());
+    if (delay === undefined) return;
+    const timer = setTimeout(() => post("token-needed", { reason: "expiring" }), delay);
+    return () => clearTimeout(timer);
+  }, [token]);
+  const requests = useRef(0);
+  if (playing.flowing || playing.state.state === "waiting") requests.current = 0;
+  useEffect(() => {
+    if (refused && requests.current++ < TOKEN_REQUESTS_MAX) post("token-needed", { reason: "refused" });
+  }, [refused]);
+  return null;
+}

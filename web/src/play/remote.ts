@@ -1,0 +1,102 @@
+/** The player as another program sees it: commands, state, and when to ask for a token. Independent of how these travel. */
+import { isPaused, setPaused } from "./pause";
+import type { Phase } from "./status";
+import type { Playing } from "./use-player";
+
+/** The longest token that is accepted, in characters. */
+const TOKEN_LENGTH_MAX = 8_192;
+/** A token is renewed this long before it expires, or halfway if it is shorter-lived. */
+const RENEWAL_MARGIN_MS = 60_000;
+const RENEWAL_INTERVAL_MIN_MS = 2_000;
+/** Timers overflow beyond this. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
+
+export interface Target {
+  /** Absent until playback has been started. */
+  video: HTMLVideoElement | null;
+  playing: Playing;
+  start(): void;
+  setMuted(muted: boolean): void;
+  setToken(token: string): void;
+}
+
+export interface RemoteState {
+  state: Phase | "idle" | "playing" | "paused" | "error";
+  error: string | null;
+  protocol: Playing["way"];
+  /** Seconds into the recording, or `null` while live. */
+  time: number | null;
+  muted: boolean;
+  volume: number;
+  width: number;
+  height: number;
+}
+
+export type CommandError = "unknown-command" | "invalid-value" | "not-started" | "not-seekable";
+
+const isBetween = (value: unknown, min: number, max: number): value is number =>
+  typeof value === "number" && value >= min && value <= max;
+
+/** Runs a command, or returns why it was not run. `value` is unchecked input. */
+export function execute(target: Target, command: string, value: unknown): CommandError | undefined {
+  const { video } = target;
+  const { seeking } = target.playing;
+  switch (command) {
+    case "play":
+      return void (video ? setPaused(video, false) : target.start());
+    case "pause":
+      return void (video && setPaused(video, true));
+    case "muted":
+      return typeof value === "boolean" ? void target.setMuted(value) : "invalid-value";
+    case "volume":
+      if (!isBetween(value, 0, 1)) return "invalid-value";
+      if (!video) return "not-started";
+      video.volume = value;
+      return undefined;
+    case "seek":
+      if (!isBetween(value, 0, Number.MAX_SAFE_INTEGER)) return "invalid-value";
+      if (!video) return "not-started";
+      return seeking.replay || seeking.running || seeking.standalone ? void seeking.play(value) : "not-seekable";
+    case "live":
+      return void seeking.play(undefined);
+    case "token":
+      if (typeof value !== "string" || value.length > TOKEN_LENGTH_MAX || !/^[\w.~-]+$/.test(value))
+        return "invalid-value";
+      return void target.setToken(value);
+    default:
+      return "unknown-command";
+  }
+}
+
+/** Holds no token, URL or message of the server. */
+export function stateOf({ video, playing }: Target, startsMuted: boolean): RemoteState {
+  const { state, flowing, frozen, phase, way, seeking } = playing;
+  const error = state.state === "refused" ? state.problem.code : state.state === "blocked" ? "media-blocked" : null;
+  const started = video && (isPaused(video) ? "paused" : flowing && !frozen ? "playing" : phase);
+  return {
+    state: error ? "error" : (started ?? "idle"),
+    error,
+    protocol: way,
+    time: seeking.replay?.position ?? null,
+    muted: video?.muted ?? startsMuted,
+    volume: video?.volume ?? 1,
+    width: video?.videoWidth ?? 0,
+    height: video?.videoHeight ?? 0,
+  };
+}
+
+/** Whether another token could help. */
+export const needsToken = ({ state }: Playing): boolean =>
+  state.state === "refused" && [401, 403].includes(state.problem.status);
+
+/** Milliseconds until a JWT should be renewed. `undefined` if it names no expiry or seems expired: then the server's refusal tells. */
+export function renewalDelay(token: string | undefined, now: number): number | undefined {
+  try {
+    const { exp } = JSON.parse(atob((token?.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/")));
+    const left = exp * 1000 - now;
+    if (!(left > 0)) return undefined;
+    return Math.min(TIMER_MAX_MS, Math.max(left - RENEWAL_MARGIN_MS, left / 2, RENEWAL_INTERVAL_MIN_MS));
+  } catch {
+    return undefined;
+  }
+}
