@@ -21,6 +21,7 @@ validation:
 nav:
   - Getting started: index.md
   - Installation: install.md
+  - Go live from a phone: phone.md
   - The web player: player.md
   - Stream health: health.md
   - Reconnects and backup encoders: reconnect.md

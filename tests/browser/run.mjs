@@ -17,8 +17,10 @@ import { launch } from "./browser.mjs";
 import { startCluster } from "./cluster.mjs";
 import { crash } from "./crash.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
+import { embed } from "./embed.mjs";
 import { encoder } from "./encoder.mjs";
 import { newcomer } from "./newcomer.mjs";
+import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
 import { recording } from "./recording.mjs";
 import { rtc } from "./rtc.mjs";
@@ -31,6 +33,9 @@ const SCENARIOS = new Map(
   Object.entries({
     live,
     newcomer,
+    phone,
+    install,
+    embed,
     share,
     recording,
     player,
