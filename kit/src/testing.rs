@@ -161,6 +161,22 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }
 
+/// The selectors in `rate` and `increase` of the Prometheus `rules` whose metric starts with `prefix`, but that match nothing in `scrape`.
+///
+/// Only equality matchers are compared.
+pub fn unmatched_selectors<'a>(rules: &'a str, prefix: &str, scrape: &str) -> Vec<&'a str> {
+    let arguments = rules.split("rate(").skip(1).chain(rules.split("increase(").skip(1));
+    let selectors = arguments.filter_map(|rest| rest.split('[').next()).filter(|selector| selector.starts_with(prefix));
+    let is_matched = |selector: &str| {
+        let (name, matchers) = selector.split_once('{').unwrap_or((selector, ""));
+        let is_equality = |matcher: &&str| matcher.contains("=\"") && !matcher.contains('!');
+        let labels: Vec<_> = matchers.trim_end_matches('}').split(',').map(str::trim).filter(is_equality).collect();
+        let mut series = scrape.lines().filter(|line| line.split(['{', ' ']).next() == Some(name));
+        series.any(|line| labels.iter().all(|label| line.contains(label)))
+    };
+    selectors.filter(|selector| !is_matched(selector)).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -178,20 +194,4 @@ mod tests {
         drop(redis);
         assert!(!ping(port) && !dir.exists());
     }
-}
-
-/// The selectors in `rate` and `increase` of the Prometheus `rules` whose metric starts with `prefix`, but that match nothing in `scrape`.
-///
-/// Only equality matchers are compared.
-pub fn unmatched_selectors<'a>(rules: &'a str, prefix: &str, scrape: &str) -> Vec<&'a str> {
-    let arguments = rules.split("rate(").skip(1).chain(rules.split("increase(").skip(1));
-    let selectors = arguments.filter_map(|rest| rest.split('[').next()).filter(|selector| selector.starts_with(prefix));
-    let is_matched = |selector: &str| {
-        let (name, matchers) = selector.split_once('{').unwrap_or((selector, ""));
-        let is_equality = |matcher: &&str| matcher.contains("=\"") && !matcher.contains('!');
-        let labels: Vec<_> = matchers.trim_end_matches('}').split(',').map(str::trim).filter(is_equality).collect();
-        let mut series = scrape.lines().filter(|line| line.split(['{', ' ']).next() == Some(name));
-        series.any(|line| labels.iter().all(|label| line.contains(label)))
-    };
-    selectors.filter(|selector| !is_matched(selector)).collect()
 }

@@ -94,7 +94,9 @@ impl Scene {
         let pg = &self.control().parts.ports.pg;
         let is_valid = match &self.key {
             Credential::StreamKey { hash } => control::store::pg::stream_keys::find(pg, hash).await.unwrap().is_some(),
-            other => tokens::is_valid(pg, &self.stream, other.token().unwrap()).await.unwrap(),
+            other @ (Credential::Token { .. } | Credential::Open) => {
+                tokens::is_valid(pg, &self.stream, other.token().unwrap()).await.unwrap()
+            }
         };
         is_valid && self.reserve_with(new_session(), json!({ "takeover": true })).await.status == 200
     }

@@ -71,7 +71,7 @@ fn encoder(edges: &[&Service]) -> Finding {
             "set EDGE_TRANSCODE_ENCODER to an encoder that works there, with FFmpeg 5.1 or later (docs/transcoding.md)";
         fail("encoder", failures.join("; "), remedy)
     } else if let Some(untested) = ids(edges, |edge| edge.transcoding.is_some() && edge.encoder_test.is_none()) {
-        skipped("encoder", &format!("no result from {untested}, which has just started or runs an older version"))
+        skipped("encoder", format!("no result from {untested}, which has just started or runs an older version"))
     } else if working.is_empty() {
         ok("encoder", "no edge needs one")
     } else {
