@@ -29,7 +29,7 @@ mod transcoding;
 mod views;
 mod webhooks;
 
-pub use crate::fleet::TranscodingCapacity;
+pub use crate::fleet::{EncoderTest, TranscodingCapacity, TranscodingJob};
 pub use account::{
     AccessToken, ChangePassword, CreateUser, DeleteMe, EnableTotp, Login, NewTotp, NewUser, PasswordReset, Refresh,
     Register, Registration, ResetPassword, SignIn, UpdateMe, UpdateUser, User, UserRole,
@@ -56,7 +56,7 @@ pub use streams::{
     Broadcast, CreateKey, CreateStream, CreateToken, Embed, Ingest, IssuedToken, KeyInfo, Live, NewKey, NewStream,
     OpenLink, Playback, RotateKey, RotatedKey, Sample, Stream, Token, UpdateStream,
 };
-pub use transcoding::{EncoderTest, Rendition, RenditionInfo, Transcoding, TranscodingJob, TranscodingProblem};
+pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingProblem};
 pub use views::{Percentiles, View, ViewSummary};
 pub use webhooks::{
     CreateWebhook, Delivery, DeliveryState, EventType, NewWebhook, ReplayEvents, Replayed, UpdateWebhook, Webhook,

@@ -1,7 +1,6 @@
 //! What processes tell of themselves and of streams in Redis: placements, caches, nodes, edges, controls.
 
 use crate::{
-    api::{EncoderTest, TranscodingJob},
     ids::{ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId},
     session::Protocol,
     stream::Visibility,
@@ -97,6 +96,31 @@ pub struct TranscodingCapacity {
     pub budget_millicores: u32,
     /// The estimated cost of its running jobs.
     pub used_millicores: u32,
+}
+
+/// A job's part of an edge's transcoding budget.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct TranscodingJob {
+    /// Absent for a job from an edge of version 0.2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stream: Option<StreamId>,
+    /// The stream's owner, once the edge knows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<UserId>,
+    /// It converts a track that would not play at all. Otherwise it makes a ladder or the copy for WebRTC.
+    pub required: bool,
+    /// Its estimated cost, in thousandths of a core.
+    pub millicores: u32,
+}
+
+/// The result of encoding one frame with `EDGE_TRANSCODE_ENCODER`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct EncoderTest {
+    /// ffmpeg's name of the encoder.
+    pub encoder: String,
+    /// Why it failed; absent if it works.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
 }
 
 /// An edge-gateway process, in [`crate::keys::EDGES`].

@@ -1,6 +1,5 @@
 //! Conversion and renditions (docs/transcoding.md).
 
-use crate::ids::{StreamId, UserId};
 use serde::{Deserialize, Serialize};
 
 crate::labels! {
@@ -91,29 +90,4 @@ crate::labels! {
         /// ffmpeg is slower than real time.
         TooSlow = "too_slow",
     }
-}
-
-/// A job's part of an edge's transcoding budget.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct TranscodingJob {
-    /// Absent for a job from an edge of version 0.2.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub stream: Option<StreamId>,
-    /// The stream's owner, once the edge knows it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub owner: Option<UserId>,
-    /// It converts a track that would not play at all. Otherwise it makes a ladder or the copy for WebRTC.
-    pub required: bool,
-    /// Its estimated cost, in thousandths of a core.
-    pub millicores: u32,
-}
-
-/// The result of encoding one frame with `EDGE_TRANSCODE_ENCODER`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct EncoderTest {
-    /// ffmpeg's name of the encoder.
-    pub encoder: String,
-    /// Why it failed; absent if it works.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub error: Option<String>,
 }
