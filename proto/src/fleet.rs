@@ -111,6 +111,8 @@ pub struct TranscodingJob {
     pub required: bool,
     /// Its estimated cost, in thousandths of a core.
     pub millicores: u32,
+    /// Unix milliseconds.
+    pub started_ms: u64,
 }
 
 /// The result of encoding one frame with `EDGE_TRANSCODE_ENCODER`.

@@ -12,8 +12,14 @@ use media::{
     transcode::{CostMeter, Encoded, FRAME_RATE_DEFAULT, Input, Progress, Revision},
 };
 use proto::api::TranscodingProblem as Problem;
-use std::{sync::Arc, time::Instant};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 use tokio::sync::mpsc::error::TryRecvError;
+
+/// A search for capacity reads the jobs of all edges, which is too much work for every frame.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 struct Active {
     run: Run,
@@ -33,6 +39,8 @@ pub(crate) struct Converter {
     policy: Policy,
     active: Option<Active>,
     backoff: Backoff,
+    /// The latest search for capacity.
+    checked: Option<(Instant, Result<(), Problem>)>,
     /// The cost that the video turned out to have.
     cost: u32,
     /// The time of the newest output.
@@ -42,7 +50,17 @@ pub(crate) struct Converter {
 impl Converter {
     pub(crate) fn new(transcoder: Arc<Transcoder>, session: Arc<Session>, track: TrackKind) -> Self {
         let policy = transcoder.policies.subscribe(&session.record.stream);
-        Self { transcoder, session, track, policy, active: None, backoff: Backoff::default(), cost: 0, position: None }
+        Self {
+            transcoder,
+            session,
+            track,
+            policy,
+            active: None,
+            backoff: Backoff::default(),
+            checked: None,
+            cost: 0,
+            position: None,
+        }
     }
 
     pub(crate) const fn is_running(&self) -> bool {
@@ -71,7 +89,10 @@ impl Converter {
     fn start(&mut self, frame: &Encoded) -> Result<(), Problem> {
         let Some(job) = self.active.is_none().then(|| frame.conversion()).flatten() else { return Ok(()) };
         self.backoff.check()?;
-        self.transcoder.check(&self.policy, &job, self.cost)?;
+        if self.checked.is_none_or(|(at, _)| at.elapsed() >= CHECK_INTERVAL) {
+            self.checked = Some((Instant::now(), self.transcoder.check(&self.policy, &job, self.cost)));
+        }
+        self.checked.map_or(Ok(()), |(_, result)| result)?;
         if frame.keyframe {
             let (meter, (input, header)) = (job.cost_meter(), Input::new(frame, FRAME_RATE_DEFAULT));
             let run = self.transcoder.start(&self.policy, job, self.cost);

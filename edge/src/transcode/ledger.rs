@@ -27,13 +27,13 @@ impl Entry {
     }
 }
 
-/// What to do if a job does not fit the free part of the budget.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// What to do if a job does not fit the free part of the budget. Displacing needs the jobs of the other edges.
+#[derive(Debug)]
 pub(super) enum Shortage {
     Refuse,
-    Displace,
+    Displace(Vec<TranscodingJob>),
     /// Displace if that is enough, and otherwise exceed the budget.
-    Overdraw,
+    Overdraw(Vec<TranscodingJob>),
 }
 
 #[derive(Debug)]
@@ -99,11 +99,12 @@ impl Reservation {
         let current = own.first().ok_or(Problem::NoCapacity)?.describe();
         if millicores > current.millicores {
             let running: Vec<_> = others.iter().map(|entry| entry.describe()).collect();
-            let stopped = make_room(self.ledger.budget, &running, &TranscodingJob { millicores, ..current });
+            let resized = TranscodingJob { millicores, ..current };
+            let plan = |elsewhere: &[_]| make_room(self.ledger.budget, &running, elsewhere, &resized);
             let stopped = match shortage {
-                Shortage::Refuse => stopped.filter(Vec::is_empty),
-                Shortage::Displace => stopped,
-                Shortage::Overdraw => Some(stopped.unwrap_or_default()),
+                Shortage::Refuse => plan(&[]).filter(Vec::is_empty),
+                Shortage::Displace(elsewhere) => plan(&elsewhere),
+                Shortage::Overdraw(elsewhere) => Some(plan(&elsewhere).unwrap_or_default()),
             };
             for entry in stopped.ok_or(Problem::NoCapacity)?.into_iter().filter_map(|position| others.get(position)) {
                 entry.displaced.cancel();

@@ -50,7 +50,9 @@ pub(super) async fn run(
             match revision {
                 Some(Revision::Size(cost)) => reservation.resize(cost, transcoder.shortage(cost))?,
                 // Viewers already watch the result.
-                Some(Revision::FrameRate(cost)) => reservation.resize(cost, Shortage::Overdraw)?,
+                Some(Revision::FrameRate(cost)) => {
+                    reservation.resize(cost, Shortage::Overdraw(transcoder.jobs_of_peers(None)))?
+                }
                 None => {}
             }
         }

@@ -100,7 +100,13 @@ impl Transcoder {
         }
         let claim = match &query.claim {
             Some(json) => serde_json::from_str(json).map_err(|error| ApiError::BadRequest(error.to_string()))?,
-            None => TranscodingJob { stream: None, owner: None, required: job.is_required(), millicores: job.cost() },
+            None => TranscodingJob {
+                stream: None,
+                owner: None,
+                required: job.is_required(),
+                millicores: job.cost(),
+                started_ms: kit::clock::unix_ms(),
+            },
         };
         let policy = claim.stream.as_ref().filter(|_| claim.owner.is_none()).map(|id| self.policies.subscribe(id));
         let run = self.start_here(job, claim, policy).map_err(|_| ApiError::EdgeFull)?;

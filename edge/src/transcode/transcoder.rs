@@ -18,7 +18,7 @@ use media::{
 };
 use parking_lot::Mutex;
 use proto::{
-    StreamId,
+    EdgeId, StreamId,
     api::{EncoderTest, TranscodingCapacity, TranscodingJob, TranscodingProblem as Problem},
 };
 use std::{cmp::Reverse, sync::Arc, time::Duration};
@@ -164,7 +164,12 @@ impl Transcoder {
     /// Whether some edge would take a job, as far as is known here. `expected` is its cost, if an earlier run has shown that.
     pub(crate) fn check(&self, policy: &Policy, job: &Job, expected: u32) -> Result<(), Problem> {
         let (claim, obstacle) = (claim(policy, job, expected), self.obstacle(job.encodes_video()));
-        let fits_here = || make_room(self.ledger.capacity().budget_millicores, &self.ledger.jobs(), &claim).is_some();
+        let fits_here = || {
+            let capacity = self.ledger.capacity();
+            free(capacity) >= claim.millicores
+                || make_room(capacity.budget_millicores, &self.ledger.jobs(), &self.jobs_of_peers(None), &claim)
+                    .is_some()
+        };
         if (obstacle.is_none() && fits_here()) || !self.candidates(&claim).is_empty() {
             return Ok(());
         }
@@ -186,15 +191,28 @@ impl Transcoder {
             let budget = peer.transcoding.map(|capacity| {
                 capacity.budget_millicores.saturating_sub(capacity.used_millicores.saturating_sub(listed))
             });
-            peer.is_ready() && budget.and_then(|budget| make_room(budget, &peer.transcoding_jobs, claim)).is_some()
+            let elsewhere = || [self.ledger.jobs(), self.jobs_of_peers(Some(&peer.id))].concat();
+            budget.and_then(|budget| make_room(budget, &peer.transcoding_jobs, &elsewhere(), claim)).is_some()
         };
         let with_room = self.peers_with_room(claim.millicores);
-        if with_room.is_empty() { self.cluster.peers.filter(would_displace) } else { with_room }
+        if !with_room.is_empty() {
+            return with_room;
+        }
+        self.cluster.peers.filter(Peer::is_ready).into_iter().filter(would_displace).collect()
+    }
+
+    pub(super) fn jobs_of_peers(&self, except: Option<&EdgeId>) -> Vec<TranscodingJob> {
+        let peers = self.cluster.peers.filter(|peer| Some(&peer.id) != except);
+        peers.iter().flat_map(|peer| peer.transcoding_jobs.iter().cloned()).collect()
     }
 
     /// A job that has no room here displaces others only if it has none elsewhere either.
     pub(super) fn shortage(&self, cost: u32) -> Shortage {
-        if self.peers_with_room(cost).is_empty() { Shortage::Displace } else { Shortage::Refuse }
+        if self.peers_with_room(cost).is_empty() {
+            Shortage::Displace(self.jobs_of_peers(None))
+        } else {
+            Shortage::Refuse
+        }
     }
 
     pub(crate) fn start(self: &Arc<Self>, policy: &Policy, job: Job, expected: u32) -> Run {
@@ -227,7 +245,13 @@ impl Transcoder {
 /// What a job of the policy's stream asks of a budget.
 fn claim(policy: &Policy, job: &Job, expected: u32) -> TranscodingJob {
     let (policy, millicores) = (policy.borrow(), job.cost().max(expected));
-    TranscodingJob { stream: Some(policy.stream.clone()), owner: policy.owner, required: job.is_required(), millicores }
+    TranscodingJob {
+        stream: Some(policy.stream.clone()),
+        owner: policy.owner,
+        required: job.is_required(),
+        millicores,
+        started_ms: kit::clock::unix_ms(),
+    }
 }
 
 const fn free(capacity: TranscodingCapacity) -> u32 {

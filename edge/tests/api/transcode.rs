@@ -176,16 +176,22 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
 async fn jobs_until(world: &World, expected: [&str; 2]) {
     let streams = || {
         let jobs = world.truth.edges().into_iter().flat_map(|edge| edge.transcoding_jobs);
-        jobs.filter(|job| job.owner.is_some()).map(|job| job.stream.unwrap().to_string()).collect::<Vec<_>>()
+        let mut jobs: Vec<_> = jobs.filter(|job| job.owner.is_some()).collect();
+        jobs.sort_by_key(|job| job.started_ms);
+        jobs.into_iter().map(|job| job.stream.unwrap().to_string()).collect::<Vec<_>>()
     };
     until(&format!("the jobs are those of {expected:?}"), || async { streams() == expected }).await;
 }
 
 /// One account's two streams, encoded with `first`, fill the budget. Then another account publishes `cam`.
-async fn compete(first: &str, second: &str, is_remote: bool) {
-    let (mut world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", "0.06")]).await;
-    world.set("EDGE_TRANSCODE_CORES", "off");
-    let edge = if is_remote { add_peer(&mut world).await } else { 0 };
+///
+/// There is an edge for each of `budgets`, and the last has the publishers.
+async fn compete(first: &str, second: &str, budgets: &[&str]) {
+    let ((mut world, _nodes), mut edge) = (World::with_media(1, &[("EDGE_TRANSCODE_CORES", budgets[0])]).await, 0);
+    for budget in &budgets[1..] {
+        world.set("EDGE_TRANSCODE_CORES", budget);
+        edge = add_peer(&mut world).await;
+    }
     world.truth.set_transcoding(&[Rendition::P144], true);
     let (mut publishers, tags, cam) = (Vec::new(), clip(40, first), clip(40, second));
     let (start, rest) = split(&tags, 4_000);
@@ -224,15 +230,15 @@ async fn compete(first: &str, second: &str, is_remote: bool) {
 
 #[actix_web::test]
 async fn conversion_displaces_a_ladder_on_another_edge() {
-    compete(LARGE, "-c:v flv1", true).await;
+    compete(LARGE, "-c:v flv1", &["0.06", "off"]).await;
 }
 
 #[actix_web::test]
-async fn accounts_share_the_budget_for_conversions() {
-    compete("-c:v flv1", "-c:v flv1", false).await;
+async fn accounts_share_the_budget_for_conversions_across_edges() {
+    compete("-c:v flv1", "-c:v flv1", &["0.03", "0.03"]).await;
 }
 
 #[actix_web::test]
 async fn accounts_share_the_budget_for_ladders() {
-    compete(LARGE, LARGE, false).await;
+    compete(LARGE, LARGE, &["0.06"]).await;
 }

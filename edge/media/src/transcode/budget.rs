@@ -1,24 +1,29 @@
 //! Decides which jobs stop so that a new one fits an edge's budget.
 //!
-//! A required job displaces any optional one. Within each of the two classes, accounts share: every account keeps its first stream, and its
-//! further streams yield to another account's first, or to an account that would still use less.
+//! A required job displaces any optional one. Within each of the two classes, accounts share the whole cluster: every account keeps its first
+//! stream, and its further streams yield to another account's first, or to an account that would still use less.
 
-use proto::{StreamId, UserId, api::TranscodingJob};
+use proto::{UserId, api::TranscodingJob};
 use std::collections::BTreeMap;
 
 /// What one account runs in one class.
 struct Share<'a> {
     millicores: u64,
-    first_stream: Option<&'a StreamId>,
+    oldest: &'a TranscodingJob,
 }
 
-/// The positions in `running` (oldest first) of the jobs to stop; `None` if `new` has to wait.
-pub fn make_room(budget: u32, running: &[TranscodingJob], new: &TranscodingJob) -> Option<Vec<usize>> {
+/// The positions in `running` (oldest first) of the jobs to stop; `None` if `new` has to wait. `elsewhere` are the jobs of all other edges.
+pub fn make_room(
+    budget: u32,
+    running: &[TranscodingJob],
+    elsewhere: &[TranscodingJob],
+    new: &TranscodingJob,
+) -> Option<Vec<usize>> {
     let room = u64::from(budget.checked_sub(new.millicores)?);
     let mut used: u64 = running.iter().map(|job| u64::from(job.millicores)).sum();
     let (mut kept, mut stopped): (Vec<_>, Vec<_>) = (running.iter().enumerate().collect(), Vec::new());
     while used > room {
-        let (position, job) = kept.remove(next_to_stop(&kept, new)?);
+        let (position, job) = kept.remove(next_to_stop(&kept, elsewhere, new)?);
         used -= u64::from(job.millicores);
         stopped.push((position, job));
     }
@@ -32,15 +37,21 @@ pub fn make_room(budget: u32, running: &[TranscodingJob], new: &TranscodingJob) 
 }
 
 /// The index in `kept` of the least important job that yields to `new`.
-fn next_to_stop(kept: &[(usize, &TranscodingJob)], new: &TranscodingJob) -> Option<usize> {
+fn next_to_stop(
+    kept: &[(usize, &TranscodingJob)],
+    elsewhere: &[TranscodingJob],
+    new: &TranscodingJob,
+) -> Option<usize> {
     let mut shares = BTreeMap::<(Option<UserId>, bool), Share<'_>>::new();
-    for job in kept.iter().map(|(_, job)| *job).chain([new]) {
-        let share = Share { millicores: 0, first_stream: job.stream.as_ref() };
-        shares.entry((job.owner, job.required)).or_insert(share).millicores += u64::from(job.millicores);
+    for job in kept.iter().map(|(_, job)| *job).chain(elsewhere).chain([new]) {
+        let share = shares.entry((job.owner, job.required)).or_insert(Share { millicores: 0, oldest: job });
+        share.millicores += u64::from(job.millicores);
+        // Every edge must find the same one.
+        share.oldest = std::cmp::min_by_key(share.oldest, job, |job| (job.started_ms, &job.stream));
     }
     let standing = |job: &TranscodingJob| {
         let share = shares.get(&(job.owner, job.required))?;
-        Some((share.first_stream != job.stream.as_ref(), share.millicores))
+        Some((share.oldest.stream != job.stream, share.millicores))
     };
     let (new_is_further, new_share) = standing(new)?;
     let rank = |(index, (_, job)): (usize, &(usize, &TranscodingJob))| {
@@ -60,6 +71,7 @@ fn next_to_stop(kept: &[(usize, &TranscodingJob)], new: &TranscodingJob) -> Opti
 mod tests {
     use super::*;
     use proptest::prelude::*;
+    use proto::StreamId;
 
     /// `A1:300` is a required job of account A's stream 1 that costs 300; `a1:300` is an optional one. `?` has no known owner.
     fn job(text: &str) -> TranscodingJob {
@@ -70,6 +82,8 @@ mod tests {
             owner: (account != b'?').then(|| UserId::from_bytes([account.to_ascii_lowercase(); 16])),
             required: !account.is_ascii_lowercase(),
             millicores: cost.parse().unwrap(),
+            // Streams start in the order of their numbers.
+            started_ms: stream[1..].parse().unwrap(),
         }
     }
 
@@ -96,33 +110,47 @@ mod tests {
         ] {
             let names: Vec<_> = running.split_whitespace().collect();
             let jobs: Vec<_> = names.iter().copied().map(job).collect();
-            let positions = make_room(1_000, &jobs, &job(new));
+            let positions = make_room(1_000, &jobs, &[], &job(new));
             let found = positions.map(|all| all.into_iter().map(|at| names[at]).collect::<Vec<_>>().join(" "));
             assert_eq!(found.as_deref(), stopped, "{why}");
         }
     }
 
+    #[test]
+    fn an_account_has_one_first_stream_in_the_cluster() {
+        let ([first, second], new) = (["A1:1000", "A2:1000"].map(|text| [job(text)]), job("B1:1000"));
+        assert_eq!(make_room(1_000, &first, &second, &new), None);
+        assert_eq!(make_room(1_000, &second, &first, &new), Some(vec![0]));
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
-        /// Displaced jobs try again, and must not displace each other for ever.
+        /// Displaced jobs try again on both edges, and must not displace each other for ever.
         #[test]
-        fn retries_settle_within_the_budget(wanted in prop::collection::vec(("[abcABC][1-4]", 30..700_u32), 1..14)) {
+        fn retries_settle_within_the_budget(wanted in prop::collection::vec(("[abcABC][1-4]", 30..700_u32), 1..20)) {
             let mut waiting: Vec<_> = wanted.iter().map(|(stream, cost)| job(&format!("{stream}:{cost}"))).collect();
-            let mut running = Vec::new();
+            let (mut edges, mut now_ms) = ([Vec::new(), Vec::new()], 0);
+            let place = |edges: &[Vec<_>; 2], new: &TranscodingJob| {
+                let options = (0..2).filter_map(|edge| Some((edge, make_room(1_000, &edges[edge], &edges[1 - edge], new)?)));
+                options.min_by_key(|(_, stopped)| !stopped.is_empty())
+            };
             for _ in 0..4 * wanted.len() {
-                for new in std::mem::take(&mut waiting) {
-                    let Some(mut stopped) = make_room(1_000, &running, &new) else {
+                for job in std::mem::take(&mut waiting) {
+                    now_ms += 1;
+                    let new = TranscodingJob { started_ms: now_ms, ..job };
+                    let Some((edge, mut stopped)) = place(&edges, &new) else {
                         waiting.push(new);
                         continue;
                     };
                     stopped.sort_unstable();
-                    waiting.extend(stopped.into_iter().rev().map(|position| running.remove(position)));
-                    running.push(new);
-                    prop_assert!(running.iter().map(|job| job.millicores).sum::<u32>() <= 1_000);
+                    waiting.extend(stopped.into_iter().rev().map(|position| edges[edge].remove(position)));
+                    edges[edge].push(new);
+                    prop_assert!(edges[edge].iter().map(|job| job.millicores).sum::<u32>() <= 1_000);
                 }
             }
-            prop_assert!(waiting.iter().all(|new| make_room(1_000, &running, new).is_none()));
+            let retry = |job: &TranscodingJob| place(&edges, &TranscodingJob { started_ms: now_ms + 1, ..job.clone() });
+            prop_assert!(waiting.iter().all(|job| retry(job).is_none()));
         }
     }
 }
