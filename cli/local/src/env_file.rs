@@ -6,6 +6,8 @@ use std::{io::Read as _, path::Path};
 const SIZE_MAX: u64 = 1 << 20;
 /// What a shell would expand. A `$` in any other form is literal, as passwords need.
 const EXPANSIONS: [&str; 4] = ["${", "$(", "$HOME", "$PWD"];
+/// No setting has a shorter name.
+const NAME_LEN_MIN: usize = 7;
 const BOM: char = '\u{feff}';
 
 /// One assignment.
@@ -27,6 +29,8 @@ pub enum LineError {
     NotAnAssignment,
     #[error("the closing quote is missing")]
     UnclosedQuote,
+    #[error("a second setting follows on this line; put each on its own line, or quote the value")]
+    SecondAssignment,
     #[error("text follows the closing quote; put a value that contains double quotes in single quotes")]
     TextAfterQuote,
     #[error("the value starts with a typographic quote; use \" or '")]
@@ -146,6 +150,9 @@ fn value(text: &str) -> Result<(String, &str), LineError> {
         let (line, rest) = split_line(text);
         return Ok((unquoted(line)?.to_owned(), rest));
     };
+    if value.lines().skip(1).any(starts_with_setting) {
+        return Err(LineError::UnclosedQuote);
+    }
     let (tail, rest) = split_line(after);
     match tail.trim_start().chars().next() {
         None | Some('#') => Ok((value, rest)),
@@ -164,9 +171,20 @@ fn unquoted(line: &str) -> Result<&str, LineError> {
         Err(LineError::TypographicQuote)
     } else if EXPANSIONS.iter().any(|expansion| value.contains(expansion)) {
         Err(LineError::Expansion)
+    } else if value.split_whitespace().skip(1).any(starts_with_setting) {
+        Err(LineError::SecondAssignment)
     } else {
         Ok(value)
     }
+}
+
+/// Whether text inside a value looks like another assignment. The padding of base64 and libpq's `host=db` do not.
+fn starts_with_setting(text: &str) -> bool {
+    let text = text.trim_start().trim_start_matches("export ");
+    text.split_once('=').is_some_and(|(name, value)| {
+        let is_name = name.len() >= NAME_LEN_MIN && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
+        is_name && !value.trim_start_matches('=').is_empty()
+    })
 }
 
 /// Everything is literal. A shell's `'\''` stands for a single quote.
@@ -228,6 +246,7 @@ mod tests {
             ("A=#0c6f66\t#green", "#0c6f66"),
             ("A=postgres://u:pa$$w#rd@host/db?a=b", "postgres://u:pa$$w#rd@host/db?a=b"),
             ("A=Ada's", "Ada's"),
+            ("A=host=db password=x", "host=db password=x"),
             (r#"A=[{"iss": "x"}]"#, r#"[{"iss": "x"}]"#),
             (r#"A=" a # b " # comment"#, " a # b "),
             (r#"A="\"x\" \\ \${y} \n""#, r#""x" \ ${y} \n"#),
@@ -246,7 +265,8 @@ mod tests {
 
     #[test]
     fn reports_a_bad_line_and_reads_the_others() {
-        let cases: [(&[u8], _); 13] = [
+        let cases: [(&[u8], _); 14] = [
+            (b"A=Acme REGISTRATION=closed", LineError::SecondAssignment),
             (b"A", LineError::NotAnAssignment),
             (b"A: 1", LineError::NotAnAssignment),
             (b"=1", LineError::NotAnAssignment),
@@ -265,6 +285,13 @@ mod tests {
             let file = EnvFile::parse(&[b"B=1\n", line, b"\nC=\"3\"\n"].concat());
             assert_eq!((file.errors, file.entries.len()), (vec![(2, error)], 2), "{}", line.escape_ascii());
         }
+    }
+
+    #[test]
+    fn a_missing_quote_does_not_swallow_later_settings() {
+        let file = EnvFile::parse(b"SITE_NAME=\"Acme\nREGISTRATION=closed\nSITE_COLOR=\"#112233\"\n");
+        assert_eq!((file.errors, file.entries.len()), (vec![(1, LineError::UnclosedQuote)], 2));
+        assert_eq!(entries("A='key\nABCDEFGHIJ==\n'"), ["1 A=key\nABCDEFGHIJ==\n"]);
     }
 
     #[test]
