@@ -128,6 +128,8 @@ pub(crate) struct Publishing {
     /// `None` on standby.
     push: Option<Push>,
     commands: mpsc::Receiver<Reconnect>,
+    /// Since when the encoder has not been read, during backpressure or a failover.
+    blocked_at: Option<Instant>,
 }
 
 impl Publishing {
@@ -143,7 +145,14 @@ impl Publishing {
         let (sender, commands) = mpsc::channel(1);
         let lost = push.as_ref().map(|push| push.lost.clone()).unwrap_or_default();
         let lease = grant.open(Uplink::Rtmp(RtmpPush { commands: sender, lost })).await?;
-        Ok(Self { lease, connect, buffer: History::new(upstream.budget.share(BUFFER_SIZE_MAX)), push, commands })
+        Ok(Self {
+            lease,
+            connect,
+            buffer: History::new(upstream.budget.share(BUFFER_SIZE_MAX)),
+            push,
+            commands,
+            blocked_at: None,
+        })
     }
 
     /// What the encoder's media must pass.
@@ -165,6 +174,9 @@ impl Publishing {
             () = stop.cancelled() => Ended::Stopping,
             how = self.forward(upstream, encoder) => how,
         };
+        if let Some(blocked_at) = self.blocked_at {
+            session.probe.with(|inspector, now| inspector.loss.cut_off(now, blocked_at.elapsed()));
+        }
         let reason = match how {
             Ended::Unpublished => Some(EndReason::ClientLeft),
             Ended::Client | Ended::Protocol | Ended::Slow => Some(EndReason::ConnectionLost),
@@ -197,7 +209,7 @@ impl Publishing {
                 probe.set(Box::pin(async move { upstream.prober.probe(&node).await }).fuse());
             }
             let blocked = self.push.as_ref().is_some_and(Push::is_blocked);
-            self.lease.session.activity.set_blocked(blocked);
+            self.set_blocked(blocked);
             let end = tokio::select! {
                 biased;
                 command = self.commands.recv() => match command {
@@ -223,6 +235,11 @@ impl Publishing {
         }
     }
 
+    fn set_blocked(&mut self, blocked: bool) {
+        self.lease.session.activity.set_blocked(blocked);
+        self.blocked_at = blocked.then(|| self.blocked_at.unwrap_or_else(Instant::now));
+    }
+
     fn send(&mut self, tag: Tag) {
         if let Some(push) = &mut self.push {
             push.opened.peer.send_tag(&tag);
@@ -232,7 +249,7 @@ impl Publishing {
 
     /// Pushes to another node, starting with the buffered frames that viewers may not have.
     async fn reconnect(&mut self, Reconnect { target, response }: Reconnect) {
-        self.lease.session.activity.set_blocked(true);
+        self.set_blocked(true);
         let result = target.publish_rtmp(self.connect.clone()).await.map(|mut opened| {
             let acknowledged = self.push.as_ref().map(|push| push.acknowledged);
             let tags = acknowledged.map_or_else(|| self.buffer.newest_gop(), |alive_at| self.buffer.replay(alive_at));

@@ -286,6 +286,16 @@ impl LossDetector {
         }
     }
 
+    /// The session ends after the edge has not read the publisher for `unread`, so what it sent meanwhile is lost.
+    pub fn cut_off(&mut self, now: Duration, unread: Duration) {
+        let duration = MediaTime::from(unread);
+        for track in TrackKind::ALL.into_iter().filter(|_| duration > TOLERANCE) {
+            if self.tracks[track].newest.is_some() {
+                self.tracks[track].holes.push(Hole { track, from: now.saturating_sub(unread), until: now, duration });
+            }
+        }
+    }
+
     /// No more segments follow.
     pub fn finish(&mut self) {
         TrackKind::ALL.into_iter().for_each(|kind| self.tracks[kind].lose_while(kind, |_| true));
