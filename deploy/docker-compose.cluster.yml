@@ -240,8 +240,14 @@ services:
       - "8000:8000/tcp"
       - "10080:10080/udp"
     volumes: ["recordings:/recordings"]
-    depends_on:
+    depends_on: &edge-needs
       redis: { condition: service_healthy }
+      # `down` then stops these after the edge, which needs them to save the end of its recordings.
+      control-0: { condition: service_started }
+      control-1: { condition: service_started }
+      srs-0: { condition: service_started }
+      srs-1: { condition: service_started }
+      srs-2: { condition: service_started }
     stop_grace_period: ${EDGE_STOP_GRACE_PERIOD:-90s}
     healthcheck:
       <<: *healthy
@@ -265,8 +271,7 @@ services:
       - "8001:8001/tcp"
       - "10081:10080/udp"
     volumes: ["recordings:/recordings"]
-    depends_on:
-      redis: { condition: service_healthy }
+    depends_on: *edge-needs
     stop_grace_period: ${EDGE_STOP_GRACE_PERIOD:-90s}
     healthcheck:
       <<: *healthy

@@ -226,6 +226,9 @@ services:
     volumes: ["recordings:/recordings"]
     depends_on:
       redis: { condition: service_healthy }
+      # `down` then stops these after the edge, which needs them to save the end of its recordings.
+      control-api: { condition: service_started }
+      srs: { condition: service_started }
     stop_grace_period: 30s
     healthcheck:
       <<: *healthy

@@ -109,9 +109,11 @@ impl Cluster {
         self.supervisor.died().await
     }
 
-    /// Ends everything, the front first and the stores last. Gives the names of children that had to be killed.
-    pub async fn stop(self) -> Vec<String> {
-        self.supervisor.stop().await
+    /// Ends everything, and returns the names of children that had to be killed. Edges stop first, because they need the media nodes and
+    /// control-api to save the end of their recordings.
+    pub async fn stop(mut self) -> Vec<String> {
+        let killed = self.supervisor.stop_some("edge-").await;
+        [killed, self.supervisor.stop().await].concat()
     }
 }
 

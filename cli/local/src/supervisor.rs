@@ -150,14 +150,14 @@ impl Supervisor {
     pub async fn stop(mut self) -> Vec<String> {
         let mut killed = Vec::new();
         while let Some(mut group) = self.groups.pop() {
-            let ends = group.iter_mut().map(|child| async {
-                let ran = child.gone.borrow().is_none();
-                let status = end(child, Order::Stop).await;
-                (ran && was_killed(status)).then(|| child.spec.name.clone())
-            });
-            killed.extend(join_all(ends).await.into_iter().flatten());
+            killed.extend(stop_together(group.iter_mut()).await);
         }
         killed
+    }
+
+    /// Ends the children whose names start with `prefix` at once, and returns the names of those that had to be killed.
+    pub async fn stop_some(&mut self, prefix: &str) -> Vec<String> {
+        stop_together(self.groups.iter_mut().flatten().filter(|child| child.spec.name.starts_with(prefix))).await
     }
 
     fn find(&mut self, name: &str) -> Result<&mut Running, ChildError> {
@@ -167,6 +167,15 @@ impl Supervisor {
             .find(|child| child.spec.name == name)
             .ok_or_else(|| ChildError::Unknown(name.to_owned()))
     }
+}
+
+async fn stop_together(children: impl Iterator<Item = &mut Running>) -> Vec<String> {
+    let ends = children.map(|child| async {
+        let ran = child.gone.borrow().is_none();
+        let status = end(child, Order::Stop).await;
+        (ran && was_killed(status)).then(|| child.spec.name.clone())
+    });
+    join_all(ends).await.into_iter().flatten().collect()
 }
 
 fn was_killed(status: ExitStatus) -> bool {

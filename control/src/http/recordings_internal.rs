@@ -71,6 +71,9 @@ pub async fn work(
         let deletions = if same_store { status.delete_room } else { 0 };
         Room { recordings: room, overdue: status.capacity, deletions, legacy: false }
     };
+    if status.rescuing && !wrong_store {
+        leases::take_over(pg, &edge, &Vec::from_iter(status.checks.iter().map(|check| check.stream.clone()))).await?;
+    }
     reports::status(pg, &edge, &status).await?;
     let work = leases::lease(pg, &edge, room).await?;
     Ok(web::Json(RecordingsResponse::Full { work, discard, wrong_store, checks_saved }))

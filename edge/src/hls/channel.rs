@@ -227,4 +227,9 @@ impl Subscription {
         self.channel.mark_recorded();
         self.channel.read(|state| read(&state.window))
     }
+
+    /// The last known placement, without a lookup.
+    pub(crate) fn placement(&self) -> Option<Placement> {
+        self.channel.read(|state| state.placement.clone())
+    }
 }

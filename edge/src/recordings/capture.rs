@@ -82,6 +82,9 @@ impl Capture {
             Some(subscription) => subscription,
             none => none.insert(self.shared.hls.subscribe(&work.stream).map_err(io::Error::other)?),
         };
+        if let Some(at) = placement.is_none().then(|| subscription.placement()).flatten() {
+            self.cursor.observe_publish(at.epoch, at.since_ms);
+        }
         let (mut segments, mut open, position, is_ended) = subscription.read(|window| {
             (Vec::from_iter(window.segments().cloned()), window.open_segment(), window.position(), window.is_ended())
         });

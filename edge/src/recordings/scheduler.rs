@@ -44,7 +44,7 @@ const LAST_CAPTURE_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Intent {
     Work,
-    /// Every recording that has no edge, because its last segments may be only in this edge's memory.
+    /// The recordings of its own publishers and all that have no edge, because their last segments may be only in this edge's memory.
     Rescue,
     /// It gives up its leases.
     Leave,
@@ -166,8 +166,8 @@ impl Scheduler {
         }
     }
 
-    fn status(&self, leaving: bool) -> RecorderStatus {
-        let health = self.shared.monitor.health();
+    fn status(&self, intent: Intent) -> RecorderStatus {
+        let (health, leaving) = (self.shared.monitor.health(), intent == Intent::Leave);
         let busy =
             self.recorders.len().saturating_sub(self.deletions).max(self.batches.len().saturating_sub(BATCHES_MAX));
         let unable = leaving || health.problem() == Some(StorageProblem::SpoolUnwritable);
@@ -175,6 +175,7 @@ impl Scheduler {
             capacity: if unable { 0 } else { RECORDINGS_MAX.saturating_sub(busy) as u64 },
             delete_room: DELETIONS_MAX.saturating_sub(self.deletions) as u64,
             leaving,
+            rescuing: intent == Intent::Rescue && !unable,
             problem: health.problem(),
             segments_waiting: self.batches.iter().map(|batch| batch.waiting() as u64).sum(),
             free_bytes: health.free_bytes(),
@@ -201,7 +202,7 @@ impl Scheduler {
 
     /// Returns whether control-api saved checks.
     async fn sync(&mut self, intent: Intent) -> bool {
-        let status = self.status(intent == Intent::Leave);
+        let status = self.status(intent);
         self.update_metrics(&status);
         let (reports, checks) = (status.batches.clone(), status.checks.clone());
         let response = self.cluster.control.recordings(&self.request(status, intent)).await;

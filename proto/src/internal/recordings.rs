@@ -32,6 +32,9 @@ pub struct RecorderStatus {
     pub delete_room: u64,
     /// It is shutting down and gives up its leases.
     pub leaving: bool,
+    /// It is about to exit, and takes the recordings of the streams in `checks` from any other edge, which may be exiting too.
+    #[serde(default)]
+    pub rescuing: bool,
     /// The random text that identifies its store, once read.
     pub marker: Option<String>,
     pub problem: Option<StorageProblem>,

@@ -120,9 +120,9 @@ async fn a_recording_outlives_its_edge_and_its_media_node() {
     up.stop().await;
 }
 
-#[tokio::test]
-async fn a_rolling_restart_loses_no_frame_that_a_viewer_got() {
-    let mut up = Up::start_default(&[]).await;
+/// Checks that the recording has the last frame that a viewer got before `restart`.
+async fn loses_no_frame(restart: impl AsyncFnOnce(Up, &Recording) -> Up) {
+    let up = Up::start_default(&[]).await;
     let (stream, url) = up.recorded_stream().await;
     let _publisher = publish(&url);
     let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
@@ -130,18 +130,32 @@ async fn a_rolling_restart_loses_no_frame_that_a_viewer_got() {
     let watched = tokio::spawn(async move { play_frames(&live, 100_000).await });
     eventually("the viewer plays", async || (up.live(&stream.id).await.viewers > 0).then_some(())).await;
     up.grows(&recording, 2).await;
-    up.cluster.children().stop_one("edge-1").await.unwrap();
-    up.grows(&recording, 4).await;
-    up.cluster.children().stop_one("edge-0").await.unwrap();
+    let up = restart(up, &recording).await;
     let watched = String::from_utf8(watched.await.unwrap().stdout).unwrap();
     let last_watched = watched.lines().last().unwrap().split(',').nth(5).unwrap().to_owned();
-    for edge in ["edge-0", "edge-1"] {
-        up.cluster.children().start_again(edge).await.unwrap();
-    }
     let ready = up.complete(&stream).await;
-    assert!(decode(&ready.mp4).await.contains(&last_watched));
+    assert!(decode(&ready.mp4).await.contains(&last_watched), "{ready:?}\n{}", up.playlist(&ready).await);
     assert_eq!((ready.gaps, ready.problem), (0, None));
     up.stop().await;
+}
+
+#[tokio::test]
+async fn a_rolling_restart_loses_no_frame_that_a_viewer_got() {
+    loses_no_frame(async |mut up, recording| {
+        up.cluster.children().stop_one("edge-1").await.unwrap();
+        up.grows(recording, 4).await;
+        up.cluster.children().stop_one("edge-0").await.unwrap();
+        for edge in ["edge-0", "edge-1"] {
+            up.cluster.children().start_again(edge).await.unwrap();
+        }
+        up
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn stopping_the_whole_cluster_loses_no_frame_that_a_viewer_got() {
+    loses_no_frame(async |up, _| up.restart().await).await;
 }
 
 #[tokio::test]
@@ -159,6 +173,24 @@ async fn a_recording_admits_a_missing_track_but_not_one_that_was_never_sent() {
     // A media node keeps no audio for a player that comes late, as the packager does on a busy machine.
     for ready in [audio, slow] {
         assert_eq!((ready.gaps, ready.problem), ((ready.duration_ms + GAP_MS < 6_000).into(), None), "{ready:?}");
+    }
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_recording_admits_what_was_sent_after_the_last_node_died() {
+    let mut up = Up::start_default(&[]).await;
+    let (stream, url) = up.recorded_stream().await;
+    let mut publisher = publish(&url);
+    let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
+    up.grows(&recording, 2).await;
+    for node in ["node-0", "node-1"] {
+        up.cluster.children().kill(node).await.unwrap();
+    }
+    eventually("the encoder is disconnected", async || publisher.try_wait().unwrap()).await;
+    assert_eq!(up.complete(&stream).await.gaps, 1);
+    for node in ["node-0", "node-1"] {
+        up.cluster.children().start_again(node).await.unwrap();
     }
     up.stop().await;
 }

@@ -160,6 +160,15 @@ impl Up {
             .collect()
     }
 
+    /// Stops the whole cluster and starts it again on the same data. `user` is then the administrator.
+    pub(crate) async fn restart(self) -> Self {
+        let options = self.cluster.plan().options.clone();
+        assert_eq!(self.cluster.stop().await, [""; 0], "these had to be killed");
+        let cluster = Place::new(&self._dir, &[]).unwrap().start(options).await.unwrap();
+        let (admin, user) = (trial::admin(&cluster).await.unwrap(), trial::admin(&cluster).await.unwrap());
+        Self { cluster, admin, user, _dir: self._dir }
+    }
+
     /// Ends it, and checks that nobody had to be killed.
     pub(crate) async fn stop(self) {
         let killed = self.cluster.stop().await;

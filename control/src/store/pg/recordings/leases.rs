@@ -3,7 +3,7 @@
 use super::OTHERS_FIRST_SECONDS;
 use crate::store::pg::{Db, Row, StoreResult, column};
 use proto::{
-    EdgeId,
+    EdgeId, StreamId,
     fleet::Placement,
     internal::{EndedPublish, RECORDING_LEASE_SECONDS, RecordingTask, RecordingWork, WORK_EVERY_SECONDS, WorkDetails},
 };
@@ -91,6 +91,13 @@ fn details(row: &Row) -> StoreResult<WorkDetails> {
 
 fn placement(row: &Row) -> StoreResult<Placement> {
     read!(row, Placement { stream, node, service, epoch, session, protocol, since_ms })
+}
+
+/// Moves the unfinished recordings of `streams` to `edge`, whichever edge has them.
+pub async fn take_over(db: &impl Db, edge: &EdgeId, streams: &[StreamId]) -> StoreResult<()> {
+    let sql = "UPDATE recordings SET edge = $1, turn = turn + 1, lease_until = now() + $3 * interval '1 second'
+               WHERE stream_id = ANY ($2) AND edge IS DISTINCT FROM $1 AND finished_at IS NULL AND deleted_at IS NULL";
+    db.run(sql, &[edge, &streams, &RECORDING_LEASE_SECONDS]).await.map(drop)
 }
 
 /// Ends the leases of an edge that shuts down.
