@@ -30,9 +30,10 @@ use cluster::claims::{Claims, SessionSelector};
 use kit::clock;
 use proto::{
     StreamId, UserId,
-    api::{CreateStream, NewStream, Stream, Token, UpdateStream},
+    api::{CreateStream, Stream, Token, UpdateStream},
     session::EndReason,
     stream::Visibility,
+    stream_key::StreamKey,
 };
 use serde_json::json;
 use std::{
@@ -63,8 +64,8 @@ pub struct Streams {
 }
 
 impl Streams {
-    /// Makes a stream and its first key.
-    pub async fn create(&self, body: &CreateStream, by: &Actor) -> Result<NewStream, ApiError> {
+    /// Creates a stream and its first key.
+    pub async fn create(&self, body: &CreateStream, by: &Actor) -> Result<(Stream, StreamKey), ApiError> {
         let title = title(&body.title)?;
         let schedule = body.starts_at.map(|at| starts_at(at, OffsetDateTime::now_utc())).transpose()?;
         let ladder = body.ladder.as_deref().map(ladder).transpose()?;
@@ -89,7 +90,7 @@ impl Streams {
         let made = store::get(&transaction, &id).await?.ok_or(ApiError::StreamNotFound)?;
         transaction.commit().await?;
         self.cache.stream_changed(&made.facts()).await;
-        Ok(NewStream { stream: made.0, stream_key: key.expose().to_owned() })
+        Ok((made.0, key))
     }
 
     /// Passes on whether a stream is to be recorded, if that is possible.

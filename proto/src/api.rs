@@ -25,7 +25,9 @@ mod route;
 mod srt;
 mod streams;
 pub mod timestamp;
+mod tokens;
 mod transcoding;
+mod urls;
 mod views;
 mod webhooks;
 
@@ -53,10 +55,12 @@ pub use recordings::{
 pub use route::{Route, RouteNode, RoutePlacement, RouteVerdict};
 pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};
 pub use streams::{
-    Broadcast, CreateKey, CreateStream, CreateToken, Embed, Ingest, IssuedToken, KeyInfo, Live, NewKey, NewStream,
-    OpenLink, Playback, RotateKey, RotatedKey, Sample, Stream, Token, UpdateStream,
+    Broadcast, CreateKey, CreateStream, KeyInfo, Live, NewKey, NewStream, RotateKey, RotatedKey, Sample, Stream,
+    UpdateStream,
 };
+pub use tokens::{CreateToken, IssuedToken, OpenLink, Token};
 pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingProblem};
+pub use urls::{Embed, Ingest, Playback};
 pub use views::{Percentiles, View, ViewSummary};
 pub use webhooks::{
     CreateWebhook, Delivery, DeliveryState, EventType, NewWebhook, ReplayEvents, Replayed, UpdateWebhook, Webhook,

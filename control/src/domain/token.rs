@@ -51,15 +51,7 @@ mod tests {
 
     #[test]
     fn only_what_plays_more_than_once_has_a_link() {
-        let asked = |action, single_use, link| CreateToken {
-            preview: false,
-            action,
-            single_use,
-            link,
-            ttl_seconds: None,
-            ip: None,
-            name: None,
-        };
+        let asked = |action, single_use, link| CreateToken { single_use, link, ..CreateToken::new(action) };
         assert_eq!(has_code(&asked(Role::Play, false, true)), Ok(true));
         assert_eq!(has_code(&asked(Role::Publish, true, false)), Ok(false));
         assert!(

@@ -2,6 +2,10 @@
 
 use crate::config::Config;
 use actix_web::{HttpRequest, http::header};
+use proto::{
+    StreamId,
+    api::{Ingest, Playback},
+};
 use url::{Position, Url};
 
 const RTMP_PORT: u16 = 1935;
@@ -32,6 +36,39 @@ pub struct Bases {
     pub hls: String,
     pub rtmp: String,
     pub srt: String,
+    /// The web UI.
+    pub page: String,
+}
+
+impl Bases {
+    /// `key` is a stream key, or a placeholder for one.
+    pub fn ingest(&self, id: &StreamId, key: &str) -> Ingest {
+        let Self { edge, rtmp, .. } = self;
+        // `#` is escaped because URL parsers would read it as the start of a fragment.
+        let srt = format!("{}?streamid=%23!::r=live/{id},m=publish,token={key}", self.srt);
+        Ingest {
+            whip: format!("{edge}/rtc/v1/whip/{id}"),
+            rtmp: format!("{rtmp}/live/{id}?token={key}"),
+            rtmp_server: format!("{rtmp}/live"),
+            rtmp_stream_key: format!("{id}?token={key}"),
+            srt_backup: format!("{srt},backup=1"),
+            srt,
+            srt_passphrase_set: false,
+            whip_backup: format!("{edge}/rtc/v1/whip/{id}?backup=1"),
+            rtmp_server_backup: format!("{rtmp}/live?backup=1"),
+        }
+    }
+
+    pub fn playback(&self, id: &StreamId) -> Playback {
+        let Self { edge, hls, page, .. } = self;
+        Playback {
+            whep: format!("{edge}/rtc/v1/whep/{id}"),
+            hls: format!("{hls}/live/{id}.m3u8"),
+            http_flv: format!("{hls}/live/{id}.flv"),
+            embed: format!("{page}/embed/{id}"),
+            watch: format!("{page}/watch/{id}"),
+        }
+    }
 }
 
 /// The bases of all URLs that clients are given.
@@ -44,6 +81,7 @@ pub fn bases(req: &HttpRequest, config: &Config) -> Bases {
         rtmp: config.urls.rtmp.as_ref().map_or_else(|| format!("rtmp://{host}:{RTMP_PORT}"), text),
         srt: config.urls.srt.as_ref().map_or_else(|| format!("srt://{host}:{SRT_PORT}"), text),
         edge: text(edge),
+        page: page_origin(req, config),
     }
 }
 

@@ -17,8 +17,9 @@ use crate::{
     error::ApiError,
     nodes::Nodes,
     ports::Ports,
-    store::pg::{Pg, streams as store, streams::StreamRow},
+    store::pg::{Pg, srt_passphrases, streams as store, streams::StreamRow},
     streams::Streams,
+    tokens::Tokens,
 };
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -37,8 +38,12 @@ use cluster::{
 use kit::clock;
 use proto::{
     StreamId,
-    api::{CreateStream, Ingest, NewStream, Page, Playback, RotateKey, RotatedKey, Route, Stream, UpdateStream},
-    session::Protocol,
+    api::{
+        CreateStream, CreateToken, Ingest, NewStream, Page, Playback, RotateKey, RotatedKey, Route, Stream,
+        UpdateStream,
+    },
+    session::{Protocol, Role},
+    stream::Visibility,
 };
 use serde::Deserialize;
 
@@ -115,12 +120,20 @@ pub async fn create(
     req: HttpRequest,
     body: Json<CreateStream>,
     streams: Data<Streams>,
+    tokens: Data<Tokens>,
     config: Data<Config>,
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
     let work = async {
-        let made = streams.create(&body.value, &user.by).await?;
-        Answer::created(&made, Some(format!("{}/v1/streams/{}", config.public_path, made.stream.id)))
+        let (stream, key) = streams.create(&body.value, &user.by).await?;
+        let play_token = match stream.visibility {
+            Visibility::Private => Some(tokens.issue(&stream, &CreateToken::new(Role::Play), &user.by).await?),
+            Visibility::Public | Visibility::Unlisted => None,
+        };
+        let (bases, stream_key) = (public::bases(&req, &config), key.expose().to_owned());
+        let (ingest, playback) = (bases.ingest(&stream.id, &stream_key), bases.playback(&stream.id));
+        let location = format!("{}/v1/streams/{}", config.public_path, stream.id);
+        Answer::created(&NewStream { stream, stream_key, ingest, playback, play_token }, Some(location))
     };
     idempotency.once(&req, user.by.user, &body.hash, work).await
 }
@@ -218,20 +231,9 @@ pub async fn ingest(
     config: Data<Config>,
     pg: Data<Pg>,
 ) -> Result<web::Json<Ingest>, ApiError> {
-    let bases = public::bases(&req, &config);
     let id = &owner.stream.0.id;
-    // `#` would begin a fragment: URLs of SRT are read by URL parsers.
-    let srt = format!("{}?streamid=%23!::r=live/{id},m=publish,token={{key}}", bases.srt);
-    Ok(web::Json(Ingest {
-        whip: format!("{}/rtc/v1/whip/{id}", bases.edge),
-        rtmp_server: format!("{}/live", bases.rtmp),
-        rtmp_stream_key: format!("{id}?token={{key}}"),
-        srt_backup: format!("{srt},backup=1"),
-        srt,
-        srt_passphrase_set: crate::store::pg::srt_passphrases::get(&**pg, id).await?.is_some(),
-        whip_backup: format!("{}/rtc/v1/whip/{id}?backup=1", bases.edge),
-        rtmp_server_backup: format!("{}/live?backup=1", bases.rtmp),
-    }))
+    let srt_passphrase_set = srt_passphrases::get(&**pg, id).await?.is_some();
+    Ok(web::Json(Ingest { srt_passphrase_set, ..public::bases(&req, &config).ingest(id, "{key}") }))
 }
 
 /// Where to watch. 404 also for a private stream of somebody else.
@@ -244,13 +246,7 @@ pub async fn playback(
     hooks: Data<Hooks<Ports>>,
 ) -> Result<web::Json<Playback>, ApiError> {
     let stream = visible(anyone, &req, &hooks).await?;
-    let bases = public::bases(&req, &config);
-    let id = &stream.0.id;
-    Ok(web::Json(Playback {
-        whep: format!("{}/rtc/v1/whep/{id}", bases.edge),
-        hls: format!("{}/live/{id}.m3u8", bases.hls),
-        http_flv: format!("{}/live/{id}.flv", bases.hls),
-    }))
+    Ok(web::Json(public::bases(&req, &config).playback(&stream.0.id)))
 }
 
 /// `?explain=1`.

@@ -19,6 +19,7 @@ mod claims;
 mod claims_bound;
 mod claims_placing;
 mod claims_rules;
+mod creation;
 mod direct;
 mod documents;
 mod edge;

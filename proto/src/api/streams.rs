@@ -1,13 +1,12 @@
-//! Streams, their keys, tokens, addresses and history.
+//! Streams, their keys and their history.
 
-use super::{BroadcastEnd, HealthStatus, LiveMedia, Reconnecting, Rendition};
+use super::{BroadcastEnd, HealthStatus, Ingest, IssuedToken, LiveMedia, Playback, Reconnecting, Rendition};
 use crate::{
-    ids::{BroadcastId, NodeId, SessionId, StreamId, TokenId, UserId},
-    session::{EndReason, Protocol, Role},
+    ids::{BroadcastId, NodeId, SessionId, StreamId, UserId},
+    session::{EndReason, Protocol},
     stream::Visibility,
 };
 use serde::{Deserialize, Serialize};
-use std::net::IpAddr;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -132,13 +131,23 @@ pub struct Live {
     pub stalled: bool,
 }
 
-/// Answer of `POST /v1/streams`: the only time its key is shown.
+/// A new stream, with everything needed to publish, play and embed it.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NewStream {
-    /// The stream.
     pub stream: Stream,
-    /// Its stream key. Keep it: it is stored only as a hash.
+    /// The stream key. It is returned only once, and stored as a hash.
     pub stream_key: String,
+    /// Where to publish, with the stream key filled in.
+    #[serde(default)]
+    #[schema(required)]
+    pub ingest: Ingest,
+    /// Where to watch.
+    #[serde(default)]
+    #[schema(required)]
+    pub playback: Playback,
+    /// For a private stream: a play token that is valid for an hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub play_token: Option<IssuedToken>,
 }
 
 /// `POST /v1/streams/{id}/keys`.
@@ -200,146 +209,6 @@ pub struct RotatedKey {
     pub previous_valid_until: OffsetDateTime,
 }
 
-/// `POST /v1/streams/{id}/tokens`.
-#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CreateToken {
-    /// What it allows.
-    pub action: Role,
-    /// Seconds it lives, 1 to 2592000; 3600 when absent.
-    #[serde(default)]
-    #[schema(minimum = 1, maximum = 2_592_000)]
-    pub ttl_seconds: Option<u64>,
-    /// Good for one admission.
-    #[serde(default)]
-    pub single_use: bool,
-    /// Good from this address only.
-    #[serde(default)]
-    #[schema(value_type = Option<String>)]
-    pub ip: Option<IpAddr>,
-    /// Gives it a short code besides, for a link: play tokens that are not for a single use.
-    #[serde(default)]
-    pub link: bool,
-    /// For monitoring: sessions with this play token are not listed, and count neither as viewers nor as views. Sessions through the SRT relay still count.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub preview: bool,
-    /// What it is called in the list, 1 to 60 characters.
-    #[serde(default)]
-    pub name: Option<String>,
-}
-
-/// `POST /v1/streams/{id}/tokens:open`.
-#[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct OpenLink {
-    /// From the link.
-    pub code: String,
-}
-
-/// A token as listed.
-#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct Token {
-    /// Its id.
-    pub id: TokenId,
-    /// What it allows.
-    pub action: Role,
-    /// Good for one admission.
-    pub single_use: bool,
-    /// Whether it is a share link's.
-    #[serde(default)]
-    pub link: bool,
-    /// What it is called.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    /// Good from this address only.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub ip: Option<IpAddr>,
-    /// When it was made.
-    #[serde(with = "time::serde::rfc3339")]
-    pub created_at: OffsetDateTime,
-    /// When it ends by itself.
-    #[serde(with = "time::serde::rfc3339")]
-    pub expires_at: OffsetDateTime,
-    /// When it was revoked.
-    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
-    pub revoked_at: Option<OffsetDateTime>,
-}
-
-/// Answer of `POST .../tokens`: the only time the token itself is shown.
-#[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct IssuedToken {
-    /// Goes into `Authorization: Bearer`, or behind a URL as `?token=`.
-    pub token: String,
-    /// Opens the token for as long as it lives: the page takes it as `/watch/{stream}?k=CODE`. Shown only now.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub code: Option<String>,
-    /// What is listed of it.
-    #[serde(flatten)]
-    pub info: Token,
-}
-
-/// `GET /v1/streams/{id}/ingest`: where to publish. `{key}` stands for the stream key or a publish token.
-#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct Ingest {
-    /// WHIP; the key or token goes into `Authorization: Bearer`.
-    pub whip: String,
-    /// RTMP server, the first of an encoder's two fields.
-    pub rtmp_server: String,
-    /// RTMP stream key field: `{id}?token={key}`.
-    pub rtmp_stream_key: String,
-    /// SRT with its stream id.
-    pub srt: String,
-    /// WHIP for a backup encoder.
-    #[serde(default)]
-    #[schema(required)]
-    pub whip_backup: String,
-    /// RTMP server for a backup encoder; the stream key field is the same.
-    #[serde(default)]
-    #[schema(required)]
-    pub rtmp_server_backup: String,
-    /// SRT for a backup encoder.
-    #[serde(default)]
-    #[schema(required)]
-    pub srt_backup: String,
-    /// The stream has its own SRT passphrase.
-    #[serde(default)]
-    #[schema(required)]
-    pub srt_passphrase_set: bool,
-}
-
-/// `GET /v1/streams/{id}/playback`: where to watch. A private stream wants `?token=` or a Bearer besides.
-#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct Playback {
-    /// WHEP.
-    pub whep: String,
-    /// HLS playlist.
-    pub hls: String,
-    /// HTTP-FLV.
-    pub http_flv: String,
-}
-
-/// `GET /v1/oembed`: a stream's player as a frame for other sites, by the names of [oEmbed](https://oembed.com).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct Embed {
-    /// Always `video`.
-    #[serde(rename = "type")]
-    pub kind: String,
-    /// Of oEmbed, `1.0`.
-    pub version: String,
-    pub provider_name: String,
-    pub provider_url: String,
-    pub title: String,
-    /// The streamer's display name.
-    pub author_name: String,
-    /// The `iframe`.
-    pub html: String,
-    /// Pixels.
-    pub width: u32,
-    /// Pixels.
-    pub height: u32,
-}
-
 /// A stream from going live to its end, including reconnects and changes of encoder.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Broadcast {
@@ -384,4 +253,4 @@ pub struct Sample {
     pub kbps_out: i64,
 }
 
-hide!(NewStream, NewKey, RotatedKey, IssuedToken, OpenLink);
+hide!(NewStream, NewKey, RotatedKey);
