@@ -171,7 +171,7 @@ kit::problems! {
         TooManyKeys { limit: i64 } = CONFLICT "too-many-keys" "Too many stream keys",
         #[error("there is no such webhook")]
         WebhookNotFound = NOT_FOUND "webhook-not-found" "Webhook not found",
-        #[error("an installation may have {limit} webhooks; delete some")]
+        #[error("the limit is {limit} webhooks; delete one first")]
         TooManyWebhooks { limit: i64 } = CONFLICT "too-many-webhooks" "Too many webhooks",
         #[error("a request with this Idempotency-Key is in progress")]
         IdempotencyBusy = CONFLICT "idempotency-busy" "Request under way",

@@ -17,13 +17,17 @@ use crate::{
 };
 use cluster::Invalid;
 use data_encoding::BASE64;
-use proto::api::{CreateWebhook, Delivery, EventType, NewWebhook, ReplayEvents, UpdateWebhook, Webhook};
+use proto::{
+    UserId,
+    api::{CreateWebhook, Delivery, EventType, NewWebhook, ReplayEvents, UpdateWebhook, Webhook},
+};
 use serde_json::json;
 use std::sync::Arc;
 use url::Url;
 use uuid::Uuid;
 
-const WEBHOOKS_MAX: i64 = 20;
+const INSTALLATION_WEBHOOKS_MAX: i64 = 20;
+const WEBHOOKS_PER_ACCOUNT_MAX: i64 = 5;
 const URL_LEN_MAX: usize = 2_000;
 const SECRET_BYTES: usize = 32;
 /// How long requests are signed with the former secret, too, in seconds.
@@ -40,24 +44,37 @@ pub struct Webhooks {
 }
 
 impl Webhooks {
-    pub async fn create(&self, body: &CreateWebhook, by: &Actor) -> Result<NewWebhook, ApiError> {
+    /// Creates a webhook for an account's streams or, without an `owner`, for the whole installation.
+    pub async fn create(
+        &self,
+        owner: Option<UserId>,
+        body: &CreateWebhook,
+        by: &Actor,
+    ) -> Result<NewWebhook, ApiError> {
         let url = self.url(&body.url)?;
         let events = match &body.events {
-            Some(wanted) => events(wanted)?,
-            None => EventType::ALL.into_iter().filter(|of| !of.is_opt_in()).collect(),
+            Some(wanted) => events(wanted, owner)?,
+            None => EventType::ALL.into_iter().filter(|of| !of.is_opt_in() && is_available(*of, owner)).collect(),
         };
+        let limit = if owner.is_some() { WEBHOOKS_PER_ACCOUNT_MAX } else { INSTALLATION_WEBHOOKS_MAX };
         let (id, secret) = (Uuid::new_v4(), kit::random::bytes::<SECRET_BYTES>());
         let sealed = self.seal(id, &secret)?;
         let transaction = self.pg.begin().await?;
-        let webhook = store::insert(&transaction, (id, &sealed), &url, &events, WEBHOOKS_MAX).await?;
-        let webhook = webhook.ok_or(ApiError::TooManyWebhooks { limit: WEBHOOKS_MAX })?;
+        let webhook = store::insert(&transaction, owner, (id, &sealed), &url, &events, limit).await?;
+        let webhook = webhook.ok_or(ApiError::TooManyWebhooks { limit })?;
         audit::commit(transaction, by, "webhook.create", ("webhook", id), detail(&webhook)).await?;
         Ok(NewWebhook { webhook, secret: shown(&secret) })
     }
 
-    pub async fn update(&self, id: Uuid, body: &UpdateWebhook, by: &Actor) -> Result<Webhook, ApiError> {
+    pub async fn update(
+        &self,
+        id: Uuid,
+        owner: Option<UserId>,
+        body: &UpdateWebhook,
+        by: &Actor,
+    ) -> Result<Webhook, ApiError> {
         let url = body.url.as_deref().map(|url| self.url(url)).transpose()?;
-        let events = body.events.as_deref().map(events).transpose()?;
+        let events = body.events.as_deref().map(|wanted| events(wanted, owner)).transpose()?;
         let transaction = self.pg.begin().await?;
         let webhook = store::update(&transaction, id, url.as_deref(), events.as_deref(), body.enabled).await?;
         let webhook = webhook.ok_or(ApiError::WebhookNotFound)?;
@@ -91,9 +108,6 @@ impl Webhooks {
     /// Has events of a time sent again; how many.
     pub async fn replay(&self, id: Uuid, body: &ReplayEvents, by: &Actor) -> Result<u64, ApiError> {
         let transaction = self.pg.begin().await?;
-        if store::deliveries(&transaction, id, None, 0).await?.is_none() {
-            return Err(ApiError::WebhookNotFound);
-        }
         let count = store::replay(&transaction, id, body.from, body.to, REPLAYED_MAX).await?;
         audit::commit(transaction, by, "webhook.replay", ("webhook", id), json!({ "events": count })).await?;
         Ok(count)
@@ -130,7 +144,17 @@ fn shown(secret: &[u8]) -> String {
     format!("whsec_{}", BASE64.encode(secret))
 }
 
-fn events(wanted: &[EventType]) -> Result<Vec<EventType>, Invalid> {
+const fn is_available(event: EventType, owner: Option<UserId>) -> bool {
+    owner.is_none() || !event.is_admin_only()
+}
+
+fn events(wanted: &[EventType], owner: Option<UserId>) -> Result<Vec<EventType>, Invalid> {
+    if !wanted.iter().all(|event| is_available(*event, owner)) {
+        return Err(Invalid {
+            field: "events",
+            rule: "must not include node.up or node.down, which are for administrators",
+        });
+    }
     let found: Vec<_> = EventType::ALL.into_iter().filter(|of| wanted.contains(of)).collect();
     if found.is_empty() || wanted.contains(&EventType::WebhookTest) {
         let rule = "must be one or more of stream.live, stream.ended, stream.health, stream.encoder_changed, stream.crash_suspected, session.started, session.ended, recording.ready, recording.failed, node.up, node.down";

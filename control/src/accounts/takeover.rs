@@ -3,7 +3,7 @@
 use crate::store::pg::{
     Db, StoreResult, api_keys, outputs,
     refresh::{self, Ended},
-    resets, streams, tokens,
+    resets, streams, tokens, webhooks,
 };
 use proto::{StreamId, UserId, api::Token};
 
@@ -14,8 +14,9 @@ pub async fn revoke_credentials(db: &impl Db, user: UserId) -> StoreResult<()> {
     api_keys::delete_all(db, user).await
 }
 
-/// Disables restreams, and revokes tokens and share links. The caller announces the returned tokens after committing.
+/// Disables restreams, deletes webhooks, and revokes tokens and share links. The caller announces the returned tokens after committing.
 pub async fn revoke_sharing(db: &impl Db, user: UserId) -> StoreResult<Vec<(StreamId, Token)>> {
+    webhooks::delete_all(db, user).await?;
     let mut revoked = Vec::new();
     for stream in streams::of_owner(db, user).await? {
         outputs::disable_all(db, &stream.id).await?;

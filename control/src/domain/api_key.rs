@@ -15,9 +15,9 @@ pub fn name(body: &CreateApiKey, role: UserRole) -> Result<String, Invalid> {
     if body.scopes.is_empty() {
         return Err(Invalid { field: "scopes", rule: "must have at least one" });
     }
-    let admin_only = [Scope::NodesRead, Scope::NodesWrite, Scope::WebhooksRead, Scope::WebhooksWrite];
+    let admin_only = [Scope::NodesRead, Scope::NodesWrite];
     if role != UserRole::Admin && body.scopes.iter().any(|scope| admin_only.contains(scope)) {
-        return Err(Invalid { field: "scopes", rule: "nodes and webhooks scopes are for administrators only" });
+        return Err(Invalid { field: "scopes", rule: "nodes scopes are for administrators only" });
     }
     key_name(&body.name)
 }

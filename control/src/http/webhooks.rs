@@ -1,13 +1,14 @@
-//! `/v1/webhooks`, for admins.
+//! `/v1/webhooks`. An account manages its own webhooks, and an administrator those of the installation and of every account.
 
 use super::{
     body::Json,
-    caller::Admin,
+    caller::User,
     once::{Answer, Idempotency},
     page::{PageQuery, page},
     query::Query,
 };
 use crate::{
+    domain::stream::may,
     error::ApiError,
     store::pg::{Pg, webhooks as store},
     webhooks::Webhooks,
@@ -16,17 +17,38 @@ use actix_web::{
     HttpRequest, HttpResponse,
     web::{self, Data},
 };
-use proto::api::{CreateWebhook, Delivery, NewWebhook, Page, ReplayEvents, Replayed, UpdateWebhook, Webhook};
+use proto::{
+    UserId,
+    api::{CreateWebhook, Delivery, NewWebhook, Page, ReplayEvents, Replayed, UpdateWebhook, Webhook},
+};
+use serde::Deserialize;
 use uuid::Uuid;
 
-fn webhook_in_path(path: &str) -> Result<Uuid, ApiError> {
-    Uuid::parse_str(path).map_err(|_| ApiError::WebhookNotFound)
+/// The id and owner of the webhook in the path. To those who may not manage it, it does not exist.
+async fn managed(user: &User, pg: &Pg, path: &str) -> Result<(Uuid, Option<UserId>), ApiError> {
+    let id = Uuid::parse_str(path).map_err(|_| ApiError::WebhookNotFound)?;
+    let owner = store::owner(pg, id).await?.filter(|owner| may(*owner, user.identity.who()));
+    Ok((id, owner.ok_or(ApiError::WebhookNotFound)?))
+}
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct ListQuery {
+    /// For administrators: the id of an account whose webhooks to list.
+    #[param(value_type = Option<String>)]
+    owner: Option<UserId>,
 }
 
 /// Lists the webhooks, newest first.
-#[utoipa::path(get, path = "/v1/webhooks", tag = "webhooks", security(("bearer" = [])), responses((status = 200, body = Page<Webhook>)))]
-pub async fn list(_: Admin, pg: Data<Pg>) -> Result<web::Json<Page<Webhook>>, ApiError> {
-    Ok(web::Json(Page { items: store::all(&**pg).await?, next_cursor: None }))
+#[utoipa::path(get, path = "/v1/webhooks", tag = "webhooks", security(("bearer" = [])), params(ListQuery),
+    responses((status = 200, body = Page<Webhook>), (status = 403, description = "forbidden")))]
+pub async fn list(user: User, query: Query<ListQuery>, pg: Data<Pg>) -> Result<web::Json<Page<Webhook>>, ApiError> {
+    let items = match query.owner {
+        None => store::list(&**pg, user.by.user, user.identity.is_admin()).await?,
+        Some(owner) if may(Some(owner), user.identity.who()) => store::list(&**pg, owner, false).await?,
+        Some(_) => return Err(ApiError::Forbidden),
+    };
+    Ok(web::Json(Page { items, next_cursor: None }))
 }
 
 /// Creates a webhook. Its secret is shown in this answer only.
@@ -34,17 +56,18 @@ pub async fn list(_: Admin, pg: Data<Pg>) -> Result<web::Json<Page<Webhook>>, Ap
     params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
     responses((status = 201, body = NewWebhook), (status = 409, description = "too-many-webhooks"), (status = 422, description = "invalid-value")))]
 pub async fn create(
-    admin: Admin,
+    user: User,
     req: HttpRequest,
     body: Json<CreateWebhook>,
     webhooks: Data<Webhooks>,
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
     let work = async {
-        let made = webhooks.create(&body.value, &admin.by).await?;
+        let owner = (!user.identity.is_admin()).then_some(user.by.user);
+        let made = webhooks.create(owner, &body.value, &user.by).await?;
         Answer::created(&made, Some(format!("webhooks/{}", made.webhook.id)))
     };
-    idempotency.once(&req, admin.by.user, &body.hash, work).await
+    idempotency.once(&req, user.by.user, &body.hash, work).await
 }
 
 /// Changes a webhook; what is absent stays.
@@ -52,20 +75,22 @@ pub async fn create(
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Webhook), (status = 404, description = "webhook-not-found"), (status = 422, description = "invalid-value")))]
 pub async fn update(
-    admin: Admin,
+    user: User,
     path: web::Path<String>,
     body: Json<UpdateWebhook>,
     webhooks: Data<Webhooks>,
 ) -> Result<web::Json<Webhook>, ApiError> {
-    webhooks.update(webhook_in_path(&path)?, &body.value, &admin.by).await.map(web::Json)
+    let (id, owner) = managed(&user, &webhooks.pg, &path).await?;
+    webhooks.update(id, owner, &body.value, &user.by).await.map(web::Json)
 }
 
 /// Deletes a webhook, and what waits for it.
 #[utoipa::path(delete, path = "/v1/webhooks/{webhook}", tag = "webhooks", security(("bearer" = [])),
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 204), (status = 404, description = "webhook-not-found")))]
-pub async fn delete(admin: Admin, path: web::Path<String>, webhooks: Data<Webhooks>) -> Result<HttpResponse, ApiError> {
-    webhooks.delete(webhook_in_path(&path)?, &admin.by).await?;
+pub async fn delete(user: User, path: web::Path<String>, webhooks: Data<Webhooks>) -> Result<HttpResponse, ApiError> {
+    let (id, _) = managed(&user, &webhooks.pg, &path).await?;
+    webhooks.delete(id, &user.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -74,11 +99,12 @@ pub async fn delete(admin: Admin, path: web::Path<String>, webhooks: Data<Webhoo
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = NewWebhook), (status = 404, description = "webhook-not-found")))]
 pub async fn rotate_secret(
-    admin: Admin,
+    user: User,
     path: web::Path<String>,
     webhooks: Data<Webhooks>,
 ) -> Result<web::Json<NewWebhook>, ApiError> {
-    webhooks.rotate_secret(webhook_in_path(&path)?, &admin.by).await.map(web::Json)
+    let (id, _) = managed(&user, &webhooks.pg, &path).await?;
+    webhooks.rotate_secret(id, &user.by).await.map(web::Json)
 }
 
 /// Sends a webhook a test event. The list of deliveries shows what came of it.
@@ -86,11 +112,12 @@ pub async fn rotate_secret(
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Delivery), (status = 404, description = "webhook-not-found")))]
 pub async fn test(
-    _: Admin,
+    user: User,
     path: web::Path<String>,
     webhooks: Data<Webhooks>,
 ) -> Result<web::Json<Delivery>, ApiError> {
-    webhooks.test(webhook_in_path(&path)?).await.map(web::Json)
+    let (id, _) = managed(&user, &webhooks.pg, &path).await?;
+    webhooks.test(id).await.map(web::Json)
 }
 
 /// Sends a webhook the events of a time again, under the same ids; those of the last 30 days are kept, and 100,000 are sent at most.
@@ -98,12 +125,13 @@ pub async fn test(
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Replayed), (status = 404, description = "webhook-not-found")))]
 pub async fn replay(
-    admin: Admin,
+    user: User,
     path: web::Path<String>,
     body: Json<ReplayEvents>,
     webhooks: Data<Webhooks>,
 ) -> Result<web::Json<Replayed>, ApiError> {
-    let events = webhooks.replay(webhook_in_path(&path)?, &body.value, &admin.by).await?;
+    let (id, _) = managed(&user, &webhooks.pg, &path).await?;
+    let events = webhooks.replay(id, &body.value, &user.by).await?;
     Ok(web::Json(Replayed { events }))
 }
 
@@ -112,13 +140,14 @@ pub async fn replay(
     params(PageQuery, ("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Page<Delivery>), (status = 404, description = "webhook-not-found")))]
 pub async fn deliveries(
-    _: Admin,
+    user: User,
     path: web::Path<String>,
     query: Query<PageQuery>,
     pg: Data<Pg>,
 ) -> Result<web::Json<Page<Delivery>>, ApiError> {
     let limit = query.limit()?;
-    let found = store::deliveries(&**pg, webhook_in_path(&path)?, query.after()?, limit + 1).await?;
-    let Page { items, next_cursor } = page(found.ok_or(ApiError::WebhookNotFound)?, limit, |(number, _)| *number);
+    let (id, _) = managed(&user, &pg, &path).await?;
+    let found = store::deliveries(&**pg, id, query.after()?, limit + 1).await?;
+    let Page { items, next_cursor } = page(found, limit, |(number, _)| *number);
     Ok(web::Json(Page { items: items.into_iter().map(|(_, delivery)| delivery).collect(), next_cursor }))
 }

@@ -41,6 +41,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V34__transcoding", include_str!("../../migrations/0034_transcoding.sql")),
     ("V35__access", include_str!("../../migrations/0035_access.sql")),
     ("V36__recording_checks", include_str!("../../migrations/0036_recording_checks.sql")),
+    ("V37__account_webhooks", include_str!("../../migrations/0037_account_webhooks.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -1,4 +1,4 @@
-//! Sends to addresses that administrators wrote, and to no private network unless it is allowed: not by its address, nor by a name that leads there.
+//! The HTTP client of webhooks. It refuses private networks that are not allowed, whether a URL has their address or a name that resolves to it.
 
 use futures_util::FutureExt as _;
 use kit::net::Networks;

@@ -16,15 +16,19 @@ use reqwest::{
     header::{HeaderMap, HeaderName, HeaderValue},
 };
 use serde::Serialize;
-use std::{collections::HashSet, time::Duration};
+use std::{collections::HashMap, time::Duration};
 use time::OffsetDateTime;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 use uuid::Uuid;
 
 /// How often webhooks are looked for that have something to be sent.
 const EVERY: Duration = Duration::from_secs(1);
 /// Requests to one webhook side by side, from each control-api.
 const SIDE_BY_SIDE: i64 = 16;
+/// Webhooks of accounts that each control-api sends to at once. The installation's webhooks never wait for them.
+const ACCOUNT_WEBHOOKS_AT_ONCE: usize = 32;
+/// After this time a webhook with a backlog gives up its turn.
+const TURN: Duration = Duration::from_secs(10);
 /// Another control-api sends an event again after this, in seconds: longer than a try takes.
 const LEASE_SECONDS: i64 = 20;
 /// The first pause after a failure, and the longest, in seconds.
@@ -47,7 +51,7 @@ impl Webhooks {
     pub async fn run(&self) {
         let mut ticks = interval(EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut sending, mut busy) = (FuturesUnordered::new(), HashSet::new());
+        let (mut sending, mut busy) = (FuturesUnordered::new(), HashMap::new());
         loop {
             tokio::select! {
                 Some(id) = sending.next() => {
@@ -56,8 +60,7 @@ impl Webhooks {
                 _ = ticks.tick() => match store::due(&self.pg).await {
                     Ok(due) => {
                         self.metrics.media.job_ran("webhooks", clock::unix());
-                        // At most as many as there are webhooks.
-                        sending.extend(due.into_iter().filter(|id| busy.insert(*id)).map(|id| self.drain(id)));
+                        sending.extend(take_turns(due, &mut busy).into_iter().map(|id| self.drain(id)));
                     }
                     Err(error) => tracing::debug!(%error, "events cannot be delivered yet"),
                 },
@@ -65,17 +68,19 @@ impl Webhooks {
         }
     }
 
-    /// Sends what a webhook can be sent now. Gives back its id.
+    /// Sends a webhook's due events for one turn. Returns its id.
     async fn drain(&self, id: Uuid) -> Uuid {
+        let started = Instant::now();
         let all = async {
-            loop {
+            while started.elapsed() < TURN {
                 let taken = store::take(&self.pg, id, SIDE_BY_SIDE, LEASE_SECONDS).await?;
                 if taken.is_empty() {
-                    return StoreResult::Ok(());
+                    break;
                 }
                 let sent = taken.iter().map(|event| self.deliver(id, event));
                 join_all(sent).await.into_iter().collect::<StoreResult<()>>()?;
             }
+            StoreResult::Ok(())
         };
         if let Err(error) = all.await {
             tracing::debug!(%error, webhook = %id, "what became of events cannot be written down; they are sent again");
@@ -140,6 +145,19 @@ impl Webhooks {
     }
 }
 
+/// Selects the due webhooks that can start now, and marks them as busy. The flag says that a webhook belongs to an account.
+fn take_turns(due: Vec<(Uuid, bool)>, busy: &mut HashMap<Uuid, bool>) -> Vec<Uuid> {
+    let mut of_accounts = busy.values().filter(|of_account| **of_account).count();
+    let mut started = Vec::new();
+    for (id, of_account) in due {
+        if (!of_account || of_accounts < ACCOUNT_WEBHOOKS_AT_ONCE) && busy.insert(id, of_account).is_none() {
+            of_accounts += usize::from(of_account);
+            started.push(id);
+        }
+    }
+    started
+}
+
 fn tried(answer: Result<u16, String>) -> Tried {
     match answer {
         Ok(status @ 200..=299) => Tried { status: Some(status.into()), error: None },
@@ -173,6 +191,17 @@ mod tests {
         let longest: Vec<_> = (1..10).map(|tries| pause(tries, [0])).collect();
         assert_eq!(longest, [2, 4, 8, 16, 32, 64, 128, 256, 512]);
         assert_eq!((pause(3, [255]), pause(u32::MAX, [0]), pause(u32::MAX, [255])), (7, 600, 451));
+    }
+
+    #[test]
+    fn slow_receivers_of_accounts_do_not_hold_up_the_installation() {
+        let mut due: Vec<_> = (1..100).map(|number| (Uuid::from_u128(number), true)).collect();
+        let mut busy = HashMap::new();
+        assert_eq!(take_turns(due.clone(), &mut busy).len(), ACCOUNT_WEBHOOKS_AT_ONCE);
+        due.push((Uuid::nil(), false));
+        assert_eq!(take_turns(due.clone(), &mut busy), [Uuid::nil()]);
+        busy.remove(&due.remove(0).0);
+        assert_eq!(take_turns(due, &mut busy).len(), 1);
     }
 
     /// The example of the specification.

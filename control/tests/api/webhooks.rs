@@ -1,5 +1,7 @@
 //! Webhooks: events arrive signed, in order and once, whatever their receiver and the control-apis do.
 
+mod accounts;
+
 use super::{
     helpers::{Control, Session, Test, until},
     media::{Node, Scene},
@@ -224,13 +226,11 @@ async fn media_nodes_that_come_and_fail_are_events_too() {
 }
 
 #[actix_web::test]
-async fn only_administrators_have_webhooks_and_private_networks_are_refused() {
+async fn private_networks_and_bad_input_are_refused() {
     let test = Test::start().await;
     let control = &test.control;
     let (admin, user) = (control.admin("admin").await, control.user("user").await);
-    control.get("/v1/webhooks", Some(&user)).await.is_problem(403, "forbidden");
     let body = json!({ "url": "https://example.com/hook/abc" });
-    control.post("/v1/webhooks", Some(&user), body.clone()).await.is_problem(403, "forbidden");
     for (url, events) in [
         ("http://10.0.0.1/", json!(["stream.live"])),
         ("http://169.254.169.254/latest", json!(["stream.live"])),
@@ -242,8 +242,10 @@ async fn only_administrators_have_webhooks_and_private_networks_are_refused() {
         ("https://example.com/", json!(["webhook.test"])),
         (&format!("https://example.com/{}", "x".repeat(2_000)), json!(["stream.live"])),
     ] {
-        let refused = control.post("/v1/webhooks", Some(&admin), json!({ "url": url, "events": events })).await;
-        refused.is_problem(422, "invalid-value");
+        for who in [&admin, &user] {
+            let refused = control.post("/v1/webhooks", Some(who), json!({ "url": url, "events": events })).await;
+            refused.is_problem(422, "invalid-value");
+        }
     }
     let made = create(control, &admin, body.clone()).await;
     assert_eq!(made.webhook.events.len(), 6);

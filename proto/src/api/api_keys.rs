@@ -26,7 +26,7 @@ crate::labels! {
         /// The event stream.
         #[serde(rename = "events:read")]
         EventsRead = "events:read",
-        /// Webhooks; for administrators.
+        /// Webhooks.
         #[serde(rename = "webhooks:read")]
         WebhooksRead = "webhooks:read",
         #[serde(rename = "webhooks:write")]

@@ -1,5 +1,6 @@
 //! Webhooks: events sent to a company's own services.
 
+use crate::ids::UserId;
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -73,6 +74,11 @@ impl EventType {
         )
     }
 
+    /// Whether only the installation's webhooks can get it.
+    pub const fn is_admin_only(self) -> bool {
+        matches!(self, Self::NodeUp | Self::NodeDown)
+    }
+
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::StreamLive => "stream.live",
@@ -96,6 +102,9 @@ impl EventType {
 pub struct Webhook {
     /// Its id.
     pub id: Uuid,
+    /// The account whose streams it reports on. Absent for a webhook of the installation, which gets every event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<UserId>,
     /// Where events are sent.
     pub url: String,
     /// The types of events that it gets.
@@ -121,7 +130,7 @@ pub struct CreateWebhook {
     /// Where to send events: `https://` or `http://`, at most 2000 characters.
     #[schema(max_length = 2000)]
     pub url: String,
-    /// The types of events to send; all but `stream.health`, `stream.encoder_changed` and those of sessions when absent.
+    /// The types of events to send. Default: `stream.live`, `stream.ended`, those of recordings and, for administrators, those of nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events: Option<Vec<EventType>>,
 }

@@ -22,8 +22,10 @@ const SCOPES: readonly Scope[] = [
   "sessions:read",
   "sessions:write",
   "events:read",
+  "webhooks:read",
+  "webhooks:write",
 ];
-const ADMIN_SCOPES: readonly Scope[] = ["webhooks:read", "webhooks:write", "nodes:read", "nodes:write"];
+const ADMIN_SCOPES: readonly Scope[] = ["nodes:read", "nodes:write"];
 
 export function ApiKeys({ user }: { user: User }): JSX.Element {
   const text = studio.apiKeys;

@@ -2,7 +2,7 @@
 
 use super::{Db, Pg, Row, StoreResult, column};
 use proto::{
-    NodeId,
+    NodeId, UserId,
     api::{Delivery, DeliveryState, EventType, Webhook},
 };
 use serde_json::Value;
@@ -12,40 +12,59 @@ use uuid::Uuid;
 /// Of those that wait for a webhook, so many of the oldest are looked through for what can be sent.
 const LOOKED_THROUGH_MAX: i64 = 1_000;
 
-const COLUMNS: &str = "id, url, events, enabled, created_at,
+const COLUMNS: &str = "id, owner_id AS owner, url, events, enabled, created_at,
     CASE WHEN previous_until > now() THEN previous_until END AS previous_secret_valid_until,
     (SELECT count(*) FROM deliveries WHERE webhook_id = webhooks.id AND state = 'pending') AS pending,
     (SELECT count(*) FROM deliveries WHERE webhook_id = webhooks.id AND state = 'failed') AS failed";
 
+/// Whether events are sent to the webhook `w`. Those of a disabled account wait until it is enabled again.
+const ACTIVE: &str = "w.enabled AND NOT EXISTS (SELECT 1 FROM users WHERE id = w.owner_id AND disabled_at IS NOT NULL)";
+
 fn webhook(row: &Row) -> StoreResult<Webhook> {
     let texts: Vec<String> = column(row, "events")?;
     let events = EventType::ALL.into_iter().filter(|of| texts.iter().any(|text| text == of.as_str())).collect();
-    read!(row, Webhook { events: events, id, url, enabled, created_at, previous_secret_valid_until, pending, failed })
+    read!(
+        row,
+        Webhook { events: events, id, owner, url, enabled, created_at, previous_secret_valid_until, pending, failed }
+    )
 }
 
 fn texts(events: &[EventType]) -> Vec<&'static str> {
     events.iter().map(|of| of.as_str()).collect()
 }
 
-/// All of them, the newest first.
-pub async fn all(db: &impl Db) -> StoreResult<Vec<Webhook>> {
-    db.run(&format!("SELECT {COLUMNS} FROM webhooks ORDER BY created_at DESC, id"), &[]).await?.all(webhook)
+/// The webhooks of an account, newest first; with `installation`, also those without an owner.
+pub async fn list(db: &impl Db, owner: UserId, installation: bool) -> StoreResult<Vec<Webhook>> {
+    let sql = format!(
+        "SELECT {COLUMNS} FROM webhooks WHERE owner_id = $1 OR ($2 AND owner_id IS NULL) ORDER BY created_at DESC, id"
+    );
+    db.run(&sql, &[&owner, &installation]).await?.all(webhook)
 }
 
-/// Adds one unless there are `max`; `None` then.
+/// A webhook's owner. `None` if there is no such webhook, `Some(None)` if it is the installation's.
+pub async fn owner(db: &impl Db, id: Uuid) -> StoreResult<Option<Option<UserId>>> {
+    db.run("SELECT owner_id FROM webhooks WHERE id = $1", &[&id]).await?.first(|row| column(row, "owner_id"))
+}
+
+/// Adds a webhook. `None` if its owner already has `max`.
 pub async fn insert(
     db: &impl Db,
+    owner: Option<UserId>,
     (id, secret): (Uuid, &[u8]),
     url: &str,
     events: &[EventType],
     max: i64,
 ) -> StoreResult<Option<Webhook>> {
-    db.run("LOCK TABLE webhooks IN SHARE ROW EXCLUSIVE MODE", &[]).await?;
+    // Concurrent requests take turns, so that they cannot exceed the limit together.
+    match owner {
+        Some(owner) => db.run("SELECT 1 FROM users WHERE id = $1 FOR UPDATE", &[&owner]).await?,
+        None => db.run("LOCK TABLE webhooks IN SHARE ROW EXCLUSIVE MODE", &[]).await?,
+    };
     let sql = format!(
-        "INSERT INTO webhooks (id, url, events, secret) SELECT $1, $2, $3, $4
-         WHERE (SELECT count(*) FROM webhooks) < $5 RETURNING {COLUMNS}"
+        "INSERT INTO webhooks (id, url, events, secret, owner_id) SELECT $1, $2, $3, $4, $6
+         WHERE (SELECT count(*) FROM webhooks WHERE owner_id IS NOT DISTINCT FROM $6) < $5 RETURNING {COLUMNS}"
     );
-    db.run(&sql, &[&id, &url, &texts(events), &secret, &max]).await?.first(webhook)
+    db.run(&sql, &[&id, &url, &texts(events), &secret, &max, &owner]).await?.first(webhook)
 }
 
 /// Changes one; what is `None` stays.
@@ -75,6 +94,10 @@ pub async fn rotate(db: &impl Db, id: Uuid, secret: &[u8], overlap_seconds: i64)
 /// Removes one with its deliveries. False when there is none.
 pub async fn delete(db: &impl Db, id: Uuid) -> StoreResult<bool> {
     Ok(db.run("DELETE FROM webhooks WHERE id = $1", &[&id]).await?.changed == 1)
+}
+
+pub async fn delete_all(db: &impl Db, owner: UserId) -> StoreResult<()> {
+    db.run("DELETE FROM webhooks WHERE owner_id = $1", &[&owner]).await.map(drop)
 }
 
 /// The sealed secrets of a webhook.
@@ -108,28 +131,26 @@ fn delivery(row: &Row) -> StoreResult<(i64, Delivery)> {
     Ok((column(row, "seq")?, found))
 }
 
-/// What became of the events of a webhook, newest first, with their numbers. `None`: there is no such webhook.
+/// A webhook's deliveries with their event numbers, newest first.
 pub async fn deliveries(
     db: &impl Db,
     webhook: Uuid,
     before: Option<i64>,
     rows_max: i64,
-) -> StoreResult<Option<Vec<(i64, Delivery)>>> {
-    let known = db.run("SELECT 1 FROM webhooks WHERE id = $1", &[&webhook]).await?.changed == 1;
+) -> StoreResult<Vec<(i64, Delivery)>> {
     let sql = format!(
         "{DELIVERY} FROM deliveries d JOIN events e ON e.seq = d.event
          WHERE d.webhook_id = $1 AND ($2::int8 IS NULL OR d.event < $2) ORDER BY d.event DESC LIMIT $3"
     );
-    let found = db.run(&sql, &[&webhook, &before, &rows_max]).await?.all(delivery)?;
-    Ok(known.then_some(found))
+    db.run(&sql, &[&webhook, &before, &rows_max]).await?.all(delivery)
 }
 
 /// Writes an event for one webhook alone. `None`: there is no such webhook.
 pub async fn test(db: &impl Db, webhook: Uuid) -> StoreResult<Option<Delivery>> {
     let sql = format!(
         "WITH e AS (
-             INSERT INTO events (type, subject, data)
-             SELECT '{}', 'webhook/' || id, jsonb_build_object('webhook', id) FROM webhooks WHERE id = $1 RETURNING *
+             INSERT INTO events (type, subject, data, owner_id)
+             SELECT '{}', 'webhook/' || id, jsonb_build_object('webhook', id), owner_id FROM webhooks WHERE id = $1 RETURNING *
          ), d AS (
              INSERT INTO deliveries (webhook_id, event) SELECT $1, seq FROM e RETURNING *
          ) {DELIVERY} FROM d JOIN e ON e.seq = d.event",
@@ -148,7 +169,7 @@ pub async fn replay(
     max: i64,
 ) -> StoreResult<u64> {
     let sql = "INSERT INTO deliveries AS d (webhook_id, event)
-               SELECT w.id, e.seq FROM webhooks w JOIN events e ON e.type = ANY (w.events)
+               SELECT w.id, e.seq FROM webhooks w JOIN events e ON e.type = ANY (w.events) AND (w.owner_id IS NULL OR w.owner_id = e.owner_id)
                WHERE w.id = $1 AND e.at >= $2 AND ($3::timestamptz IS NULL OR e.at < $3) ORDER BY e.seq LIMIT $4
                ON CONFLICT (webhook_id, event) DO UPDATE SET state = 'pending', tries = 0, since = now(), next_at = now()";
     Ok(db.run(sql, &[&webhook, &from, &to, &max]).await?.changed)
@@ -161,11 +182,14 @@ pub async fn postpone(db: &impl Db, id: Uuid, seconds: i64) -> StoreResult<()> {
     db.run(sql, &[&id, &seconds]).await.map(drop)
 }
 
-/// Webhooks that something may have to be sent to now.
-pub async fn due(pg: &Pg) -> StoreResult<Vec<Uuid>> {
-    let sql = "SELECT id FROM webhooks w WHERE enabled AND EXISTS (
-                   SELECT 1 FROM deliveries WHERE webhook_id = w.id AND state = 'pending' AND next_at <= now())";
-    pg.urgent(sql, &[]).await?.all(|row| column(row, "id"))
+/// Webhooks with deliveries that are due, the longest waiting first, and whether each belongs to an account.
+pub async fn due(pg: &Pg) -> StoreResult<Vec<(Uuid, bool)>> {
+    let sql = format!(
+        "SELECT id, owner_id IS NOT NULL AS of_account FROM webhooks w, LATERAL (
+             SELECT next_at FROM deliveries WHERE webhook_id = w.id AND state = 'pending' AND next_at <= now() LIMIT 1) d
+         WHERE {ACTIVE} AND paused_until <= now() ORDER BY d.next_at"
+    );
+    pg.urgent(&sql, &[]).await?.all(|row| Ok((column(row, "id")?, column(row, "of_account")?)))
 }
 
 /// An event on its way, and where to.
@@ -186,10 +210,11 @@ pub struct Outgoing {
 
 /// Takes events of a webhook that can be sent now, for so many seconds. Of each subject only the oldest event that waits, so that they arrive in order.
 pub async fn take(pg: &Pg, webhook: Uuid, max: i64, lease_seconds: i64) -> StoreResult<Vec<Outgoing>> {
-    let sql = "WITH oldest AS (
+    let sql = format!(
+        "WITH oldest AS (
                    SELECT e.subject, d.event, d.next_at FROM deliveries d JOIN events e ON e.seq = d.event
                    WHERE d.webhook_id = $1 AND d.state = 'pending'
-                     AND EXISTS (SELECT 1 FROM webhooks WHERE id = $1 AND enabled AND paused_until <= now())
+                     AND EXISTS (SELECT 1 FROM webhooks w WHERE id = $1 AND {ACTIVE} AND paused_until <= now())
                    ORDER BY d.event LIMIT $4
                ), first AS (
                    SELECT DISTINCT ON (subject) event, next_at FROM oldest ORDER BY subject, event
@@ -201,8 +226,9 @@ pub async fn take(pg: &Pg, webhook: Uuid, max: i64, lease_seconds: i64) -> Store
                )
                SELECT e.seq, e.id, e.type, e.at, e.data, t.tries, w.url, w.secret AS current,
                       CASE WHEN w.previous_until > now() THEN w.previous_secret END AS previous
-               FROM taken t JOIN events e ON e.seq = t.event JOIN webhooks w ON w.id = $1 AND w.enabled ORDER BY e.seq";
-    let taken = pg.urgent(sql, &[&webhook, &max, &lease_seconds, &LOOKED_THROUGH_MAX]).await?;
+               FROM taken t JOIN events e ON e.seq = t.event JOIN webhooks w ON w.id = $1 AND w.enabled ORDER BY e.seq"
+    );
+    let taken = pg.urgent(&sql, &[&webhook, &max, &lease_seconds, &LOOKED_THROUGH_MAX]).await?;
     taken.all(|row| {
         let secrets = read!(row, Sealed { current, previous })?;
         read!(row, Outgoing { r#type: column(row, "type")?, secrets: secrets, seq, id, at, data, tries, url })
