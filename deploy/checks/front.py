@@ -126,6 +126,8 @@ def questions(front, inner, hooks):
         (front, "POST", "/api/v1/srs/register", 404, ""),
         (front, "POST", "/rtc/v1/hooks/srs/n/s", 404, ""),
         (front, "POST", "/v1/hooks/srs/n/s", 404, ""),
+        (front, "POST", "/v1/streams", 404, r'\{"type":"urn:keystone:route-not-found",.*/api/v1/streams"\}$'),
+        (front, "GET", "/openapi.json", 404, r".*the API is under /api"),
         (hooks, "POST", "/v1/hooks/srs/n/s", 200, r"edge /v1/hooks/srs/n/s "),
         (hooks, "GET", "/v1/streams", 404, ""),
         (inner, "GET", "/anything", 404, ""),
