@@ -20,7 +20,9 @@ use actix_web::{
 use proto::api::{ChangePassword, DeleteMe, EnableTotp, NewTotp, Page, ResetPassword, SignIn, UpdateMe, User};
 use uuid::Uuid;
 
-/// Changes the caller's name or email; what is absent stays. With a new email every other sign-in of the account ends. A new email needs the current password.
+/// Update your account
+///
+/// Omitted fields are unchanged. A new email needs the current password, and ends all other sign-ins.
 #[utoipa::path(patch, path = "/v1/auth/me", tag = "auth", request_body = UpdateMe, security(("bearer" = [])),
     responses((status = 200, body = User), (status = 403, description = "wrong-password"), (status = 409, description = "email-taken"),
         (status = 422, description = "invalid-value"), (status = 429, description = "rate-limited")))]
@@ -32,7 +34,9 @@ pub async fn update(
     accounts.update_own(user.identity.family, body.value, &user.by).await.map(web::Json)
 }
 
-/// Deletes the caller's account with its streams, keys and tokens, and ends their sessions.
+/// Delete your account
+///
+/// Also deletes its streams, keys, tokens and webhooks, and disconnects their sessions.
 #[utoipa::path(delete, path = "/v1/auth/me", tag = "auth", request_body = DeleteMe, security(("bearer" = [])),
     responses((status = 204), (status = 403, description = "wrong-password"), (status = 409, description = "last-admin"),
         (status = 429, description = "rate-limited")))]
@@ -41,7 +45,9 @@ pub async fn delete(user: SignedIn, body: Json<DeleteMe>, accounts: Data<Account
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Changes the caller's password. Every other sign-in of the account ends.
+/// Change your password
+///
+/// Ends all other sign-ins.
 #[utoipa::path(post, path = "/v1/auth/password", tag = "auth", request_body = ChangePassword, security(("bearer" = [])),
     responses((status = 204), (status = 403, description = "wrong-password"), (status = 422, description = "invalid-value"),
         (status = 429, description = "rate-limited")))]
@@ -54,14 +60,18 @@ pub async fn change(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Draws a secret for an authenticator app. Codes are asked for once it is enabled.
+/// Create a two-factor secret
+///
+/// For an authenticator app. Codes are required once it is enabled.
 #[utoipa::path(post, path = "/v1/auth/totp", tag = "auth", security(("bearer" = [])), responses((status = 200, body = NewTotp)))]
 pub async fn new_totp(user: SignedIn, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<NewTotp>, ApiError> {
     let me = users::get(&**pg, user.by.user).await?.ok_or(ApiError::Unauthenticated)?;
     Ok(web::Json(Accounts::new_totp(&config.site.site.name, &me.email)))
 }
 
-/// Has a code of this secret asked for at every sign-in with a password.
+/// Enable two-factor authentication
+///
+/// Every sign-in with a password then needs a code.
 #[utoipa::path(put, path = "/v1/auth/totp", tag = "auth", request_body = EnableTotp, security(("bearer" = [])),
     responses((status = 200, body = User), (status = 403, description = "wrong-password, wrong-code"), (status = 422, description = "invalid-value")))]
 pub async fn enable_totp(
@@ -72,7 +82,7 @@ pub async fn enable_totp(
     accounts.enable_totp(user.identity.family, body.value, &user.by).await.map(web::Json)
 }
 
-/// Ends two-factor codes.
+/// Disable two-factor authentication
 #[utoipa::path(delete, path = "/v1/auth/totp", tag = "auth", request_body = DeleteMe, security(("bearer" = [])),
     responses((status = 200, body = User), (status = 403, description = "wrong-password, wrong-code")))]
 pub async fn disable_totp(
@@ -83,7 +93,9 @@ pub async fn disable_totp(
     accounts.disable_totp(user.identity.family, body.value, &user.by).await.map(web::Json)
 }
 
-/// Sets a new password by a code from an admin. Every sign-in of the account ends.
+/// Reset a password
+///
+/// Needs a code from an administrator. Ends all sign-ins of the account.
 #[utoipa::path(post, path = "/v1/auth/password:reset", tag = "auth", request_body = ResetPassword,
     responses((status = 204), (status = 403, description = "reset-invalid"), (status = 422, description = "invalid-value"),
         (status = 429, description = "rate-limited")))]
@@ -98,7 +110,9 @@ pub async fn reset(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Lists the browsers and programs that the caller is signed in with, newest first.
+/// List your sign-ins
+///
+/// The browsers and programs that you are signed in with, newest first.
 #[utoipa::path(get, path = "/v1/auth/sign-ins", tag = "auth", security(("bearer" = [])), params(PageQuery),
     responses((status = 200, body = Page<SignIn>), (status = 401, description = "unauthenticated")))]
 pub async fn sign_ins(
@@ -112,7 +126,9 @@ pub async fn sign_ins(
     Ok(web::Json(page(found, limit, |last| ByTime { at: last.created_at, id: last.id })))
 }
 
-/// Signs out one of them. 404 also for somebody else's.
+/// End a sign-in
+///
+/// Another account's sign-in gets 404.
 #[utoipa::path(delete, path = "/v1/auth/sign-ins/{id}", tag = "auth", security(("bearer" = [])),
     params(("id" = String, Path, description = "Id from the list")),
     responses((status = 204), (status = 404, description = "sign-in-not-found")))]
@@ -126,7 +142,7 @@ pub async fn end_sign_in(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Signs out all of them but the caller's own.
+/// End your other sign-ins
 #[utoipa::path(delete, path = "/v1/auth/sign-ins", tag = "auth", security(("bearer" = [])),
     responses((status = 204), (status = 401, description = "unauthenticated")))]
 pub async fn end_other_sign_ins(user: SignedIn, accounts: Data<Accounts>) -> Result<HttpResponse, ApiError> {

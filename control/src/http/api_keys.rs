@@ -19,13 +19,17 @@ use proto::{
 use serde_json::json;
 use uuid::Uuid;
 
-/// Lists the caller's API keys, newest first.
+/// List your API keys
+///
+/// Newest first.
 #[utoipa::path(get, path = "/v1/auth/api-keys", tag = "api keys", security(("bearer" = [])), responses((status = 200, body = Page<ApiKey>)))]
 pub async fn list(user: User, pg: Data<Pg>) -> Result<web::Json<Page<ApiKey>>, ApiError> {
     Ok(web::Json(Page { items: store::list(&**pg, user.by.user).await?, next_cursor: None }))
 }
 
-/// Creates an API key. It acts as the caller's account, within its scopes, and is shown in this answer only.
+/// Create an API key
+///
+/// It acts as your account within its scopes, and is returned only once.
 #[utoipa::path(post, path = "/v1/auth/api-keys", tag = "api keys", request_body = CreateApiKey, security(("bearer" = [])),
     responses((status = 201, body = NewApiKey), (status = 409, description = "too-many-api-keys"), (status = 422, description = "invalid-value")))]
 pub async fn create(user: User, body: Json<CreateApiKey>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
@@ -40,7 +44,9 @@ pub async fn create(user: User, body: Json<CreateApiKey>, pg: Data<Pg>) -> Resul
     Ok(HttpResponse::Created().insert_header((header::CACHE_CONTROL, "no-store")).json(NewApiKey { key, info }))
 }
 
-/// Revokes an API key at once. 404 also for somebody else's.
+/// Revoke an API key
+///
+/// It is refused at once. Another account's key gets 404.
 #[utoipa::path(delete, path = "/v1/auth/api-keys/{key}", tag = "api keys", security(("bearer" = [])),
     params(("key" = String, Path, description = "Id from the list")),
     responses((status = 204), (status = 404, description = "api-key-not-found")))]

@@ -77,7 +77,7 @@ pub(super) fn client(req: &HttpRequest, ip: IpAddr) -> Client {
     Client::new(ip, agent)
 }
 
-/// Makes an account.
+/// Register an account
 #[utoipa::path(post, path = "/v1/auth/register", tag = "auth", request_body = Register,
     responses((status = 201, body = User), (status = 403, description = "registration-closed"), (status = 409, description = "email-taken"), (status = 422, description = "invalid-value")))]
 pub async fn register(
@@ -92,13 +92,13 @@ pub async fn register(
     idempotency.once(&req, format_args!("address-{}", anyone.ip), &body.hash, work).await
 }
 
-/// Whether anybody may register.
+/// Check whether registration is open
 #[utoipa::path(get, path = "/v1/auth/register", tag = "auth", responses((status = 200, body = Registration)))]
 pub async fn registration(_: Anyone, config: Data<Config>) -> web::Json<Registration> {
     web::Json(Registration { open: config.registration_open })
 }
 
-/// Signs in.
+/// Sign in
 #[utoipa::path(post, path = "/v1/auth/login", tag = "auth", request_body = Login, params(SessionQuery),
     responses((status = 200, body = AccessToken), (status = 401, description = "bad-login"), (status = 429, description = "rate-limited")))]
 pub async fn login(
@@ -114,7 +114,9 @@ pub async fn login(
     answer(&req, &config, &accounts.access, &granted, by_cookie)
 }
 
-/// Exchanges a refresh token for an access token and the next refresh token. A refresh token that is used twice ends its whole sign-in.
+/// Refresh an access token
+///
+/// Also returns the next refresh token. Reusing a refresh token ends its sign-in.
 #[utoipa::path(post, path = "/v1/auth/refresh", tag = "auth", request_body = Option<Refresh>, params(SessionQuery),
     responses((status = 200, body = AccessToken), (status = 401, description = "refresh-invalid, refresh-reused")))]
 pub async fn refresh(
@@ -132,7 +134,9 @@ pub async fn refresh(
     answer(&req, &config, &accounts.access, &granted, by_cookie)
 }
 
-/// Signs out: here, or everywhere. Doing so twice is no failure. It needs a refresh token or a bearer.
+/// Sign out
+///
+/// Ends this sign-in or all of them. Needs a refresh token or a bearer token. Idempotent.
 #[utoipa::path(post, path = "/v1/auth/logout", tag = "auth", request_body = Option<Refresh>, params(LogoutQuery),
     responses((status = 204), (status = 401, description = "unauthenticated")))]
 pub async fn logout(
@@ -163,7 +167,7 @@ pub async fn logout(
     Ok(response.finish())
 }
 
-/// Who is signed in.
+/// Get your account
 #[utoipa::path(get, path = "/v1/auth/me", tag = "auth", security(("bearer" = [])),
     responses((status = 200, body = User), (status = 401, description = "unauthenticated")))]
 pub async fn me(user: SignedIn, pg: Data<Pg>) -> Result<web::Json<User>, ApiError> {

@@ -5,7 +5,9 @@ use crate::ports::Ports;
 use actix_web::web::{self, Data};
 use proto::{api::ClusterTotals, fleet::EdgeInfo, keys, session::Role};
 
-/// Get the totals of live streams, sessions and outgoing bitrate.
+/// Get the cluster's totals
+///
+/// Live streams, sessions and outgoing bitrate.
 #[utoipa::path(get, path = "/v1/cluster", tag = "cluster", security(("bearer" = [])),
     responses((status = 200, description = "The current totals.", body = ClusterTotals), (status = 403, description = "forbidden")))]
 pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {

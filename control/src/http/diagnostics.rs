@@ -12,6 +12,8 @@ use proto::api::Diagnostics;
 use std::collections::BTreeMap;
 use url::Url;
 
+/// Get diagnostics
+///
 /// Settings and background work that an operator should check.
 #[utoipa::path(get, path = "/v1/diagnostics", tag = "diagnostics", security(("bearer" = [])),
     responses((status = 200, body = Diagnostics), (status = 403, description = "forbidden")))]

@@ -21,13 +21,15 @@ async fn running(kv: &Kv) -> Result<Vec<EdgeInfo>, ApiError> {
     alive(kv, keys::EDGES, |edge: &EdgeInfo| edge.seen_at_ms).await
 }
 
-/// Lists the edges that run.
+/// List running edges
 #[utoipa::path(get, path = "/v1/edges", tag = "cluster", security(("bearer" = [])), responses((status = 200, body = Page<EdgeInfo>)))]
 pub async fn edges(_: Admin, kv: Data<Kv>) -> Result<web::Json<Page<EdgeInfo>>, ApiError> {
     Ok(web::Json(Page { items: running(&kv).await?, next_cursor: None }))
 }
 
-/// Drains an edge: it takes no new sessions, and exits when it is empty or at the deadline. Sent again, it sets another deadline.
+/// Drain an edge
+///
+/// It accepts no new sessions, and exits when it is empty or at the deadline. Repeat the request to change the deadline.
 #[utoipa::path(post, path = "/v1/edges/{edge}:drain", tag = "cluster", operation_id = "drain_edge", request_body = Option<DrainNode>, security(("bearer" = [])),
     params(("edge" = String, Path, description = "Edge id")),
     responses((status = 200, body = EdgeInfo), (status = 404, description = "edge-not-found"), (status = 409, description = "last-edge, edge-too-old"),

@@ -53,8 +53,10 @@ struct Listener {
     _permit: Permit,
 }
 
-/// Opens an event stream: an owner hears of their streams, an admin everything. It ends with the access token, and when the account's rights or
-/// sign-ins change: open another then.
+/// Open an event stream
+///
+/// Owners get the events of their streams, and administrators all events. Reconnect when it ends: it closes when the access token expires, or
+/// the account's rights or sign-ins change.
 #[utoipa::path(get, path = "/v1/events", tag = "events", security(("bearer" = [])), params(EventsQuery),
     responses((status = 200, content_type = "text/event-stream", body = String), (status = 409, description = "too-many-event-streams"), (status = 503, description = "too-many-listeners")))]
 pub async fn events(

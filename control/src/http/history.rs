@@ -29,7 +29,9 @@ async fn listed(pg: &Pg, stream: Option<&StreamId>, query: &PageQuery) -> Result
     Ok(web::Json(page(rows, limit, |last: &Broadcast| ByTime { at: last.started_at, id: last.id })))
 }
 
-/// A stream's broadcasts, newest first.
+/// List a stream's broadcasts
+///
+/// Newest first.
 #[utoipa::path(get, path = "/v1/streams/{stream}/broadcasts", tag = "history", security(("bearer" = [])),
     params(PageQuery, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<Broadcast>), (status = 404, description = "stream-not-found")))]
@@ -41,7 +43,9 @@ pub async fn broadcasts(
     listed(&pg, Some(&owner.stream.0.id), &query).await
 }
 
-/// The broadcasts of all streams, newest first.
+/// List the broadcasts of all streams
+///
+/// Newest first.
 #[utoipa::path(get, path = "/v1/broadcasts", tag = "history", operation_id = "all_broadcasts", security(("bearer" = [])), params(PageQuery),
     responses((status = 200, body = Page<Broadcast>), (status = 403, description = "forbidden")))]
 pub async fn all_broadcasts(
@@ -67,7 +71,9 @@ pub struct Span {
     pub to: Option<OffsetDateTime>,
 }
 
-/// Viewers and bitrates of a stream, oldest first, one point every 10 s while it was live.
+/// Get a stream's history
+///
+/// Viewers and bitrates, oldest first, with a point for every 10 seconds in which it was live.
 #[utoipa::path(get, path = "/v1/streams/{stream}/history", tag = "history", security(("bearer" = [])),
     params(Span, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<Sample>), (status = 404, description = "stream-not-found")))]
@@ -76,7 +82,9 @@ pub async fn history(owner: Owner, query: Query<Span>, pg: Data<Pg>) -> Result<w
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// Viewers and bitrates of all streams together over the last 24 h, oldest first, a point every 5 min in which something was live.
+/// Get the history of all streams
+///
+/// Total viewers and bitrates over the last 24 hours, oldest first, with a point for every 5 minutes in which a stream was live.
 #[utoipa::path(get, path = "/v1/history", tag = "history", operation_id = "day", security(("bearer" = [])),
     responses((status = 200, body = Page<Sample>), (status = 403, description = "forbidden")))]
 pub async fn day(_: Admin, pg: Data<Pg>) -> Result<web::Json<Page<Sample>>, ApiError> {

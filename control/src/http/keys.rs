@@ -17,7 +17,9 @@ use actix_web::{
 use proto::api::{CreateKey, KeyInfo, NewKey, Page};
 use uuid::Uuid;
 
-/// Makes another stream key. It is shown in this answer only.
+/// Create a stream key
+///
+/// It is returned only once.
 #[utoipa::path(post, path = "/v1/streams/{stream}/keys", tag = "keys", request_body = CreateKey, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"),
         ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
@@ -34,7 +36,9 @@ pub async fn create(
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 
-/// Lists a stream's valid keys: the main one first, then the newest.
+/// List stream keys
+///
+/// The main key first, then the other valid keys, newest first.
 #[utoipa::path(get, path = "/v1/streams/{stream}/keys", tag = "keys", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<KeyInfo>), (status = 404, description = "stream-not-found")))]
@@ -43,7 +47,9 @@ pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<KeyInfo>>
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// Revokes a stream key. Whoever publishes with it is disconnected.
+/// Revoke a stream key
+///
+/// Encoders that use it are disconnected.
 #[utoipa::path(delete, path = "/v1/streams/{stream}/keys/{key}", tag = "keys", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("key" = String, Path, description = "Key id from the list")),
     responses((status = 204), (status = 404, description = "stream-not-found, key-not-found")))]

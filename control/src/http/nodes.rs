@@ -35,13 +35,13 @@ pub fn node_in_path(path: &str) -> Result<NodeId, ApiError> {
     NodeId::parse(path).map_err(|_| ApiError::NodeNotFound)
 }
 
-/// Lists the enrolled media nodes.
+/// List media nodes
 #[utoipa::path(get, path = "/v1/nodes", tag = "cluster", security(("bearer" = [])), responses((status = 200, body = Page<Node>)))]
 pub async fn list(_: Admin, nodes: Data<NodeList>) -> Result<web::Json<Page<Node>>, ApiError> {
     Ok(web::Json(Page { items: nodes.shown(nodes.ports.nodes.all()).await?, next_cursor: None }))
 }
 
-/// Shows one.
+/// Get a node
 #[utoipa::path(get, path = "/v1/nodes/{node}", tag = "cluster", security(("bearer" = [])), params(("node" = String, Path, description = "Node id")),
     responses((status = 200, body = Node), (status = 404, description = "node-not-found")))]
 pub async fn get(_: Admin, path: web::Path<String>, nodes: Data<NodeList>) -> Result<web::Json<Node>, ApiError> {
@@ -138,14 +138,16 @@ pub(super) async fn alive<T: DeserializeOwned>(
     Ok(read.filter(|entry| now_ms.saturating_sub(seen_at_ms(entry)) < FLEET_ALIVE_MS).collect())
 }
 
-/// Lists the control-api processes that run.
+/// List running control-apis
 #[utoipa::path(get, path = "/v1/controls", tag = "cluster", security(("bearer" = [])), responses((status = 200, body = Page<ControlInfo>)))]
 pub async fn controls(_: Admin, kv: Data<Kv>) -> Result<web::Json<Page<ControlInfo>>, ApiError> {
     let items = alive(&kv, keys::CONTROLS, |control: &ControlInfo| control.seen_at_ms).await?;
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// Enrols a media node. Its secret is shown in this answer only.
+/// Add a media node
+///
+/// Its secret is returned only once.
 #[utoipa::path(post, path = "/v1/nodes", tag = "cluster", request_body = EnrolNode, security(("bearer" = [])),
     params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
     responses((status = 201, body = NewNode), (status = 409, description = "node-exists, too-many-nodes"), (status = 422, description = "invalid-value")))]
@@ -166,7 +168,9 @@ pub async fn create(
     idempotency.once(&req, admin.by.user, &body.hash, work).await
 }
 
-/// Changes a node's addresses, weight, zone or limits; what is absent stays.
+/// Update a node
+///
+/// Changes its addresses, weight, zone or limits. Omitted fields are unchanged.
 #[utoipa::path(patch, path = "/v1/nodes/{node}", tag = "cluster", request_body = UpdateNode, security(("bearer" = [])),
     params(("node" = String, Path, description = "Node id")),
     responses((status = 200, body = Node), (status = 404, description = "node-not-found"), (status = 422, description = "invalid-value")))]
@@ -181,7 +185,9 @@ pub async fn update(
     nodes.show(&id).await.map(web::Json)
 }
 
-/// Gives a node a new secret; the old one goes on for the overlap, a day unless said otherwise.
+/// Rotate a node's secret
+///
+/// The old secret stays valid for the overlap, a day by default.
 #[utoipa::path(post, path = "/v1/nodes/{node}:rotate-secret", tag = "cluster", request_body = Option<RotateNodeSecret>, security(("bearer" = [])),
     params(("node" = String, Path, description = "Node id"),
         ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
@@ -211,7 +217,9 @@ pub struct Force {
     force: u8,
 }
 
-/// Removes a node; its secret is void at once.
+/// Remove a node
+///
+/// Its secret becomes invalid at once.
 #[utoipa::path(delete, path = "/v1/nodes/{node}", tag = "cluster", security(("bearer" = [])),
     params(Force, ("node" = String, Path, description = "Node id")),
     responses((status = 204), (status = 404, description = "node-not-found"), (status = 409, description = "node-busy")))]
@@ -226,7 +234,9 @@ pub async fn delete(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Takes a node out of the choice for new streams; what it carries stays.
+/// Cordon a node
+///
+/// It gets no new streams. Its current streams stay.
 #[utoipa::path(post, path = "/v1/nodes/{node}:cordon", tag = "cluster", operation_id = "cordon_node", security(("bearer" = [])),
     params(Force, ("node" = String, Path, description = "Node id")),
     responses((status = 200, body = Node), (status = 404, description = "node-not-found"), (status = 409, description = "last-node")))]
@@ -241,7 +251,10 @@ pub async fn cordon(
     nodes.show(&id).await.map(web::Json)
 }
 
-/// The same, and at the deadline what is left is ended, the youngest stream first. Sent again, it sets another deadline. It is at most 7 days away.
+/// Drain a node
+///
+/// It gets no new streams. At the deadline, at most 7 days away, its remaining streams are ended, newest first. Repeat the request to change
+/// the deadline.
 #[utoipa::path(post, path = "/v1/nodes/{node}:drain", tag = "cluster", operation_id = "drain_node", request_body = Option<DrainNode>, security(("bearer" = [])),
     params(Force, ("node" = String, Path, description = "Node id")),
     responses((status = 200, body = Node), (status = 404, description = "node-not-found"), (status = 409, description = "last-node"), (status = 422, description = "invalid-value")))]
@@ -259,7 +272,9 @@ pub async fn drain(
     nodes.show(&id).await.map(web::Json)
 }
 
-/// Takes cordon and drain back, at once. What was ended stays ended.
+/// Undrain a node
+///
+/// Cancels a cordon or drain at once. Ended sessions are not restored.
 #[utoipa::path(post, path = "/v1/nodes/{node}:undrain", tag = "cluster", operation_id = "undrain_node", security(("bearer" = [])),
     params(("node" = String, Path, description = "Node id")),
     responses((status = 200, body = Node), (status = 404, description = "node-not-found")))]

@@ -68,7 +68,9 @@ fn provider(accounts: &Accounts) -> Result<&Oidc, ApiError> {
     accounts.company.as_ref().ok_or(ApiError::RouteNotFound)
 }
 
-/// Sends the browser to the company's login.
+/// Start an SSO sign-in
+///
+/// Redirects the browser to the identity provider.
 #[utoipa::path(get, path = "/v1/auth/oidc", tag = "auth", params(BeginQuery),
     responses((status = 302, description = "to the provider, or back to the sign-in page"), (status = 404, description = "route-not-found")))]
 pub async fn begin(
@@ -94,7 +96,9 @@ pub async fn begin(
     })
 }
 
-/// Where the company's login sends the browser back to.
+/// Finish an SSO sign-in
+///
+/// The identity provider redirects the browser here.
 #[utoipa::path(get, path = "/v1/auth/oidc/callback", tag = "auth", params(ReturnQuery),
     responses((status = 302, description = "to the page"), (status = 404, description = "route-not-found")))]
 pub async fn callback(

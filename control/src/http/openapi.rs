@@ -1,6 +1,7 @@
 //! The description of the API, made from the handlers. A test compares its paths with the route table.
 
 use crate::http;
+use actix_web::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use utoipa::{
     Modify, OpenApi,
@@ -83,7 +84,7 @@ impl Modify for Bearer {
     }
 }
 
-/// Says of every failure that it is a problem document, and gives operations names that differ.
+/// Makes operation ids unique, describes every response, and declares failures as problem documents.
 struct Common;
 
 impl Modify for Common {
@@ -97,12 +98,18 @@ impl Modify for Common {
 
 fn common(operation: &mut Operation) {
     let tag = operation.tags.iter().flatten().next().cloned().unwrap_or_default();
-    operation.operation_id = operation.operation_id.take().map(|name| format!("{tag}_{name}"));
+    operation.operation_id = operation.operation_id.take().map(|name| format!("{}_{name}", tag.replace(' ', "_")));
     let problem = || ContentBuilder::new().schema(Some(Ref::from_schema_name("Problem"))).build();
     let rest = ResponseBuilder::new().description("Any other failure; `code` says which.").build();
     operation.responses.responses.insert("default".to_owned(), RefOr::T(rest));
     for (status, response) in &mut operation.responses.responses {
-        if let (false, RefOr::T(response)) = (status.starts_with('2'), response) {
+        let RefOr::T(response) = response else { continue };
+        // OpenAPI requires a description.
+        if response.description.is_empty() {
+            let reason = status.parse().ok().and_then(|status: StatusCode| status.canonical_reason());
+            reason.unwrap_or(status).clone_into(&mut response.description);
+        }
+        if !status.starts_with('2') {
             response.content.insert("application/problem+json".to_owned(), RefOr::T(problem()));
         }
     }

@@ -24,7 +24,9 @@ fn output_in_path(req: &HttpRequest) -> Result<Uuid, ApiError> {
     Uuid::parse_str(req.match_info().query("output")).map_err(|_| ApiError::OutputNotFound)
 }
 
-/// Lists a stream's outputs, oldest first.
+/// List a stream's outputs
+///
+/// Oldest first.
 #[utoipa::path(get, path = "/v1/streams/{stream}/outputs", tag = "outputs", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<Output>), (status = 404, description = "stream-not-found")))]
@@ -32,7 +34,9 @@ pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<Output>>,
     Ok(web::Json(Page { items: store::list(&**pg, &owner.stream.0.id).await?, next_cursor: None }))
 }
 
-/// Adds an output. While the stream is live it is sent there, too.
+/// Add an output
+///
+/// The stream is restreamed to it while it is live.
 #[utoipa::path(post, path = "/v1/streams/{stream}/outputs", tag = "outputs", request_body = CreateOutput, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 201, body = Output), (status = 404, description = "stream-not-found"), (status = 409, description = "too-many-outputs, quota-exceeded"),
@@ -41,7 +45,9 @@ pub async fn create(owner: Owner, body: Json<CreateOutput>, outputs: Data<Output
     Ok(HttpResponse::Created().json(outputs.create(&owner.stream.facts(), &body.value, &owner.by).await?))
 }
 
-/// Changes an output, also while the stream is live.
+/// Update an output
+///
+/// Also applies while the stream is live.
 #[utoipa::path(patch, path = "/v1/streams/{stream}/outputs/{output}", tag = "outputs", request_body = UpdateOutput, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("output" = String, Path, description = "Output id")),
     responses((status = 200, body = Output), (status = 404, description = "stream-not-found, output-not-found")))]
@@ -54,7 +60,7 @@ pub async fn update(
     outputs.update(&owner.stream.facts(), output_in_path(&req)?, &body.value, &owner.by).await.map(web::Json)
 }
 
-/// Deletes an output.
+/// Delete an output
 #[utoipa::path(delete, path = "/v1/streams/{stream}/outputs/{output}", tag = "outputs", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("output" = String, Path, description = "Output id")),
     responses((status = 204), (status = 404, description = "stream-not-found, output-not-found")))]

@@ -23,7 +23,9 @@ use proto::{UserId, api::Picture};
 use serde_json::json;
 use uuid::Uuid;
 
-/// A picture. Its id is as hard to guess as a link to a private stream, and never shows another one.
+/// Get a picture
+///
+/// Its id cannot be guessed, and its content never changes.
 #[utoipa::path(get, path = "/v1/pictures/{picture}", tag = "pictures", params(("picture" = String, Path, description = "Picture id")),
     responses((status = 200, content_type = "image/*", body = Vec<u8>), (status = 404, description = "picture-not-found")))]
 pub async fn get(_: Anyone, path: web::Path<String>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
@@ -37,7 +39,9 @@ pub async fn get(_: Anyone, path: web::Path<String>, pg: Data<Pg>) -> Result<Htt
         .body(bytes))
 }
 
-/// Gives the caller's account a picture: JPEG, PNG or WebP, at most 256 KiB and 2048 pixels wide and high. It is shown as it is, with all that the file says of its making.
+/// Upload your picture
+///
+/// JPEG, PNG or WebP, at most 256 KiB and 2048 pixels per side. It is served unchanged, including its metadata.
 #[utoipa::path(put, path = "/v1/auth/me/picture", tag = "pictures", security(("bearer" = [])),
     request_body(content = Vec<u8>, content_type = "image/*"),
     responses((status = 200, body = Picture), (status = 413, description = "body-too-large"), (status = 422, description = "invalid-value")))]
@@ -52,14 +56,16 @@ pub async fn put_own(
     change(&pg, Of::User(user.by.user), Some(upload), &user.by).await.map(web::Json)
 }
 
-/// Removes the picture of the caller's account.
+/// Delete your picture
 #[utoipa::path(delete, path = "/v1/auth/me/picture", tag = "pictures", security(("bearer" = [])), responses((status = 204)))]
 pub async fn delete_own(user: User, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {
     change(&pg, Of::User(user.by.user), None, &user.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Gives a stream a cover, which is shown while it is not live: as for an account, best 16:9.
+/// Upload a stream's cover
+///
+/// Shown while the stream is offline. It has the limits of an account's picture, and should be 16:9.
 #[utoipa::path(put, path = "/v1/streams/{stream}/picture", tag = "pictures", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")), request_body(content = Vec<u8>, content_type = "image/*"),
     responses((status = 200, body = Picture), (status = 404, description = "stream-not-found"), (status = 413, description = "body-too-large"),
@@ -75,7 +81,7 @@ pub async fn put(
     change(&pg, Of::Stream(&owner.stream.0.id), Some(upload), &owner.by).await.map(web::Json)
 }
 
-/// Removes a stream's cover.
+/// Delete a stream's cover
 #[utoipa::path(delete, path = "/v1/streams/{stream}/picture", tag = "pictures", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found")))]

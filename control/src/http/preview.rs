@@ -27,7 +27,10 @@ async fn public_stream(pg: &Pg, id: Option<StreamId>) -> Result<StreamRow, ApiEr
         .ok_or(ApiError::StreamNotFound)
 }
 
-/// A page for robots that make previews of links: title, streamer and picture of a public stream. The proxy sends them here from `/watch/{stream}`. 404 also for unlisted and private streams.
+/// Get a stream's link preview
+///
+/// HTML with the title, streamer and picture, for crawlers that the proxy sends here from `/watch/{stream}`. Unlisted and private streams get
+/// 404.
 #[utoipa::path(get, path = "/v1/streams/{stream}/preview", tag = "streams", params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, content_type = "text/html", body = String), (status = 404, description = "stream-not-found")))]
 pub async fn page(
@@ -83,7 +86,9 @@ pub enum Format {
     Json,
 }
 
-/// The player of a public stream as a frame for other sites ([oEmbed](https://oembed.com)). 404 also for unlisted and private streams, and for other URLs.
+/// Get a stream's oEmbed
+///
+/// The player of a public stream as an iframe ([oEmbed](https://oembed.com)). Unlisted and private streams, and other URLs, get 404.
 #[utoipa::path(get, path = "/v1/oembed", tag = "streams", params(EmbedQuery),
     responses((status = 200, body = Embed), (status = 404, description = "stream-not-found")))]
 pub async fn oembed(

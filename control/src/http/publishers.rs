@@ -19,7 +19,9 @@ use proto::{
     session::EndReason,
 };
 
-/// Ends the broadcast without a reconnect window, and disconnects the active and standby encoders.
+/// End a broadcast
+///
+/// Disconnects the active and standby encoders, without a reconnect window.
 #[utoipa::path(post, path = "/v1/streams/{stream}:end", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204, description = "the stream is offline"), (status = 404, description = "stream-not-found")))]

@@ -9,13 +9,13 @@ use crate::{error::ApiError, quotas::AccountQuotas};
 use actix_web::web::{self, Data};
 use proto::api::{AccountQuota, QuotaOverrides};
 
-/// The caller's limits and usage.
+/// Get your limits and usage
 #[utoipa::path(get, path = "/v1/auth/quota", tag = "quotas", security(("bearer" = [])), responses((status = 200, body = AccountQuota)))]
 pub async fn own(user: User, quotas: Data<AccountQuotas>) -> Result<web::Json<AccountQuota>, ApiError> {
     quotas.get(user.by.user).await.map(web::Json)
 }
 
-/// An account's limits and usage.
+/// Get an account's limits and usage
 #[utoipa::path(get, path = "/v1/users/{user}/quota", tag = "quotas", security(("bearer" = [])),
     params(("user" = String, Path, description = "User id")),
     responses((status = 200, body = AccountQuota), (status = 404, description = "user-not-found")))]
@@ -27,7 +27,9 @@ pub async fn get(
     quotas.get(user_in_path(&path)?).await.map(web::Json)
 }
 
-/// Replaces an account's overrides. Broadcasts and recordings above a new limit are stopped.
+/// Set an account's limits
+///
+/// Replaces its overrides. Broadcasts and recordings above a new limit are stopped.
 #[utoipa::path(put, path = "/v1/users/{user}/quota", tag = "quotas", request_body = QuotaOverrides, security(("bearer" = [])),
     params(("user" = String, Path, description = "User id")),
     responses((status = 200, body = AccountQuota), (status = 404, description = "user-not-found"), (status = 422, description = "invalid-value")))]

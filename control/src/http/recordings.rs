@@ -72,7 +72,9 @@ pub struct ListQuery {
     limit: Option<u32>,
 }
 
-/// Lists the recordings of a stream, newest first.
+/// List a stream's recordings
+///
+/// Newest first.
 #[utoipa::path(get, path = "/v1/streams/{stream}/recordings", tag = "recordings",
     params(("stream" = String, Path, description = "Stream id"), ListQuery, TokenQuery),
     responses((status = 200, body = Page<Recording>), (status = 404, description = "stream-not-found")))]
@@ -94,7 +96,7 @@ pub async fn list(
     Ok(web::Json(page(found, limit, |last: &Recording| ByTime { at: last.started_at, id: last.id })))
 }
 
-/// Shows a recording.
+/// Get a recording
 #[utoipa::path(get, path = "/v1/streams/{stream}/recordings/{recording}", tag = "recordings",
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id"), TokenQuery),
     responses((status = 200, body = Recording), (status = 404, description = "stream-not-found, recording-not-found")))]
@@ -110,7 +112,9 @@ pub async fn get(
     Ok(web::Json(shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config)))
 }
 
-/// Starts to record a live stream; if it is being recorded, answers with that recording.
+/// Start a recording
+///
+/// The stream must be live. If it is already being recorded, that recording is returned.
 #[utoipa::path(post, path = "/v1/streams/{stream}/recordings", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Recording), (status = 404, description = "stream-not-found"),
@@ -129,7 +133,9 @@ pub async fn start(
     Ok(web::Json(shown(found.ok_or(ApiError::StreamNotLive)?, &req, &config)))
 }
 
-/// Stops a recording. Its stream stays live.
+/// Stop a recording
+///
+/// The stream stays live.
 #[utoipa::path(post, path = "/v1/streams/{stream}/recordings/{recording}:stop", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
     responses((status = 200, body = Recording), (status = 404, description = "stream-not-found, recording-not-found")))]
@@ -143,7 +149,9 @@ pub async fn stop(
     Ok(web::Json(shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config)))
 }
 
-/// Renames a recording, publishes it or makes it private.
+/// Update a recording
+///
+/// Renames it, publishes it or makes it private.
 #[utoipa::path(patch, path = "/v1/streams/{stream}/recordings/{recording}", tag = "recordings", request_body = UpdateRecording,
     security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
@@ -173,7 +181,9 @@ pub async fn update(
     Ok(web::Json(shown(recording, &req, &config)))
 }
 
-/// Deletes a recording and its files.
+/// Delete a recording
+///
+/// Also deletes its files.
 #[utoipa::path(delete, path = "/v1/streams/{stream}/recordings/{recording}", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
     responses((status = 204), (status = 404, description = "stream-not-found, recording-not-found")))]
@@ -192,14 +202,18 @@ pub async fn delete(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Shows the state of each edge's spool and of the store.
+/// Get the state of recording storage
+///
+/// Each edge's spool, and its view of the store.
 #[utoipa::path(get, path = "/v1/recordings/storage", tag = "recordings", security(("bearer" = [])),
     responses((status = 200, body = RecordingStorage)))]
 pub async fn storage(_: Admin, pg: Data<Pg>) -> Result<web::Json<RecordingStorage>, ApiError> {
     Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await? }))
 }
 
-/// Makes the store that an edge sees the cluster's store. Recordings that are not in it cannot be played.
+/// Adopt an edge's recording store
+///
+/// It becomes the cluster's store. Recordings that are not in it cannot be played.
 #[utoipa::path(post, path = "/v1/recordings/storage:adopt", tag = "recordings", request_body = AdoptStore, security(("bearer" = [])),
     responses((status = 204), (status = 404, description = "edge-not-found")))]
 pub async fn adopt_store(admin: Admin, body: Json<AdoptStore>, pg: Data<Pg>) -> Result<HttpResponse, ApiError> {

@@ -74,7 +74,9 @@ async fn listed(
     Ok(web::Json(Page { items: traffic::shown(pg, kv, items).await, next_cursor }))
 }
 
-/// Lists open sessions: of one's own streams, for admins of all.
+/// List open sessions
+///
+/// Those of your streams or, for administrators, of all streams.
 #[utoipa::path(get, path = "/v1/sessions", tag = "sessions", security(("bearer" = [])), params(ListQuery),
     responses((status = 200, body = Page<SessionRead>), (status = 503, description = "dependency-unavailable")))]
 pub async fn list(
@@ -98,7 +100,7 @@ pub async fn list(
     listed(&sessions, (&pg, &kv), filter, PageQuery { cursor: query.cursor, limit: query.limit }).await
 }
 
-/// Lists a stream's open sessions.
+/// List a stream's open sessions
 #[utoipa::path(get, path = "/v1/streams/{stream}/sessions", tag = "sessions", security(("bearer" = [])),
     params(OfStreamQuery, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<SessionRead>), (status = 404, description = "stream-not-found")))]
@@ -121,7 +123,9 @@ async fn seen(user: &User, sessions: &SessionTable, path: &str) -> Result<Known,
     known.filter(|known| may(known.owner, user.identity.who())).ok_or(ApiError::SessionNotFound)
 }
 
-/// Shows a session, also one that ended in the last 10 minutes.
+/// Get a session
+///
+/// It remains available for 10 minutes after its end.
 #[utoipa::path(get, path = "/v1/sessions/{session}", tag = "sessions", security(("bearer" = [])), params(("session" = String, Path, description = "Session id")),
     responses((status = 200, body = SessionRead), (status = 404, description = "session-not-found")))]
 pub async fn get(
@@ -136,7 +140,9 @@ pub async fn get(
     shown.map(web::Json).ok_or(ApiError::SessionNotFound)
 }
 
-/// Ends a session: 204, also when it had ended already.
+/// Disconnect a session
+///
+/// Idempotent.
 #[utoipa::path(delete, path = "/v1/sessions/{session}", tag = "sessions", security(("bearer" = [])), params(("session" = String, Path, description = "Session id")),
     responses((status = 204, description = "its kick is written down and under way"), (status = 404, description = "session-not-found")))]
 pub async fn kick(

@@ -10,14 +10,16 @@ use actix_web::{
 use proto::api::Site;
 use std::sync::Arc;
 
-/// Name, color, logo and side panel of this installation's page.
+/// Get the site's settings
+///
+/// The name, color, logo and side panel of this installation.
 #[utoipa::path(get, path = "/v1/site", tag = "site", responses((status = 200, body = Site)))]
 pub async fn site(_: Anyone, config: Data<Config>) -> web::Json<Site> {
     let logo = config.site.logo.as_ref().map(|_| format!("{}/v1/site/logo", config.public_path));
     web::Json(Site { logo, ..config.site.site.clone() })
 }
 
-/// The logo.
+/// Get the site's logo
 #[utoipa::path(get, path = "/v1/site/logo", tag = "site",
     responses((status = 200, content_type = "image/*", body = Vec<u8>), (status = 404, description = "route-not-found")))]
 pub async fn logo(_: Anyone, config: Data<Config>) -> Result<HttpResponse, ApiError> {

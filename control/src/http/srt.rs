@@ -14,7 +14,9 @@ use proto::{
     api::{SetSrtPassphrase, SrtPassphrase},
 };
 
-/// Requires a passphrase of the stream's SRT publishers and players. It is shown in this response only.
+/// Set a stream's SRT passphrase
+///
+/// SRT publishers and players then need it. It is returned only once.
 #[utoipa::path(put, path = "/v1/streams/{stream}/srt-passphrase", tag = "streams", request_body = Option<SetSrtPassphrase>, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = SrtPassphrase), (status = 404, description = "stream-not-found"), (status = 422, description = "invalid-value")))]
@@ -28,7 +30,7 @@ pub async fn set_passphrase(
     Ok(web::Json(SrtPassphrase { passphrase }))
 }
 
-/// Removes the stream's SRT passphrase.
+/// Remove a stream's SRT passphrase
 #[utoipa::path(delete, path = "/v1/streams/{stream}/srt-passphrase", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found")))]

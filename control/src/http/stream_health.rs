@@ -17,7 +17,9 @@ use proto::api::{HealthReport, StreamHealth};
 /// A report with every possible warning has less than 4 KiB.
 const REQUEST_BYTES_MAX: usize = HealthReport::BATCH_MAX * 4 * 1024;
 
-/// Shows what the encoder sends, and what to change.
+/// Get a stream's health
+///
+/// What the encoder sends, and what to change.
 #[utoipa::path(get, path = "/v1/streams/{stream}/health", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = StreamHealth), (status = 404, description = "stream-not-found")))]

@@ -17,7 +17,9 @@ use serde_json::json;
 const STREAMS_MAX: i64 = 50;
 const RECENT_MAX: i64 = 10;
 
-/// What is public of an account: its live and scheduled streams and its last broadcasts. 404 also for accounts without a public stream.
+/// Get a streamer's public page
+///
+/// Live and scheduled streams, and recent broadcasts. An account without a public stream gets 404.
 #[utoipa::path(get, path = "/v1/streamers/{handle}", tag = "streamers", params(("handle" = String, Path, description = "As in `/@ann`, or the one before that")),
     responses((status = 200, body = Streamer), (status = 404, description = "user-not-found")))]
 pub async fn get(
@@ -35,7 +37,7 @@ pub async fn get(
     Ok(web::Json(Streamer { live, scheduled, recent, ..streamer }))
 }
 
-/// The caller's handle.
+/// Get your handle
 #[utoipa::path(get, path = "/v1/auth/handle", tag = "streamers", security(("bearer" = [])),
     responses((status = 200, body = Handle), (status = 401, description = "unauthenticated")))]
 pub async fn own(user: User, pg: Data<Pg>) -> Result<web::Json<Handle>, ApiError> {
@@ -43,7 +45,9 @@ pub async fn own(user: User, pg: Data<Pg>) -> Result<web::Json<Handle>, ApiError
     Ok(web::Json(Handle { handle }))
 }
 
-/// Gives the caller another handle. The one before leads to it for 90 days, and is free for others after that.
+/// Change your handle
+///
+/// The previous one leads to it for 90 days, and is then free for others.
 #[utoipa::path(post, path = "/v1/auth/handle", tag = "streamers", request_body = Handle, security(("bearer" = [])),
     responses((status = 200, body = Handle), (status = 409, description = "handle-taken"), (status = 422, description = "invalid-value")))]
 pub async fn change(user: User, body: Json<Handle>, pg: Data<Pg>) -> Result<web::Json<Handle>, ApiError> {

@@ -76,7 +76,9 @@ pub enum OwnerFilter {
     All,
 }
 
-/// Lists streams.
+/// List streams
+///
+/// Without `owner`, this is the public directory of live streams, also with an API key. Use `?owner=me` for your own streams.
 #[utoipa::path(get, path = "/v1/streams", tag = "streams", params(ListQuery),
     responses((status = 200, body = Page<Stream>), (status = 401, description = "unauthenticated"), (status = 403, description = "forbidden")))]
 pub async fn list(
@@ -111,7 +113,9 @@ pub async fn list(
     Ok(web::Json(page(found, limit, |last| ByTime { at: last.created_at, id: last.id.clone() })))
 }
 
-/// Makes a stream. Its key is shown in this answer only.
+/// Create a stream
+///
+/// Returns the URLs to publish, play and embed it, and a play token if it is private. The stream key is returned only once.
 #[utoipa::path(post, path = "/v1/streams", tag = "streams", request_body = CreateStream, security(("bearer" = [])),
     params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
     responses((status = 201, body = NewStream), (status = 409, description = "too-many-streams"), (status = 422, description = "invalid-value")))]
@@ -169,7 +173,9 @@ pub(super) async fn visible(anyone: Anyone, req: &HttpRequest, hooks: &Hooks<Por
     }
 }
 
-/// Shows a stream. 404 also for a private stream of somebody else.
+/// Get a stream
+///
+/// Another account's private stream gets 404.
 #[utoipa::path(get, path = "/v1/streams/{stream}", tag = "streams", params(("stream" = String, Path, description = "Stream id"), TokenQuery),
     responses((status = 200, body = Stream), (status = 404, description = "stream-not-found")))]
 pub async fn get(
@@ -183,7 +189,9 @@ pub async fn get(
     shown.pop().map(web::Json).ok_or(ApiError::StreamNotFound)
 }
 
-/// Changes a stream; what is absent stays.
+/// Update a stream
+///
+/// Omitted fields are unchanged.
 #[utoipa::path(patch, path = "/v1/streams/{stream}", tag = "streams", request_body = UpdateStream, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Stream), (status = 404, description = "stream-not-found"), (status = 422, description = "invalid-value")))]
@@ -195,7 +203,9 @@ pub async fn update(
     streams.update(&owner.stream.facts(), &body.value, &owner.by).await.map(web::Json)
 }
 
-/// Deletes a stream, its keys and tokens; ends its sessions.
+/// Delete a stream
+///
+/// Also revokes its keys and tokens, and disconnects its sessions.
 #[utoipa::path(delete, path = "/v1/streams/{stream}", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found")))]
@@ -204,7 +214,9 @@ pub async fn delete(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Gives the stream a new main key; the old one goes on for the overlap. Keys with a name stay.
+/// Rotate the main stream key
+///
+/// The old key stays valid for the overlap. Named keys are unchanged.
 #[utoipa::path(post, path = "/v1/streams/{stream}:rotate-key", tag = "streams", request_body = Option<RotateKey>, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"),
         ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
@@ -221,7 +233,7 @@ pub async fn rotate_key(
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 
-/// Where to publish.
+/// Get a stream's ingest URLs
 #[utoipa::path(get, path = "/v1/streams/{stream}/ingest", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Ingest), (status = 404, description = "stream-not-found")))]
@@ -236,7 +248,9 @@ pub async fn ingest(
     Ok(web::Json(Ingest { srt_passphrase_set, ..public::bases(&req, &config).ingest(id, "{key}") }))
 }
 
-/// Where to watch. 404 also for a private stream of somebody else.
+/// Get a stream's playback URLs
+///
+/// Another account's private stream gets 404.
 #[utoipa::path(get, path = "/v1/streams/{stream}/playback", tag = "streams", params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Playback), (status = 404, description = "stream-not-found")))]
 pub async fn playback(
@@ -259,8 +273,9 @@ pub struct RouteQuery {
     explain: Option<u8>,
 }
 
-/// Where a stream is. Explained, it is a dry run of a new publisher's placement with what is known now: nothing is claimed, and a live stream stays where
-/// it is.
+/// Get a stream's placement
+///
+/// With `explain=1`, also simulates the placement of a new publisher. Nothing is reserved or moved.
 #[utoipa::path(get, path = "/v1/streams/{stream}/route", tag = "streams", security(("bearer" = [])),
     params(RouteQuery, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Route), (status = 404, description = "stream-not-found")))]

@@ -23,7 +23,9 @@ use proto::{
     api::{CreateToken, IssuedToken, OpenLink, Page, Token},
 };
 
-/// Issues a token. It is shown in this answer only.
+/// Issue a token
+///
+/// It is returned only once.
 #[utoipa::path(post, path = "/v1/streams/{stream}/tokens", tag = "tokens", request_body = CreateToken, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"),
         ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
@@ -43,7 +45,9 @@ pub async fn issue(
     idempotency.once(&req, owner.by.user, &body.hash, work).await
 }
 
-/// Exchanges the code of a share link for a play token that lives for at most 4 hours. 403 also where there is no such stream.
+/// Open a share link
+///
+/// Exchanges its code for a play token that is valid for at most 4 hours. An unknown stream also gets 403.
 #[utoipa::path(post, path = "/v1/streams/{stream}/tokens:open", tag = "tokens", request_body = OpenLink,
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = IssuedToken), (status = 403, description = "link-invalid"), (status = 429, description = "rate-limited")))]
@@ -60,7 +64,7 @@ pub async fn open(
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(opened))
 }
 
-/// Lists a stream's tokens.
+/// List a stream's tokens
 #[utoipa::path(get, path = "/v1/streams/{stream}/tokens", tag = "tokens", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), PageQuery),
     responses((status = 200, body = Page<Token>), (status = 404, description = "stream-not-found")))]
@@ -71,7 +75,9 @@ pub async fn list(owner: Owner, query: Query<PageQuery>, pg: Data<Pg>) -> Result
     Ok(web::Json(page(found, limit, |last| ByTime { at: last.created_at, id: last.id })))
 }
 
-/// Revokes a token: the next admission with it is refused, and whom it let in is ended.
+/// Revoke a token
+///
+/// It is refused from now on, and its sessions are disconnected.
 #[utoipa::path(delete, path = "/v1/streams/{stream}/tokens/{token}", tag = "tokens", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("token" = String, Path, description = "Token id")),
     responses((status = 204), (status = 404, description = "stream-not-found, token-not-found")))]

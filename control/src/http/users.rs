@@ -42,7 +42,9 @@ pub struct UsersQuery {
     limit: Option<u32>,
 }
 
-/// Lists accounts, newest first.
+/// List accounts
+///
+/// Newest first.
 #[utoipa::path(get, path = "/v1/users", tag = "users", security(("bearer" = [])), params(UsersQuery),
     responses((status = 200, body = Page<User>), (status = 403, description = "forbidden")))]
 pub async fn list(_: Admin, query: Query<UsersQuery>, pg: Data<Pg>) -> Result<web::Json<Page<User>>, ApiError> {
@@ -55,7 +57,9 @@ pub async fn list(_: Admin, query: Query<UsersQuery>, pg: Data<Pg>) -> Result<we
     Ok(web::Json(page(users, limit, |last| ByTime { at: last.created_at, id: last.id })))
 }
 
-/// Makes an account for somebody else. The code in the answer, shown only now, sets its first password within a week.
+/// Create an account
+///
+/// Returns, only once, a code that sets its first password within a week.
 #[utoipa::path(post, path = "/v1/users", tag = "users", request_body = CreateUser, security(("bearer" = [])),
     params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
     responses((status = 201, body = NewUser), (status = 409, description = "email-taken"), (status = 422, description = "invalid-value")))]
@@ -74,7 +78,9 @@ pub(super) fn user_in_path(path: &str) -> Result<UserId, ApiError> {
     UserId::parse(path).map_err(|_| ApiError::UserNotFound)
 }
 
-/// Changes an account's rights, or disables or enables it; what is absent stays.
+/// Update an account
+///
+/// Changes its role, or disables or enables it. Omitted fields are unchanged.
 #[utoipa::path(patch, path = "/v1/users/{user}", tag = "users", request_body = UpdateUser, security(("bearer" = [])),
     params(("user" = String, Path, description = "User id")),
     responses((status = 200, body = User), (status = 404, description = "user-not-found"), (status = 409, description = "own-account")))]
@@ -88,7 +94,9 @@ pub async fn update(
     accounts.update_rights(id, &body.value, &admin.by).await.map(web::Json)
 }
 
-/// Makes a code by which the account's owner sets a new password, once, within a day. The one before is void. The old password goes on until then.
+/// Create a password reset code
+///
+/// It works once, within a day, and replaces any earlier code. The old password stays valid until it is used.
 #[utoipa::path(post, path = "/v1/users/{user}:reset-password", tag = "users", security(("bearer" = [])),
     params(("user" = String, Path, description = "User id")),
     responses((status = 200, body = PasswordReset), (status = 404, description = "user-not-found")))]
@@ -102,7 +110,9 @@ pub async fn reset_password(
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(made))
 }
 
-/// Removes an account's SSO identity and signs it out. The next SSO sign-in with its verified email links it again.
+/// Unlink an account's SSO identity
+///
+/// Also signs it out. The next SSO sign-in with its verified email links it again.
 #[utoipa::path(delete, path = "/v1/users/{user}/sso", tag = "users", security(("bearer" = [])),
     params(("user" = String, Path, description = "User id")),
     responses((status = 204), (status = 404, description = "user-not-found"), (status = 409, description = "own-account")))]
@@ -143,7 +153,9 @@ fn words(search: &str) -> Result<Vec<String>, Invalid> {
     Ok(search.split_whitespace().map(str::to_owned).collect())
 }
 
-/// Lists the audit log, newest first.
+/// List the audit log
+///
+/// Newest first.
 #[utoipa::path(get, path = "/v1/audit", tag = "admin", operation_id = "list", security(("bearer" = [])), params(AuditQuery),
     responses((status = 200, body = Page<AuditEntry>), (status = 403, description = "forbidden")))]
 pub async fn audit_log(

@@ -53,7 +53,9 @@ pub struct ViewsQuery {
     limit: Option<u32>,
 }
 
-/// Lists who watched a stream, newest first. A view is listed within 10 s of its end.
+/// List a stream's views
+///
+/// Newest first. A view is listed within 10 seconds of its end.
 #[utoipa::path(get, path = "/v1/streams/{stream}/views", tag = "views", security(("bearer" = [])),
     params(ViewsQuery, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<View>), (status = 404, description = "stream-not-found")))]
@@ -68,7 +70,7 @@ pub async fn list(owner: Owner, query: Query<ViewsQuery>, pg: Data<Pg>) -> Resul
     Ok(web::Json(page(found, limit, |last: &View| ByTime { at: last.started_at, id: last.id })))
 }
 
-/// Sums up who watched a stream.
+/// Summarize a stream's views
 #[utoipa::path(get, path = "/v1/streams/{stream}/views/summary", tag = "views", security(("bearer" = [])),
     params(Span, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = ViewSummary), (status = 404, description = "stream-not-found")))]
@@ -95,7 +97,9 @@ pub struct ExportQuery {
     cursor: Option<String>,
 }
 
-/// Exports a stream's views as CSV, newest first. Beyond 50,000 rows, the response has `X-Keystone-Truncated: true` and a `Link` to the rest.
+/// Export a stream's views as CSV
+///
+/// Newest first. Beyond 50,000 rows, the response has `X-Keystone-Truncated: true` and a `Link` to the rest.
 #[utoipa::path(get, path = "/v1/streams/{stream}/views.csv", tag = "views", security(("bearer" = [])),
     params(ExportQuery, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = String, content_type = "text/csv"), (status = 404, description = "stream-not-found")))]

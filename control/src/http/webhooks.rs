@@ -39,7 +39,9 @@ pub struct ListQuery {
     owner: Option<UserId>,
 }
 
-/// Lists the webhooks, newest first.
+/// List webhooks
+///
+/// Your own and, for administrators, the installation's. Newest first.
 #[utoipa::path(get, path = "/v1/webhooks", tag = "webhooks", security(("bearer" = [])), params(ListQuery),
     responses((status = 200, body = Page<Webhook>), (status = 403, description = "forbidden")))]
 pub async fn list(user: User, query: Query<ListQuery>, pg: Data<Pg>) -> Result<web::Json<Page<Webhook>>, ApiError> {
@@ -51,7 +53,9 @@ pub async fn list(user: User, query: Query<ListQuery>, pg: Data<Pg>) -> Result<w
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// Creates a webhook. Its secret is shown in this answer only.
+/// Create a webhook
+///
+/// It gets the events of your streams or, if you are an administrator, all events. Its secret is returned only once.
 #[utoipa::path(post, path = "/v1/webhooks", tag = "webhooks", request_body = CreateWebhook, security(("bearer" = [])),
     params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
     responses((status = 201, body = NewWebhook), (status = 409, description = "too-many-webhooks"), (status = 422, description = "invalid-value")))]
@@ -70,7 +74,9 @@ pub async fn create(
     idempotency.once(&req, user.by.user, &body.hash, work).await
 }
 
-/// Changes a webhook; what is absent stays.
+/// Update a webhook
+///
+/// Omitted fields are unchanged.
 #[utoipa::path(patch, path = "/v1/webhooks/{webhook}", tag = "webhooks", request_body = UpdateWebhook, security(("bearer" = [])),
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Webhook), (status = 404, description = "webhook-not-found"), (status = 422, description = "invalid-value")))]
@@ -84,7 +90,9 @@ pub async fn update(
     webhooks.update(id, owner, &body.value, &user.by).await.map(web::Json)
 }
 
-/// Deletes a webhook, and what waits for it.
+/// Delete a webhook
+///
+/// Its pending events are discarded.
 #[utoipa::path(delete, path = "/v1/webhooks/{webhook}", tag = "webhooks", security(("bearer" = [])),
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 204), (status = 404, description = "webhook-not-found")))]
@@ -94,7 +102,9 @@ pub async fn delete(user: User, path: web::Path<String>, webhooks: Data<Webhooks
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Gives a webhook a new secret. For a day, requests are signed with the old one, too.
+/// Rotate a webhook's secret
+///
+/// For a day, requests are also signed with the old secret.
 #[utoipa::path(post, path = "/v1/webhooks/{webhook}:rotate-secret", tag = "webhooks", security(("bearer" = [])),
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = NewWebhook), (status = 404, description = "webhook-not-found")))]
@@ -107,7 +117,9 @@ pub async fn rotate_secret(
     webhooks.rotate_secret(id, &user.by).await.map(web::Json)
 }
 
-/// Sends a webhook a test event. The list of deliveries shows what came of it.
+/// Send a test event
+///
+/// The list of deliveries shows the result.
 #[utoipa::path(post, path = "/v1/webhooks/{webhook}:test", tag = "webhooks", security(("bearer" = [])),
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Delivery), (status = 404, description = "webhook-not-found")))]
@@ -120,7 +132,9 @@ pub async fn test(
     webhooks.test(id).await.map(web::Json)
 }
 
-/// Sends a webhook the events of a time again, under the same ids; those of the last 30 days are kept, and 100,000 are sent at most.
+/// Resend past events
+///
+/// At most 100,000, with their original ids. Events are kept for 30 days by default.
 #[utoipa::path(post, path = "/v1/webhooks/{webhook}:replay", tag = "webhooks", request_body = ReplayEvents, security(("bearer" = [])),
     params(("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Replayed), (status = 404, description = "webhook-not-found")))]
@@ -135,7 +149,9 @@ pub async fn replay(
     Ok(web::Json(Replayed { events }))
 }
 
-/// Lists what became of each event at a webhook, newest first.
+/// List a webhook's deliveries
+///
+/// Newest first.
 #[utoipa::path(get, path = "/v1/webhooks/{webhook}/deliveries", tag = "webhooks", security(("bearer" = [])),
     params(PageQuery, ("webhook" = String, Path, description = "Webhook id")),
     responses((status = 200, body = Page<Delivery>), (status = 404, description = "webhook-not-found")))]

@@ -109,7 +109,12 @@ fn every_public_route_is_described() {
     let count = names.len();
     names.dedup();
     assert_eq!(names.len(), count, "two operations have one name");
+    assert!(names.iter().all(|name| !name.contains(' ')), "{names:?}");
     for operation in operations {
+        let mut responses = operation["responses"].as_object().unwrap().values();
+        assert!(responses.all(|response| response["description"].is_string()), "{operation}");
+        let summary = operation["summary"].as_str().unwrap();
+        assert!(summary.len() <= 60 && !summary.contains(". "), "details belong in the description: {summary}");
         let failure = &operation["responses"]["default"]["content"]["application/problem+json"]["schema"]["$ref"];
         assert_eq!(failure, "#/components/schemas/Problem", "{operation}");
     }
