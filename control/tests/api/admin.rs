@@ -58,7 +58,9 @@ async fn admin_create_revokes_the_previous_holders_keys_and_links() {
         control.post("/v1/auth/api-keys", Some(&squatter), json!({ "name": "k", "scopes": [scope] })).await
     };
     key("nodes:write").await.is_problem(422, "invalid-value");
-    key("webhooks:read").await.is_problem(422, "invalid-value");
+    key("nodes:read").await.is_problem(422, "invalid-value");
+    let webhook = json!({ "url": format!("{}/healthz", control.url) });
+    control.post("/v1/webhooks", Some(&squatter), webhook).await.is(201);
     let key = key("streams:write").await.is(201).body;
     let tokens = format!("/v1/streams/{}/tokens", control.stream(&squatter, "private").await.stream.id);
     let link = control.post(&tokens, Some(&squatter), json!({ "action": "play", "link": true })).await.is(201).body;
@@ -72,5 +74,6 @@ async fn admin_create_revokes_the_previous_holders_keys_and_links() {
         .await
         .is_problem(403, "link-invalid");
     assert_eq!(test.database.count("users WHERE company_subject IS NOT NULL").await, 0);
+    assert_eq!(test.database.count("webhooks").await, 0);
     test.stop().await;
 }

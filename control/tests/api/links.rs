@@ -24,7 +24,8 @@ async fn a_link_opens_its_stream_until_it_is_revoked_or_expires() {
     let code = link.code.clone().unwrap();
     assert_eq!(code.len(), 16);
     let listed = control.get(&tokens, Some(&ann)).await.is(200).body;
-    assert_eq!(listed["items"][0]["name"], "Press");
+    let listed = listed["items"].as_array().unwrap().iter().find(|token| token["id"] == json!(link.info.id));
+    assert_eq!(listed.unwrap()["name"], "Press");
 
     let answer = open(control, &id, &code).await.is(200);
     assert_eq!(answer.header("cache-control"), Some("no-store"));
