@@ -3,6 +3,7 @@
 pub mod account;
 pub mod api_key;
 pub mod listing;
+pub mod metadata;
 pub mod output;
 pub mod picture;
 pub mod preview;

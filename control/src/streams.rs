@@ -7,6 +7,7 @@ use crate::{
     domain::{
         account::Email,
         listing::Listing,
+        metadata,
         stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, ladder, starts_at, title},
     },
     error::ApiError,
@@ -37,6 +38,7 @@ use proto::{
 };
 use serde_json::json;
 use std::{
+    collections::BTreeMap,
     future::Future,
     sync::Arc,
     time::{Duration, Instant},
@@ -74,6 +76,7 @@ impl Streams {
             return Err(ApiError::TooManyStreams { limit: STREAMS_PER_OWNER_MAX });
         }
         let id = insert(&transaction, by.user, &title, body).await?;
+        annotate(&transaction, &id, body.description.as_deref(), body.metadata.as_ref()).await?;
         if self.records(body.record)? {
             store::record(&transaction, &id, true).await?;
         }
@@ -135,6 +138,7 @@ impl Streams {
         if !store::update(&transaction, id, title.as_deref(), body.visibility).await? {
             return Err(ApiError::StreamNotFound);
         }
+        annotate(&transaction, id, body.description.as_deref(), body.metadata.as_ref()).await?;
         if let Some(at) = schedule {
             store::schedule(&transaction, id, at).await?;
         }
@@ -217,6 +221,21 @@ pub async fn delete(db: &impl Db, facts: &Facts, by: &Actor) -> Result<Option<De
     let tokens = tokens::revoke_all(db, &facts.id).await?;
     audit::log(db, by, "stream.delete", ("stream", &facts.id), json!({})).await?;
     Ok(Some(Deleted { facts: facts.clone(), key_hashes: keys.into_iter().map(|key| key.hash).collect(), tokens }))
+}
+
+/// Validates and stores a description and metadata, each if it is given.
+async fn annotate(
+    db: &impl Db,
+    id: &StreamId,
+    description: Option<&str>,
+    data: Option<&BTreeMap<String, String>>,
+) -> Result<(), ApiError> {
+    let description = description.map(metadata::description).transpose()?;
+    data.map(metadata::check).transpose()?;
+    if description.is_some() || data.is_some() {
+        store::annotate(db, id, description.as_deref(), data).await?;
+    }
+    Ok(())
 }
 
 async fn insert(db: &impl Db, owner: UserId, title: &str, body: &CreateStream) -> Result<StreamId, ApiError> {

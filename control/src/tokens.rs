@@ -2,6 +2,7 @@
 
 use crate::{
     domain::{
+        metadata::viewer_id,
         stream::key_name,
         token::{CODE_LEN, OPENED_SECONDS, TOKENS_PER_STREAM_MAX, code_hash, has_code, token_id, ttl_seconds},
     },
@@ -53,6 +54,7 @@ impl Tokens {
             single_use: body.single_use,
             link: code.is_some(),
             name: body.name.as_deref().map(key_name).transpose()?,
+            viewer_id: viewer_id(body)?,
             ip: body.ip.map(|ip| ip.to_canonical()),
             created_at: at(now)?,
             expires_at: at(now + ttl)?,
@@ -82,7 +84,7 @@ impl Tokens {
         let found = store::by_code(&self.pg, stream, &code_hash(code)).await?.ok_or(ApiError::LinkInvalid)?;
         let now = clock::unix();
         let expires_at = found.expires_at.min(at(now + OPENED_SECONDS)?);
-        let info = Token { created_at: at(now)?, expires_at, name: None, ..found };
+        let info = Token { created_at: at(now)?, expires_at, name: None, viewer_id: None, ..found };
         Ok(IssuedToken { token: self.sign(stream, &info)?, code: None, info })
     }
 

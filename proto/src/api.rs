@@ -152,6 +152,9 @@ pub struct SessionRead {
     /// Name of the share link that let it in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
+    /// The `viewer_id` of the token that admitted the viewer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewer_id: Option<String>,
 }
 
 /// `GET` and `POST /v1/auth/handle`: the name in the address of one's page, `/@{handle}`.

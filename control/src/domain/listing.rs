@@ -118,6 +118,8 @@ mod tests {
             reconnecting: None,
             record: false,
             ladder: None,
+            description: None,
+            metadata: None,
             id: StreamId::parse(id).unwrap(),
             title: title.to_owned(),
             visibility: Visibility::Public,

@@ -91,7 +91,7 @@ pub async fn list(
     let streams = if user.identity.is_admin() {
         named.map(|stream| vec![stream])
     } else {
-        let own = streams::list(&**pg, Some(user.identity.user), None, STREAMS_MAX).await?;
+        let own = streams::list(&**pg, Some(user.identity.user), None, None, STREAMS_MAX).await?;
         let own = own.into_iter().map(|stream| stream.0.id);
         Some(own.filter(|stream| named.as_ref().is_none_or(|named| named == stream)).collect())
     };

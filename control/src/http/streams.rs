@@ -12,6 +12,7 @@ use crate::{
     config::Config,
     domain::{
         listing::{Search, Sort, place},
+        metadata,
         stream::{Access, access},
     },
     error::ApiError,
@@ -55,6 +56,8 @@ pub struct ListQuery {
     /// Absent: live public streams of everybody. `me`: one's own. `all`: every stream (admins).
     #[param(inline)]
     owner: Option<OwnerFilter>,
+    /// `KEY:VALUE`: only streams with this entry in their `metadata`. Without `owner`, it searches your own streams.
+    metadata: Option<String>,
     /// Live public streams whose title or streamer has all these words, without regard to case; at most 80 characters.
     q: Option<String>,
     /// Order of live public streams; the newest first when absent.
@@ -89,7 +92,8 @@ pub async fn list(
     let query = query.into_inner();
     let pages = PageQuery { cursor: query.cursor, limit: query.limit };
     let limit = pages.limit()?;
-    let Some(filter) = query.owner else {
+    let entry = query.metadata.as_deref().map(metadata::filter).transpose()?;
+    let Some(filter) = query.owner.or_else(|| entry.is_some().then_some(OwnerFilter::Me)) else {
         let after = pages.after::<ByViewers>()?.map(|ByViewers { viewers, at, id }| (viewers, at, id.to_string()));
         let search = Search::parse(query.q.as_deref().unwrap_or_default())?;
         let count = usize::try_from(limit + 1).unwrap_or_default();
@@ -109,7 +113,7 @@ pub async fn list(
         OwnerFilter::All if identity.is_admin() => None,
         OwnerFilter::All => return Err(ApiError::Forbidden),
     };
-    let found = streams.with_viewers(store::list(&streams.pg, owner, after, limit + 1).await?);
+    let found = streams.with_viewers(store::list(&streams.pg, owner, entry.as_ref(), after, limit + 1).await?);
     Ok(web::Json(page(found, limit, |last| ByTime { at: last.created_at, id: last.id.clone() })))
 }
 

@@ -28,7 +28,7 @@ use url::form_urlencoded;
 
 /// Most rows of a CSV file.
 const CSV_ROWS_MAX: i64 = 50_000;
-const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms,rendition\n";
+const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms,rendition,viewer_id\n";
 
 /// `?from=&to=&poor=&cursor=&limit=`.
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
@@ -130,7 +130,13 @@ pub async fn csv(
     Ok(response.content_type("text/csv; charset=utf-8").body(file))
 }
 
-/// None of the values can hold a comma or a quote.
+/// A cell of free text. An apostrophe keeps spreadsheets from evaluating it as a formula.
+fn quoted(text: &str) -> String {
+    let guard = if text.starts_with(['=', '+', '-', '@', '\'']) { "'" } else { "" };
+    format!("\"{guard}{}\"", text.replace('"', "\"\""))
+}
+
+/// Only the viewer id can contain a comma or a quote.
 fn line(view: &View) -> String {
     fn text(value: Option<impl ToString>) -> String {
         value.map(|value| value.to_string()).unwrap_or_default()
@@ -151,6 +157,7 @@ fn line(view: &View) -> String {
         text(view.loss_percent),
         text(view.stalled_ms),
         text(view.rendition.map(|rendition| rendition.as_str())),
+        text(view.viewer_id.as_deref().map(quoted)),
     ];
     columns.join(",") + "\n"
 }

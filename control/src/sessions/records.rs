@@ -76,6 +76,7 @@ pub(super) async fn opened(kv: &Kv, known: &Known) -> Result<(), KvError> {
             stream: session.stream.clone(),
             protocol: session.protocol,
             at: session.opened_at,
+            token: traffic::token_of(known),
         };
         commands.push(queue::add(keys::VIEWS_QUEUE, &started).map_err(|_| KvError::Shape)?);
     }

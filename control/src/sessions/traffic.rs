@@ -1,6 +1,10 @@
 //! What sessions carry, as the edges that carry them wrote it into Redis.
 
-use crate::store::pg::{Pg, tokens};
+use crate::store::pg::{
+    Pg,
+    tokens::{self, Labels},
+    views::Ended,
+};
 use futures_util::future::join;
 use kit::{
     clock,
@@ -23,12 +27,11 @@ fn percent(permille: u32) -> f64 {
 }
 
 /// What is kept of viewers whose sessions ended. `carried`: by the edge of the only one, which knows it better than Redis.
-pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<View> {
-    let viewers: Vec<&Session> =
-        ended.iter().map(|known| &known.session).filter(|session| session.role == Role::Play).collect();
-    // Only viewers of HLS come to several edges.
-    let asked = viewers.iter().filter(|session| carried.is_none() || session.protocol == Protocol::Hls);
-    let ids: Vec<SessionId> = asked.map(|session| session.id).collect();
+pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<Ended> {
+    let viewers: Vec<&Known> = ended.iter().copied().filter(|known| known.session.role == Role::Play).collect();
+    // Only HLS viewers use several edges.
+    let asked = viewers.iter().filter(|known| carried.is_none() || known.session.protocol == Protocol::Hls);
+    let ids: Vec<SessionId> = asked.map(|known| known.session.id).collect();
     let samples = samples(kv, &ids).await;
     let view = |session: &Session| {
         let (counted, own) = (samples.get(&session.id).copied().unwrap_or_default(), carried.unwrap_or_default());
@@ -49,19 +52,23 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<Vi
             loss_percent: quality.loss_permille.map(percent),
             stalled_ms: quality.stalled_ms.map(u64::from),
             rendition: own.rendition.or(counted.rendition),
+            viewer_id: None,
         })
     };
-    viewers.into_iter().filter_map(view).collect()
+    viewers
+        .into_iter()
+        .filter_map(|known| Some(Ended { view: view(&known.session)?, token: token_of(known) }))
+        .collect()
 }
 
 /// Adds to sessions what they carry and the share link that let them in. Without Redis, or for those whose media passes no edge, nothing is carried.
 pub async fn shown(pg: &Pg, kv: &Kv, sessions: Vec<Known>) -> Vec<SessionRead> {
     let ids: Vec<SessionId> = sessions.iter().map(|known| known.session.id).collect();
-    let by = |known: &Known| known.credential.as_ref().and_then(Credential::token);
-    let tokens: Vec<TokenId> = sessions.iter().filter_map(by).collect();
-    let (samples, names) = join(samples(kv, &ids), names(pg, &tokens)).await;
+    let tokens: Vec<TokenId> = sessions.iter().filter_map(token_of).collect();
+    let (samples, labels) = join(samples(kv, &ids), labels(pg, &tokens)).await;
     let add = |known: Known| {
-        let link = by(&known).and_then(|token| names.get(&token).cloned());
+        let Labels { name: link, viewer_id } =
+            token_of(&known).and_then(|token| labels.get(&token).cloned()).unwrap_or_default();
         let session = known.session;
         let sample = samples.get(&session.id);
         let quality = sample.map(|sample| sample.quality).unwrap_or_default();
@@ -75,18 +82,23 @@ pub async fn shown(pg: &Pg, kv: &Kv, sessions: Vec<Known>) -> Vec<SessionRead> {
             first_picture_ms: quality.first_picture_ms,
             rendition: sample.and_then(|sample| sample.rendition),
             link,
+            viewer_id,
             session,
         }
     };
     sessions.into_iter().map(add).collect()
 }
 
-async fn names(pg: &Pg, tokens: &[TokenId]) -> HashMap<TokenId, String> {
+pub(super) fn token_of(known: &Known) -> Option<TokenId> {
+    known.credential.as_ref().and_then(Credential::token)
+}
+
+async fn labels(pg: &Pg, tokens: &[TokenId]) -> HashMap<TokenId, Labels> {
     if tokens.is_empty() {
         return HashMap::new();
     }
-    tokens::names(pg, tokens).await.unwrap_or_else(|error| {
-        tracing::debug!(%error, "sessions are listed without the names of their share links");
+    tokens::labels(pg, tokens).await.unwrap_or_else(|error| {
+        tracing::debug!(%error, "sessions are listed without link names and viewer ids");
         HashMap::new()
     })
 }

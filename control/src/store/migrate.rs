@@ -42,6 +42,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V35__access", include_str!("../../migrations/0035_access.sql")),
     ("V36__recording_checks", include_str!("../../migrations/0036_recording_checks.sql")),
     ("V37__account_webhooks", include_str!("../../migrations/0037_account_webhooks.sql")),
+    ("V38__application_data", include_str!("../../migrations/0038_application_data.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -23,14 +23,14 @@ pub(crate) fn viewer(scene: &Scene, id: SessionId) -> Value {
             "credential": { "by": "open" }, "opened_ms": kit::clock::unix_ms() })
 }
 
-async fn tell(scene: &Scene, what: Value) -> SessionsAnswer {
+pub(crate) async fn tell(scene: &Scene, what: Value) -> SessionsAnswer {
     let mut body = json!({ "edge": "edge-1" });
     what.as_object().unwrap().iter().for_each(|(name, value)| body[name] = value.clone());
     scene.edge.post(scene.control(), "/internal/v1/sessions", &body).await.is(200).read()
 }
 
 /// The edge signs as it does every 3 s.
-async fn sign(scene: &Scene) {
+pub(crate) async fn sign(scene: &Scene) {
     let info = EdgeInfo {
         drain_deadline_ms: None,
         segments_waiting: 0,
@@ -253,8 +253,8 @@ async fn who_watched_is_kept_also_while_postgres_is_unavailable() {
         .await
         .unwrap();
     let columns: Vec<usize> = csv.lines().map(|line| line.split(',').count()).collect();
-    assert_eq!(columns, [14, 14, 14], "{csv}");
-    assert!(csv.contains(",stalled_ms,rendition\n") && csv.contains(",40,240p\n"), "{csv}");
+    assert_eq!(columns, [15, 15, 15], "{csv}");
+    assert!(csv.contains(",stalled_ms,rendition,viewer_id\n") && csv.contains(",40,240p,\n"), "{csv}");
     assert!(csv.contains(&format!("{poor},hls,edge-1,198.51.100.9,")), "{csv}");
     for path in ["/views", "/views.csv", "/views/summary"] {
         control.get(&scene.path(path), None).await.is_problem(401, "unauthenticated");

@@ -34,6 +34,7 @@ mod keys;
 mod limits;
 mod links;
 mod media;
+mod metadata;
 mod nodes;
 mod nodes_dialback;
 mod nodes_enrolment;

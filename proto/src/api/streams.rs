@@ -7,6 +7,7 @@ use crate::{
     stream::Visibility,
 };
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -17,6 +18,12 @@ pub struct CreateStream {
     /// 1 to 120 characters.
     #[schema(min_length = 1, max_length = 120)]
     pub title: String,
+    /// Up to 1,000 characters, for its owner and administrators only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+    /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<BTreeMap<String, String>>,
     /// Who may play it; `private` when absent.
     #[serde(default)]
     pub visibility: Visibility,
@@ -39,6 +46,12 @@ pub struct UpdateStream {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(min_length = 1, max_length = 120)]
     pub title: Option<String>,
+    /// Up to 1,000 characters, for its owner and administrators only. An empty text removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+    /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes. Replaces all keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<BTreeMap<String, String>>,
     /// Who may play it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub visibility: Option<Visibility>,
@@ -62,6 +75,12 @@ pub struct Stream {
     pub id: StreamId,
     /// Title.
     pub title: String,
+    /// Up to 1,000 characters, for its owner and administrators only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+    /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<BTreeMap<String, String>>,
     /// Who may play it.
     pub visibility: Visibility,
     /// Its owner.

@@ -31,12 +31,24 @@ pub struct CreateToken {
     /// A name for the list of tokens, 1 to 60 characters.
     #[serde(default)]
     pub name: Option<String>,
+    /// Your own id of the viewer, 1 to 128 characters, for play tokens. It is repeated in sessions, views and webhooks, and is not in the token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewer_id: Option<String>,
 }
 
 impl CreateToken {
     /// A token with the default lifetime and no restrictions.
     pub const fn new(action: Role) -> Self {
-        Self { action, ttl_seconds: None, single_use: false, ip: None, link: false, preview: false, name: None }
+        Self {
+            action,
+            ttl_seconds: None,
+            single_use: false,
+            ip: None,
+            link: false,
+            preview: false,
+            name: None,
+            viewer_id: None,
+        }
     }
 }
 
@@ -63,6 +75,9 @@ pub struct Token {
     /// Its name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
+    /// Your own id of the viewer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewer_id: Option<String>,
     /// Valid from this IP address only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]

@@ -42,6 +42,9 @@ pub struct View {
     pub stalled_ms: Option<u64>,
     /// The last rendition that the viewer got, if the stream had several.
     pub rendition: Option<Rendition>,
+    /// The `viewer_id` of the token that admitted the viewer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewer_id: Option<String>,
 }
 
 /// `GET /v1/streams/{stream}/views/summary`.

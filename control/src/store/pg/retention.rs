@@ -66,11 +66,11 @@ pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
     }
     for sql in [
         "UPDATE claims SET client_ip = NULL WHERE stream_id = ANY ($1) AND client_ip IS NOT NULL",
-        "UPDATE tokens SET name = NULL, ip = NULL WHERE stream_id = ANY ($1) AND num_nonnulls(name, ip) > 0",
+        "UPDATE tokens SET name = NULL, ip = NULL, viewer_id = NULL WHERE stream_id = ANY ($1) AND num_nonnulls(name, ip, viewer_id) > 0",
         "UPDATE stream_keys SET name = NULL WHERE stream_id = ANY ($1) AND name IS NOT NULL",
         "UPDATE audit_log SET detail = detail - '{title,name,url}'::text[]
          WHERE target = ANY (ARRAY(SELECT 'stream/' || unnest($1))) AND detail ?| '{title,name,url}'",
-        "UPDATE streams SET title = 'Deleted stream', starts_at = NULL,
+        "UPDATE streams SET title = 'Deleted stream', starts_at = NULL, description = NULL, metadata = '{}',
              erased_at = CASE WHEN deleted_at < now() - interval '1 minute' THEN now() END WHERE id = ANY ($1)",
     ] {
         pg.run(sql, &[&ids]).await?;

@@ -7,6 +7,7 @@ use proto::{
     api::{Live, Rendition, Stream},
     stream::Visibility,
 };
+use std::collections::BTreeMap;
 use time::OffsetDateTime;
 
 /// The columns of [`Facts`].
@@ -24,6 +25,7 @@ impl StreamRow {
 
     /// Without what only its owner and admins may know.
     pub fn for_strangers(mut self) -> Self {
+        (self.0.description, self.0.metadata) = (None, None);
         if let Some(live) = &mut self.0.live {
             (live.node, live.session, live.health) = (None, None, None);
         }
@@ -33,6 +35,7 @@ impl StreamRow {
 
 pub(super) const SELECT: &str =
     "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, u.display_name AS owner_name,
+        s.description, nullif(s.metadata, '{}') AS metadata,
         u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
         coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
         (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
@@ -62,6 +65,8 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             ended,
             id,
             title,
+            description,
+            metadata,
             visibility,
             owner,
             owner_name,
@@ -149,6 +154,17 @@ pub async fn update(
     Ok(db.run(sql, &[id, &title, &visibility]).await?.changed == 1)
 }
 
+/// Changes what is given. An empty description removes it.
+pub async fn annotate(
+    db: &impl Db,
+    id: &StreamId,
+    description: Option<&str>,
+    metadata: Option<&BTreeMap<String, String>>,
+) -> StoreResult<()> {
+    let sql = "UPDATE streams SET description = nullif(coalesce($2, description), ''), metadata = coalesce($3, metadata) WHERE id = $1";
+    db.run(sql, &[id, &description, &metadata]).await.map(drop)
+}
+
 pub async fn schedule(db: &impl Db, id: &StreamId, starts_at: Option<OffsetDateTime>) -> StoreResult<()> {
     db.run("UPDATE streams SET starts_at = $2 WHERE id = $1", &[id, &starts_at]).await.map(drop)
 }
@@ -173,16 +189,17 @@ pub async fn delete(db: &impl Db, id: &StreamId) -> StoreResult<bool> {
 pub async fn list(
     db: &impl Db,
     owner: Option<UserId>,
+    metadata: Option<&BTreeMap<String, String>>,
     after: Option<(OffsetDateTime, StreamId)>,
     rows_max: i64,
 ) -> StoreResult<Vec<StreamRow>> {
     let sql = format!(
-        "{SELECT} WHERE s.deleted_at IS NULL AND ($1::uuid IS NULL OR s.owner_id = $1)
+        "{SELECT} WHERE s.deleted_at IS NULL AND ($1::uuid IS NULL OR s.owner_id = $1) AND ($5::jsonb IS NULL OR s.metadata @> $5)
            AND ($2::timestamptz IS NULL OR (s.created_at, s.id) < ($2, $3))
          ORDER BY s.created_at DESC, s.id DESC LIMIT $4"
     );
     let (at, id) = after.unzip();
-    db.run(&sql, &[&owner, &at, &id, &rows_max]).await?.all(stream)
+    db.run(&sql, &[&owner, &at, &id, &rows_max, &metadata]).await?.all(stream)
 }
 
 /// Live public streams, latest start first.

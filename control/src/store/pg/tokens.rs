@@ -6,10 +6,10 @@ use std::collections::HashMap;
 use time::OffsetDateTime;
 
 const COLUMNS: &str =
-    "id, action, single_use, code_hash IS NOT NULL AS link, name, ip, created_at, expires_at, revoked_at";
+    "id, action, single_use, code_hash IS NOT NULL AS link, name, viewer_id, ip, created_at, expires_at, revoked_at";
 
 fn token(row: &Row) -> StoreResult<Token> {
-    read!(row, Token { id, action, single_use, link, name, ip, created_at, expires_at, revoked_at })
+    read!(row, Token { id, action, single_use, link, name, viewer_id, ip, created_at, expires_at, revoked_at })
 }
 
 /// Stores a token, with the hash of its code if it has one.
@@ -20,11 +20,11 @@ pub async fn insert(
     token: &Token,
     code_hash: Option<&str>,
 ) -> StoreResult<()> {
-    let Token { id, action, single_use, name, ip, created_at, expires_at, .. } = token;
+    let Token { id, action, single_use, name, viewer_id, ip, created_at, expires_at, .. } = token;
     let sql =
-        "INSERT INTO tokens (id, stream_id, made_by, action, single_use, ip, created_at, expires_at, code_hash, name)
-               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
-    db.run(sql, &[id, stream, &made_by, action, single_use, ip, created_at, expires_at, &code_hash, name])
+        "INSERT INTO tokens (id, stream_id, made_by, action, single_use, ip, created_at, expires_at, code_hash, name, viewer_id)
+               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)";
+    db.run(sql, &[id, stream, &made_by, action, single_use, ip, created_at, expires_at, &code_hash, name, viewer_id])
         .await
         .map(drop)
 }
@@ -52,11 +52,17 @@ pub async fn list(
     db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(token)
 }
 
-/// The names of share links, of those tokens that are some and have one.
-pub async fn names(db: &impl Db, ids: &[TokenId]) -> StoreResult<HashMap<TokenId, String>> {
-    let sql = "SELECT id, name FROM tokens WHERE id = ANY($1) AND name IS NOT NULL";
-    let named = db.run(sql, &[&ids]).await?.all(|row| Ok((column(row, "id")?, column(row, "name")?)))?;
-    Ok(named.into_iter().collect())
+/// What identifies the holder of a token to the stream's owner.
+#[derive(Debug, Clone, Default)]
+pub struct Labels {
+    pub name: Option<String>,
+    pub viewer_id: Option<String>,
+}
+
+pub async fn labels(db: &impl Db, ids: &[TokenId]) -> StoreResult<HashMap<TokenId, Labels>> {
+    let rows = db.run("SELECT id, name, viewer_id FROM tokens WHERE id = ANY($1)", &[&ids]).await?;
+    let found = rows.all(|row| Ok((column(row, "id")?, read!(row, Labels { name, viewer_id })?)))?;
+    Ok(found.into_iter().collect())
 }
 
 /// Revokes one token of a stream; `None` when it has no such token. Revoking twice keeps the first time.

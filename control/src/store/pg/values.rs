@@ -13,7 +13,7 @@ use serde::{
     de::value::{Error, StrDeserializer},
 };
 use serde_json::Value;
-use std::net::IpAddr;
+use std::{collections::BTreeMap, net::IpAddr};
 use time::OffsetDateTime;
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 use uuid::Uuid;
@@ -68,6 +68,7 @@ params! {
     UUID: Uuid, |id| id;
     INET: IpAddr, |ip| ip;
     JSONB: Value, |json| json;
+    JSONB: BTreeMap<String, String>, |map| serde_json::json!(map);
     TIMESTAMPTZ: OffsetDateTime, |at| at;
 }
 
@@ -129,6 +130,7 @@ columns! {
     Uuid: Uuid, |id| Some(id);
     IpAddr: IpAddr, |ip| Some(ip);
     Value: Value, |json| Some(json);
+    Value: BTreeMap<String, String>, |json| serde_json::from_value(json).ok();
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 

@@ -3,7 +3,7 @@
 mod returning;
 
 use super::{Pg, StoreResult};
-use proto::{SessionId, StreamId, api::View, session::Protocol};
+use proto::{SessionId, StreamId, TokenId, api::View, session::Protocol};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
@@ -31,8 +31,17 @@ pub enum Viewing {
         protocol: Protocol,
         #[serde(with = "time::serde::rfc3339")]
         at: OffsetDateTime,
+        token: Option<TokenId>,
     },
-    Ended(View),
+    Ended(Ended),
+}
+
+/// A view, and the token that has its viewer id.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Ended {
+    #[serde(flatten)]
+    pub view: View,
+    pub token: Option<TokenId>,
 }
 
 pub async fn store(pg: &Pg, rows: Vec<Viewing>) -> StoreResult<()> {
@@ -52,25 +61,27 @@ pub async fn store(pg: &Pg, rows: Vec<Viewing>) -> StoreResult<()> {
 async fn started_events(pg: &Pg, started: &[Viewing]) -> StoreResult<()> {
     let rows = serde_json::to_value(started).unwrap_or_default();
     let sql = "INSERT INTO events (type, subject, data)
-               SELECT 'session.started', 'session/' || id_text(v.id), jsonb_build_object(
-                          'session', id_text(v.id), 'stream', v.stream, 'protocol', v.protocol, 'started_at', time_text(v.at))
+               SELECT 'session.started', 'session/' || id_text(v.id), jsonb_strip_nulls(jsonb_build_object(
+                          'viewer_id', (SELECT viewer_id FROM tokens WHERE id = v.token),
+                          'session', id_text(v.id), 'stream', v.stream, 'protocol', v.protocol, 'started_at', time_text(v.at)))
                FROM jsonb_array_elements($1) AS row, jsonb_to_record(row -> 'started')
-                    AS v (id uuid, stream text, protocol text, at timestamptz)
+                    AS v (id uuid, stream text, protocol text, at timestamptz, token uuid)
                WHERE EXISTS (SELECT 1 FROM webhooks WHERE enabled AND 'session.started' = ANY (events))
                ON CONFLICT (subject) WHERE type = 'session.started' DO NOTHING";
     pg.urgent(sql, &[&rows]).await.map(drop)
 }
 
 /// Stores views. One that is stored already, because its viewer came back or it was handed in twice, goes on.
-async fn insert(pg: &Pg, views: &[View]) -> StoreResult<()> {
+async fn insert(pg: &Pg, views: &[Ended]) -> StoreResult<()> {
     let rows = serde_json::to_value(views).unwrap_or_default();
     let sql = "INSERT INTO views AS had (id, stream_id, protocol, edge, ip, started_at, ended_at, reason, bytes,
-                                         first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms, rendition)
+                                         first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms, rendition, viewer_id)
                SELECT DISTINCT ON (v.id) v.id, v.stream, v.protocol, v.edge, v.ip, v.started_at, v.ended_at, v.reason, v.bytes,
-                      v.first_picture_ms, v.round_trip_ms, v.jitter_ms, v.loss_percent, v.stalled_ms, v.rendition
+                      v.first_picture_ms, v.round_trip_ms, v.jitter_ms, v.loss_percent, v.stalled_ms, v.rendition,
+                      (SELECT viewer_id FROM tokens WHERE id = v.token)
                FROM jsonb_to_recordset($1) AS v (id uuid, stream text, protocol text, edge text, ip inet, started_at timestamptz,
                     ended_at timestamptz, reason text, bytes int8, first_picture_ms int8, round_trip_ms int8, jitter_ms int8,
-                    loss_percent float8, stalled_ms int8, rendition text)
+                    loss_percent float8, stalled_ms int8, rendition text, token uuid)
                JOIN streams ON streams.id = v.stream AND streams.erased_at IS NULL
                WHERE NOT EXISTS (SELECT 1 FROM merged_views WHERE id = v.id)
                ORDER BY v.id, v.ended_at DESC
@@ -91,7 +102,7 @@ pub async fn list(
 ) -> StoreResult<Vec<View>> {
     let sql = format!(
         "SELECT id, stream_id AS stream, protocol, edge, ip, started_at, ended_at, reason, bytes, first_picture_ms, round_trip_ms,
-                jitter_ms, loss_percent, stalled_ms, rendition
+                jitter_ms, loss_percent, stalled_ms, rendition, viewer_id
          FROM views
          WHERE stream_id = $1 AND ($2::timestamptz IS NULL OR ended_at >= $2) AND ($3::timestamptz IS NULL OR started_at < $3)
            AND (NOT $4 OR {POOR}) AND ($5::timestamptz IS NULL OR (started_at, id) < ($5, $6))
@@ -117,7 +128,8 @@ pub async fn list(
                 jitter_ms,
                 loss_percent,
                 stalled_ms,
-                rendition
+                rendition,
+                viewer_id
             }
         )
     })

@@ -35,7 +35,16 @@ async fn a_returning_viewer_is_one_view() {
     }
     // The queue delivers at least once.
     for _ in 0..2 {
-        store(&scene.control().parts.ports.pg, views.iter().cloned().map(Viewing::Ended).collect()).await.unwrap();
+        store(
+            &scene.control().parts.ports.pg,
+            views
+                .iter()
+                .cloned()
+                .map(|view| Viewing::Ended(control::store::pg::views::Ended { view, token: None }))
+                .collect(),
+        )
+        .await
+        .unwrap();
         for (host, (sessions, expected)) in cases.iter().enumerate() {
             assert_eq!(
                 scene.test.database.count(&format!("views WHERE ip = '192.0.2.{host}'")).await,

@@ -323,15 +323,7 @@ async fn make(api: &Api, title: &str) -> anyhow::Result<(StreamId, String)> {
 }
 
 async fn token(api: &Api, stream: &StreamId, action: Role) -> anyhow::Result<String> {
-    let body = CreateToken {
-        action,
-        ttl_seconds: Some(86_400),
-        single_use: false,
-        ip: None,
-        link: false,
-        preview: false,
-        name: None,
-    };
+    let body = CreateToken { ttl_seconds: Some(86_400), ..CreateToken::new(action) };
     Ok(api.create_token(stream, &body).await.map(|issued| issued.token)?)
 }
 

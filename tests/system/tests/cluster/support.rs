@@ -139,15 +139,7 @@ impl Up {
     }
 
     pub(crate) async fn token(&self, stream: &StreamId, action: Role) -> IssuedToken {
-        let body = CreateToken {
-            action,
-            ttl_seconds: Some(600),
-            single_use: false,
-            ip: None,
-            link: false,
-            preview: false,
-            name: None,
-        };
+        let body = CreateToken { ttl_seconds: Some(600), ..CreateToken::new(action) };
         self.user.create_token(stream, &body).await.unwrap()
     }
 

@@ -1,6 +1,6 @@
 //! Merges the sessions of a viewer who reconnected around an encoder's dropout into one view.
 //!
-//! Players carry no identity, so sessions are paired by address and time. A merged view lasts until its last session ends, which keeps
+//! Sessions are paired by address, time and viewer id. A merged view lasts until its last session ends, which keeps
 //! concurrent viewers behind one address apart.
 
 use crate::store::pg::{Pg, StoreResult, column};
@@ -39,6 +39,7 @@ const MERGE: &str = "
 WITH earlier AS (
     SELECT e.id FROM views l JOIN views e ON e.stream_id = l.stream_id AND hashinet(e.ip) = hashinet(l.ip) AND e.ip = l.ip
     WHERE l.id = $1 AND e.started_at < least(l.started_at, $3) AND e.reason NOT IN ('kicked', 'revoked')
+      AND e.viewer_id IS NOT DISTINCT FROM l.viewer_id
       AND e.ended_at BETWEEN $2 AND l.started_at + CASE WHEN e.reason = 'client_left' THEN $4 ELSE $5 END * interval '1 second'
       AND NOT EXISTS (SELECT 1 FROM merged_views WHERE view_id = $1)
     ORDER BY e.ended_at DESC LIMIT 1

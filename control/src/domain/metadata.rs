@@ -1,0 +1,52 @@
+//! The limits of what an application attaches to its streams and viewers.
+
+use super::text::{is_forbidden, name};
+use cluster::Invalid;
+use proto::{api::CreateToken, session::Role};
+use std::collections::BTreeMap;
+
+const DESCRIPTION_CHARS_MAX: usize = 1_000;
+const KEYS_MAX: usize = 20;
+const KEY_LEN_MAX: usize = 40;
+/// All keys and values together.
+const BYTES_MAX: usize = 4_096;
+const VIEWER_ID_CHARS_MAX: usize = 128;
+
+/// Checks and trims a description. It may be empty, and may have several lines.
+pub fn description(text: &str) -> Result<String, Invalid> {
+    let text = text.trim().replace("\r\n", "\n");
+    let valid = text.chars().count() <= DESCRIPTION_CHARS_MAX && !text.contains(|c| c != '\n' && is_forbidden(c));
+    let rule = "must have at most 1000 characters, without control or text direction characters";
+    valid.then_some(text).ok_or(Invalid { field: "description", rule })
+}
+
+pub fn check(metadata: &BTreeMap<String, String>) -> Result<(), Invalid> {
+    let is_key = |key: &String| {
+        (1..=KEY_LEN_MAX).contains(&key.len()) && key.bytes().all(|b| b.is_ascii_alphanumeric() || b"_-.".contains(&b))
+    };
+    let bytes: usize = metadata.iter().map(|(key, value)| key.len() + value.len()).sum();
+    let rule = if metadata.len() > KEYS_MAX || bytes > BYTES_MAX {
+        "must have at most 20 keys and 4096 bytes"
+    } else if !metadata.keys().all(is_key) {
+        "must have keys of 1 to 40 ASCII letters, digits, _, - and ."
+    } else if metadata.values().any(|value| value.contains(is_forbidden)) {
+        "must have values without control or text direction characters"
+    } else {
+        return Ok(());
+    };
+    Err(Invalid { field: "metadata", rule })
+}
+
+/// Parses the filter `KEY:VALUE`.
+pub fn filter(text: &str) -> Result<BTreeMap<String, String>, Invalid> {
+    let (key, value) = text.split_once(':').ok_or(Invalid { field: "metadata", rule: "must be KEY:VALUE" })?;
+    let pair = BTreeMap::from([(key.to_owned(), value.to_owned())]);
+    check(&pair).map(|()| pair)
+}
+
+/// Checks and trims the viewer id of a new token.
+pub fn viewer_id(token: &CreateToken) -> Result<Option<String>, Invalid> {
+    let rule = "needs a play token, and 1 to 128 visible characters without control or text direction characters";
+    let checked = |id| name(id, VIEWER_ID_CHARS_MAX).filter(|_| token.action == Role::Play);
+    token.viewer_id.as_deref().map(|id| checked(id).ok_or(Invalid { field: "viewer_id", rule })).transpose()
+}
