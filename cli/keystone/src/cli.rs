@@ -4,12 +4,14 @@ mod edges;
 mod ids;
 mod ladder;
 mod recordings;
+mod streams;
 mod users;
 mod webhooks;
 
 pub use edges::EdgesCommand;
 pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
+pub use streams::StreamsCommand;
 pub use users::{Limit, QuotaArgs, UsersCommand};
 pub use webhooks::WebhooksCommand;
 
@@ -59,6 +61,13 @@ pub enum Command {
         api: ApiArgs,
         #[command(subcommand)]
         command: UsersCommand,
+    },
+    /// List, create, show and end streams.
+    Streams {
+        #[command(flatten)]
+        api: ApiArgs,
+        #[command(subcommand)]
+        command: StreamsCommand,
     },
     /// List, start, stop, download and delete recordings of a stream.
     Recordings {
@@ -300,6 +309,7 @@ mod tests {
                 "nodes",
                 "edges",
                 "users",
+                "streams",
                 "recordings",
                 "webhooks",
                 "health",

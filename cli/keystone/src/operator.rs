@@ -17,12 +17,14 @@ mod recordings;
 mod route;
 mod shown;
 mod status;
+mod streams;
 mod table;
 mod users;
 mod webhooks;
 
 use crate::cli::{
-    ApiArgs, EdgesCommand, Ladder, Login, NodesCommand, RecordingsCommand, Status, UsersCommand, WebhooksCommand,
+    ApiArgs, EdgesCommand, Ladder, Login, NodesCommand, RecordingsCommand, Status, StreamsCommand, UsersCommand,
+    WebhooksCommand,
 };
 use client::ApiClient;
 pub use client::ClientError;
@@ -110,6 +112,21 @@ pub async fn users(api: ApiArgs, command: UsersCommand, config: Config) -> anyho
         UsersCommand::Quota(args) => users::quota(&mut client, &args).await?,
         UsersCommand::UnlinkSso { email } => users::unlink_sso(&mut client, &email).await?,
         UsersCommand::SetRole { email, role } => users::set_role(&mut client, &email, &role).await?,
+    };
+    shown.print(api.json);
+    Ok(ExitCode::SUCCESS)
+}
+
+/// `keystone streams …`.
+pub async fn streams(api: ApiArgs, command: StreamsCommand, config: Config) -> anyhow::Result<ExitCode> {
+    let mut client = ApiClient::open(&api, &config).await?;
+    let shown = match command {
+        StreamsCommand::List { all } => streams::list(&mut client, all).await?,
+        StreamsCommand::Create { title, visibility, record } => {
+            streams::create(&mut client, &title, &visibility, record).await?
+        }
+        StreamsCommand::Show { stream } => streams::show(&mut client, &stream).await?,
+        StreamsCommand::End { stream } => streams::end(&mut client, &stream).await?,
     };
     shown.print(api.json);
     Ok(ExitCode::SUCCESS)

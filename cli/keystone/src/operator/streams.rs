@@ -1,0 +1,95 @@
+//! `keystone streams …`.
+
+use super::{
+    client::{ApiClient, ClientError},
+    read::text,
+    shown::Shown,
+    table::Table,
+};
+use serde_json::{Value, json};
+
+/// Streams read at most.
+const STREAMS_MAX: usize = 10_000;
+/// The labels of a stream's details, and where each is in the response.
+const DETAILS: [(&str, &str); 14] = [
+    ("id", "/stream/id"),
+    ("title", "/stream/title"),
+    ("visibility", "/stream/visibility"),
+    ("metadata", "/stream/metadata"),
+    ("viewers", "/stream/live/viewers"),
+    ("stream key", "/stream_key"),
+    ("rtmp", "/ingest/rtmp"),
+    ("srt", "/ingest/srt"),
+    ("whip", "/ingest/whip"),
+    ("watch", "/playback/watch"),
+    ("embed", "/playback/embed"),
+    ("hls", "/playback/hls"),
+    ("whep", "/playback/whep"),
+    ("play token", "/play_token/token"),
+];
+
+pub(crate) async fn list(client: &mut ApiClient, all: bool) -> Result<Shown, ClientError> {
+    let owner = if all { "all" } else { "me" };
+    let (streams, more) = client.all(&format!("/v1/streams?owner={owner}&limit=200"), STREAMS_MAX).await?;
+    let mut table = Table::new(&["stream", "state", "viewers", "visibility", "owner", "title"]);
+    for stream in &streams {
+        let of = |field| text(stream, &[field]);
+        table.row(vec![
+            of("/id"),
+            state(stream).to_owned(),
+            of("/live/viewers"),
+            of("/visibility"),
+            of("/owner_handle"),
+            of("/title"),
+        ]);
+    }
+    let shown = Shown::lines(table.lines(), Value::Array(streams));
+    Ok(if more { shown.noting(format!("Only the newest {STREAMS_MAX} streams are listed.")) } else { shown })
+}
+
+pub(crate) async fn create(
+    client: &mut ApiClient,
+    title: &str,
+    visibility: &str,
+    record: bool,
+) -> Result<Shown, ClientError> {
+    let created =
+        client.post("/v1/streams", &json!({ "title": title, "visibility": visibility, "record": record })).await?;
+    Ok(Shown::lines(details(&created), created).noting("The stream is created. Its key is shown only once."))
+}
+
+pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {
+    let stream = client.get(&format!("/v1/streams/{id}")).await?;
+    let ingest = client.get(&format!("/v1/streams/{id}/ingest")).await?;
+    let playback = client.get(&format!("/v1/streams/{id}/playback")).await?;
+    let report = json!({ "stream": stream, "ingest": ingest, "playback": playback });
+    Ok(Shown::lines(details(&report), report))
+}
+
+pub(crate) async fn end(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {
+    client.post(&format!("/v1/streams/{id}:end"), &json!({})).await?;
+    Ok(Shown::line(format!("{id} is offline."), json!({})))
+}
+
+fn state(stream: &Value) -> &'static str {
+    ["live", "reconnecting"].into_iter().find(|state| stream[state].is_object()).unwrap_or("offline")
+}
+
+fn details(report: &Value) -> Vec<String> {
+    let present = DETAILS.into_iter().filter(|(_, at)| report.pointer(at).is_some());
+    let rows = present.map(|(label, at)| (label, text(report, &[at])));
+    let state = ("state", state(&report["stream"]).to_owned());
+    rows.chain([state]).map(|(label, value)| format!("{label:<10}  {value}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn details_leave_out_what_is_absent() {
+        let report = json!({ "stream": { "id": "cam1", "live": { "viewers": 2 } } });
+        assert_eq!(details(&report), ["id          cam1", "viewers     2", "state       live"]);
+        assert_eq!([json!({ "reconnecting": {} }), json!({})].each_ref().map(state), ["reconnecting", "offline"]);
+    }
+}
