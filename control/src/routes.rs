@@ -122,6 +122,8 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/streams/{stream}/recordings/{recording}", Anyone, http::recordings::get),
         row(Method::PATCH, "/v1/streams/{stream}/recordings/{recording}", Owner, http::recordings::update),
         row(Method::DELETE, "/v1/streams/{stream}/recordings/{recording}", Owner, http::recordings::delete),
+        row(Method::GET, "/v1/streams/{stream}/recordings/{recording}/download", Owner, http::recordings::download),
+        row(Method::GET, "/v1/recordings", User, http::recordings::list_own),
         row(Method::GET, "/v1/recordings/storage", Admin, http::recordings::storage),
         row(Method::POST, "/v1/recordings/storage:adopt", Admin, http::recordings::adopt_store),
         row(Method::GET, "/v1/streams/{stream}/outputs", Owner, http::outputs::list),

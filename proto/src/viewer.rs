@@ -9,7 +9,7 @@
 //! edge length u8 + bytes | mac [16]`.
 
 use crate::{
-    ids::{EdgeId, SessionId, StreamId, TokenId},
+    ids::{EdgeId, RecordingId, SessionId, StreamId, TokenId},
     secret::{ClusterSecret, Keyring, MAC_BYTES, Purpose, same, short_mac},
     ticket::{Reader, origin_of, put_origin},
 };
@@ -24,6 +24,16 @@ pub const VIEWER_LEN_MAX: usize = 160;
 pub const LIFE_SECONDS: u64 = 24 * 3_600;
 
 const VERSION: u8 = 1;
+/// A playback has no session. In place of a session id, its viewer value has so many bytes of the recording's id, and then the mark.
+pub const PLAYBACK_PREFIX_LEN: usize = 8;
+pub const PLAYBACK_MARK: &[u8; 8] = b"playback";
+
+/// The [`Viewer::session`] of a value that opens this recording only.
+pub fn playback_id(recording: RecordingId) -> SessionId {
+    let mut bytes = *recording.as_bytes();
+    bytes.iter_mut().skip(PLAYBACK_PREFIX_LEN).zip(PLAYBACK_MARK).for_each(|(byte, mark)| *byte = *mark);
+    SessionId::from_bytes(bytes)
+}
 
 /// What an edge admitted.
 #[derive(Debug, Clone, PartialEq, Eq)]

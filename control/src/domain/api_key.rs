@@ -34,6 +34,7 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
         ("streams" | "streamers" | "pictures" | "broadcasts" | "history", _) => {
             Some((Scope::StreamsRead, Scope::StreamsWrite))
         }
+        ("recordings", _) if route == "/v1/recordings" => Some((Scope::StreamsRead, Scope::StreamsWrite)),
         ("events", _) => Some((Scope::EventsRead, Scope::EventsRead)),
         ("webhooks", _) => Some((Scope::WebhooksRead, Scope::WebhooksWrite)),
         ("cluster" | "nodes" | "edges" | "controls" | "diagnostics" | "recordings", _) => {

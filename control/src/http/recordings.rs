@@ -2,9 +2,10 @@
 
 use super::{
     body::Json,
-    caller::{Admin, Anyone, Owner},
+    caller::{Admin, Anyone, Owner, User},
     page::{ByTime, PageQuery, page},
     public,
+    query::Query,
     streams::{TokenQuery, visible},
 };
 use crate::{
@@ -13,6 +14,7 @@ use crate::{
     error::ApiError,
     ports::Ports,
     quotas::AccountQuotas,
+    secrets::SharedSecrets,
     store::{
         cache::Cache,
         pg::{
@@ -24,18 +26,23 @@ use crate::{
 };
 use actix_web::{
     HttpRequest, HttpResponse,
+    http::header,
     web::{self, Data},
 };
 use cluster::hooks::Hooks;
 use proto::{
-    RecordingId, StreamId,
+    EdgeId, RecordingId, StreamId, TokenId,
     api::{AdoptStore, Page, Recording, RecordingStorage, UpdateRecording},
+    viewer::{self, Viewer, playback_id},
 };
 use serde::Deserialize;
 use serde_json::json;
 
 /// Most bytes of what an edge reports at once: [`proto::internal::WORK_ENTRIES_MAX`] entries of less than 1 KiB.
 pub(super) const WORK_BYTES_MAX: usize = 256 * 1024;
+
+/// How long a download URL is valid. Edges add the recording's duration and an allowance for pauses.
+const DOWNLOAD_SECONDS: u64 = 60;
 
 fn recording_in_path(req: &HttpRequest) -> Result<RecordingId, ApiError> {
     RecordingId::parse(req.match_info().query("recording")).map_err(|_| ApiError::RecordingNotFound)
@@ -94,6 +101,57 @@ pub async fn list(
     let found = store::list(&**pg, &stream, audience, after, limit + 1).await?;
     let found = found.into_iter().map(|recording| shown(recording, &req, &config)).collect();
     Ok(web::Json(page(found, limit, |last: &Recording| ByTime { at: last.started_at, id: last.id })))
+}
+
+/// List the recordings of all your streams
+///
+/// Newest first.
+#[utoipa::path(get, path = "/v1/recordings", tag = "recordings", security(("bearer" = [])), params(PageQuery),
+    responses((status = 200, body = Page<Recording>)))]
+pub async fn list_own(
+    user: User,
+    req: HttpRequest,
+    query: Query<PageQuery>,
+    pg: Data<Pg>,
+    config: Data<Config>,
+) -> Result<web::Json<Page<Recording>>, ApiError> {
+    let limit = query.limit()?;
+    let after = query.after::<ByTime<RecordingId>>()?.map(|place| (place.at, place.id));
+    let found = store::of_owner(&**pg, user.by.user, after, limit + 1).await?;
+    let found = found.into_iter().map(|recording| shown(recording, &req, &config)).collect();
+    Ok(web::Json(page(found, limit, |last: &Recording| ByTime { at: last.started_at, id: last.id })))
+}
+
+/// Download a recording
+///
+/// Redirects to its MP4, with a temporary credential for this recording only.
+#[utoipa::path(get, path = "/v1/streams/{stream}/recordings/{recording}/download", tag = "recordings", security(("bearer" = [])),
+    params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
+    responses((status = 302), (status = 404, description = "stream-not-found, recording-not-found")))]
+pub async fn download(
+    owner: Owner,
+    req: HttpRequest,
+    pg: Data<Pg>,
+    secrets: Data<SharedSecrets>,
+    config: Data<Config>,
+) -> Result<HttpResponse, ApiError> {
+    let found = store::get(&**pg, &owner.stream.0.id, Audience::Owner, recording_in_path(&req)?).await?;
+    let Recording { id, stream, mp4, .. } = shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config);
+    let now = kit::clock::unix();
+    // A play token would also open the live stream, and lose against the API key that clients send along after a redirect.
+    let value = Viewer {
+        session: playback_id(id),
+        token: Some(TokenId::from_bytes(kit::random::bytes())),
+        client: None,
+        edge: EdgeId::parse("control-api").map_err(ApiError::internal)?,
+        minted_at: now,
+        expires_at: now + DOWNLOAD_SECONDS,
+    };
+    let location = format!("{mp4}?{}={}", viewer::PARAM, value.seal(&secrets.get()?.keyring.current, &stream));
+    Ok(HttpResponse::Found()
+        .insert_header((header::LOCATION, location))
+        .insert_header((header::CACHE_CONTROL, "no-store"))
+        .finish())
 }
 
 /// Get a recording

@@ -22,7 +22,7 @@ use proto::{
     RecordingId, SessionId, StreamId, TokenId,
     internal::{RecordingAccess, RecordingAccessRequest},
     session::EndReason,
-    viewer::Viewer,
+    viewer::{PLAYBACK_MARK, PLAYBACK_PREFIX_LEN, Viewer, playback_id},
 };
 use std::{
     net::IpAddr,
@@ -37,9 +37,6 @@ const STALE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// A playback may outlast its token by the recording's duration plus this allowance for pauses, up to the maximum.
 const PAUSE_ALLOWANCE_SECONDS: u64 = 15 * 60;
 const PLAYBACK_SECONDS_MAX: u64 = 12 * 3_600;
-/// A playback has no session. In place of a session id, its viewer value has so many bytes of the recording's id, and then the mark.
-const PLAYBACK_PREFIX_LEN: usize = 8;
-const PLAYBACK_MARK: &[u8; 8] = b"playback";
 
 /// What a request is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,12 +101,6 @@ impl Default for Lookups {
             recordings: Cache::builder().max_capacity(LOOKUPS_MAX).time_to_live(STALE_TIMEOUT).build(),
         }
     }
-}
-
-fn playback_id(recording: RecordingId) -> SessionId {
-    let mut bytes = *recording.as_bytes();
-    bytes[PLAYBACK_PREFIX_LEN..].copy_from_slice(PLAYBACK_MARK);
-    SessionId::from_bytes(bytes)
 }
 
 /// Playback values of 0.2.0 have the prefix without the mark.

@@ -6,7 +6,7 @@ pub mod reports;
 
 use super::{Db, Pg, Row, StoreResult, column};
 use proto::{
-    RecordingId, StreamId,
+    RecordingId, StreamId, UserId,
     api::Recording,
     internal::{InventoryEntry, RecordingAccess, RecordingAccessRequest, WORK_ENTRIES_MAX},
 };
@@ -83,6 +83,23 @@ pub async fn list(
     );
     let (at, id) = after.unzip();
     db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(recording)
+}
+
+/// The recordings of all of an account's streams, newest first.
+pub async fn of_owner(
+    db: &impl Db,
+    owner: UserId,
+    after: Option<(OffsetDateTime, RecordingId)>,
+    rows_max: i64,
+) -> StoreResult<Vec<Recording>> {
+    let sql = format!(
+        "SELECT {COLUMNS} FROM recordings
+         WHERE deleted_at IS NULL AND stream_id IN (SELECT id FROM streams WHERE owner_id = $1 AND deleted_at IS NULL)
+           AND ($2::timestamptz IS NULL OR (started_at, id) < ($2, $3))
+         ORDER BY started_at DESC, id DESC LIMIT $4"
+    );
+    let (at, id) = after.unzip();
+    db.run(&sql, &[&owner, &at, &id, &rows_max]).await?.all(recording)
 }
 
 pub async fn get(

@@ -1,7 +1,11 @@
 //! Who sees a recording, in the API and at the edges.
 
-use crate::media::Scene;
-use proto::{RecordingId, internal::RecordingAccess};
+use crate::{helpers::send, media::Scene};
+use proto::{
+    RecordingId,
+    internal::RecordingAccess,
+    viewer::{Viewer, playback_id},
+};
 use serde_json::{Value, json};
 
 async fn access(scene: &Scene, stream: &str, recording: RecordingId, token: &Value) -> RecordingAccess {
@@ -75,5 +79,28 @@ async fn edges_learn_of_revoked_tokens_disabled_owners_and_deletions() {
     };
     assert_eq!(page(Value::Null).await, json!([{ "id": id, "stream": scene.stream, "ready": false }]));
     assert_eq!(page(json!(id)).await, json!([]));
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn an_api_key_lists_and_downloads_its_accounts_recordings() {
+    let (scene, id) = Scene::recorded("private").await;
+    let (control, eve) = (scene.control(), scene.control().user("eve").await);
+    let body = json!({ "name": "Archive", "scopes": ["streams:read"] });
+    let key = control.post("/v1/auth/api-keys", Some(&scene.owner), body).await.is(201).body;
+    let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();
+    let get = |path: &str| send(client.get(format!("{}{path}", control.url)).bearer_auth(key["key"].as_str().unwrap()));
+    let listed = get("/v1/recordings").await.is(200).body;
+    assert_eq!(listed["items"][0]["id"], json!(id));
+    assert_eq!(control.get("/v1/recordings", Some(&eve)).await.is(200).body["items"], json!([]));
+    get("/v1/recordings/storage").await.is_problem(403, "scope-missing");
+
+    let path = scene.path(&format!("/recordings/{id}/download"));
+    control.get(&path, Some(&eve)).await.is(404);
+    let redirect = get(&path).await.is(302);
+    let (url, value) = redirect.header("location").unwrap().split_once("?v=").unwrap();
+    assert_eq!(listed["items"][0]["mp4"], url);
+    let value = Viewer::open(value, &control.parts.ports.secrets.get().unwrap().keyring, &scene.stream).unwrap();
+    assert_eq!(value.session, playback_id(id));
     scene.stop().await;
 }
