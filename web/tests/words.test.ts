@@ -63,6 +63,7 @@ test.each([
 describe("recipes", () => {
   const ingest = {
     whip: "https://live.example/rtc/v1/whip/cam1",
+    rtmp: "rtmp://live.example/live/cam1?token={key}",
     rtmp_server: "rtmp://live.example/live",
     rtmp_stream_key: "cam1?token={key}",
     whip_backup: "https://live.example/rtc/v1/whip/cam1?backup=1",
