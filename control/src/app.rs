@@ -332,7 +332,8 @@ fn serve(parts: Parts, listener: std::net::TcpListener) -> anyhow::Result<Server
             .configure(|app| parts.register(app))
             .configure(routes::configure)
             .wrap(from_fn(observe::observe))
-            .wrap(Condition::new(!origins.is_empty(), cors(origins)))
+            .wrap(Condition::new(!origins.is_empty(), cors::for_origins(origins)))
+            .wrap(from_fn(cors::for_players))
     };
     let server = HttpServer::new(app)
         .workers(workers)

@@ -6,6 +6,7 @@ pub mod auth;
 pub mod body;
 pub mod caller;
 pub mod cluster;
+pub mod cors;
 pub mod diagnostics;
 pub mod edges;
 pub mod events;
@@ -40,31 +41,6 @@ pub mod transcoding;
 pub mod users;
 pub mod views;
 pub mod webhooks;
-
-use actix_cors::Cors;
-use actix_web::http::{Method, header};
-
-/// Seconds for which a browser may keep the answer to a preflight.
-const PREFLIGHT_SECONDS: usize = 3600;
-
-/// Lets pages of these origins call the API, with credentials (the refresh cookie).
-pub fn cors(origins: &[String]) -> Cors {
-    let cors = Cors::default()
-        .allowed_methods([Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE])
-        .allowed_headers([header::AUTHORIZATION, header::CONTENT_TYPE])
-        .allowed_headers(["idempotency-key", "x-keystone", "x-request-id", "last-event-id"])
-        .expose_headers([
-            "retry-after",
-            "x-request-id",
-            "location",
-            "idempotency-replayed",
-            "link",
-            "x-keystone-truncated",
-        ])
-        .supports_credentials()
-        .max_age(PREFLIGHT_SECONDS);
-    origins.iter().fold(cors, |cors, origin| cors.allowed_origin(origin))
-}
 
 proto::labels! {
     /// Who may use a route.

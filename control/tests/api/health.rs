@@ -81,6 +81,30 @@ async fn cors_lets_named_origins_in() {
 }
 
 #[actix_web::test]
+async fn any_page_reads_what_the_player_needs_without_credentials() {
+    let test = Test::start_with(&[("CONTROL_API_CORS_ORIGINS", "https://app.example")]).await;
+    let from = |origin: &str, method, path: &str| test.control.request(method, path).header("origin", origin);
+    for path in ["/v1/streams/cam1", "/v1/streams/cam1/recordings"] {
+        let stranger = send(from("https://blog.example", Method::GET, path)).await;
+        assert_eq!(stranger.header("access-control-allow-origin"), Some("*"), "{path}");
+        assert_eq!(stranger.header("access-control-allow-credentials"), None, "{path}");
+        let listed = send(from("https://app.example", Method::GET, path)).await;
+        assert_eq!(listed.header("access-control-allow-origin"), Some("https://app.example"), "{path}");
+        let preflight = from("https://blog.example", Method::OPTIONS, path)
+            .header("access-control-request-method", "GET")
+            .header("access-control-request-headers", "authorization");
+        assert_eq!(send(preflight).await.header("access-control-allow-origin"), None, "{path}");
+    }
+    for (method, path) in
+        [(Method::DELETE, "/v1/streams/cam1"), (Method::GET, "/v1/streams/cam1/keys"), (Method::GET, "/v1/streams")]
+    {
+        let answer = send(from("https://blog.example", method, path)).await;
+        assert_eq!(answer.header("access-control-allow-origin"), None, "{path}");
+    }
+    test.stop().await;
+}
+
+#[actix_web::test]
 async fn without_cors_settings_a_page_of_our_own_origin_works() {
     let test = Test::start().await;
     let answer = send(test.control.request(Method::GET, "/v1/streams").header("origin", "https://own.example")).await;
