@@ -7,10 +7,11 @@ import { fileURLToPath } from "node:url";
 const READY_MS = 90_000;
 const STOP_MS = 30_000;
 
-export async function startCluster() {
+/** @param {string[]} flags further ones for `keystone up` */
+export async function startCluster(flags = []) {
   const program = process.env.KEYSTONE_BIN ?? fileURLToPath(new URL("../../target/debug/keystone", import.meta.url));
   const data = mkdtempSync(`${tmpdir()}/ks-web-`);
-  const args = ["up", "--data", data, "--port-base", process.env.KEYSTONE_PORT_BASE ?? "free"];
+  const args = ["up", "--data", data, "--port-base", process.env.KEYSTONE_PORT_BASE ?? "free", ...flags];
   const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
   const ended = new Promise((done) => child.once("close", done));
   const said = [];
@@ -29,6 +30,7 @@ export async function startCluster() {
   }
   return {
     base: /^web +(\S+)$/m.exec(said.join(""))?.[1],
+    report: said.join(""),
     admin: JSON.parse(readFileSync(`${data}/admin.json`, "utf8")),
     killNode: (node) => kill(child.pid, data, node),
     edges: () => edges(child.pid, data, said.join("")),

@@ -31,6 +31,9 @@ pub struct Up {
     /// Serve on ports 80 and 443, and use the stores and addresses in the settings (docs/hosting.md). Requires SRS.
     #[arg(long, conflicts_with_all = ["deps_only", "observe", "host", "port_base"])]
     pub public: bool,
+    /// Also serve HTTPS with a certificate from a local CA, so that a phone on the network of `--host` can use its camera (docs/phone.md).
+    #[arg(long, conflicts_with_all = ["deps_only", "public"])]
+    pub https: bool,
 }
 
 /// What every cluster takes.
@@ -77,6 +80,7 @@ impl ClusterArgs {
             durable: defaults.durable,
             srt_passphrase: None,
             public: None,
+            https: false,
         }
     }
 }

@@ -3,6 +3,7 @@
 use crate::{
     child::Spec,
     data::{DataError, at},
+    https,
     plan::{Options, Plan},
     ports::{Ports, on_loopback},
     ready::Ready,
@@ -15,6 +16,8 @@ use std::{
 };
 
 const TEMPLATE: &str = include_str!("../../../deploy/Caddyfile.local");
+/// Comments out the lines of the template that only `--https` uses.
+const HTTPS_ONLY: &str = "#https ";
 
 /// Writes its Caddyfile. Caddy is ready when the API answers through it.
 pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
@@ -30,7 +33,11 @@ pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
         Some(_) => format!("http://127.0.0.1:{}/healthz", plan.ports.hooks()),
         None => format!("http://127.0.0.1:{}/api/healthz", plan.ports.caddy()),
     };
-    Ok(Spec { program: program.to_path_buf(), ready: Ready::Http { url }, ..spec })
+    let ready = match plan.options.https_origin(plan.ports) {
+        Some(origin) => Ready::Https { url: format!("{origin}/api/healthz"), root: https::root_certificate(plan) },
+        None => Ready::Http { url },
+    };
+    Ok(Spec { program: program.to_path_buf(), ready, ..spec })
 }
 
 fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String, TemplateError> {
@@ -40,13 +47,17 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
         Some(public) => (public.domain.clone().unwrap_or_else(|| ":80".to_owned()), String::new()),
         None => (format!("http://:{}", ports.caddy()), format!("bind {loopback}{others}")),
     };
+    let (template, site) = match options.https_origin(ports) {
+        Some(origin) => (TEMPLATE.replace(HTTPS_ONLY, ""), format!("{site}, {origin}")),
+        None => (TEMPLATE.to_owned(), site),
+    };
     let edges = on_loopback(options.shape.edges, |i| ports.edge_http(i), " ");
     let mut origins = vec![options.origin(ports)];
     let media = ["EDGE_BASE_URL", "HLS_BASE_URL"].into_iter().filter_map(|name| settings.get(name));
     origins.extend(media.filter_map(|url| reqwest::Url::parse(url).ok()).map(|url| url.origin().ascii_serialization()));
     origins.dedup();
     fill(
-        TEMPLATE,
+        &template,
         &[
             ("SITE", site),
             ("HOOK_PORT", ports.hooks().to_string()),
@@ -91,6 +102,14 @@ mod tests {
     fn another_host_is_listened_on_besides_loopback() {
         let host = "10.0.0.4".parse().unwrap();
         assert!(written(&Options { host, ..options() }).contains("bind 127.0.0.1 10.0.0.4\n"));
+    }
+
+    #[test]
+    fn https_is_served_beside_http_and_leaves_the_trust_store_alone() {
+        let text = written(&Options { host: "10.0.0.4".parse().unwrap(), https: true, ..options() });
+        assert!(text.contains("\nhttp://:8880, https://10.0.0.4:8443 {\n"), "{text}");
+        assert!(text.contains("\n\tlocal_certs\n\tskip_install_trust\n"), "{text}");
+        assert!(!written(&options()).contains("\tlocal_certs"));
     }
 
     #[test]

@@ -11,6 +11,7 @@ pub mod config;
 pub mod data;
 pub mod dotenv;
 pub mod env_file;
+pub mod https;
 pub mod node;
 pub mod observe;
 pub mod paths;

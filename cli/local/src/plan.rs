@@ -65,6 +65,8 @@ pub struct Options {
     pub srt_passphrase: Option<String>,
     /// How other machines reach it (`keystone up --public`).
     pub public: Option<Public>,
+    /// Whether Caddy also serves HTTPS, with a CA of its own (`keystone up --https`).
+    pub https: bool,
 }
 
 impl Options {
@@ -83,6 +85,7 @@ impl Options {
             durable: true,
             srt_passphrase: None,
             public: None,
+            https: false,
         }
     }
 
@@ -92,6 +95,11 @@ impl Options {
             Some(public) => public.origin(),
             None => format!("http://{}", SocketAddr::new(self.host, ports.caddy())),
         }
+    }
+
+    /// The second origin of `--https`.
+    pub fn https_origin(&self, ports: Ports) -> Option<String> {
+        self.https.then(|| format!("https://{}", SocketAddr::new(self.host, ports.https())))
     }
 }
 
@@ -293,7 +301,7 @@ fn needs_system_libsrt(config: &Config, options: &Options) -> bool {
 
 fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortError> {
     let wanted = |ports: Ports| match options.scope {
-        Scope::All => ports.of_all(options.shape),
+        Scope::All => ports.of_all(options.shape).into_iter().chain(options.https.then(|| ports.of_https())).collect(),
         Scope::Deps => ports.of_deps(options.shape),
     };
     match options.ports {

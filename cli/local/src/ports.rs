@@ -127,6 +127,11 @@ impl Ports {
         8880 + self.shift
     }
 
+    /// Caddy's HTTPS, with `--https`.
+    pub fn https(self) -> u16 {
+        8443 + self.shift
+    }
+
     /// Where media nodes send hooks and heartbeats; Caddy again.
     pub fn hooks(self) -> u16 {
         8881 + self.shift
@@ -219,6 +224,11 @@ impl Ports {
             all.push(udp(self.node_srt(k), format!("node-{k} SRT")));
         }
         all
+    }
+
+    /// The port that `--https` adds.
+    pub fn of_https(self) -> Port {
+        tcp(self.https(), "Caddy for HTTPS")
     }
 
     /// All ports of a whole cluster.

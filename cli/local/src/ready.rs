@@ -1,6 +1,11 @@
 //! How a child shows that it is ready. Each look is one short try; the supervisor repeats it until a deadline.
 
-use std::{fmt, net::SocketAddr, time::Duration};
+use std::{
+    fmt,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpStream,
@@ -21,6 +26,8 @@ pub enum Ready {
     Redis { address: SocketAddr, password: String },
     /// `GET` answers 200.
     Http { url: String },
+    /// `GET` answers 200, with a certificate from the CA in the PEM file `root`.
+    Https { url: String, root: PathBuf },
     /// `GET` answers with SRS's JSON and `"code": 0`.
     Srs {
         /// `/api/v1/versions` of the node.
@@ -34,7 +41,7 @@ impl fmt::Debug for Ready {
             Self::Running => f.write_str("its start"),
             Self::Postgres { .. } => f.write_str("a PostgreSQL session"),
             Self::Redis { address, .. } => write!(f, "PONG from {address}"),
-            Self::Http { url } => write!(f, "200 from {url}"),
+            Self::Http { url } | Self::Https { url, .. } => write!(f, "200 from {url}"),
             Self::Srs { url } => write!(f, "code 0 from {url}"),
         }
     }
@@ -47,7 +54,8 @@ impl Ready {
                 Self::Running => Ok(()),
                 Self::Postgres { url } => connect(url).await.map(|_| ()).map_err(|error| error.to_string()),
                 Self::Redis { address, password } => redis(*address, password).await,
-                Self::Http { url } => http(url).await.map(|_| ()),
+                Self::Http { url } => http(client(), url).await.map(|_| ()),
+                Self::Https { url, root } => http(client_trusting(root)?, url).await.map(|_| ()),
                 Self::Srs { url } => srs(url).await,
             }
         };
@@ -80,8 +88,8 @@ async fn redis(address: SocketAddr, password: &str) -> Result<(), String> {
     }
 }
 
-async fn http(url: &str) -> Result<bytes::Bytes, String> {
-    let response = client().get(url).send().await.map_err(|error| root_cause(&error))?;
+async fn http(client: reqwest::Client, url: &str) -> Result<bytes::Bytes, String> {
+    let response = client.get(url).send().await.map_err(|error| root_cause(&error))?;
     let status = response.status();
     let body = response.bytes().await.map_err(|error| root_cause(&error))?;
     if status == reqwest::StatusCode::OK {
@@ -92,7 +100,7 @@ async fn http(url: &str) -> Result<bytes::Bytes, String> {
 }
 
 async fn srs(url: &str) -> Result<(), String> {
-    let body = http(url).await?;
+    let body = http(client(), url).await?;
     let value: serde_json::Value = serde_json::from_slice(&body).map_err(|error| error.to_string())?;
     if value["code"] == 0 { Ok(()) } else { Err(format!("it answered {value}")) }
 }
@@ -104,6 +112,12 @@ fn client() -> reqwest::Client {
         .pool_max_idle_per_host(0)
         .build()
         .expect("a client without certificates of its own can always be built")
+}
+
+fn client_trusting(root: &Path) -> Result<reqwest::Client, String> {
+    let pem = std::fs::read(root).map_err(|error| format!("{}: {error}", root.display()))?;
+    let root = reqwest::Certificate::from_pem(&pem).map_err(|error| root_cause(&error))?;
+    reqwest::Client::builder().no_proxy().tls_certs_only([root]).build().map_err(|error| root_cause(&error))
 }
 
 /// The innermost error: `reqwest`'s own text only says that sending failed.

@@ -29,6 +29,7 @@ pub fn table(cluster: &Cluster) -> Vec<String> {
 fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
     let (ports, shape) = (plan.ports, plan.options.shape);
     rows.push(("web".into(), origin.to_owned()));
+    rows.extend(plan.options.https_origin(ports).map(|origin| ("HTTPS".into(), origin)));
     rows.push(("API".into(), format!("{origin}/api/v1/streams   (docs: {origin}/api/docs)")));
     rows.push(("WHIP, WHEP".into(), format!("{origin}/rtc/v1/whip/STREAM   {origin}/rtc/v1/whep/STREAM")));
     let at = |port| std::net::SocketAddr::new(plan.options.host, port);

@@ -43,6 +43,11 @@ fn both(plan: &Plan) -> Vec<Var> {
     vars
 }
 
+/// With `--https` it is empty, so that URLs follow each request: a phone's page may not use HTTP, and encoders do not trust the local CA.
+fn base_url(plan: &Plan, origin: &str) -> Var {
+    ("EDGE_BASE_URL", if plan.options.https { String::new() } else { origin.to_owned() })
+}
+
 /// All settings of control-api but its listen address. `origin` is where clients reach everything.
 pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
     let (public, nodes) = (plan.options.public.as_ref(), &plan.nodes);
@@ -58,7 +63,7 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         ("JWT_SECRET", plan.secrets.jwt.clone()),
         ("NODES_BOOTSTRAP", bootstrap.collect::<Vec<_>>().join(",")),
         ("NODES_SRT_ENCRYPTED", encrypted.collect::<Vec<_>>().join(",")),
-        ("EDGE_BASE_URL", origin.to_owned()),
+        base_url(plan, origin),
         ("CONTROL_API_CORS_ORIGINS", public.map_or(VITE_ORIGINS.to_owned(), Public::origin)),
     ]);
     if !is_off(plan, "EDGE_RTMP_LISTEN") {
@@ -79,7 +84,7 @@ pub fn edge(plan: &Plan, origin: &str) -> Vec<Var> {
     let mut vars = both(plan);
     vars.extend([
         ("SRS_UPSTREAM", plan.nodes.iter().map(Node::upstream).collect::<Vec<_>>().join(",")),
-        ("EDGE_BASE_URL", origin.to_owned()),
+        base_url(plan, origin),
         ("RECORDINGS_SPOOL", plan.data.join("recordings-waiting").display().to_string()),
         // For Caddy to notice; one edge alone has nobody to hand over to.
         ("EDGE_DRAIN_SECONDS", u8::from(plan.options.shape.edges > 1).to_string()),

@@ -7,7 +7,7 @@ use crate::{
     config::Config,
     dotenv,
     env_file::EnvFile,
-    observe,
+    https, observe,
     paths::{EmbeddedWebUi, repository},
     plan::{ClusterError, Options, Scope},
     public::Public,
@@ -36,6 +36,7 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
     let options = Options {
         public: args.public.then(|| Public::of(&config)),
         embedded_web_ui,
+        https: args.https,
         ..args.cluster.options(&root, &config, scope)
     };
     let mut cluster = match Cluster::start(options, &config, &cancel).await {
@@ -46,6 +47,7 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
     for line in report::table(&cluster).into_iter().chain(report::notices(cluster.plan(), &config)) {
         say::out(&line);
     }
+    https::instructions(cluster.plan())?.iter().for_each(|line| say::out(line));
     if args.deps_only {
         let file = root.join(".env");
         dotenv::write(&file, cluster.plan())?;
