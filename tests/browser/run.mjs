@@ -17,8 +17,10 @@ import { launch } from "./browser.mjs";
 import { startCluster } from "./cluster.mjs";
 import { crash } from "./crash.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
+import { element } from "./element.mjs";
 import { embed } from "./embed.mjs";
 import { encoder } from "./encoder.mjs";
+import { https } from "./https.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
 import { player, tracks } from "./player.mjs";
@@ -35,7 +37,9 @@ const SCENARIOS = new Map(
     newcomer,
     phone,
     install,
+    https,
     embed,
+    element,
     share,
     recording,
     player,
@@ -95,7 +99,7 @@ async function one(name) {
   const said = [];
   let step = "start Chromium";
   const browser = await launch();
-  const blocked = name === "hls" ? await launch(NO_UDP) : undefined;
+  const blocked = ["hls", "element"].includes(name) ? await launch(NO_UDP) : undefined;
   const shot = (page, picture) => page.screenshot({ path: `${folder}/${picture}.png`, fullPage: true });
   try {
     const result = await scenario({

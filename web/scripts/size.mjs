@@ -14,10 +14,12 @@ const BUDGETS = [
   ["watch", "index.html", ["src/pages/watch.tsx"], 45],
   ["watch-german", "index.html", ["src/pages/watch.tsx", "src/text/de.ts"], 61],
   ["embed", "embed.html", [], 25],
+  ["element", "src/element/index.ts", [], 36],
   ["directory", "index.html", [], 40],
 ];
 
-const manifest = JSON.parse(await readFile(`${dist}.vite/manifest.json`, "utf8"));
+const read = async (name) => JSON.parse(await readFile(`${dist}.vite/${name}.json`, "utf8"));
+const manifest = { ...(await read("sites")), ...(await read("manifest")) };
 
 /** The entries' files and those they import statically, each once. */
 function files(entries, seen = new Set()) {

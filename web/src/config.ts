@@ -7,6 +7,9 @@ export const RTC_BASE: string = strip(import.meta.env.VITE_RTC_BASE ?? "/rtc");
 /** Where the edges' playlists and pictures are: `{LIVE_BASE}/{stream}.m3u8`, `.jpg`. */
 export const LIVE_BASE: string = strip(import.meta.env.VITE_LIVE_BASE ?? "/live");
 
+/** Resolves a URL under one of these bases against `server`, for a player on another site. */
+export const onServer = (url: string, server: string | undefined): string => (server ? new URL(url, server).href : url);
+
 function strip(base: string): string {
   return base.replace(/\/+$/, "");
 }

@@ -1,24 +1,17 @@
 /** `/embed/{stream}[/{recording}]`: the player alone, for other sites' frames. Nobody is signed in here: other sites' pages get no cookie of ours. */
 import { render } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import "./styles/tokens.css";
 import "./styles/base.css";
 import "./styles/parts.css";
 import "./styles/player.css";
 import "./styles/embed.css";
-import { problemOf } from "../rtc/src/problem";
-import type { Recording } from "./api/schema";
-import { API_BASE } from "./config";
+import { getStream, StartScreen, useEmbedded } from "./play/embedded";
 import { behind, currentToken, givenToken, startToken } from "./play/given";
 import { Stage } from "./play/stage";
-import type { StreamStatus } from "./play/status";
-import { type Choice, usePlayer } from "./play/use-player";
 import { common } from "./text/common";
 import { preferred, speak } from "./text/language";
-import { Icon } from "./ui/icons";
 import { lazy } from "./ui/lazy";
-
-const STATUS_INTERVAL_MS = 10_000;
 
 const [, id, recording] = /^\/embed\/([A-Za-z0-9_-]{1,64})(?:\/([0-9a-f]{32}))?\/?$/.exec(location.pathname) ?? [];
 
@@ -32,29 +25,15 @@ function option(name: string, fallback: boolean): boolean {
 
 function Embedded({ id }: { id: string }) {
   const video = useRef<HTMLVideoElement>(null);
-  const [choice, setChoice] = useState<Choice>("auto");
-  const [turn, setTurn] = useState(0);
   const [started, setStarted] = useState(option("autoplay", true));
   const [muted, setMuted] = useState(option("muted", started));
-  const [stream, setStream] = useState<StreamStatus>();
-  const [running, setRunning] = useState<string>();
-  // The player reports refusals itself, and keeps playing while control-api is down.
-  const read = async <T,>(path: string, use: (body: T) => void) =>
-    get<T>(path, await givenToken(id).catch(() => undefined)).then(use, () => undefined);
-  const refresh = () => read<StreamStatus>(id, setStream);
-  useEffect(() => poll(refresh), []);
-  const onAir = Boolean(stream?.live || stream?.reconnecting);
-  useEffect(() => {
-    if (!onAir) return setRunning(undefined);
-    const isRunning = (each: Recording) => each.state === "recording" && each.id === (recording ?? each.id);
-    return poll(() =>
-      read<{ items: Recording[] }>(`${id}/recordings`, ({ items }) => setRunning(items.find(isRunning)?.id)),
-    );
-  }, [onAir]);
-  const token = () => startToken(id, () => get(id));
-  const start = recording ? { id: recording, position: 0 } : undefined;
-  const playing = usePlayer(video, { id, choice, ready: started, turn, token, stream, refresh, running, start });
-  const again = () => setTurn(turn + 1);
+  const { refresh, ...player } = useEmbedded(video, {
+    id,
+    ready: started,
+    token: () => startToken(id, () => getStream(id)),
+    statusToken: () => givenToken(id),
+    start: recording ? { id: recording, position: 0 } : undefined,
+  });
   const play = () => setStarted(true);
   const bare = !option("controls", true);
   // The watch page would need the credential, and a link would hand it to the viewer.
@@ -63,7 +42,7 @@ function Embedded({ id }: { id: string }) {
     <main class="embed">
       <h1 class="sr">{common.watch.frame}</h1>
       {started ? (
-        <Stage {...{ video, playing, choice, again, muted, bare }} onChoose={setChoice}>
+        <Stage {...{ ...player, video, muted, bare }}>
           {linked && (
             <a class="press" href={location.pathname.replace("embed", "watch")} target="_blank" rel="noopener">
               {common.watch.open}
@@ -71,30 +50,11 @@ function Embedded({ id }: { id: string }) {
           )}
         </Stage>
       ) : (
-        <div class="curtain">
-          {!bare && (
-            <button type="button" class="primary big" onClick={play}>
-              <Icon name="play" /> {common.player.play}
-            </button>
-          )}
-        </div>
+        <StartScreen bare={bare} onPlay={play} />
       )}
-      {parent !== window && <FrameMessages {...{ video, playing, muted, setMuted, again, refresh }} start={play} />}
+      {parent !== window && <FrameMessages {...{ ...player, video, muted, setMuted, refresh }} start={play} />}
     </main>
   );
-}
-
-function poll(read: () => unknown): () => void {
-  read();
-  const timer = setInterval(() => document.hidden || read(), STATUS_INTERVAL_MS);
-  return () => clearInterval(timer);
-}
-
-/** Throws for a private stream without a valid token. */
-async function get<T>(path: string, token?: string): Promise<T> {
-  const response = await fetch(`${API_BASE}/v1/streams/${path}${token ? `?${new URLSearchParams({ token })}` : ""}`);
-  if (!response.ok) throw await problemOf(response);
-  return response.json();
 }
 
 document.documentElement.dataset.theme = "dark";

@@ -15,6 +15,7 @@ import { Icon } from "../ui/icons";
 import { lazy } from "../ui/lazy";
 import { Note } from "../ui/notice";
 import { Since, Streamer, StreamLamp, VisibilityTag } from "../ui/parts";
+import { pictureAt } from "../ui/picture";
 import { useSite } from "../ui/site";
 
 const Share = lazy(() => import("./watch-share").then((module) => module.Share));
@@ -73,7 +74,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
         onChoose={setChoice}
         onRefused={wayOut}
         startsAt={stream?.starts_at}
-        picture={stream?.picture}
+        poster={stream?.picture && pictureAt(stream.picture)}
         again={() => setTurn(turn + 1)}
         theatre={() => setWide(!wide)}
       />

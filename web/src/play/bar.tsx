@@ -11,7 +11,7 @@ import { bitrate, delay } from "../ui/time";
 import { type Controls, canFloat } from "./controls";
 import { useKeys } from "./keys";
 import { SeekBar } from "./seek-bar";
-import { SKIP_S, useTimeline } from "./timeline";
+import { SKIP_S, type Timeline, useTimeline } from "./timeline";
 import type { Choice, Playing } from "./use-player";
 
 interface Props {
@@ -21,6 +21,7 @@ interface Props {
   choice: Choice;
   onChoose: (choice: Choice) => void;
   theatre: (() => void) | undefined;
+  onTimeline?: ((timeline: Timeline | undefined) => void) | undefined;
   children: ComponentChildren;
 }
 
@@ -31,8 +32,9 @@ export function Bar(props: Props): JSX.Element {
   const [stats, setStats] = useState(false);
   const shown = controls.shown || paused || !flowing;
   const timeline = useTimeline(video.current, playing, paused, shown);
+  props.onTimeline?.(timeline);
   const captions = useCaptions(props);
-  useKeys({ controls, timeline, theatre, toggleCaptions: captions?.toggle });
+  useKeys(video, { controls, timeline, theatre, toggleCaptions: captions?.toggle });
   /** Video is about to play, so an open menu stays open. */
   const expected =
     !["refused", "blocked"].includes(state.state) && ["loading", "reconnecting", "interrupted"].includes(phase);

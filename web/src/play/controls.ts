@@ -1,6 +1,7 @@
 /** Pause, sound, picture-in-picture and full screen. They belong to the element, so they outlast a change of source. */
 import type { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { recall, remember } from "../ui/storage";
 import { isPaused, PAUSE_CHANGE, setPaused } from "./pause";
 import { followSystemPauses } from "./system-pause";
 
@@ -40,8 +41,11 @@ type AppleVideo = HTMLVideoElement & { webkitEnterFullscreen?: () => void };
 /** Firefox has its own button over every video, and no such function. */
 export const canFloat = (): boolean => "pictureInPictureEnabled" in document && document.pictureInPictureEnabled;
 
-function storedVolume(): number {
-  const stored = Number.parseFloat(localStorage.getItem(VOLUME) ?? "");
+/** The document, or the shadow root of `<keystone-player>`, outside of which only that element is visible. */
+export const rootOf = (node: Node | null): Document | ShadowRoot => (node?.getRootNode() ?? document) as Document;
+
+export function storedVolume(): number {
+  const stored = Number.parseFloat(recall(VOLUME));
   return stored > 0 && stored <= 1 ? stored : 1;
 }
 
@@ -75,7 +79,7 @@ export function useControls(
     element.muted = sound.muted;
     element.volume = sound.volume;
   }, [sound]);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const element = video.current;
     if (!element) return;
     followSystemPauses(element);
@@ -93,7 +97,7 @@ export function useControls(
       const next = { ...sound, ...change };
       if (change.volume !== undefined) {
         next.muted = change.volume === 0;
-        if (change.volume > 0) localStorage.setItem(VOLUME, String(change.volume));
+        if (change.volume > 0) remember(VOLUME, change.volume);
       }
       if (source !== "preview") startsMuted = next.muted;
       setSoundChosen(true);
@@ -106,12 +110,12 @@ export function useControls(
       wake();
     },
     fullScreen: () => {
-      if (document.fullscreenElement) void document.exitFullscreen();
+      if (rootOf(video.current).fullscreenElement) void document.exitFullscreen();
       else if (stage.current?.requestFullscreen) void stage.current.requestFullscreen().catch(() => undefined);
       else (video.current as AppleVideo | null)?.webkitEnterFullscreen?.();
     },
     float: () => {
-      if (document.pictureInPictureElement) void document.exitPictureInPicture();
+      if (rootOf(video.current).pictureInPictureElement) void document.exitPictureInPicture();
       else void video.current?.requestPictureInPicture().catch(() => undefined);
     },
     shown,

@@ -3,12 +3,10 @@ import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { currentToken, replaceToken } from "./given";
 import { PAUSE_CHANGE } from "./pause";
-import { execute, needsToken, renewalDelay, stateOf, type Target } from "./remote";
+import { execute, needsToken, renewalDelay, stateOf, type Target, TOKEN_REQUESTS_MAX } from "./remote";
 import type { Playing } from "./use-player";
 
 const PREFIX = "keystone:";
-/** Refusals in a row that ask for a token. More would loop with a page whose tokens are all refused. */
-const TOKEN_REQUESTS_MAX = 3;
 
 interface Props {
   video: RefObject<HTMLVideoElement | null>;

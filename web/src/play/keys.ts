@@ -1,6 +1,7 @@
 /** The player's keyboard shortcuts. */
+import type { RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { type Controls, canFloat } from "./controls";
+import { type Controls, canFloat, rootOf } from "./controls";
 import { SKIP_S, type Timeline } from "./timeline";
 
 const VOLUME_STEP = 0.1;
@@ -15,7 +16,7 @@ interface Targets {
   toggleCaptions: Action;
 }
 
-/** Letters work on the whole page. Keys that would scroll it need the focus in the player. */
+/** Letters work on the whole page, except on other sites. Keys that would scroll it need the focus in the player. */
 function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions }: Targets): Record<string, Action> {
   const inside = focus.closest(".stage") !== null;
   if (focus.closest(inside ? "select" : "input, select, textarea, [contenteditable]")) return {};
@@ -45,15 +46,20 @@ function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions
   };
 }
 
-export function useKeys(targets: Targets): void {
+export function useKeys(video: RefObject<HTMLVideoElement | null>, targets: Targets): void {
   const latest = useRef(targets);
   latest.current = targets;
   useEffect(() => {
+    const root = rootOf(video.current);
+    const scope = (root instanceof ShadowRoot ? root : window) as Pick<
+      Window,
+      "addEventListener" | "removeEventListener"
+    >;
     const pressed = (event: KeyboardEvent): void => {
-      if (event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
+      if (event.ctrlKey || event.metaKey || event.altKey || root.querySelector("dialog[open]")) return;
       const target = event.target instanceof Element ? event.target : document.body;
       // In full screen, the focus can be left on the page behind the player.
-      const { fullscreenElement } = document;
+      const { fullscreenElement } = root;
       const focus = fullscreenElement && !fullscreenElement.contains(target) ? fullscreenElement : target;
       const action = shortcuts(focus, latest.current)[event.key?.toLowerCase()];
       if (!action) return;
@@ -61,7 +67,7 @@ export function useKeys(targets: Targets): void {
       action();
       latest.current.controls.wake();
     };
-    addEventListener("keydown", pressed);
-    return () => removeEventListener("keydown", pressed);
+    scope.addEventListener("keydown", pressed);
+    return () => scope.removeEventListener("keydown", pressed);
   }, []);
 }

@@ -30,6 +30,7 @@ export interface Replay {
 }
 
 interface Options {
+  server?: string | undefined;
   token: () => Promise<string | undefined>;
   onState: (state: PlayerState) => void;
   onRates: (rates: HlsRates) => void;
@@ -88,7 +89,7 @@ export class RecordingPlayer implements Player {
 
   async #open(signal: AbortSignal): Promise<void> {
     const { video, replay, stream, options } = this;
-    const url = recordingAt({ stream, id: replay.id }, "m3u8", await options.token());
+    const url = recordingAt({ stream, id: replay.id, server: options.server }, "m3u8", await options.token());
     const [{ default: Library }] = await Promise.all([import("hls.js/light"), look(url)]);
     if (signal.aborted) return;
     const feed = Library.isSupported() ? this.#libraryFeed(Library, url, signal) : this.#nativeFeed(url, signal);

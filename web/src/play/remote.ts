@@ -11,6 +11,9 @@ const RENEWAL_INTERVAL_MIN_MS = 2_000;
 /** Timers overflow beyond this. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
+/** Refusals in a row that ask for a token. More would loop with a page whose tokens are all refused. */
+export const TOKEN_REQUESTS_MAX = 3;
+
 export interface Target {
   /** Absent until playback has been started. */
   video: HTMLVideoElement | null;
@@ -37,6 +40,9 @@ export type CommandError = "unknown-command" | "invalid-value" | "not-started" |
 const isBetween = (value: unknown, min: number, max: number): value is number =>
   typeof value === "number" && value >= min && value <= max;
 
+export const isToken = (value: unknown): value is string =>
+  typeof value === "string" && value.length <= TOKEN_LENGTH_MAX && /^[\w.~-]+$/.test(value);
+
 /** Runs a command, or returns why it was not run. `value` is unchecked input. */
 export function execute(target: Target, command: string, value: unknown): CommandError | undefined {
   const { video } = target;
@@ -60,16 +66,14 @@ export function execute(target: Target, command: string, value: unknown): Comman
     case "live":
       return void seeking.play(undefined);
     case "token":
-      if (typeof value !== "string" || value.length > TOKEN_LENGTH_MAX || !/^[\w.~-]+$/.test(value))
-        return "invalid-value";
-      return void target.setToken(value);
+      return isToken(value) ? void target.setToken(value) : "invalid-value";
     default:
       return "unknown-command";
   }
 }
 
 /** Holds no token, URL or message of the server. */
-export function stateOf({ video, playing }: Target, startsMuted: boolean): RemoteState {
+export function stateOf({ video, playing }: Pick<Target, "video" | "playing">, startsMuted: boolean): RemoteState {
   const { state, flowing, frozen, phase, way, seeking } = playing;
   const error = state.state === "refused" ? state.problem.code : state.state === "blocked" ? "media-blocked" : null;
   const started = video && (isPaused(video) ? "paused" : flowing && !frozen ? "playing" : phase);

@@ -6,10 +6,10 @@ import { Icon } from "../ui/icons";
 import { lazy } from "../ui/lazy";
 import { adviceFor, words } from "../ui/notice";
 import { Countdown } from "../ui/parts";
-import { pictureAt } from "../ui/picture";
 import { day } from "../ui/time";
 import { useControls } from "./controls";
 import { negotiationFailed } from "./status";
+import type { Timeline } from "./timeline";
 import type { Choice, Playing } from "./use-player";
 
 const Bar = lazy(() => import("./bar").then((module) => module.Bar), null);
@@ -28,8 +28,8 @@ interface Props {
   onRefused?: ComponentChildren;
   /** When the stream is going to start, if its owner said so. */
   startsAt?: string | null | undefined;
-  /** The stream's cover, while it is not live. */
-  picture?: string | null | undefined;
+  /** The URL of an image that is shown while there is no video. */
+  poster?: string | null | undefined;
   again: () => void;
   /** Makes the picture wider, where there is room. */
   theatre?: () => void;
@@ -39,12 +39,14 @@ interface Props {
   muted?: boolean;
   /** No controls: the page around the player brings its own. */
   bare?: boolean;
+  /** Reports the seek bar's timeline whenever it is drawn. */
+  onTimeline?: (timeline: Timeline | undefined) => void;
   /** More buttons. */
   children?: ComponentChildren;
 }
 
 export function Stage(props: Props): JSX.Element {
-  const { video, playing, choice, onChoose, theatre, bare, children } = props;
+  const { video, playing, choice, onChoose, theatre, bare, onTimeline, children } = props;
   const stage = useRef<HTMLElement>(null);
   const { state, flowing, frozen, way } = playing;
   const controls = useControls(
@@ -92,7 +94,7 @@ export function Stage(props: Props): JSX.Element {
         onPointerUp={pressed}
         onDblClick={bare ? undefined : controls.fullScreen}
       />
-      {!flowing && props.picture && <img class="backdrop" src={pictureAt(props.picture)} alt="" />}
+      {!flowing && props.poster && <img class="backdrop" src={props.poster} alt="" />}
       {!flowing && <Curtain {...props} />}
       {flowing && !paused && <Banner playing={playing} buffering={buffering} />}
       {flowing && paused && !bare && (
@@ -105,7 +107,7 @@ export function Stage(props: Props): JSX.Element {
           <Icon name="mute" /> {common.player.unmute}
         </button>
       )}
-      {!bare && <Bar {...{ video, playing, controls, choice, onChoose, theatre, children }} />}
+      {!bare && <Bar {...{ video, playing, controls, choice, onChoose, theatre, onTimeline, children }} />}
     </section>
   );
 }

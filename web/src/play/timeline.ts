@@ -46,7 +46,7 @@ interface Measured {
 
 /** Reads the length from the playlist. A recording's age is no substitute: it can begin with earlier segments, and dropouts are cut out. */
 function useLength({ seeking, frozen }: Playing, visible: boolean): Measured | undefined {
-  const { stream, running, replay } = seeking;
+  const { stream, server, running, replay } = seeking;
   const id = seeking.ready ? (replay?.id ?? running) : undefined;
   const [latest, setLatest] = useState<Measured>();
   const measured = latest?.id === id ? latest : undefined;
@@ -64,7 +64,9 @@ function useLength({ seeking, frozen }: Playing, visible: boolean): Measured | u
       let wait = LENGTH_INTERVAL_MS;
       try {
         token.current ??= await seeking.token();
-        const response = await fetch(recordingAt({ stream, id }, "m3u8", token.current), { signal: abort.signal });
+        const response = await fetch(recordingAt({ stream, id, server }, "m3u8", token.current), {
+          signal: abort.signal,
+        });
         if ([401, 403].includes(response.status)) token.current = undefined;
         if (!response.ok) throw new Error(`status ${response.status}`);
         const text = await response.text();
@@ -94,7 +96,7 @@ export function useTimeline(
   paused: boolean,
   visible: boolean,
 ): Timeline | undefined {
-  const { stream, running, replay, standalone, play } = playing.seeking;
+  const { stream, server, running, replay, standalone, play } = playing.seeking;
   const measured = useLength(playing, visible);
   const [, redraw] = useState(0);
   useEffect(() => {
@@ -139,6 +141,7 @@ export function useTimeline(
     seek,
     skip: (seconds) => seek(position() + (replay || seconds > 0 ? seconds : Math.min(seconds, -SKIP_S))),
     goLive: growing || !standalone ? goLive : undefined,
-    thumbnail: (at) => recordingAt({ stream, id: measured.id }, "jpg", measured.token, thumbnailTime(at, length)),
+    thumbnail: (at) =>
+      recordingAt({ stream, id: measured.id, server }, "jpg", measured.token, thumbnailTime(at, length)),
   };
 }

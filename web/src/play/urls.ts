@@ -1,4 +1,4 @@
-import { LIVE_BASE } from "../config";
+import { LIVE_BASE, onServer } from "../config";
 
 /** A playlist with its token; `undefined` for none. */
 export function addressed(playlist: string, token: string | undefined): string {
@@ -8,10 +8,14 @@ export function addressed(playlist: string, token: string | undefined): string {
   return url.href;
 }
 
-/** An address of a recording: its playlist (`m3u8`), file (`mp4`) or the picture (`jpg`) of a second. */
+/** The URL of a recording's playlist (`m3u8`), file (`mp4`), or thumbnail (`jpg`) at a second. */
 export const recordingAt = (
-  { stream, id }: { stream: string; id: string },
+  { stream, id, server }: { stream: string; id: string; server?: string | undefined },
   kind: "m3u8" | "mp4" | "jpg",
   token: string | undefined,
   second?: number,
-): string => addressed(`${LIVE_BASE}/${stream}/${id}.${kind}${second === undefined ? "" : `?at=${second}`}`, token);
+): string =>
+  addressed(
+    onServer(`${LIVE_BASE}/${stream}/${id}.${kind}${second === undefined ? "" : `?at=${second}`}`, server),
+    token,
+  );

@@ -8,8 +8,9 @@ import { type Player, type PlayerState, play } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
 import type { Rates } from "../../rtc/src/stats";
 import type { RenditionInfo } from "../api/schema";
-import { LIVE_BASE, RTC_BASE } from "../config";
+import { LIVE_BASE, onServer, RTC_BASE } from "../config";
 import { common } from "../text/common";
+import { recall, remember } from "../ui/storage";
 import type { HlsRates } from "./hls";
 import { autoplay } from "./pause";
 import type { Replay } from "./recording";
@@ -60,6 +61,7 @@ export interface Playing {
 
 interface Seeking {
   stream: string;
+  server: string | undefined;
   running: string | undefined;
   /** `undefined` while the live stream plays. */
   replay: Replay | undefined;
@@ -94,6 +96,8 @@ const RESTART_TIMEOUT_MS = 20_000;
 
 export interface Wanted {
   id: string;
+  /** The installation's origin, if it is not the page's. */
+  server?: string | undefined;
   choice: Choice;
   /** Not before it is known who asks. */
   ready: boolean;
@@ -111,9 +115,9 @@ export interface Wanted {
 }
 
 export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wanted): Playing {
-  const { id, running, start, ready, token, stream } = wanted;
+  const { id, server, running, start, ready, token, stream } = wanted;
   const [replay, setReplay] = useState(start);
-  const [captions, setCaptions] = useState(() => localStorage.getItem(CAPTIONS_KEY) === "true");
+  const [captions, setCaptions] = useState(() => recall(CAPTIONS_KEY) === "true");
   const { seek, ...playback } = usePlayback(
     video,
     replay ? { ...wanted, stream: undefined } : wanted,
@@ -127,14 +131,23 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
     else setReplay({ id: recording, position });
   };
   const setWanted = (on: boolean): void => {
-    localStorage.setItem(CAPTIONS_KEY, String(on));
+    remember(CAPTIONS_KEY, on);
     setCaptions(on);
   };
   const reported = Boolean(stream?.live?.media?.captions) && (!replay || replay.id === running);
   return {
     ...playback,
     captions: { reported, wanted: captions, setWanted },
-    seeking: { stream: id, running, replay, standalone: Boolean(start), ready, token: () => token("hls"), play },
+    seeking: {
+      stream: id,
+      server,
+      running,
+      replay,
+      standalone: Boolean(start),
+      ready,
+      token: () => token("hls"),
+      play,
+    },
   };
 }
 
@@ -212,7 +225,7 @@ const available = (pinned: string | undefined, renditions: readonly RenditionInf
 /** Runs the player of one protocol. */
 function useSession(
   video: RefObject<HTMLVideoElement | null>,
-  { id, ready, turn, token, stream }: Wanted,
+  { id, server, ready, turn, token, stream }: Wanted,
   way: Source,
   audioOnly: boolean,
   replay: Replay | undefined,
@@ -249,7 +262,7 @@ function useSession(
     const hlsToken = () => token("hls");
     const player: Session =
       way === "webrtc"
-        ? play(element, `${RTC_BASE}/v1/whep/${id}${rendition ? `?rendition=${rendition}` : ""}`, {
+        ? play(element, onServer(`${RTC_BASE}/v1/whep/${id}${rendition ? `?rendition=${rendition}` : ""}`, server), {
             token: () => token(way),
             audioOnly,
             dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
@@ -262,12 +275,12 @@ function useSession(
               import("./recording"),
               onState,
               ({ RecordingPlayer }) =>
-                new RecordingPlayer(element, id, replay, { token: hlsToken, onState, onRates: setRates }),
+                new RecordingPlayer(element, id, replay, { server, token: hlsToken, onState, onRates: setRates }),
             )
           : lazySession(import("./hls"), onState, ({ playHls }) =>
               playHls(
                 element,
-                `${LIVE_BASE}/${id}.m3u8`,
+                onServer(`${LIVE_BASE}/${id}.m3u8`, server),
                 hlsToken,
                 onState,
                 setRates,

@@ -2,6 +2,7 @@
  * The language of the page's texts: the one that was chosen here, else the browser's. English comes with the pages that show it; any other
  * language is one script, loaded before anything is shown in it.
  */
+import { recall, remember } from "../ui/storage";
 import { useStore } from "../ui/store";
 
 type Translation = typeof import("./de");
@@ -24,20 +25,20 @@ const base = (tag: string): string => tag.replace(/-.*/, "");
 const isLanguage = (tag: string): tag is Language => Object.hasOwn(LANGUAGES, tag);
 
 export function preferred(): Language {
-  return [localStorage.getItem(KEY) ?? "", ...navigator.languages.map(base)].find(isLanguage) ?? "en";
+  return [recall(KEY), ...navigator.languages.map(base)].find(isLanguage) ?? "en";
 }
 
-/** Shows all texts in a language, once they are there. */
-export async function speak(language: Language): Promise<void> {
+/** Loads a language and shows all texts in it. `root` gets its `lang` attribute. */
+export async function speak(language: Language, root: { lang: string } = document.documentElement): Promise<void> {
   translation = language === "en" ? undefined : await import("./de");
   now = language;
-  document.documentElement.lang = language;
+  root.lang = language;
   for (const listener of listeners) listener();
 }
 
 /** The same, from now on. */
 export function choose(language: Language): Promise<void> {
-  localStorage.setItem(KEY, language);
+  remember(KEY, language);
   return speak(language);
 }
 

@@ -9,7 +9,7 @@ export function usePopover(): { root: RefObject<HTMLDivElement | null>; open: bo
     if (!open) return;
     const outside = (event: Event) => {
       if (event instanceof KeyboardEvent && event.key !== "Escape") return;
-      if (event instanceof MouseEvent && event.target instanceof Node && root.current?.contains(event.target)) return;
+      if (event instanceof MouseEvent && root.current && event.composedPath().includes(root.current)) return;
       set(false);
     };
     document.addEventListener("click", outside);

@@ -118,6 +118,11 @@ async fn pages_come_from_the_build(up: &Up) {
         let script = reqwest::get(format!("{}{script}", up.cluster.origin())).await.unwrap();
         assert_eq!(header(&script, "cache-control"), "public, max-age=31536000, immutable");
     }
+    for path in ["/player.js", "/keystone-rtc.js"] {
+        let script = reqwest::get(format!("{}{path}", up.cluster.origin())).await.unwrap();
+        assert_eq!(header(&script, "cache-control"), "no-cache", "{path}");
+        assert_eq!(header(&script, "access-control-allow-origin"), "*", "{path}");
+    }
     let frame = reqwest::get(format!("{}/embed/some-stream", up.cluster.origin())).await.unwrap();
     assert!(
         header(&frame, "content-security-policy").ends_with("frame-ancestors *"),

@@ -1,0 +1,62 @@
+/** The element's play token: a fixed one, or the latest from the page's callback. */
+import type { KeystonePlayerElement, TokenCallback } from "../../rtc/src/element";
+import { Problem } from "../../rtc/src/problem";
+import { isToken, renewalDelay } from "../play/remote";
+
+const CALLBACK_TIMEOUT_MS = 10_000;
+/** How long a result without a readable expiry is used. */
+const REUSE_MS = 30_000;
+
+export class Tokens {
+  #kept: { token: Promise<string | undefined>; until: number } | undefined;
+
+  constructor(readonly given: KeystonePlayerElement["token"]) {}
+
+  get renewable(): boolean {
+    return typeof this.given === "function";
+  }
+
+  /** Calls the callback only when a token is due. Concurrent requests share one call. */
+  async get(): Promise<string | undefined> {
+    if (typeof this.given !== "function") return checked(this.given);
+    if (this.#kept && Date.now() < this.#kept.until) return this.#kept.token;
+    const kept = { token: ask(this.given).then(checked), until: Number.POSITIVE_INFINITY };
+    this.#kept = kept;
+    try {
+      const token = await kept.token;
+      kept.until = Date.now() + (renewalDelay(token, Date.now()) ?? REUSE_MS);
+      return token;
+    } catch (problem) {
+      kept.until = 0;
+      throw problem;
+    }
+  }
+
+  /** The server has refused the token. */
+  discard(): void {
+    this.#kept = undefined;
+  }
+}
+
+/** A failure counts as one of the network, so the player retries with backoff. */
+async function ask(callback: TokenCallback): Promise<unknown> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const timeout = new Promise((_, reject) => {
+    const message = `<keystone-player>: the token callback did not return within ${CALLBACK_TIMEOUT_MS} ms`;
+    timer = setTimeout(() => reject(new Error(message)), CALLBACK_TIMEOUT_MS);
+  });
+  try {
+    return await Promise.race([callback(), timeout]);
+  } catch (cause) {
+    reportError(cause);
+    throw new Problem(0, "network", "the token callback failed");
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function checked(value: unknown): string | undefined {
+  if (value === undefined || value === null || value === "") return undefined;
+  if (isToken(value)) return value;
+  throw new Problem(400, "invalid-token", "the page gave the player something that is not a token");
+}

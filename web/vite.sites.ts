@@ -1,0 +1,29 @@
+/** Builds the scripts for other sites, `/player.js` and `/keystone-rtc.js`; with `--mode package`, the player of the npm package. */
+import { defineConfig } from "vite";
+
+export default defineConfig(({ mode }) => {
+  const isPackage = mode === "package";
+  return {
+    // Chunks are found from the script's URL, not from the page's.
+    base: "./",
+    publicDir: false,
+    build: {
+      target: "es2022",
+      outDir: isPackage ? "rtc/dist/player" : "dist",
+      emptyOutDir: isPackage,
+      manifest: !isPackage && ".vite/sites.json",
+      license: isPackage && { fileName: "LICENSES.md" },
+      modulePreload: false,
+      rolldownOptions: {
+        input: { player: "src/element/index.ts", ...(!isPackage && { "keystone-rtc": "rtc/src/index.ts" }) },
+        // An entry's URL outlives a release, so lazily loaded chunks must not import from it.
+        preserveEntrySignatures: "strict",
+        checks: { bundlerTimings: false },
+        output: {
+          entryFileNames: "[name].js",
+          chunkFileNames: "assets/sites-[name]-[hash].js",
+        },
+      },
+    },
+  };
+});
