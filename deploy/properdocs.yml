@@ -42,6 +42,7 @@ nav:
       - HLS, HTTP-FLV and thumbnails: hls.md
       - Playback matrix: matrix.md
   - API:
+      - Quickstart: quickstart.md
       - Use the API: api.md
       - Rights and routes: rights.md
       - Errors: errors.md

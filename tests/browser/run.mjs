@@ -20,6 +20,7 @@ import { backup, dropout, resume } from "./dropout.mjs";
 import { element } from "./element.mjs";
 import { embed } from "./embed.mjs";
 import { encoder } from "./encoder.mjs";
+import { example } from "./example.mjs";
 import { https } from "./https.mjs";
 import { newcomer } from "./newcomer.mjs";
 import { install, phone } from "./phone.mjs";
@@ -40,6 +41,7 @@ const SCENARIOS = new Map(
     https,
     embed,
     element,
+    example,
     share,
     recording,
     player,
