@@ -181,7 +181,9 @@ async function menus({ step, page, first, second, shot }) {
     await shot(page, `element-${name}`);
   }
   await page.keyboard.press("Escape");
+  await second.locator(".stage").focus();
   await page.keyboard.press("c");
+  await has(second, { protocol: "webrtc" });
 }
 
 async function changes({ step, api, page, first, publicId, privateId }) {
@@ -227,7 +229,7 @@ async function changes({ step, api, page, first, publicId, privateId }) {
 
 async function finished({ step, api, second, privateId }) {
   step("the broadcast ends, and its recording plays to the end");
-  await api("POST", `streams/${privateId}:end`, {});
+  await api("POST", `streams/${privateId}:end`);
   await has(second, { state: "ended", ended: true });
   assert.ok((await heard(second)).includes("ended"));
   const list = async () => (await api("GET", `streams/${privateId}/recordings`)).items[0];

@@ -81,7 +81,7 @@ function Started({ load, source, tokens, poster, bare, muted, volume, onChange }
   };
   return (
     <>
-      <Stage {...{ ...player, playing, video, poster, muted, bare, onTimeline }} />
+      <Stage {...{ ...player, playing, video, poster, muted, bare, onTimeline }} role="group" />
       {bare && <HiddenTimeline video={video.current} playing={playing} onTimeline={onTimeline} />}
     </>
   );

@@ -41,6 +41,8 @@ interface Props {
   bare?: boolean;
   /** Reports the seek bar's timeline whenever it is drawn. */
   onTimeline?: (timeline: Timeline | undefined) => void;
+  /** Keeps it from being a landmark, where a page may have several players. */
+  role?: "group";
   /** More buttons. */
   children?: ComponentChildren;
 }
@@ -71,6 +73,7 @@ export function Stage(props: Props): JSX.Element {
     <section
       ref={stage}
       class="stage"
+      role={props.role}
       style={{ "--shape": shape }}
       tabIndex={-1}
       aria-label={common.player.player}
