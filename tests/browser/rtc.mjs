@@ -1,4 +1,5 @@
 /** The npm package as another company gets it: packed, installed, and the example of its README opened as a page of another origin. */
+import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
