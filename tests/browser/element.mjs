@@ -244,10 +244,17 @@ async function finished({ step, api, second, privateId }) {
   assert.deepEqual((await heard(second)).slice(-2), ["pause", "ended"]);
 }
 
-async function fallback({ step, blocked, said, site, page }) {
+async function fallback({ step, browser, said, site, page }) {
   step("HLS where the network blocks WebRTC, in German");
   await page.context().close();
-  const other = await open(blocked, said, { locale: "de" });
+  const other = await open(browser, said, { locale: "de" });
+  // As behind a firewall: the answer arrives, but none of its candidates can be reached.
+  await other.addInitScript(() => {
+    const set = RTCPeerConnection.prototype.setRemoteDescription;
+    RTCPeerConnection.prototype.setRemoteDescription = function ({ type, sdp }) {
+      return set.call(this, { type, sdp: sdp.replace(/^a=candidate:.*\r\n/gm, "") });
+    };
+  });
   await other.goto(site);
   const player = other.locator("#first");
   await has(player, { state: "playing", protocol: "hls" });

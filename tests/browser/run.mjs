@@ -101,7 +101,7 @@ async function one(name) {
   const said = [];
   let step = "start Chromium";
   const browser = await launch();
-  const blocked = ["hls", "element"].includes(name) ? await launch(NO_UDP) : undefined;
+  const blocked = name === "hls" ? await launch(NO_UDP) : undefined;
   const shot = (page, picture) => page.screenshot({ path: `${folder}/${picture}.png`, fullPage: true });
   try {
     const result = await scenario({
