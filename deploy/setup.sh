@@ -7,6 +7,7 @@
 #       packages  the other Debian packages
 #       tools     packages of Python and Node
 #   deploy/setup.sh machete              what looks for unused dependencies (`make test-audit`)
+#   deploy/setup.sh api                  the TypeScript client generator (`make test-openapi`)
 #   deploy/setup.sh hosts                what `make hosts` builds its network with
 #   deploy/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is
 set -eu
@@ -212,6 +213,7 @@ base) install_base ;;
 packages) install_packages "$(list missing_required)" "$(list missing_wanted)" ;;
 tools) install_tools ;;
 machete) install_machete ;;
+api) PATH="$PWD/$KS/bin:$PATH" npm --prefix tests/api ci --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null ;;
 hosts) install_packages "$(list missing_hosts)" "" ;;
 --check) check ;;
 *) die "there is no part $1: see the head of deploy/setup.sh" ;;

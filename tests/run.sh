@@ -45,7 +45,7 @@ stage_builtin() {
 }
 stage_browser() { KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
 stage_install() { tests/install.sh; }
-stage_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py; }
+stage_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && deploy/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
 stage_stores() { python3 tests/stores/managed.py; }
 stage_sim() { make -s sim SEEDS=10000; }
 stage_docs() { deploy/docs.sh; }

@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+"""Generates a Python and a TypeScript client from the OpenAPI document. Each creates a stream, whose URLs then publish and play it."""
+
+import importlib
+import json
+import os
+import shutil
+import sys
+import tempfile
+from pathlib import Path
+
+from control_api import PROGRAM
+
+HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "compat"))
+from harness import PASSWORD, Cluster, checksums, process, run, until  # noqa: E402
+
+FRAMES = 10
+ENCODER = "ffmpeg -v error -re -f lavfi -i testsrc=s=64x48:r=5 -c:v libx264 -tune zerolatency -pix_fmt yuv420p -g 5 -f flv".split()
+
+
+def python_client(folder: Path, url: str, key: str) -> list[str]:
+    """Returns the new stream's id, RTMP URL and HLS URL. The generator validates the document."""
+    (folder / "generator.json").write_text(json.dumps({"post_hooks": []}))
+    generate = [sys.executable, "-m", "openapi_python_client", "generate", "--meta", "none", "--config", "generator.json"]
+    run(*generate, "--path", "openapi.json", "--output-path", "generated", cwd=str(folder))
+    sys.path.append(str(folder))
+    package, models, create = (importlib.import_module(f"generated{name}") for name in ("", ".models", ".api.streams.streams_create"))
+    client = package.AuthenticatedClient(base_url=url, token=key, httpx_args={"trust_env": False})
+    created = create.sync(client=client, body=models.CreateStream(title="Python"))
+    assert isinstance(created, models.NewStream), created
+    return [created.stream.id, created.ingest.rtmp, f"{created.playback.hls}?token={created.play_token.token}"]
+
+
+def typescript_client(folder: Path, url: str, key: str) -> list[str]:
+    (folder / "node_modules").symlink_to(HERE / "node_modules")
+    shutil.copy(HERE / "client.ts", folder / "client.mts")
+    tools, cwd = HERE / "node_modules/.bin", str(folder)
+    run(tools / "openapi-typescript", "openapi.json", "-o", "schema.d.ts", cwd=cwd)
+    run(tools / "tsc", "--strict", "--module", "nodenext", "--target", "es2022", "client.mts", cwd=cwd)
+    return run("node", "client.mjs", env={"API_URL": url, "API_KEY": key}, cwd=cwd).split()
+
+
+def publish_and_play(cluster: Cluster, key: str, stream: str, rtmp: str, hls: str) -> None:
+    with process(cluster.home, *ENCODER, rtmp):
+        until("the stream is live", lambda: cluster.api("GET", f"/streams/{stream}", key).get("live"))
+        frames = checksums(hls, "-map", "0:v", "-fps_mode", "passthrough", "-frames:v", str(FRAMES))
+        assert len(set(frames)) == FRAMES, frames
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        (folder / "openapi.json").write_text(run(PROGRAM, "openapi"))
+        cluster = Cluster(Path(os.path.abspath(PROGRAM)).parent, folder)
+        with cluster.up():
+            cluster.api("POST", "/auth/register", body={"email": "developer@example.org", "password": PASSWORD})
+            scopes = {"name": "Test", "scopes": ["streams:write"]}
+            key = cluster.api("POST", "/auth/api-keys", cluster.login("developer"), scopes)["key"]
+            for client in (python_client, typescript_client):
+                publish_and_play(cluster, key, *client(folder, f"{cluster.origin}/api", key))
+    print("# pass 2")
+
+
+if __name__ == "__main__":
+    main()
