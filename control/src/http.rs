@@ -32,6 +32,7 @@ pub mod recordings;
 pub mod recordings_internal;
 pub mod sessions;
 pub mod site;
+pub mod sites;
 pub mod srt;
 pub mod stream_health;
 pub mod streamers;

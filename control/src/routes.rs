@@ -111,6 +111,7 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/streams/{stream}/keys", Owner, http::keys::list),
         row(Method::DELETE, "/v1/streams/{stream}/keys/{key}", Owner, http::keys::revoke),
         row(Method::GET, "/v1/streams/{stream}/preview", Anyone, http::preview::page),
+        row(Method::GET, "/v1/streams/{stream}/site-check", Anyone, http::sites::check),
         row(Method::GET, "/v1/oembed", Anyone, http::preview::oembed),
         row(Method::POST, "/v1/streams/{stream}/tokens", Owner, http::tokens::issue),
         row(Method::GET, "/v1/streams/{stream}/tokens", Owner, http::tokens::list),

@@ -8,7 +8,7 @@ use crate::{
         account::Email,
         listing::Listing,
         metadata,
-        stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, ladder, starts_at, title},
+        stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, ladder, sites, starts_at, title},
     },
     error::ApiError,
     metrics::Metrics,
@@ -77,6 +77,9 @@ impl Streams {
         }
         let id = insert(&transaction, by.user, &title, body).await?;
         annotate(&transaction, &id, body.description.as_deref(), body.metadata.as_ref()).await?;
+        if let Some(given) = &body.allowed_sites {
+            store::set_sites(&transaction, &id, sites(given)?).await?;
+        }
         if self.records(body.record)? {
             store::record(&transaction, &id, true).await?;
         }
@@ -139,6 +142,9 @@ impl Streams {
             return Err(ApiError::StreamNotFound);
         }
         annotate(&transaction, id, body.description.as_deref(), body.metadata.as_ref()).await?;
+        if let Some(given) = &body.allowed_sites {
+            store::set_sites(&transaction, id, sites(given)?).await?;
+        }
         if let Some(at) = schedule {
             store::schedule(&transaction, id, at).await?;
         }

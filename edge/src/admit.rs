@@ -14,6 +14,7 @@
 mod issuers;
 mod limiter;
 mod rights;
+mod sites;
 
 pub use issuers::Issuers;
 pub use limiter::Limiter;
@@ -78,6 +79,7 @@ pub struct Admission {
     no_such_stream: moka::sync::Cache<StreamId, ()>,
     /// Single-use tokens that sessions of this edge took.
     used: moka::sync::Cache<TokenId, SessionId>,
+    sites: sites::Lookups,
 }
 
 impl Admission {
@@ -88,7 +90,19 @@ impl Admission {
         let no_such_stream = moka::sync::Cache::builder().max_capacity(NEGATIVE_MAX).time_to_live(NEGATIVE_FOR).build();
         let lru = moka::policy::EvictionPolicy::lru();
         let used = moka::sync::Cache::builder().max_capacity(USED_MAX).eviction_policy(lru).build();
-        Self { mode, issuers, kv, replica, control, limiter, metrics, no_such_key, no_such_stream, used }
+        Self {
+            mode,
+            issuers,
+            kv,
+            replica,
+            control,
+            limiter,
+            metrics,
+            no_such_key,
+            no_such_stream,
+            used,
+            sites: sites::Lookups::default(),
+        }
     }
 
     /// Whether `EDGE_AUTH=open` lets anybody play anything.

@@ -78,6 +78,8 @@ kit::problems! {
         TokenInvalid(Fault) = UNAUTHORIZED "token-invalid" "Invalid token",
         #[error("{0}")]
         TokenScope(ScopeFault) = FORBIDDEN "token-scope" "Token is for something else",
+        #[error("the stream's owner does not allow playing it on this site")]
+        SiteNotAllowed = FORBIDDEN "site-not-allowed" "Site not allowed",
         #[error("the cluster did not admit the session")]
         Refused = FORBIDDEN "session-refused" "Session refused",
         #[error("the stream's account has reached its limit of {limit}")]
@@ -201,6 +203,7 @@ mod tests {
                 Self::TokenInvalid(Fault::Unknown),
                 Self::TokenScope(ScopeFault::Stream),
                 Self::Refused,
+                Self::SiteNotAllowed,
                 Self::StreamNotFound,
                 Self::StreamNotLive,
                 Self::StreamBusy { retry_after: 1 },

@@ -10,6 +10,7 @@ mod media;
 mod recordings;
 mod request;
 mod signalling;
+mod sites;
 mod srt;
 mod transcode;
 
@@ -82,7 +83,9 @@ pub(crate) fn configure(config: &mut ServiceConfig) {
 fn table(config: &mut ServiceConfig) {
     // Scopes, because a prefix is compared as text: only what is below it is matched pattern by pattern.
     for folder in FOLDERS {
-        config.service(web::scope(folder).configure(media_routes).default_service(to(nothing_here)));
+        config.service(
+            web::scope(folder).wrap(from_fn(sites::guard)).configure(media_routes).default_service(to(nothing_here)),
+        );
     }
     let probe = |path: &str, name| resource(path).name(name).default_service(to(|| refuse("GET")));
     config.service(probe("/healthz", "healthz").route(web::get().to(health::live)));

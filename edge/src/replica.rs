@@ -250,7 +250,11 @@ pub(crate) mod tests {
     use proto::{ControlId, UserId, fleet::StreamCache, stream::Visibility};
 
     pub(crate) fn access(visibility: Visibility) -> StreamAccess {
-        StreamAccess { stream: StreamCache { visibility, owner: UserId::from_bytes([1; 16]) }, private_media_ms: None }
+        StreamAccess {
+            stream: StreamCache { visibility, owner: UserId::from_bytes([1; 16]) },
+            private_media_ms: None,
+            allowed_sites: None,
+        }
     }
 
     fn control(id: &str, seen_at_ms: u64) -> ControlInfo {

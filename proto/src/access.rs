@@ -15,6 +15,9 @@ pub struct StreamAccess {
     /// When the stream last had media while it was private, in Unix milliseconds. Set once it stops being private.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private_media_ms: Option<u64>,
+    /// The origins whose pages may play it, besides the installation's own. `None`: any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allowed_sites: Option<Vec<String>>,
 }
 
 impl StreamAccess {

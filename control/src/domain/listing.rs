@@ -120,6 +120,7 @@ mod tests {
             ladder: None,
             description: None,
             metadata: None,
+            allowed_sites: None,
             id: StreamId::parse(id).unwrap(),
             title: title.to_owned(),
             visibility: Visibility::Public,

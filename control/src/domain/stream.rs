@@ -11,6 +11,7 @@ use proto::{
 };
 use std::ops::RangeInclusive;
 use time::{Duration, OffsetDateTime};
+use url::Url;
 
 /// Characters of an id made here: 12 out of 36, 62 bits.
 pub const ID_LEN: usize = 12;
@@ -43,6 +44,23 @@ pub fn ladder(renditions: &[Rendition]) -> Result<Vec<Rendition>, Invalid> {
     Ok(Rendition::ALL.into_iter().filter(|rendition| renditions.contains(rendition)).collect())
 }
 
+const SITES_MAX: usize = 20;
+const SITE_LEN_MAX: usize = 200;
+
+/// Converts sites to origins as browsers send them. A site without a scheme is HTTPS.
+pub fn sites(given: &[String]) -> Result<Vec<String>, Invalid> {
+    let origin = |site: &String| {
+        let site = site.trim();
+        let url = Url::parse(&if site.contains("://") { site.to_owned() } else { format!("https://{site}") }).ok()?;
+        let origin = url.origin().ascii_serialization();
+        let is_bare = url.as_str().strip_suffix('/') == Some(&origin) && !origin.contains('*');
+        (is_bare && matches!(url.scheme(), "http" | "https") && origin.len() <= SITE_LEN_MAX).then_some(origin)
+    };
+    let rule = "must be at most 20 origins such as https://example.com, without a path or wildcard";
+    let origins: Option<Vec<_>> = given.iter().map(origin).collect();
+    origins.filter(|origins| origins.len() <= SITES_MAX).ok_or(Invalid { field: "allowed_sites", rule })
+}
+
 pub const fn key_overlap(seconds: u32) -> Result<u32, Invalid> {
     if seconds <= KEY_OVERLAP_SECONDS_MAX {
         Ok(seconds)
@@ -58,17 +76,24 @@ pub struct Facts {
     pub visibility: Visibility,
     /// See [`StreamAccess::private_media_ms`].
     pub private_media_ms: Option<u64>,
+    pub allowed_sites: Option<Vec<String>>,
 }
 
 impl Facts {
-    pub const fn present(id: StreamId, present: &Present) -> Self {
-        Self { id, owner: present.owner, visibility: present.visibility, private_media_ms: present.private_media_ms }
+    pub fn present(id: StreamId, present: &Present) -> Self {
+        Self {
+            id,
+            owner: present.owner,
+            visibility: present.visibility,
+            private_media_ms: present.private_media_ms,
+            allowed_sites: present.allowed_sites.clone(),
+        }
     }
 
     /// What edges need for admission.
-    pub const fn for_edges(&self) -> StreamAccess {
+    pub fn for_edges(&self) -> StreamAccess {
         let stream = StreamCache { visibility: self.visibility, owner: self.owner };
-        StreamAccess { stream, private_media_ms: self.private_media_ms }
+        StreamAccess { stream, private_media_ms: self.private_media_ms, allowed_sites: self.allowed_sites.clone() }
     }
 }
 
@@ -147,8 +172,13 @@ mod tests {
     #[test]
     fn strangers_do_not_learn_of_private_streams() {
         let (owner, other) = (UserId::from_bytes([1; 16]), UserId::from_bytes([2; 16]));
-        let stream =
-            |visibility| Facts { id: StreamId::parse("cam").unwrap(), owner, visibility, private_media_ms: None };
+        let stream = |visibility| Facts {
+            id: StreamId::parse("cam").unwrap(),
+            owner,
+            visibility,
+            private_media_ms: None,
+            allowed_sites: None,
+        };
         assert_eq!(access(&stream(Visibility::Private), None), Access::Nothing);
         assert_eq!(access(&stream(Visibility::Private), Some((other, UserRole::User))), Access::Nothing);
         assert_eq!(access(&stream(Visibility::Private), Some((other, UserRole::Admin))), Access::Full);

@@ -52,7 +52,7 @@ pub struct ProblemBody {
         http::pictures::get, http::pictures::put, http::pictures::delete, http::pictures::put_own, http::pictures::delete_own,
         http::srt::set_passphrase, http::srt::remove_passphrase,
         http::keys::create, http::keys::list, http::keys::revoke,
-        http::preview::page, http::preview::oembed,
+        http::sites::check, http::preview::page, http::preview::oembed,
         http::streamers::get, http::streamers::own, http::streamers::change,
         http::tokens::issue, http::tokens::open, http::tokens::list, http::tokens::revoke,
         http::sessions::list, http::sessions::of_stream, http::sessions::get, http::sessions::kick,

@@ -79,3 +79,34 @@ async fn a_recording_whose_last_segment_reaches_into_private_media_is_private() 
         scene.stop().await;
     }
 }
+
+#[actix_web::test]
+async fn allowed_sites_reach_edges_and_the_iframe_but_not_guests() {
+    let scene = Scene::start("public").await;
+    let (control, path) = (scene.control(), scene.path(""));
+    let set = async |sites| control.patch(&path, Some(&scene.owner), json!({ "allowed_sites": sites })).await;
+    let allows = async |origin: &str| {
+        control.get(&scene.path(&format!("/site-check?origin={origin}")), None).await.is(200).body["allowed"] == true
+    };
+    for bad in [
+        json!(["https://a.example/page"]),
+        json!(["*.example.com"]),
+        json!(["ftp://a.example"]),
+        json!(vec!["a.example"; 21]),
+    ] {
+        set(bad).await.is_problem(422, "invalid-value");
+    }
+    let expected = json!(["https://shop.example", "http://localhost:3000"]);
+    assert_eq!(set(json!([" Shop.example ", "http://localhost:3000/"])).await.is(200).body["allowed_sites"], expected);
+    let cached = control.parts.ports.kv.json::<StreamAccess>(&keys::stream(&scene.stream)).await.unwrap().unwrap();
+    assert_eq!(json!(cached.allowed_sites), expected);
+    let asked = scene.edge.get(control, &format!("/internal/v1/streams/{}", scene.stream)).await.is(200);
+    assert_eq!(asked.body["allowed_sites"], expected);
+    assert_eq!(control.get(&path, None).await.is(200).body.get("allowed_sites"), None);
+    assert!(
+        allows("https://shop.example").await && allows(&control.url).await && !allows("https://other.example").await
+    );
+    set(json!([])).await.is(200);
+    assert!(allows("https://other.example").await);
+    scene.stop().await;
+}

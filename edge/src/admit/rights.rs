@@ -264,7 +264,7 @@ impl Admission {
 
     /// Who may play, by Redis, else control-api, else as it was when last asked. None: nobody can tell, as while control-api starts.
     /// `asked_at`: [`crate::replica::Replica::changes`] before Redis was asked.
-    async fn visible(
+    pub(super) async fn visible(
         &self,
         stream: &StreamId,
         reply: Option<&Reply>,

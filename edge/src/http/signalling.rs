@@ -15,6 +15,7 @@ use super::{
     HttpResult, Services,
     health::srs_head,
     request::{self, FRAGMENT, SDP, SrsQuery, StreamUrl},
+    sites,
 };
 use crate::{
     broker::SessionRequest,
@@ -85,10 +86,16 @@ fn wanted(
     Ok(SessionRequest::new(role, Protocol::Webrtc, stream, credential, request::client(req, services)?))
 }
 
+/// A stream's allowed sites apply to viewers only.
+async fn check_site(req: &HttpRequest, services: &Services, wanted: &SessionRequest) -> Result<(), ApiError> {
+    if wanted.role == Role::Play { sites::check(req, services, &wanted.stream).await } else { Ok(()) }
+}
+
 /// Opens a session for the offer in the body and answers 201.
 async fn open(req: &HttpRequest, body: web::Payload, services: &Services, wanted: SessionRequest) -> HttpResult {
     request::require_type(req, SDP)?;
     let offer = request::body(req, body, BODY_BYTES_MAX).await?;
+    check_site(req, services, &wanted).await?;
     let before = req.headers().get(REPLACES).and_then(|url| url.to_str().ok()?.rsplit('/').next());
     let replaces = before.and_then(|handle| services.signaling.replaced(&wanted, handle));
     let Opened { handle, answer, session, .. } =
@@ -180,6 +187,7 @@ async fn srs_json(req: &HttpRequest, body: web::Payload, services: &Services, ro
         ApiError::BadRequest("`streamurl` must be like webrtc://host/live/stream?token=..".to_owned())
     })?;
     let wanted = srs_wanted(req, services, role, (url.app, url.stream), &SrsQuery::parse(url.query)?)?;
+    check_site(req, services, &wanted).await?;
     services.signaling.open(wanted, sdp.into_bytes()).await
 }
 

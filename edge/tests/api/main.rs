@@ -30,6 +30,7 @@ mod quota;
 mod recordings;
 mod rtmp;
 mod sessions;
+mod sites;
 mod srs_forms;
 mod srt;
 mod thumbnail;

@@ -24,6 +24,9 @@ pub struct CreateStream {
     /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<String, String>>,
+    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its owner and administrators see them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allowed_sites: Option<Vec<String>>,
     /// Who may play it; `private` when absent.
     #[serde(default)]
     pub visibility: Visibility,
@@ -52,6 +55,9 @@ pub struct UpdateStream {
     /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes. Replaces all keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<String, String>>,
+    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its owner and administrators see them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allowed_sites: Option<Vec<String>>,
     /// Who may play it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub visibility: Option<Visibility>,
@@ -81,6 +87,9 @@ pub struct Stream {
     /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<String, String>>,
+    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its owner and administrators see them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allowed_sites: Option<Vec<String>>,
     /// Who may play it.
     pub visibility: Visibility,
     /// Its owner.

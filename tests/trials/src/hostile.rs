@@ -80,7 +80,7 @@ pub fn raise_files() -> anyhow::Result<()> {
 }
 
 async fn play(args: &cli::Hostile, cluster: &mut Cluster) -> anyhow::Result<Vec<Row>> {
-    let stage = Stage::open(cluster).await?;
+    let stage = Box::pin(Stage::open(cluster)).await?;
     let mut rows = Vec::new();
     for attack in std::iter::once(None).chain(trial::chosen(&args.only).iter().copied().map(Some)) {
         let row = stage.look(attack, args.lasts).await;

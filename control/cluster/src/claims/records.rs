@@ -245,5 +245,6 @@ pub struct Present {
     pub visibility: Visibility,
     /// See [`proto::access::StreamAccess::private_media_ms`].
     pub private_media_ms: Option<u64>,
+    pub allowed_sites: Option<Vec<String>>,
     pub live: Option<Held>,
 }

@@ -70,7 +70,7 @@ pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
         "UPDATE stream_keys SET name = NULL WHERE stream_id = ANY ($1) AND name IS NOT NULL",
         "UPDATE audit_log SET detail = detail - '{title,name,url}'::text[]
          WHERE target = ANY (ARRAY(SELECT 'stream/' || unnest($1))) AND detail ?| '{title,name,url}'",
-        "UPDATE streams SET title = 'Deleted stream', starts_at = NULL, description = NULL, metadata = '{}',
+        "UPDATE streams SET title = 'Deleted stream', starts_at = NULL, allowed_sites = NULL, description = NULL, metadata = '{}',
              erased_at = CASE WHEN deleted_at < now() - interval '1 minute' THEN now() END WHERE id = ANY ($1)",
     ] {
         pg.run(sql, &[&ids]).await?;

@@ -11,8 +11,7 @@ use std::collections::BTreeMap;
 use time::OffsetDateTime;
 
 /// The columns of [`Facts`].
-const FACTS: &str =
-    "id, owner_id AS owner, visibility, (extract(epoch FROM private_media_at) * 1000)::int8 AS private_media_ms";
+const FACTS: &str = "id, owner_id AS owner, visibility, allowed_sites, (extract(epoch FROM private_media_at) * 1000)::int8 AS private_media_ms";
 
 /// A stream as stored, and its [`Facts::private_media_ms`]. Viewers are not stored, so `live` has 0 of them.
 #[derive(Debug, Clone)]
@@ -20,12 +19,18 @@ pub struct StreamRow(pub Stream, Option<u64>);
 
 impl StreamRow {
     pub fn facts(&self) -> Facts {
-        Facts { id: self.0.id.clone(), owner: self.0.owner, visibility: self.0.visibility, private_media_ms: self.1 }
+        Facts {
+            id: self.0.id.clone(),
+            owner: self.0.owner,
+            visibility: self.0.visibility,
+            private_media_ms: self.1,
+            allowed_sites: self.0.allowed_sites.clone(),
+        }
     }
 
     /// Without what only its owner and admins may know.
     pub fn for_strangers(mut self) -> Self {
-        (self.0.description, self.0.metadata) = (None, None);
+        (self.0.description, self.0.metadata, self.0.allowed_sites) = (None, None, None);
         if let Some(live) = &mut self.0.live {
             (live.node, live.session, live.health) = (None, None, None);
         }
@@ -35,7 +40,7 @@ impl StreamRow {
 
 pub(super) const SELECT: &str =
     "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, u.display_name AS owner_name,
-        s.description, nullif(s.metadata, '{}') AS metadata,
+        s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
         u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
         coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
         (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
@@ -67,6 +72,7 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             title,
             description,
             metadata,
+            allowed_sites,
             visibility,
             owner,
             owner_name,
@@ -84,7 +90,7 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
 }
 
 fn facts(row: &Row) -> StoreResult<Facts> {
-    read!(row, Facts { id, owner, visibility, private_media_ms })
+    read!(row, Facts { id, owner, visibility, private_media_ms, allowed_sites })
 }
 
 /// A stream that was not deleted.
@@ -163,6 +169,11 @@ pub async fn annotate(
 ) -> StoreResult<()> {
     let sql = "UPDATE streams SET description = nullif(coalesce($2, description), ''), metadata = coalesce($3, metadata) WHERE id = $1";
     db.run(sql, &[id, &description, &metadata]).await.map(drop)
+}
+
+/// An empty list allows any site.
+pub async fn set_sites(db: &impl Db, id: &StreamId, sites: Vec<String>) -> StoreResult<()> {
+    db.run("UPDATE streams SET allowed_sites = nullif($2, '{}') WHERE id = $1", &[id, &sites]).await.map(drop)
 }
 
 pub async fn schedule(db: &impl Db, id: &StreamId, starts_at: Option<OffsetDateTime>) -> StoreResult<()> {

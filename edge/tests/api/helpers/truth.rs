@@ -123,7 +123,7 @@ impl Truth {
         let private_media_ms =
             before.and_then(|was| was.public_from_ms().map_or(Some(kit::clock::unix_ms()), |_| was.private_media_ms));
         let stream = StreamCache { visibility, owner: UserId::from_bytes([7; 16]) };
-        let cache = StreamAccess { stream, private_media_ms };
+        let cache = StreamAccess { stream, private_media_ms, allowed_sites: None };
         self.redis(&["SET", &keys::stream(&id), &serde_json::to_string(&cache).unwrap()]);
         self.known.lock().unwrap().streams.insert(id.clone(), cache);
         id

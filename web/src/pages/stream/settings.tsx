@@ -10,6 +10,7 @@ import { Confirm } from "../../ui/dialog";
 import { Refusal } from "../../ui/notice";
 import { Cover } from "../../ui/picture";
 import { PictureField } from "../../ui/upload";
+import { DetailFields, detailsOf } from "./details";
 import { fieldsOf, StreamFields } from "./fields";
 import { LadderField, ladderOf } from "./ladder";
 import { Outputs } from "./outputs";
@@ -38,7 +39,8 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
   const [state, setState] = useState<"" | "busy" | "saved">("");
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
-    const body = { ...fieldsOf(event), ...ladderOf(event.currentTarget as HTMLFormElement) };
+    const form = event.currentTarget as HTMLFormElement;
+    const body = { ...fieldsOf(event), ...ladderOf(form), ...detailsOf(form, stream) };
     setState("busy");
     setProblem(undefined);
     try {
@@ -63,6 +65,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
         <Cover {...stream} />
       </PictureField>
       <StreamFields {...stream} />
+      <DetailFields {...stream} />
       <LadderField {...stream} />
       <Refusal problem={problem} />
       <div class="actions">

@@ -268,6 +268,10 @@ export const studio: typeof english = {
       "Wer den Stream sehen kann, kann auch die Aufzeichnungen sehen. Was privat aufgezeichnet wurde, bleibt privat, bis du es veröffentlichst.",
   },
   settings: {
+    description: "Beschreibung",
+    descriptionMeans: "optional, für Zuschauer nicht sichtbar",
+    sites: "Erlaubte Websites",
+    sitesMeans: "optional; nur diese Websites können den Stream einbetten, etwa „example.com shop.example.com“",
     start: "Geplanter Beginn",
     startMeans: "optional, Zuschauer sehen einen Countdown",
     ladder: {

@@ -273,6 +273,10 @@ export const studio = {
   settings: {
     details: "Details",
     cover: "cover picture",
+    description: "Description",
+    descriptionMeans: "optional, not shown to viewers",
+    sites: "Allowed sites",
+    sitesMeans: "optional; only these sites can embed the stream, such as “example.com shop.example.com”",
     start: "Scheduled start",
     startMeans: "optional, shown to viewers with a countdown",
     ladder: {
