@@ -28,6 +28,7 @@ import { player, tracks } from "./player.mjs";
 import { recording } from "./recording.mjs";
 import { rtc } from "./rtc.mjs";
 import { away, devices, hls, live, looks, nodes, share } from "./scenarios.mjs";
+import { sites } from "./sites.mjs";
 import { states } from "./states.mjs";
 import { takeover } from "./takeover.mjs";
 import { upgrade } from "./upgrade.mjs";
@@ -40,6 +41,7 @@ const SCENARIOS = new Map(
     install,
     https,
     embed,
+    sites,
     element,
     example,
     share,

@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { currentToken, replaceToken } from "./given";
 import { PAUSE_CHANGE } from "./pause";
 import { execute, needsToken, renewalDelay, stateOf, type Target, TOKEN_REQUESTS_MAX } from "./remote";
+import { enforceSites } from "./sites";
 import type { Playing } from "./use-player";
 
 const PREFIX = "keystone:";
@@ -24,6 +25,7 @@ interface Props {
 const post = (type: string, fields?: object): void => parent.postMessage({ type: PREFIX + type, ...fields }, "*");
 
 export function FrameMessages(props: Props): null {
+  useEffect(() => void enforceSites(), []);
   const { video, playing } = props;
   const [token, showToken] = useState(currentToken);
   const refused = needsToken(playing);

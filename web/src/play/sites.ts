@@ -1,0 +1,30 @@
+/** Whether the pages around the embedded player are among the stream's allowed sites. */
+import { h, render } from "preact";
+import { API_BASE } from "../config";
+import { sites } from "../text/sites";
+
+const TIMEOUT_MS = 3_000;
+/** The origin of a page that hides it. */
+const HIDDEN = "null";
+
+function ancestors(): string[] {
+  if (location.ancestorOrigins) return [...new Set(Array.from(location.ancestorOrigins))];
+  return [document.referrer ? new URL(document.referrer).origin : HIDDEN];
+}
+
+/** Streams keep playing while control-api is down, so only a refusal stops the player. */
+async function mayEmbed(stream: string): Promise<boolean> {
+  const isAllowed = async (origin: string): Promise<boolean> => {
+    const url = `${API_BASE}/v1/streams/${stream}/site-check?${new URLSearchParams({ origin })}`;
+    const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    return (await response.json()).allowed !== false;
+  };
+  return (await Promise.all(ancestors().map((origin) => isAllowed(origin).catch(() => true)))).every(Boolean);
+}
+
+/** Replaces the player with a notice if the site is not allowed. The check runs beside the player's start, so it delays nobody. */
+export async function enforceSites(): Promise<void> {
+  const stream = /^\/embed\/([\w-]+)/.exec(location.pathname)?.[1];
+  if (!stream || (await mayEmbed(stream))) return;
+  render(h("p", { class: "curtain" }, sites.refused), document.getElementById("app") as HTMLElement);
+}
