@@ -69,7 +69,7 @@ fn publish(format: &str, url: &str) -> Child {
 pub(crate) async fn becomes_private(up: &Up, (format, address): (&str, &str), kinds: &[&str]) {
     let body =
         CreateStream { title: "Becomes private".to_owned(), visibility: Visibility::Public, ..CreateStream::default() };
-    let NewStream { stream, stream_key } = up.user.create_stream(&body).await.unwrap();
+    let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
     let id = stream.id;
     let mut publisher = publish(format, &address.replace("ID", id.as_str()).replace("KEY", &stream_key));
     eventually("it is live", async || up.user.stream(&id).await.ok()?.live).await;

@@ -27,7 +27,7 @@ const FRAMES: usize = 30;
 async fn viewers_stay_through_a_reconnect_and_a_backup_takeover() {
     let up = Up::start_default(&[]).await;
     let body = CreateStream { title: "Match".to_owned(), visibility: Visibility::Public, ..CreateStream::default() };
-    let NewStream { stream, stream_key } = up.user.create_stream(&body).await.unwrap();
+    let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
     let id = stream.id;
     let get = async |what| up.user.value(Method::GET, &format!("/v1/streams/{id}/{what}"), None).await.unwrap();
     let ingest = |edge| format!("{}?token={stream_key}", up.rtmp(edge, &id));

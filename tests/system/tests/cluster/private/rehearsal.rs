@@ -58,7 +58,7 @@ async fn first_whep_frame(up: &Up, edge: u16, stream: &StreamId) -> Instant {
 async fn goes_public(up: &Up, format: &str, address: &str) {
     let body =
         CreateStream { title: "Rehearsal".to_owned(), visibility: Visibility::Private, ..CreateStream::default() };
-    let NewStream { stream, stream_key } = up.user.create_stream(&body).await.unwrap();
+    let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
     let (id, ports, is_public, sent) = (stream.id, &up.cluster.plan().ports, Cell::new(false), Cell::new(0));
     let watch = async {
         up.live(&id).await;
