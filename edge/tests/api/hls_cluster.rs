@@ -38,7 +38,8 @@ async fn edges_serve_identical_bytes_from_one_pull() {
         let (own, _) = tokio::join!(world.viewer(0, ""), world.viewer(other, ""));
         send(rest).await;
         let list = world.reload_until(other, &own, |list| list.seconds() > 7.5).await;
-        assert_eq!(List::of(world.get(0, &own).await).await.text, list.text);
+        // Either edge may be the follower, which gets each part a moment later.
+        assert_eq!(world.reload_until(0, &own, |own| own.seconds() >= list.seconds()).await.text, list.text);
         let file = world.concatenate(other, &list).await;
         assert!(file == world.concatenate(0, &list).await);
         assert_eq!((decode(file).0, nodes[0].players()), (80, 1));
