@@ -57,7 +57,7 @@ impl FlvViewer {
     async fn read_until(&mut self, done: impl Fn(&Self) -> bool) {
         let read = async {
             while !done(self) {
-                self.file.extend(self.response.chunk().await.unwrap().unwrap());
+                self.file.extend_from_slice(&self.response.chunk().await.unwrap().unwrap());
             }
         };
         tokio::time::timeout(READ_TIMEOUT, read).await.expect("the viewer is frozen");

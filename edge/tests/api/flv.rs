@@ -25,7 +25,7 @@ async fn live() -> (World, FakeRtmp, Caller) {
 async fn read(response: &mut Response, at_least: usize) -> Vec<u8> {
     let mut got = Vec::new();
     while got.len() < at_least {
-        got.extend(response.chunk().await.unwrap().expect("it goes on"));
+        got.extend_from_slice(&response.chunk().await.unwrap().expect("it goes on"));
     }
     got
 }

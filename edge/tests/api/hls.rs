@@ -92,8 +92,8 @@ impl World {
     pub(crate) async fn concatenate(&self, edge: usize, list: &List) -> Vec<u8> {
         let mut file = Vec::new();
         for uri in list.tagged("#EXT-X-MAP:").iter().take(1).chain(&list.uris) {
-            file.extend(
-                self.get(edge, &format!("/live/{uri}")).await.error_for_status().unwrap().bytes().await.unwrap(),
+            file.extend_from_slice(
+                &self.get(edge, &format!("/live/{uri}")).await.error_for_status().unwrap().bytes().await.unwrap(),
             );
         }
         file

@@ -75,11 +75,11 @@ impl World {
     async fn first_media(&self, edge: usize, way: &str) -> Vec<u8> {
         let mut file = Vec::new();
         match way {
-            "jpg" => file.extend(self.admitted(edge, "/live/cam.jpg").await.bytes().await.unwrap()),
+            "jpg" => file.extend_from_slice(&self.admitted(edge, "/live/cam.jpg").await.bytes().await.unwrap()),
             "flv" => {
                 let mut response = self.admitted(edge, "/live/cam.flv").await;
                 while file.len() < 10_000 {
-                    file.extend(response.chunk().await.unwrap().unwrap());
+                    file.extend_from_slice(&response.chunk().await.unwrap().unwrap());
                 }
             }
             "rtmp" => {
