@@ -122,14 +122,25 @@ pub async fn list_own(
     Ok(web::Json(page(found, limit, |last: &Recording| ByTime { at: last.started_at, id: last.id })))
 }
 
+#[derive(Debug, serde::Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ClipQuery {
+    /// The start of a clip, in seconds.
+    from: Option<f64>,
+    /// The end of a clip, in seconds.
+    to: Option<f64>,
+}
+
 /// Download a recording
 ///
 /// Redirects to its MP4, with a temporary credential for this recording only.
 #[utoipa::path(get, path = "/v1/streams/{stream}/recordings/{recording}/download", tag = "recordings", security(("bearer" = [])),
-    params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
+    params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id"), ClipQuery),
     responses((status = 302), (status = 404, description = "stream-not-found, recording-not-found")))]
 pub async fn download(
     owner: Owner,
+    clip: Query<ClipQuery>,
     req: HttpRequest,
     pg: Data<Pg>,
     secrets: Data<SharedSecrets>,
@@ -147,7 +158,11 @@ pub async fn download(
         minted_at: now,
         expires_at: now + DOWNLOAD_SECONDS,
     };
-    let location = format!("{mp4}?{}={}", viewer::PARAM, value.seal(&secrets.get()?.keyring.current, &stream));
+    let mut location = format!("{mp4}?{}={}", viewer::PARAM, value.seal(&secrets.get()?.keyring.current, &stream));
+    // The edge checks the range.
+    location.extend(
+        [("from", clip.from), ("to", clip.to)].into_iter().filter_map(|(name, at)| Some(format!("&{name}={}", at?))),
+    );
     Ok(HttpResponse::Found()
         .insert_header((header::LOCATION, location))
         .insert_header((header::CACHE_CONTROL, "no-store"))

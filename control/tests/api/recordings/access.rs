@@ -102,5 +102,8 @@ async fn an_api_key_lists_and_downloads_its_accounts_recordings() {
     assert_eq!(listed["items"][0]["mp4"], url);
     let value = Viewer::open(value, &control.parts.ports.secrets.get().unwrap().keyring, &scene.stream).unwrap();
     assert_eq!(value.session, playback_id(id));
+    let clip = get(&format!("{path}?from=1&to=2.5")).await.is(302);
+    assert!(clip.header("location").unwrap().ends_with("&from=1&to=2.5"));
+    get(&format!("{path}?start=1")).await.is(400);
     scene.stop().await;
 }
