@@ -25,6 +25,8 @@ export async function phone({ browser, base, said, step, folder }) {
   await goLive.tap();
   await tap("Use the camera");
   await tap("Settings");
+  const done = await studio.getByRole("button", { name: "Done" }).boundingBox();
+  assert.ok(done.y + done.height <= studio.viewportSize().height, "the dialog can be closed without scrolling");
   await studio.getByLabel("Quality").selectOption("360p");
   await shot(studio, "settings");
   await tap("Done");

@@ -62,7 +62,7 @@ export function PhoneButtons(props: Props & Record<"share" | "settings", Compone
       {dialog && (
         <Dialog title={common[dialog]} onClose={close}>
           <div class="stack">{props[dialog]}</div>
-          <div class="actions end">
+          <div class="actions end pinned">
             <button type="button" onClick={close}>
               {common.watch.done}
             </button>
