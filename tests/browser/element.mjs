@@ -94,7 +94,8 @@ function listen(events) {
   for (const type of events)
     addEventListener(
       type,
-      ({ target }) => target.localName === "keystone-player" && Object.assign(target, { heard: [...(target.heard ?? []), type] }),
+      ({ target }) =>
+        target.localName === "keystone-player" && Object.assign(target, { heard: [...(target.heard ?? []), type] }),
       true,
     );
 }
@@ -147,6 +148,14 @@ async function tokens({ step, base, second, issued, privateId }) {
   });
   await has(second, { state: "playing", protocol: "recording" });
   await shows(second, ({ seconds }) => seconds > 0 && seconds < live - 3);
+  step("the rewound stream plays on through further expiries");
+  const refusals = [];
+  second.page().on("response", (response) => response.status() === 401 && refusals.push(response.url()));
+  const current = issued.at(-1);
+  await until("expiry", async () => !(await fetch(`${base}/api/v1/streams/${privateId}?token=${current}`)).ok);
+  const { seconds: expired } = await onScreen(second);
+  await shows(second, ({ seconds }) => seconds > expired + 4);
+  assert.deepEqual(refusals, []);
   await second.evaluate((player) => player.goLive());
   await has(second, { state: "playing", protocol: "webrtc" });
   await shows(second, ({ seconds }) => seconds > live);

@@ -11,7 +11,8 @@ import { findKeyframe, isFragmentedMp4, startAt } from "./keyframe";
 import { recordingController } from "./long-gop";
 import { autoplay, setPaused } from "./pause";
 import { BOUNDARY_MARGIN_S, Periods } from "./periods";
-import { recordingAt } from "./urls";
+import { renewalDelay } from "./remote";
+import { addressed, recordingAt } from "./urls";
 
 /** Consecutive failures without progress before playback is given up. An unreachable server is retried without limit. */
 const ATTEMPTS_MAX = 8;
@@ -138,6 +139,7 @@ export class RecordingPlayer implements Player {
       streamController: recordingController(Library),
       backBufferLength: BUFFER_S,
       maxMaxBufferLength: BUFFER_S,
+      xhrSetup: renewing(url, this.options.token),
     });
     const ready = startAt(hls, async (playlist) => {
       const { fragments, edge, live } = playlist;
@@ -166,4 +168,21 @@ export class RecordingPlayer implements Player {
     hls.attachMedia(video);
     return feed;
   }
+}
+
+/** Gives each reload of a growing playlist a current token. The URLs of its segments outlast the token. */
+function renewing(playlist: string, ask: Options["token"]): (xhr: XMLHttpRequest, url: string) => Promise<void> {
+  const { pathname, searchParams } = new URL(playlist, location.href);
+  let token = searchParams.get("token") ?? undefined;
+  const due = (): number => Date.now() + (renewalDelay(token, Date.now()) ?? Number.POSITIVE_INFINITY);
+  let renewAt = due();
+  return async (xhr, url) => {
+    if (new URL(url, location.href).pathname !== pathname) return;
+    if (Date.now() >= renewAt) {
+      // The old token is still valid for a while.
+      token = await ask().catch(() => token);
+      renewAt = due();
+    }
+    xhr.open("GET", addressed(url, token));
+  };
 }
