@@ -6,7 +6,10 @@ import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { PATIENCE } from "./browser.mjs";
 
-const AXE = await readFile(createRequire(new URL("../../web/", import.meta.url)).resolve("axe-core/axe.min.js"), "utf8");
+const AXE = await readFile(
+  createRequire(new URL("../../web/", import.meta.url)).resolve("axe-core/axe.min.js"),
+  "utf8",
+);
 
 const SIZES = [
   ["390", { width: 390, height: 844 }],

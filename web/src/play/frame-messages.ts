@@ -1,10 +1,19 @@
 /** The `postMessage` interface of the embedded player (docs/player.md). Only the parent window is heard, and no message contains a token. */
-import type { RefObject } from "preact";
+import { h, type RefObject, render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { common } from "../text/common";
 import { currentToken, replaceToken } from "./given";
 import { PAUSE_CHANGE } from "./pause";
-import { execute, needsToken, renewalDelay, stateOf, type Target, TOKEN_REQUESTS_MAX } from "./remote";
-import { enforceSites } from "./sites";
+import {
+  execute,
+  needsToken,
+  type RemoteState,
+  renewalDelay,
+  stateOf,
+  type Target,
+  TOKEN_REQUESTS_MAX,
+} from "./remote";
+import { isSiteAllowed } from "./sites";
 import type { Playing } from "./use-player";
 
 const PREFIX = "keystone:";
@@ -24,8 +33,25 @@ interface Props {
 
 const post = (type: string, fields?: object): void => parent.postMessage({ type: PREFIX + type, ...fields }, "*");
 
+const commandOf = ({ source, data }: MessageEvent): string | undefined =>
+  source === parent && typeof data?.type === "string" && data.type.startsWith(PREFIX)
+    ? data.type.slice(PREFIX.length)
+    : undefined;
+
+/** Replaces the player with a notice for good, and keeps answering the parent. */
+function refuseSite(last: RemoteState): void {
+  const error = "site-not-allowed";
+  const report = (): void => post("state", { ...last, state: "error", error, width: 0, height: 0 });
+  render(h("p", { class: "curtain" }, common.problems[error]), document.getElementById("app") as HTMLElement);
+  addEventListener("message", (event) => {
+    const command = commandOf(event);
+    if (command === "get-state") report();
+    else if (command !== undefined) post("rejected", { command, error });
+  });
+  report();
+}
+
 export function FrameMessages(props: Props): null {
-  useEffect(() => void enforceSites(), []);
   const { video, playing } = props;
   const [token, showToken] = useState(currentToken);
   const refused = needsToken(playing);
@@ -54,12 +80,12 @@ export function FrameMessages(props: Props): null {
   latest.current = { target, report };
 
   useEffect(() => {
-    const onMessage = ({ source, data }: MessageEvent): void => {
-      if (source !== parent || typeof data?.type !== "string" || !data.type.startsWith(PREFIX)) return;
-      const command = data.type.slice(PREFIX.length);
+    const onMessage = (event: MessageEvent): void => {
+      const command = commandOf(event);
+      if (command === undefined) return;
       if (command === "get-state") latest.current.report(true);
       else {
-        const error = execute(latest.current.target(), command, data.value);
+        const error = execute(latest.current.target(), command, event.data.value);
         if (error) post("rejected", { command, error });
       }
     };
@@ -70,6 +96,7 @@ export function FrameMessages(props: Props): null {
     // Media events do not bubble, and the element may not exist yet.
     for (const event of [PAUSE_CHANGE, "volumechange"]) addEventListener(event, onChange, { signal, capture: true });
     post("ready");
+    void isSiteAllowed().then((allowed) => allowed || refuseSite(stateOf(latest.current.target(), props.muted)));
     return () => listening.abort();
   }, []);
   useEffect(() => report());

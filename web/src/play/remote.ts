@@ -91,7 +91,7 @@ export function stateOf({ video, playing }: Pick<Target, "video" | "playing">, s
 
 /** Whether another token could help. */
 export const needsToken = ({ state }: Playing): boolean =>
-  state.state === "refused" && [401, 403].includes(state.problem.status);
+  state.state === "refused" && [401, 403].includes(state.problem.status) && state.problem.code !== "site-not-allowed";
 
 /** Milliseconds until a JWT should be renewed. `undefined` if it names no expiry or seems expired: then the server's refusal tells. */
 export function renewalDelay(token: string | undefined, now: number): number | undefined {

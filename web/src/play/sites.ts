@@ -1,7 +1,5 @@
 /** Whether the pages around the embedded player are among the stream's allowed sites. */
-import { h, render } from "preact";
 import { API_BASE } from "../config";
-import { sites } from "../text/sites";
 
 const TIMEOUT_MS = 3_000;
 /** The origin of a page that hides it. */
@@ -22,9 +20,8 @@ async function mayEmbed(stream: string): Promise<boolean> {
   return (await Promise.all(ancestors().map((origin) => isAllowed(origin).catch(() => true)))).every(Boolean);
 }
 
-/** Replaces the player with a notice if the site is not allowed. The check runs beside the player's start, so it delays nobody. */
-export async function enforceSites(): Promise<void> {
+/** The check runs beside the player's start, so it delays nobody. */
+export async function isSiteAllowed(): Promise<boolean> {
   const stream = /^\/embed\/([\w-]+)/.exec(location.pathname)?.[1];
-  if (!stream || (await mayEmbed(stream))) return;
-  render(h("p", { class: "curtain" }, sites.refused), document.getElementById("app") as HTMLElement);
+  return !stream || mayEmbed(stream);
 }

@@ -151,7 +151,7 @@ function Curtain({ playing: { state, phase }, onRefused, startsAt, again, onChoo
   }
   if (state.state === "refused") {
     const { status, code } = state.problem;
-    const closed = (status === 401 || status === 403) && code !== "link-invalid";
+    const closed = (status === 401 || status === 403) && code !== "link-invalid" && code !== "site-not-allowed";
     const gone = code === "stream-not-found";
     return (
       <div class="curtain" role="alert" data-code={code}>

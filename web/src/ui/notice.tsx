@@ -64,6 +64,7 @@ export function words(problem: unknown): string {
 
 /** Refusals with 403 that have nothing to do with whose a thing is. */
 const SAYS_ALL: readonly string[] = [
+  "site-not-allowed",
   "ended-on-purpose",
   "wrong-password",
   "account-disabled",

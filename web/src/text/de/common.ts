@@ -190,6 +190,7 @@ export const common: typeof english = {
     "sign-in-not-found": "Diese Anmeldung ist schon beendet.",
     "stream-busy": "Dieser Stream ist schon live.",
     "stream-not-live": "Dieser Stream ist nicht live.",
+    "site-not-allowed": "Dieser Stream ist auf dieser Website nicht verfügbar.",
     "stream-not-found": "Diesen Stream gibt es nicht.",
     "timed-out": "Das dauert zu lange. Vielleicht klappt es noch: Sieh nach, bevor du es erneut versuchst.",
     "token-not-found": "Diesen Link gibt es nicht mehr.",

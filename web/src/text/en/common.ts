@@ -183,6 +183,7 @@ export const common = {
     "sign-in-not-found": "This sign-in has already ended.",
     "stream-busy": "This stream is already live.",
     "stream-not-live": "This stream isn't live.",
+    "site-not-allowed": "This stream can't be played on this site.",
     "stream-not-found": "This stream doesn't exist.",
     "timed-out": "This is taking too long. It may still complete, so check before you try again.",
     "token-not-found": "This link doesn't exist anymore.",
