@@ -1,8 +1,12 @@
 //! The description of the API, made from the handlers. A test compares its paths with the route table.
 
+mod events;
+
 use crate::http;
 use actix_web::http::StatusCode;
+use proto::api::EventType;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
 use utoipa::{
     Modify, OpenApi,
     openapi::{
@@ -11,6 +15,9 @@ use utoipa::{
         security::{HttpAuthScheme, HttpBuilder, SecurityScheme},
     },
 };
+
+/// An example for each schema name.
+const EXAMPLES: &str = include_str!("openapi/examples.json");
 
 /// RFC 9457, `application/problem+json`.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
@@ -115,10 +122,26 @@ fn common(operation: &mut Operation) {
     }
 }
 
-/// The description, for clients that reach the API under `public_path`.
-pub fn describe(public_path: &str) -> utoipa::openapi::OpenApi {
+/// The document, for clients that reach the API under `public_path`.
+#[expect(clippy::missing_panics_doc, reason = "its input is compiled in")]
+pub fn describe(public_path: &str) -> Value {
     let mut api = Api::openapi();
     env!("CARGO_PKG_VERSION").clone_into(&mut api.info.version);
     api.servers = Some(vec![Server::new(if public_path.is_empty() { "/" } else { public_path })]);
-    api
+    let mut document = json!(api);
+    for event in EventType::ALL.into_iter().chain([EventType::WebhookTest]) {
+        let (item, (name, payload)) = events::describe(event);
+        document["webhooks"][event.as_str()] = item;
+        document["components"]["schemas"][name] = payload;
+    }
+    let examples: Map<_, _> = serde_json::from_str(EXAMPLES).expect("a test parses the examples");
+    for (name, example) in examples {
+        document["components"]["schemas"][name]["examples"] = json!([example]);
+    }
+    for path in ["/v1/auth/me/picture", "/v1/streams/{stream}/picture"] {
+        // The server ignores the media type, and some generators know only this one for binary bodies.
+        document["paths"][path]["put"]["requestBody"]["content"]["application/octet-stream"] =
+            json!({ "schema": { "type": "string", "format": "binary" } });
+    }
+    document
 }

@@ -32,7 +32,7 @@ pub async fn logo(_: Anyone, config: Data<Config>) -> Result<HttpResponse, ApiEr
         .body(logo.bytes.clone()))
 }
 
-pub async fn describe(_: Anyone, config: Data<Config>) -> web::Json<utoipa::openapi::OpenApi> {
+pub async fn describe(_: Anyone, config: Data<Config>) -> web::Json<serde_json::Value> {
     web::Json(openapi::describe(&config.public_path))
 }
 

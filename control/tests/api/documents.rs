@@ -88,7 +88,7 @@ fn the_settings_page_lists_every_setting() {
 
 #[test]
 fn every_public_route_is_described() {
-    let api = serde_json::to_value(control::http::openapi::describe("/api")).unwrap();
+    let api = control::http::openapi::describe("/api");
     let public = |row: &Row| row.path.starts_with("/v1/") && !matches!(row.right, Right::Node | Right::Internal);
     let rows: BTreeSet<(String, String)> = table()
         .iter()
@@ -125,7 +125,7 @@ fn every_public_route_is_described() {
 fn the_page_knows_this_api() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../web/openapi.json");
     let copy: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
-    let now = serde_json::to_value(control::http::openapi::describe("/api")).unwrap();
+    let now = control::http::openapi::describe("/api");
     assert!(copy == now, "web/openapi.json is not what the code says: make web-types");
 }
 
