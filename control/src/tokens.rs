@@ -122,5 +122,6 @@ fn claims(stream: &StreamId, token: &Token) -> MediaClaims {
         exp: cache::unix(token.expires_at),
         single_use: token.single_use,
         ip: token.ip,
+        viewer_id: None,
     }
 }

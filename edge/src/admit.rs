@@ -151,6 +151,15 @@ impl Admission {
         }
     }
 
+    /// Tells control-api, which never sees the tokens of other issuers. Playback does not depend on it.
+    async fn share_viewer_id(&self, claims: &MediaClaims) {
+        let Some(viewer_id) = &claims.viewer_id else { return };
+        let ttl = Duration::from_secs(keys::VIEWER_ID_TTL_SECONDS);
+        if let Err(error) = self.kv.one(Cmd::set(&keys::viewer_id(&claims.jti), viewer_id, Some(ttl))).await {
+            tracing::warn!(stream.id = %claims.stream, %error, "a session is reported without its viewer id");
+        }
+    }
+
     /// Checks a token against the revocations heard of, then against its `jti` as Redis gave it; `None` when Redis is unavailable.
     async fn check_token(&self, claims: &MediaClaims, reply: Option<&Reply>) -> Result<(), ApiError> {
         // First, always: a Redis that fell back in time has tokens again that were revoked.

@@ -179,6 +179,7 @@ mod tests {
             exp,
             single_use: true,
             ip: None,
+            viewer_id: None,
         }
     }
 

@@ -55,6 +55,14 @@ pub fn token(jti: &TokenId) -> String {
     format!("ks:jti:{jti}")
 }
 
+/// The `viewer_id` claim of another issuer's token. It expires [`VIEWER_ID_TTL_SECONDS`] after the token's last admission.
+pub fn viewer_id(jti: &TokenId) -> String {
+    format!("ks:viewer-id:{jti}")
+}
+
+/// Longer than a viewer's session usually lasts.
+pub const VIEWER_ID_TTL_SECONDS: u64 = 48 * 3_600;
+
 /// What an issuer of `TOKEN_ISSUERS` published last (RFC 7517).
 pub fn issuer(name: &str) -> String {
     format!("ks:issuer:{}", crate::secret::sha256_hex(name.as_bytes()))

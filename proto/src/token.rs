@@ -38,7 +38,13 @@ pub struct MediaClaims {
     /// Only from this address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip: Option<IpAddr>,
+    /// Only in the tokens of other issuers. control-api stores that of its own tokens.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewer_id: Option<String>,
 }
+
+/// The length limit of a viewer id.
+pub const VIEWER_ID_CHARS_MAX: usize = 128;
 
 /// A public Ed25519 key by which edges check tokens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use super::text::{is_forbidden, name};
 use cluster::Invalid;
-use proto::{api::CreateToken, session::Role};
+use proto::{api::CreateToken, session::Role, token::VIEWER_ID_CHARS_MAX};
 use std::collections::BTreeMap;
 
 const DESCRIPTION_CHARS_MAX: usize = 1_000;
@@ -10,7 +10,6 @@ const KEYS_MAX: usize = 20;
 const KEY_LEN_MAX: usize = 40;
 /// All keys and values together.
 const BYTES_MAX: usize = 4_096;
-const VIEWER_ID_CHARS_MAX: usize = 128;
 
 /// Checks and trims a description. It may be empty, and may have several lines.
 pub fn description(text: &str) -> Result<String, Invalid> {
@@ -44,9 +43,14 @@ pub fn filter(text: &str) -> Result<BTreeMap<String, String>, Invalid> {
     check(&pair).map(|()| pair)
 }
 
+/// The trimmed id, if it is valid.
+pub fn valid_viewer_id(text: &str) -> Option<String> {
+    name(text, VIEWER_ID_CHARS_MAX)
+}
+
 /// Checks and trims the viewer id of a new token.
 pub fn viewer_id(token: &CreateToken) -> Result<Option<String>, Invalid> {
     let rule = "needs a play token, and 1 to 128 visible characters without control or text direction characters";
-    let checked = |id| name(id, VIEWER_ID_CHARS_MAX).filter(|_| token.action == Role::Play);
+    let checked = |id| valid_viewer_id(id).filter(|_| token.action == Role::Play);
     token.viewer_id.as_deref().map(|id| checked(id).ok_or(Invalid { field: "viewer_id", rule })).transpose()
 }

@@ -23,12 +23,15 @@ use proto::{
     api::{Page, View, ViewSummary},
 };
 use serde::Deserialize;
+use serde_json::json;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use url::form_urlencoded;
 
 /// Most rows of a CSV file.
 const CSV_ROWS_MAX: i64 = 50_000;
-const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms,rendition,viewer_id\n";
+/// Every row repeats the stream's metadata, so a file with much of it has fewer rows.
+const CSV_METADATA_BYTES_MAX: usize = 16 * 1024 * 1024;
+const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms,rendition,viewer_id,metadata\n";
 
 /// `?from=&to=&poor=&cursor=&limit=`.
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
@@ -64,9 +67,10 @@ pub async fn list(owner: Owner, query: Query<ViewsQuery>, pg: Data<Pg>) -> Resul
     let query = PageQuery { cursor, limit };
     let limit = query.limit()?;
     let after = query.after::<ByTime<SessionId>>()?.map(|place| (place.at, place.id));
-    let found = store::list(&pg, &owner.stream.0.id, Wanted { from, to, poor }, after, limit + 1)
+    let mut found = store::list(&pg, &owner.stream.0.id, Wanted { from, to, poor }, after, limit + 1)
         .await
         .map_err(ApiError::of_report)?;
+    found.iter_mut().for_each(|view| view.metadata = owner.stream.0.metadata.clone().unwrap_or_default());
     Ok(web::Json(page(found, limit, |last: &View| ByTime { at: last.started_at, id: last.id })))
 }
 
@@ -99,7 +103,7 @@ pub struct ExportQuery {
 
 /// Export a stream's views as CSV
 ///
-/// Newest first. Beyond 50,000 rows, the response has `X-Keystone-Truncated: true` and a `Link` to the rest.
+/// Newest first. Beyond 50,000 rows, or fewer with large `metadata`, the response has `X-Keystone-Truncated: true` and a `Link` to the rest.
 #[utoipa::path(get, path = "/v1/streams/{stream}/views.csv", tag = "views", security(("bearer" = [])),
     params(ExportQuery, ("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = String, content_type = "text/csv"), (status = 404, description = "stream-not-found")))]
@@ -111,9 +115,11 @@ pub async fn csv(
 ) -> Result<HttpResponse, ApiError> {
     let (stream, ExportQuery { from, to, cursor }) = (&owner.stream.0.id, query.into_inner());
     let after = PageQuery { cursor, limit: None }.after::<ByTime<SessionId>>()?.map(|place| (place.at, place.id));
-    let views = store::list(&pg, stream, Wanted { from, to, poor: false }, after, CSV_ROWS_MAX + 1).await;
-    let views =
-        page(views.map_err(ApiError::of_report)?, CSV_ROWS_MAX, |last| ByTime { at: last.started_at, id: last.id });
+    let metadata =
+        owner.stream.0.metadata.as_ref().map_or_else(String::new, |metadata| quoted(&json!(metadata).to_string()));
+    let rows_max = CSV_ROWS_MAX.min((CSV_METADATA_BYTES_MAX / metadata.len().max(1)).try_into().unwrap_or(i64::MAX));
+    let views = store::list(&pg, stream, Wanted { from, to, poor: false }, after, rows_max + 1).await;
+    let views = page(views.map_err(ApiError::of_report)?, rows_max, |last| ByTime { at: last.started_at, id: last.id });
     let mut response = HttpResponse::Ok();
     if let Some(cursor) = &views.next_cursor {
         let period = form_urlencoded::parse(req.query_string().as_bytes()).filter(|(name, _)| name != "cursor");
@@ -126,7 +132,7 @@ pub async fn csv(
     response
         .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-views{partial}.csv\"")));
     let mut file = CSV_HEAD.to_owned();
-    file.extend(views.items.iter().map(line));
+    file.extend(views.items.iter().map(|view| line(view, &metadata)));
     Ok(response.content_type("text/csv; charset=utf-8").body(file))
 }
 
@@ -136,8 +142,8 @@ fn quoted(text: &str) -> String {
     format!("\"{guard}{}\"", text.replace('"', "\"\""))
 }
 
-/// Only the viewer id can contain a comma or a quote.
-fn line(view: &View) -> String {
+/// Only the viewer id and `metadata`, which is quoted already, can contain a comma or a quote.
+fn line(view: &View, metadata: &str) -> String {
     fn text(value: Option<impl ToString>) -> String {
         value.map(|value| value.to_string()).unwrap_or_default()
     }
@@ -158,6 +164,7 @@ fn line(view: &View) -> String {
         text(view.stalled_ms),
         text(view.rendition.map(|rendition| rendition.as_str())),
         text(view.viewer_id.as_deref().map(quoted)),
+        metadata.to_owned(),
     ];
     columns.join(",") + "\n"
 }

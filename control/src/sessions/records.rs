@@ -71,12 +71,15 @@ pub(super) async fn opened(kv: &Kv, known: &Known) -> Result<(), KvError> {
     let session = &known.session;
     let mut commands = vec![event(&Event::SessionOpened { session: session.clone(), owner: known.owner })];
     if session.role == Role::Play {
+        let token = traffic::token_of(known);
+        let viewer_id = traffic::issuers_viewer_ids(kv, token.as_slice()).await.into_values().next();
         let started = Viewing::Started {
             id: session.id,
             stream: session.stream.clone(),
             protocol: session.protocol,
             at: session.opened_at,
-            token: traffic::token_of(known),
+            token,
+            viewer_id,
         };
         commands.push(queue::add(keys::VIEWS_QUEUE, &started).map_err(|_| KvError::Shape)?);
     }

@@ -1,11 +1,14 @@
 //! What sessions carry, as the edges that carry them wrote it into Redis.
 
-use crate::store::pg::{
-    Pg,
-    tokens::{self, Labels},
-    views::Ended,
+use crate::{
+    domain::metadata::valid_viewer_id,
+    store::pg::{
+        Pg,
+        tokens::{self, Labels},
+        views::Ended,
+    },
 };
-use futures_util::future::join;
+use futures_util::future::{join, join3};
 use kit::{
     clock,
     kv::{Cmd, Kv, KvError},
@@ -17,7 +20,7 @@ use proto::{
     session::{Credential, Known, Protocol, Role, Session},
     traffic::Sample,
 };
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// Edges that are asked at most: a session passes few of them, but which ones nobody knows.
 const EDGES_MAX: usize = 64;
@@ -32,8 +35,9 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
     // Only HLS viewers use several edges.
     let asked = viewers.iter().filter(|known| carried.is_none() || known.session.protocol == Protocol::Hls);
     let ids: Vec<SessionId> = asked.map(|known| known.session.id).collect();
-    let samples = samples(kv, &ids).await;
-    let view = |session: &Session| {
+    let tokens: Vec<TokenId> = viewers.iter().copied().filter_map(token_of).collect();
+    let (samples, issued) = join(samples(kv, &ids), issuers_viewer_ids(kv, &tokens)).await;
+    let view = |session: &Session, token: Option<TokenId>| {
         let (counted, own) = (samples.get(&session.id).copied().unwrap_or_default(), carried.unwrap_or_default());
         let quality = own.quality.or(counted.quality);
         Some(View {
@@ -52,12 +56,13 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
             loss_percent: quality.loss_permille.map(percent),
             stalled_ms: quality.stalled_ms.map(u64::from),
             rendition: own.rendition.or(counted.rendition),
-            viewer_id: None,
+            viewer_id: token.and_then(|token| issued.get(&token).cloned()),
+            metadata: BTreeMap::new(),
         })
     };
     viewers
         .into_iter()
-        .filter_map(|known| Some(Ended { view: view(&known.session)?, token: token_of(known) }))
+        .filter_map(|known| Some(Ended { view: view(&known.session, token_of(known))?, token: token_of(known) }))
         .collect()
 }
 
@@ -65,7 +70,9 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
 pub async fn shown(pg: &Pg, kv: &Kv, sessions: Vec<Known>) -> Vec<SessionRead> {
     let ids: Vec<SessionId> = sessions.iter().map(|known| known.session.id).collect();
     let tokens: Vec<TokenId> = sessions.iter().filter_map(token_of).collect();
-    let (samples, labels) = join(samples(kv, &ids), labels(pg, &tokens)).await;
+    let (samples, mut labels, issued) =
+        join3(samples(kv, &ids), labels(pg, &tokens), issuers_viewer_ids(kv, &tokens)).await;
+    labels.extend(issued.into_iter().map(|(token, id)| (token, Labels { name: None, viewer_id: Some(id) })));
     let add = |known: Known| {
         let Labels { name: link, viewer_id } =
             token_of(&known).and_then(|token| labels.get(&token).cloned()).unwrap_or_default();
@@ -101,6 +108,24 @@ async fn labels(pg: &Pg, tokens: &[TokenId]) -> HashMap<TokenId, Labels> {
         tracing::debug!(%error, "sessions are listed without link names and viewer ids");
         HashMap::new()
     })
+}
+
+/// The viewer ids that edges have read from the tokens of other issuers.
+pub(super) async fn issuers_viewer_ids(kv: &Kv, tokens: &[TokenId]) -> HashMap<TokenId, String> {
+    let tokens: Vec<TokenId> = tokens.iter().copied().filter(TokenId::is_foreign).collect();
+    if tokens.is_empty() {
+        return HashMap::new();
+    }
+    let replies = kv.run(tokens.iter().map(|token| Cmd::get(&keys::viewer_id(token))).collect()).await;
+    let replies = replies.unwrap_or_else(|error| {
+        tracing::debug!(%error, "cannot read the viewer ids of other issuers' tokens");
+        Vec::new()
+    });
+    tokens
+        .into_iter()
+        .zip(replies)
+        .filter_map(|(token, reply)| Some((token, valid_viewer_id(reply.text()?)?)))
+        .collect()
 }
 
 /// The sums over all edges.

@@ -46,15 +46,21 @@ async fn only_the_owner_sees_and_searches_a_streams_own_data() {
     scene.stop().await;
 }
 
-#[actix_web::test]
-async fn a_viewer_id_is_in_sessions_views_exports_and_events() {
+async fn live_scene() -> Scene {
     let scene = Scene::start("private").await;
-    let (control, owner, id) = (scene.control(), Some(&scene.owner), "=SUM(1,\"2\")");
     // The receiver is this test's own control-api: only the stored events matter here.
-    let webhook = json!({ "url": format!("{}/healthz", control.url), "events": ["session.started", "session.ended"] });
-    control.post("/v1/webhooks", owner, webhook).await.is(201);
+    let url = format!("{}/healthz", scene.control().url);
+    let webhook = json!({ "url": url, "events": ["session.started", "session.ended"] });
+    scene.control().post("/v1/webhooks", Some(&scene.owner), webhook).await.is(201);
     sign(&scene).await;
     scene.live("pub").await;
+    scene
+}
+
+#[actix_web::test]
+async fn a_viewer_id_is_in_sessions_views_exports_and_events() {
+    let scene = live_scene().await;
+    let (control, owner, id) = (scene.control(), Some(&scene.owner), "=SUM(1,\"2\")");
     let tokens = scene.path("/tokens");
     control
         .post(&tokens, owner, json!({ "action": "publish", "viewer_id": id }))
@@ -65,20 +71,36 @@ async fn a_viewer_id_is_in_sessions_views_exports_and_events() {
     let opened = control.post(&scene.path("/tokens:open"), None, json!({ "code": token["code"] })).await.is(200).body;
     assert_eq!((&token["viewer_id"], opened.get("viewer_id")), (&json!(id), None));
 
-    let session = new_session();
-    let mut report = viewer(&scene, session);
-    report["credential"] = json!({ "by": "token", "jti": token["id"] });
-    tell(&scene, json!({ "opened": [report] })).await;
+    watch_and_find(&scene, &token["id"], id).await;
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn the_viewer_id_of_another_issuer_is_in_the_same_places() {
+    let (scene, id) = (live_scene().await, "=SUM(1,\"2\")");
+    let jti = proto::TokenId::foreign([7; 32]);
+    // This is what an edge does when it admits the viewer.
+    scene.control().parts.ports.kv.one(kit::kv::Cmd::set(&proto::keys::viewer_id(&jti), id, None)).await.unwrap();
+    watch_and_find(&scene, &json!(jti), id).await;
+    scene.stop().await;
+}
+
+async fn watch_and_find(scene: &Scene, jti: &serde_json::Value, id: &str) {
+    let (control, owner, session) = (scene.control(), Some(&scene.owner), new_session());
+    control.patch(&scene.path(""), owner, json!({ "metadata": { "course": "4,2" } })).await.is(200);
+    let mut report = viewer(scene, session);
+    report["credential"] = json!({ "by": "token", "jti": jti });
+    tell(scene, json!({ "opened": [report] })).await;
     assert_eq!(control.get(&format!("/v1/sessions/{session}"), owner).await.is(200).body["viewer_id"], id);
-    tell(&scene, json!({ "closed": [{ "id": session, "reason": "client_left" }] })).await;
+    tell(scene, json!({ "closed": [{ "id": session, "reason": "client_left" }] })).await;
     let view = until("the view is stored", async || {
         control.get(&scene.path("/views"), owner).await.body["items"].get(0).cloned()
     })
     .await;
-    assert_eq!(view["viewer_id"], id);
+    assert_eq!((&view["viewer_id"], &view["metadata"]), (&json!(id), &json!({ "course": "4,2" })));
     assert_eq!(scene.test.database.count(&format!("events WHERE data ->> 'viewer_id' = '{id}'")).await, 2);
     let export = signed(control.request(Method::GET, &scene.path("/views.csv")), owner).send().await.unwrap();
     let csv = export.text().await.unwrap();
-    assert!(csv.contains(",viewer_id\n") && csv.ends_with(",\"'=SUM(1,\"\"2\"\")\"\n"), "{csv}");
-    scene.stop().await;
+    let cells = r#","'=SUM(1,""2"")","{""course"":""4,2""}""#;
+    assert!(csv.contains(",viewer_id,metadata\n") && csv.trim_end().ends_with(cells), "{csv}");
 }

@@ -12,7 +12,12 @@ use kit::{
     kv::{Cmd, Kv},
     token::TokenError,
 };
-use proto::{StreamId, TokenId, keys, secret::sha256, session::Role, token::MediaClaims};
+use proto::{
+    StreamId, TokenId, keys,
+    secret::sha256,
+    session::Role,
+    token::{MediaClaims, VIEWER_ID_CHARS_MAX},
+};
 use serde::Deserialize;
 use serde_json::Value;
 use std::{
@@ -66,6 +71,12 @@ struct Claims {
     exp: f64,
     #[serde(flatten)]
     others: serde_json::Map<String, Value>,
+}
+
+/// A claim of another type or length is ignored, because the issuer may use that name for something else.
+fn viewer_id(claim: &Value) -> Option<String> {
+    let text = claim.as_str().map(str::to_owned).or_else(|| claim.as_number().map(ToString::to_string))?;
+    (text.chars().count() <= VIEWER_ID_CHARS_MAX).then_some(text)
 }
 
 impl Issuers {
@@ -142,6 +153,7 @@ impl Issuer {
             exp,
             single_use: false,
             ip: None,
+            viewer_id: claims.others.get("viewer_id").and_then(viewer_id),
         })
     }
 
@@ -216,6 +228,7 @@ mod tests {
             exp: 100,
             single_use: false,
             ip: None,
+            viewer_id: None,
         };
         let signer = MediaSigner::new(kid.into(), pair.to_pkcs8v1().unwrap().as_ref());
         let key = serde_json::json!({ "kty": "OKP", "crv": "Ed25519", "x": x, "kid": kid });

@@ -258,6 +258,7 @@ impl Admission {
     ) -> Result<(MediaClaims, Option<TokenId>), ApiError> {
         let Claimed::Token(claims) = claimed? else { return Err(ApiError::Internal) };
         self.check_token(&claims, reply).await?;
+        self.share_viewer_id(&claims).await;
         let taken = if claims.single_use { Some(self.take(&claims, ask).await?) } else { None };
         Ok((claims, taken))
     }
@@ -375,6 +376,7 @@ mod tests {
             exp: NOW + 60,
             single_use: false,
             ip: None,
+            viewer_id: None,
         }
     }
 

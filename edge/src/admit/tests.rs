@@ -113,6 +113,7 @@ impl World {
             exp: u64::MAX / 2,
             single_use,
             ip: None,
+            viewer_id: None,
         };
         self.signer.sign(&claims).unwrap()
     }
@@ -122,8 +123,18 @@ impl World {
         let (iss, aud) = ("https://id.example".into(), "live".into());
         let stream = StreamId::parse(stream).unwrap();
         let jti = TokenId::from_bytes([2; 16]);
-        let claims =
-            MediaClaims { iss, aud, jti, stream, action: Role::Play, iat: 0, exp, single_use: false, ip: None };
+        let claims = MediaClaims {
+            iss,
+            aud,
+            jti,
+            stream,
+            action: Role::Play,
+            iat: 0,
+            exp,
+            single_use: false,
+            ip: None,
+            viewer_id: None,
+        };
         self.signer.sign(&claims).unwrap()
     }
 

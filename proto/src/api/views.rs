@@ -6,7 +6,7 @@ use crate::{
     session::{EndReason, Protocol},
 };
 use serde::{Deserialize, Serialize};
-use std::net::IpAddr;
+use std::{collections::BTreeMap, net::IpAddr};
 use time::OffsetDateTime;
 
 /// A viewer's session that is over. What was not measured is absent.
@@ -45,6 +45,9 @@ pub struct View {
     /// The `viewer_id` of the token that admitted the viewer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub viewer_id: Option<String>,
+    /// The stream's current `metadata`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub metadata: BTreeMap<String, String>,
 }
 
 /// `GET /v1/streams/{stream}/views/summary`.

@@ -241,6 +241,7 @@ mod tests {
             exp: 1,
             single_use: false,
             ip: None,
+            viewer_id: None,
         };
         let here = "192.0.2.1".parse().ok();
         assert_eq!(token_fits(&claims, &cam, Role::Play, None), Ok(()));

@@ -5,6 +5,7 @@ mod returning;
 use super::{Pg, StoreResult};
 use proto::{SessionId, StreamId, TokenId, api::View, session::Protocol};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use time::OffsetDateTime;
 
 /// From this on a view is poor: a late first picture, a long round trip, much loss, or a picture that stood still. The index `views_poor` repeats it.
@@ -32,6 +33,8 @@ pub enum Viewing {
         #[serde(with = "time::serde::rfc3339")]
         at: OffsetDateTime,
         token: Option<TokenId>,
+        /// That of another issuer's token.
+        viewer_id: Option<String>,
     },
     Ended(Ended),
 }
@@ -62,10 +65,10 @@ async fn started_events(pg: &Pg, started: &[Viewing]) -> StoreResult<()> {
     let rows = serde_json::to_value(started).unwrap_or_default();
     let sql = "INSERT INTO events (type, subject, data)
                SELECT 'session.started', 'session/' || id_text(v.id), jsonb_strip_nulls(jsonb_build_object(
-                          'viewer_id', (SELECT viewer_id FROM tokens WHERE id = v.token),
+                          'viewer_id', coalesce(v.viewer_id, (SELECT viewer_id FROM tokens WHERE id = v.token)),
                           'session', id_text(v.id), 'stream', v.stream, 'protocol', v.protocol, 'started_at', time_text(v.at)))
                FROM jsonb_array_elements($1) AS row, jsonb_to_record(row -> 'started')
-                    AS v (id uuid, stream text, protocol text, at timestamptz, token uuid)
+                    AS v (id uuid, stream text, protocol text, at timestamptz, token uuid, viewer_id text)
                WHERE EXISTS (SELECT 1 FROM webhooks WHERE enabled AND 'session.started' = ANY (events))
                ON CONFLICT (subject) WHERE type = 'session.started' DO NOTHING";
     pg.urgent(sql, &[&rows]).await.map(drop)
@@ -78,10 +81,10 @@ async fn insert(pg: &Pg, views: &[Ended]) -> StoreResult<()> {
                                          first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms, rendition, viewer_id)
                SELECT DISTINCT ON (v.id) v.id, v.stream, v.protocol, v.edge, v.ip, v.started_at, v.ended_at, v.reason, v.bytes,
                       v.first_picture_ms, v.round_trip_ms, v.jitter_ms, v.loss_percent, v.stalled_ms, v.rendition,
-                      (SELECT viewer_id FROM tokens WHERE id = v.token)
+                      coalesce(v.viewer_id, (SELECT viewer_id FROM tokens WHERE id = v.token))
                FROM jsonb_to_recordset($1) AS v (id uuid, stream text, protocol text, edge text, ip inet, started_at timestamptz,
                     ended_at timestamptz, reason text, bytes int8, first_picture_ms int8, round_trip_ms int8, jitter_ms int8,
-                    loss_percent float8, stalled_ms int8, rendition text, token uuid)
+                    loss_percent float8, stalled_ms int8, rendition text, token uuid, viewer_id text)
                JOIN streams ON streams.id = v.stream AND streams.erased_at IS NULL
                WHERE NOT EXISTS (SELECT 1 FROM merged_views WHERE id = v.id)
                ORDER BY v.id, v.ended_at DESC
@@ -129,7 +132,8 @@ pub async fn list(
                 loss_percent,
                 stalled_ms,
                 rendition,
-                viewer_id
+                viewer_id,
+                metadata: BTreeMap::new()
             }
         )
     })

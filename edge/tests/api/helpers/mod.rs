@@ -280,6 +280,7 @@ impl World {
             exp: now + 600,
             single_use: false,
             ip: None,
+            viewer_id: None,
         };
         change(&mut claims);
         self.truth.redis(&["SET", &keys::token(&claims.jti), "1"]);

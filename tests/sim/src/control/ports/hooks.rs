@@ -46,6 +46,7 @@ impl HookPorts for Ports {
             exp: now_unix + 1,
             single_use: false,
             ip: None,
+            viewer_id: None,
         })
     }
 
