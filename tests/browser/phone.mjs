@@ -25,13 +25,16 @@ export async function phone({ browser, base, said, step, folder }) {
   await goLive.tap();
   await tap("Use the camera");
   await tap("Settings");
-  const done = await studio.getByRole("button", { name: "Done" }).boundingBox();
-  assert.ok(done.y + done.height <= studio.viewportSize().height, "the dialog can be closed without scrolling");
   await studio.getByLabel("Quality").selectOption("360p");
   await shot(studio, "settings");
   await tap("Done");
   await tap("Go live");
   await studio.getByText("Good connection").waitFor();
+  await tap("Settings");
+  const done = await studio.getByRole("button", { name: "Done" }).boundingBox();
+  assert.ok(done.y + done.height <= studio.viewportSize().height, "the dialog can be closed without scrolling");
+  await shot(studio, "settings-live");
+  await tap("Done");
   const broadcast = async () => (await (await fetch(`${base}/api/v1/streams/${id}`)).json()).live?.since;
   const viewer = await open(browser, said, PHONE);
   await viewer.goto(`${base}/watch/${id}`);

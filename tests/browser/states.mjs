@@ -82,6 +82,10 @@ export async function states({ browser, base, said, step, folder }) {
   await viewer.getByRole("button", { name: "Play" }).first().waitFor();
   await see(viewer, "player-paused");
   await viewer.keyboard.press("k");
+  // A pause of over 4 s, as the screenshots may take, resumes in the recording.
+  await viewer.keyboard.press("End");
+  await viewer.getByText("WebRTC", { exact: true }).waitFor();
+  await plays(viewer);
   await viewer.keyboard.press("t");
   await see(viewer, "player-theatre");
   await viewer.keyboard.press("t");
