@@ -83,7 +83,7 @@ export async function states({ browser, base, said, step, folder }) {
   await see(viewer, "player-paused");
   await viewer.keyboard.press("k");
   // A pause of over 4 s, as the screenshots may take, resumes in the recording.
-  await viewer.keyboard.press("End");
+  await viewer.getByRole("region", { name: "Player" }).press("End");
   await viewer.getByText("WebRTC", { exact: true }).waitFor();
   await plays(viewer);
   await viewer.keyboard.press("t");
