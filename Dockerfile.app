@@ -2,6 +2,9 @@
 # Build context: the top folder. Images are named by tag here and pinned by digest at release (.github/workflows/release.yml).
 
 FROM rust:1.95-bookworm AS build
+# libopus is built with CMake.
+# hadolint ignore=DL3008
+RUN apt-get update && apt-get install -y --no-install-recommends cmake && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY . .
 # What `--version` prints; by default the version of Cargo.toml.
@@ -27,8 +30,8 @@ RUN sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.s
     --enable-gpl --enable-libx264 --enable-libdav1d --enable-zlib --enable-protocol=pipe \
     --enable-demuxer=flv,matroska,mov,mpegts --enable-muxer=flv,image2pipe,mp4,mpegts --enable-encoder=aac,libx264,mjpeg \
     --enable-decoder=flashsv,flv,h263,h264,hevc,libdav1d,mpeg2video,mpeg4,vp6f,vp8,vp9 \
-    --enable-decoder=aac,aac_latm,ac3,adpcm_swf,eac3,flac,mp2,mp3,nellymoser,opus,pcm_alaw,pcm_mulaw,pcm_s16le,pcm_u8,speex \
-    --enable-parser=aac,aac_latm,ac3,av1,flac,h263,h264,hevc,mpeg4video,mpegaudio,mpegvideo,opus,vp8,vp9 \
+    --enable-decoder=aac,aac_latm,ac3,adpcm_swf,dca,eac3,flac,mp2,mp3,nellymoser,opus,pcm_alaw,pcm_mulaw,pcm_s16le,pcm_u8,speex \
+    --enable-parser=aac,aac_latm,ac3,av1,dca,flac,h263,h264,hevc,mpeg4video,mpegaudio,mpegvideo,opus,vp8,vp9 \
     --enable-bsf=aac_adtstoasc,extract_extradata,vp9_superframe_split \
     --enable-filter=aformat,anull,aresample,format,null,scale,setsar,split,trim,yadif \
     && make -j"$(nproc)" ffmpeg \

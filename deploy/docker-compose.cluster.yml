@@ -69,6 +69,7 @@ x-control: &control
   QUOTA_RESTREAMS: ${QUOTA_RESTREAMS:-}
   QUOTA_TRANSCODED_STREAMS: ${QUOTA_TRANSCODED_STREAMS:-}
   DEFAULT_LADDER: ${DEFAULT_LADDER:-}
+  DEFAULT_LATENCY: ${DEFAULT_LATENCY:-}
   OPEN_STREAMS_OWNER: ${OPEN_STREAMS_OWNER:-}
   REGISTRATION: ${REGISTRATION:-}
   OIDC_ISSUER: ${OIDC_ISSUER:-}
@@ -299,7 +300,7 @@ services:
       SRS_VHOST_HTTP_HOOKS_ON_STOP: *hook0
     networks: { keystone: { ipv4_address: 172.28.65.30 } }
     volumes: ["./srs.conf.container:/usr/local/srs/conf/keystone.conf:ro"]
-    # The last 24 s of each stream, as files of HLS.
+    # SRS writes to its HTTP folder only with an older srs.conf, which has HLS on.
     tmpfs: ["/tmp:size=16m", "/usr/local/srs/objs/nginx/html:size=1g,uid=10003,gid=10003"]
     ulimits: { nofile: 16384 }
     healthcheck:

@@ -3,7 +3,7 @@
 # `make` runs it; a second run changes nothing. On other systems it says what is missing and stops.
 #
 #   deploy/setup.sh [demo|test] [PART]   for `make demo`, or for every other command; all parts in turn, or one:
-#       base      what the other parts start with: C compiler, OpenSSL, Git, Python
+#       base      what the other parts start with: C compiler, CMake, OpenSSL, Git, Python
 #       packages  the other Debian packages
 #       tools     packages of Python and Node
 #   deploy/setup.sh machete              what looks for unused dependencies (`make test-audit`)
@@ -42,6 +42,9 @@ has_certificates() { [ -s /etc/ssl/certs/ca-certificates.crt ] || [ -d /etc/pki/
 missing_base() {
     have cc || echo gcc libc6-dev
     [ -e /usr/include/openssl/ssl.h ] || echo libssl-dev
+    # libopus is built with CMake.
+    have cmake || echo cmake
+    have make || echo make
     have pkg-config || echo pkg-config
     have git || echo git
     has_certificates || echo ca-certificates

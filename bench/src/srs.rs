@@ -33,7 +33,8 @@ impl Srs {
             "server_id {NODE};\nlisten 127.0.0.1:{rtmp};\nmax_connections 1000;\ndaemon off;\npid {at}/srs.pid;\nsrs_log_tank console;\n\
              srs_log_level error;\nff_log_dir /dev/null;\nquery_latest_version off;\nhttp_api {{ enabled on; listen 127.0.0.1:{api}; }}\n\
              rtc_server {{ enabled on; listen {rtc}; candidate 127.0.0.1; api_as_candidates off; }}\nstats {{ network 0; }}\n\
-             vhost __defaultVhost__ {{ rtc {{ enabled on; rtmp_to_rtc on; rtc_to_rtmp off; nack on; twcc on; }} }}\n",
+             vhost __defaultVhost__ {{ tcp_nodelay on; min_latency on; play {{ mw_latency 0; }}\n\
+             rtc {{ enabled on; rtmp_to_rtc on; rtc_to_rtmp off; nack on; twcc on; }} }}\n",
             at = dir.display()
         );
         let (path, log) = (dir.join("srs.conf"), dir.join("srs.log"));

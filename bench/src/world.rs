@@ -122,8 +122,9 @@ fn placed(stream: &str, service: &str) -> anyhow::Result<[(String, String); 2]> 
         service: ServiceId::parse(service)?,
         epoch: 1,
         session: SessionId::from_bytes(kit::random::bytes()),
-        protocol: Protocol::Webrtc,
+        protocol: Protocol::Rtmp,
         since_ms: kit::clock::unix_ms(),
+        edge: None,
     };
     Ok([
         (keys::stream(&id), serde_json::to_string(&cache)?),

@@ -2,7 +2,7 @@
 
 use crate::{
     domain::{
-        output::{Destination, host},
+        output::{Destination, host, latency_ms},
         stream::{Facts, key_name},
     },
     error::ApiError,
@@ -42,7 +42,8 @@ impl Outputs {
         let sealed = self.seal(id, &destination)?;
         let transaction = self.pg.begin().await?;
         let made = store::insert(&transaction, (id, stream), (&name, &destination.url), &sealed, OUTPUTS_MAX).await?;
-        let made = made.ok_or(ApiError::TooManyOutputs { limit: OUTPUTS_MAX })?;
+        made.ok_or(ApiError::TooManyOutputs { limit: OUTPUTS_MAX })?;
+        let made = store::update(&transaction, id, None, None, body.latency_ms.map(latency_ms).transpose()?).await?;
         self.quotas.check_restreams(&transaction, of.owner).await?;
         let detail = json!({ "name": name, "host": host(&made.url) });
         audit::commit(transaction, by, "stream.create_output", ("stream", stream), detail).await?;
@@ -63,7 +64,14 @@ impl Outputs {
                 store::redirect(&transaction, id, &new.url, &self.seal(id, &new)?).await?;
             }
         }
-        let output = store::update(&transaction, id, name.as_deref(), change.enabled).await?;
+        let output = store::update(
+            &transaction,
+            id,
+            name.as_deref(),
+            change.enabled,
+            change.latency_ms.map(latency_ms).transpose()?,
+        )
+        .await?;
         if change.enabled == Some(true) {
             self.quotas.check_restreams(&transaction, of.owner).await?;
         }
@@ -93,7 +101,14 @@ impl Outputs {
         for leased in store::lease(&self.pg, &asked.edge, asked.room).await? {
             let id = leased.id;
             if let Some(Destination { url, stream_key, passphrase }) = self.open(&leased) {
-                work.push(OutputWork { id, stream: leased.stream, url, stream_key, passphrase });
+                work.push(OutputWork {
+                    id,
+                    stream: leased.stream,
+                    url,
+                    stream_key,
+                    passphrase,
+                    latency_ms: leased.latency_ms,
+                });
             } else {
                 let report =
                     OutputReport { id, state: OutputState::Failed, kbps: 0, error: Some(UNREADABLE_KEY.to_owned()) };

@@ -89,6 +89,9 @@ impl Streams {
         if ladder.is_some() {
             store::set_ladder(&transaction, &id, ladder.as_deref()).await?;
         }
+        if body.latency.is_some() {
+            store::set_latency(&transaction, &id, body.latency).await?;
+        }
         let key = self.draw_key(&id)?;
         stream_keys::insert(&transaction, &id, &key.hash(), None).await?;
         let detail = json!({ "title": title, "visibility": body.visibility });
@@ -153,6 +156,9 @@ impl Streams {
         }
         if let Some(ladder) = ladder {
             store::set_ladder(&transaction, id, ladder.as_deref()).await?;
+        }
+        if let Some(latency) = body.latency {
+            store::set_latency(&transaction, id, latency).await?;
         }
         let detail = json!({ "title": title, "visibility": body.visibility });
         audit::log(&transaction, by, "stream.update", ("stream", id), detail).await?;

@@ -2,6 +2,7 @@
 """Runs Caddy with deploy/Caddyfile.option-a before stand-ins of control-api, an edge and the page, and asks what goes where."""
 import http.client
 import http.server
+import json
 import os
 import pathlib
 import re
@@ -11,6 +12,8 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Iterator
+from typing import Any
 
 DEPLOY = pathlib.Path(__file__).resolve().parent.parent
 
@@ -67,6 +70,7 @@ def main():
             "XDG_DATA_HOME": folder,
             "XDG_CONFIG_HOME": folder,
         }
+        check_idle_timeouts(file, env)
         with open(pathlib.Path(folder) / "log", "w") as log:
             caddy = subprocess.Popen(["caddy", "run", "--config", file, "--adapter", "caddyfile"], env=env, stdout=log, stderr=log)
             try:
@@ -75,6 +79,24 @@ def main():
             finally:
                 caddy.terminate()
                 caddy.wait(15)
+
+
+def proxies(node: object) -> Iterator[dict[str, Any]]:
+    """Every reverse proxy in Caddy's JSON configuration."""
+    if isinstance(node, dict) and node.get("handler") == "reverse_proxy":
+        yield node
+    for child in node.values() if isinstance(node, dict) else node if isinstance(node, list) else ():
+        yield from proxies(child)
+
+
+def check_idle_timeouts(file: pathlib.Path, env: dict[str, str]) -> None:
+    """Caddy must close an idle connection before the service does, because it does not repeat a POST."""
+    adapt = ["caddy", "adapt", "--config", str(file), "--adapter", "caddyfile"]
+    config = json.loads(subprocess.run(adapt, env=env, check=True, capture_output=True).stdout)
+    services = [proxy for proxy in proxies(config) if proxy["upstreams"][0]["dial"] != env["WEB"]]
+    timeouts = [proxy.get("transport", {}).get("keep_alive", {}).get("idle_timeout") for proxy in services]
+    if timeouts != [4_000_000_000] * 3:
+        sys.exit(f"the idle timeouts of the API, edge and hook proxies are {timeouts} ns, not 4 s each")
 
 
 def wait(port, caddy):

@@ -21,11 +21,10 @@ pub use limiter::Limiter;
 pub use rights::Standing;
 
 use crate::{
+    cluster::{control::Control, replica::Replica},
     config::{AuthMode, Config},
-    control::Control,
     error::{ApiError, Fault},
     metrics::{Degraded, Metrics},
-    replica::Replica,
     sessions::Bounds,
 };
 use kit::kv::{Cmd, Kv, KvError, Reply};

@@ -3,41 +3,51 @@
 use crate::{
     admit::Admission,
     broker::Broker,
-    cluster::Cluster,
-    config::{AuthMode, Config, DrainSettings},
-    control::Control,
-    drain, health,
-    hls::Hls,
-    hooks::{Courier, Hooks},
-    http::{self, Services},
-    load::Load,
-    metrics::Metrics,
-    nodes::{
-        Keeper, Nodes,
-        watch::{self, Watch},
+    cluster::{
+        Cluster,
+        control::Control,
+        drain,
+        load::Load,
+        nodes::{
+            Keeper, Nodes,
+            watch::{
+                Watch, {self},
+            },
+        },
+        peers::Peers,
+        replica::{Replica, feed::Feed},
+        srs::SrsClient,
     },
+    config::{AuthMode, Config, DrainSettings},
+    hls::{Channels, Hls},
+    hooks::{Courier, Hooks},
+    http::{
+        Services, {self},
+    },
+    metrics::Metrics,
     outputs,
-    peers::Peers,
-    recordings::Recordings,
-    replica::{Replica, feed::Feed},
+    recordings::{self, Recordings},
+    renditions::Renditions,
     reports,
-    rtmp_server::{Bound, Rtmp},
-    signaling::Signaling,
-    srs::SrsClient,
+    reports::health,
+    rtmp::{Bound, Rtmp},
     srt,
-    stream::{Directory, Lookup, Streams},
+    stream::{Lookup, Stream, Streams},
     transcode::Transcoder,
-    upstream::{Upstream, learn_versions},
-    webrtc::{Gateway, Inboxes, WebrtcMetrics},
+    upstream::{OnAir, Upstream, learn_versions},
+    webrtc::{
+        Signaling, Webrtc,
+        gateway::{Gateway, Inboxes, WebrtcMetrics},
+    },
 };
 use actix_web::{HttpServer, dev::Server, web};
 use anyhow::Context as _;
 use futures_util::FutureExt as _;
 use kit::{kv::Redis, shutdown::Tasks};
 use media::Budget;
-use proto::EdgeId;
+use proto::{EdgeId, StreamId};
 use std::{net::SocketAddr, sync::Arc, time::Duration};
-use tokio::sync::mpsc;
+use tokio::sync::{broadcast, mpsc};
 use tokio_util::sync::CancellationToken;
 
 /// How long shutdown waits for requests in flight, for [`Cluster::tasks`], and for background tasks.
@@ -48,6 +58,7 @@ const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3);
 const EDGE_ID_LETTERS: usize = 8;
 /// The limit on threads for stream actors, which also run the RTMP pulls.
 const ARBITERS_MAX: usize = 16;
+const ON_AIR_QUEUE_MAX: usize = 1_024;
 
 /// A bound edge, not yet serving.
 pub struct App {
@@ -59,7 +70,9 @@ pub struct App {
     pub webrtc: Vec<SocketAddr>,
     pub broker: Arc<Broker>,
     drain: DrainSettings,
+    gateway: Arc<Gateway>,
     hls: Arc<Hls>,
+    on_air: broadcast::Sender<StreamId>,
     /// Started with the server, because it stops at a point of its own.
     recordings: Option<Arc<Recordings>>,
     /// The RTMP listener, which stops before the other tasks.
@@ -78,7 +91,7 @@ impl App {
             tracing::warn!("EDGE_AUTH=open: anybody publishes and plays any stream here");
         }
         let (services, background) = Background::wire(Arc::new(config)).await?;
-        let Services { config, broker, srt_feeds, .. } = &**services;
+        let Services { config, broker, gateway, .. } = &**services;
         let (data, listen) = (services.clone(), config.listen);
         let server = HttpServer::new(move || actix_web::App::new().app_data(data.clone()).configure(http::configure))
             .shutdown_timeout(REQUESTS_TIMEOUT_SECONDS)
@@ -91,12 +104,13 @@ impl App {
             .with_context(|| format!("cannot listen on {listen}"))?;
         let address = server.addrs().first().copied().context("a bound server has an address")?;
         let listener = Rtmp::bind(&config.media).await?;
-        let (rtmp, webrtc) = (listener.bound, broker.upstream.gateway.addresses.clone());
+        let (rtmp, webrtc) = (listener.bound, gateway.addresses.clone());
         let start = |at| {
-            srt::Listener::start(at, broker, srt_feeds, &config.srt)
+            srt::Listener::start(at, broker, &config.srt)
                 .with_context(|| format!("cannot listen for SRT on {at} (EDGE_SRT_LISTEN; `off` switches it off)"))
         };
         let srt = config.media.srt.map(start).transpose()?;
+        let on_air = background.on_air.clone();
         let tasks = background.run(&services, address).await;
         let mut ingest = Tasks::default();
         ingest.spawn("rtmp", listener.run(broker.clone(), config.clone(), ingest.token()));
@@ -108,7 +122,9 @@ impl App {
             webrtc,
             broker: broker.clone(),
             drain: config.drain,
+            gateway: gateway.clone(),
             hls: services.hls.clone(),
+            on_air,
             recordings: services.recordings.clone(),
             ingest,
             tasks,
@@ -117,13 +133,17 @@ impl App {
 
     /// Serves until a [drain](drain::run) is over, which `shutdown` or the API starts. The remaining sessions are then closed.
     pub async fn run(self, shutdown: CancellationToken) -> anyhow::Result<()> {
-        let Self { server, address, srt, broker, drain, hls, recordings, ingest, tasks, .. } = self;
-        let (cluster, gateway, handle) = (broker.cluster.clone(), broker.upstream.gateway.clone(), server.handle());
+        let Self { server, address, srt, broker, drain, gateway, hls, on_air, recordings, ingest, tasks, .. } = self;
+        let (cluster, handle) = (broker.cluster.clone(), server.handle());
         tracing::info!(edge = %cluster.edge, pid = std::process::id(), %address, "edge-gateway serves on {address}");
         let packaged = CancellationToken::new();
         let record = |recordings: Arc<Recordings>| {
-            tokio::spawn(recordings.run(cluster.clone(), broker.upstream.on_air.subscribe(), packaged.clone()))
+            tokio::spawn(recordings.run(cluster.clone(), on_air.subscribe(), packaged.clone()))
         };
+        if recordings.is_none() {
+            let checks = recordings::check_publishers(cluster.clone(), hls.clone(), on_air.subscribe());
+            tokio::spawn(packaged.clone().run_until_cancelled_owned(checks));
+        }
         let (recording, stops_recording) = (recordings.map(record), packaged.clone().drop_guard());
         actix_web::rt::spawn(async move {
             drain::run(&cluster, drain, &shutdown).await;
@@ -157,11 +177,29 @@ impl App {
     }
 }
 
+/// A stream is packaged and gets its renditions at its publisher's edge, with or without viewers.
+fn start_on_air(upstream: Arc<Upstream>, channels: Arc<Channels>, announce: broadcast::Sender<StreamId>) -> OnAir {
+    Arc::new(move |stream: &Stream| {
+        let channel = channels.open_for(stream);
+        let channel =
+            channel.inspect_err(|error| tracing::error!(stream.id = %stream.id(), %error, "cannot package HLS"));
+        // Nobody listens at an edge that does not record.
+        announce.send(stream.id().clone()).ok();
+        channel
+            .map(|channel| channel.demand)
+            .into_iter()
+            .chain([stream.child::<Renditions>(&upstream).demand])
+            .collect()
+    })
+}
+
 /// What the background tasks need besides the parts they share with requests.
 struct Background {
     courier: Courier,
     signs: mpsc::Receiver<watch::Input>,
     inboxes: Inboxes,
+    /// Names each stream whose publisher goes on air at this edge.
+    on_air: broadcast::Sender<StreamId>,
 }
 
 impl Background {
@@ -180,11 +218,12 @@ impl Background {
         let srs = SrsClient::new(metrics.clone())?;
         let (nodes, signs) = Nodes::new(&config.upstreams, config.zone.as_deref());
         let lookup = Lookup { kv: kv.clone(), replica: replica.clone(), control: control.clone() };
-        let directory = Arc::new(Directory::new(replica.clone()));
+        let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
+        let streams = Arc::new(Streams::new(threads, lookup, metrics.clone()));
         let admission = Admission::new(&config, kv.clone(), replica.clone(), control.clone(), metrics.clone());
         let keeper = Keeper {
             nodes: nodes.clone(),
-            streams: directory.clone(),
+            streams: streams.clone(),
             replica: replica.clone(),
             metrics: metrics.clone(),
         };
@@ -201,26 +240,28 @@ impl Background {
         let ((drain, tasks), load) = (Default::default(), Load::new(config.limits));
         let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone())?);
         let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks });
-        let transcoder = Arc::new(Transcoder::new(cluster.clone(), config.ffmpeg.clone(), config.transcode.clone()));
-        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, gateway, budget, transcoder));
-        let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
-        let streams = Arc::new(Streams::new(threads, directory, upstream.clone(), lookup.clone()));
-        let broker = Arc::new(Broker { cluster: cluster.clone(), admission, streams, upstream });
-        let hls = Arc::new(Hls::new(&broker, lookup, &config));
+        let transcoder =
+            Transcoder::new(cluster.clone(), streams.clone(), config.ffmpeg.clone(), config.transcode.clone());
+        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, budget, Arc::new(transcoder)));
+        let channels = Arc::new(Channels::new(streams.clone(), upstream.clone(), &config));
+        let on_air = broadcast::Sender::new(ON_AIR_QUEUE_MAX);
+        let start = start_on_air(upstream.clone(), channels.clone(), on_air.clone());
+        let webrtc = Webrtc { upstream: upstream.clone(), gateway: gateway.clone() };
+        let broker = Arc::new(Broker { cluster: cluster.clone(), admission, streams, upstream, on_air: start });
+        let hls = Arc::new(Hls::new(&broker, channels, &config));
         let open =
             |to: &_| Recordings::new(to, config.ffmpeg.clone(), hls.clone(), cluster.metrics.clone()).map(Arc::new);
         let recordings = config.recordings.as_ref().map(open).transpose()?;
-        let signaling = Signaling { broker: broker.clone() };
-        let srt_feeds = Arc::new(srt::Feeds::new(cluster.clone(), broker.upstream.budget.clone()));
-        let services = Services { config, cluster, broker, signaling, hls, recordings, hooks, srt_feeds };
-        Ok((web::Data::new(services), Self { courier, signs, inboxes }))
+        let signaling = Signaling { broker: broker.clone(), webrtc };
+        let services = Services { config, cluster, broker, signaling, hls, recordings, hooks, gateway };
+        Ok((web::Data::new(services), Self { courier, signs, inboxes, on_air }))
     }
 
     /// Reads what Redis knows, and starts the tasks.
     async fn run(self, services: &Services, address: SocketAddr) -> Tasks {
-        let Services { config, cluster, broker, signaling, .. } = services;
+        let Services { config, cluster, broker, signaling, gateway, .. } = services;
         let Cluster { kv, replica, metrics, control, .. } = &**cluster;
-        let Upstream { keeper, srs, gateway, prober, transcoder, .. } = &*broker.upstream;
+        let Upstream { keeper, srs, prober, transcoder, .. } = &*broker.upstream;
         let Inboxes { unknown, connected, silent } = self.inboxes;
         let mut tasks = Tasks::default();
         let stop = tasks.token();
@@ -229,7 +270,6 @@ impl Background {
         feed.first().await;
         cluster.peers.refresh().await;
         tasks.spawn("peers", cluster.peers.clone().run(stop.clone()));
-        tasks.spawn("hls", services.hls.channels.clone().run(broker.upstream.on_air.subscribe(), stop.clone()));
         tasks.spawn("replica", feed.run(stop.clone()));
         tasks.spawn("token issuers", broker.admission.issuers.clone().run(kv.clone(), stop.clone()));
         tasks.spawn("hooks", self.courier.run(stop.clone()));
@@ -252,7 +292,7 @@ impl Background {
         tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.clone(), stop.clone()));
         tasks.spawn("viewers", reports::viewers(cluster.clone(), stop.clone()));
         tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, connected, stop.clone()));
-        tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.streams.clone(), stop.clone()));
+        tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.clone(), stop.clone()));
         tasks.spawn("transcoder", transcoder.clone().run(stop.clone()));
         tasks.spawn("registration", reports::registration(transcoder.clone(), config.clone(), address, stop));
         tasks

@@ -15,8 +15,8 @@ use crate::{
     cluster::Cluster,
     error::ApiError,
     sessions::{Bounds, Lease, Session},
-    stream::{Demand, Streams, Update},
-    upstream::Upstream,
+    stream::{Demand, Stream, Streams, Update},
+    upstream::{OnAir, Publisher, Standby, Upstream},
 };
 use proto::{
     SessionId, StreamId,
@@ -73,13 +73,15 @@ impl SessionRequest {
     }
 }
 
-#[derive(Debug)]
 pub struct Broker {
     pub cluster: Arc<Cluster>,
     pub(crate) admission: Admission,
     pub(crate) streams: Arc<Streams>,
     pub(crate) upstream: Arc<Upstream>,
+    pub(crate) on_air: OnAir,
 }
+
+proto::debug_fields!(Broker { cluster });
 
 impl Broker {
     /// Admits a client.
@@ -110,9 +112,10 @@ impl Broker {
         result.inspect_err(|error| self.cluster.metrics.admission(role, error.row().code))
     }
 
-    /// Adds a session to the table. `demand` lasts as long as the session.
+    /// Adds a session to its stream and to the table. `demand` lasts as long as the session.
     pub(crate) fn lease(
         self: &Arc<Self>,
+        stream: &Stream,
         record: EdgeSession,
         role: Role,
         bounds: Bounds,
@@ -120,12 +123,14 @@ impl Broker {
     ) -> Lease {
         let (broker, replica) = (self.clone(), &self.cluster.replica);
         let (id, token) = (record.id, record.credential.token());
-        let on_end = move |session: &Session, reason| {
-            drop(demand);
-            broker.disconnected(session, reason);
-        };
         let mut session = Session::new(record, role);
         session.bounds = bounds;
+        let session = Arc::new(session);
+        let held = (stream.join(&session), demand);
+        let on_end = move |session: &Session, reason| {
+            broker.disconnected(session, reason);
+            drop(held);
+        };
         let lease = Lease::new(&replica.sessions, session, Box::new(on_end));
         // These events may have arrived before the row existed.
         if replica.closed(&id) || token.is_some_and(|token| replica.revoked(&token)) {
@@ -141,6 +146,10 @@ impl Broker {
             }));
         }
         lease
+    }
+
+    pub(crate) fn publisher(&self, stream: Stream, session: Arc<Session>, standby: Option<Standby>) -> Publisher {
+        Publisher { upstream: self.upstream.clone(), stream, session, standby, on_air: self.on_air.clone() }
     }
 
     fn disconnected(&self, session: &Session, reason: EndReason) {
@@ -164,7 +173,7 @@ impl Broker {
     pub(crate) fn mark_ended(&self, id: SessionId, stream: &StreamId, role: Role, epoch: u64) {
         self.cluster.replica.learn_closed(id);
         if role == Role::Publish {
-            self.streams.directory.update(stream, Update::PublisherLeft(id));
+            self.streams.update(stream, Update::PublisherLeft(id));
             self.cluster.replica.change_placements(|all| all.ended(stream, epoch));
         }
     }

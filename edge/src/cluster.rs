@@ -1,17 +1,22 @@
 //! This edge as a member of the cluster: its identity, its clients for Redis and control-api, and what it knows of the other members.
 
-use crate::{
-    control::{Control, ControlError},
-    error::ApiError,
-    load::Load,
-    metrics::Metrics,
-    nodes::Nodes,
-    peers::Peers,
-    replica::{Replica, Secrets},
-};
+pub mod control;
+pub(crate) mod drain;
+pub(crate) mod load;
+pub mod nodes;
+pub(crate) mod peers;
+pub mod replica;
+pub mod srs;
+
+use crate::{error::ApiError, metrics::Metrics};
+use control::{Control, ControlError};
 use kit::kv::Kv;
+use load::Load;
+use nodes::Nodes;
 use parking_lot::Mutex;
+use peers::Peers;
 use proto::{EdgeId, SessionId, internal::EndedSession, session::EndReason};
+use replica::{Replica, Secrets};
 use std::{
     sync::{Arc, atomic::AtomicU64},
     time::Duration,

@@ -1,5 +1,6 @@
 //! Settings, read once at start. The only place of this crate that sees the environment.
 
+pub(crate) mod cpu;
 mod ffmpeg;
 mod issuers;
 mod lifecycle;

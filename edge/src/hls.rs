@@ -5,53 +5,53 @@
 //!
 //! | Module | Job |
 //! |---|---|
-//! | [`channel`] | one stream's window at this edge |
-//! | [`channels`] | all of them |
-//! | [`supervisor`], [`presence`], [`core`] | whether this edge packages a stream or follows another edge |
-//! | [`packager`], [`replication`] | the two ways to fill a window |
-//! | [`access`], [`viewers`] | authorization and sessions |
+//! | [`channel`], [`channels`] | one stream's window at this edge, and what all share |
+//! | [`supervisor`] | whether this edge packages a stream or follows another, by [`media::hls::election`] |
+//! | [`packager`], [`peers`] | the two ways to fill a window |
+//! | [`access`], [`viewer`] | authorization and sessions |
 //! | [`playlist`], [`serve`], [`blocked`], [`thumbnail`] | responses |
-//! | [`legacy`] | rolling upgrades from 0.1 |
 
 mod access;
 mod blocked;
 mod channel;
 mod channels;
-mod core;
-mod legacy;
 mod packager;
+mod peers;
 mod playlist;
-mod presence;
-mod replication;
 mod serve;
 mod supervisor;
 mod thumbnail;
-mod viewers;
+mod viewer;
 
-pub(crate) use channel::Subscription;
-pub(crate) use playlist::{Variant, gzip, split_rendition};
-pub(crate) use replication::{PEER_PATH, SNAPSHOT_HEADER};
+pub(crate) use channel::Recorded;
+pub(crate) use channels::Channels;
+pub(crate) use peers::{PEER_PATH, serve_events};
+pub(crate) use playlist::{gzip, parse_layout, split_rendition};
 pub(crate) use serve::{Directives, Format, Freshness};
 pub(crate) use thumbnail::{Jpeg, KEPT_FOR};
 
 use crate::{
-    admit::{self, Admission},
+    admit::{
+        Admission, {self},
+    },
     broker::Broker,
     cluster::Cluster,
     config::Config,
     error::ApiError,
     metrics::gauge,
-    stream::Lookup,
 };
 use access::Lookups;
-use channels::Channels;
 use proto::{SessionId, StreamId, fleet::Placement, secret::sha256_hex};
 use std::{net::IpAddr, sync::Arc, time::Duration};
 use thumbnail::Thumbnails;
-use tokio::sync::Semaphore;
 
 /// How long the result of an authorization check is reused.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The part of `EDGE_HLS_CACHE` for remuxed segments. The rest is for windows.
+const fn remuxed_bytes(config: &Config) -> u64 {
+    config.hls_cache_bytes / 4
+}
 
 /// An entity tag of content, with its quotes.
 fn etag(bytes: &[u8]) -> String {
@@ -80,7 +80,6 @@ pub(crate) struct Hls {
     cdn: bool,
     lookups: Lookups,
     blocked: blocked::Blocked,
-    relays: Semaphore,
     remuxed: serve::Remuxed,
     thumbnails: Thumbnails,
 }
@@ -88,18 +87,15 @@ pub(crate) struct Hls {
 proto::debug_fields!(Hls { cdn });
 
 impl Hls {
-    pub(crate) fn new(broker: &Broker, lookup: Lookup, config: &Config) -> Self {
-        let remuxed_bytes = config.hls_cache_bytes / 4;
-        let window_bytes = usize::try_from(config.hls_cache_bytes - remuxed_bytes).unwrap_or(usize::MAX);
+    pub(crate) fn new(broker: &Broker, channels: Arc<Channels>, config: &Config) -> Self {
         Self {
-            channels: Arc::new(Channels::new(broker, lookup, window_bytes)),
+            channels,
             cluster: broker.cluster.clone(),
             admission: broker.admission.clone(),
             cdn: config.hls_cdn,
             lookups: Lookups::default(),
             blocked: blocked::Blocked::new(config.hls_blocked_max),
-            relays: Semaphore::new(legacy::RELAYS_MAX),
-            remuxed: serve::remux_cache(remuxed_bytes),
+            remuxed: serve::remux_cache(remuxed_bytes(config)),
             thumbnails: Thumbnails::new(config.ffmpeg.clone()),
         }
     }
@@ -109,13 +105,15 @@ impl Hls {
         let metrics = &self.cluster.metrics.hls;
         metrics.viewers.set(gauge(self.cluster.replica.sessions.hls_count()));
         metrics.packaged.set(gauge(self.channels.packaged()));
+        // The cache drops expired segments only when it is used.
+        self.remuxed.run_pending_tasks();
         let remuxed = usize::try_from(self.remuxed.weighted_size()).unwrap_or(usize::MAX);
         metrics.cache_bytes.set(gauge(self.channels.memory.used().saturating_add(remuxed)));
     }
 
     /// Keeps the stream's window at this edge current.
-    pub(crate) fn subscribe(&self, stream: &StreamId) -> Result<Subscription, ApiError> {
-        self.channels.open(stream).map(Subscription::new)
+    pub(crate) fn subscribe(&self, stream: &StreamId) -> Result<Recorded, ApiError> {
+        self.channels.open(stream).map(Recorded::new)
     }
 
     /// Where a stream is live now.

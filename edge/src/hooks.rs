@@ -12,7 +12,13 @@ pub(crate) use forward::Answer;
 pub(crate) use journal::Courier;
 
 use self::core::{Bound, Facts, Held, No, Own, TrustedSecrets};
-use crate::{admit::Limiter, config::RateLimit, control::Control, error::ApiError, metrics::gauge, nodes::Keeper};
+use crate::{
+    admit::Limiter,
+    cluster::{control::Control, nodes::Keeper},
+    config::RateLimit,
+    error::ApiError,
+    metrics::gauge,
+};
 use bytes::Bytes;
 use forward::Outgoing;
 use journal::Journal;

@@ -7,12 +7,11 @@ mod health;
 mod hls;
 mod hooks;
 mod media;
+mod peers;
 mod recordings;
 mod request;
 mod signalling;
 mod sites;
-mod srt;
-mod transcode;
 
 use crate::{
     broker::Broker,
@@ -22,8 +21,9 @@ use crate::{
     hls::{Hls, PEER_PATH},
     hooks::Hooks,
     recordings::Recordings,
-    signaling::Signaling,
-    transcode::{FEED_PATH, JOB_PATH},
+    subscription,
+    transcode::JOB_PATH,
+    webrtc::{Gateway, Signaling},
 };
 use actix_web::{
     Error, FromRequest, Handler, HttpRequest, HttpResponse, Resource, Responder, Route,
@@ -31,10 +31,14 @@ use actix_web::{
     dev::{ServiceRequest, ServiceResponse},
     http::{
         ConnectionType, Method,
-        header::{self, HeaderMap, HeaderName, HeaderValue},
+        header::{
+            HeaderMap, HeaderName, HeaderValue, {self},
+        },
     },
     middleware::{Next, from_fn},
-    web::{self, ServiceConfig, method, resource, to},
+    web::{
+        ServiceConfig, method, resource, to, {self},
+    },
 };
 use proto::session::Role;
 use std::{
@@ -60,7 +64,7 @@ pub(crate) struct Services {
     pub(crate) hls: Arc<Hls>,
     pub(crate) recordings: Option<Arc<Recordings>>,
     pub(crate) hooks: Arc<Hooks>,
-    pub(crate) srt_feeds: Arc<crate::srt::Feeds>,
+    pub(crate) gateway: Arc<Gateway>,
 }
 
 /// The names of the routes that clients and media nodes depend on, by their usual method.
@@ -99,10 +103,13 @@ fn table(config: &mut ServiceConfig) {
     let versions = resource([proto::srs::VERSIONS_PATH.to_owned(), format!("{}/", proto::srs::VERSIONS_PATH)]);
     let versions = versions.name("versions").route(web::get().to(health::versions));
     config.service(versions.default_service(to(|| refuse("GET"))));
-    config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(hls::peer));
-    config.service(resource(format!("{}/{{session}}", crate::srt::PEER_PATH)).name("srt-peer").to(srt::peer));
-    config.service(resource(JOB_PATH).name("transcode-peer").to(transcode::job));
-    config.service(resource(format!("{FEED_PATH}/{{stream}}")).name("renditions-peer").to(transcode::feed));
+    let track = format!("{}/{{stream}}/{{track}}", subscription::PATH);
+    config.service(resource(track).name("subscription").to(peers::subscribe));
+    for (path, name) in subscription::previous::ROUTES {
+        config.service(resource(path).name(name).to(peers::subscribe_previous));
+    }
+    config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(peers::hls));
+    config.service(resource(JOB_PATH).name("transcode-peer").to(peers::job));
     for prefix in PREFIXES {
         config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
     }
@@ -184,7 +191,7 @@ async fn nothing_here() -> HttpResult {
     Err(ApiError::RouteNotFound)
 }
 
-const EDGE: HeaderName = HeaderName::from_static(crate::peers::EDGE_HEADER);
+const EDGE: HeaderName = HeaderName::from_static(crate::cluster::peers::EDGE_HEADER);
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// Gives the request an id and a span, and its answer CORS headers, `X-Keystone-Edge` and `X-Request-Id`. Neither path nor query is logged:

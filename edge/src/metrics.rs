@@ -180,6 +180,8 @@ kit::metrics! {
             "Times that a media node was lost or restarted, so that its streams were gone."),
         reports: IntCounterVec("keystone_edge_node_reports_total", ["outcome"],
             "Reports about media nodes sent to control-api, by outcome of the request to the node."),
+        fallback_pulls: IntCounter("keystone_edge_fallback_pulls_total",
+            "Pulls from a publisher's edge, because this edge could not pull from the stream's media node."),
         sessions_lost: IntCounter("keystone_edge_sessions_lost_total",
             "Sessions opened here that ended with their node or with their stream's move."),
         expelled: IntCounter("keystone_edge_sessions_expelled_total",
@@ -362,7 +364,7 @@ mod tests {
         let metrics = Metrics::default();
         let page = include_str!("../../docs/metrics.md");
         drop(crate::srt::DropMetrics::new(&metrics.book));
-        drop(crate::webrtc::WebrtcMetrics::new(&metrics.book));
+        drop(crate::webrtc::gateway::WebrtcMetrics::new(&metrics.book));
         drop(crate::recordings::StorageMetrics::new(&metrics.book));
         metrics.book.compare(page, "keystone_edge_").unwrap_or_else(|difference| panic!("{difference}"));
     }

@@ -4,7 +4,9 @@ mod progress;
 mod rtmp;
 mod srt;
 
-use crate::{cluster::Cluster, config::Config, metrics::gauge, stream::Streams, workers::Workers};
+use crate::{
+    broker::Broker, cluster::Cluster, config::Config, metrics::gauge, rtmp::Watched, stream::Origin, workers::Workers,
+};
 use kit::net::Networks;
 use progress::Progress;
 use proto::{
@@ -75,9 +77,16 @@ enum OutputError {
 struct Shared {
     config: Arc<Config>,
     cluster: Arc<Cluster>,
-    streams: Arc<Streams>,
+    broker: Arc<Broker>,
     tls: Arc<ClientConfig>,
     reports: Mutex<HashMap<Uuid, OutputReport>>,
+}
+
+impl Shared {
+    fn watch(&self, stream: &proto::StreamId) -> Result<Watched, OutputError> {
+        let stream = self.broker.streams.get(stream).map_err(|_| OutputError::Overloaded)?;
+        Ok(Watched::new(&self.broker.upstream, &stream, Origin::Node))
+    }
 }
 
 impl Shared {
@@ -109,7 +118,7 @@ impl Shared {
 }
 
 /// Sends this edge's outputs until a drain hands them over, or `stop`.
-pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, streams: Arc<Streams>, stop: CancellationToken) {
+pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, broker: Arc<Broker>, stop: CancellationToken) {
     let tls = match kit::tls::client_config(None) {
         Ok(tls) => Arc::new(tls),
         Err(error) => {
@@ -117,7 +126,7 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, streams: Arc
             return;
         }
     };
-    let shared = Arc::new(Shared { config, cluster, streams, tls, reports: Mutex::default() });
+    let shared = Arc::new(Shared { config, cluster, broker, tls, reports: Mutex::default() });
     let mut workers = Workers::default();
     let forever = async {
         let mut ticks = tokio::time::interval(Duration::from_secs(WORK_EVERY_SECONDS));

@@ -33,6 +33,8 @@ pub(crate) use metrics::StorageMetrics;
 pub(crate) use mp4::Clip;
 pub(crate) use name::content_type;
 
+pub(crate) use checks::check_publishers;
+
 use crate::{
     cluster::Cluster,
     config::{Ffmpeg, RecordingsConfig},

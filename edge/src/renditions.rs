@@ -1,27 +1,38 @@
-//! Decides which renditions a stream needs, keeps their jobs running, and reports on them. The stream's HLS packager owns it.
+//! Decides which renditions a stream needs, keeps their jobs running, and reports on them. They are made at the publisher's edge, or at the
+//! packager of a publisher that has none.
 
 mod encoding;
+mod hub;
+
+pub(crate) use hub::Hub;
 
 use crate::{
-    stream::Streams,
-    transcode::{Backoff, Hub, Policy, Transcoder},
+    buffer::{Reader, SharedBuffer},
+    rtmp,
+    stream::{Child, Held, Origin, Stream},
+    subscription::Feed,
+    transcode::{Backoff, Policy, Transcoder},
+    upstream::Upstream,
 };
 use encoding::Encoding;
 use futures_util::FutureExt as _;
 use media::{
     Conversion, Frame, Inspector, TrackKind,
-    transcode::{self, Job, Output, VideoProfile},
+    transcode::{
+        Job, Output, VideoProfile, {self},
+    },
 };
+use parking_lot::Mutex;
 use proto::{
     SessionId, StreamId,
     api::{Rendition, RenditionInfo, TranscodingProblem as Problem},
 };
 use std::{
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{Arc, Weak, atomic::Ordering::Relaxed},
     time::{Duration, Instant},
 };
-use tokio::sync::mpsc;
-use tokio_util::task::AbortOnDropHandle;
+use tokio::sync::{mpsc, watch};
+use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 
 const UPDATE_INTERVAL: Duration = Duration::from_millis(100);
 const QUEUE_FRAMES_MAX: usize = 1_024;
@@ -49,7 +60,7 @@ struct Slot {
 /// What both jobs of a stream need.
 struct Context {
     transcoder: Arc<Transcoder>,
-    streams: Arc<Streams>,
+    buffer: Arc<SharedBuffer>,
     stream: StreamId,
     hub: Arc<Hub>,
     policy: Policy,
@@ -62,7 +73,7 @@ impl Slot {
         context: &Context,
         (source, outputs): (VideoProfile, Vec<Output>),
         wanted: bool,
-        packager: Option<&mpsc::Sender<(Rendition, Frame)>>,
+        packager: Option<&ToPackager>,
     ) -> Conversion {
         if let Some(task) = self.task.take_if(|task| task.handle.is_finished()) {
             self.backoff.failed(task.handle.now_or_never().and_then(Result::ok).unwrap_or(Problem::Failed));
@@ -86,7 +97,7 @@ impl Slot {
             Ok(()) => {
                 let encoding = Encoding {
                     transcoder: context.transcoder.clone(),
-                    streams: context.streams.clone(),
+                    buffer: context.buffer.clone(),
                     stream: context.stream.clone(),
                     policy: context.policy.clone(),
                     source,
@@ -102,73 +113,161 @@ impl Slot {
     }
 }
 
-pub(crate) struct Renditions {
-    context: Context,
-    /// The publisher whose video is being inspected.
-    publisher: Option<SessionId>,
-    inspector: Box<Inspector>,
-    started: Instant,
-    updated_at: Duration,
-    webrtc_copy: Slot,
-    ladder: Slot,
-    sender: mpsc::Sender<(Rendition, Frame)>,
-    /// The frames of the ladder.
+/// The origin of the packager's frames, and its queue.
+type Packager = Option<(Origin, mpsc::Sender<(Rendition, Frame)>)>;
+
+#[derive(Debug, Clone)]
+struct ToPackager(Origin, watch::Receiver<Packager>);
+
+impl ToPackager {
+    /// Frames of another origin have other timestamps than the packager's.
+    async fn send(&self, rendition: Rendition, frame: Frame) {
+        let packager = self.1.borrow().clone();
+        if let Some((_, queue)) = packager.filter(|(origin, _)| *origin == self.0) {
+            // The packager may just have stopped.
+            queue.send((rendition, frame)).await.ok();
+        }
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct LadderStatus {
+    /// The renditions that are being made.
+    pub(crate) running: Vec<RenditionInfo>,
+    /// Those in the stream's settings, even if their job has failed.
+    pub(crate) wanted: Vec<Rendition>,
+}
+
+/// The ladder as the HLS packager gets it.
+pub(crate) struct Ladder {
     pub(crate) frames: mpsc::Receiver<(Rendition, Frame)>,
+    pub(crate) status: watch::Receiver<LadderStatus>,
+    renditions: Held<Renditions>,
+}
+
+impl Ladder {
+    /// A stream has one at a time.
+    pub(crate) fn open(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> Self {
+        let (renditions, (queue, frames)) = (stream.child::<Renditions>(upstream), mpsc::channel(QUEUE_FRAMES_MAX));
+        renditions.packager.send_replace(Some((origin, queue)));
+        Self { frames, status: renditions.status.subscribe(), renditions }
+    }
+}
+
+impl Drop for Ladder {
+    fn drop(&mut self) {
+        self.renditions.packager.send_replace(None);
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Renditions {
+    /// It exists while this edge makes them.
+    hub: Mutex<Weak<Hub>>,
+    packager: watch::Sender<Packager>,
+    status: watch::Sender<LadderStatus>,
+}
+
+impl Child for Renditions {
+    type Context = Arc<Upstream>;
+    const LINGER: Duration = Duration::ZERO;
+
+    fn new(_: &Arc<Upstream>, _: &Stream) -> Self {
+        Self::default()
+    }
+
+    async fn run(&self, upstream: Arc<Upstream>, stream: Stream, stop: CancellationToken) {
+        let (mut state, mut packager) = (stream.state(), self.packager.subscribe());
+        let mut origin_after = async |current: Option<Origin>| loop {
+            let packaged = packager.borrow_and_update().as_ref().map(|(origin, _)| *origin);
+            let origin = state.borrow_and_update().ingest.or(packaged);
+            if origin != current {
+                return origin;
+            }
+            tokio::select! {
+                _ = state.changed() => {}
+                _ = packager.changed() => {}
+            }
+        };
+        let mut origin = None;
+        loop {
+            origin = tokio::select! {
+                next = origin_after(origin) => next,
+                () = self.make(&upstream, &stream, origin) => return,
+                () = stop.cancelled() => return,
+            };
+            self.status.send_replace(LadderStatus::default());
+        }
+    }
 }
 
 impl Renditions {
-    pub(crate) fn new(transcoder: Arc<Transcoder>, streams: Arc<Streams>, stream: StreamId) -> Self {
-        let (hub, policy) = (transcoder.hubs.create(&stream), transcoder.policies.subscribe(&stream));
-        let ((sender, frames), (inspector, webrtc_copy, ladder)) =
-            (mpsc::channel(QUEUE_FRAMES_MAX), Default::default());
-        let context = Context { transcoder, streams, stream, hub, policy };
-        let (started, updated_at) = (Instant::now(), Duration::ZERO);
-        Self { context, publisher: None, inspector, started, updated_at, webrtc_copy, ladder, sender, frames }
+    pub(crate) fn hub(stream: &Stream) -> Option<Arc<Hub>> {
+        stream.find::<Self>()?.hub.lock().upgrade()
     }
 
-    /// The renditions of the ladder that are being made.
-    pub(crate) fn ladder(&self) -> impl Iterator<Item = RenditionInfo> {
-        self.ladder.task.iter().flat_map(|task| &task.outputs).map(|output| output.info)
+    /// The track of renditions, if this edge makes them.
+    pub(crate) fn serve(stream: &Stream) -> Option<Feed> {
+        Some(Feed::new(Vec::new(), Self::hub(stream)?.follow()))
     }
 
-    /// Whether the stream's settings include a rendition, even if its job has failed.
-    pub(crate) fn is_wanted(&self, name: Rendition) -> bool {
-        self.context.policy.borrow().ladder.contains(&name)
-    }
-
-    /// Takes every frame of the source.
-    pub(crate) fn inspect(&mut self, publisher: SessionId, frame: &Frame) {
-        if frame.track != TrackKind::Video {
-            return;
+    /// Inspects the source's video, and keeps the jobs that it needs running. Never returns.
+    async fn make(&self, upstream: &Arc<Upstream>, stream: &Stream, origin: Option<Origin>) {
+        let Some(origin) = origin else { return std::future::pending().await };
+        let ((buffer, _demand), transcoder) = (rtmp::source(upstream, stream, origin), upstream.transcoder.clone());
+        let mut reader = Reader::new(buffer.clone(), &upstream.cluster.metrics);
+        let (hub, policy) = (Arc::default(), transcoder.policy(stream));
+        *self.hub.lock() = Arc::downgrade(&hub);
+        let mut policy_changes = policy.subscribe();
+        let context = Context { transcoder, buffer, stream: stream.id().clone(), hub, policy };
+        let (packager, mut slots) = (ToPackager(origin, self.packager.subscribe()), <[Slot; 2]>::default());
+        let (mut inspected, mut inspector) = (None, Box::<Inspector>::default());
+        let (started, mut updated_at) = (Instant::now(), Duration::ZERO);
+        loop {
+            // A stream whose frames have paused must also lose a ladder that is removed or over its quota.
+            let has_new_policy = tokio::select! {
+                () = reader.ready() => false,
+                Ok(()) = policy_changes.changed() => true,
+            };
+            let Some((publisher, frames)) = reader.current_frames() else { continue };
+            if inspected.replace(publisher) != Some(publisher) {
+                *inspector = Inspector::default();
+            }
+            let now = started.elapsed();
+            for frame in frames.iter().filter(|frame| frame.track == TrackKind::Video) {
+                inspector.video_frame(now, frame);
+            }
+            if (has_new_policy || now >= updated_at + UPDATE_INTERVAL)
+                && let Some(source) = inspector.video_profile()
+            {
+                updated_at = now;
+                self.update(&context, &mut slots, &packager, (publisher, source));
+            }
         }
-        if self.publisher.replace(publisher) != Some(publisher) {
-            *self.inspector = Inspector::default();
-        }
-        let now = self.started.elapsed();
-        self.inspector.video_frame(now, frame);
-        if now >= self.updated_at + UPDATE_INTERVAL
-            && let Some(source) = self.inspector.video_profile()
-        {
-            self.updated_at = now;
-            self.update(publisher, source);
-        }
     }
 
-    fn update(&mut self, publisher: SessionId, source: VideoProfile) {
-        let Self { context, sender, .. } = self;
+    fn update(
+        &self,
+        context: &Context,
+        [webrtc_copy, ladder]: &mut [Slot; 2],
+        packager: &ToPackager,
+        (publisher, source): (SessionId, VideoProfile),
+    ) {
         let copy = if source.webrtc_safe { Vec::new() } else { vec![source.webrtc_copy()] };
-        let webrtc = self.webrtc_copy.update(context, (source, copy), context.hub.is_watched(), None);
-        let rungs = transcode::ladder(&source, &context.policy.borrow().ladder);
-        let ladder = self.ladder.update(context, (source, rungs), true, Some(sender));
+        let webrtc = webrtc_copy.update(context, (source, copy), context.hub.is_watched(), None);
+        let wanted = context.policy.borrow().ladder.clone();
+        let state = ladder.update(context, (source, transcode::ladder(&source, &wanted)), true, Some(packager));
         context.hub.set_converting(webrtc.is_offered());
-        context.hub.has_ladder.store(ladder == Conversion::Running, Relaxed);
-        if let Some(session) = self.context.transcoder.cluster.replica.sessions.get(&publisher) {
+        context.hub.has_ladder.store(state == Conversion::Running, Relaxed);
+        let running: Vec<_> = ladder.task.iter().flat_map(|task| &task.outputs).map(|output| output.info).collect();
+        if let Some(session) = context.transcoder.cluster.replica.sessions.get(&publisher) {
             let top = RenditionInfo { name: Rendition::Source, width: source.width, height: source.height };
-            let renditions = self.ladder.task.iter().map(|_| top).chain(self.ladder()).collect();
+            let renditions = ladder.task.iter().map(|_| top).chain(running.iter().copied()).collect();
             session.probe.with(|inspector, _| {
                 let conversions = &mut inspector.conversions;
-                (conversions.webrtc, conversions.ladder, conversions.renditions) = (Some(webrtc), ladder, renditions);
+                (conversions.webrtc, conversions.ladder, conversions.renditions) = (Some(webrtc), state, renditions);
             });
         }
+        self.status.send_if_modified(|status| std::mem::replace(status, LadderStatus { running, wanted }) != *status);
     }
 }

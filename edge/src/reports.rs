@@ -1,10 +1,16 @@
 //! What this edge tells the rest of the cluster, again and again: that it is here, what its sessions carry, and which viewers only it knows.
 
+pub(crate) mod health;
 mod viewers;
 
 pub(crate) use viewers::viewers;
 
-use crate::{cluster::Cluster, config::Config, peers::Peer, transcode::Transcoder, webrtc::Gateway};
+use crate::{
+    cluster::{Cluster, peers::Peer},
+    config::Config,
+    transcode::Transcoder,
+    webrtc::gateway::Gateway,
+};
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     SessionId,

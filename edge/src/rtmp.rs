@@ -1,21 +1,43 @@
-//! RTMP connections, and the buffer behind RTMP and HTTP-FLV viewers and restreams.
+//! RTMP (docs/rtmp.md). A client's connection is a task on one of a few threads, each with a runtime of its own.
 //!
-//! [`Peer`] is a connection after its handshake, and [`open`] makes one to a media node. [`Intake`] writes a pull into a [`SharedBuffer`], and each
-//! viewer has a [`Reader`].
+//! | Module | Job |
+//! |---|---|
+//! | `listener`, `conn`, `socket`, `refusal` | the ports, and a connection until it has a session |
+//! | `publisher`, `viewer` | an RTMP client in each role |
+//! | `ingest`, `publishing` | validate and push the frames of an RTMP or SRT publisher |
+//! | `node` | pushes to and pulls from media nodes |
+//! | `peer`, `outgoing` | any connection after its handshake |
 
+mod conn;
 mod ingest;
-mod intake;
+mod listener;
 mod node;
 mod outgoing;
 mod peer;
-mod reader;
-mod shared;
-mod tap;
+mod publisher;
+mod publishing;
+mod refusal;
+mod socket;
+mod viewer;
+
+pub use listener::{Bound, Rtmp};
 
 pub(crate) use ingest::Ingest;
-pub(crate) use intake::Intake;
-pub(crate) use node::{Opened, Request, noise, open, visit};
+pub(crate) use node::{Opened, inspect, noise, serve_frames, source};
 pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
-pub(crate) use reader::Reader;
-pub(crate) use shared::{BUFFER_SIZE_MAX, SharedBuffer};
-pub(crate) use tap::{Frames, Publish};
+pub(crate) use publishing::{Encoder, Publishing};
+pub(crate) use viewer::{Watched, open_viewer};
+
+use kit::permits::Most;
+use std::time::Duration;
+
+/// The limits on connections, and on those that have not named a stream yet.
+const CONNECTIONS_MAX: Most = Most { open: 20_000, pending: 4_000 };
+/// The same for one address, which may be a venue behind a NAT.
+const PER_ADDRESS_MAX: Most = Most { open: 500, pending: 50 };
+/// It includes TLS and the PROXY header.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// From the handshake, or the end of a stream, until the next command.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
+/// The limit on what an encoder pipelines before it is accepted.
+const EARLY_BYTES_MAX: usize = 16 * 1024;

@@ -1,8 +1,8 @@
 //! The session table: every publisher and viewer of this edge, whatever its protocol.
 //!
 //! A connection holds its row through a [`Lease`], and stops when [`Session::ended`] is cancelled. HLS has no connection, so its rows time out
-//! ([`hls`]). Each stream's actor decides when the stream's sessions end. The table is shared because packets and cluster events name only a
-//! session id.
+//! ([`hls`]). Each stream's actor has the stream's sessions, and decides when they end. This table is the index for packets and cluster
+//! events, which name only a session id.
 
 mod hls;
 mod outbox;
@@ -15,7 +15,7 @@ pub use session::{Bounds, Lease, Session};
 use parking_lot::Mutex;
 use proto::{SessionId, StreamId};
 use std::{
-    collections::{HashMap, HashSet, VecDeque},
+    collections::{HashMap, VecDeque},
     net::IpAddr,
     sync::Arc,
     time::Instant,
@@ -31,8 +31,6 @@ pub(crate) fn new_session_id() -> SessionId {
 #[derive(Debug, Default)]
 struct Table {
     rows: HashMap<SessionId, Arc<Session>>,
-    /// Indexes the sessions that have a connection.
-    by_stream: HashMap<StreamId, HashSet<SessionId>>,
     /// Indexes HLS sessions, because segment URLs of public streams do not name their viewer.
     by_address: HashMap<(StreamId, IpAddr), VecDeque<SessionId>>,
     hls_count: usize,
@@ -48,8 +46,6 @@ impl Table {
         if session.is_hls() {
             self.hls_count += 1;
             self.by_address.entry((stream, session.record.client)).or_default().push_back(id);
-        } else {
-            self.by_stream.entry(stream).or_default().insert(id);
         }
         self.rows.insert(id, session);
     }
@@ -68,8 +64,6 @@ impl Table {
             if ids.is_empty() {
                 self.by_address.remove(&key);
             }
-        } else if self.by_stream.get_mut(stream).is_some_and(|ids| ids.remove(&id) && ids.is_empty()) {
-            self.by_stream.remove(stream);
         }
     }
 }
@@ -97,8 +91,8 @@ impl Default for Sessions {
 
 impl Sessions {
     /// Adds a session, replacing any with the same id.
-    pub(crate) fn insert(&self, session: Session) -> Arc<Session> {
-        let session = Arc::new(session);
+    pub(crate) fn insert(&self, session: impl Into<Arc<Session>>) -> Arc<Session> {
+        let session = session.into();
         self.table.lock().insert(session.clone());
         session
     }
@@ -124,22 +118,6 @@ impl Sessions {
 
     pub fn filter(&self, wanted: impl Fn(&Session) -> bool) -> Vec<Arc<Session>> {
         self.table.lock().rows.values().filter(|session| wanted(session)).cloned().collect()
-    }
-
-    /// The ids of a stream's matching sessions that have a connection and have not ended.
-    pub(crate) fn of_stream(&self, stream: &StreamId, wanted: impl Fn(&Session) -> bool) -> Vec<SessionId> {
-        let rows: Vec<_> = {
-            let table = self.table.lock();
-            table.by_stream.get(stream).into_iter().flatten().filter_map(|id| table.rows.get(id).cloned()).collect()
-        };
-        rows.iter()
-            .filter(|session| wanted(session) && !session.ended.is_cancelled())
-            .map(|session| session.id())
-            .collect()
-    }
-
-    pub(crate) fn has_connections(&self, stream: &StreamId) -> bool {
-        self.table.lock().by_stream.contains_key(stream)
     }
 
     pub(crate) fn is_full(&self) -> bool {

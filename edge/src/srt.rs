@@ -8,28 +8,28 @@
 //! | `listener`, `conn`, `caller` | the port, one caller's handshake, and its relay |
 //! | `admission` | rights and passphrases |
 //! | `libsrt`, `loopback` | the library, and its listeners |
-//! | `session`, `ingest`, `egress`, `sender` | publishers and viewers |
-//! | `feeds` | publishers' original transport streams, also between edges |
+//! | `session`, `publisher`, `viewer`, `sender` | publishers and viewers |
+//! | `feed` | publishers' original transport streams, also between edges |
 
 mod admission;
 mod caller;
 mod callers;
 mod conn;
 mod drops;
-mod egress;
-mod feeds;
-mod ingest;
+mod feed;
 mod libsrt;
 mod listener;
 mod loopback;
+mod publisher;
 mod refusal;
 mod sender;
 mod session;
 mod shard;
 mod socket;
+mod viewer;
 
 pub use drops::{DropMetrics, DropReason};
-pub(crate) use feeds::{Feeds, PEER_PATH};
+pub(crate) use feed::serve_mpegts;
 pub(crate) use libsrt::{Error as LibsrtError, Socket};
 pub use listener::Listener;
 pub(crate) use sender::Sender;

@@ -6,26 +6,18 @@
 //! | [`ledger`] | this edge's budget |
 //! | [`policy`] | each stream's ladder, owner and quota, from control-api |
 //! | [`converter`] | converts a track at ingest |
-//! | [`whip`] | VP8 and simulcast layers of a WHIP publisher |
-//! | [`hub`], [`follower`] | carry [`crate::renditions`] to the edges with WebRTC viewers |
 
 mod converter;
-mod follower;
-mod hub;
 mod ledger;
 mod policy;
 mod process;
 mod remote;
 mod transcoder;
-mod whip;
 
 pub(crate) use converter::Converter;
-pub(crate) use follower::follow;
-pub(crate) use hub::{FEED_PATH, Hub};
 pub(crate) use policy::Policy;
-pub(crate) use remote::{JOB_PATH, JobQuery};
+pub(crate) use remote::JOB_PATH;
 pub(crate) use transcoder::{Run, Transcoder};
-pub(crate) use whip::receive_video;
 
 use proto::api::TranscodingProblem;
 use std::time::{Duration, Instant};

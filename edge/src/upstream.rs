@@ -1,52 +1,48 @@
-//! Connections to media nodes. A stream's actor runs them; media flows on the protocols' own threads.
+//! Connections to media nodes. A stream's actor runs them; each protocol's `node` module has its [`Transport`]s.
 //!
 //! | Module | Job |
 //! |---|---|
 //! | [`failover`] | drives [`media::source::Source`] for every push and pull |
 //! | [`push`], [`pull`] | choose the node, and make the ticket for it |
-//! | [`rtmp`], [`webrtc`] | open and close the connection, as a [`Transport`] |
-//! | [`cold_start`] | fetches the current GOP for a new WebRTC pull |
 //! | [`publisher`] | a publisher from standby to its end |
 //! | [`claim`] | reserves a stream for a publisher |
 //! | [`liveness`] | probes nodes whose connections fall silent |
 //! | [`priming`] | finds the nodes at which a player must precede each publisher |
 
 mod claim;
-mod cold_start;
 mod failover;
 mod liveness;
 mod priming;
 mod publisher;
 mod pull;
 mod push;
-mod rtmp;
 mod target;
-mod webrtc;
 
 pub(crate) use claim::Claim;
 pub(crate) use priming::learn_versions;
-pub(crate) use publisher::{Publisher, Standby, Uplink};
+pub(crate) use publisher::{OnAir, Publisher, Standby};
 pub(crate) use pull::Pull;
-pub(crate) use rtmp::{Reconnect, RtmpPull, RtmpPush};
 pub(crate) use target::Target;
-pub(crate) use webrtc::{Connection, WebrtcPull, WebrtcPush};
 
 use crate::{
-    cluster::Cluster,
-    nodes::Keeper,
-    srs::{SrsClient, SrsError},
+    buffer::LocalSource,
+    cluster::{
+        Cluster,
+        nodes::Keeper,
+        srs::{SrsClient, SrsError},
+    },
+    stream::{Held, Stream},
+    subscription::{Subscription, Track},
     transcode::Transcoder,
-    webrtc::Gateway,
 };
 use liveness::Prober;
 use media::Budget;
-use proto::{StreamId, session::Protocol};
+use proto::session::Protocol;
 use std::sync::Arc;
-use tokio::sync::{Semaphore, broadcast};
+use tokio::sync::Semaphore;
 
 /// Limits the load on the remaining nodes and on control-api when a node with many streams fails.
 const CONCURRENT_FAILOVERS_MAX: usize = 32;
-const ON_AIR_QUEUE_MAX: usize = 1_024;
 
 /// One protocol and direction between the edge and a node.
 pub(crate) trait Transport {
@@ -62,19 +58,43 @@ pub(crate) trait Transport {
     async fn close(&mut self) {}
 }
 
+/// The transport of a relayed publisher, which has none.
+pub(crate) enum NoPush {}
+
+impl Transport for NoPush {
+    const PROTOCOL: Protocol = Protocol::Srt;
+
+    async fn connect(&mut self, _: Target) -> Result<(), SrsError> {
+        match *self {}
+    }
+
+    async fn lost(&mut self) {}
+}
+
+/// The transport of a pull.
+pub(crate) trait PullTransport: Transport {
+    /// What the publisher's edge can send in place of the node.
+    const TRACK: Option<Track> = None;
+
+    /// Replaces the connection by a subscription to [`Self::TRACK`].
+    fn subscribed(&mut self, _subscription: Subscription) {}
+
+    /// What a failure to connect says about the node as a whole.
+    fn node_error(error: SrsError) -> SrsError {
+        error
+    }
+}
+
 /// What all connections to nodes share.
 #[derive(Debug)]
 pub(crate) struct Upstream {
     pub(crate) cluster: Arc<Cluster>,
     pub(crate) keeper: Keeper,
     pub(crate) srs: SrsClient,
-    pub(crate) gateway: Arc<Gateway>,
     pub(crate) prober: Arc<Prober>,
     pub(crate) transcoder: Arc<Transcoder>,
     /// The memory of all push and pull buffers.
     pub(crate) budget: Budget,
-    /// Names each stream whose publisher goes on air at this edge.
-    pub(crate) on_air: broadcast::Sender<StreamId>,
     failovers: Semaphore,
 }
 
@@ -83,21 +103,15 @@ impl Upstream {
         cluster: Arc<Cluster>,
         keeper: Keeper,
         srs: SrsClient,
-        gateway: Arc<Gateway>,
         budget: Budget,
         transcoder: Arc<Transcoder>,
     ) -> Self {
         let prober = Arc::new(Prober::new(keeper.clone(), srs.clone()));
-        Self {
-            cluster,
-            keeper,
-            srs,
-            gateway,
-            prober,
-            transcoder,
-            budget,
-            on_air: broadcast::Sender::new(ON_AIR_QUEUE_MAX),
-            failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX),
-        }
+        Self { cluster, keeper, srs, prober, transcoder, budget, failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX) }
+    }
+
+    /// Where the stream's RTMP and SRT publishers at this edge write their frames.
+    pub(crate) fn local_source(&self, stream: &Stream) -> Held<LocalSource> {
+        stream.child(&(self.budget.clone(), self.cluster.metrics.media.clone()))
     }
 }

@@ -59,6 +59,7 @@ fn source_files_stay_short() {
 fn is_core(path: &Path) -> bool {
     let text = path.to_string_lossy();
     text.starts_with("proto/src/")
+        || text.starts_with("edge/audio/src/")
         || text.starts_with("edge/media/src/")
         || text.starts_with("placement/src/")
         || text.starts_with("control/cluster/src/")

@@ -114,6 +114,9 @@ pub struct Site {
     /// The ladder of streams that have none of their own, largest first.
     #[serde(default)]
     pub default_ladder: Vec<Rendition>,
+    /// The HLS latency of streams that have none of their own.
+    #[serde(default)]
+    pub default_latency: crate::stream::Latency,
     /// Address of a page that is shown beside the player, such as a chat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub panel: Option<String>,

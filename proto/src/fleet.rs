@@ -20,6 +20,9 @@ pub struct Placement {
     pub protocol: Protocol,
     /// Unix milliseconds of the publish hook.
     pub since_ms: u64,
+    /// The edge that admitted the publisher. Absent for one that is connected straight to its node, and from a control-api of 0.2.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edge: Option<EdgeId>,
 }
 
 /// What admission needs to know of a stream, at [`crate::keys::stream`].

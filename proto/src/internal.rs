@@ -207,6 +207,8 @@ pub struct OutputWork {
     /// Of SRT.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency_ms: Option<u32>,
 }
 
 crate::debug_fields!(OutputWork { id, stream });

@@ -23,3 +23,24 @@ impl Visibility {
         Self::ALL.into_iter().find(|one| one.as_str() == name)
     }
 }
+
+crate::labels! {
+    /// How far behind the encoder HLS viewers are.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, utoipa::ToSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Latency {
+        /// Parts of 0.2 s, for round trips up to 70 ms.
+        #[default]
+        Low = "low",
+        /// Parts of about 1 s, for mobile networks and distant viewers.
+        Mobile = "mobile",
+        /// Whole segments.
+        Standard = "standard",
+    }
+}
+
+impl Latency {
+    pub fn parse(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|one| one.as_str() == name)
+    }
+}

@@ -79,6 +79,7 @@ impl ClusterArgs {
             rate_limits: defaults.rate_limits,
             durable: defaults.durable,
             srt_passphrase: None,
+            nodes_convert: false,
             public: None,
             https: false,
         }

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
-pub(crate) const INHERITED: [&str; 28] = [
+pub(crate) const INHERITED: [&str; 29] = [
     "PATH",
     "LD_LIBRARY_PATH",
     "CUDA_VISIBLE_DEVICES",
@@ -38,6 +38,7 @@ pub(crate) const INHERITED: [&str; 28] = [
     "EDGE_TRANSCODE_CORES",
     "EDGE_TRANSCODE_ENCODER",
     "DEFAULT_LADDER",
+    "DEFAULT_LATENCY",
 ];
 
 /// What `keystone doctor` compares a cluster with (docs/config.md).

@@ -12,6 +12,15 @@ use crate::{
 use std::{net::Ipv4Addr, time::Duration};
 
 const TEMPLATE: &str = include_str!("../../../deploy/srs.conf.local");
+/// Each setting of the template that 0.2 had otherwise.
+const SETTINGS_OF_0_2: [(&str, &str); 3] = [
+    ("mw_latency 0;", "mw_latency 100;"),
+    ("rtmp_to_rtc     off;", "rtmp_to_rtc     on;"),
+    (
+        "hls        { enabled off; }",
+        "hls { enabled on; hls_path ./html; hls_fragment 2; hls_window 24; hls_ctx off; hls_ts_ctx off; }",
+    ),
+];
 
 #[derive(Clone)]
 pub struct Node {
@@ -22,6 +31,8 @@ pub struct Node {
     pub secret: String,
     /// SRT callers must encrypt with this.
     pub srt_passphrase: Option<String>,
+    /// See [`Options::nodes_convert`](crate::plan::Options::nodes_convert).
+    pub converts: bool,
     /// Port on loopback that takes its hooks and heartbeats.
     pub hooks: u16,
 }
@@ -83,8 +94,12 @@ impl Node {
         let (p, k) = (self.ports, self.index);
         // A directive without a value is a mistake to SRS, so the line is there or not.
         let encryption = if self.srt_passphrase.is_some() { "passphrase {$SRT_PASSPHRASE}; pbkeylen 16;" } else { "" };
+        let mut template = TEMPLATE.replace("# srt-encryption", encryption);
+        if self.converts {
+            template = SETTINGS_OF_0_2.iter().fold(template, |text, (new, old)| text.replace(new, old));
+        }
         fill(
-            &TEMPLATE.replace("# srt-encryption", encryption),
+            &template,
             &[
                 ("NODE", self.id()),
                 ("RTMP_PORT", p.node_rtmp(k).to_string()),
@@ -146,7 +161,22 @@ mod tests {
     use super::*;
 
     fn node(index: u16) -> Node {
-        Node { index, ports: Ports::new(0).unwrap(), secret: "s3cret".into(), srt_passphrase: None, hooks: 8881 }
+        Node {
+            index,
+            ports: Ports::new(0).unwrap(),
+            secret: "s3cret".into(),
+            srt_passphrase: None,
+            converts: false,
+            hooks: 8881,
+        }
+    }
+
+    #[test]
+    fn a_node_can_have_the_settings_of_0_2() {
+        let (current, previous) = (node(0).srs_conf().unwrap(), Node { converts: true, ..node(0) }.srs_conf().unwrap());
+        for (new, old) in SETTINGS_OF_0_2 {
+            assert!(current.contains(new) && previous.contains(old) && !previous.contains(new), "{new}");
+        }
     }
 
     #[test]

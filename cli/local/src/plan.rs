@@ -63,6 +63,8 @@ pub struct Options {
     pub durable: bool,
     /// The SRT passphrase of the media nodes; without one they take what is not encrypted.
     pub srt_passphrase: Option<String>,
+    /// Whether SRS converts RTMP to WebRTC and packages HLS, as with the `srs.conf` of 0.2. Edges before 0.3 need that.
+    pub nodes_convert: bool,
     /// How other machines reach it (`keystone up --public`).
     pub public: Option<Public>,
     /// Whether Caddy also serves HTTPS, with a CA of its own (`keystone up --https`).
@@ -84,6 +86,7 @@ impl Options {
             rate_limits: true,
             durable: true,
             srt_passphrase: None,
+            nodes_convert: false,
             public: None,
             https: false,
         }
@@ -228,6 +231,7 @@ impl Plan {
             ports,
             secret: secrets.nodes[&node::id(index)].clone(),
             srt_passphrase: options.srt_passphrase.clone(),
+            converts: options.nodes_convert,
             hooks: match options.scope {
                 // Outlives any one process that takes hooks.
                 Scope::All => ports.hooks(),

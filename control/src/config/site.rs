@@ -3,6 +3,7 @@
 use crate::domain::stream;
 use kit::env::Env;
 use proto::api::{Rendition, Site};
+use proto::stream::Latency;
 use url::Url;
 
 const NAME_CHARS_MAX: usize = 40;
@@ -16,7 +17,7 @@ pub struct Logo {
     pub bytes: actix_web::web::Bytes,
 }
 
-/// `SITE_NAME`, `SITE_COLOR`, `SITE_PANEL_URL`, `SITE_LOGO`, `DEFAULT_LADDER`; and whether the edges have a `RECORDINGS_URL`.
+/// `SITE_NAME`, `SITE_COLOR`, `SITE_PANEL_URL`, `SITE_LOGO`, `DEFAULT_LADDER`, `DEFAULT_LATENCY`; and whether the edges have a `RECORDINGS_URL`.
 #[derive(Debug, Clone)]
 pub struct SiteConfig {
     /// Without the logo's address.
@@ -32,6 +33,7 @@ pub(super) fn read(env: &mut Env) -> SiteConfig {
         company_login: env.text("OIDC_ISSUER").is_some(),
         recordings: env.read("RECORDINGS_URL", recordings).unwrap_or(false),
         default_ladder: env.read("DEFAULT_LADDER", ladder).unwrap_or_default(),
+        default_latency: env.read("DEFAULT_LATENCY", latency).unwrap_or_default(),
         logo: None,
     };
     SiteConfig { site, logo: env.read("SITE_LOGO", logo) }
@@ -55,6 +57,10 @@ fn ladder(raw: &str) -> Result<Vec<Rendition>, String> {
     renditions
         .and_then(|renditions| stream::ladder(&renditions).ok())
         .ok_or_else(|| "must be none, or a comma-separated list of 1080p, 720p, 480p, 360p, 240p and 144p".to_owned())
+}
+
+fn latency(raw: &str) -> Result<Latency, String> {
+    Latency::parse(raw.trim()).ok_or_else(|| "must be low, mobile or standard".to_owned())
 }
 
 fn name(raw: &str) -> Result<String, String> {

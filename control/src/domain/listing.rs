@@ -118,6 +118,7 @@ mod tests {
             reconnecting: None,
             record: false,
             ladder: None,
+            latency: None,
             description: None,
             metadata: None,
             allowed_sites: None,

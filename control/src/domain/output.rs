@@ -2,10 +2,11 @@
 
 use cluster::Invalid;
 use proto::api::UpdateOutput;
+use std::ops::RangeInclusive;
 use url::Url;
 
 const TEXT_LEN_MAX: usize = 500;
-/// What SRT allows.
+const LATENCY_MS: RangeInclusive<u32> = 20..=8_000;
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Destination {
@@ -63,6 +64,10 @@ impl Destination {
         let passphrase = change.passphrase.as_deref().or(passphrase).filter(|text| !text.is_empty());
         Self::new(url, change.stream_key.as_deref().unwrap_or(&self.stream_key), passphrase)
     }
+}
+
+pub fn latency_ms(millis: u32) -> Result<u32, Invalid> {
+    LATENCY_MS.contains(&millis).then_some(millis).ok_or(Invalid { field: "latency_ms", rule: "must be 20 to 8000" })
 }
 
 /// The only part of a URL that is safe to log.

@@ -24,6 +24,5 @@ pub async fn policies(
     if streams.len() > TranscodingRequest::STREAMS_MAX {
         return Err(Invalid { field: "streams", rule: "must have at most 512 entries" }.into());
     }
-    let (ladder, limit) = (&config.site.site.default_ladder, config.quotas.transcoded_streams);
-    Ok(web::Json(store::policies(&**pg, &streams, ladder, limit).await?))
+    Ok(web::Json(store::policies(&**pg, &streams, &config.site.site, config.quotas.transcoded_streams).await?))
 }

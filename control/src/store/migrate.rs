@@ -44,6 +44,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V37__account_webhooks", include_str!("../../migrations/0037_account_webhooks.sql")),
     ("V38__application_data", include_str!("../../migrations/0038_application_data.sql")),
     ("V39__allowed_sites", include_str!("../../migrations/0039_allowed_sites.sql")),
+    ("V40__latency", include_str!("../../migrations/0040_latency.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

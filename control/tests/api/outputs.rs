@@ -47,6 +47,10 @@ async fn edges_are_given_the_outputs_of_live_streams_with_their_keys() {
     }
     let made: Output = control.post(&path, owner, output(URL, " live_123-secret ")).await.is(201).read();
     let encrypted: Output = control.post(&path, owner, srt(SRT, PASSPHRASE)).await.is(201).read();
+    let set_latency =
+        async |millis| control.patch(&format!("{path}/{}", encrypted.id), owner, json!({ "latency_ms": millis })).await;
+    set_latency(8_001).await.is_problem(422, "invalid-value");
+    assert_eq!(set_latency(900).await.is(200).body["latency_ms"], 900);
     for _ in 2..10 {
         control.post(&path, owner, output(URL, "other")).await.is(201);
     }
@@ -70,6 +74,7 @@ async fn edges_are_given_the_outputs_of_live_streams_with_their_keys() {
         (other.url.as_str(), other.stream_key.as_str(), other.passphrase.as_deref()),
         (SRT, "", Some(PASSPHRASE))
     );
+    assert_eq!((given.latency_ms, other.latency_ms), (None, Some(900)));
     let report = json!([{ "id": made.id, "state": "failed", "kbps": 0, "error": "no luck" }]);
     work(control, &edge, report.clone()).await;
     let listed = control.get(&path, owner).await.is(200).body["items"][0].clone();

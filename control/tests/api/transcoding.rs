@@ -34,11 +34,32 @@ async fn a_stream_has_its_own_ladder_or_the_default() {
     ] {
         control.patch(&path, Some(&owner), change).await.is(200);
         assert_eq!(control.get(&path, Some(&owner)).await.is(200).body["ladder"], own);
-        let expected = json!({ "stream": id, "ladder": effective, "allowed": true, "owner": owner.token.user.id });
+        let expected = json!({ "stream": id, "ladder": effective, "allowed": true, "owner": owner.token.user.id, "latency": "low" });
         assert_eq!(policies().await, json!([expected]));
     }
     control.delete(&path, Some(&owner)).await.is(204);
     assert_eq!(policies().await, json!([]));
+    test.stop().await;
+}
+
+#[actix_web::test]
+async fn a_stream_has_its_own_latency_or_the_default() {
+    let test = Test::start_with(&[("DEFAULT_LATENCY", "mobile")]).await;
+    let (control, edge) = (&test.control, Edge::new());
+    let owner = control.user("ann").await;
+    assert_eq!(control.get("/v1/site", None).await.is(200).body["default_latency"], "mobile");
+    let body = json!({ "title": "t", "latency": "standard" });
+    let id = control.post("/v1/streams", Some(&owner), body).await.is(201).body["stream"]["id"].clone();
+    let path = format!("/v1/streams/{}", id.as_str().unwrap());
+    control.patch(&path, Some(&owner), json!({ "latency": "none" })).await.is(400);
+    for (change, own, effective) in [
+        (json!({ "title": "u" }), json!("standard"), "standard"),
+        (json!({ "latency": "low" }), json!("low"), "low"),
+        (json!({ "latency": null }), Value::Null, "mobile"),
+    ] {
+        assert_eq!(control.patch(&path, Some(&owner), change).await.is(200).body["latency"], own);
+        assert_eq!(edge.post(control, POLICY, &json!({ "streams": [id] })).await.is(200).body[0]["latency"], effective);
+    }
     test.stop().await;
 }
 

@@ -95,7 +95,7 @@ spec:
           configMap: { name: srs }
         - name: secrets
           secret: { secretName: keystone-nodes }
-        # The last seconds of each stream, as files of HLS.
+        # SRS writes here only with an older srs.conf, which has HLS on.
         - name: html
           emptyDir: { medium: Memory, sizeLimit: 1Gi }
         - name: tmp

@@ -68,6 +68,11 @@ impl Cursor {
         self.not_before_ms = unix_ms;
     }
 
+    /// Whether the frame that it took last is at this position or later.
+    pub fn has_reached(&self, position: u64) -> bool {
+        self.next > Some(position)
+    }
+
     /// Continues at the newest entry point.
     pub fn restart(&mut self) {
         *self = Self { not_before_ms: self.not_before_ms, ..Self::default() };
@@ -199,6 +204,13 @@ impl<P: Payload> Buffer<P> {
     /// A cursor for a new reader.
     pub fn cursor(&self) -> Cursor {
         Cursor { from_oldest: self.entry_points.is_empty(), ..Cursor::default() }
+    }
+
+    /// If the frame that a reader took last is an entry point, the earliest time at which the cluster received it, in Unix milliseconds.
+    pub fn received_ms(&self, cursor: &Cursor) -> Option<u64> {
+        let position = cursor.next?.checked_sub(1)?;
+        let index = self.entry_points.binary_search_by_key(&position, |entry| entry.position).ok()?;
+        Some(self.entry_points.get(index)?.received_ms)
     }
 
     /// The next frame for a reader; `None` if it is up to date or waits for a keyframe.

@@ -4,7 +4,7 @@ pub mod aac;
 pub mod audio;
 pub mod h264;
 pub(crate) mod h265;
-pub(crate) mod mp3;
+pub mod mp3;
 pub(crate) mod nal;
 
 /// The codec of a track.

@@ -4,4 +4,5 @@ pub mod cmaf;
 pub mod flv;
 pub(crate) mod matroska;
 pub mod mpegts;
+pub mod normalize;
 pub mod rtp;

@@ -3,8 +3,11 @@
 mod transcoding;
 
 use crate::{
-    Conversion, Fault, Inspector, TrackKind,
-    inspect::gop::{KEYFRAME_INTERVAL_MAX_MS, RandomAccess},
+    Conversion, Fault, Inspector, PerTrack, TrackKind,
+    inspect::{
+        Track,
+        gop::{KEYFRAME_INTERVAL_MAX_MS, RandomAccess},
+    },
 };
 use proto::api::{AudioTrack, HealthStatus, HealthWarning, LiveMedia, Severity, StreamHealth, VideoTrack};
 use std::{cmp::Reverse, time::Duration};
@@ -26,11 +29,16 @@ proto::labels! {
         NoPlayableAudio = "no_playable_audio",
         NoVideo = "no_video",
         NoAudio = "no_audio",
+        TrackStopped = "track_stopped",
         Stalls = "stalls",
         PacketLoss = "packet_loss",
         InvalidAudio = "invalid_audio",
+        DamagedAudio = "damaged_audio",
         TrackNotFound = "track_not_found",
         TranscodingUnavailable = "transcoding_unavailable",
+        DamagedVideo = "damaged_video",
+        IgnoredTracks = "ignored_tracks",
+        NoOutput = "no_output",
     }
 }
 
@@ -50,19 +58,30 @@ impl Code {
                 "Set the video encoder to H.264 in OBS: Settings > Output. In ffmpeg: -c:v libx264."
             }
             Self::UnsupportedVideoFormat => {
-                "Send progressive 8-bit 4:2:0 video. In OBS: Settings > Advanced, Color Format NV12. In ffmpeg: -pix_fmt yuv420p, and -vf yadif to deinterlace."
+                "Send progressive 8-bit 4:2:0 video with square pixels. In OBS: Settings > Advanced, Color Format NV12. In ffmpeg: -pix_fmt yuv420p, and -vf yadif,scale=iw*sar:ih,setsar=1."
             }
             Self::UnsupportedAudioCodec | Self::NoPlayableAudio => {
                 "Set the audio encoder to AAC in OBS: Settings > Output. In ffmpeg: -c:a aac."
             }
             Self::NoVideo => "If this is not intended, add a video source to the encoder.",
             Self::NoAudio => "If this is not intended, add an audio source to the encoder.",
+            Self::TrackStopped => "If this is not intended, check the encoder's audio and video sources.",
             Self::Stalls => "Lower the bitrate, use a wired connection, and check the encoder's CPU load.",
             Self::PacketLoss => {
                 "Raise the encoder's SRT latency to at least four times the round trip, or lower the bitrate. \
                  If SRT dropped no packets, the encoder's output is damaged: in GStreamer, set mpegtsmux alignment=7."
             }
             Self::InvalidAudio => "Send AAC-LC or HE-AAC, and restart the encoder after changing its channels.",
+            Self::DamagedAudio => {
+                "Check the encoder's audio source, and any link that carries the stream to the encoder."
+            }
+            Self::DamagedVideo => {
+                "Check the encoder's video source, and any link that carries the stream to the encoder."
+            }
+            Self::IgnoredTracks => {
+                "If this is not intended, send one video and one audio track. With SRT, program= and audio= in the stream ID select others."
+            }
+            Self::NoOutput => "Restart the encoder, and set it to H.264 and AAC with a keyframe interval of 2 s.",
             Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
             Self::TranscodingUnavailable => {
                 "Follow the other remedies, or choose fewer renditions. An administrator can add transcoding capacity (EDGE_TRANSCODE_CORES) or raise the quota."
@@ -90,7 +109,22 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
         return None;
     }
     let mut warnings = video_warnings(inspector, vantage);
-    warnings.extend(audio_warning(inspector, vantage));
+    let audio = audio_warning(inspector, vantage);
+    let is_error = |warning: &HealthWarning| warning.severity == Severity::Error;
+    let explained = PerTrack { video: warnings.iter().any(is_error), audio: audio.iter().any(is_error) };
+    warnings.extend(TrackKind::ALL.into_iter().filter(|track| !explained[*track]).filter_map(|track| {
+        let name = PerTrack { audio: "Audio", video: "Video" }[track];
+        let message = format!("{name} arrives from the encoder, but none of it can be packaged for viewers.");
+        inspector.loss.has_no_output(now, track).then(|| Code::NoOutput.warning(Severity::Error, message))
+    }));
+    warnings.extend(audio);
+    warnings.extend(inspector.stopped_track().map(|track| {
+        let message = match track {
+            TrackKind::Audio => "The encoder has stopped sending audio, while its video continues.",
+            TrackKind::Video => "The encoder has stopped sending video, while its audio continues.",
+        };
+        Code::TrackStopped.warning(Severity::Warning, message)
+    }));
     let transcoding = transcoding::describe(&inspector.conversions);
     warnings.extend(transcoding.as_ref().and_then(|found| found.problem).map(transcoding::warning));
     let stalls = &inspector.stalls;
@@ -98,8 +132,8 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
         let message = "Media stopped arriving from the encoder in the last minute, so playback froze.";
         warnings.push(Code::Stalls.warning(Severity::Warning, message));
     }
-    let recent = inspector.faults.iter().filter(|(_, at)| now.saturating_sub(**at) < FAULT_WINDOW);
-    warnings.extend(recent.map(|(fault, _)| fault_warning(*fault)));
+    let recent = inspector.faults.iter().filter(|(_, (at, _))| now.saturating_sub(*at) < FAULT_WINDOW);
+    warnings.extend(recent.map(|(fault, (_, count))| fault_warning(*fault, *count)));
     warnings.sort_by_key(|warning| Reverse(warning.severity));
     let status = match warnings.first().map(|warning| warning.severity) {
         Some(Severity::Error) => HealthStatus::Error,
@@ -122,7 +156,7 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
     ))
 }
 
-fn fault_warning(fault: Fault) -> HealthWarning {
+fn fault_warning(fault: Fault, count: u64) -> HealthWarning {
     match fault {
         Fault::PacketLoss => Code::PacketLoss.warning(
             Severity::Warning,
@@ -131,6 +165,16 @@ fn fault_warning(fault: Fault) -> HealthWarning {
         Fault::InvalidAudio => Code::InvalidAudio.warning(
             Severity::Error,
             "Audio frames were dropped because their channels or profile cannot be decoded safely.",
+        ),
+        Fault::DamagedAudio => Code::DamagedAudio.warning(
+            Severity::Warning,
+            format!("Damaged audio frames were replaced by silence: {count} since the encoder connected."),
+        ),
+        Fault::DamagedVideo => Code::DamagedVideo
+            .warning(Severity::Warning, format!("Damaged video frames were dropped: {count} since the encoder connected.")),
+        Fault::OtherTracks => Code::IgnoredTracks.warning(
+            Severity::Info,
+            "The encoder sends further tracks or programs. Viewers get only one video and one audio track, except by SRT.",
         ),
         Fault::TrackNotFound => Code::TrackNotFound
             .warning(Severity::Error, "The transport stream does not have the selected program or audio track."),
@@ -142,14 +186,17 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
     let starts = access != RandomAccess::Missing || has_copy;
     let converted = is_converted(inspector, TrackKind::Video);
     let video = inspector.video.as_ref().map(|track| converted || (track.codec.is_supported() && starts));
-    let audio =
-        inspector.audio.as_ref().map(|track| track.codec.is_supported() || is_converted(inspector, TrackKind::Audio));
+    let is_dropped = matches!(inspector.conversions.ingest.audio, Conversion::Impossible(_));
+    let plays =
+        |track: &Track| (track.codec.is_supported() && !is_dropped) || is_converted(inspector, TrackKind::Audio);
+    let audio = inspector.audio.as_ref().map(plays);
     let is_unsafe = inspector.gop.b_frames || access == RandomAccess::OpenGop || unusual_format(inspector).is_some();
     let needs_hls = is_unsafe && !has_copy && !converted;
+    let lacks_opus = matches!(inspector.conversions.webrtc_audio, Conversion::Impossible(_));
     LiveMedia {
         video: video == Some(true),
         audio: audio == Some(true),
-        webrtc: !(video == Some(true) && needs_hls),
+        webrtc: !(lacks_opus || (video == Some(true) && needs_hls)),
         unplayable_video: video == Some(false),
         unplayable_audio: audio == Some(false),
         captions: inspector.captions,
@@ -166,7 +213,7 @@ fn has_webrtc_copy(inspector: &Inspector) -> bool {
 }
 
 fn unusual_format(inspector: &Inspector) -> Option<&'static str> {
-    inspector.video_config?.unusual_format
+    inspector.video_config?.unusual_format()
 }
 
 fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning> {
@@ -258,15 +305,16 @@ fn audio_warning(inspector: &Inspector, vantage: Vantage) -> Option<HealthWarnin
 
 fn video_track(inspector: &Inspector) -> Option<VideoTrack> {
     let (track, config) = (inspector.video.as_ref()?, inspector.video_config);
+    let rate = Some(&track.rate).filter(|_| inspector.stopped_track() != Some(TrackKind::Video));
     Some(VideoTrack {
         codec: track.codec.name().into(),
-        profile: config.and_then(|config| config.profile).map(Into::into),
+        profile: config.and_then(|config| config.profile()).map(Into::into),
         width: config.map(|config| config.width),
         height: config.map(|config| config.height),
-        frame_rate: track.rate.frame_rate(),
+        frame_rate: rate.and_then(|rate| rate.frame_rate()),
         keyframe_interval_ms: inspector.gop.interval_ms(),
         b_frames: inspector.gop.b_frames,
-        kbps: track.rate.kbps(),
+        kbps: rate.map_or(0, |rate| rate.kbps()),
     })
 }
 
@@ -277,6 +325,6 @@ fn audio_track(inspector: &Inspector) -> Option<AudioTrack> {
         profile: config.and_then(|config| config.profile).map(Into::into),
         sample_rate: config.map(|config| config.sample_rate),
         channels: config.and_then(|config| config.channels),
-        kbps: track.rate.kbps(),
+        kbps: if inspector.stopped_track() == Some(TrackKind::Audio) { 0 } else { track.rate.kbps() },
     })
 }

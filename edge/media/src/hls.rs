@@ -2,18 +2,22 @@
 //!
 //! A [`Segmenter`] turns frames into [`Event`]s. Every [`Window`] that applies the same events serves the same playlists and bytes.
 
+pub mod election;
 mod event;
+mod layout;
+mod multivariant;
 mod name;
 mod playlist;
 mod segmenter;
 mod window;
 
 pub use event::Event;
+pub use layout::Layout;
 pub use name::Name;
 pub use playlist::PlaylistOptions;
 pub(crate) use segmenter::silent_frame;
 pub use segmenter::{RenditionSegmenter, Segmenter};
-pub use window::{Found, Reload, Window};
+pub use window::{Assembly, Found, Reload, Window};
 
 use crate::{MediaTime, format::cmaf, time::ms};
 use bytes::Bytes;
@@ -23,6 +27,8 @@ use std::sync::Arc;
 const TARGET_DURATION: MediaTime = ms(2_000);
 /// A whole number of frames lasts 85% to 100% of this at all common frame rates, including 24 and 29.97.
 const PART_TARGET: MediaTime = ms(210);
+/// 85% of the target. Only the last part of a segment is shorter (4.4.4.9).
+const PART_DURATION_MIN: MediaTime = ms(179);
 /// A segment's duration must not exceed the target when rounded to seconds (4.4.3.1).
 const SEGMENT_DURATION_MAX: MediaTime = ms(2_490);
 /// Three target durations: how far from the end players without parts start, and the least that a playlist lists (6.2.2).

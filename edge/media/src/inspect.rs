@@ -8,7 +8,7 @@ use crate::{
     codec::{
         Codec,
         audio::AudioConfig,
-        h264::{self, DecoderConfig, Nal, VideoConfig},
+        h264::{self, DecoderConfig, Nal, Sps},
     },
     format::{
         flv::{Content, Packet},
@@ -28,6 +28,8 @@ use std::{collections::BTreeMap, time::Duration};
 const VIDEO_PROBE_MS: u64 = 500;
 /// A track that has not started this long after the other one is missing.
 const TRACK_TIMEOUT: Duration = Duration::from_secs(3);
+/// A track has stopped after this long without a frame.
+const STOPPED_TRACK_TIMEOUT: Duration = Duration::from_secs(10);
 /// A publisher that delivers no frame for this long has no usable track. Encoder lookahead delays the first frame by about 2 s.
 const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -37,8 +39,14 @@ pub enum Fault {
     PacketLoss,
     /// Audio was dropped because it could crash the media node.
     InvalidAudio,
+    /// An audio frame could not be decoded, and was replaced by silence.
+    DamagedAudio,
     /// The selected program or audio track is not in the transport stream.
     TrackNotFound,
+    /// A video frame was dropped, because its NAL units could not be read.
+    DamagedVideo,
+    /// The encoder sends further tracks or programs.
+    OtherTracks,
 }
 
 /// How one kind of transcoding goes.
@@ -65,6 +73,8 @@ pub struct Conversions {
     pub ingest: PerTrack<Conversion>,
     /// `None` until the video has been judged.
     pub webrtc: Option<Conversion>,
+    /// Of AAC that edges cannot turn into Opus without ffmpeg.
+    pub webrtc_audio: Conversion,
     pub ladder: Conversion,
     /// The source and the ladder's renditions, or nothing.
     pub renditions: Vec<RenditionInfo>,
@@ -77,6 +87,7 @@ pub struct Conversions {
 pub(crate) struct Track {
     pub(crate) codec: Codec,
     pub(crate) rate: RateMeter,
+    received_at: Duration,
 }
 
 /// Measures one publisher from its packets. Time starts at zero when it is created, and its memory is bounded.
@@ -84,13 +95,13 @@ pub(crate) struct Track {
 pub struct Inspector {
     pub(crate) video: Option<Track>,
     pub(crate) audio: Option<Track>,
-    pub(crate) video_config: Option<VideoConfig>,
+    pub(crate) video_config: Option<Sps>,
     pub(crate) audio_config: Option<AudioConfig>,
     pub(crate) gop: GopMeter,
     pub(crate) stalls: Stalls,
     pub(crate) captions: bool,
-    /// When each fault last occurred.
-    pub(crate) faults: BTreeMap<Fault, Duration>,
+    /// When each fault last occurred, and how often it has.
+    pub(crate) faults: BTreeMap<Fault, (Duration, u64)>,
     /// The state of an SRT publisher's connection.
     pub srt: Option<SrtConnection>,
     pub conversions: Conversions,
@@ -114,6 +125,7 @@ impl Inspector {
                 self.video_config = config.and_then(|config| config.video()).or(self.video_config);
             }
             (Content::SequenceHeader | Content::EndOfSequence, _) => {}
+            (Content::Frame { .. }, Codec::H264) if h264::is_repeat(data) => {}
             (Content::Frame { keyframe }, _) => {
                 self.frame(now, track, codec, timestamp, data.len(), data);
                 match codec {
@@ -149,16 +161,24 @@ impl Inspector {
     pub fn video_profile(&self) -> Option<VideoProfile> {
         let track = self.video.as_ref().filter(|track| track.codec == Codec::H264)?;
         let rate = track.rate.frame_rate().filter(|_| track.rate.span_ms() >= VIDEO_PROBE_MS)?;
-        let VideoConfig { width, height, interlaced, unusual_format, .. } = self.video_config?;
+        let sps = self.video_config?;
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
         let frame_rate = (rate.round() as u32).max(1);
         Some(VideoProfile {
-            width,
-            height,
+            width: if sps.unusual_format().is_some() { sps.display_width() } else { sps.width },
+            height: sps.height,
             frame_rate,
-            interlaced,
-            webrtc_safe: unusual_format.is_none() && self.gop.suits_webrtc(),
+            interlaced: sps.interlaced,
+            webrtc_safe: sps.unusual_format().is_none() && self.gop.suits_webrtc(),
         })
+    }
+
+    /// Counts a frame that is dropped as [unusable](crate::format::normalize::Normalized::Unusable). Before the configuration, that is no damage.
+    pub fn unusable(&mut self, now: Duration, timestamp: u32, Packet { track, codec, data, .. }: Packet<'_>) {
+        self.frame(now, track, codec, timestamp, data.len(), &[]);
+        if track == TrackKind::Video && self.video_config.is_some() {
+            self.fault(now, Fault::DamagedVideo);
+        }
     }
 
     /// Counts a frame whose codec cannot be inspected.
@@ -167,7 +187,8 @@ impl Inspector {
     }
 
     pub fn fault(&mut self, now: Duration, fault: Fault) {
-        self.faults.insert(fault, now);
+        let (at, count) = self.faults.entry(fault).or_default();
+        (*at, *count) = (now, *count + 1);
     }
 
     /// Inspects each packet of a frame.
@@ -199,6 +220,16 @@ impl Inspector {
         (probed && self.audio.is_some()) || now >= deadline
     }
 
+    /// The track that has had no frame for a while, although the other one has.
+    pub(crate) fn stopped_track(&self) -> Option<TrackKind> {
+        let (audio, video) = (self.audio.as_ref()?.received_at, self.video.as_ref()?.received_at);
+        (audio.abs_diff(video) >= STOPPED_TRACK_TIMEOUT).then_some(if audio < video {
+            TrackKind::Audio
+        } else {
+            TrackKind::Video
+        })
+    }
+
     /// `data` is empty if the frame cannot be inspected.
     fn frame(&mut self, now: Duration, kind: TrackKind, codec: Codec, timestamp: u32, bytes: usize, data: &[u8]) {
         self.first_frame.get_or_insert(now);
@@ -217,8 +248,8 @@ impl Inspector {
                 &mut self.video
             }
         };
-        let track = track.get_or_insert_with(|| Track { codec, rate: RateMeter::default() });
-        track.codec = codec;
+        let track = track.get_or_insert_with(|| Track { codec, rate: RateMeter::default(), received_at: now });
+        (track.codec, track.received_at) = (codec, now);
         track.rate.add(timestamp, bytes);
     }
 

@@ -1,6 +1,6 @@
 //! Frames, codecs, timestamps and stream health, without I/O or a clock.
 //!
-//! Every source takes the same path. A [`Timeline`] removes its timestamp discontinuities, its packets or tags become [`Frame`]s, a splicer joins
+//! A publisher's media is first [normalized](format::normalize). Then every source takes the same path. A [`Timeline`] removes its timestamp discontinuities, its packets or tags become [`Frame`]s, a splicer joins
 //! them to those of the previous source, and a [`Buffer`] keeps them for readers within the edge's [`Budget`]. [`format::flv::Receiver`] and
 //! [`rtp::Receiver`] connect these steps for RTMP and WebRTC.
 //!
@@ -24,6 +24,8 @@ pub mod rtp;
 pub mod select;
 pub mod source;
 mod splice;
+mod still;
+mod throttle;
 mod time;
 mod timeline;
 mod track;
@@ -32,7 +34,9 @@ pub mod transcode;
 pub use buffer::{Budget, Buffer, Cursor, Share};
 pub use frame::{Frame, Payload, Sample};
 pub use inspect::{Conversion, Conversions, Fault, Inspector};
-pub use pacer::Pacer;
+pub use pacer::{Pacer, SkewDetector};
+pub use still::StillFiller;
+pub use throttle::Throttle;
 pub use time::MediaTime;
 pub use timeline::{Timeline, Transport};
 pub use track::{Catalog, PerTrack, Track, TrackKind};

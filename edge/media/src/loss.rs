@@ -4,7 +4,13 @@
 //! publisher pauses. So every sample is traced back to the frame that was sent. Its last bytes identify that frame if they are unique. Converted
 //! and repetitive media is placed by its timestamp, at the offset between the two timelines. Frames that no sample accounts for are lost.
 
-use crate::{MediaTime, PerTrack, TrackKind, codec::Codec, format::cmaf, hls, time::ms};
+use crate::{
+    MediaTime, PerTrack, TrackKind,
+    codec::{Codec, h264},
+    format::cmaf,
+    hls,
+    time::ms,
+};
 use std::{collections::VecDeque, time::Duration};
 
 /// Consecutive lost frames are a hole if they last longer than this.
@@ -22,6 +28,12 @@ const SYNC_ERROR_MAX: MediaTime = ms(1_000);
 const SURPLUS_MAX: MediaTime = ms(250);
 /// Opus packets that are further apart are discontinuous transmission (RFC 6716, section 2.1.9).
 const OPUS_PACKET_MAX: MediaTime = ms(120);
+/// The frames of a GOP that is replayed for a still screen are shorter than this.
+const REPLAYED_DURATION_MAX: MediaTime = ms(2);
+/// A track has no output if its frames have not reached a segment for this long. A viewer's first keyframe can take 10 s.
+const OUTPUT_TIMEOUT: Duration = Duration::from_secs(12);
+/// Segments are being compared if that was done within this time.
+const COMPARISON_TIMEOUT: Duration = Duration::from_secs(2);
 const FRAMES_MAX: usize = 8_192;
 /// Holes per track that were not taken yet. Further ones extend the last.
 const HOLES_MAX: usize = 64;
@@ -53,7 +65,7 @@ pub struct Packaged {
     time: MediaTime,
     duration: MediaTime,
     fingerprint: u64,
-    /// Silence as the edge inserts it.
+    /// Silence or video as the edge inserts it.
     is_filler: bool,
 }
 
@@ -62,13 +74,16 @@ impl Packaged {
     pub fn list(segment: &hls::Segment) -> Vec<Self> {
         let describe = |sample: cmaf::SampleInfo| {
             let (track, data) = (segment.init.tracks[sample.track].as_ref()?, segment.data.get(sample.range)?);
+            let duration = MediaTime::from_ticks(sample.duration.into(), track.timescale);
             Some(Self {
                 track: sample.track,
                 time: MediaTime::from_ticks(sample.dts.cast_signed(), track.timescale),
-                duration: MediaTime::from_ticks(sample.duration.into(), track.timescale),
+                duration,
                 fingerprint: fingerprint(data),
-                is_filler: sample.track == TrackKind::Audio
-                    && hls::silent_frame(&track.format, data).is_some_and(|silent| silent == data),
+                is_filler: match sample.track {
+                    TrackKind::Audio => hls::silent_frame(&track.format, data).is_some_and(|silent| silent == data),
+                    TrackKind::Video => duration < REPLAYED_DURATION_MAX || h264::is_repeat(data),
+                },
             })
         };
         let samples = cmaf::samples(&segment.init, &segment.data).unwrap_or_default();
@@ -183,6 +198,7 @@ pub struct LossDetector {
     tracks: PerTrack<Track>,
     /// The playlist's timeline minus the publisher's.
     offset: Option<MediaTime>,
+    compared_at: Option<Duration>,
 }
 
 impl LossDetector {
@@ -277,6 +293,7 @@ impl LossDetector {
 
     /// Gives up the frames that are overdue.
     pub fn expire(&mut self, now: Duration) {
+        self.compared_at = Some(now);
         let position = self.tracks.audio.position.max(self.tracks.video.position);
         for kind in TrackKind::ALL {
             self.tracks[kind].forget_old_frames(kind, now);
@@ -294,6 +311,16 @@ impl LossDetector {
                 self.tracks[track].holes.push(Hole { track, from: now.saturating_sub(unread), until: now, duration });
             }
         }
+    }
+
+    /// Whether a track keeps arriving while none of its frames reaches a segment.
+    pub(crate) fn has_no_output(&self, now: Duration, kind: TrackKind) -> bool {
+        let track = &self.tracks[kind];
+        let since = track.missing.map(|hole| hole.from).or_else(|| track.pending().map(|frame| frame.arrival));
+        self.compared_at.is_some_and(|at| now.saturating_sub(at) <= COMPARISON_TIMEOUT)
+            && since
+                .zip(track.frames.back())
+                .is_some_and(|(since, newest)| newest.arrival.saturating_sub(since) >= OUTPUT_TIMEOUT)
     }
 
     /// No more segments follow.

@@ -13,6 +13,29 @@ const PERIOD: MediaTime = ms(1_000);
 /// A delay that is no longer needed shrinks by one part in this many of the time that passes.
 const RECOVERY_DIVISOR: i64 = 4;
 
+/// A track is late if this many of its frames in a row are this far behind the other track.
+const LATE_FRAMES_MIN: u32 = 10;
+const LATENESS_MIN_MS: i32 = 150;
+
+/// Notices a publisher that needs a [`Pacer`] because it sends one track late. Browsers take tens of seconds to make up for that themselves.
+#[derive(Debug, Default)]
+pub struct SkewDetector {
+    newest: PerTrack<Option<u32>>,
+    late_frames: PerTrack<u32>,
+}
+
+impl SkewDetector {
+    /// Takes a [rebased](Tag::rebase) tag, and returns whether its track is late.
+    pub fn push(&mut self, tag: &Tag) -> bool {
+        let Some(track) = tag.track().filter(|_| !tag.is_header()) else { return false };
+        self.newest[track] = Some(tag.timestamp);
+        let lateness = self.newest[track.other()].map(|other| other.wrapping_sub(tag.timestamp).cast_signed());
+        let count = &mut self.late_frames[track];
+        *count = if lateness >= Some(LATENESS_MIN_MS) { count.saturating_add(1) } else { 0 };
+        *count >= LATE_FRAMES_MIN
+    }
+}
+
 #[derive(Debug)]
 struct Held {
     arrival: MediaTime,
@@ -86,6 +109,20 @@ impl Pacer {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_lasting_lag_is_a_skew() {
+        let is_skewed = |lag: fn(i64) -> i64| {
+            let mut detector = SkewDetector::default();
+            (1_000..3_000).step_by(40).any(|time| {
+                let video = ms(time - lag(time));
+                detector.push(&Tag::aac_frame(ms(time), &[1]))
+                    | detector.push(&Tag::avc_frame(video, video, false, &[1]))
+            })
+        };
+        assert!(is_skewed(|_| 600) && is_skewed(|_| -600));
+        assert!(!is_skewed(|_| 100) && !is_skewed(|time| time % 400));
+    }
 
     /// Sends video every 40 ms and audio every 20 ms for 10 s. Returns each tag's timestamp and when it left.
     fn pace(arrival: impl Fn(TrackKind, u32) -> u32) -> Vec<(u32, u32)> {

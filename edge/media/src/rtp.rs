@@ -1,18 +1,21 @@
 //! Sequence numbers on top of frames.
 //!
-//! A [`Receiver`] turns the packets of one source into frames of [`Packets`] with the stream's own sequence numbers and timestamps. A [`Stream`]
-//! buffers them and finds each packet by its number. Sequence numbers are extended to 64 bits and never wrap. A [`Sender`] gives one viewer
-//! its video, from that stream or from one of the [`Renditions`].
+//! A [`Receiver`] turns the packets of one source into frames of [`Packets`] with the stream's own sequence numbers and timestamps. A [`Bridge`]
+//! packetizes whole frames instead. A [`Stream`] buffers them and finds each packet by its number. Sequence numbers are extended to 64 bits and never
+//! wrap. A [`Sender`] gives one viewer its video, from that stream or from one of the [`Renditions`].
 
+mod bridge;
 mod clock;
 mod cold_start;
 mod depacketizer;
 mod packets;
 mod receiver;
 mod renditions;
+mod retimer;
 mod sender;
 mod stream;
 
+pub use bridge::Bridge;
 pub use clock::{Clock, ReportClock, ntp};
 pub use cold_start::{CachedGop, Unusable};
 pub use depacketizer::{Depacketizer, VideoCodec};

@@ -1,12 +1,14 @@
-//! The failover state machine of every connection between an edge and a media node, whatever its protocol and direction.
+//! The failover state machine of every connection from an edge to a media node or another edge, whatever its protocol and direction.
 //!
 //! The caller polls a [`Source`], performs the [`Action`], reports what happened, and polls again. A [`Route`] says where the stream belongs.
 //! [`Liveness`] decides when a node has failed, and [`Silence`] when a publisher has.
 
 mod liveness;
+mod routes;
 mod silence;
 
 pub use liveness::{Liveness, Verdict};
+pub use routes::{Candidate, PublisherRoute, PullRoute};
 pub use silence::{Silence, SilenceChange};
 
 use std::time::Duration;
@@ -23,11 +25,11 @@ const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
 
 /// Where a stream belongs: by the ring for a push, by its placement for a pull.
-pub trait Route {
+pub trait Route<N = Instance> {
     /// Whether a working connection to `node` may stay.
-    fn keeps(&self, node: &Instance) -> bool;
+    fn keeps(&self, node: &N) -> bool;
     /// The nodes to connect to instead, best first.
-    fn candidates(&self) -> Vec<Instance>;
+    fn candidates(&self) -> Vec<N>;
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,9 +45,9 @@ pub enum State {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Action {
+pub enum Action<N = Instance> {
     /// Connect, and call [`Source::connected`] on success. A failure needs no call.
-    Connect(Instance),
+    Connect(N),
     /// Poll again when the route changes, the connection closes, or this time is reached.
     Wait(Option<Duration>),
     /// No node accepted the push in time.
@@ -63,25 +65,25 @@ enum Direction {
 
 /// A failover in progress.
 #[derive(Debug)]
-struct Search {
+struct Search<N> {
     started: Duration,
-    tried: Vec<Instance>,
+    tried: Vec<N>,
     retry_at: Option<Duration>,
 }
 
 #[derive(Debug)]
-pub struct Source {
+pub struct Source<N = Instance> {
     direction: Direction,
     state: State,
     /// The node of the latest connection.
-    node: Option<Instance>,
+    node: Option<N>,
     /// `None` once that connection has closed.
     connected_at: Option<Duration>,
-    search: Option<Search>,
+    search: Option<Search<N>>,
     backoff: Duration,
 }
 
-impl Source {
+impl<N: Clone + PartialEq> Source<N> {
     /// A stream to be pulled from wherever it is.
     pub const fn pull() -> Self {
         let (direction, state) = (Direction::Pull, State::Idle);
@@ -89,7 +91,7 @@ impl Source {
     }
 
     /// A publisher's stream that `node` has just accepted.
-    pub fn push(now: Duration, node: Instance) -> Self {
+    pub fn push(now: Duration, node: N) -> Self {
         let direction = Direction::Push { not_before: [now; 2] };
         Self { direction, node: Some(node), connected_at: Some(now), ..Self::pull() }
     }
@@ -103,7 +105,7 @@ impl Source {
     }
 
     /// `node` has accepted a connection, which replaces the previous one.
-    pub fn connected(&mut self, now: Duration, node: Instance) {
+    pub fn connected(&mut self, now: Duration, node: N) {
         (self.node, self.connected_at, self.search) = (Some(node), Some(now), None);
         if let Direction::Push { not_before } = &mut self.direction {
             *not_before = [not_before[1], now + FAILOVER_WINDOW];
@@ -117,7 +119,7 @@ impl Source {
         }
     }
 
-    pub fn poll(&mut self, now: Duration, route: &impl Route) -> Action {
+    pub fn poll(&mut self, now: Duration, route: &impl Route<N>) -> Action<N> {
         let (state, action) = if self.state == State::Ended {
             (State::Ended, Action::End)
         } else if self.is_connected() && self.node.as_ref().is_some_and(|node| route.keeps(node)) {
@@ -130,7 +132,7 @@ impl Source {
         action
     }
 
-    fn fail_over(&mut self, now: Duration, candidates: Vec<Instance>) -> (State, Action) {
+    fn fail_over(&mut self, now: Duration, candidates: Vec<N>) -> (State, Action<N>) {
         let is_expired = self.search.as_ref().is_some_and(|search| now >= search.started + FAILOVER_TIMEOUT);
         match self.direction {
             Direction::Push { not_before: [at, _] } if now < at => return (State::FailingOver, Action::Wait(Some(at))),

@@ -134,7 +134,10 @@ impl<P: Payload + Clone> Splicer<P> {
         };
         let estimate = live - MediaTime::from(now) + arrivals.least_transit;
         let timed_out = now.saturating_sub(arrivals.first) >= BURST_TIMEOUT;
-        let settled = timed_out || self.is_full() || now.saturating_sub(arrivals.last_gain.0) >= SETTLE_TIME;
+        // Buffered playout needs the end of a burst only to find an overlap.
+        let is_appended = self.playout == Playout::Buffered && !self.may_overlap;
+        let settled =
+            is_appended || timed_out || self.is_full() || now.saturating_sub(arrivals.last_gain.0) >= SETTLE_TIME;
         if let Some(overlap) = self.overlap(buffer, track, estimate, settled) {
             let certain = overlap.unique && (track == TrackKind::Video || overlap.len >= AUDIO_OVERLAP_MIN);
             // An error in real-time audio would shift it against the video.

@@ -173,7 +173,7 @@ impl Timeline {
     }
 
     /// The position of the track that is ahead.
-    pub(crate) fn newest(&self) -> Option<MediaTime> {
+    pub fn newest(&self) -> Option<MediaTime> {
         self.position(TrackKind::Audio).max(self.position(TrackKind::Video))
     }
 

@@ -132,3 +132,32 @@ fn captions_are_reported_once_seen() {
     inspector.flv(END, 9_000, Packet::parse(9, sei).unwrap());
     assert!(has_captions(&inspector));
 }
+
+#[test]
+fn a_track_that_stops_is_named_and_has_no_rate() {
+    for (track, tag) in [("audio", 0x27), ("video", 0xAF)] {
+        let tag = [&[tag, 1][..], &[0; 100]].concat();
+        let mut inspector = inspect(&format!("{VIDEO} {AUDIO}"), |timestamp| timestamp);
+        let mut continue_until = |range: std::ops::Range<u32>| {
+            let (end, tag_type) = (Duration::from_millis(range.end.into()), if track == "audio" { 9 } else { 8 });
+            for at in range.step_by(40) {
+                inspector.flv(Duration::from_millis(at.into()), at, Packet::parse(tag_type, &tag).unwrap());
+            }
+            assess(&inspector, end, Vantage::Ingest).unwrap().0
+        };
+        assert!(!codes(&continue_until(9_100..18_000)).contains(&"track_stopped"));
+        let health = continue_until(18_000..20_000);
+        let warning = health.warnings.iter().find(|warning| warning.code == "track_stopped").unwrap();
+        assert!(warning.message.contains(&format!("stopped sending {track}")));
+        let rates = (health.audio.unwrap().kbps > 0, health.video.unwrap().frame_rate.is_some());
+        assert_eq!(rates, (track != "audio", track != "video"));
+    }
+}
+
+#[test]
+fn audio_that_cannot_become_opus_is_reported_and_sends_players_to_hls() {
+    let mut inspector = inspect(&format!("{VIDEO} {AUDIO} -profile:a aac_main"), |timestamp| timestamp);
+    inspector.conversions.webrtc_audio = media::Conversion::Impossible(proto::api::TranscodingProblem::Off);
+    let (health, media) = assess(&inspector, END, Vantage::Ingest).unwrap();
+    assert_eq!((codes(&health), media.audio, media.webrtc), (vec!["transcoding_unavailable"], true, false));
+}

@@ -103,6 +103,37 @@ fn demuxed_and_remuxed_frames_decode_as_the_original() {
     }
 }
 
+/// Some multiplexers start a PES packet wherever a transport packet starts, so it begins with the end of the previous frame.
+#[test]
+fn frames_need_not_be_aligned_with_pes_packets() {
+    for (options, shift) in [("-c:v libx264", 1), ("-c:v libx264 -slices 3", 60), ("-c:v libx264 -slices 3", 200)] {
+        let stream = encode(&format!("-an {options} -qp 5"));
+        let (mut units, mut shifted) = (Vec::<Vec<u8>>::new(), Vec::new());
+        for packet in stream.chunks(188) {
+            let payload = &packet[if packet[3] & 0x20 == 0 { 4 } else { 5 + usize::from(packet[4]) }..];
+            match (pid(packet), packet[1] & 0x40 != 0) {
+                (VIDEO_PID, true) => units.push(payload.to_vec()),
+                (VIDEO_PID, false) => units.last_mut().unwrap().extend(payload),
+                _ if units.is_empty() => shifted.extend(packet),
+                _ => {}
+            }
+        }
+        let (mut carried, mut counter, last) = (Vec::new(), 0_u8, units.len() - 1);
+        for (index, mut unit) in units.into_iter().enumerate() {
+            let rest = unit.split_off(unit.len() - if index == last { 0 } else { shift.min(unit.len() / 2) });
+            let start = 9 + usize::from(unit[8]);
+            unit.splice(start..start, std::mem::replace(&mut carried, rest));
+            for (index, payload) in unit.chunks(182).enumerate() {
+                let stuffing = u8::try_from(183 - payload.len()).unwrap();
+                shifted.extend([0x47, if index == 0 { 0x41 } else { 0x01 }, 0, 0x30 | counter, stuffing, 0]);
+                shifted.extend(std::iter::repeat_n(0xFF, usize::from(stuffing) - 1).chain(payload.iter().copied()));
+                counter = (counter + 1) % 16;
+            }
+        }
+        assert_eq!(demux(&shifted), demux(&stream), "{options}, {shift}");
+    }
+}
+
 #[test]
 fn hevc_and_mp3_survive_the_round_trip() {
     let stream = encode("-map 0 -map 1 -c:v libx265 -x265-params log-level=none -c:a libmp3lame");
@@ -139,6 +170,14 @@ fn programs_and_audio_tracks_are_selected() {
         demuxer.push(Duration::ZERO, &stream, &mut Vec::new());
         assert_eq!(demuxer.is_selection_missing(), is_missing);
     }
+}
+
+#[test]
+fn an_audio_track_that_is_listed_but_not_carried_is_passed_over() {
+    let stream = encode("-map 0 -map 1 -map 2 -c:v libx264 -c:a aac -pes_payload_size 0");
+    let kept: Vec<_> = stream.chunks(188).filter(|packet| pid(packet) != VIDEO_PID + 1).collect();
+    let heard = frames(&to_flv(&demux(&kept.concat())), "a:0");
+    assert!(heard.len() > 100 && heard.last() == frames(&stream, "a:1").last());
 }
 
 #[test]

@@ -53,7 +53,7 @@ fn from_mpegts(options: &str) -> Vec<Encoded> {
         match item {
             mpegts::Demuxed::Tag(tag) => tags.push(tag),
             mpegts::Demuxed::Unsupported(frame) => frames.push(frame),
-            mpegts::Demuxed::Loss => unreachable!("the stream is whole"),
+            mpegts::Demuxed::Loss | mpegts::Demuxed::Unusable(_) => unreachable!("the stream is whole"),
         }
     }
     [frames, from_tags(tags.into_iter())].concat()

@@ -8,7 +8,9 @@ use crate::{
     error::{ApiError, Fault},
 };
 use kit::{
-    jwks::{self, IssuerKeys},
+    jwks::{
+        IssuerKeys, {self},
+    },
     kv::{Cmd, Kv},
     token::TokenError,
 };
@@ -194,8 +196,9 @@ impl Issuer {
         let answer = http.get(&self.config.jwks_url).send().await;
         let answer = answer.and_then(reqwest::Response::error_for_status).map_err(|error| error.without_url());
         let answer = answer.map_err(|error| kit::telemetry::chain(&error).to_string())?;
-        let body =
-            crate::srs::read(answer, ANSWER_BYTES_MAX).await.map_err(|_| "its answer broke off or is too long")?;
+        let body = crate::cluster::srs::read(answer, ANSWER_BYTES_MAX)
+            .await
+            .map_err(|_| "its answer broke off or is too long")?;
         let keys = IssuerKeys::read(&body).map_err(|error| error.to_string())?;
         Ok((keys, String::from_utf8_lossy(&body).into_owned()))
     }

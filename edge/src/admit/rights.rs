@@ -2,10 +2,10 @@
 
 use super::{Admission, Admitted, Ask, Bounds, Issuers, take};
 use crate::{
+    cluster::replica::Secrets,
     config::AuthMode,
     error::{ApiError, Fault, ScopeFault},
     metrics::Degraded,
-    replica::Secrets,
 };
 use kit::{
     kv::{Cmd, Reply},
@@ -264,7 +264,7 @@ impl Admission {
     }
 
     /// Who may play, by Redis, else control-api, else as it was when last asked. None: nobody can tell, as while control-api starts.
-    /// `asked_at`: [`crate::replica::Replica::changes`] before Redis was asked.
+    /// `asked_at`: [`crate::cluster::replica::Replica::changes`] before Redis was asked.
     pub(super) async fn visible(
         &self,
         stream: &StreamId,

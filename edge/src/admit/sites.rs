@@ -12,7 +12,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 type Sites = Option<Arc<[String]>>;
 
-/// Recent site lists, each with the [`crate::replica::Replica::changes`] under which it is valid.
+/// Recent site lists, each with the [`crate::cluster::replica::Replica::changes`] under which it is valid.
 #[derive(Debug, Clone)]
 pub(super) struct Lookups(Cache<StreamId, (Sites, u64)>);
 

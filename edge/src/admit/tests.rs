@@ -1,8 +1,7 @@
 //! Admission with Redis and control-api unavailable.
 
 use super::*;
-use crate::error::ScopeFault;
-use crate::replica::tests::access;
+use crate::{cluster::replica::tests::access, error::ScopeFault};
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use futures_util::{FutureExt as _, future::BoxFuture};
 use kit::{

@@ -6,12 +6,11 @@ use super::{
 };
 use crate::{
     admit::{Admitted, Ask},
+    cluster::{nodes::NodeAddress, srs::SrsError},
     error::ApiError,
-    nodes::NodeAddress,
     sessions::{Bounds, Lease, new_session_id},
-    srs::SrsError,
-    stream::Watched,
-    upstream::{Publisher, Standby, Target, Uplink},
+    stream::Stream,
+    upstream::{NoPush, Standby, Target, Transport},
 };
 use proto::{SessionId, TokenId, fleet::Placement, internal::EdgeSession, session::Role};
 use std::{
@@ -83,20 +82,22 @@ impl Permit {
     /// Locates the stream for a viewer, or reserves it for a publisher, which can evict the current one.
     pub(super) async fn place(self) -> Result<Grant, ApiError> {
         let Self { broker, request, session, admitted, mut token, opened_ms, deadline } = self;
+        let stream = token.refund_on_error(broker.streams.get(&request.stream)).await?;
         let client =
             Client { broker: &broker, request: &request, session, credential: &admitted.credential, opened_ms };
         let placed = match request.role {
-            Role::Publish => client.place_publisher().await,
-            Role::Play => client.place_viewer(admitted.placement).await,
+            Role::Publish => client.place_publisher(&stream).await,
+            Role::Play => client.place_viewer(&stream, admitted.placement).await,
         };
         let (record, place) = token.refund_on_error(placed).await?;
         let target = target(&broker, &record, request.role, deadline)?;
-        Ok(Grant { broker, request, record, bounds: admitted.bounds, target, place, token, may_retry: true })
+        Ok(Grant { broker, stream, request, record, bounds: admitted.bounds, target, place, token, may_retry: true })
     }
 }
 
 pub struct Grant {
-    broker: Arc<Broker>,
+    pub(crate) broker: Arc<Broker>,
+    pub(crate) stream: Stream,
     pub(crate) request: SessionRequest,
     pub(crate) record: EdgeSession,
     pub(crate) bounds: Bounds,
@@ -159,16 +160,9 @@ impl Grant {
         Ok(Self { record, target, place, may_retry: false, ..self })
     }
 
-    /// Opens the session of an RTMP or HTTP-FLV viewer.
-    pub(crate) async fn watch(self) -> Result<(Lease, Watched), ApiError> {
-        let mut watched = self.broker.streams.watch(&self.record.stream).await?;
-        watched.media.set_not_before(self.bounds.not_before_ms);
-        Ok((self.open_viewer(), watched))
-    }
-
     /// Opens the session of a viewer that no node knows.
     pub(crate) fn open_viewer(self) -> Lease {
-        let lease = self.broker.lease(self.record.clone(), Role::Play, self.bounds, None);
+        let lease = self.broker.lease(&self.stream, self.record.clone(), Role::Play, self.bounds, None);
         self.broker.cluster.replica.sessions.report_start(&lease.session);
         self.commit().spend();
         lease
@@ -176,18 +170,18 @@ impl Grant {
 
     /// Opens a session that the caller relays to the node, which has accepted it.
     pub async fn relay(self) -> Result<Lease, ApiError> {
-        self.open(Uplink::Relay).await
+        self.open(None::<NoPush>).await
     }
 
-    /// Opens a session that the node has accepted, or a standby.
-    pub(crate) async fn open(self, uplink: Uplink) -> Result<Lease, ApiError> {
-        let (streams, standby) = (self.broker.streams.clone(), self.standby());
-        let lease = self.broker.lease(self.record.clone(), self.request.role, self.bounds, None);
+    /// Opens a session that the node has accepted, or a standby. One without a `transport` is relayed.
+    pub(crate) async fn open<T: Transport + Send + 'static>(self, transport: Option<T>) -> Result<Lease, ApiError> {
+        let (broker, stream, standby) = (self.broker.clone(), self.stream.clone(), self.standby());
+        let lease = broker.lease(&stream, self.record.clone(), self.request.role, self.bounds, None);
+        lease.session.relayed.store(transport.is_none(), Ordering::Relaxed);
         let (token, session) = (self.commit(), lease.session.clone());
-        session.relayed.store(matches!(uplink, Uplink::Relay), Ordering::Relaxed);
         match session.role {
-            Role::Publish => streams.publish(Publisher { session, uplink, standby }).await?,
-            Role::Play => streams.attach(&session).await?,
+            Role::Publish => broker.publisher(stream, session, standby).start(transport).await?,
+            Role::Play => stream.check(&session).await?,
         }
         token.spend();
         Ok(lease)

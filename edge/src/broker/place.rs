@@ -2,15 +2,17 @@
 
 use super::{Broker, SessionRequest};
 use crate::{
+    cluster::nodes::NodeTable,
     error::ApiError,
     metrics::Degraded,
-    nodes::NodeTable,
+    stream::Stream,
     upstream::{Claim, Standby},
 };
 use proto::{
     NodeId, SessionId,
     fleet::Placement,
     internal::{Credential, EdgeSession, Reservation, ReserveRequest, StandbyAnswer, StandbyState},
+    session::Protocol,
 };
 use std::sync::Arc;
 use tokio::sync::OwnedSemaphorePermit;
@@ -36,10 +38,15 @@ type Placed = Result<(EdgeSession, Place), ApiError>;
 
 impl Client<'_> {
     /// `known` is a placement that admission has read along with the credential.
-    pub(super) async fn place_viewer(&self, known: Option<Placement>) -> Placed {
+    pub(super) async fn place_viewer(&self, actor: &Stream, known: Option<Placement>) -> Placed {
         let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
-        if let Some(placement) = self.broker.streams.locate(stream, known).await? {
-            cluster.nodes.home_of(&placement)?;
+        if let Some(placement) = actor.locate(known).await? {
+            // The publisher's edge can stand in for the node, except for a WebRTC pull.
+            let needs_node = (placement.protocol, self.request.protocol) == (Protocol::Webrtc, Protocol::Webrtc);
+            match cluster.nodes.home_of(&placement) {
+                Err(ApiError::NodeUnavailable) if !needs_node && cluster.peers.reaches_publisher(&placement) => {}
+                home => drop(home?),
+            }
             cluster.load.admit_viewer()?;
             return Ok((self.record(location(&placement)), Place::Viewer(Some(placement))));
         }
@@ -51,8 +58,8 @@ impl Client<'_> {
         Ok((self.record(home), Place::Viewer(None)))
     }
 
-    pub(super) async fn place_publisher(&self) -> Placed {
-        let reserve = async { self.reserve(self.broker.streams.publish_turn(&self.request.stream)?, &[]).await };
+    pub(super) async fn place_publisher(&self, stream: &Stream) -> Placed {
+        let reserve = async { self.reserve(stream.publish_turn()?, &[]).await };
         match reserve.await {
             Err(busy @ ApiError::StreamBusy { .. }) => self.stand_by().await.ok_or(busy),
             result => result,

@@ -1,6 +1,6 @@
 //! The transcoding budget and encoder.
 
-use crate::cpu::Cpu;
+use crate::config::cpu::Cpu;
 use kit::env::Env;
 
 const CORES_MAX: f64 = 4_096.0;

@@ -13,7 +13,7 @@
 use super::{Ask, Hls, RECHECK_INTERVAL};
 use crate::{
     admit::Admitted,
-    control::ControlError,
+    cluster::control::ControlError,
     error::{ApiError, Fault, ScopeFault},
     sessions::new_session_id,
 };
@@ -78,7 +78,7 @@ impl Right {
     }
 }
 
-/// Recent answers, each with the [`crate::replica::Replica::changes`] under which it is valid.
+/// Recent answers, each with the [`crate::cluster::replica::Replica::changes`] under which it is valid.
 #[derive(Debug)]
 pub(super) struct Lookups {
     streams: Cache<StreamId, (Openness, u64)>,

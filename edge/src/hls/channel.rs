@@ -1,8 +1,9 @@
 //! One stream's window at this edge. Its supervisor writes; requests, recordings and other edges read.
 
-use super::{core::Term, playlist::Playlists};
+use super::{channels::Channels, playlist::Playlists, supervisor::Supervisor};
+use crate::stream::{Child, Held, Stream};
 use bytes::Bytes;
-use media::hls::{Error, Event, Window};
+use media::hls::{Error, Event, Window, election::Term};
 use parking_lot::{Mutex, RwLock};
 use proto::{
     StreamId,
@@ -16,11 +17,14 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::sync::{broadcast, watch};
+use tokio::{
+    sync::{broadcast, watch},
+    time::sleep_until,
+};
 use tokio_util::sync::CancellationToken;
 
 /// How long a window is kept after its last use, and served after the stream has ended.
-pub(super) const LINGER: Duration = Duration::from_secs(30);
+const LINGER: Duration = Duration::from_secs(30);
 /// A follower that falls this many events behind is disconnected, and starts again with a snapshot.
 const FEED_EVENTS_MAX: usize = 256;
 
@@ -43,6 +47,10 @@ impl Memory {
 
     pub(super) fn used(&self) -> usize {
         self.used.load(Relaxed)
+    }
+
+    pub(super) fn windows(&self) -> usize {
+        self.windows.load(Relaxed)
     }
 }
 
@@ -93,36 +101,40 @@ impl State {
         read(&restricted.1, &restricted.2)
     }
 
-    /// Whether players have had their time to finish an ended stream.
-    pub(super) fn is_expired(&self) -> bool {
-        self.ended_at.is_some_and(|at| at.elapsed() >= LINGER)
+    /// When players have had their time to finish an ended stream.
+    pub(super) fn expires_at(&self) -> Option<Instant> {
+        self.ended_at.map(|at| at + LINGER)
     }
 }
 
 #[derive(Debug)]
-pub(super) struct Channel {
+pub(crate) struct Channel {
     pub(super) stream: StreamId,
     state: RwLock<State>,
     changed: watch::Sender<()>,
-    used_at: Mutex<Instant>,
-    /// When a recording last read this window, or a copy of it at a follower.
-    recorded_at: Mutex<Option<Instant>>,
+    /// When a recording last read this window, or a copy of it at a follower. Only its start is signalled.
+    recorded_at: watch::Sender<Option<Instant>>,
     memory: Arc<Memory>,
 }
 
-impl Channel {
-    pub(super) fn new(stream: StreamId, memory: Arc<Memory>) -> Self {
+impl Child for Channel {
+    type Context = Arc<Channels>;
+    const LINGER: Duration = LINGER;
+
+    fn new(channels: &Arc<Channels>, stream: &Stream) -> Self {
+        let ((state, changed, recorded_at), memory) = (Default::default(), channels.memory.clone());
         memory.windows.fetch_add(1, Relaxed);
-        Self {
-            stream,
-            state: RwLock::default(),
-            changed: watch::Sender::new(()),
-            used_at: Instant::now().into(),
-            recorded_at: Mutex::default(),
-            memory,
-        }
+        Self { stream: stream.id().clone(), state, changed, recorded_at, memory }
     }
 
+    async fn run(&self, channels: Arc<Channels>, stream: Stream, stop: CancellationToken) {
+        let supervisor = channels.supervisors.track_future(Supervisor::new(&channels, &stream, self).run());
+        stop.run_until_cancelled(supervisor).await;
+        self.update(|state| state.closed = true);
+    }
+}
+
+impl Channel {
     pub(super) fn read<T>(&self, read: impl FnOnce(&State) -> T) -> T {
         read(&self.state.read())
     }
@@ -184,21 +196,25 @@ impl Channel {
         tokio::time::timeout(timeout, wait).await.ok().flatten()
     }
 
-    pub(super) fn touch(&self) {
-        *self.used_at.lock() = Instant::now();
-    }
-
     pub(super) fn mark_recorded(&self) {
-        *self.recorded_at.lock() = Some(Instant::now());
+        self.recorded_at.send_if_modified(|at| at.replace(Instant::now()).is_none_or(|at| at.elapsed() >= LINGER));
     }
 
     /// It stays true for a while after the recording edge has failed.
     pub(super) fn is_recorded(&self) -> bool {
-        self.recorded_at.lock().is_some_and(|at| at.elapsed() < LINGER)
+        self.recorded_at.borrow().is_some_and(|at| at.elapsed() < LINGER)
     }
 
-    pub(super) fn is_idle(&self) -> bool {
-        self.changed.receiver_count() == 0 && self.used_at.lock().elapsed() >= LINGER
+    /// Returns when [`Self::is_recorded`] is no longer `was`.
+    pub(super) async fn recorded_changed(&self, was: bool) {
+        let mut recorded_at = self.recorded_at.subscribe();
+        while self.is_recorded() == was {
+            let at = *recorded_at.borrow();
+            match at.filter(|_| was) {
+                Some(at) => sleep_until((at + LINGER).into()).await,
+                None => drop(recorded_at.changed().await),
+            }
+        }
     }
 }
 
@@ -211,16 +227,14 @@ impl Drop for Channel {
 
 /// Keeps a window current for a recording, for as long as it is held.
 #[derive(Debug)]
-pub(crate) struct Subscription {
-    channel: Arc<Channel>,
-    /// A channel with a receiver is not idle.
-    _receiver: watch::Receiver<()>,
+pub(crate) struct Recorded {
+    channel: Held<Channel>,
 }
 
-impl Subscription {
-    pub(super) fn new(channel: Arc<Channel>) -> Self {
+impl Recorded {
+    pub(super) fn new(channel: Held<Channel>) -> Self {
         channel.mark_recorded();
-        Self { _receiver: channel.changed.subscribe(), channel }
+        Self { channel }
     }
 
     pub(crate) fn read<T>(&self, read: impl FnOnce(&Window) -> T) -> T {

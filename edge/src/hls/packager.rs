@@ -1,61 +1,83 @@
 //! Feeds a stream's frames through the segmenter into its window, and those of its ladder into theirs.
 
 use super::channel::Channel;
-use crate::{renditions::Renditions, rtmp::Frames, stream::Demand};
+use crate::{
+    buffer::Frames,
+    cluster::peers::Peers,
+    renditions::Ladder,
+    rtmp,
+    stream::{Demand, Origin, Stream},
+    transcode::Policy,
+    upstream::Upstream,
+};
 use media::hls::{Error, Event, RenditionSegmenter, Segmenter};
 use proto::{SessionId, api::Rendition};
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
-/// After this long without a frame, players get the frames that the segmenter still holds.
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+/// A target duration. After this long without a frame, players get the frames that the segmenter still holds, and then a gap each time.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 const BATCH_FRAMES_MAX: usize = 64;
+
+/// Every frame of a stream and of its ladder. They queue up until a packager takes them.
+pub(super) struct Input {
+    pub(super) origin: Origin,
+    frames: Frames,
+    ladder: Ladder,
+    policy: Policy,
+    peers: Arc<Peers>,
+    _demand: Demand,
+}
+
+impl Input {
+    pub(super) fn open(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> Self {
+        let (buffer, demand) = rtmp::source(upstream, stream, origin);
+        Self {
+            origin,
+            frames: buffer.tap(),
+            ladder: Ladder::open(upstream, stream, origin),
+            policy: upstream.transcoder.policy(stream),
+            peers: upstream.cluster.peers.clone(),
+            _demand: demand,
+        }
+    }
+}
 
 pub(super) struct Packager<'a> {
     channel: &'a Channel,
-    frames: Frames,
-    _demand: Demand,
+    input: Input,
     segmenter: Segmenter,
     events: Vec<Event>,
     publisher: Option<SessionId>,
-    renditions: Box<Renditions>,
     ladder: BTreeMap<Rendition, RenditionSegmenter>,
     /// The size of the ladder that the window knows.
     announced: u8,
 }
 
 impl<'a> Packager<'a> {
-    pub(super) fn new(channel: &'a Channel, (frames, _demand): (Frames, Demand), renditions: Renditions) -> Self {
+    pub(super) fn new(channel: &'a Channel, input: Input) -> Self {
         let mut segmenter = channel.read(|state| Segmenter::new(new_run(), &state.window));
         let published_ms = channel.read(|state| state.placement.as_ref().map_or(0, |at| at.since_ms));
         segmenter.expect_cached_gop(kit::clock::unix_ms(), published_ms);
-        let (renditions, ladder) = (Box::new(renditions), BTreeMap::new());
-        Self {
-            channel,
-            frames,
-            _demand,
-            segmenter,
-            events: Vec::new(),
-            publisher: None,
-            renditions,
-            ladder,
-            announced: 0,
-        }
+        Self { channel, input, segmenter, events: Vec::new(), publisher: None, ladder: BTreeMap::new(), announced: 0 }
     }
 
-    /// Packages until the pull ends, or delivers a publisher that is not `ours`. Cancel safe.
+    /// Packages until the input closes, or delivers a publisher that is not `ours`. Cancel safe.
     pub(super) async fn run(&mut self, ours: impl Fn(SessionId) -> bool) -> Result<(), Error> {
         let mut batch = Vec::new();
         loop {
             tokio::select! {
                 biased;
-                Some((name, frame)) = self.renditions.frames.recv() => {
+                Some((name, frame)) = self.input.ladder.frames.recv() => {
                     self.ladder.entry(name).or_insert_with(|| RenditionSegmenter::new(name, new_run())).push(&frame);
                 }
-                received = timeout(FLUSH_TIMEOUT, self.frames.recv_many(&mut batch, BATCH_FRAMES_MAX)) => match received {
+                Ok(()) = self.input.ladder.status.changed() => {}
+                received = timeout(IDLE_TIMEOUT, self.input.frames.recv_many(&mut batch, BATCH_FRAMES_MAX)) => match received {
                     Ok(0) => return Ok(()),
                     Ok(_) => {}
-                    Err(_) => self.segmenter.flush(&mut self.events),
+                    // Edges of the previous release would number the playlist without the gaps.
+                    Err(_) if self.input.peers.has_previous_release() => self.segmenter.flush(&mut self.events),
+                    Err(_) => self.segmenter.idle(&mut self.events),
                 },
             }
             let now_ms = kit::clock::unix_ms();
@@ -69,10 +91,14 @@ impl<'a> Packager<'a> {
                     self.publisher = Some(publish.session);
                 }
                 self.segmenter.push(now_ms, publish.epoch, &frame, &mut self.events);
-                self.renditions.inspect(publish.session, &frame);
             }
             self.publish()?;
         }
+    }
+
+    /// Whose frames were packaged last.
+    pub(super) const fn publisher(&self) -> Option<SessionId> {
+        self.publisher
     }
 
     /// Completes the open segment.
@@ -82,13 +108,18 @@ impl<'a> Packager<'a> {
     }
 
     fn publish(&mut self) -> Result<(), Error> {
-        let removed = self.ladder.extract_if(.., |name, _| !self.renditions.is_wanted(*name));
+        let latency = self.input.policy.borrow().latency;
+        let latency = latency.filter(|latency| *latency != self.channel.read(|state| state.window.latency()));
+        self.events.extend(latency.map(Event::Latency));
+        let status = self.input.ladder.status.borrow();
+        let removed = self.ladder.extract_if(.., |name, _| !status.wanted.contains(name));
         self.events.extend(removed.map(|(name, _)| Event::Rendition { name, event: Box::new(Event::Withdraw) }));
-        let announced = u8::try_from(self.renditions.ladder().count()).unwrap_or(u8::MAX);
+        let announced = u8::try_from(status.running.len()).unwrap_or(u8::MAX);
         if std::mem::replace(&mut self.announced, announced) != announced {
             self.events.push(Event::Announce { renditions: announced });
-            self.ladder.retain(|name, _| self.renditions.ladder().any(|info| info.name == *name));
+            self.ladder.retain(|name, _| status.running.iter().any(|info| info.name == *name));
         }
+        drop(status);
         self.apply()?;
         for rendition in self.ladder.values_mut() {
             self.channel.read(|state| rendition.write(&self.segmenter, &state.window, &mut self.events));

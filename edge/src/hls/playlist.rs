@@ -3,54 +3,47 @@
 use super::etag;
 use bytes::Bytes;
 use flate2::{Compression, write::GzEncoder};
-use media::hls::{Container, PlaylistOptions, Window};
-use proto::{StreamId, api::Rendition, viewer};
+use media::hls::{Container, Layout, PlaylistOptions, Window};
+use proto::{StreamId, api::Rendition, stream::Latency, viewer};
 use std::{
-    borrow::Cow,
     io::Write as _,
     sync::{Arc, OnceLock},
 };
 
-/// Stands for the viewer's query in a rendered playlist.
+/// Stand for the viewer's query in a rendered playlist: after segments, and after other playlists.
 const PLACEHOLDER: &str = "\u{1}";
-/// Edges of 0.1 number segments from `epoch << 26` and discontinuities from `epoch << 8`.
-const LEGACY_SHIFTS: (u32, u32) = (26, 8);
-/// How many reconnects and failovers a stream may have during an upgrade before its numbers at an edge of 0.1 overtake ours.
-const LEGACY_EPOCH_LEAD: u64 = 16;
+const PLAYLIST_PLACEHOLDER: &str = "\u{2}";
 
-/// The media playlists of a stream.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Variant {
-    Fmp4,
-    Ts,
-    /// MPEG-TS under the URL that edges of 0.1 hand out.
-    Legacy,
+const LAYOUTS: usize = 8;
+/// The media playlists of a stream, by what follows the stream id and its dot.
+const FILES: [(&str, Layout); LAYOUTS] = {
+    const fn layout(container: Container, latency: Latency, whole_gops: bool) -> Layout {
+        Layout { container, latency, whole_gops }
+    }
+    [
+        ("fmp4.m3u8", layout(Container::Fmp4, Latency::Low, false)),
+        ("ts.m3u8", layout(Container::Ts, Latency::Low, false)),
+        ("mobile.fmp4.m3u8", layout(Container::Fmp4, Latency::Mobile, false)),
+        ("standard.fmp4.m3u8", layout(Container::Fmp4, Latency::Standard, false)),
+        ("gop.fmp4.m3u8", layout(Container::Fmp4, Latency::Low, true)),
+        ("gop.ts.m3u8", layout(Container::Ts, Latency::Low, true)),
+        ("gop.mobile.fmp4.m3u8", layout(Container::Fmp4, Latency::Mobile, true)),
+        ("gop.standard.fmp4.m3u8", layout(Container::Fmp4, Latency::Standard, true)),
+    ]
+};
+
+pub(crate) fn parse_layout(file: &str) -> Option<Layout> {
+    FILES.into_iter().find(|(name, _)| *name == file).map(|(_, layout)| layout)
 }
 
-impl Variant {
-    /// What follows the stream id and its dot.
-    pub(super) const fn file(self) -> &'static str {
-        match self {
-            Self::Fmp4 => "fmp4.m3u8",
-            Self::Ts => "ts.m3u8",
-            Self::Legacy => "m3u8",
-        }
-    }
+/// Its place in [`FILES`]. MPEG-TS is the same at every latency.
+fn index(layout: Layout) -> usize {
+    let latency = if layout.container == Container::Ts { Latency::Low } else { layout.latency };
+    FILES.iter().position(|(_, known)| *known == Layout { latency, ..layout }).unwrap_or_default()
+}
 
-    pub(crate) fn parse(file: &str) -> Option<Self> {
-        [Self::Fmp4, Self::Ts, Self::Legacy].into_iter().find(|variant| variant.file() == file)
-    }
-
-    pub(super) const fn container(self) -> Container {
-        match self {
-            Self::Fmp4 => Container::Fmp4,
-            Self::Ts | Self::Legacy => Container::Ts,
-        }
-    }
-
-    pub(super) fn uri(self, stream: &StreamId, rendition: Rendition, value: Option<&str>) -> String {
-        format!("{}{}{}", prefix(stream, rendition), self.file(), query(value))
-    }
+pub(super) fn uri(stream: &StreamId, (rendition, layout): (Rendition, Layout), value: Option<&str>) -> String {
+    format!("{}{}{}", prefix(stream, rendition), FILES[index(layout)].0, query(value))
 }
 
 /// What the names of a rendition's playlists and segments start with, such as `cam.480p.`.
@@ -64,7 +57,7 @@ pub(crate) fn split_rendition(file: &str) -> (Rendition, &str) {
     named.filter(|(name, _)| *name != Rendition::Source).unwrap_or((Rendition::Source, file))
 }
 
-pub(super) fn query(value: Option<&str>) -> String {
+fn query(value: Option<&str>) -> String {
     value.map(|value| format!("?{}={value}", viewer::PARAM)).unwrap_or_default()
 }
 
@@ -80,7 +73,7 @@ pub(crate) struct Playlist {
 }
 
 impl Playlist {
-    pub(super) fn new(text: String) -> Arc<Self> {
+    fn new(text: String) -> Arc<Self> {
         let etag = etag(text.as_bytes());
         Arc::new(Self { plain: (text.into(), etag), compressed: OnceLock::new() })
     }
@@ -97,53 +90,47 @@ impl Playlist {
     }
 }
 
-/// The playlists of one state of a window, by rendition, by variant and by whether they are delta updates.
+/// The playlists of one state of a window, by rendition, by layout and by whether they are delta updates.
 #[derive(Debug, Default)]
-pub(super) struct Playlists([[[OnceLock<Arc<Template>>; 2]; 3]; Rendition::ALL.len()]);
+pub(super) struct Playlists([[[Rendered; 2]; LAYOUTS]; Rendition::ALL.len()]);
+
+type Rendered = OnceLock<Option<Arc<Template>>>;
 
 #[derive(Debug)]
 pub(super) struct Template {
     text: String,
+    names_playlists: bool,
     anonymous: Arc<Playlist>,
 }
 
 impl Template {
-    /// The playlist, with a viewer value in every URI if one is given.
-    pub(super) fn fill(&self, value: Option<&str>) -> Arc<Playlist> {
-        if value.is_some() {
-            Playlist::new(self.text.replace(PLACEHOLDER, &query(value)))
-        } else {
-            self.anonymous.clone()
+    /// The playlist for a viewer. The URIs of other playlists always have the viewer value, and those of media if `is_private`.
+    pub(super) fn fill(&self, value: Option<&str>, is_private: bool) -> Arc<Playlist> {
+        if value.is_none() || !(is_private || self.names_playlists) {
+            return self.anonymous.clone();
         }
+        let text = self.text.replace(PLACEHOLDER, &query(value.filter(|_| is_private)));
+        Playlist::new(text.replace(PLAYLIST_PLACEHOLDER, &query(value)))
     }
 }
 
 impl Playlists {
-    /// `window` is that of `rendition`.
+    /// `None` if the window has no such rendition.
     pub(super) fn get(
         &self,
         window: &Window,
         stream: &StreamId,
-        (rendition, variant): (Rendition, Variant),
+        (rendition, layout): (Rendition, Layout),
         skip: bool,
-    ) -> Arc<Template> {
+    ) -> Option<Arc<Template>> {
         let render = || {
-            let (mut window, mut epoch) = (Cow::Borrowed(window), 0);
-            if variant == Variant::Legacy {
-                // A player that comes from an edge of 0.1 restarts at the oldest segment, so a short playlist repeats less.
-                window.to_mut().shrink(0);
-                epoch = window.first_epoch().saturating_add(LEGACY_EPOCH_LEAD);
-            }
-            let text = window.media_playlist(&PlaylistOptions {
-                prefix: &prefix(stream, rendition),
-                suffix: PLACEHOLDER,
-                container: variant.container(),
-                skip,
-                sequence_offset: epoch << LEGACY_SHIFTS.0,
-                discontinuity_offset: epoch << LEGACY_SHIFTS.1,
-            });
-            Arc::new(Template { anonymous: Playlist::new(text.replace(PLACEHOLDER, "")), text })
+            let uri = &|other| uri(stream, (other, layout), None) + PLAYLIST_PLACEHOLDER;
+            let options =
+                PlaylistOptions { prefix: &prefix(stream, rendition), suffix: PLACEHOLDER, layout, skip, uri };
+            let text = window.media_playlist(rendition, &options)?;
+            let anonymous = Playlist::new(text.replace(PLACEHOLDER, "").replace(PLAYLIST_PLACEHOLDER, ""));
+            Some(Arc::new(Template { anonymous, names_playlists: text.contains(PLAYLIST_PLACEHOLDER), text }))
         };
-        self.0[rendition as usize][variant as usize][usize::from(skip)].get_or_init(render).clone()
+        self.0[rendition as usize][index(layout)][usize::from(skip)].get_or_init(render).clone()
     }
 }

@@ -4,26 +4,25 @@ use super::{
     Ask, Hls,
     access::Right,
     channel::{Channel, State},
-    legacy,
-    playlist::{Playlist, Variant, split_rendition},
+    playlist::{self, Playlist, split_rendition},
 };
 use crate::{
     error::ApiError,
     sessions::{Session, new_session_id},
+    stream::Held,
 };
 use bytes::Bytes;
-use media::{
-    format::cmaf,
-    hls::{Container, Found, Name, Reload, Segment, Window},
-};
+use media::hls::{Assembly, Container, Found, Layout, Name, Reload, Window};
 use moka::{policy::EvictionPolicy, sync::Cache};
-use proto::{StreamId, api::Rendition, session::Role};
+use proto::{StreamId, api::Rendition, session::Role, stream::Latency};
 use std::{sync::Arc, time::Duration};
 
 /// How long a request waits for a stream's first media.
 pub(super) const START_TIMEOUT: Duration = Duration::from_secs(8);
 /// A request for a future part or playlist waits for this many target durations (RFC 8216bis, section 6.2.5.2).
 const BLOCK_TARGET_DURATIONS: u32 = 3;
+/// A viewer's session lasts this many target durations after a request, plus a margin.
+const POLL_TARGET_DURATIONS: u32 = 2;
 const REMUXED_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) type Remuxed = Cache<(StreamId, Rendition, Name), Bytes>;
@@ -37,12 +36,16 @@ pub(super) fn remux_cache(bytes: u64) -> Remuxed {
         .build()
 }
 
-/// What a request says about the container.
+/// What a request says about the layout.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Format {
     pub(crate) requested: Option<Container>,
     /// The one that suits its User-Agent.
     pub(crate) preferred: Option<Container>,
+    /// Replaces the stream's setting.
+    pub(crate) latency: Option<Latency>,
+    /// The player can start within a GOP of several segments.
+    pub(crate) short_segments: bool,
 }
 
 /// The delivery directives of RFC 8216bis, section 6.2.5.
@@ -78,33 +81,26 @@ impl Hls {
         format: Format,
         head: bool,
     ) -> Result<(String, Freshness), ApiError> {
-        if self.cdn && ask.credential.is_none() && !self.relays_to_legacy() {
+        if self.cdn && ask.credential.is_none() {
             let (right, _) = self.live_viewer(stream, ask).await?;
             let channel = self.live_channel(stream).await?;
-            return Ok((self.describe(&channel, right, format.requested, None).await?, Freshness::Latest));
+            return Ok((
+                self.describe(&channel, right, Format { preferred: None, ..format }, None).await?,
+                Freshness::Latest,
+            ));
         }
-        let result = self.admit(stream, ask, format.requested.or(format.preferred), head).await;
+        let result = self.admit(stream, ask, format, head).await;
         self.cluster.metrics.admission(Role::Play, result.as_ref().map_or_else(|error| error.row().code, |_| "ok"));
         Ok((result?, Freshness::Private))
     }
 
     /// A single-use token is spent only if a session opens.
-    async fn admit(
-        &self,
-        stream: &StreamId,
-        ask: &Ask,
-        container: Option<Container>,
-        head: bool,
-    ) -> Result<String, ApiError> {
+    async fn admit(&self, stream: &StreamId, ask: &Ask, format: Format, head: bool) -> Result<String, ApiError> {
         let session = new_session_id();
         let admitted = self.admission.play(ask.right_to(stream, session), false).await?;
         let open = async {
             let (channel, value) = (self.live_channel(stream).await?, self.mint(stream, session, &admitted)?);
-            let text = if self.relays_to_legacy() {
-                legacy::multivariant(stream, &value)
-            } else {
-                self.describe(&channel, Right::admitted(&admitted, ask.client), container, Some(&value)).await?
-            };
+            let text = self.describe(&channel, Right::admitted(&admitted, ask.client), format, Some(&value)).await?;
             if !head {
                 self.cluster.load.admit_viewer()?;
                 self.insert_session(stream, session, admitted.credential.clone(), ask.client, true).await?;
@@ -119,7 +115,7 @@ impl Hls {
     }
 
     /// The channel of a stream that is live or in its reconnect window.
-    async fn live_channel(&self, stream: &StreamId) -> Result<Arc<Channel>, ApiError> {
+    async fn live_channel(&self, stream: &StreamId) -> Result<Held<Channel>, ApiError> {
         if self.cluster.replica.placements(|all| all.awaiting_publisher(stream, kit::clock::unix_ms()).is_none()) {
             self.placement(stream).await?;
         }
@@ -130,24 +126,29 @@ impl Hls {
         &self,
         channel: &Channel,
         right: Right,
-        container: Option<Container>,
+        format: Format,
         value: Option<&str>,
     ) -> Result<String, ApiError> {
+        // The viewer's next request may reach any edge.
+        let has_previous_release = self.cluster.peers.has_previous_release();
         let render = |_: &State, window: &Window| {
-            let container = container.unwrap_or_else(|| window.container());
-            let variant = if container == Container::Ts { Variant::Ts } else { Variant::Fmp4 };
-            let is_ready = window.is_playable(container) && !window.is_ended() && !window.awaits_renditions(container);
-            is_ready.then(|| {
-                window.multivariant_playlist(|rendition| variant.uri(&channel.stream, rendition, value), container)
-            })
+            let container = format.requested.or(format.preferred).unwrap_or_else(|| window.container());
+            let mut layout =
+                if has_previous_release { Layout::short(container) } else { window.layout(container, format.latency) };
+            layout.whole_gops &= !format.short_segments;
+            let is_ready = window.is_playable(layout) && !window.is_ended() && !window.awaits_renditions(layout);
+            let uri = |rendition| playlist::uri(&channel.stream, (rendition, layout), value);
+            is_ready.then(|| window.multivariant_playlist(uri, layout))
         };
-        self.block("playlist", channel, right, render).await?.ok_or(ApiError::StreamNotLive)
+        self.block("playlist", (channel, Layout::short(Container::Fmp4)), right, render)
+            .await?
+            .ok_or(ApiError::StreamNotLive)
     }
 
     pub(crate) async fn media_playlist(
         &self,
         stream: &StreamId,
-        (rendition, variant): (Rendition, Variant),
+        (rendition, layout): (Rendition, Layout),
         ask: &Ask,
         directives: Directives,
     ) -> Result<Served<(Arc<Playlist>, Freshness)>, ApiError> {
@@ -156,40 +157,31 @@ impl Hls {
             return Err(ApiError::SessionNotFound);
         }
         let channel = self.channels.open(stream)?;
-        if variant == Variant::Legacy
-            && let Some(text) = self.relay_playlist(stream, ask).await?
-        {
-            return Ok(Served { content: (Playlist::new(text), Freshness::Private), viewer: None });
-        }
-        let block_until = directives.block_until.filter(|_| variant == Variant::Fmp4);
+        let block_until = directives.block_until.filter(|_| layout.has_parts());
         let reload = |state: &State, window: &Window| {
-            self.reload(stream, state.settled, window, (rendition, variant), block_until)
+            self.reload(stream, state.settled, window, (rendition, layout), block_until)
         };
-        let reached = self.block("playlist", &channel, right, reload).await?.transpose()?.is_some();
+        let reached = self.block("playlist", (&channel, layout), right, reload).await?.transpose()?.is_some();
         // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
         let current = channel.read(|state| {
             state.view(right.from_ms, |window, playlists| {
                 window.position().ok_or(ApiError::StreamNotLive)?;
                 let has_ladder =
                     Rendition::ALL.into_iter().filter(|name| window.rendition(*name).is_some()).count() > 1;
-                let window = window.rendition(rendition).ok_or(ApiError::SegmentNotFound)?;
-                Ok::<_, ApiError>((
-                    playlists.get(window, stream, (rendition, variant), directives.skip),
-                    window.target_duration(),
-                    has_ladder,
-                ))
+                let template = playlists.get(window, stream, (rendition, layout), directives.skip);
+                Ok::<_, ApiError>((template.ok_or(ApiError::SegmentNotFound)?, has_ladder))
             })
         });
-        let (template, target, has_ladder) = current?;
+        let (template, has_ladder) = current?;
         let Some(viewer) = viewer else {
             let freshness = if reached && block_until.is_some() { Freshness::Versioned } else { Freshness::Latest };
-            return Ok(Served { content: (template.fill(None), freshness), viewer: None });
+            return Ok(Served { content: (template.fill(None, false), freshness), viewer: None });
         };
-        viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target.saturating_mul(2));
+        viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target_duration(layout) * POLL_TARGET_DURATIONS);
         if has_ladder {
             viewer.traffic.watching(rendition);
         }
-        let playlist = template.fill(ask.viewer.as_deref().filter(|_| right.token.is_some()));
+        let playlist = template.fill(ask.viewer.as_deref(), right.token.is_some());
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
     }
 
@@ -199,10 +191,10 @@ impl Hls {
         stream: &StreamId,
         settled: bool,
         source: &Window,
-        (rendition, variant): (Rendition, Variant),
+        (rendition, layout): (Rendition, Layout),
         block_until: Option<(u64, Option<u32>)>,
     ) -> Option<Result<(), ApiError>> {
-        if !source.is_playable(variant.container()) && !source.is_ended() {
+        if !source.is_playable(layout) && !source.is_ended() {
             let is_offline = self.cluster.replica.placements(|all| all.get(stream).is_none());
             return (settled && is_offline).then_some(Ok(()));
         }
@@ -211,14 +203,18 @@ impl Hls {
             return None;
         }
         let Some(window) = source.rendition(rendition) else { return Some(Err(ApiError::SegmentNotFound)) };
-        if !window.is_playable(variant.container()) && !window.is_ended() {
+        if !window.is_playable(layout) && !window.is_ended() {
             return None;
         }
-        match block_until.map_or(Reload::Ready, |(msn, part)| window.reload(msn, part)) {
+        match block_until.map_or(Reload::Ready, |(msn, part)| window.reload(layout, msn, part)) {
             Reload::Ready => Some(Ok(())),
             Reload::Pending => None,
             // A player that switches takes the position from the source, which is ahead.
-            Reload::TooFar if block_until.is_some_and(|(msn, part)| source.reload(msn, part) != Reload::TooFar) => None,
+            Reload::TooFar
+                if block_until.is_some_and(|(msn, part)| source.reload(layout, msn, part) != Reload::TooFar) =>
+            {
+                None
+            }
             Reload::TooFar => {
                 Some(Err(ApiError::BadRequest("_HLS_msn or _HLS_part is too far ahead of the playlist".into())))
             }
@@ -234,31 +230,36 @@ impl Hls {
     ) -> Result<Served<(Bytes, &'static str)>, ApiError> {
         let (right, viewer) = self.live_viewer(stream, ask).await?;
         let (rendition, name) = split_rendition(file);
-        let Some(name) = Name::parse(name) else {
-            return Ok(Served { content: self.relay_segment(stream, file, ask).await?, viewer });
-        };
+        let name = Name::parse(name).ok_or(ApiError::SegmentNotFound)?;
         let find_in = |window: &Window| window.rendition(rendition).map_or(Found::Absent, |window| window.find(&name));
         let find = |state: &State, permitted: &Window| match find_in(&state.window) {
-            Found::Ready(_) | Found::Remux(_) => Some(find_in(permitted)),
+            Found::Ready(_) | Found::Assemble(_) => Some(find_in(permitted)),
             Found::Pending | Found::Absent if !state.settled => None,
             Found::Pending if state.placement.is_some() => None,
             Found::Pending | Found::Absent => Some(Found::Absent),
         };
-        let body = match self.block("segment", &*self.channels.open(stream)?, right, find).await? {
+        let body = match self
+            .block("segment", (&*self.channels.open(stream)?, Layout::short(Container::Fmp4)), right, find)
+            .await?
+        {
             Some(Found::Ready(body)) => body,
-            Some(Found::Remux(segment)) => self.remux(stream, rendition, name, &segment)?,
+            Some(Found::Assemble(assembly)) => self.assemble(stream, rendition, name, &assembly)?,
             Some(Found::Pending | Found::Absent) | None => return Err(ApiError::SegmentNotFound),
         };
         Ok(Served { content: (body, name.content_type()), viewer })
     }
 
-    fn remux(&self, stream: &StreamId, rendition: Rendition, name: Name, segment: &Segment) -> Result<Bytes, ApiError> {
-        self.remuxed
-            .try_get_with((stream.clone(), rendition, name), || cmaf::to_mpegts(&segment.init, &segment.data))
-            .map_err(|error| {
-                tracing::error!(stream.id = %stream, %error, "cannot remux a segment to MPEG-TS");
-                ApiError::Internal
-            })
+    fn assemble(
+        &self,
+        stream: &StreamId,
+        rendition: Rendition,
+        name: Name,
+        assembly: &Assembly,
+    ) -> Result<Bytes, ApiError> {
+        self.remuxed.try_get_with((stream.clone(), rendition, name), || assembly.build()).map_err(|error| {
+            tracing::error!(stream.id = %stream, %error, "cannot remux a segment to MPEG-TS");
+            ApiError::Internal
+        })
     }
 
     /// Waits for `check` to have a result, within the limits on the number and duration of blocked requests. It gets the part of the
@@ -266,7 +267,7 @@ impl Hls {
     async fn block<T>(
         &self,
         kind: &str,
-        channel: &Channel,
+        (channel, layout): (&Channel, Layout),
         right: Right,
         check: impl Fn(&State, &Window) -> Option<T>,
     ) -> Result<Option<T>, ApiError> {
@@ -280,7 +281,7 @@ impl Hls {
         let timeout = channel.read(|state| {
             state.view(right.from_ms, |window, _| {
                 let is_running = window.position().is_some() && !window.is_ended();
-                if is_running { window.target_duration().saturating_mul(BLOCK_TARGET_DURATIONS) } else { START_TIMEOUT }
+                if is_running { target_duration(layout) * BLOCK_TARGET_DURATIONS } else { START_TIMEOUT }
             })
         });
         match channel.wait_for(timeout, check).await {
@@ -288,4 +289,8 @@ impl Hls {
             result => self.confirm(&channel.stream, right).await.map(|()| result),
         }
     }
+}
+
+const fn target_duration(layout: Layout) -> Duration {
+    Duration::from_millis(layout.target_duration().millis().cast_unsigned())
 }

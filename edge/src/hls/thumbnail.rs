@@ -3,10 +3,10 @@
 //! One a stream in 10 s, two at once, and only while somebody asks. The child reads at most 4 MiB from a pipe, knows one demuxer, and is killed when it
 //! takes too long.
 
-use super::{Ask, Hls, etag, replication::StatusQuery, serve::START_TIMEOUT};
+use super::{Ask, Hls, etag, peers::StatusQuery, serve::START_TIMEOUT};
 use crate::{config::Ffmpeg, error::ApiError};
 use bytes::Bytes;
-use media::hls::{Container, Window};
+use media::hls::{Container, Layout, Window};
 use proto::StreamId;
 use std::{io, sync::Arc, time::Duration};
 use tokio::{
@@ -68,7 +68,15 @@ fn spawn(ffmpeg: &Ffmpeg, container: Container) -> io::Result<Child> {
         Container::Fmp4 => "mp4",
     };
     let mut command = crate::ffmpeg::Command::new(ffmpeg, demuxer, &[])?;
-    command.args(["-an", "-sn", "-dn", "-frames:v", "1", "-vf", "scale='min(640,iw)':-2"]);
+    command.args([
+        "-an",
+        "-sn",
+        "-dn",
+        "-frames:v",
+        "1",
+        "-vf",
+        "scale='round(min(640,iw*sar)/2)*2':'round(ow/dar/2)*2',setsar=1",
+    ]);
     command.args(["-c:v", "mjpeg", "-q:v", "5", "-f", "image2pipe", "pipe:1"]).spawn()
 }
 
@@ -104,8 +112,10 @@ impl Hls {
 
     /// Asks the packager first, so that a page of thumbnails does not make this edge replicate every stream.
     async fn keyframe(&self, stream: &StreamId, from_ms: u64) -> Option<Bytes> {
+        let live = self.cluster.replica.placements(|all| all.get(stream).cloned());
         if self.channels.get(stream).is_none()
-            && let Some((edge, _)) = self.channels.survey(stream, 0, StatusQuery::default()).await.packager(stream)
+            && let Some((edge, _)) =
+                self.channels.survey(stream, live.as_ref(), StatusQuery::default()).await.packager(stream)
         {
             match self.channels.keyframe_of(edge, stream, from_ms).await {
                 Ok(keyframe) => return Some(keyframe),
@@ -114,8 +124,11 @@ impl Hls {
                 }
             }
         }
-        let channel = self.channels.get(stream).or_else(|| self.channels.open(stream).ok())?;
-        let has_segment = |window: &Window| window.is_playable(Container::Ts) && !window.is_ended();
+        let channel = self
+            .channels
+            .get(stream)
+            .or_else(|| self.channels.open(stream).ok().and_then(|_| self.channels.get(stream)))?;
+        let has_segment = |window: &Window| window.is_playable(Layout::short(Container::Ts)) && !window.is_ended();
         let keyframe = |window: &Window| has_segment(window).then(|| window.keyframe());
         channel.wait_for(START_TIMEOUT, |state| state.view(from_ms, |window, _| keyframe(window))).await?
     }

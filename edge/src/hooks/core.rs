@@ -11,7 +11,9 @@ use proto::{
     secret::Keyring,
     session::{Protocol, Role},
     srs::hook::{Action, Hook},
-    ticket::{self, Misfit, Scope, Ticket},
+    ticket::{
+        Misfit, Scope, Ticket, {self},
+    },
 };
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -221,6 +223,7 @@ impl Held {
             session: self.session,
             protocol: self.protocol,
             since_ms: self.since_ms,
+            edge: None,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Hooks and heartbeats on their way to a control-api, and its answer on the way back.
 
 use super::{Hooks, core::No};
-use crate::srs;
+use crate::cluster::srs;
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use proto::srs::hook::Action;

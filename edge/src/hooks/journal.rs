@@ -1,7 +1,7 @@
 //! Hooks that were answered here and that no control-api knows of yet, in their order.
 
 use super::{Hooks, core::Client};
-use crate::control::ControlError;
+use crate::cluster::control::ControlError;
 use kit::kv::{Cmd, Kv, placed};
 use proto::{
     event::{Event, EventEnvelope},

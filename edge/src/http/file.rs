@@ -6,7 +6,9 @@ use actix_web::{
     body::{BodySize, MessageBody},
     http::{
         Method, StatusCode,
-        header::{self, HeaderValue},
+        header::{
+            HeaderValue, {self},
+        },
     },
 };
 use bytes::Bytes;

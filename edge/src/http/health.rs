@@ -1,7 +1,12 @@
 //! `/healthz`, `/readyz`, `/metrics`, and what an SRS says of itself.
 
 use super::{HttpResult, Services, request};
-use crate::{cluster::Cluster, config::AuthMode, error::ApiError, metrics::gauge, nodes::NodeTable};
+use crate::{
+    cluster::{Cluster, nodes::NodeTable},
+    config::AuthMode,
+    error::ApiError,
+    metrics::gauge,
+};
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
 use proto::srs::api::{Head, Versions};
 use std::time::Duration;

@@ -1,28 +1,35 @@
-//! Live HLS for players, and its replication between edges (docs/hls.md).
+//! Live HLS for players (docs/hls.md).
 
 use super::{
     HttpResult, Services,
-    file::{self, Refused},
+    file::{
+        Refused, {self},
+    },
     media::{PLAYLIST, ask},
     request,
 };
 use crate::{
     error::ApiError,
-    hls::{Ask, Directives, Format, Freshness, SNAPSHOT_HEADER, Variant, split_rendition},
+    hls::{Ask, Directives, Format, Freshness, parse_layout, split_rendition},
     sessions::Session,
 };
 use actix_web::{
     HttpRequest, HttpResponse,
     http::{
         Method,
-        header::{self, HeaderValue},
+        header::{
+            HeaderValue, {self},
+        },
     },
     web,
 };
-use futures_util::StreamExt as _;
-use media::hls::Container;
-use proto::{StreamId, api::Rendition};
-use std::{convert::Infallible, str::FromStr, sync::Arc};
+use media::hls::{Container, Layout};
+use proto::{StreamId, api::Rendition, stream::Latency};
+use std::{str::FromStr, sync::Arc};
+
+/// Players that get MPEG-TS, by a part of their User-Agent. FFmpeg, the players that use it and VLC ignore every initialization section after the first.
+/// GStreamer's hlsdemux waits for the first timestamp of an MP4 to come due. Roku plays no audio from an MP4 that also has video.
+const TS_AGENTS: [&str; 6] = ["Lavf", "mpv", "Kodi/", "VLC/", "GStreamer", "Roku"];
 
 /// Splits `{stream}.{file}`. A stream id has no dot.
 fn target(req: &HttpRequest) -> Option<(StreamId, &str)> {
@@ -37,10 +44,22 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         Some("ts") => Some(Container::Ts),
         Some(_) => return Err(ApiError::BadRequest("format must be fmp4 or ts".into())),
     };
-    // FFmpeg ignores every initialization section after the first, and GStreamer's hlsdemux waits for the first timestamp of an MP4 to come due.
+    let latency = request::value(req.query_string(), "latency").map(|name| {
+        Latency::parse(&name).ok_or(ApiError::BadRequest("latency must be low, mobile or standard".into()))
+    });
+    let short_segments = match request::value(req.query_string(), "segments").as_deref() {
+        None => false,
+        Some("short") => true,
+        Some(_) => return Err(ApiError::BadRequest("segments must be short".into())),
+    };
     let agent = req.headers().get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
-    let needs_ts = agent.starts_with("Lavf") || agent.contains("GStreamer");
-    Ok(Format { requested, preferred: needs_ts.then_some(Container::Ts) })
+    let needs_ts = TS_AGENTS.iter().any(|name| agent.contains(name));
+    Ok(Format {
+        requested,
+        preferred: needs_ts.then_some(Container::Ts),
+        latency: latency.transpose()?,
+        short_segments,
+    })
 }
 
 fn number<T: FromStr>(query: &str, name: &str) -> Result<Option<T>, ApiError> {
@@ -71,19 +90,17 @@ fn ask_without_token(req: &HttpRequest, services: &Services) -> Result<Ask, ApiE
 }
 
 pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
-    let parsed = target(&req).and_then(|(stream, file)| {
-        let (rendition, file) = split_rendition(file);
-        let variant =
-            Variant::parse(file).filter(|variant| *variant != Variant::Legacy || rendition == Rendition::Source)?;
-        Some((stream, rendition, variant))
-    });
-    let ((stream, rendition, variant), ask) =
-        (parsed.ok_or(ApiError::StreamNotFound)?, ask_without_token(&req, &services)?);
-    if variant == Variant::Legacy && ask.viewer.is_none() {
-        return Ok(Box::pin(multivariant(&req, &services, &stream)).await?);
-    }
+    let ((stream, file), ask) = (target(&req).ok_or(ApiError::StreamNotFound)?, ask_without_token(&req, &services)?);
+    let (rendition, layout) = match split_rendition(file) {
+        (Rendition::Source, "m3u8") if ask.viewer.is_none() => {
+            return Ok(Box::pin(multivariant(&req, &services, &stream)).await?);
+        }
+        // With a viewer value, this is the URL of a media playlist of 0.1.
+        (Rendition::Source, "m3u8") => (Rendition::Source, Layout::short(Container::Ts)),
+        (rendition, file) => (rendition, parse_layout(file).ok_or(ApiError::StreamNotFound)?),
+    };
     let served =
-        services.hls.media_playlist(&stream, (rendition, variant), &ask, directives(req.query_string())?).await?;
+        services.hls.media_playlist(&stream, (rendition, layout), &ask, directives(req.query_string())?).await?;
     let ((playlist, freshness), compressed) = (served.content, request::accepts_gzip(&req));
     let (body, etag) = playlist.encoded(compressed);
     let (mut response, sent) = file::answer(&req, body.clone(), etag, PLAYLIST, cache_control(freshness).into());
@@ -125,30 +142,4 @@ pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> 
     let (response, sent) = file::answer(&req, body, &format!("\"{name}\""), content_type, cache.into());
     count_sent(&services, served.viewer, (&stream, &ask), sent);
     Ok(response)
-}
-
-fn query<T: serde::de::DeserializeOwned>(req: &HttpRequest) -> Result<T, ApiError> {
-    let query = web::Query::from_query(req.query_string());
-    query.map(web::Query::into_inner).map_err(|error| ApiError::BadRequest(error.to_string()))
-}
-
-/// Requests of other edges.
-pub(super) async fn peer(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let is_peer = request::is_from_peer(&req, &services.cluster.peers);
-    let stream =
-        StreamId::parse(req.match_info().query("stream")).ok().filter(|_| is_peer).ok_or(ApiError::RouteNotFound)?;
-    let channels = &services.hls.channels;
-    match request::last(&req) {
-        "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
-        "events" => {
-            let (snapshot_len, events) = channels.events(&stream, query(&req)?).ok_or(ApiError::StreamNotLive)?;
-            Ok(HttpResponse::Ok()
-                .insert_header((SNAPSHOT_HEADER, snapshot_len))
-                .streaming(events.map(Ok::<_, Infallible>)))
-        }
-        "keyframe" => {
-            Ok(HttpResponse::Ok().body(channels.keyframe(&stream, query(&req)?).ok_or(ApiError::ThumbnailAbsent)?))
-        }
-        _ => Err(ApiError::RouteNotFound),
-    }
 }

@@ -249,15 +249,11 @@ impl<'a> StreamUrl<'a> {
     }
 }
 
-/// Whether it is a GET with another edge's ticket. The port is public, so without one the routes between edges do not exist.
-pub(super) fn is_from_peer(req: &HttpRequest, peers: &crate::peers::Peers) -> bool {
-    is_from_peer_by(&actix_web::http::Method::GET, req, peers)
-}
-
+/// Whether it has this method and another edge's ticket. The port is public, so without one the routes between edges do not exist.
 pub(super) fn is_from_peer_by(
     method: &actix_web::http::Method,
     req: &HttpRequest,
-    peers: &crate::peers::Peers,
+    peers: &crate::cluster::peers::Peers,
 ) -> bool {
     let ticket = bearer(req).ok().flatten().filter(|_| req.method() == method);
     ticket.is_some_and(|ticket| peers.accepts(&ticket, req.path()))

@@ -14,14 +14,16 @@
 use super::{
     HttpResult, Services,
     health::srs_head,
-    request::{self, FRAGMENT, SDP, SrsQuery, StreamUrl},
+    request::{
+        FRAGMENT, SDP, SrsQuery, StreamUrl, {self},
+    },
     sites,
 };
 use crate::{
     broker::SessionRequest,
-    drain,
+    cluster::drain,
     error::ApiError,
-    signaling::{Opened, etag},
+    webrtc::{Opened, etag},
 };
 use actix_web::{HttpRequest, HttpResponse, ResponseError as _, http::header, web};
 use proto::{

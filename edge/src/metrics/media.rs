@@ -16,6 +16,8 @@ proto::labels! {
         BeforeKeyframe = "before_keyframe",
         /// A viewer or restream fell behind the buffer.
         SlowReader = "slow_reader",
+        /// It could not be converted to Opus, so WHEP viewers got silence.
+        UndecodableAudio = "undecodable_audio",
     }
 }
 
@@ -32,7 +34,7 @@ kit::metrics! {
         buffer_limit: IntGauge("keystone_edge_buffer_limit_bytes",
             "The memory budget of the media buffers. When it is reached, the largest buffers lose their oldest frames."),
         frames_dropped: IntCounterVec("keystone_edge_frames_dropped_total", ["reason"],
-            "Frames dropped on the RTMP, HTTP-FLV and restream paths, by reason."),
+            "Frames dropped on the RTMP, HTTP-FLV and restream paths and in the conversion to Opus, by reason."),
     }
 }
 

@@ -9,7 +9,9 @@ use proto::{
     session::Role,
     wire::rtmp::{
         chunk::{Header, Message, push_message},
-        message::{self, Command, kind},
+        message::{
+            Command, kind, {self},
+        },
         session::{CHUNK_SIZE, Client, ClientProgress, Connect, Plan},
     },
 };
@@ -105,7 +107,7 @@ pub(super) async fn send(
         changed = work.changed() => return Ok(changed.is_ok()),
     };
     tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
-    let mut watched = shared.streams.watch(&item.stream).await.map_err(|_| OutputError::Overloaded)?;
+    let mut watched = shared.watch(&item.stream)?;
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));
     loop {

@@ -23,7 +23,7 @@ pub(super) async fn send(
     item: &OutputWork,
     work: &mut watch::Receiver<OutputWork>,
 ) -> Result<bool, OutputError> {
-    let mut watched = shared.streams.watch(&item.stream).await.map_err(|_| OutputError::Overloaded)?;
+    let mut watched = shared.watch(&item.stream)?;
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));
     let connected = async {
@@ -51,7 +51,9 @@ async fn connect(shared: &Shared, item: &OutputWork) -> Result<Socket, OutputErr
     let (Some(host), Some(port)) = (url.host_str(), url.port()) else { return Err(OutputError::Address) };
     let found = addresses(host.trim_matches(['[', ']']), port, &shared.config.output_networks).await?;
     let at = *found.first().ok_or(OutputError::Address)?;
-    let socket = Socket::connect(at, &item.stream_key, item.passphrase.as_deref()).map_err(OutputError::Srt)?;
+    let latency = item.latency_ms.map(|millis| Duration::from_millis(millis.into()));
+    let socket =
+        Socket::connect(at, &item.stream_key, item.passphrase.as_deref(), latency).map_err(OutputError::Srt)?;
     let outcome = async {
         while socket.is_connected().is_none() {
             sleep(POLL_INTERVAL).await;

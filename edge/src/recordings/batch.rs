@@ -156,7 +156,7 @@ impl Batch {
         let directory = self.directory.get().context("the batch has no directory")?;
         let uploader = match uploader {
             Some(uploader) => uploader,
-            None => uploader.insert(Uploader::open(shared, folder.clone()).await?),
+            None => uploader.insert(Uploader::open(folder.clone()).await?),
         };
         let has_lease = self.state.borrow().capturing;
         uploader.upload(shared, directory, entries, has_lease).await?;

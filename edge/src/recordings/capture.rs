@@ -8,7 +8,7 @@ use super::{
     segments::{Details, Entry},
     spool,
 };
-use crate::{error::ApiError, hls::Subscription};
+use crate::{error::ApiError, hls::Recorded};
 use media::{
     MediaTime, TrackKind,
     format::{cmaf, mpegts::Codec},
@@ -32,7 +32,7 @@ const WINDOW_AGE_MAX_MS: u64 = 120_000;
 pub(super) struct Capture {
     shared: Arc<Recordings>,
     pub(super) batch: Arc<Batch>,
-    subscription: Option<Subscription>,
+    subscription: Option<Recorded>,
     cursor: Cursor,
     /// The last publish that ended during the recording.
     ended: Option<EndedPublish>,

@@ -1,7 +1,11 @@
 //! `edge-gateway check-recordings`: compares the store with the database, for example after a restore. Changes nothing.
 
 use super::store::{Listing, Store};
-use crate::{config::Config, control::Control, metrics::Metrics, replica::Replica};
+use crate::{
+    cluster::{control::Control, replica::Replica},
+    config::Config,
+    metrics::Metrics,
+};
 use anyhow::Context as _;
 use kit::kv::{Cmd, Redis};
 use proto::{EdgeId, keys};

@@ -4,7 +4,7 @@
 
 use crate::{
     cluster::Cluster,
-    hls::{Hls, Subscription},
+    hls::{Hls, Recorded},
     sessions::Session,
 };
 use kit::clock::unix_ms;
@@ -41,7 +41,7 @@ struct Check {
     /// The date at which the inspector's clock started.
     opened_ms: u64,
     /// `None` on standby and after the last segment.
-    window: Option<Subscription>,
+    window: Option<Recorded>,
     /// The epochs of its segments. The last is final once the publisher has left.
     epochs: (u64, u64),
     was_standby: bool,
@@ -237,4 +237,16 @@ impl Checks {
     pub(super) fn is_reported(&self) -> bool {
         !self.by_session.lock().values().any(|check| check.report.closed)
     }
+}
+
+/// Runs the checks on an edge without recordings, where only stream health uses them. Never returns.
+pub(crate) async fn check_publishers(cluster: Arc<Cluster>, hls: Arc<Hls>, on_air: broadcast::Receiver<StreamId>) {
+    let checks = Checks::new(cluster, hls);
+    let discard = async {
+        loop {
+            tokio::time::sleep(LAST_SEGMENT_TIMEOUT).await;
+            checks.by_session.lock().retain(|_, check| !check.report.closed);
+        }
+    };
+    tokio::join!(checks.run(on_air), discard);
 }

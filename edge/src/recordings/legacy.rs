@@ -1,4 +1,4 @@
-//! Numbers segments for the MPEG-TS layout, the only one that edges of version 0.1 read. No I/O.
+//! Numbers the segments that continue a recording of version 0.1, which stays MPEG-TS. No I/O.
 
 use super::{
     name::{SegmentName, TS_NUMBER_BITS},

@@ -1,7 +1,9 @@
 //! Caches the segment lists of recordings, and the playlists made from them.
 
 use super::{
-    playlist::{self, Options},
+    playlist::{
+        Options, {self},
+    },
     store::{Folder, Listing},
 };
 use crate::{error::ApiError, hls::gzip};

@@ -8,7 +8,9 @@ use super::{
 use crate::error::ApiError;
 use bytes::Bytes;
 use media::format::{
-    cmaf::{self, Init},
+    cmaf::{
+        Init, {self},
+    },
     mpegts,
 };
 use moka::future::Cache;

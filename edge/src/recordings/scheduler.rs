@@ -4,8 +4,12 @@ use super::{
     Recordings,
     batch::Batch,
     checks::Checks,
-    recorder::{self, Outcome},
-    spool::{self, BatchKey, blocking},
+    recorder::{
+        Outcome, {self},
+    },
+    spool::{
+        BatchKey, blocking, {self},
+    },
 };
 use crate::{cluster::Cluster, metrics::gauge, workers::Workers};
 use proto::{

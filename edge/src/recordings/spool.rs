@@ -14,8 +14,12 @@ use super::{
 use bytes::{Buf as _, Bytes};
 use proto::{RecordingId, StreamId};
 use std::{
-    fs::{self, DirBuilder, File, TryLockError},
-    io::{self, Read as _, Write as _},
+    fs::{
+        DirBuilder, File, TryLockError, {self},
+    },
+    io::{
+        Read as _, Write as _, {self},
+    },
     os::unix::fs::DirBuilderExt as _,
     path::{Path, PathBuf},
 };

@@ -2,17 +2,25 @@
 
 use super::{
     Recordings,
-    index::{self, Sample},
+    index::{
+        Sample, {self},
+    },
     legacy::Numbering,
     name::{FileName, SegmentName},
-    playlist::{self, Options},
+    playlist::{
+        Options, {self},
+    },
     segments::{Details, Entry, Segments},
-    spool::{self, Directory},
+    spool::{
+        Directory, {self},
+    },
     store::{Folder, Listing},
 };
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use media::format::cmaf::{self, Init};
+use media::format::cmaf::{
+    Init, {self},
+};
 use std::io;
 
 /// A partial playlist is rewritten after every upload until it has this many segments.
@@ -48,10 +56,9 @@ pub(super) struct Uploader {
 }
 
 impl Uploader {
-    pub(super) async fn open(shared: &Recordings, folder: Folder) -> anyhow::Result<Self> {
+    pub(super) async fn open(folder: Folder) -> anyhow::Result<Self> {
         let stored = folder.read(Listing::default()).await?.segments;
-        let is_ts =
-            stored.all().next().map_or_else(|| shared.hls.has_legacy_edges(), |first| first.name.fmp4.is_none());
+        let is_ts = stored.all().next().is_some_and(|first| first.name.fmp4.is_none());
         let handover = stored.all().rfind(|entry| entry.details.is_none()).map(|entry| entry.name);
         let handover_ms = match handover {
             Some(name) => folder.modified_ms(name).await?,

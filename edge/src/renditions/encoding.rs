@@ -1,9 +1,9 @@
 //! Feeds a stream's video to one ffmpeg, and hands out the renditions that it makes.
 
+use super::{Hub, ToPackager};
 use crate::{
-    rtmp::Reader,
-    stream::Streams,
-    transcode::{Hub, Policy, Run, Transcoder},
+    buffer::{Reader, SharedBuffer},
+    transcode::{Policy, Run, Transcoder},
 };
 use media::{
     Frame, MediaTime, TrackKind,
@@ -11,15 +11,11 @@ use media::{
     rtp::Clock,
     transcode::{Encoded, Input, Job, Message, Output, Progress, VideoFrame, VideoProfile},
 };
-use proto::{
-    StreamId,
-    api::{Rendition, TranscodingProblem as Problem},
-};
+use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::sync::mpsc;
 
 /// A process that crashes after this long is replaced at once, and continues where it stopped.
 const STABLE_DURATION: Duration = Duration::from_secs(5);
@@ -29,14 +25,14 @@ const STEP: MediaTime = MediaTime::from_millis(1);
 
 pub(super) struct Encoding {
     pub(super) transcoder: Arc<Transcoder>,
-    pub(super) streams: Arc<Streams>,
+    pub(super) buffer: Arc<SharedBuffer>,
     pub(super) stream: StreamId,
     pub(super) policy: Policy,
     pub(super) source: VideoProfile,
     pub(super) outputs: Vec<Output>,
     pub(super) hub: Arc<Hub>,
     /// Where the frames of a ladder go for HLS.
-    pub(super) packager: Option<mpsc::Sender<(Rendition, Frame)>>,
+    pub(super) packager: Option<ToPackager>,
 }
 
 /// What outlasts a process.
@@ -66,8 +62,8 @@ impl Encoding {
 
     /// `Ok` if the source's parameter sets have changed.
     async fn run_process(&self, state: &mut State) -> Result<(), Problem> {
-        let mut watched = self.streams.watch(&self.stream).await.map_err(|_| Problem::Failed)?;
-        let mut frames = next_video(&mut watched.media).await;
+        let mut reader = Reader::new(self.buffer.clone(), &self.transcoder.cluster.metrics);
+        let mut frames = next_video(&mut reader).await;
         let (first, newest) = frames.first().zip(frames.last()).ok_or(Problem::Failed)?;
         let lookback = if self.packager.is_some() { LADDER_LOOKBACK } else { MediaTime::ZERO };
         let resume = state.positions.iter().copied().min().flatten().map(|position| position + STEP);
@@ -97,7 +93,7 @@ impl Encoding {
                         self.deliver(state, index, frame.at(time)).await;
                     }
                 }
-                next = next_video(&mut watched.media) => frames = next,
+                next = next_video(&mut reader) => frames = next,
             }
         }
     }
@@ -110,8 +106,7 @@ impl Encoding {
         let delay = state.clock.age(state.started.elapsed(), frame.pts);
         self.hub.send(|| Some(Message::Frame { rendition, delay, frame: VideoFrame::from_frame(&frame)? }));
         if let Some(packager) = &self.packager {
-            // A packager that has stopped ends this task.
-            packager.send((rendition, frame)).await.ok();
+            packager.send(rendition, frame).await;
         }
     }
 }

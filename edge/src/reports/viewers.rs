@@ -1,7 +1,10 @@
 //! Reports this edge's viewers to control-api, and ends HLS sessions that no edge serves any more.
 
 use super::ticks;
-use crate::{cluster::Cluster, control::ControlError, sessions::Session};
+use crate::{
+    cluster::{Cluster, control::ControlError},
+    sessions::Session,
+};
 use kit::kv::Cmd;
 use proto::{
     SessionId,

@@ -1,17 +1,29 @@
 //! Opening a stream at its media node, as a client of that node.
 
+mod pull;
+mod push;
+
+pub(crate) use pull::{inspect, serve_frames, source};
+pub(super) use push::{Reconnect, RtmpPush};
+
 use super::peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Peer};
-use crate::{nodes::NodeAddress, srs::SrsError};
+use crate::{
+    cluster::{nodes::NodeAddress, srs::SrsError},
+    upstream::Target,
+};
 use proto::{
     StreamId,
     session::Role,
+    srs::PULL_ADDRESS,
     ticket,
     wire::rtmp::{
         amf0::Value,
         chunk::Message,
         handshake::NOISE_LEN,
         identity::APP,
-        message::{self, COMMAND_CSID, Command, kind},
+        message::{
+            COMMAND_CSID, Command, kind, {self},
+        },
         session::{CHUNK_SIZE, Client, ClientProgress, Connect, Plan},
     },
 };
@@ -208,4 +220,34 @@ async fn ask(
 /// What fills a handshake. Nothing rests on it; the specification wants it hard to guess.
 pub(crate) fn noise() -> [u8; NOISE_LEN] {
     kit::random::bytes()
+}
+
+impl Target {
+    /// `client` is the publisher's own `connect` command.
+    pub(crate) async fn publish_rtmp(&self, client: Connect) -> Result<Opened, SrsError> {
+        self.prime().await;
+        open(self.request(Role::Publish, &self.ticket, client)).await
+    }
+
+    pub(crate) async fn play_rtmp(&self) -> Result<Opened, SrsError> {
+        open(self.pull_request(&self.ticket)).await
+    }
+
+    /// If the node is at fault, the publisher's own request reports that.
+    pub(crate) async fn prime(&self) {
+        if let Some(ticket) = &self.primer
+            && let Err(error) = Box::pin(visit(self.pull_request(ticket))).await
+        {
+            tracing::warn!(stream.id = %self.stream, node = %self.address.id, %error, "cannot prepare a media node for a publisher");
+        }
+    }
+
+    fn pull_request<'a>(&'a self, ticket: &'a str) -> Request<'a> {
+        // control-api recognizes an edge's pull by this page URL.
+        self.request(Role::Play, ticket, Connect { page_url: PULL_ADDRESS.to_owned(), ..Connect::default() })
+    }
+
+    fn request<'a>(&'a self, role: Role, ticket: &'a str, client: Connect) -> Request<'a> {
+        Request { node: &self.address, role, stream: &self.stream, ticket, client, deadline: self.deadline }
+    }
 }

@@ -6,7 +6,9 @@ use media::format::flv::Tag;
 use proto::wire::rtmp::{
     MESSAGE_LEN_MAX,
     chunk::{ChunkError, Decoder, Message, Reader, push_message},
-    message::{self, kind},
+    message::{
+        kind, {self},
+    },
     session::{Acks, CHUNK_SIZE},
 };
 use std::{

@@ -24,7 +24,7 @@ const ANNOUNCE_INTERVAL_MS: u64 = 3_000;
 pub(crate) struct Polling {
     /// The latest request.
     pub(crate) seen_ms: AtomicU64,
-    /// The latest check of the viewer's rights, and [`crate::replica::Replica::changes`] at that time.
+    /// The latest check of the viewer's rights, and [`crate::cluster::replica::Replica::changes`] at that time.
     pub(crate) checked_ms: AtomicU64,
     pub(crate) checked_at: AtomicU64,
     /// control-api has listed the session, so the stream's owner can see and end it.

@@ -10,15 +10,23 @@ use std::{
     sync::{Mutex, OnceLock, PoisonError},
     time::{Duration, Instant},
 };
+use tokio::sync::Notify;
 
 /// Empty until it is first used, so viewers' sessions allocate nothing.
 #[derive(Debug, Default)]
-pub(crate) struct Probe(OnceLock<Box<(Instant, Mutex<Inspector>)>>);
+pub(crate) struct Probe {
+    inspector: OnceLock<Box<(Instant, Mutex<Inspector>)>>,
+    pub(super) on_start: Notify,
+}
 
 impl Probe {
     /// Starts the inspector's clock, so that a publisher without any media is reported too.
     pub(crate) fn start(&self) -> &(Instant, Mutex<Inspector>) {
-        self.0.get_or_init(|| Box::new((Instant::now(), Mutex::default())))
+        self.inspector.get().unwrap_or_else(|| {
+            let inspector = self.inspector.get_or_init(|| Box::new((Instant::now(), Mutex::default())));
+            self.on_start.notify_waiters();
+            inspector
+        })
     }
 
     /// Calls `action` with the inspector and its current time.
@@ -32,7 +40,7 @@ impl Probe {
     }
 
     pub(super) fn is_started(&self) -> bool {
-        self.0.get().is_some()
+        self.inspector.get().is_some()
     }
 
     pub(super) fn assess(&self, vantage: Vantage) -> Option<(StreamHealth, LiveMedia)> {

@@ -24,6 +24,7 @@ use std::{
     },
     time::Duration,
 };
+use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 /// The limits of an admission.
@@ -53,6 +54,8 @@ pub struct Session {
     pub(crate) standby: AtomicBool,
     /// An SRT connection that is relayed to one node, so it cannot fail over.
     pub(crate) relayed: AtomicBool,
+    /// A new RTMP pull needs a keyframe from this publisher. Only WHIP can request one.
+    pub(crate) pull_opened: Notify,
     pub(crate) polling: Polling,
     pub(super) reporting: Reporting,
     /// State that only the session's protocol understands, such as the thread that has its ICE connection.
@@ -74,6 +77,7 @@ impl Session {
             activity: Activity::default(),
             standby: AtomicBool::new(false),
             relayed: AtomicBool::new(false),
+            pull_opened: Notify::new(),
             polling: Polling::default(),
             reporting: Reporting::default(),
             transport: OnceLock::new(),
@@ -99,6 +103,14 @@ impl Session {
     /// False for a WHIP publisher until its first frame, because it may connect to another edge than the one that answered it.
     pub(crate) fn is_connected(&self) -> bool {
         self.record.protocol != Protocol::Webrtc || self.probe.is_started()
+    }
+
+    /// Returns when [`Self::is_connected`].
+    pub(crate) async fn connected(&self) {
+        let started = self.probe.on_start.notified();
+        if !self.is_connected() {
+            started.await;
+        }
     }
 
     pub(crate) fn is_relayed(&self) -> bool {
@@ -139,7 +151,7 @@ pub struct Lease {
 proto::debug_fields!(Lease { session });
 
 impl Lease {
-    pub(crate) fn new(sessions: &Sessions, session: Session, on_end: OnEnd) -> Self {
+    pub(crate) fn new(sessions: &Sessions, session: Arc<Session>, on_end: OnEnd) -> Self {
         let (session, end_reason) = (sessions.insert(session), EndReason::ConnectionLost);
         Self { session, end_reason, sessions: sessions.clone(), on_end: Some(on_end) }
     }

@@ -35,16 +35,18 @@ fn ids(records: &[EdgeSession]) -> Vec<SessionId> {
 
 #[test]
 fn session_ends_by_id_and_leaves_the_table_with_its_lease() {
-    let (sessions, cam) = (Sessions::default(), "cam".parse().unwrap());
-    let lease =
-        |number, role| Lease::new(&sessions, Session::new(record(number, Protocol::Rtmp), role), Box::new(|_, _| ()));
+    let sessions = Sessions::default();
+    let lease = |number, role| {
+        Lease::new(&sessions, Session::new(record(number, Protocol::Rtmp), role).into(), Box::new(|_, _| ()))
+    };
     let (publisher, viewer) = (lease(1, Role::Publish), lease(2, Role::Play));
     assert_eq!(sessions.counts(), (2, 1));
     sessions.end(&id(1));
     assert!(publisher.session.ended.is_cancelled());
-    assert_eq!((sessions.counts(), sessions.of_stream(&cam, |_| true)), ((1, 0), vec![id(2)]));
+    assert_eq!(sessions.counts(), (1, 0));
+    assert!(!viewer.session.ended.is_cancelled());
     drop((publisher, viewer));
-    assert!(!sessions.has_connections(&cam) && sessions.filter(|_| true).is_empty());
+    assert!(sessions.filter(|_| true).is_empty());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Decides where a caller's connection ends, and with which passphrase.
 
-use super::{feeds::Feeds, refusal::reason};
+use super::refusal::reason;
 use crate::{
     broker::{Broker, Grant, Permit, SessionRequest},
     config::SrtSettings,
@@ -44,14 +44,13 @@ impl Admitted {
 
 pub(super) struct Admission {
     broker: Arc<Broker>,
-    feeds: Arc<Feeds>,
     settings: SrtSettings,
     remembered: moka::sync::Cache<StreamId, String>,
 }
 
 impl Admission {
-    pub(super) fn new(broker: Arc<Broker>, feeds: Arc<Feeds>, settings: SrtSettings) -> Self {
-        Self { broker, feeds, settings, remembered: moka::sync::Cache::new(REMEMBERED_MAX) }
+    pub(super) fn new(broker: Arc<Broker>, settings: SrtSettings) -> Self {
+        Self { broker, settings, remembered: moka::sync::Cache::new(REMEMBERED_MAX) }
     }
 
     /// An error is SRT's reject reason.
@@ -113,7 +112,9 @@ impl Admission {
     async fn plays_relayed_publisher(&self, grant: &Grant) -> bool {
         let publisher = grant.placement().filter(|at| at.protocol == Protocol::Srt);
         match publisher.filter(|_| grant.node().at.srt_port() == Some(SrtPort::Encrypted)) {
-            Some(publisher) => self.feeds.open(publisher).await.is_none(),
+            Some(publisher) => {
+                super::feed::open(&self.broker.upstream, &grant.stream, publisher.session).await.is_none()
+            }
             None => false,
         }
     }

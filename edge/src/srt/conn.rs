@@ -4,6 +4,7 @@ use super::{
     admission::{Admitted, Backend, refused},
     caller::{Caller, Side, Upstream},
     callers::Callers,
+    libsrt::Terms,
     loopback::Invitation,
     session,
     shard::Shard,
@@ -11,11 +12,9 @@ use super::{
 };
 use crate::{
     broker::{Grant, SessionRequest},
-    cluster::KICK_TIMEOUT,
+    cluster::{KICK_TIMEOUT, nodes, srs::SrsError},
     error::ApiError,
-    nodes,
     sessions::Lease,
-    srs::SrsError,
 };
 use proto::{
     session::{EndReason, Protocol},
@@ -26,7 +25,9 @@ use proto::{
 };
 use std::{
     future::pending,
-    io::{self, ErrorKind},
+    io::{
+        ErrorKind, {self},
+    },
     net::SocketAddr,
     pin::pin,
     rc::Rc,
@@ -42,6 +43,16 @@ const ROUNDS: usize = 4;
 /// SRT's own reasons of a node that are the caller's doing: a wrong passphrase, and one too many or too few.
 const OF_PASSPHRASES: [u32; 2] = [reject::BAD_SECRET, reject::UNSECURE];
 
+/// A publisher's latency is at least this many round trips, so that a packet can be retransmitted several times.
+const LATENCY_ROUND_TRIPS: u32 = 8;
+/// libsrt's default, and the most that the edge asks for.
+const LATENCY_MIN: Duration = Duration::from_millis(120);
+const LATENCY_MAX: Duration = Duration::from_secs(1);
+
+fn latency(round_trip: Duration) -> Duration {
+    (round_trip * LATENCY_ROUND_TRIPS).clamp(LATENCY_MIN, LATENCY_MAX)
+}
+
 /// Serves one caller to its end.
 pub(super) async fn run(
     shard: &Shard,
@@ -49,6 +60,7 @@ pub(super) async fn run(
     caller: &Rc<Caller>,
     request: StreamRequest,
     encrypted: bool,
+    round_trip: Duration,
 ) {
     let StreamRequest { role, stream, credential, takeover, backup, tracks } = request;
     let wanted = SessionRequest::new(role, Protocol::Srt, stream, credential, caller.from.ip().to_canonical());
@@ -67,7 +79,9 @@ pub(super) async fn run(
     };
     let admitted = shard.shared.main.spawn(async move { shared.admission.admit(wanted, encrypted).await }).await;
     match admitted.unwrap_or(Err(reject::INTERNAL)) {
-        Ok(Backend::Edge { admitted, passphrase }) => conn.dial_loopback(admitted, passphrase),
+        Ok(Backend::Edge { admitted, passphrase }) => {
+            conn.dial_loopback(admitted, Terms { passphrase, latency: latency(round_trip) })
+        }
         Ok(Backend::Node(grant)) => conn.dial_node(Ok(*grant)).await,
         Err(why) => conn.refuse(why),
     }
@@ -225,8 +239,8 @@ impl Conn<'_> {
         })
     }
 
-    fn dial_loopback(&mut self, admitted: Admitted, passphrase: Option<String>) {
-        let invitation = self.shard.shared.loopback.invite(passphrase);
+    fn dial_loopback(&mut self, admitted: Admitted, terms: Terms) {
+        let invitation = self.shard.shared.loopback.invite(terms);
         let (address, stream_id) = (invitation.address, invitation.stream_id.clone());
         self.invitation = Some((invitation, admitted));
         match upstream(address) {
@@ -311,7 +325,7 @@ impl Conn<'_> {
             }
         } else {
             let Some(grant) = self.grant.take() else { return };
-            let Ok(Ok(lease)) = self.shard.shared.main.spawn(grant.relay()).await else {
+            let Ok(Ok(lease)) = self.shard.shared.main.spawn(session::relay(grant)).await else {
                 return self.step(Input::End);
             };
             self.ended = Some(lease.session.ended.clone());

@@ -39,6 +39,7 @@ enum Flag {
     UnacknowledgedPackets = 19,
     Passphrase = 26,
     ReceiveLatency = 43,
+    PeerLatency = 44,
     StreamId = 46,
     PeerIdleTimeout = 55,
 }
@@ -167,8 +168,20 @@ pub(super) struct Stats {
     pub(super) rtt_ms: f64,
 }
 
-/// Decides on a caller by its stream id, on one of libsrt's threads. `Some` accepts it, with the passphrase that it must have.
-pub(super) type Admit = fn(&str) -> Option<Option<String>>;
+/// What a caller is accepted with.
+#[derive(Clone)]
+pub(super) struct Terms {
+    pub(super) passphrase: Option<String>,
+    /// The least latency of what it sends. The caller may ask for more.
+    pub(super) latency: Duration,
+}
+
+/// Decides on a caller by its stream id, on one of libsrt's threads. `Some` accepts it.
+pub(super) type Admit = fn(&str) -> Option<Terms>;
+
+fn millis(time: Duration) -> [u8; size_of::<c_int>()] {
+    c_int::try_from(time.as_millis()).unwrap_or(c_int::MAX).to_ne_bytes()
+}
 
 unsafe extern "C" fn on_caller(
     admit: *mut c_void,
@@ -182,9 +195,11 @@ unsafe extern "C" fn on_caller(
     }
     // SAFETY: `admit` is the function that `listen` registered, and libsrt passes a NUL-terminated stream id.
     let (admit, id) = unsafe { (std::mem::transmute::<*mut c_void, Admit>(admit), CStr::from_ptr(id)) };
-    let accepted = id.to_str().ok().and_then(admit).is_some_and(|passphrase| {
-        passphrase.is_none_or(|text| api().and_then(|api| api.set(socket, Flag::Passphrase, text.as_bytes())).is_ok())
-    });
+    let accepted =
+        id.to_str().ok().and_then(admit).zip(api().ok()).is_some_and(|(Terms { passphrase, latency }, api)| {
+            api.set(socket, Flag::ReceiveLatency, &millis(latency)).is_ok()
+                && passphrase.is_none_or(|text| api.set(socket, Flag::Passphrase, text.as_bytes()).is_ok())
+        });
     if accepted { 0 } else { -1 }
 }
 
@@ -208,8 +223,7 @@ impl Socket {
         let (socket, any_port) =
             (Self::new()?.non_blocking()?, SockAddr::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))));
         let (api, id) = (socket.api, socket.id);
-        let timeout = c_int::try_from(idle_timeout.as_millis()).unwrap_or(c_int::MAX);
-        api.set(id, Flag::PeerIdleTimeout, &timeout.to_ne_bytes())?;
+        api.set(id, Flag::PeerIdleTimeout, &millis(idle_timeout))?;
         // A `sockaddr_in`, whose second field is the port.
         let (mut bound, mut bound_len) = ([0_u16; 8], 16);
         // SAFETY: both addresses are valid for the lengths given, and `on_caller` converts its first argument back.
@@ -230,11 +244,17 @@ impl Socket {
     }
 
     /// Starts to connect, without blocking. [`Self::is_connected`] tells the outcome.
-    pub(crate) fn connect(to: SocketAddr, stream_id: &str, passphrase: Option<&str>) -> Result<Self, Error> {
+    pub(crate) fn connect(
+        to: SocketAddr,
+        stream_id: &str,
+        passphrase: Option<&str>,
+        latency: Option<Duration>,
+    ) -> Result<Self, Error> {
         let (socket, to) = (Self::new()?.non_blocking()?, SockAddr::from(to));
         let (api, id) = (socket.api, socket.id);
         api.set(id, Flag::StreamId, stream_id.as_bytes())?;
         api.set(id, Flag::Passphrase, passphrase.unwrap_or_default().as_bytes())?;
+        latency.map(|latency| api.set(id, Flag::PeerLatency, &millis(latency))).transpose()?;
         // SAFETY: the address is valid for its length.
         api.check(unsafe { (api.srt_connect)(id, to.as_ptr().cast(), to.len().cast_signed()) })?;
         Ok(socket)

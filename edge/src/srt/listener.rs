@@ -7,12 +7,11 @@ use super::{
     callers::Callers,
     conn,
     drops::{DropMetrics, DropReason},
-    feeds::Feeds,
     loopback::Loopback,
     shard::{Shard, Shared},
     socket::{Room, Socket, Train},
 };
-use crate::{broker::Broker, config::SrtSettings, replica::Secrets};
+use crate::{broker::Broker, cluster::replica::Secrets, config::SrtSettings};
 use kit::{
     permits::{Most, Permits},
     rate::{ClientRates, Rate},
@@ -25,7 +24,9 @@ use proto::wire::srt::{
 };
 use std::{
     cell::RefCell,
-    io::{self, ErrorKind},
+    io::{
+        ErrorKind, {self},
+    },
     net::{SocketAddr, UdpSocket},
     rc::Rc,
     sync::Arc,
@@ -49,12 +50,7 @@ pub struct Listener {
 
 impl Listener {
     /// Binds the port and starts the threads. Admission runs on the runtime that calls this.
-    pub(crate) fn start(
-        at: SocketAddr,
-        broker: &Arc<Broker>,
-        feeds: &Arc<Feeds>,
-        settings: &SrtSettings,
-    ) -> io::Result<Self> {
+    pub(crate) fn start(at: SocketAddr, broker: &Arc<Broker>, settings: &SrtSettings) -> io::Result<Self> {
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
         let (sockets, address) = bind(at, threads)?;
         let most = |open| Most { open, pending: open };
@@ -62,8 +58,8 @@ impl Listener {
         let (stop, main) = (CancellationToken::new(), Handle::current());
         let mut started = Self { address, threads: Vec::with_capacity(threads), stop: stop.clone().drop_guard() };
         let loopback = Loopback::get(threads).map_err(io::Error::other)?;
-        let admission = Admission::new(broker.clone(), feeds.clone(), settings.clone());
-        let shared = Arc::new(Shared { broker: broker.clone(), admission, feeds: feeds.clone(), loopback, main, stop });
+        let admission = Admission::new(broker.clone(), settings.clone());
+        let shared = Arc::new(Shared { broker: broker.clone(), admission, loopback, main, stop });
         let drops = DropMetrics::start(&broker.cluster.metrics.book);
         for socket in sockets {
             let (shared, drops, permits) = (shared.clone(), drops.clone(), permits.clone());
@@ -245,11 +241,11 @@ impl Dispatcher {
         let Ok(session) = Session::new(self.shard.now(), datagram, request.role) else { return };
         let caller = Rc::new(Caller::new(train.from, train.local, session));
         self.callers.insert(&caller);
-        let this = self.clone();
+        let (this, round_trip) = (self.clone(), conclusion.elapsed());
         tokio::task::spawn_local(async move {
             let Self { shard, callers, .. } = &*this;
             shard.metrics.callers.inc();
-            conn::run(shard, callers, &caller, request, encrypted).await;
+            conn::run(shard, callers, &caller, request, encrypted, round_trip).await;
             callers.remove(&caller);
             shard.metrics.callers.dec();
             drop(permit);

@@ -3,7 +3,7 @@
 //! libsrt must decide on a caller synchronously, whereas admission takes requests to other services. So the edge admits a caller first, and
 //! then presents it here under a random stream id that works once. The listeners last as long as the process.
 
-use super::libsrt::{Error, Socket};
+use super::libsrt::{Error, Socket, Terms};
 use parking_lot::Mutex;
 use std::{
     collections::BTreeMap,
@@ -28,7 +28,7 @@ const ACCEPT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 const STREAM_ID_LETTERS: usize = 32;
 
 struct Expected {
-    passphrase: Option<String>,
+    terms: Terms,
     socket: oneshot::Sender<Socket>,
 }
 
@@ -45,7 +45,7 @@ impl Loopback {
     /// Starts `count` listeners on the first call.
     pub(super) fn get(count: usize) -> Result<&'static Self, Error> {
         static LOOPBACK: OnceLock<Result<Loopback, Error>> = OnceLock::new();
-        let admit = |id: &str| EXPECTED.lock().get(id).map(|expected| expected.passphrase.clone());
+        let admit = |id: &str| EXPECTED.lock().get(id).map(|expected| expected.terms.clone());
         let start = || {
             let listeners = (0..count.max(1)).map(|_| Socket::listen(admit, IDLE_TIMEOUT)).collect::<Result<_, _>>()?;
             Ok(Self { listeners, next: 0.into() })
@@ -53,9 +53,9 @@ impl Loopback {
         LOOPBACK.get_or_init(start).as_ref().map_err(Error::clone)
     }
 
-    pub(super) fn invite(&'static self, passphrase: Option<String>) -> Invitation {
+    pub(super) fn invite(&'static self, terms: Terms) -> Invitation {
         let (stream_id, (sender, socket)) = (kit::random::letters(STREAM_ID_LETTERS), oneshot::channel());
-        EXPECTED.lock().insert(stream_id.clone(), Expected { passphrase, socket: sender });
+        EXPECTED.lock().insert(stream_id.clone(), Expected { terms, socket: sender });
         let (listener, address) = &self.listeners[self.next.fetch_add(1, Ordering::Relaxed) % self.listeners.len()];
         Invitation { address: *address, stream_id, listener, socket }
     }

@@ -1,7 +1,7 @@
 //! Sends MPEG-TS to an SRT viewer or restream server.
 
 use super::libsrt::{Error, PAYLOAD_LEN, Socket};
-use crate::rtmp::Reader;
+use crate::buffer::Reader;
 use media::format::mpegts::LiveMuxer;
 use std::convert::Infallible;
 use tokio::time::{Instant, sleep};

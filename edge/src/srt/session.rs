@@ -1,7 +1,7 @@
 //! The session of a caller whose connection ends at this edge.
 
-use super::{egress::Viewer, ingest::SrtEncoder, libsrt::Socket, shard::Shared};
-use crate::{broker::Grant, error::ApiError, publishing::Publishing};
+use super::{feed::Writer, libsrt::Socket, publisher::SrtEncoder, shard::Shared, viewer::Viewer};
+use crate::{broker::Grant, error::ApiError, rtmp::Publishing, sessions::Lease};
 use proto::{
     session::Role,
     wire::{
@@ -21,6 +21,19 @@ pub(super) struct Handle {
     pub(super) ended: CancellationToken,
 }
 
+/// Opens the session of a caller that is relayed to its node. The health of a publisher is measured there.
+pub(super) async fn relay(grant: Grant) -> Result<Lease, ApiError> {
+    let (cluster, stream) = (grant.broker.cluster.clone(), grant.stream.clone());
+    let lease = grant.relay().await?;
+    if lease.session.is_publisher() {
+        let session = lease.session.clone();
+        stream.spawn(async move || {
+            session.ended.run_until_cancelled(crate::rtmp::inspect(&cluster, &session)).await;
+        });
+    }
+    Ok(lease)
+}
+
 /// Opens the session, and starts its task on this thread.
 pub(super) async fn start(
     shared: Arc<Shared>,
@@ -34,16 +47,16 @@ pub(super) async fn start(
     if grant.request.role == Role::Publish {
         let publishing = Publishing::open(&shared.broker.upstream, grant, Connect::default()).await?;
         let (upstream, ingest) = (shared.broker.upstream.clone(), publishing.ingest(&shared.broker.upstream));
-        let feed = shared.feeds.create(ingest.session.id());
+        let feed = Writer::for_publisher(&upstream, &publishing.stream, ingest.session.id());
         let mut encoder = SrtEncoder::new((socket, disconnected), encrypted, tracks, feed, ingest);
         tokio::task::spawn_local(async move {
             publishing.run(&upstream, &mut encoder, &shared.stop).await;
             drop(on_end);
         });
     } else {
-        let lease = grant.open_viewer();
+        let (stream, lease) = (grant.stream.clone(), grant.open_viewer());
         tokio::task::spawn_local(async move {
-            let viewer = Viewer { broker: &shared.broker, feeds: &shared.feeds, session: &lease.session };
+            let viewer = Viewer { upstream: &shared.broker.upstream, stream: &stream, session: &lease.session };
             tokio::select! {
                 _ = disconnected => {}
                 () = lease.session.ended.cancelled() => {}

@@ -3,7 +3,6 @@
 use super::{
     admission::Admission,
     drops::DropMetrics,
-    feeds::Feeds,
     loopback::Loopback,
     socket::{Room, Socket},
 };
@@ -16,7 +15,6 @@ use tokio_util::sync::CancellationToken;
 pub(super) struct Shared {
     pub(super) broker: Arc<Broker>,
     pub(super) admission: Admission,
-    pub(super) feeds: Arc<Feeds>,
     pub(super) loopback: &'static Loopback,
     /// The runtime for admission, whose connections outlive the threads.
     pub(super) main: Handle,

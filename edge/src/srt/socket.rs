@@ -2,7 +2,9 @@
 
 use quinn_udp::{RecvMeta, Transmit, UdpSocketState};
 use std::{
-    io::{self, ErrorKind, IoSliceMut},
+    io::{
+        ErrorKind, IoSliceMut, {self},
+    },
     net::{IpAddr, SocketAddr, UdpSocket},
 };
 use tokio::io::Interest;

@@ -1,32 +1,31 @@
 //! The actor of one stream.
 
 use super::{
-    core::{PlacementCache, Seen, Update},
-    handle::{Command, Mailbox, Snapshot},
-    lookup::Lookup,
-    pulls::Pulls,
+    Stream, Streams,
+    core::{Lifecycle, Phase, PlacementCache, Seen, Update},
+    handle::Command,
 };
-use crate::{sessions::Session, upstream::Upstream};
+use crate::{cluster::replica::Replica, sessions::Session};
 use actix::{
-    Actor, ActorContext as _, ActorFutureExt as _, AsyncContext as _, Context, StreamHandler, WrapFuture as _,
+    Actor, ActorContext as _, ActorFutureExt as _, AsyncContext as _, Context, SpawnHandle, StreamHandler,
+    WrapFuture as _,
 };
 use kit::metrics::IntCounter;
-use proto::{StreamId, TokenId};
+use proto::{TokenId, fleet::Placement};
 use std::{
-    sync::Arc,
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::{Duration, Instant},
 };
-use tokio::{
-    sync::{oneshot, watch},
-    task::JoinSet,
-};
+use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
-/// The actor stops after this long without a session, pull or request.
+/// The actor stops after this long without a session, child or request.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-/// How often an expired placement is looked up for the pulls, unless one is failing over.
+/// How often a stream is looked up that has ended according to events. Any other expired placement is looked up at each tick.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(5);
+/// How often control-api is asked where a stream is while no events arrive.
+const VERIFY_INTERVAL: Duration = Duration::from_secs(2);
 /// How often sessions are compared with Redis, in case the event of their end was lost.
 const AUDIT_INTERVAL: Duration = Duration::from_secs(60);
 const AUDIT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -34,70 +33,100 @@ const AUDIT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const WAITERS_MAX: usize = 4_096;
 
 pub(super) struct StreamActor {
-    stream: StreamId,
-    upstream: Arc<Upstream>,
-    lookup: Lookup,
+    streams: Arc<Streams>,
+    stream: Stream,
     started: Instant,
     placement: PlacementCache,
-    snapshot: Snapshot,
+    lifecycle: Lifecycle,
+    /// Fires when the reconnect window closes.
+    window_timer: Option<SpawnHandle>,
     waiters: Vec<oneshot::Sender<Option<Seen>>>,
-    pulls: Pulls,
-    /// The encoder on air and the standby, if they are connected to this edge.
-    publishers: JoinSet<()>,
-    encoders_changed: watch::Sender<()>,
     used_at: Instant,
     looked_up_at: Instant,
     audit_at: Instant,
+    /// `None` while control-api is being asked.
+    verify_at: Option<Instant>,
 }
 
 impl StreamActor {
-    pub(super) fn start(stream: StreamId, mailbox: Mailbox, upstream: Arc<Upstream>, lookup: Lookup) {
+    pub(super) fn start(streams: Arc<Streams>, stream: Stream, mailbox: mpsc::Receiver<Command>) {
         Self::create(move |ctx| {
-            ctx.add_stream(ReceiverStream::new(mailbox.commands));
+            ctx.add_stream(ReceiverStream::new(mailbox));
             let now = Instant::now();
             Self {
-                placement: PlacementCache::new(lookup.replica.events_healthy()),
-                pulls: Pulls::new(upstream.clone(), stream.clone()),
+                placement: PlacementCache::new(streams.lookup.replica.events_healthy()),
+                lifecycle: Lifecycle::default(),
+                window_timer: None,
+                streams,
                 stream,
-                upstream,
-                lookup,
                 started: now,
-                snapshot: mailbox.snapshot,
                 waiters: Vec::new(),
-                publishers: JoinSet::new(),
-                encoders_changed: watch::Sender::new(()),
                 used_at: now,
                 looked_up_at: now,
                 audit_at: now + AUDIT_INTERVAL,
+                verify_at: Some(now),
             }
         });
     }
 
+    fn replica(&self) -> &Replica {
+        &self.streams.lookup.replica
+    }
+
     fn tick(&mut self, ctx: &mut Context<Self>) {
-        while self.publishers.try_join_next().is_some() {}
-        self.pulls.stop_unused();
-        if self.pulls.is_failing_over() || self.looked_up_at.elapsed() >= LOOKUP_INTERVAL {
+        let (now, shared) = (Instant::now(), &self.stream.0);
+        let unused = shared.children.lock().take_unused(now);
+        drop(unused);
+        if shared.requested.swap(false, Relaxed) || !self.stream.is_unused() {
+            self.used_at = now;
+        } else if now >= self.used_at + IDLE_TIMEOUT && self.streams.remove_if_unused(&self.stream) {
+            return ctx.stop();
+        }
+        let has_ended = self.replica().events_healthy() && self.reconnect_window().is_some();
+        if !has_ended || now >= self.looked_up_at + LOOKUP_INTERVAL {
             self.refresh(ctx);
         }
-        if Instant::now() >= self.audit_at {
+        if !self.replica().events_healthy()
+            && !self.stream.is_unused()
+            && self.verify_at.take_if(|at| now >= *at).is_some()
+        {
+            self.verify(ctx);
+        }
+        if now >= self.audit_at {
             self.audit(ctx);
         }
-        if !self.pulls.is_empty() || self.lookup.replica.sessions.has_connections(&self.stream) {
-            self.used_at = Instant::now();
-        } else if self.used_at.elapsed() >= IDLE_TIMEOUT && self.publishers.is_empty() {
-            ctx.stop();
-        }
+        self.share_state(ctx);
+    }
+
+    /// What is left of the reconnect window, if the stream's end was announced.
+    fn reconnect_window(&self) -> Option<Duration> {
+        let deadline_ms = self.replica().placements(|all| all.reconnect_deadline_ms(self.stream.id()))?;
+        Some(Duration::from_millis(deadline_ms.saturating_sub(kit::clock::unix_ms())))
     }
 
     fn update(&mut self, update: &Update) {
-        self.placement.update(self.started.elapsed(), update);
-        self.share_placement();
-        self.end_stranded(update);
+        // A placement that was read from Redis can be overtaken by the event of its end.
+        if !matches!(update, Update::Live(placement) if self.streams.lookup.has_ended(placement)) {
+            self.placement.update(self.started.elapsed(), update);
+            self.share_snapshot();
+            self.end_stranded(update);
+        }
     }
 
-    fn share_placement(&mut self) {
-        *self.snapshot.write() = self.placement.get().map(|(seen, expiry)| (seen, self.started + expiry));
-        self.pulls.follow(self.placement.placement());
+    fn share_snapshot(&self) {
+        *self.stream.0.snapshot.write() = self.placement.get().map(|(seen, expiry)| (seen, self.started + expiry));
+    }
+
+    fn share_state(&mut self, ctx: &mut Context<Self>) {
+        let (now, window) = (self.started.elapsed(), self.reconnect_window());
+        let state = self.lifecycle.state(now, &self.placement, window, |publisher| self.stream.ingest(publisher));
+        if let Some(timer) = self.window_timer.take() {
+            ctx.cancel_future(timer);
+        }
+        if let Some(left) = window.filter(|left| state.phase == Phase::Interrupted && !left.is_zero()) {
+            self.window_timer = Some(ctx.run_later(left, Self::share_state));
+        }
+        self.stream.0.state.send_if_modified(|shared| std::mem::replace(shared, state) != *shared);
     }
 
     fn respond_to_waiters(&mut self) {
@@ -105,31 +134,49 @@ impl StreamActor {
         self.waiters.drain(..).for_each(|waiter| drop(waiter.send(seen.clone())));
     }
 
-    /// Serves the waiters and pulls from the cache, or starts one lookup for all of them.
+    /// Serves the waiters from the cache, or starts one lookup for them and the readers of the state.
     fn refresh(&mut self, ctx: &mut Context<Self>) {
-        if self.snapshot.read().as_ref().is_some_and(|(_, expiry)| Instant::now() < *expiry) {
+        if self.stream.peek().is_some() {
             return self.respond_to_waiters();
         }
-        if (self.waiters.is_empty() && self.pulls.is_empty()) || !self.placement.start_lookup() {
+        if (self.waiters.is_empty() && self.stream.0.state.is_closed()) || !self.placement.start_lookup() {
             return;
         }
         self.looked_up_at = Instant::now();
-        let (lookup, stream) = (self.lookup.clone(), self.stream.clone());
-        ctx.spawn(async move { lookup.place(&stream).await }.into_actor(self).map(|result, actor, _| {
+        let (lookup, stream) = (self.streams.lookup.clone(), self.stream.id().clone());
+        ctx.spawn(async move { lookup.place(&stream).await }.into_actor(self).map(|result, actor, ctx| {
+            let result = result.map(|found| found.filter(|placement| !actor.streams.lookup.has_ended(placement)));
             actor.placement.finish_lookup(actor.started.elapsed(), result == Ok(None));
             match result {
                 Ok(Some(placement)) => actor.update(&Update::Live(placement)),
-                Ok(None) | Err(()) => actor.share_placement(),
+                Ok(None) | Err(()) => actor.share_snapshot(),
             }
+            actor.share_state(ctx);
             actor.respond_to_waiters();
+        }));
+    }
+
+    /// Follows a failover whose event cannot arrive. Requests do not wait for this, because control-api may be unavailable too.
+    fn verify(&self, ctx: &mut Context<Self>) {
+        let (control, stream) = (self.streams.lookup.control.clone(), self.stream.id().clone());
+        ctx.spawn(async move { control.route(&stream).await }.into_actor(self).map(|result, actor, ctx| {
+            actor.verify_at = Some(Instant::now() + VERIFY_INTERVAL);
+            let is_newer =
+                |found: &Placement| actor.placement.placement().is_some_and(|known| known.epoch < found.epoch);
+            if let Some(placement) = result.ok().flatten().filter(is_newer) {
+                actor.replica().change_placements(|all| all.live(placement.clone()));
+                actor.update(&Update::Live(Arc::new(placement)));
+                actor.share_state(ctx);
+            }
         }));
     }
 
     /// Ends the sessions whose end or revocation this edge has missed.
     fn audit(&mut self, ctx: &mut Context<Self>) {
         self.audit_at = Instant::now() + AUDIT_INTERVAL;
-        self.end_revoked(|token| self.lookup.replica.revoked(&token));
-        let (lookup, ids) = (self.lookup.clone(), self.lookup.replica.sessions.of_stream(&self.stream, |_| true));
+        self.end_revoked(|token| self.replica().revoked(&token));
+        let ids: Vec<_> = self.stream.sessions(|_| true).iter().map(|session| session.id()).collect();
+        let lookup = self.streams.lookup.clone();
         ctx.spawn(async move { lookup.end_closed(&ids).await }.into_actor(self).map(|result, actor, _| {
             if result.is_err() {
                 actor.audit_at = Instant::now() + AUDIT_RETRY_INTERVAL;
@@ -138,28 +185,28 @@ impl StreamActor {
     }
 
     fn end_stranded(&self, update: &Update) {
-        let counter = &self.upstream.cluster.metrics.nodes.sessions_lost;
+        let counter = &self.streams.metrics.nodes.sessions_lost;
         self.end_sessions("node lost", counter, |session| session.is_relayed() && update.strands(&session.record));
     }
 
     fn end_revoked(&self, is_revoked: impl Fn(TokenId) -> bool) {
-        let counter = &self.upstream.cluster.metrics.nodes.expelled;
+        let counter = &self.streams.metrics.nodes.expelled;
         self.end_sessions("token revoked", counter, |session| {
             session.record.credential.token().is_some_and(&is_revoked)
         });
     }
 
     fn end_sessions(&self, reason: &str, counter: &IntCounter, ends: impl Fn(&Session) -> bool) {
-        let ids = self.lookup.replica.sessions.of_stream(&self.stream, ends);
-        if !ids.is_empty() {
-            tracing::info!(stream.id = %self.stream, sessions = ids.len(), reason, "ending sessions");
-            counter.inc_by(ids.len() as u64);
-            ids.into_iter().for_each(|id| self.lookup.replica.learn_closed(id));
+        let sessions = self.stream.sessions(ends);
+        if !sessions.is_empty() {
+            tracing::info!(stream.id = %self.stream.id(), sessions = sessions.len(), reason, "ending sessions");
+            counter.inc_by(sessions.len() as u64);
+            sessions.iter().for_each(|session| self.replica().learn_closed(session.id()));
         }
     }
 
     /// The stream may have moved while the session was being opened.
-    fn attach(&self, session: &Session) {
+    fn check(&self, session: &Session) {
         let placement = self.placement.placement().cloned().map(Update::Live);
         if let Some(moved) = placement.filter(|update| update.strands(&session.record)) {
             self.end_stranded(&moved);
@@ -171,42 +218,37 @@ impl Actor for StreamActor {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        self.upstream.cluster.metrics.edge.streams.inc();
+        self.streams.metrics.edge.streams.inc();
         ctx.run_interval(TICK_INTERVAL, Self::tick);
     }
 
     fn stopped(&mut self, _: &mut Self::Context) {
-        self.upstream.cluster.metrics.edge.streams.dec();
+        self.streams.metrics.edge.streams.dec();
     }
 }
 
 impl StreamHandler<Command> for StreamActor {
-    /// A response to a caller that has gone is dropped, with whatever it holds.
     fn handle(&mut self, command: Command, ctx: &mut Self::Context) {
+        let mut done = None;
         match command {
             Command::Revoked(revoked) => return self.end_revoked(|token| token == revoked),
-            Command::EncodersChanged => return self.encoders_changed.send_replace(()),
             Command::Update(update) => {
                 self.update(&update);
                 if update == (Update::EventBus { healthy: true }) {
                     self.audit(ctx);
                 }
-                return self.refresh(ctx);
             }
+            Command::Refresh => {}
             Command::Locate(_) if self.waiters.len() >= WAITERS_MAX => {}
             Command::Locate(response) => self.waiters.push(response),
-            Command::Attach(session, done) => {
-                self.attach(&session);
-                done.send(()).ok();
+            Command::Check(session, response) => {
+                self.check(&session);
+                done = Some(response);
             }
-            Command::Publish(publisher) => {
-                self.publishers.spawn_local(publisher.run(self.upstream.clone(), self.encoders_changed.subscribe()));
-            }
-            Command::Watch(response) => drop(response.send(self.pulls.watch())),
-            Command::Tap(response) => drop(response.send(self.pulls.tap())),
-            Command::WatchWebrtc(response) => drop(response.send(self.pulls.watch_webrtc())),
         }
-        self.used_at = Instant::now();
+        self.share_state(ctx);
         self.refresh(ctx);
+        // The caller may have gone.
+        done.map(|response| response.send(()));
     }
 }

@@ -1,5 +1,10 @@
 //! What one edge believes about a stream's placement, and for how long. Times are durations since the actor started.
 
+mod state;
+
+pub(super) use state::Lifecycle;
+pub(crate) use state::{Origin, Phase, State};
+
 use proto::{NodeId, ServiceId, SessionId, fleet::Placement, internal::EdgeSession};
 use std::{sync::Arc, time::Duration};
 
@@ -62,11 +67,13 @@ pub(super) struct PlacementCache {
     entry: Option<(Seen, Duration)>,
     events_healthy: bool,
     lookup: Lookup,
+    /// A lookup has finished, whatever its result.
+    has_looked: bool,
 }
 
 impl PlacementCache {
     pub(super) const fn new(events_healthy: bool) -> Self {
-        Self { entry: None, events_healthy, lookup: Lookup::Idle }
+        Self { entry: None, events_healthy, lookup: Lookup::Idle, has_looked: false }
     }
 
     /// The entry and its expiry. An expired entry is still used if a lookup fails.
@@ -117,6 +124,7 @@ impl PlacementCache {
 
     /// `absent`: the lookup found no publisher. A placement that it found is an [`Update::Live`].
     pub(super) fn finish_lookup(&mut self, now: Duration, absent: bool) {
+        self.has_looked = true;
         if std::mem::replace(&mut self.lookup, Lookup::Idle) == Lookup::Running && absent {
             self.entry = Some((Seen::Absent, now));
         }

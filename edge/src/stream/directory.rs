@@ -1,72 +1,105 @@
 //! The running actors by stream, and the routing of cluster events to them.
 
-use super::{
-    core::Update,
-    handle::{Command, StreamError, StreamHandle},
-};
-use crate::{nodes::StreamEvents, replica::Replica};
+use super::{Child, Lookup, Stream, actor::StreamActor, core::Update, handle::Command};
+use crate::{cluster::nodes::StreamEvents, error::ApiError, metrics::Metrics};
+use actix::Arbiter;
 use parking_lot::RwLock;
 use proto::{NodeId, ServiceId, StreamId, event::Event, session::EndReason};
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    hash::BuildHasher as _,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
 const ACTORS_MAX: usize = 50_000;
-/// Stopped actors are removed whenever the directory reaches a multiple of this size.
-const SWEEP_SIZE: usize = 256;
 
 #[derive(Debug)]
-pub(crate) struct Directory {
-    actors: RwLock<HashMap<StreamId, StreamHandle>>,
-    replica: Replica,
+pub(crate) struct Streams {
+    pub(crate) lookup: Lookup,
+    pub(super) metrics: Metrics,
+    actors: RwLock<HashMap<StreamId, Stream>>,
+    arbiters: Vec<Arbiter>,
 }
 
-impl Directory {
-    pub(crate) fn new(replica: Replica) -> Self {
-        Self { actors: RwLock::default(), replica }
+impl Streams {
+    /// Starts the actors' threads. Needs an actix system.
+    pub(crate) fn new(threads: usize, lookup: Lookup, metrics: Metrics) -> Self {
+        let arbiters = (0..threads.max(1)).map(|_| Arbiter::new()).collect();
+        Self { lookup, metrics, actors: RwLock::default(), arbiters }
     }
 
-    pub(super) fn get(&self, stream: &StreamId) -> Option<StreamHandle> {
-        self.actors.read().get(stream).filter(|actor| !actor.is_stopped()).cloned()
+    /// Starts the stream's actor unless it runs.
+    pub(crate) fn get(self: &Arc<Self>, id: &StreamId) -> Result<Stream, ApiError> {
+        let stream = self.find(id).map_or_else(|| self.start(id), Ok)?;
+        stream.0.requested.store(true, Relaxed);
+        Ok(stream)
     }
 
-    pub(super) fn get_or_insert(
-        &self,
-        stream: &StreamId,
-        start: impl FnOnce() -> StreamHandle,
-    ) -> Result<StreamHandle, StreamError> {
-        if let Some(actor) = self.get(stream) {
-            return Ok(actor);
-        }
+    fn start(self: &Arc<Self>, id: &StreamId) -> Result<Stream, ApiError> {
         let mut actors = self.actors.write();
-        if let Some(actor) = actors.get(stream).filter(|actor| !actor.is_stopped()) {
-            return Ok(actor.clone());
-        }
-        if actors.len() >= ACTORS_MAX || (actors.len() + 1).is_multiple_of(SWEEP_SIZE) {
-            actors.retain(|_, actor| !actor.is_stopped());
+        if let Some(stream) = actors.get(id) {
+            return Ok(stream.clone());
         }
         if actors.len() >= ACTORS_MAX {
-            return Err(StreamError::Overloaded);
+            return Err(ApiError::NodeUnavailable);
         }
-        let actor = start();
-        actors.insert(stream.clone(), actor.clone());
-        Ok(actor)
+        let index = actors.hasher().hash_one(id) % self.arbiters.len() as u64;
+        let arbiter = &self.arbiters[usize::try_from(index).unwrap_or(0)];
+        let (stream, mailbox) = Stream::new(id.clone(), arbiter.handle());
+        let (streams, own) = (self.clone(), stream.clone());
+        arbiter.spawn_fn(move || StreamActor::start(streams, own, mailbox));
+        actors.insert(id.clone(), stream.clone());
+        Ok(stream)
     }
 
-    pub(crate) fn update(&self, stream: &StreamId, update: Update) {
-        self.tell(stream, Command::Update(update));
+    /// A stream whose actor runs already.
+    pub(crate) fn find(&self, id: &StreamId) -> Option<Stream> {
+        self.actors.read().get(id).cloned()
     }
 
-    fn tell(&self, stream: &StreamId, command: Command) {
-        if let Some(actor) = self.get(stream) {
-            actor.tell(command);
+    /// Whether [`Stream::locate`] needs no lookup.
+    pub(crate) fn is_cached(&self, id: &StreamId) -> bool {
+        self.find(id).is_some_and(|stream| stream.peek().is_some())
+    }
+
+    /// The children of one type, of all streams.
+    pub(crate) fn children<T: Child>(&self) -> Vec<Arc<T>> {
+        let streams: Vec<Stream> = self.actors.read().values().cloned().collect();
+        streams.iter().filter_map(Stream::find).collect()
+    }
+
+    /// Removes a stream unless somebody besides its actor has it. Nobody can get it meanwhile.
+    pub(super) fn remove_if_unused(&self, stream: &Stream) -> bool {
+        let mut actors = self.actors.write();
+        stream.is_unused() && actors.remove(stream.id()).is_some()
+    }
+
+    pub(crate) fn stop(&self) {
+        for arbiter in &self.arbiters {
+            arbiter.stop();
+        }
+        let actors = std::mem::take(&mut *self.actors.write());
+        actors.into_values().for_each(|stream| drop(stream.take_children()));
+    }
+
+    pub(crate) fn update(&self, id: &StreamId, update: Update) {
+        if let Some(stream) = self.find(id) {
+            stream.tell(Command::Update(update));
+        }
+    }
+
+    fn encoders_changed(&self, id: &StreamId) {
+        if let Some(stream) = self.find(id) {
+            stream.0.encoders_changed.send_replace(());
         }
     }
 
     fn tell_all(&self, command: impl Fn() -> Command) {
-        self.actors.read().values().for_each(|actor| actor.tell(command()));
+        self.actors.read().values().for_each(|stream| stream.tell(command()));
     }
 }
 
-impl StreamEvents for Directory {
+impl StreamEvents for Streams {
     fn event(&self, event: &Event) {
         match event {
             Event::StreamLive { placement, .. } => {
@@ -75,9 +108,9 @@ impl StreamEvents for Directory {
             Event::StreamEnded { stream, epoch, reason, .. } => {
                 let left_node = matches!(reason, EndReason::NodeLost | EndReason::StreamMoved);
                 self.update(stream, Update::Ended { epoch: *epoch, left_node });
-                self.tell(stream, Command::EncodersChanged);
+                self.encoders_changed(stream);
             }
-            Event::StreamChanged { stream, .. } => self.tell(stream, Command::EncodersChanged),
+            Event::StreamChanged { stream, .. } => self.encoders_changed(stream),
             Event::TokenRevoked { jti, .. } => self.tell_all(|| Command::Revoked(*jti)),
             Event::SessionOpened { .. }
             | Event::SessionClosed { .. }
@@ -90,11 +123,11 @@ impl StreamEvents for Directory {
     }
 
     fn healthy(&self, healthy: bool) {
-        for (stream, actor) in self.actors.read().iter() {
-            actor.tell(Command::Update(Update::EventBus { healthy }));
+        for (id, stream) in self.actors.read().iter() {
+            stream.tell(Command::Update(Update::EventBus { healthy }));
             // The replica has just been read again.
-            if healthy && let Some(placement) = self.replica.placements(|all| all.get(stream).cloned()) {
-                actor.tell(Command::Update(Update::Live(Arc::new(placement))));
+            if healthy && let Some(placement) = self.lookup.replica.placements(|all| all.get(id).cloned()) {
+                stream.tell(Command::Update(Update::Live(Arc::new(placement))));
             }
         }
     }

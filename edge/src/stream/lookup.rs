@@ -1,6 +1,6 @@
 //! Looks up placements and sessions when events have not supplied them.
 
-use crate::{
+use crate::cluster::{
     control::{Control, ControlError},
     replica::Replica,
 };
@@ -40,6 +40,15 @@ impl Lookup {
             Err(_) if cached.is_ok() => Ok(None),
             Err(_) => Err(()),
         }
+    }
+
+    /// Whether events have announced the end of this placement.
+    pub(super) fn has_ended(&self, at: &Placement) -> bool {
+        let is_same = |last: &Placement| last.session == at.session && last.epoch >= at.epoch;
+        self.replica.events_healthy()
+            && self.replica.placements(|all| {
+                all.reconnect_deadline_ms(&at.stream).is_some() && all.last_home(&at.stream).is_some_and(is_same)
+            })
     }
 
     /// Ends those of the sessions that Redis lists as closed. Unknown sessions continue, because Redis may have been flushed.

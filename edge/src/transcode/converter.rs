@@ -1,17 +1,17 @@
-//! Converts one track of a publisher to H.264 or AAC, and keeps its timestamps.
+//! Converts one track of a stream to H.264 or AAC, and keeps its timestamps.
 
 use super::{
     Backoff,
     policy::Policy,
     transcoder::{Item, Run, Transcoder},
 };
-use crate::sessions::Session;
+use crate::{sessions::Session, stream::Stream};
 use media::{
     Conversion, MediaTime, TrackKind,
     format::flv::{Content, Tag},
-    transcode::{CostMeter, Encoded, FRAME_RATE_DEFAULT, Input, Progress, Revision},
+    transcode::{CostMeter, Encoded, FRAME_RATE_DEFAULT, Input, Job, Progress, Revision},
 };
-use proto::api::TranscodingProblem as Problem;
+use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -34,8 +34,13 @@ struct Active {
 
 pub(crate) struct Converter {
     transcoder: Arc<Transcoder>,
-    session: Arc<Session>,
+    stream: StreamId,
+    /// The publisher whose health reports the conversion. `None` if it is for this edge's viewers.
+    session: Option<Arc<Session>>,
+    state: Conversion,
     track: TrackKind,
+    /// The channels of the audio that the next ffmpeg makes.
+    pub(crate) channels: u8,
     policy: Policy,
     active: Option<Active>,
     backoff: Backoff,
@@ -45,21 +50,41 @@ pub(crate) struct Converter {
     cost: u32,
     /// The time of the newest output.
     position: Option<MediaTime>,
+    /// The time of the newest input.
+    newest: MediaTime,
 }
 
 impl Converter {
-    pub(crate) fn new(transcoder: Arc<Transcoder>, session: Arc<Session>, track: TrackKind) -> Self {
-        let policy = transcoder.policies.subscribe(&session.record.stream);
+    pub(crate) fn new(transcoder: Arc<Transcoder>, stream: &Stream, session: Arc<Session>, track: TrackKind) -> Self {
+        Self::with_session(transcoder, stream, Some(session), track)
+    }
+
+    /// Converts audio for the WHEP viewers at this edge.
+    pub(crate) fn for_viewers(transcoder: Arc<Transcoder>, stream: &Stream) -> Self {
+        Self::with_session(transcoder, stream, None, TrackKind::Audio)
+    }
+
+    fn with_session(
+        transcoder: Arc<Transcoder>,
+        stream: &Stream,
+        session: Option<Arc<Session>>,
+        track: TrackKind,
+    ) -> Self {
+        let (policy, stream) = (transcoder.policy(stream), stream.id().clone());
         Self {
             transcoder,
+            stream,
             session,
+            state: Conversion::Unneeded,
             track,
+            channels: 2,
             policy,
             active: None,
             backoff: Backoff::default(),
             checked: None,
             cost: 0,
             position: None,
+            newest: MediaTime::ZERO,
         }
     }
 
@@ -71,8 +96,15 @@ impl Converter {
         self.position.is_some()
     }
 
+    /// How far the output is behind the input.
+    pub(crate) fn lag(&self) -> MediaTime {
+        let output = |active: &Active| self.position.map_or(active.start, |position| position.max(active.start));
+        self.active.as_ref().map_or(MediaTime::ZERO, |active| self.newest - output(active))
+    }
+
     /// Returns false if the frame is not converted.
     pub(crate) fn push(&mut self, frame: &Encoded) -> bool {
+        self.newest = frame.dts;
         self.active.take_if(|active| !active.input.accepts(frame));
         let result = self.permit().and_then(|()| self.start(frame)).and_then(|()| self.write(frame));
         if let Err(problem) = result {
@@ -87,7 +119,10 @@ impl Converter {
     }
 
     fn start(&mut self, frame: &Encoded) -> Result<(), Problem> {
-        let Some(job) = self.active.is_none().then(|| frame.conversion()).flatten() else { return Ok(()) };
+        let Some(mut job) = self.active.is_none().then(|| frame.conversion()).flatten() else { return Ok(()) };
+        if let Job::Audio { surround, .. } = &mut job {
+            *surround = Some(self.channels).filter(|channels| *channels > 2);
+        }
         self.backoff.check()?;
         if self.checked.is_none_or(|(at, _)| at.elapsed() >= CHECK_INTERVAL) {
             self.checked = Some((Instant::now(), self.transcoder.check(&self.policy, &job, self.cost)));
@@ -112,14 +147,21 @@ impl Converter {
 
     fn stop(&mut self, problem: Problem) {
         if self.active.take().is_some() {
-            self.transcoder.count_failure(&self.session.record.stream, problem);
+            self.transcoder.count_failure(&self.stream, problem);
             self.backoff.failed(problem);
         }
         self.report(Conversion::Impossible(problem));
     }
 
-    fn report(&self, state: Conversion) {
-        self.session.probe.with(|inspector, _| inspector.conversions.ingest[self.track] = state);
+    fn report(&mut self, state: Conversion) {
+        let is_new = std::mem::replace(&mut self.state, state) != state;
+        match (&self.session, state) {
+            (Some(session), _) => session.probe.with(|inspector, _| inspector.conversions.ingest[self.track] = state),
+            (None, Conversion::Impossible(problem)) if is_new => {
+                tracing::warn!(stream.id = %self.stream, ?problem, "cannot run ffmpeg for the audio of WHEP viewers");
+            }
+            (None, _) => {}
+        }
     }
 
     /// No more frames follow. The converter runs until it has returned the last ones.

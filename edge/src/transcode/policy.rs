@@ -1,74 +1,86 @@
-//! Keeps the ladder and quota of this edge's streams current. While control-api is unavailable, the last answer stays.
+//! Keeps the ladder, quota and latency setting of this edge's streams current. While control-api is unavailable, the last response stays.
 
-use crate::control::Control;
-use parking_lot::Mutex;
-use proto::{
-    StreamId,
-    internal::{TranscodingPolicy, TranscodingRequest},
+use super::Transcoder;
+use crate::stream::{Child, Held, Stream};
+use proto::internal::{TranscodingPolicy, TranscodingRequest};
+use std::{
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
 };
-use std::{collections::HashMap, time::Duration};
 use tokio::{
-    sync::{Notify, watch},
+    sync::watch,
     time::{MissedTickBehavior, interval},
 };
 
-const POLL_INTERVAL: Duration = Duration::from_secs(2);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
-pub(crate) type Policy = watch::Receiver<TranscodingPolicy>;
+pub(crate) type Policy = Held<StreamPolicy>;
 
-#[derive(Debug, Default)]
-pub(crate) struct Policies {
-    /// Each stream's policy, and whether control-api has been asked for it.
-    known: Mutex<HashMap<StreamId, (watch::Sender<TranscodingPolicy>, bool)>>,
-    added: Notify,
+#[derive(Debug)]
+pub(crate) struct StreamPolicy {
+    policy: watch::Sender<TranscodingPolicy>,
+    /// A new user wants it refreshed at once.
+    is_due: AtomicBool,
 }
 
-impl Policies {
-    /// Until control-api has answered, a stream may be converted and has no ladder.
-    pub(crate) fn subscribe(&self, stream: &StreamId) -> Policy {
-        let default = || {
-            let policy = TranscodingPolicy { stream: stream.clone(), ladder: Vec::new(), allowed: true, owner: None };
-            (watch::Sender::new(policy), false)
+impl Child for StreamPolicy {
+    type Context = ();
+    const LINGER: Duration = Duration::ZERO;
+
+    /// Until control-api has responded, a stream may be converted and has no ladder.
+    fn new((): &(), stream: &Stream) -> Self {
+        let policy = TranscodingPolicy {
+            stream: stream.id().clone(),
+            ladder: Vec::new(),
+            allowed: true,
+            owner: None,
+            latency: None,
         };
-        let mut known = self.known.lock();
-        let (policy, asked) = known.entry(stream.clone()).or_insert_with(default);
-        *asked = false;
-        self.added.notify_one();
-        policy.subscribe()
+        Self { policy: watch::Sender::new(policy), is_due: AtomicBool::new(true) }
+    }
+}
+
+impl StreamPolicy {
+    pub(crate) fn borrow(&self) -> watch::Ref<'_, TranscodingPolicy> {
+        self.policy.borrow()
     }
 
-    pub(super) async fn run(&self, control: &Control) {
-        let mut ticks = interval(POLL_INTERVAL);
+    pub(crate) fn subscribe(&self) -> watch::Receiver<TranscodingPolicy> {
+        self.policy.subscribe()
+    }
+}
+
+impl Transcoder {
+    pub(crate) fn policy(&self, stream: &Stream) -> Policy {
+        let policy: Policy = stream.child(&());
+        policy.is_due.store(true, Relaxed);
+        self.policy_due.notify_one();
+        policy
+    }
+
+    pub(super) async fn refresh_policies(&self) {
+        let mut ticks = interval(REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             let all = tokio::select! {
                 _ = ticks.tick() => true,
-                () = self.added.notified() => false,
+                () = self.policy_due.notified() => false,
             };
-            for streams in self.due(all).chunks(TranscodingRequest::STREAMS_MAX) {
-                match control.transcoding(&TranscodingRequest { streams: streams.into() }).await {
-                    Ok(policies) => self.store(policies),
+            let due = self.streams.children::<StreamPolicy>().into_iter();
+            let due = due.filter(|policy| policy.is_due.swap(false, Relaxed) || all);
+            let due: Vec<_> = due.map(|policy| policy.borrow().stream.clone()).collect();
+            for streams in due.chunks(TranscodingRequest::STREAMS_MAX) {
+                match self.cluster.control.transcoding(&TranscodingRequest { streams: streams.into() }).await {
+                    Ok(policies) => policies.into_iter().for_each(|policy| self.store(policy)),
                     Err(error) => tracing::debug!(%error, "cannot refresh transcoding policies"),
                 }
             }
         }
     }
 
-    fn due(&self, all: bool) -> Vec<StreamId> {
-        let mut known = self.known.lock();
-        known.retain(|_, (policy, _)| !policy.is_closed());
-        let due = known
-            .iter_mut()
-            .filter_map(|(stream, (_, asked))| (!std::mem::replace(asked, true) || all).then_some(stream));
-        due.cloned().collect()
-    }
-
-    fn store(&self, policies: Vec<TranscodingPolicy>) {
-        let known = self.known.lock();
-        for policy in policies {
-            if let Some((sender, _)) = known.get(&policy.stream) {
-                sender.send_replace(policy);
-            }
+    fn store(&self, policy: TranscodingPolicy) {
+        if let Some(known) = self.streams.find(&policy.stream).and_then(|stream| stream.find::<StreamPolicy>()) {
+            known.policy.send_if_modified(|known| std::mem::replace(known, policy) != *known);
         }
     }
 }

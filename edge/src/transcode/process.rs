@@ -8,7 +8,9 @@ use crate::ffmpeg::{Command, FIRST_OUTPUT_FD};
 use bytes::BytesMut;
 use futures_util::{
     StreamExt as _,
-    stream::{self, BoxStream},
+    stream::{
+        BoxStream, {self},
+    },
 };
 use media::{
     format::flv::{Content, Tag, file_header},

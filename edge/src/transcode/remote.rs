@@ -4,8 +4,8 @@
 
 use super::transcoder::{InputReceiver, Item, Run, Transcoder};
 use crate::{
+    cluster::peers::{Peer, Peers},
     error::ApiError,
-    peers::{Peer, Peers},
 };
 use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, StreamExt as _, stream};
@@ -108,7 +108,8 @@ impl Transcoder {
                 started_ms: kit::clock::unix_ms(),
             },
         };
-        let policy = claim.stream.as_ref().filter(|_| claim.owner.is_none()).map(|id| self.policies.subscribe(id));
+        let stream = claim.stream.as_ref().filter(|_| claim.owner.is_none()).map(|id| self.streams.get(id));
+        let policy = stream.transpose()?.map(|stream| self.policy(&stream));
         let run = self.start_here(job, claim, policy).map_err(|_| ApiError::EdgeFull)?;
         Ok(stream::unfold(Some((run, input.fuse())), async |state| {
             let (mut run, mut input) = state?;

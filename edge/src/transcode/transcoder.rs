@@ -1,15 +1,14 @@
 //! Starts jobs on this edge if its budget has room, and otherwise on the edge with the most. Jobs are displaced only if no edge has room.
 
 use super::{
-    hub::Hubs,
     ledger::{Ledger, Shortage},
-    policy::{Policies, Policy},
+    policy::Policy,
     process, remote,
 };
 use crate::{
-    cluster::Cluster,
+    cluster::{Cluster, peers::Peer},
     config::{Ffmpeg, TranscodeSettings},
-    peers::Peer,
+    stream::Streams,
 };
 use bytes::Bytes;
 use media::{
@@ -23,8 +22,11 @@ use proto::{
 };
 use std::{cmp::Reverse, sync::Arc, time::Duration};
 use tokio::sync::{
-    OwnedSemaphorePermit, Semaphore,
-    mpsc::{self, error::TrySendError},
+    Notify, OwnedSemaphorePermit, Semaphore,
+    mpsc::{
+        error::TrySendError,
+        {self},
+    },
 };
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 
@@ -95,8 +97,8 @@ pub(crate) struct Transcoder {
     pub(crate) cluster: Arc<Cluster>,
     pub(super) ffmpeg: Ffmpeg,
     pub(super) encoder: String,
-    pub(crate) policies: Policies,
-    pub(crate) hubs: Hubs,
+    pub(super) streams: Arc<Streams>,
+    pub(super) policy_due: Notify,
     /// Why this edge runs no jobs at all.
     disabled: Option<Problem>,
     encoder_test: Mutex<Option<EncoderTest>>,
@@ -104,7 +106,12 @@ pub(crate) struct Transcoder {
 }
 
 impl Transcoder {
-    pub(crate) fn new(cluster: Arc<Cluster>, ffmpeg: Ffmpeg, settings: TranscodeSettings) -> Self {
+    pub(crate) fn new(
+        cluster: Arc<Cluster>,
+        streams: Arc<Streams>,
+        ffmpeg: Ffmpeg,
+        settings: TranscodeSettings,
+    ) -> Self {
         let disabled = match settings.budget_millicores {
             _ if ffmpeg == Ffmpeg::Off => Some(Problem::Off),
             0 => Some(Problem::Off),
@@ -112,13 +119,13 @@ impl Transcoder {
         };
         let budget = if disabled.is_some() { 0 } else { settings.budget_millicores };
         let ledger = Arc::new(Ledger::new(budget, cluster.metrics.transcode.clone()));
-        let (policies, hubs, encoder_test) = Default::default();
-        Self { cluster, ffmpeg, encoder: settings.encoder, policies, hubs, disabled, encoder_test, ledger }
+        let (policy_due, encoder_test) = Default::default();
+        Self { cluster, ffmpeg, encoder: settings.encoder, streams, policy_due, disabled, encoder_test, ledger }
     }
 
     /// Tests the encoder, and keeps the policies current.
     pub(crate) async fn run(self: Arc<Self>, stop: CancellationToken) {
-        let both = async { tokio::join!(self.test_encoder(), self.policies.run(&self.cluster.control)) };
+        let both = async { tokio::join!(self.test_encoder(), self.refresh_policies()) };
         stop.run_until_cancelled(both).await;
     }
 

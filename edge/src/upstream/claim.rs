@@ -1,7 +1,11 @@
 //! Reserves a stream for a publisher. That precedes the push, because SRS occupies the stream's name before it asks its hook.
 
 use super::Upstream;
-use crate::{cluster::Cluster, control::ControlError, error::ApiError, metrics::Degraded, srs::SrsError};
+use crate::{
+    cluster::{Cluster, control::ControlError, srs::SrsError},
+    error::ApiError,
+    metrics::Degraded,
+};
 use media::source::Instance;
 use proto::{
     NodeId, StreamId,
@@ -54,7 +58,8 @@ impl Claim {
             result => (result?, true),
         };
         let ReserveRequest { session, protocol, .. } = request;
-        let placement = Placement { stream, node, service, epoch, session, protocol, since_ms: kit::clock::unix_ms() };
+        let (since_ms, edge) = (kit::clock::unix_ms(), Some(cluster.edge.clone()));
+        let placement = Placement { stream, node, service, epoch, session, protocol, since_ms, edge };
         Ok(Self { cluster: cluster.clone(), placement, pending })
     }
 

@@ -1,7 +1,6 @@
 //! The one failover loop. All decisions are made by [`Source`].
 
-use media::source::{Action, Instance, Route, Source};
-use std::cell::RefCell;
+use media::source::{Action, Route, Source};
 use tokio::time::{Instant, timeout_at};
 
 pub(super) enum Event {
@@ -10,39 +9,39 @@ pub(super) enum Event {
     Changed,
 }
 
-/// A push or a pull.
-pub(super) trait Link: Route {
+/// A push or a pull, whose candidates are of type `N`.
+pub(super) trait Link<N>: Route<N> {
     fn is_needed(&self) -> bool;
 
-    /// Returns whether the node accepted.
-    async fn connect(&mut self, node: &Instance) -> bool;
+    /// Returns whether the candidate accepted.
+    async fn connect(&mut self, candidate: &N) -> bool;
 
     /// Cancel safe.
     async fn next_event(&mut self, connected: bool) -> Event;
 }
 
-/// Keeps `link` connected until it is no longer needed or `source` gives up. The source's clock starts now.
-pub(super) async fn run(source: &RefCell<Source>, link: &mut impl Link) {
+/// Keeps `link` connected until it is no longer needed. Returns false if `source` gives up before. The source's clock starts now.
+pub(super) async fn run<N: Clone + PartialEq>(mut source: Source<N>, link: &mut impl Link<N>) -> bool {
     let started = Instant::now();
     while link.is_needed() {
-        let action = source.borrow_mut().poll(started.elapsed(), link);
-        match action {
-            Action::Connect(node) => {
-                if link.connect(&node).await {
-                    source.borrow_mut().connected(started.elapsed(), node);
+        match source.poll(started.elapsed(), link) {
+            Action::Connect(candidate) => {
+                if link.connect(&candidate).await {
+                    source.connected(started.elapsed(), candidate);
                 }
             }
             Action::Wait(until) => {
-                let next = link.next_event(source.borrow().is_connected());
+                let next = link.next_event(source.is_connected());
                 let event = match until {
                     Some(until) => timeout_at(started + until, next).await.ok(),
                     None => Some(next.await),
                 };
                 if matches!(event, Some(Event::ConnectionLost)) {
-                    source.borrow_mut().disconnected(started.elapsed());
+                    source.disconnected(started.elapsed());
                 }
             }
-            Action::End => return,
+            Action::End => return false,
         }
     }
+    true
 }

@@ -1,9 +1,8 @@
 //! Probes a node whose connections have fallen silent, and marks it as failed if [`Liveness`] says so. Its streams then fail over.
 
-use crate::{
+use crate::cluster::{
     nodes::{Keeper, NodeAddress, NodeTable},
     srs::{SrsClient, SrsError},
-    webrtc::Run,
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
 use media::source::{Instance, Liveness, Verdict};
@@ -16,6 +15,9 @@ use tokio::{
     time::{Instant, Interval, MissedTickBehavior, interval},
 };
 use tokio_util::sync::CancellationToken;
+
+/// An [`Instance`] as a key.
+type Run = (proto::NodeId, proto::ServiceId);
 
 const WITNESSES_MAX: usize = 3;
 /// All streams of a node share one probe in this time.

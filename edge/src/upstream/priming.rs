@@ -4,7 +4,7 @@
 //! stays connected to a stream that nobody else can find. So a player goes first. Either it survives, and protects the stream until 3 s
 //! after it has left, or the deletion has just run and will not run again for 3 s.
 
-use crate::{
+use crate::cluster::{
     nodes::{NodeTable, Nodes},
     srs::SrsClient,
 };

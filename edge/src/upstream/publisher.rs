@@ -1,8 +1,12 @@
 //! The task of one publisher: it waits on standby if another encoder is on air, then keeps the push alive and reports silence.
 
-use super::{Claim, RtmpPush, Transport, Upstream, WebrtcPush, push::Push, rtmp::inspect};
-use crate::{cluster::Cluster, error::ApiError, sessions::Session};
-use futures_util::FutureExt as _;
+use super::{Claim, Transport, Upstream, push::Push};
+use crate::{
+    cluster::Cluster,
+    error::ApiError,
+    sessions::Session,
+    stream::{Demand, Stream},
+};
 use kit::kv::Cmd;
 use media::source::{Silence, SilenceChange};
 use proto::{
@@ -18,17 +22,10 @@ use std::{
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
-use tokio::{sync::watch, time::sleep};
+use tokio::time::sleep;
 
-const CONNECT_POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// How a publisher's media reaches its node.
-pub(crate) enum Uplink {
-    Rtmp(RtmpPush),
-    Webrtc(WebrtcPush),
-    /// The SRT listener relays it to a node that has the passphrase.
-    Relay,
-}
+/// Starts what runs for a stream while its publisher is on air at this edge.
+pub(crate) type OnAir = Arc<dyn Fn(&Stream) -> Vec<Demand> + Send + Sync>;
 
 /// A publisher that was admitted while another encoder is on air.
 #[derive(Debug, Clone, Copy)]
@@ -46,64 +43,65 @@ impl Standby {
 }
 
 pub(crate) struct Publisher {
+    pub(crate) upstream: Arc<Upstream>,
+    pub(crate) stream: Stream,
     pub(crate) session: Arc<Session>,
-    pub(crate) uplink: Uplink,
     pub(crate) standby: Option<Standby>,
+    pub(crate) on_air: OnAir,
 }
 
 impl Publisher {
-    /// Runs until the session ends. `encoders_changed` signals that the encoder on air may have failed.
-    pub(crate) async fn run(self, upstream: Arc<Upstream>, encoders_changed: watch::Receiver<()>) {
-        let Self { session, uplink, standby } = self;
+    /// Hands the publisher to its stream's actor. `transport` takes its media to its node, unless its listener relays that.
+    pub(crate) async fn start<T: Transport + Send + 'static>(self, transport: Option<T>) -> Result<(), ApiError> {
+        let Self { upstream, stream, session, standby, on_air } = self;
         session.standby.store(standby.is_some(), Ordering::Relaxed);
-        let task = Task { upstream, session, standby, encoders_changed, silence: RefCell::default() };
-        let publish = async {
-            match uplink {
-                Uplink::Rtmp(transport) => task.push(transport).await,
-                Uplink::Webrtc(transport) => task.push(transport).await,
-                Uplink::Relay => {
-                    task.announce().await;
-                    task.session.ended.run_until_cancelled(inspect(&task.upstream.cluster, &task.session)).await;
-                }
+        stream.check(&session).await?;
+        stream.clone().spawn(async move || {
+            let task = Task { upstream, stream, session, standby, on_air, silence: RefCell::default() };
+            tokio::select! {
+                () = task.publish(transport) => {}
+                () = task.report_silence() => {}
             }
-        };
-        tokio::select! {
-            () = publish => {}
-            () = task.report_silence() => {}
-        }
+            task.stream.refresh();
+        });
+        Ok(())
     }
 }
 
 struct Task {
     upstream: Arc<Upstream>,
+    stream: Stream,
     session: Arc<Session>,
     standby: Option<Standby>,
-    encoders_changed: watch::Receiver<()>,
+    on_air: OnAir,
     silence: RefCell<Silence>,
 }
 
 impl Task {
-    async fn push(&self, transport: impl Transport) {
+    /// Runs until the session ends.
+    async fn publish(&self, transport: Option<impl Transport>) {
+        let Some(transport) = transport else {
+            self.session.ended.run_until_cancelled(self.stay_on_air()).await;
+            return;
+        };
         let mut push = Push::new(&self.upstream, &self.session, transport);
         if let Some(standby) = self.standby {
             self.stand_by(standby, &mut push).await;
         }
         tokio::select! {
+            biased;
+            () = self.stay_on_air() => {}
             () = push.run() => {}
-            () = self.announce().then(|()| std::future::pending()) => {}
         }
         push.transport.close().await;
     }
 
-    /// Starts HLS packaging once media can arrive.
-    async fn announce(&self) {
-        while !self.session.is_connected() {
-            sleep(CONNECT_POLL_INTERVAL).await;
-        }
-        if self.session.is_on_air() {
-            // Nobody listens during shutdown.
-            self.upstream.on_air.send(self.session.record.stream.clone()).ok();
-        }
+    /// Holds the stream's packager and renditions once media can arrive. Never returns.
+    async fn stay_on_air(&self) {
+        self.session.connected().await;
+        self.stream.refresh();
+        let _demands = self.session.is_on_air().then(|| (self.on_air)(&self.stream));
+        std::future::pending().await
     }
 
     /// Never returns.
@@ -130,7 +128,7 @@ impl Task {
 
     /// Renews the standby lease until the publisher is on air or its session has ended.
     async fn stand_by(&self, standby: Standby, push: &mut Push<'_, impl Transport>) {
-        let (EdgeSession { id, stream, .. }, mut changed) = (&self.session.record, self.encoders_changed.clone());
+        let (EdgeSession { id, stream, .. }, mut changed) = (&self.session.record, self.stream.encoders_changed());
         while !self.session.ended.is_cancelled() {
             let state = if self.silence.borrow().is_receiving() { StandbyState::Ready } else { StandbyState::Silent };
             let answer = self.renew(standby, state).await;

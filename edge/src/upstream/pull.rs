@@ -1,93 +1,146 @@
-//! A pull follows the stream's placement. One pull per transport serves all viewers at this edge.
+//! A pull follows the stream's placement. While this edge cannot pull from the node, it subscribes at the publisher's edge.
 
 use super::{
-    Target, Transport, Upstream,
+    PullTransport, Target, Upstream,
     failover::{self, Event, Link},
 };
-use crate::{sessions::Session, srs::SrsError, webrtc::PublisherUpdate};
-use media::source::{Instance, Route, Source};
-use proto::{StreamId, session::Protocol};
-use std::{cell::RefCell, rc::Rc, sync::Arc};
-use tokio::sync::watch;
+use crate::{
+    stream::{State, Stream},
+    subscription::Subscription,
+};
+use media::source::{Candidate, Instance, PullRoute, Route, Source};
+use proto::fleet::Placement;
+use std::time::Duration;
+use tokio::{sync::watch, time::timeout};
 use tokio_util::sync::CancellationToken;
 
-pub(crate) struct Pull<T> {
-    pub(crate) upstream: Arc<Upstream>,
-    pub(crate) stream: StreamId,
-    /// The stream's node, if it is known to have one.
-    pub(crate) origin: watch::Receiver<Option<Instance>>,
-    pub(crate) transport: T,
-    pub(crate) stop: CancellationToken,
+/// A stream whose node has failed for all edges has moved by then, which spares its viewers a second splice.
+const FALLBACK_DELAY: Duration = Duration::from_millis(500);
+
+pub(crate) struct Pull<'a, T> {
+    upstream: &'a Upstream,
+    state: watch::Receiver<State>,
+    nodes_changed: watch::Receiver<()>,
+    transport: T,
+    /// The node that responds, but refused the last attempt.
+    refused_by: Option<Instance>,
+    /// The connection has closed while another was being made.
+    is_lost: bool,
+    stop: CancellationToken,
 }
 
-impl<T: Transport> Pull<T> {
-    pub(crate) async fn run(mut self, source: Rc<RefCell<Source>>) {
-        failover::run(&source, &mut self).await;
-        self.transport.close().await;
+fn instance(at: &Placement) -> Instance {
+    Instance { node: at.node.clone(), service: at.service.clone() }
+}
+
+impl<'a, T: PullTransport> Pull<'a, T> {
+    /// Pulls until `stop`.
+    pub(crate) async fn run(upstream: &'a Upstream, stream: &Stream, transport: T, stop: CancellationToken) {
+        let (state, nodes_changed) = (stream.state(), upstream.cluster.nodes.changed.subscribe());
+        let mut pull = Self { upstream, state, nodes_changed, transport, refused_by: None, is_lost: false, stop };
+        failover::run(Source::pull(), &mut pull).await;
+        pull.transport.close().await;
+    }
+
+    fn route(&self) -> PullRoute {
+        let (cluster, live) = (&self.upstream.cluster, self.state.borrow().live().cloned());
+        let Some(at) = live else { return PullRoute::default() };
+        let node = Some(instance(&at));
+        PullRoute {
+            is_down: cluster.nodes.get(&at.node).is_some_and(|node| !node.up),
+            has_refused: self.refused_by == node,
+            has_edge: T::TRACK.is_some() && cluster.peers.reaches_publisher(&at),
+            node,
+        }
+    }
+
+    async fn pull_from_node(&mut self, at: &Placement, instance: &Instance) -> bool {
+        let (Instance { node, service }, stream, protocol) = (instance, &at.stream, T::PROTOCOL.as_str());
+        let target = Target::for_pull(&self.upstream.cluster, stream, instance, T::PROTOCOL);
+        let result = async { self.transport.connect(target?).await }.await;
+        match result {
+            Ok(()) => tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node"),
+            Err(error) => {
+                tracing::warn!(stream.id = %stream, %node, protocol, %error, "cannot pull from a media node");
+                self.upstream.keeper.erred(node, service, T::node_error(error));
+            }
+        }
+        self.refused_by = result.is_err().then(|| instance.clone());
+        result.is_ok()
+    }
+
+    async fn pull_from_edge(&mut self, at: &Placement) -> bool {
+        let Some(track) = T::TRACK else { return false };
+        // The node may only have been slow, so its connection is read meanwhile.
+        let read = async {
+            self.transport.lost().await;
+            self.is_lost = true;
+            std::future::pending::<()>().await;
+        };
+        timeout(FALLBACK_DELAY, read).await.ok();
+        if !self.keeps(&Candidate::Edge(instance(at))) {
+            return false;
+        }
+        match Subscription::find(&self.upstream.cluster.peers, at, track).await {
+            Ok(subscription) => {
+                tracing::warn!(stream.id = %at.stream, node = %at.node, "pulling from the publisher's edge in place of the media node");
+                self.upstream.cluster.metrics.nodes.fallback_pulls.inc();
+                self.transport.subscribed(subscription);
+                true
+            }
+            Err(error) => {
+                tracing::warn!(stream.id = %at.stream, %error, "cannot pull from the publisher's edge");
+                false
+            }
+        }
     }
 }
 
-impl<T> Route for Pull<T> {
-    /// The connection stays while there is no publisher, because an encoder usually returns to the same node.
-    fn keeps(&self, node: &Instance) -> bool {
-        self.origin.borrow().as_ref().is_none_or(|origin| origin == node)
+impl<T: PullTransport> Route<Candidate> for Pull<'_, T> {
+    fn keeps(&self, candidate: &Candidate) -> bool {
+        self.route().keeps(candidate)
     }
 
-    fn candidates(&self) -> Vec<Instance> {
-        self.origin.borrow().iter().cloned().collect()
+    fn candidates(&self) -> Vec<Candidate> {
+        self.route().candidates()
     }
 }
 
-impl<T: Transport> Link for Pull<T> {
+impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
     fn is_needed(&self) -> bool {
         !self.stop.is_cancelled()
     }
 
-    async fn connect(&mut self, instance: &Instance) -> bool {
-        let Self { upstream, stream, origin, transport, .. } = self;
-        let attempt =
-            async { transport.connect(Target::for_pull(&upstream.cluster, stream, instance, T::PROTOCOL)?).await };
-        let result = tokio::select! {
-            result = attempt => result,
-            // A frozen node must not delay the pull from its successor.
-            Ok(_) = origin.wait_for(|origin| origin.as_ref().is_some_and(|origin| origin != instance)) => return false,
+    async fn connect(&mut self, candidate: &Candidate) -> bool {
+        let (mut state, live) = (self.state.clone(), self.state.borrow().live().cloned());
+        let (Some(at), Candidate::Node(node) | Candidate::Edge(node)) = (live, candidate) else { return false };
+        let attempt = async {
+            match candidate {
+                Candidate::Node(_) => self.pull_from_node(&at, node).await,
+                Candidate::Edge(_) => self.pull_from_edge(&at).await,
+            }
         };
-        let (Instance { node, service }, protocol) = (instance, T::PROTOCOL.as_str());
-        match result {
-            Ok(()) => {
-                tracing::info!(stream.id = %stream, %node, protocol, "pulling from a media node");
-                if T::PROTOCOL == Protocol::Rtmp {
-                    request_keyframe(upstream, stream);
-                }
-            }
-            Err(error) => {
-                tracing::warn!(stream.id = %stream, %node, protocol, %error, "cannot pull from a media node");
-                // Every stream is pulled by RTMP for HLS, so a closed RTMP port must not take the node away from WebRTC. It only prompts a check.
-                let is_closed = matches!(error, SrsError::NotListening | SrsError::Unreachable);
-                upstream.keeper.erred(
-                    node,
-                    service,
-                    if is_closed && T::PROTOCOL == Protocol::Rtmp { SrsError::HungUp } else { error },
-                );
-            }
-        }
-        result.is_ok()
+        let connected = tokio::select! {
+            connected = attempt => connected,
+            // A frozen node must not delay the pull from its successor.
+            _ = state.wait_for(|state| state.live().is_some_and(|at| instance(at) != *node)) => false,
+        };
+        self.is_lost &= !connected;
+        connected
     }
 
     async fn next_event(&mut self, connected: bool) -> Event {
+        if std::mem::take(&mut self.is_lost) {
+            return Event::ConnectionLost;
+        }
+        if self.route().is_down {
+            self.refused_by = None;
+        }
         tokio::select! {
             () = self.transport.lost(), if connected => Event::ConnectionLost,
-            Ok(()) = self.origin.changed() => Event::Changed,
+            Ok(()) = self.state.changed() => Event::Changed,
+            Ok(()) = self.nodes_changed.changed() => Event::Changed,
             () = self.stop.cancelled() => Event::Changed,
         }
-    }
-}
-
-/// SRS caches no GOP of a WHIP publisher until its first RTMP player, so HLS and the recording would have no video until the next keyframe.
-fn request_keyframe(upstream: &Upstream, stream: &StreamId) {
-    let sessions = &upstream.cluster.replica.sessions;
-    let is_whip = |session: &Session| session.is_on_air() && session.record.protocol == Protocol::Webrtc;
-    for publisher in sessions.of_stream(stream, is_whip).iter().filter_map(|id| sessions.get(id)) {
-        upstream.gateway.update_publisher(&publisher, PublisherUpdate::RtmpPullOpened);
     }
 }

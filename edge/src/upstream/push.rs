@@ -2,15 +2,17 @@
 
 use super::{
     Target, Transport, Upstream,
-    failover::{self, Event, Link},
+    failover::{
+        Event, Link, {self},
+    },
 };
-use crate::{sessions::Session, srs::SrsError};
-use media::source::{Instance, Route, Source, State};
+use crate::{cluster::srs::SrsError, sessions::Session};
+use media::source::{Instance, Route, Source};
 use proto::{
     internal::{EdgeSession, NodeFailure},
     session::Role,
 };
-use std::{cell::RefCell, time::Duration};
+use std::time::Duration;
 use tokio::{sync::watch, time::Instant};
 
 /// Generous, because hanging up on a slow node whose hook has already moved the claim ends the session.
@@ -45,9 +47,7 @@ impl<'a, T: Transport> Push<'a, T> {
 
     /// Keeps an accepted stream on a node until the session ends or no node takes it.
     pub(super) async fn run(&mut self) {
-        let source = RefCell::new(Source::push(Duration::ZERO, self.instance.clone()));
-        failover::run(&source, self).await;
-        if source.borrow().state() == State::Ended {
+        if !failover::run(Source::push(Duration::ZERO, self.instance.clone()), self).await {
             let EdgeSession { id, stream, .. } = &self.session.record;
             tracing::warn!(session.id = %id, stream.id = %stream, "failover found no media node; disconnecting the publisher");
         }
@@ -108,7 +108,7 @@ impl<T> Route for Push<'_, T> {
     }
 }
 
-impl<T: Transport> Link for Push<'_, T> {
+impl<T: Transport> Link<Instance> for Push<'_, T> {
     fn is_needed(&self) -> bool {
         !self.session.ended.is_cancelled()
     }

@@ -1,6 +1,9 @@
 //! A node to connect to, with the ticket that stands in for the client's credential there.
 
-use crate::{cluster::Cluster, nodes::NodeAddress, sessions::new_session_id, srs::SrsError};
+use crate::{
+    cluster::{Cluster, nodes::NodeAddress, srs::SrsError},
+    sessions::new_session_id,
+};
 use media::source::Instance;
 use proto::{
     SessionId, StreamId, ice,
@@ -19,11 +22,13 @@ pub(crate) struct Target {
     pub(crate) address: NodeAddress,
     pub(crate) stream: StreamId,
     pub(crate) session: SessionId,
+    /// That of a publisher's claim.
+    pub(crate) epoch: u64,
     /// `None` for the edge's own pulls.
     pub(crate) client: Option<IpAddr>,
     pub(crate) ticket: String,
     /// The ticket of a player that must go first; see [`super::priming`].
-    pub(super) primer: Option<String>,
+    pub(crate) primer: Option<String>,
     /// When the node must have accepted.
     pub(crate) deadline: Instant,
 }
@@ -53,7 +58,7 @@ impl Target {
         Ok(target)
     }
 
-    pub(super) fn for_pull(
+    pub(crate) fn for_pull(
         cluster: &Cluster,
         stream: &StreamId,
         instance: &Instance,
@@ -73,10 +78,10 @@ impl Target {
     ) -> Result<Self, SrsError> {
         let known = cluster.nodes.get(&instance.node).zip(cluster.replica.secrets());
         let (address, secrets) = known.ok_or(SrsError::Unreachable)?;
-        let (session, client) = (ticket.session, ticket.client);
+        let Ticket { session, epoch, client, .. } = *ticket;
         let scope = Scope { node: &instance.node, service: &instance.service, stream };
         let ticket = ticket.seal(&secrets.keyring.current, scope);
-        Ok(Self { instance, address, stream: stream.clone(), session, client, ticket, primer: None, deadline })
+        Ok(Self { instance, address, stream: stream.clone(), session, epoch, client, ticket, primer: None, deadline })
     }
 }
 

@@ -13,8 +13,12 @@ use std::time::Duration;
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 const MP3_FRAME: [u8; 5] = [0x2F, 0xFF, 0xFB, 0x90, 0x00];
 
-const fn sequence_header(level: u8) -> [u8; 11] {
-    [0x17, 0, 0, 0, 0, 1, 0x42, 0xC0, level, 0xFF, 0xE0]
+const IDR_FRAME: [u8; 11] = [0x17, 1, 0, 0, 0, 0, 0, 0, 2, 0x65, 0x88];
+const P_FRAME: [u8; 11] = [0x27, 1, 0, 0, 0, 0, 0, 0, 2, 0x41, 0x9A];
+
+fn sequence_header(level: u8) -> Vec<u8> {
+    let sps = [0x67, 0x42, 0xC0, level, 0xD9, 0, 0xA0, 0x2F, 0xF9, 0x70, 0x11];
+    [&[0x17, 0, 0, 0, 0, 1, 0x42, 0xC0, level, 0xFF, 0xE1, 0, 11][..], &sps, &[1, 0, 2, 0x68, 0x03]].concat()
 }
 
 async fn start() -> (World, FakeRtmp, Caller) {
@@ -28,7 +32,7 @@ async fn start() -> (World, FakeRtmp, Caller) {
 async fn send_gop(publisher: &mut Caller, level: u8, start: u32) {
     publisher.send(6, 0, kind::VIDEO, &sequence_header(level)).await.unwrap();
     for frame in 0..10 {
-        let payload = if frame == 0 { KEY_FRAME } else { [0x27, 1, 0, 0, 0, 9] };
+        let payload = if frame == 0 { IDR_FRAME } else { P_FRAME };
         publisher.send(6, start.wrapping_add(frame * 40), kind::VIDEO, &payload).await.unwrap();
     }
 }

@@ -152,8 +152,9 @@ async fn a_move_whose_event_was_missed_is_found_by_the_event_number() {
         service: there.run(),
         epoch: 2,
         session: SessionId::from_bytes([3; 16]),
-        protocol: Protocol::Rtmp,
+        protocol: Protocol::Webrtc,
         since_ms: 0,
+        edge: None,
     };
     let before = world.metric("keystone_edge_events_missed_total").await;
     world.truth.redis(&["SET", &keys::placement(&moved.stream), &serde_json::to_string(&moved).unwrap()]);
@@ -162,6 +163,27 @@ async fn a_move_whose_event_was_missed_is_found_by_the_event_number() {
         .await;
     until("the stream is taken from its new home", || async { there.held().len() == 1 }).await;
     assert_eq!(status(&world, Method::GET, &viewer.url).await, 204, "its viewer noticed nothing");
+}
+
+#[actix_web::test]
+async fn a_failover_while_redis_is_down_is_learnt_from_control_api() {
+    let mut world = World::of_members(2, &[]).await;
+    let (_, home) = world.publish_new("live").await;
+    let viewer = Opened::of(world.watch("live").await).await;
+    world.redis.kill();
+    let there = &world.nodes[1 - home];
+    world.truth.set_route(Placement {
+        stream: stream("live"),
+        node: there.node.clone(),
+        service: there.run(),
+        epoch: 2,
+        session: SessionId::from_bytes([3; 16]),
+        protocol: Protocol::Webrtc,
+        since_ms: 0,
+        edge: None,
+    });
+    until("the stream is pulled from its new node", || async { !there.held().is_empty() }).await;
+    assert_eq!(status(&world, Method::GET, &viewer.url).await, 204);
 }
 
 /// Its first node has it again, under names that its URL does not have.

@@ -1,10 +1,13 @@
 //! HTTP-FLV through the edge.
 
 use super::helpers::{
-    World, header, refused,
+    World, header,
+    live::{clip, decode, split},
+    refused,
     rtmp::{Caller, FakeRtmp, KEY_FRAME, Manner},
     until,
 };
+use media::format::flv::Tag;
 use proto::{
     StreamId,
     event::Event,
@@ -42,6 +45,41 @@ async fn viewers_share_what_the_node_sends_once() {
         assert_eq!((bytes[13], &bytes[13 + 11..][..KEY_FRAME.len()]), (kind::VIDEO, &KEY_FRAME[..]));
     }
     assert_eq!(node.players(), 1);
+}
+
+#[actix_web::test]
+async fn a_viewer_whose_edge_cannot_pull_from_the_node_gets_every_frame_from_the_publishers_edge() {
+    let (mut world, nodes) = World::with_media(1, &[]).await;
+    let (other, tags) = (super::hls_cluster::add_peer(&mut world).await, clip(8, ""));
+    let is_end_of_sequence = |tag: &Tag| tag.tag_type == kind::VIDEO && tag.body[1] == 2;
+    let tags: Vec<_> = tags.into_iter().filter(|tag| !is_end_of_sequence(tag)).collect();
+    let ((first, rest), mut publisher) = (split(&tags, 1_500), world.publish_rtmp().await);
+    let (missed, rest) = split(rest, 1_900);
+    let mut file = Vec::new();
+    let mut read_through = async |response: &mut Response, sent: &[Tag]| {
+        let last = &sent.iter().rfind(|tag| tag.tag_type == kind::VIDEO).unwrap().body;
+        while !file.windows(last.len()).any(|bytes| bytes == *last) {
+            let chunk = tokio::time::timeout(Duration::from_secs(20), response.chunk()).await;
+            file.extend_from_slice(&chunk.unwrap().unwrap().unwrap());
+        }
+    };
+    publisher.send_tags(first).await;
+    let mut response = world.get(other, "/live/cam.flv").await;
+    read_through(&mut response, first).await;
+
+    nodes[0].bar_players();
+    until("the pull is cut", || async { nodes[0].closed() > 0 }).await;
+    publisher.send_tags(missed).await;
+    read_through(&mut response, missed).await;
+    for second in rest.chunk_by(|one, next| one.timestamp / 1_000 == next.timestamp / 1_000) {
+        publisher.send_tags(second).await;
+        if second.iter().any(|tag| tag.tag_type == kind::VIDEO) {
+            read_through(&mut response, second).await;
+        }
+    }
+    assert_eq!(decode(file).0, 80);
+    let metrics = world.get(other, "/metrics").await.text().await.unwrap();
+    assert!(metrics.contains("keystone_edge_fallback_pulls_total 1\n"), "{metrics}");
 }
 
 #[actix_web::test]

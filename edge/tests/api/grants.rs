@@ -1,7 +1,7 @@
 //! What protocols other than WebRTC hold between a client's word and its node's: grants, and the leases they become.
 
 use super::helpers::{World, until};
-use edge::{ApiError, broker::SessionRequest, srs::SrsError};
+use edge::{ApiError, broker::SessionRequest, cluster::srs::SrsError};
 use proto::{
     StreamId, TokenId,
     event::Event,

@@ -18,7 +18,9 @@ use std::io::Read as _;
 #[derive(Debug, Clone)]
 pub(crate) struct List {
     pub(crate) text: String,
+    /// Without those of gaps.
     pub(crate) uris: Vec<String>,
+    pub(crate) parsed: playlists::Playlist,
 }
 
 impl List {
@@ -26,8 +28,15 @@ impl List {
         let status = response.status();
         let text = response.text().await.unwrap();
         assert_eq!(status, 200, "{text}");
-        let uris = text.lines().filter(|line| !line.starts_with('#')).map(str::to_owned).collect();
-        Self { text, uris }
+        let parsed = playlists::check(&text).unwrap_or_else(|violation| panic!("{violation}"));
+        let gaps: Vec<_> =
+            parsed.segments.values().filter(|segment| segment.is_gap).map(|gap| gap.uri.as_deref()).collect();
+        let uris = text
+            .lines()
+            .filter(|line| !line.starts_with('#') && !gaps.contains(&Some(line)))
+            .map(str::to_owned)
+            .collect();
+        Self { text, uris, parsed }
     }
 
     /// The `URI` attributes of a tag.
@@ -37,10 +46,26 @@ impl List {
     }
 
     pub(crate) fn seconds(&self) -> f64 {
-        self.text
-            .lines()
-            .filter_map(|line| line.strip_prefix("#EXTINF:")?.trim_end_matches(',').parse::<f64>().ok())
+        self.parsed
+            .segments
+            .values()
+            .filter(|segment| !segment.is_gap)
+            .map(|segment| segment.duration as f64 / 1_000.0)
             .sum()
+    }
+
+    /// The sequence number of the first segment that is no gap.
+    pub(crate) fn first_sequence(&self) -> u64 {
+        *self.parsed.segments.iter().find(|(_, segment)| !segment.is_gap).unwrap().0
+    }
+
+    /// The segments that have the newest initialization section.
+    pub(crate) fn last_section(&self) -> Self {
+        let mut parsed = self.parsed.clone();
+        let map = parsed.segments.values().last().and_then(|segment| segment.map.clone());
+        parsed.segments.retain(|_, segment| segment.map == map && !segment.is_gap);
+        let uris = parsed.segments.values().filter_map(|segment| segment.uri.clone()).collect();
+        Self { text: self.text[self.text.rfind("#EXT-X-MAP:").unwrap_or(0)..].to_owned(), uris, parsed }
     }
 
     pub(crate) fn is_ended(&self) -> bool {
@@ -48,7 +73,8 @@ impl List {
     }
 
     pub(crate) fn next_sequence(&self) -> u64 {
-        self.number("#EXT-X-MEDIA-SEQUENCE") + self.uris.len() as u64
+        self.number("#EXT-X-MEDIA-SEQUENCE")
+            + self.parsed.segments.values().filter(|segment| segment.uri.is_some()).count() as u64
     }
 
     pub(crate) fn number(&self, tag: &str) -> u64 {
@@ -113,9 +139,12 @@ impl World {
 
 #[actix_web::test]
 async fn every_frame_plays_in_both_containers_and_the_playlist_ends() {
-    let (world, nodes) = World::with_media(1, &[]).await;
+    let (world, _nodes) = World::with_media(1, &[]).await;
     let (tags, mut publisher) = (clip(6, ""), world.publish_rtmp().await);
-    until("packaging starts without a viewer", || async { nodes[0].players() == 1 }).await;
+    until("packaging starts without a viewer", || async {
+        world.metric("keystone_edge_hls_packaged_streams").await == Some(1)
+    })
+    .await;
     publisher.send_tags(&tags).await;
     let multivariant = world.get(0, "/hls/cam.m3u8").await;
     assert_eq!(header(&multivariant, "content-type"), "application/vnd.apple.mpegurl");
@@ -140,11 +169,15 @@ async fn every_frame_plays_in_both_containers_and_the_playlist_ends() {
 }
 
 #[actix_web::test]
-async fn ffmpeg_gstreamer_and_mp3_get_mpegts_by_default() {
+async fn some_players_and_mp3_get_mpegts_by_default() {
     let world = World::with_segments(1, &[]).await;
     for (agent, query, playlist) in [
         ("Lavf/59.27.100", "", "cam.ts.m3u8"),
         ("GStreamer souphttpsrc 1.22.0 libsoup/3.2.2", "", "cam.ts.m3u8"),
+        ("Roku/DVP-14.0 (14.0.4.12221)", "", "cam.ts.m3u8"),
+        ("VLC/3.0.21 LibVLC/3.0.21", "", "cam.ts.m3u8"),
+        ("libmpv", "", "cam.ts.m3u8"),
+        ("Kodi/21.1 (X11; Linux x86_64)", "", "cam.ts.m3u8"),
         ("Lavf/59.27.100", "?format=fmp4", "cam.fmp4.m3u8"),
     ] {
         let request = world.http.get(world.url(&format!("/live/cam.m3u8{query}"))).header("user-agent", agent);
@@ -155,6 +188,67 @@ async fn ffmpeg_gstreamer_and_mp3_get_mpegts_by_default() {
     let (tags, mut publisher) = (clip(6, "-c:a libmp3lame -ar 44100"), world.publish_rtmp().await);
     publisher.send_tags(&tags).await;
     assert!(world.viewer(0, "").await.starts_with("/live/cam.ts.m3u8"));
+}
+
+#[actix_web::test]
+async fn layouts_follow_the_setting_and_the_keyframe_interval() {
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    world.truth.set_latency(proto::stream::Latency::Mobile);
+    let (tags, mut publisher) = (clip(26, "-g 50"), world.publish_rtmp().await);
+    publisher.send_tags(&tags).await;
+    until("the playlist has whole GOPs and long parts", || async {
+        world.viewer(0, "").await.starts_with("/live/cam.gop.mobile.fmp4.m3u8")
+            && world.viewer(0, "?format=ts").await.starts_with("/live/cam.gop.")
+    })
+    .await;
+    for (query, target, part_target) in [
+        ("", 12_000, Some(1_050)),
+        ("?latency=low", 12_000, Some(210)),
+        ("?format=ts", 12_000, None),
+        ("?latency=standard&segments=short", 2_000, None),
+    ] {
+        let mut list = world.reload_until(0, &world.viewer(0, query).await, |list| list.seconds() >= 10.0).await;
+        assert_eq!((list.parsed.target(), list.parsed.part_target()), (Some(target), part_target));
+        if target > 2_000 {
+            list.uris = vec![list.uris.swap_remove(1)];
+            assert_eq!(decode(world.concatenate(0, &list).await).0, 50, "{query}");
+        }
+    }
+    refused(world.get(0, "/live/cam.m3u8?latency=none").await, 400, "bad-request").await;
+}
+
+#[actix_web::test]
+async fn the_playlist_grows_while_the_encoder_is_silent() {
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    let (tags, mut publisher) = (clip(4, ""), world.publish_rtmp().await);
+    publisher.send_tags(&tags).await;
+    let has_grown = |list: &List| list.parsed.segments.values().last().is_some_and(|segment| segment.is_gap);
+    let list = world.reload_until(0, &world.viewer(0, "?format=ts").await, has_grown).await;
+    assert_eq!(decode(world.concatenate(0, &list).await).0, 40);
+}
+
+#[actix_web::test]
+async fn health_names_a_track_that_arrives_and_cannot_be_packaged() {
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    let (tags, mut publisher) = (clip(40, ""), world.publish_rtmp().await);
+    let send = async {
+        let start = tokio::time::Instant::now();
+        for tag in tags.iter().filter(|tag| !(tag.tag_type == 9 && tag.is_header())) {
+            tokio::time::sleep_until(start + std::time::Duration::from_millis(tag.timestamp.into())).await;
+            publisher.send_tags(std::slice::from_ref(tag)).await;
+        }
+    };
+    let is_named = || {
+        let warnings = world.truth.health().into_iter().flat_map(|report| report.health.warnings);
+        warnings
+            .filter(|warning| warning.code == "no_output")
+            .map(|warning| warning.message[..5].to_owned())
+            .eq(["Video"])
+    };
+    tokio::select! {
+        () = send => panic!("the clip has ended"),
+        () = until("health says so", || async { is_named() }) => {}
+    }
 }
 
 #[actix_web::test]

@@ -1,16 +1,14 @@
-//! Live HLS across edges: replication, a change of packager, and edges of 0.1.
+//! Live HLS across edges: replication and a change of packager.
 
 use super::{
     helpers::{
         World, header,
         live::{clip, decode, split},
         refused, until,
-        wire::{self, Reply},
     },
     hls::List,
 };
 use proto::{RecordingId, internal::RecordingTask, keys, session::Role};
-use serde_json::json;
 
 pub(crate) async fn add_peer(world: &mut World) -> usize {
     let edge = world.add_edge().await;
@@ -20,7 +18,7 @@ pub(crate) async fn add_peer(world: &mut World) -> usize {
 }
 
 #[actix_web::test]
-async fn edges_serve_identical_bytes_from_one_pull() {
+async fn edges_serve_identical_bytes_and_pull_only_a_publisher_that_no_edge_has() {
     for at_ingest in [true, false] {
         let (mut world, nodes) = World::with_media(1, &[]).await;
         let (other, tags) = (add_peer(&mut world).await, clip(8, ""));
@@ -42,7 +40,7 @@ async fn edges_serve_identical_bytes_from_one_pull() {
         assert_eq!(world.reload_until(0, &own, |own| own.seconds() >= list.seconds()).await.text, list.text);
         let file = world.concatenate(other, &list).await;
         assert!(file == world.concatenate(0, &list).await);
-        assert_eq!((decode(file).0, nodes[0].players()), (80, 1));
+        assert_eq!((decode(file).0, nodes[0].players()), (80, (!at_ingest).into()));
     }
 }
 
@@ -73,7 +71,7 @@ async fn playlist_continues_when_the_encoder_returns_through_another_edge() {
         publisher.send_tags(&tags).await;
         let after = world.reload_until(other, &own, |list| list.seconds() > 7.5).await;
         assert!(after.uris.starts_with(&before.uris), "{}", after.text);
-        assert_eq!(after.number("#EXT-X-MEDIA-SEQUENCE"), before.number("#EXT-X-MEDIA-SEQUENCE"));
+        assert_eq!(after.first_sequence(), before.first_sequence());
         assert_eq!(after.text.matches("#EXT-X-DISCONTINUITY\n").count(), 1, "{}", after.text);
         assert_eq!(decode(world.concatenate(other, &after).await).0, 80);
     }
@@ -152,39 +150,14 @@ async fn a_packager_that_is_short_of_memory_keeps_enough_for_a_recordings_takeov
 async fn replication_needs_a_ticket() {
     let world = World::with_segments(1, &[]).await;
     let own = world.viewer(0, "").await;
-    for resource in ["status", "events", "keyframe"] {
-        let path = format!("/internal/v1/hls/cam/{resource}");
+    for resource in
+        ["hls/cam/status", "hls/cam/events", "hls/cam/keyframe", "renditions/cam", "subscriptions/cam/frames"]
+    {
+        let path = format!("/internal/v1/{resource}");
         refused(world.get(0, &path).await, 404, "route-not-found").await;
         for credential in [own.split_once("v=").unwrap().1, &world.token("cam", Role::Play)] {
             let response = world.http.get(world.url(&path)).bearer_auth(credential).send().await.unwrap();
             refused(response, 404, "route-not-found").await;
         }
     }
-}
-
-#[actix_web::test]
-async fn viewers_of_an_old_edge_are_relayed_and_then_continue_here() {
-    let world = World::with_segments(1, &[]).await;
-    let (address, old_edge) = wire::serve_at("127.0.0.1:0".parse().unwrap(), |request| {
-        let playlist = format!("#EXTM3U\n#EXT-X-MEDIA-SEQUENCE:67108867\n#EXTINF:2.0,\ncam.1.3.ts?{}\n", request.query);
-        let body = if request.path.ends_with(".m3u8") { playlist } else { request.path };
-        Reply::Http(200, vec![("X-Keystone-Edge", "edge-old".into())], body.into_bytes())
-    })
-    .await;
-    let info = json!({ "id": "edge-old", "listen": "", "url": format!("http://{address}"), "version": "0.1.0", "sessions": 0,
-        "seen_at_ms": kit::clock::unix_ms() + 60_000 });
-    world.truth.redis(&["HSET", keys::EDGES, "edge-old", &info.to_string()]);
-    let token = world.token_with("cam", Role::Play, |claims| claims.ip = Some([127, 0, 0, 1].into()));
-    let query = format!("?token={token}");
-    until("old URLs are handed out", || async { world.viewer(0, &query).await.starts_with("/live/cam.m3u8?v=") }).await;
-    let own = world.viewer(0, &query).await;
-    let relayed = List::of(world.get(0, &own).await).await;
-    assert_eq!(relayed.uris, [own.replace("/live/cam.m3u8", "cam.1.3.ts")], "the value stays bound to the address");
-    assert_eq!(world.concatenate(0, &relayed).await, b"/live/cam.1.3.ts");
-    refused(world.get(0, "/live/cam.1.%2e%2e%2fmetrics.ts").await, 404, "segment-not-found").await;
-
-    old_edge.abort();
-    let native = world.reload_until(0, &own, |list| list.seconds() > 5.5).await;
-    assert!(native.number("#EXT-X-MEDIA-SEQUENCE") > relayed.number("#EXT-X-MEDIA-SEQUENCE"));
-    assert_eq!(decode(world.concatenate(0, &native).await).0, 60);
 }

@@ -2,11 +2,11 @@
 
 use super::helpers::{
     World,
-    control::{Does, FakeControl, body, ticket, world},
+    control::{Does, FakeControl, body, ticket, ticket_by, world},
     until,
 };
 use futures_util::{StreamExt as _, stream};
-use proto::session::Role;
+use proto::session::{Protocol, Role};
 use std::time::{Duration, Instant};
 
 const YES: &str = r#"{"code":0}"#;
@@ -118,7 +118,7 @@ async fn other_edges_hear_of_a_stream_that_only_the_journal_knows() {
     let control = FakeControl::unavailable().await;
     let mut world = world(&[&control], &[]).await;
     let second = world.add_edge().await;
-    let param = format!("?kst={}", ticket(Role::Publish, 1, 1, 30));
+    let param = format!("?kst={}", ticket_by(Protocol::Webrtc, Role::Publish, [1; 16], 1, 30));
     assert_eq!(world.code("on_publish", "c1", &param).await, 0);
     let play = super::helpers::sdp::fixture("play.sdp");
     until("the other edge sends viewers to the node", || async {

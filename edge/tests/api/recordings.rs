@@ -82,17 +82,22 @@ impl World {
     /// A complete recording of these RTMP publishes.
     async fn recorded(folder: &Folder, settings: &[(&str, &str)], publishes: &[&[Tag]]) -> Self {
         let ((world, _nodes), mut recorded) = (Self::with_store(folder, settings).await, 0.0);
+        let mut last = None;
         for tags in publishes {
             let mut publisher = world.publish_rtmp().await;
             world.truth.record(ID, "cam", RecordingTask::Record);
             publisher.send_tags(tags).await;
             recorded = world.has_recorded(0, recorded + seconds(tags)).await.seconds();
+            last = world.broker(0).cluster.replica.placements(|all| all.get(&"cam".parse().unwrap()).cloned());
             drop(publisher);
             until("the stream is offline", || async {
                 world.broker(0).cluster.replica.placements(|all| all.is_empty())
             })
             .await;
         }
+        // As control-api does. The dates of a publisher that was faster than real time are later than its end.
+        let ended = last.map(|placement| proto::internal::EndedPublish { placement, ended_ms: kit::clock::unix_ms() });
+        world.truth.recordings(|all| all.details().ended = ended);
         assert_eq!(world.finish().await.gaps, 0);
         world
     }

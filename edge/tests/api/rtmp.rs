@@ -47,10 +47,9 @@ async fn a_publisher_s_media_reaches_the_node_as_it_was_sent() {
         assert_eq!((message.header.timestamp, message.payload.len()), (stamp, len));
         assert!(at % 2 == 1 || message.payload[2..].iter().all(|byte| u32::from(*byte) == frame));
     }
-    until("the packager pulls", || async { nodes[0].players() == 1 }).await;
     let names = nodes[0].names();
-    assert_eq!(names.len(), 4, "releaseStream, FCPublish, publish and play");
-    assert!(names[..3].iter().all(|name| *name == names[0]));
+    assert_eq!(names.len(), 3, "releaseStream, FCPublish and publish");
+    assert!(names.iter().all(|name| *name == names[0]));
     assert!(names.iter().all(|name| name.starts_with("cam?kst=") && !name.contains("token")));
 }
 

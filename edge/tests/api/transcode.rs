@@ -20,7 +20,7 @@ use std::{os::unix::fs::PermissionsExt as _, time::Duration};
 use tokio::time::{Instant, sleep_until};
 
 const LEGACY_CODECS: &str = "-c:v flv1 -c:a pcm_alaw -ar 8000";
-const LARGE: &str = "-s 320x180";
+const LARGE: &str = "-s 320x180 -aspect 16:9";
 
 /// Sends at four times real time, which the transcoder and the pacer follow.
 async fn send(publisher: &mut Caller, tags: &[Tag]) {
@@ -56,7 +56,7 @@ async fn other_codecs_play_as_h264_and_aac() {
     assert!(media.video && media.audio && media.webrtc && !media.unplayable_video && !media.unplayable_audio);
     let list = world.reload_until(0, &world.viewer(0, "").await, |list| list.seconds() > 5.9).await;
     let (video, audio) = decode(world.concatenate(0, &list).await);
-    assert!(video >= 60 && audio >= 275, "{video} video and {audio} audio frames");
+    assert!(video >= 60 && audio >= 275, "{video} video and {audio} audio frames in {}", list.text);
     drop(publisher);
     until("ffmpeg has exited", || async { metric(&world, 0, "keystone_edge_transcode_jobs").await == "0" }).await;
 }
@@ -124,12 +124,11 @@ async fn ladder_runs_on_an_edge_with_room_and_matches_its_source() {
     assert_eq!(metric(&world, 0, "keystone_edge_transcode_jobs").await, "1");
     let [source, small] = &variants(&world, 0, 7.9).await[..] else { panic!("not two variants") };
     let timing = |list: &List| {
-        let lines = list.text.lines().filter(|line| line.starts_with("#EXTINF") || line.starts_with("#EXT-X-PROGRAM"));
-        lines.map(str::to_owned).collect::<Vec<_>>()
+        let segments = list.parsed.segments.values().filter(|segment| !segment.is_gap);
+        segments.map(|segment| (segment.date, segment.duration)).collect::<Vec<_>>()
     };
-    let skipped =
-        usize::try_from(small.number("#EXT-X-MEDIA-SEQUENCE") - source.number("#EXT-X-MEDIA-SEQUENCE")).unwrap();
-    assert_eq!(timing(small)[..8], timing(source)[2 * skipped..][..8]);
+    let skipped = usize::try_from(small.first_sequence() - source.first_sequence()).unwrap();
+    assert_eq!(timing(small)[..4], timing(source)[skipped..][..4]);
     let file = world.concatenate(0, small).await;
     assert!(file == world.concatenate(ingest, small).await);
     let (video, audio) = decode(file);
@@ -149,9 +148,8 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o700)).unwrap();
     let (world, _nodes) = World::with_media(1, &[("EDGE_FFMPEG", program.to_str().unwrap())]).await;
     world.truth.set_transcoding(&[Rendition::P144], true);
-    let (mut publisher, tags) = (world.publish_rtmp().await, clip(32, LARGE));
-    let (before, rest) = split(&tags, 23_000);
-    let (after, without) = split(rest, 29_000);
+    let (mut publisher, tags) = (world.publish_rtmp().await, clip(29, LARGE));
+    let (before, after) = split(&tags, 23_000);
     send(&mut publisher, before).await;
     let pid = rustix::process::Pid::from_raw(std::fs::read_to_string(pid).unwrap().trim().parse().unwrap()).unwrap();
     rustix::process::kill_process(pid, rustix::process::Signal::KILL).unwrap();
@@ -160,13 +158,13 @@ async fn ladder_continues_after_ffmpeg_is_killed_and_ends_when_it_is_removed() {
     let [source, small] = [0, 1].map(|index| format!("/live/{}", multivariant.uris[index]));
     let newest = List::of(world.get(0, &source).await).await.next_sequence();
     let list = world.reload_until(0, &small, |list| list.next_sequence() >= newest).await;
+    playlists::check_reports(&multivariant.parsed, &multivariant.uris[1], &list.parsed).unwrap();
     assert!(list.seconds() > 12.0 && !list.text.contains("#EXT-X-DISCONTINUITY\n"), "{}", list.text);
     assert_eq!(decode(world.concatenate(0, &list).await).0, list.uris.len() * 20);
     assert_eq!(metric(&world, 0, "keystone_edge_transcode_failures_total{reason=\"failed\"}").await, "1");
 
-    // The remaining 3 s are too few for the variant to be dropped as lagging.
+    // No frame follows, so only the new setting can remove the variant.
     world.truth.set_transcoding(&[], true);
-    send(&mut publisher, without).await;
     until("the variant is gone", || async { world.get(0, &small).await.status() == 404 }).await;
     assert_eq!(world.get(0, &source).await.status(), 200);
     std::fs::remove_dir_all(folder).unwrap();
@@ -211,10 +209,12 @@ async fn compete(first: &str, second: &str, budgets: &[&str]) {
             jobs_until(&world, ["a1", "cam"]).await;
             let failures = "keystone_edge_transcode_failures_total{reason=\"no_capacity\"}";
             assert_ne!(metric(&world, edge, failures).await, "0");
-            let multivariant = List::of(world.get(edge, "/live/cam.m3u8").await).await;
+            // While a conversion waits for room, the audio plays alone.
+            let multivariant = world.reload_until(edge, "/live/cam.m3u8", |list| list.text.contains("avc1")).await;
             assert_eq!(multivariant.uris.len(), if second == LARGE { 2 } else { 1 }, "{}", multivariant.text);
             let smallest = format!("/live/{}", multivariant.uris.last().unwrap());
-            let list = world.reload_until(edge, &smallest, |list| list.seconds() > 3.9).await;
+            let list = world.reload_until(edge, &smallest, |list| list.last_section().seconds() > 3.9).await;
+            let list = list.last_section();
             assert!(decode(world.concatenate(edge, &list).await).0 >= 20, "{}", list.text);
         };
         tokio::select! {

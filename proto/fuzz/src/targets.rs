@@ -32,6 +32,7 @@ pub(crate) type Target = (&'static str, fn(&[u8]));
 /// Every target.
 pub(crate) const ALL: &[Target] = &[
     ("aac", media::aac),
+    ("bridge", media::bridge),
     ("cmaf", hls::fragments),
     ("gossip", gossip::run),
     ("h264", media::h264),

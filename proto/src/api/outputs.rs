@@ -25,6 +25,9 @@ pub struct Output {
     /// The platform's server.
     pub url: String,
     pub enabled: bool,
+    /// The least SRT latency, if it was set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency_ms: Option<u32>,
     pub state: OutputState,
     /// Why it failed last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -52,6 +55,10 @@ pub struct CreateOutput {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(min_length = 10, max_length = 79)]
     pub passphrase: Option<String>,
+    /// The least SRT latency, 20 to 8,000; by default 120. Use at least four times the round trip. RTMP ignores it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 20, maximum = 8000)]
+    pub latency_ms: Option<u32>,
 }
 
 /// `PATCH /v1/streams/{stream}/outputs/{output}`. Absent fields stay unchanged.
@@ -73,6 +80,10 @@ pub struct UpdateOutput {
     /// The SRT passphrase; an empty string removes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<String>,
+    /// The least SRT latency, 20 to 8,000.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 20, maximum = 8000)]
+    pub latency_ms: Option<u32>,
 }
 
 hide!(CreateOutput, UpdateOutput);

@@ -4,7 +4,7 @@ use super::{BroadcastEnd, HealthStatus, Ingest, IssuedToken, LiveMedia, Playback
 use crate::{
     ids::{BroadcastId, NodeId, SessionId, StreamId, UserId},
     session::{EndReason, Protocol},
-    stream::Visibility,
+    stream::{Latency, Visibility},
 };
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -39,6 +39,9 @@ pub struct CreateStream {
     /// Smaller renditions to transcode, without `source`. Empty for none; absent or null for the installation's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ladder: Option<Vec<Rendition>>,
+    /// The latency of HLS. Absent or null for the installation's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency: Option<Latency>,
 }
 
 /// `PATCH /v1/streams/{id}`: what is absent stays.
@@ -72,6 +75,10 @@ pub struct UpdateStream {
     #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<Rendition>>)]
     pub ladder: Option<Option<Vec<Rendition>>>,
+    /// The latency of HLS; null for the installation's default. Applies to new viewers of a live stream too.
+    #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Latency>)]
+    pub latency: Option<Option<Latency>>,
 }
 
 /// A stream.
@@ -119,6 +126,9 @@ pub struct Stream {
     /// Its own ladder, largest first. Absent if it uses `default_ladder` of `GET /v1/site`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ladder: Option<Vec<Rendition>>,
+    /// Its own HLS latency. Absent if it uses `default_latency` of `GET /v1/site`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub latency: Option<Latency>,
     /// Present while somebody publishes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Live>,

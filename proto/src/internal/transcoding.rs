@@ -1,6 +1,6 @@
 //! `POST /internal/v1/transcoding`: an edge asks what its live streams may have transcoded.
 
-use crate::{StreamId, UserId, api::Rendition};
+use crate::{StreamId, UserId, api::Rendition, stream::Latency};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,4 +23,7 @@ pub struct TranscodingPolicy {
     /// Accounts share an edge's budget. A control-api of version 0.2 leaves this out.
     #[serde(default)]
     pub owner: Option<UserId>,
+    /// The stream's own setting, or else the installation's. A control-api of version 0.2 leaves this out.
+    #[serde(default)]
+    pub latency: Option<Latency>,
 }

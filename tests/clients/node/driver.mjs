@@ -64,7 +64,8 @@ async function inject(tab, file, name) {
   await tab.addScriptTag({ content: bundles.get(file) });
 }
 
-const browser = await launchChromium(FLAGS, { light: true });
+// The studio of a site gets no camera in the headless shell.
+const browser = await launchChromium(FLAGS, { light: !site });
 const latencyMs = await outputLatency();
 
 /** @type {import("playwright-core").Page[]} */
@@ -105,6 +106,8 @@ async function pressGoLive(tab, url, account) {
     await tab.getByRole("heading", { name: "My streams" }).waitFor();
     signedIn.add(tab);
   }
+  // In a small window the studio has the layout for phones.
+  await tab.setViewportSize({ width: 1024, height: 768 });
   await tab.goto(url);
   await cameraOn(tab);
   await tab.getByRole("button", { name: "Go live" }).click();

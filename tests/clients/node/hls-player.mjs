@@ -6,10 +6,11 @@
  * SECONDS count from the first moving frame. FILE gets the decoded frames and audio, in the format of `Samples` in
  * tests/trials/src/matrix/browser.rs. After a failure, the last line of standard error is its reason.
  */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, constants, existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import http from "node:http";
+import net from "node:net";
 import { tmpdir } from "node:os";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,6 +20,8 @@ const AUDIO_CHUNK_MS = 100;
 /** Includes starting a browser with a new profile. */
 const START_TIMEOUT_MS = 45_000;
 const POLL_INTERVAL_MS = 100;
+/** VLC does not run as root. */
+const NOBODY = 65_534;
 const LIBRARIES = {
   hls: "../../../web/node_modules/hls.js/dist/hls.min.js",
   shaka: "node_modules/shaka-player/dist/shaka-player.compiled.js",
@@ -62,10 +65,11 @@ async function until(what, holds, timeoutMs = START_TIMEOUT_MS) {
  * @param {string} program
  * @param {string[]} args
  * @param {(number | "pipe")[]} outputs descriptors from 1 on
+ * @param {number} [uid]
  * @returns {import("node:stream").Readable[]} the pipes, by descriptor
  */
-function start(program, args, outputs = [2, 2]) {
-  const child = spawn(program, args, { env, detached: true, stdio: ["ignore", ...outputs] });
+function start(program, args, outputs = [2, 2], uid = undefined) {
+  const child = spawn(program, args, { env, uid, detached: true, stdio: ["ignore", ...outputs] });
   child.on("error", () => fail(`${program} is not installed: run tests/clients/setup players`));
   child.on("exit", (code, signal) => fail(`${program} exited with ${code ?? signal}`));
   children.push(child);
@@ -81,7 +85,7 @@ function readChunks(pipe, bytes, take) {
 
 /** Starts a private sound server, and records what is played on it. @returns {Promise<void>} */
 async function recordAudio() {
-  const modules = ["module-null-sink rate=48000 norewinds=1", `module-native-protocol-unix socket=${home}/audio`];
+  const modules = ["module-null-sink rate=48000 norewinds=1", `module-native-protocol-unix socket=${home}/audio auth-anonymous=1`];
   start("pulseaudio", ["-n", "--exit-idle-time=-1", "--realtime=no", "--log-level=error", ...modules.map((module) => `--load=${module}`)]);
   await until("sound server", () => existsSync(`${home}/audio`));
   const format = ["--format=s16le", `--rate=${SAMPLE_RATE}`, "--channels=2", `--latency-msec=${AUDIO_CHUNK_MS}`];
@@ -158,6 +162,48 @@ function gstreamer(element) {
   readChunks(pipe, WIDTH * HEIGHT, (pixels) => samples.frames.push([Date.now(), 0, pixels]));
 }
 
+/** mpv's terminal output presents each frame on time, as one colour code per pixel. */
+function mpv() {
+  const output = ["--vo=tct", "--vo-tct-algo=plain", `--vo-tct-width=${WIDTH}`, `--vo-tct-height=${HEIGHT}`, "--keepaspect=no"];
+  const [, pipe] = start("mpv", ["--really-quiet", "--ao=pulse", `--vf=scale=${WIDTH}:${HEIGHT}:flags=neighbor`, ...output, url], ["pipe", 2]);
+  let rest = "";
+  /** @type {number[]} */
+  const pixels = [];
+  pipe.on("data", (data) => {
+    const codes = (rest + data).split("m");
+    rest = codes.pop();
+    for (const code of codes) {
+      const green = /\[48;2;\d+;(\d+);\d+$/.exec(code)?.[1];
+      if (green && pixels.push(Number(green)) === WIDTH * HEIGHT) samples.frames.push([Date.now(), 0, Buffer.from(pixels.splice(0)).toString("base64")]);
+    }
+  });
+}
+
+/** VLC writes each frame that it presents to a FIFO, in the YUV4MPEG2 format. */
+function vlc() {
+  const fifo = `${home}/video`;
+  execFileSync("mkfifo", ["-m", "666", fifo]);
+  chmodSync(home, 0o777);
+  const output = ["--aout=pulse", "--vout=yuv", "--yuv-yuv4mpeg2", `--yuv-file=${fifo}`, "--no-video-title-show"];
+  start("vlc", ["--intf=dummy", "--no-dbus", "--play-and-exit", ...output, url], [2, 2], process.getuid() === 0 ? NOBODY : undefined);
+  let [data, width, height] = [Buffer.alloc(0), 0, 0];
+  new net.Socket({ fd: openSync(fifo, constants.O_RDWR | constants.O_NONBLOCK), writable: false }).on("data", (chunk) => {
+    data = Buffer.concat([data, chunk]);
+    for (let end = data.indexOf("\n") + 1; end > 0; end = data.indexOf("\n") + 1) {
+      const size = /^YUV4MPEG2 W(\d+) H(\d+)/.exec(data.toString("latin1", 0, end));
+      const next = size ? end : end + width * height * 1.5;
+      if (data.length < next) return;
+      if (size) [width, height] = [Number(size[1]), Number(size[2])];
+      else {
+        /** @type {(pixel: number) => number} */
+        const at = (pixel) => Math.floor(((Math.floor(pixel / WIDTH) + 0.5) * height) / HEIGHT) * width + Math.floor((((pixel % WIDTH) + 0.5) * width) / WIDTH);
+        samples.frames.push([Date.now(), 0, Buffer.from(Array.from({ length: WIDTH * HEIGHT }, (_, pixel) => data[end + at(pixel)])).toString("base64")]);
+      }
+      data = data.subarray(next);
+    }
+  });
+}
+
 /** @type {Record<string, () => Promise<void> | void>} */
 const players = {
   "hls-js": () => servePage("hls").then(chromium),
@@ -167,6 +213,8 @@ const players = {
   webkit: () => servePage("hls").then(webkit),
   playbin: () => gstreamer("playbin"),
   playbin3: () => gstreamer("playbin3"),
+  mpv,
+  vlc,
 };
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => fail("interrupted"));

@@ -1,6 +1,7 @@
 //! An edge-gateway: publishers and viewers by way of it, and its replica of all live placements.
 
 mod liveness;
+mod packager;
 pub(crate) mod publisher;
 mod pull;
 
@@ -49,11 +50,16 @@ pub(crate) struct Edge {
     /// Clients whose media goes through it: node, run, client.
     pub(crate) relays: Vec<(usize, ServiceId, u32)>,
     pub(crate) ingests: BTreeMap<SessionId, publisher::Ingest>,
-    /// The node and instance that each stream is pulled from.
-    pub(crate) pulls: BTreeMap<StreamId, (usize, ServiceId)>,
+    pub(crate) pulls: BTreeMap<StreamId, pull::Input>,
+    /// The streams that it packages.
+    pub(crate) packaged: BTreeMap<StreamId, media::hls::election::Term>,
     /// Instances that have failed this edge's probe.
     failed: BTreeSet<ServiceId>,
     liveness: Liveness,
+}
+
+fn id(e: usize) -> EdgeId {
+    EdgeId::parse(&format!("e{e}")).expect("a letter and digits are an id")
 }
 
 /// Measures the edge's timers while it is overloaded. At other times they are punctual, and one sample per refresh is enough.
@@ -79,6 +85,7 @@ pub(crate) fn start(sim: &Sim, e: usize) {
     }
     sample_overload(sim, e);
     sim.spawn(Proc::E(e), pull::run(sim.clone(), e));
+    sim.spawn(Proc::E(e), packager::start(sim.clone(), e));
     let task = sim.clone();
     sim.spawn(Proc::E(e), async move {
         let mut count = 0;
@@ -283,7 +290,7 @@ fn new_ticket(
         epoch,
         client: None,
         ufrag_hash: ticket::ufrag_hash(UFRAG),
-        edge: EdgeId::parse(&format!("e{e}")).ok()?,
+        edge: id(e),
         credential: Some(credential),
     })
 }
@@ -340,7 +347,7 @@ async fn open(
 fn report(sim: &Sim, e: usize, node: &NodeId, service: &ServiceId, met: ProbeOutcome) {
     let (task, node) = (sim.clone(), node.clone());
     let report = NodeReport { service: service.clone(), met };
-    let Ok(edge) = EdgeId::parse(&format!("e{e}")) else { return };
+    let edge = id(e);
     sim.spawn(Proc::E(e), async move {
         for c in forward::order(&task) {
             let (there, edge, node, report) = (task.clone(), edge.clone(), node.clone(), report.clone());

@@ -6,7 +6,7 @@
 //!
 //! The same seed gives the same run, step by step. [`run`] runs one.
 
-#[path = "../../../edge/src/replica/placements.rs"]
+#[path = "../../../edge/src/cluster/replica/placements.rs"]
 pub mod placements;
 
 mod check;

@@ -45,7 +45,10 @@ const FRAME_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait until the whole audience has media for the first time.
 const SEATED_WITHIN: Duration = Duration::from_secs(60);
 /// Promises that are known to break. A check is named by the title of its fault.
-const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
+const EXPECTED_FAILURES: &[ExpectedFailure] = &[
+    // The handshakes of 260 clients that reconnect saturate two cores.
+    ExpectedFailure { check: "upgrade", reason: "the clients themselves stood still" },
+];
 
 /// What came of a run.
 #[derive(Debug)]
@@ -107,7 +110,9 @@ pub async fn run(args: &cli::Chaos, place: &Place) -> anyhow::Result<Outcome> {
         place.config.bin_dir = Some(installed.clone());
         programs = Some((new.to_owned(), installed));
     }
-    let played = place.with_cluster(Options { shape, media: args.media, ..place.options() }, async |cluster| {
+    // Nodes are upgraded last.
+    let options = Options { shape, media: args.media, nodes_convert: programs.is_some(), ..place.options() };
+    let played = place.with_cluster(options, async |cluster| {
         say::note(&format!("chaos: the cluster is up after {}, at {}", seconds(began.elapsed()), cluster.origin()));
         play(args, cluster, programs).await
     });

@@ -76,6 +76,9 @@ pub struct Matrix {
     /// Only these cases, as named in docs/matrix.md, and the control. `srt-*` selects by prefix.
     #[arg(long, value_name = "CASE", value_delimiter = ',')]
     pub only: Vec<String>,
+    /// Publish these media files instead, and compare each output with FFmpeg's decode of the file.
+    #[arg(long, value_name = "FILE", num_args = 1..)]
+    pub file: Vec<PathBuf>,
     /// How many cases play at once. Each needs more than one core.
     #[arg(long, value_name = "N", default_value_t = default_jobs(), value_parser = clap::value_parser!(u16).range(1..=16))]
     pub jobs: u16,
@@ -155,6 +158,8 @@ pub enum HlsPlayer {
     Ffmpeg,
     Playbin,
     Playbin3,
+    Vlc,
+    Mpv,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

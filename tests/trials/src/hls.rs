@@ -37,6 +37,7 @@ impl Follower {
         let follower = Self { http, edges, uri: String::new(), playlist: Playlist::default(), position: None };
         let multivariant = follower.get(0, uri).await?;
         let text = str::from_utf8(&multivariant)?;
+        playlists::check(text)?;
         let start = text.match_indices("#EXT-X-STREAM-INF:").nth(index).map_or(text.len(), |(start, _)| start);
         Ok(Self { uri: variant(&text[start..])?.to_owned(), ..follower })
     }
@@ -56,7 +57,9 @@ impl Follower {
         self.edges.rotate_left(1);
         let blocking = self.position.filter(|_| self.playlist.has_parts);
         let uri = blocking.map_or_else(|| self.uri.clone(), |position| position.blocking(&self.uri));
-        self.playlist = Playlist::parse(str::from_utf8(&self.get(0, &uri).await?)?)?;
+        let text = String::from_utf8(self.get(0, &uri).await?.into())?;
+        playlists::check(&text)?;
+        self.playlist = Playlist::parse(&text)?;
         let media = self.playlist.since(self.position)?;
         if media.is_empty() {
             tokio::time::sleep(RELOAD_INTERVAL).await;

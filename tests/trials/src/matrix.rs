@@ -9,9 +9,11 @@ mod cell;
 mod checks;
 pub mod clients;
 mod clip;
+mod compare;
 mod documented;
 mod dropout;
 pub(crate) mod ffmpeg;
+mod file;
 mod flv;
 mod judge;
 mod lab;
@@ -77,7 +79,7 @@ pub async fn command(args: cli::Matrix, config: Config) -> anyhow::Result<ExitCo
 async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
     let began = Instant::now();
     let mut outcome = Outcome { cores: std::thread::available_parallelism()?.get(), ..Outcome::default() };
-    let cases = place.cancel.run_until_cancelled(prepare(&args.only, place, &mut outcome)).await;
+    let cases = place.cancel.run_until_cancelled(prepare(args, place, &mut outcome)).await;
     let cases = cases.ok_or(ClusterError::Cancelled)??;
     std::fs::create_dir_all(&place.data)?;
     let browser = Browser::start(&place.root, &place.data.join("browser.log"), args.jobs * 2 + 1).await?;
@@ -108,8 +110,15 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
 }
 
 /// Selects the cases, the control first, and encodes their clips before anything has to run in real time.
-async fn prepare(only: &[String], place: &Place, outcome: &mut Outcome) -> anyhow::Result<Vec<Case>> {
-    let mut cases = cases::select(cases::all(&documented::find(&place.root)?), only)?;
+async fn prepare(args: &cli::Matrix, place: &Place, outcome: &mut Outcome) -> anyhow::Result<Vec<Case>> {
+    let mut cases = Vec::new();
+    if args.file.is_empty() || !args.only.is_empty() {
+        cases = cases::select(cases::all(&documented::find(&place.root)?), &args.only)?;
+    }
+    for path in &args.file {
+        let case = file::case(path, &place.data.join("reference")).await;
+        cases.push(case.with_context(|| format!("--file {}", path.display()))?);
+    }
     cases.insert(0, cases::control());
     for (path, remedy) in
         [("web/dist/index.html", "make web"), ("tests/clients/node/node_modules", "tests/clients/setup matrix")]

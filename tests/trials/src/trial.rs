@@ -52,7 +52,11 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        drop(std::fs::remove_dir_all(&self.0));
+        if std::thread::panicking() {
+            say::note(&format!("the logs of the failed test are kept in {}", self.0.display()));
+        } else {
+            drop(std::fs::remove_dir_all(&self.0));
+        }
     }
 }
 

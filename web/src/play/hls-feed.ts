@@ -1,4 +1,4 @@
-/** One HLS session on a media element: through hls.js, or natively where there are no Media Source Extensions (iPhone). */
+/** One HLS session on a media element: through hls.js, or natively where there are no Media Source Extensions (iOS before 17). */
 import type Hls from "hls.js/light";
 import { Problem } from "../../rtc/src/problem";
 import { common } from "../text/common";
@@ -31,7 +31,25 @@ export async function loadFeed(): Promise<
 > {
   const { default: Library } = await import("hls.js/light");
   return (video, url, audioOnly, lost) =>
-    Library.isSupported() ? libraryFeed(Library, video, url, audioOnly, lost) : nativeLiveFeed(video, url, lost);
+    Library.isSupported()
+      ? libraryFeed(Library, video, url, audioOnly, lost)
+      : nativeLiveFeed(video, forNative(url), lost);
+}
+
+/** Native players and AirPlay receivers need segments that start with a keyframe. */
+function forNative(playlist: string): string {
+  const url = new URL(playlist, location.href);
+  url.searchParams.delete("segments");
+  return url.href;
+}
+
+/** On iOS, hls.js uses a managed media source and turns off AirPlay. A second source that a receiver can load turns it on again. */
+function offerAirPlay(video: HTMLVideoElement, url: string): () => void {
+  if (!video.querySelector("source") || !("webkitShowPlaybackTargetPicker" in video)) return () => undefined;
+  const source = Object.assign(document.createElement("source"), { src: forNative(url), type: NATIVE });
+  video.append(source);
+  video.disableRemotePlayback = false;
+  return () => source.remove();
 }
 
 /** Returns to the live edge after a pause. The seekable range already leaves out the playlist's hold-back. */
@@ -100,6 +118,7 @@ function libraryFeed(
   followPlaylist(Library, hls, video, feed, lost);
   hls.loadSource(url);
   hls.attachMedia(video);
+  hls.once(Library.Events.DESTROYING, offerAirPlay(video, url));
   return feed;
 }
 
@@ -175,10 +194,12 @@ function followLiveEdge({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElemen
 /** Notices when the playlist ends, stops growing, or has no segment in common with the previous one of its variant. */
 function followPlaylist({ Events }: typeof Hls, hls: Hls, video: HTMLVideoElement, feed: Feed, lost: () => void): void {
   let previous: { startSN: number; endSN: number; level: number } | undefined;
-  hls.on(Events.LEVEL_UPDATED, (_, { level, details: { live, advanced, edge, targetduration, startSN, endSN } }) => {
+  hls.on(Events.LEVEL_UPDATED, (_, { level, details }) => {
+    const { live, advanced, edge, targetduration, startSN, endSN, fragments, partList } = details;
+    const endsWithGap = fragments.at(-1)?.gap && (partList?.at(-1)?.fragment.sn ?? 0) <= endSN;
     if (previous?.level !== level) previous = undefined;
     feed.ended ||= !live;
-    if (!advanced && edge - video.currentTime < targetduration) feed.starvedAt = performance.now();
+    if (endsWithGap || (!advanced && edge - video.currentTime < targetduration)) feed.starvedAt = performance.now();
     if (previous && (startSN > previous.endSN + 1 || endSN < previous.startSN)) queueMicrotask(lost);
     previous = { startSN, endSN, level };
   });

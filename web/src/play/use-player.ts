@@ -280,7 +280,7 @@ function useSession(
           : lazySession(import("./hls"), onState, ({ playHls }) =>
               playHls(
                 element,
-                onServer(`${LIVE_BASE}/${id}.m3u8`, server),
+                onServer(`${LIVE_BASE}/${id}.m3u8?segments=short`, server),
                 hlsToken,
                 onState,
                 setRates,

@@ -167,6 +167,7 @@ mod tests {
             session: SessionId::from_bytes([1; 16]),
             protocol: Protocol::Webrtc,
             since_ms: 900,
+            edge: None,
         });
         let mut route = placed(stream, placement, 1_000);
         explained(&mut route, &known);

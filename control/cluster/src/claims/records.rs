@@ -216,6 +216,7 @@ impl Held {
             session: self.session,
             protocol: self.protocol,
             since_ms: self.since_ms,
+            edge: self.edge.clone(),
         }
     }
 

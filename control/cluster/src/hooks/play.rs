@@ -148,6 +148,7 @@ impl<P: HookPorts> Hooks<P> {
             session,
             protocol: Protocol::Webrtc,
             since_ms: self.ports.unix_ms(),
+            edge: None,
         };
         Ok(Facts { owner: home.and_then(|home| home.owner), visibility: None, placement, session: known })
     }

@@ -8,14 +8,14 @@ use proto::{
 };
 use uuid::Uuid;
 
-const COLUMNS: &str = "id, name, url, enabled, created_at, kbps, error,
+const COLUMNS: &str = "id, name, url, enabled, latency_ms, created_at, kbps, error,
     CASE WHEN enabled AND lease_until > now() THEN state ELSE 'off' END AS state";
 
 fn output(row: &Row) -> StoreResult<Output> {
     let state = column(row, "state")?;
     let (kbps, error) =
         if state == OutputState::Off { (0, None) } else { (column(row, "kbps")?, column(row, "error")?) };
-    read!(row, Output { state: state, kbps: kbps, error: error, id, name, url, enabled, created_at })
+    read!(row, Output { state: state, kbps: kbps, error: error, id, name, url, enabled, latency_ms, created_at })
 }
 
 /// Of a stream, oldest first.
@@ -41,9 +41,8 @@ pub async fn insert(
 
 /// Reads an output's destination, and locks it until the transaction ends.
 pub async fn lock(db: &impl Db, stream: &StreamId, id: Uuid) -> StoreResult<Option<Leased>> {
-    let sql =
-        "SELECT id, stream_id AS stream, url, stream_key FROM outputs WHERE stream_id = $1 AND id = $2 FOR UPDATE";
-    db.run(sql, &[stream, &id]).await?.first(|row| read!(row, Leased { id, stream, url, stream_key }))
+    let sql = "SELECT id, stream_id AS stream, url, stream_key, latency_ms FROM outputs WHERE stream_id = $1 AND id = $2 FOR UPDATE";
+    db.run(sql, &[stream, &id]).await?.first(|row| read!(row, Leased { id, stream, url, stream_key, latency_ms }))
 }
 
 /// Sets the destination, and clears the state reported for the old one.
@@ -53,11 +52,18 @@ pub async fn redirect(db: &impl Db, id: Uuid, url: &str, stream_key: &[u8]) -> S
     db.run(sql, &[&id, &url, &stream_key]).await.map(drop)
 }
 
-pub async fn update(db: &impl Db, id: Uuid, name: Option<&str>, enabled: Option<bool>) -> StoreResult<Output> {
+pub async fn update(
+    db: &impl Db,
+    id: Uuid,
+    name: Option<&str>,
+    enabled: Option<bool>,
+    latency_ms: Option<u32>,
+) -> StoreResult<Output> {
     let sql = format!(
-        "UPDATE outputs SET name = coalesce($2, name), enabled = coalesce($3, enabled) WHERE id = $1 RETURNING {COLUMNS}"
+        "UPDATE outputs SET name = coalesce($2, name), enabled = coalesce($3, enabled), latency_ms = coalesce($4, latency_ms)
+         WHERE id = $1 RETURNING {COLUMNS}"
     );
-    db.run(&sql, &[&id, &name, &enabled]).await?.one(output)
+    db.run(&sql, &[&id, &name, &enabled, &latency_ms]).await?.one(output)
 }
 
 pub async fn disable_all(db: &impl Db, stream: &StreamId) -> StoreResult<()> {
@@ -87,6 +93,7 @@ pub struct Leased {
     pub stream: StreamId,
     pub url: String,
     pub stream_key: Vec<u8>,
+    pub latency_ms: Option<u32>,
 }
 
 /// Renews an edge's outputs while their streams are live or wait for an encoder, and gives it up to `room` more.
@@ -103,9 +110,9 @@ pub async fn lease(db: &impl Db, edge: &EdgeId, room: u64) -> StoreResult<Vec<Le
                FROM claims c WHERE c.stream_id = o.stream_id AND o.enabled
                  AND (c.state = 'live' OR EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = o.stream_id AND reconnect_until > now()))
                  AND (o.edge = $1 OR o.id IN (SELECT id FROM due))
-               RETURNING o.id, o.stream_id AS stream, o.url, o.stream_key";
+               RETURNING o.id, o.stream_id AS stream, o.url, o.stream_key, o.latency_ms";
     let answer = db.run(sql, &[edge, &room, &RECORDING_LEASE_SECONDS, &OTHERS_FIRST_SECONDS]).await?;
-    answer.all(|row| read!(row, Leased { id, stream, url, stream_key }))
+    answer.all(|row| read!(row, Leased { id, stream, url, stream_key, latency_ms }))
 }
 
 /// Lets any other edge take an edge's outputs at once.

@@ -5,7 +5,7 @@ use crate::domain::stream::Facts;
 use proto::{
     StreamId, UserId,
     api::{Live, Rendition, Stream},
-    stream::Visibility,
+    stream::{Latency, Visibility},
 };
 use std::collections::BTreeMap;
 use time::OffsetDateTime;
@@ -39,7 +39,7 @@ impl StreamRow {
 }
 
 pub(super) const SELECT: &str =
-    "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, u.display_name AS owner_name,
+    "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
         s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
         u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
         coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
@@ -83,7 +83,8 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             starts_at,
             picture,
             record,
-            ladder
+            ladder,
+            latency
         }
     );
     Ok(StreamRow(stream?, column(row, "private_media_ms")?))
@@ -188,6 +189,11 @@ pub async fn record(db: &impl Db, id: &StreamId, record: bool) -> StoreResult<()
 /// `None` selects the installation's default.
 pub async fn set_ladder(db: &impl Db, id: &StreamId, ladder: Option<&[Rendition]>) -> StoreResult<()> {
     db.run("UPDATE streams SET ladder = $2 WHERE id = $1", &[id, &ladder]).await.map(drop)
+}
+
+/// `None` selects the installation's default.
+pub async fn set_latency(db: &impl Db, id: &StreamId, latency: Option<Latency>) -> StoreResult<()> {
+    db.run("UPDATE streams SET latency = $2 WHERE id = $1", &[id, &latency]).await.map(drop)
 }
 
 /// Deletes a stream; false when it is gone already. Its row stays, for history.

@@ -6,7 +6,7 @@ use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
     api::{DeliveryState, EventType, Quota, Rendition, UserRole},
     session::{EndReason, Protocol, Role},
-    stream::Visibility,
+    stream::{Latency, Visibility},
 };
 use serde::{
     Deserialize as _,
@@ -50,7 +50,7 @@ macro_rules! params {
 
 params! {
     TEXT: StreamId | NodeId | ServiceId | ClientId | EdgeId | Email, |id| id.as_str();
-    TEXT: Role | Protocol | EndReason | Visibility, |label| label.as_str();
+    TEXT: Role | Protocol | EndReason | Visibility | Latency, |label| label.as_str();
     TEXT: UserRole, |role| if *role == UserRole::Admin { "admin" } else { "user" };
     UUID: SessionId | UserId | TokenId | BroadcastId | RecordingId, |id| id.uuid();
     INT8: u64, |count| i64::try_from(*count).unwrap_or(i64::MAX);
@@ -145,7 +145,7 @@ macro_rules! texts {
         }
     )+};
 }
-texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition);
+texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
 
 impl<T: Column> Column for Option<T> {

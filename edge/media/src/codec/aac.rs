@@ -2,9 +2,11 @@
 
 mod elements;
 mod guard;
+mod profile;
 mod tables;
 
-pub use guard::ChannelGuard;
+pub use guard::{ChannelGuard, Verdict};
+pub use profile::{Core, NoCore, Part};
 
 use super::audio::{AAC_SAMPLE_RATES, AudioConfig, aac_sample_rate, pack_bits};
 use crate::MediaTime;
@@ -59,8 +61,54 @@ impl Config {
 
     /// HE-AAC decoders upsample a frame that has only the core.
     pub(crate) fn silent_frame(&self) -> Option<Vec<u8>> {
-        let core = [LC << 3 | self.rate_index >> 1, self.rate_index << 7 | self.channel_configuration << 3];
-        AudioConfig::from_aac(&core)?.silent_aac_frame()
+        AudioConfig::from_aac(&self.core(self.channel_configuration))?.silent_aac_frame()
+    }
+
+    /// Whether the bytes look like the configuration of mono or stereo AAC-LC or HE-AAC.
+    pub(crate) fn is_usual(config: &[u8]) -> bool {
+        Self::parse(config)
+            .is_some_and(|config| config.object_type == LC && matches!(config.channel_configuration, 1 | 2))
+    }
+
+    /// The configuration as [`AdtsHeader::config`] has it.
+    pub(crate) const fn in_adts(&self) -> [u8; 2] {
+        let [first, second] = self.core(self.channel_configuration);
+        [first & 7 | self.object_type << 3, second]
+    }
+
+    /// The right configuration for a frame of AAC-LC, if this one confuses mono and stereo.
+    pub(crate) fn with_channels_of(&self, frame: &[u8]) -> Option<[u8; 2]> {
+        let is_plain = self.object_type == LC && self.frame_duration == MediaTime::from_ticks(1_024, self.output_rate);
+        let layout = elements::layout(self, frame).ok().filter(|layout| is_plain && !layout.has_sbr)?;
+        match (self.channel_configuration, layout.channels) {
+            (1, 2) => Some(self.core(2)),
+            (2, 1) => Some(self.core(1)),
+            _ => None,
+        }
+    }
+
+    /// The configuration of AAC-LC frames that came without one. `count` of them last `duration`.
+    pub(crate) fn infer<'a>(
+        duration: MediaTime,
+        count: usize,
+        mut frames: impl Iterator<Item = &'a [u8]>,
+    ) -> Option<[u8; 2]> {
+        let samples = i64::try_from(count).ok()? * 1_024;
+        let error = |(_, rate): &(u8, u32)| (MediaTime::from_ticks(samples, *rate) - duration).abs();
+        let (rate_index, _) = (0..).zip(AAC_SAMPLE_RATES).min_by_key(error)?;
+        let config = Self::parse(&[LC << 3 | rate_index >> 1, rate_index << 7])?;
+        frames.try_fold(None, |known, frame| {
+            let channels = match elements::layout(&config, frame).ok()?.channels {
+                8 => 7,
+                channels => u8::try_from(channels).ok().filter(|channels| (1..=6).contains(channels))?,
+            };
+            Some(Some(config.core(channels))).filter(|found| known.is_none() || known == *found)
+        })?
+    }
+
+    /// The `AudioSpecificConfig` of AAC-LC at the core's sample rate.
+    const fn core(&self, channel_configuration: u8) -> [u8; 2] {
+        [LC << 3 | self.rate_index >> 1, self.rate_index << 7 | channel_configuration << 3]
     }
 
     pub(crate) fn to_adts(&self, frame: &[u8]) -> Option<Vec<u8>> {

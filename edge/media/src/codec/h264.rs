@@ -1,16 +1,16 @@
 //! H.264 parameter sets and slice types (ITU-T H.264, 7.3).
 
 mod framing;
+mod repeat;
+mod sps;
 
+pub(crate) use framing::split_at_start_code;
 pub use framing::{DecoderConfig, annex_b_to_sample, annex_b_units, is_idr};
+pub(crate) use repeat::{is_repeat, repeat};
+pub(crate) use sps::{Sps, display_width};
 
-use h264_reader::{
-    nal::{
-        Nal as _, RefNal,
-        sps::{ChromaFormat, FrameMbsFlags, SeqParameterSet},
-    },
-    rbsp::{BitRead as _, BitReader, ByteReader},
-};
+use h264_reader::rbsp::{BitRead as _, BitReader, ByteReader};
+use std::io::Read as _;
 
 const NON_IDR_SLICE: u8 = 1;
 pub(super) const IDR_SLICE: u8 = 5;
@@ -20,55 +20,11 @@ pub(super) const PPS: u8 = 8;
 const RECOVERY_POINT: u8 = 6;
 /// An SEI with a `recovery_frame_cnt` of 0 and no `exact_match_flag` (D.1.8).
 pub(crate) const IMMEDIATE_RECOVERY: &[u8] = &[SEI, RECOVERY_POINT, 1, 0x84, 0x80];
-/// Longer sequence parameter sets are not parsed. Real ones have less than 1 KiB, including scaling matrices.
-const SPS_LEN_MAX: usize = 4096;
-
-/// What a sequence parameter set says about the video.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct VideoConfig {
-    pub(crate) profile: Option<&'static str>,
-    pub(crate) width: u32,
-    pub(crate) height: u32,
-    pub(crate) interlaced: bool,
-    /// How the format differs from progressive 8-bit 4:2:0, which every decoder supports.
-    pub(crate) unusual_format: Option<&'static str>,
-}
-
-impl VideoConfig {
-    fn parse(nal: &[u8]) -> Option<Self> {
-        if unit_type(nal) != SPS || nal.len() > SPS_LEN_MAX {
-            return None;
-        }
-        let sps = SeqParameterSet::from_bits(RefNal::new(nal, &[], true).rbsp_bits()).ok()?;
-        let (width, height) = sps.pixel_dimensions().ok()?;
-        let profile = match u8::from(sps.profile_idc) {
-            66 if sps.constraint_flags.flag1() => Some("Constrained Baseline"),
-            66 => Some("Baseline"),
-            77 => Some("Main"),
-            88 => Some("Extended"),
-            100 => Some("High"),
-            110 => Some("High 10"),
-            122 => Some("High 4:2:2"),
-            244 => Some("High 4:4:4"),
-            _ => None,
-        };
-        let interlaced = matches!(sps.frame_mbs_flags, FrameMbsFlags::Fields { .. });
-        let unusual_format = match sps.chroma_info.chroma_format {
-            ChromaFormat::YUV444 => Some("4:4:4"),
-            ChromaFormat::YUV422 => Some("4:2:2"),
-            ChromaFormat::Monochrome => Some("4:0:0"),
-            ChromaFormat::Invalid(_) => return None,
-            ChromaFormat::YUV420 if sps.chroma_info.bit_depth_luma_minus8 > 0 => Some("deeper than 8 bits"),
-            ChromaFormat::YUV420 => interlaced.then_some("interlaced"),
-        };
-        Some(Self { profile, width, height, interlaced, unusual_format })
-    }
-}
 
 /// A NAL unit that matters for inspection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Nal {
-    Sps(VideoConfig),
+    Sps(Sps),
     IdrSlice,
     /// An intra slice of a frame that is not an IDR frame.
     ISlice,
@@ -84,7 +40,7 @@ impl Nal {
     pub(crate) fn parse(nal: &[u8]) -> Option<Self> {
         let (header, body) = nal.split_first()?;
         if header & 0x1F == SPS {
-            return VideoConfig::parse(nal).map(Self::Sps);
+            return Sps::parse(nal).map(Self::Sps);
         }
         Self::parse_start(header & 0x1F, body)
     }
@@ -93,7 +49,7 @@ impl Nal {
     pub(crate) fn parse_start(unit_type: u8, body: &[u8]) -> Option<Self> {
         match unit_type {
             IDR_SLICE => Some(Self::IdrSlice),
-            SEI if body.first() == Some(&RECOVERY_POINT) => Some(Self::RecoveryPoint),
+            SEI if recovery_point(body).is_some() => Some(Self::RecoveryPoint),
             SEI if has_captions(body) => Some(Self::Captions),
             NON_IDR_SLICE => {
                 let mut bits = BitReader::new(ByteReader::without_skip(body));
@@ -110,8 +66,24 @@ impl Nal {
 }
 
 /// Whether the unit is a recovery point with a `recovery_frame_cnt` above 0, as in intra refresh.
-pub(crate) const fn is_gradual_recovery(nal: &[u8]) -> bool {
-    matches!(nal, [SEI, RECOVERY_POINT, _, 0..0x80, ..])
+pub(crate) fn is_gradual_recovery(nal: &[u8]) -> bool {
+    matches!(nal, [SEI, messages @ ..] if recovery_point(messages).is_some_and(|first| first < 0x80))
+}
+
+/// The first byte of an SEI's last recovery point. Broadcast encoders put other messages before it.
+fn recovery_point(messages: &[u8]) -> Option<u8> {
+    let mut bytes = ByteReader::without_skip(messages).bytes().map_while(Result::ok);
+    let number = |bytes: &mut dyn Iterator<Item = u8>| {
+        let mut sum = 0;
+        bytes.inspect(|byte| sum += usize::from(*byte)).find(|byte| *byte < 0xFF).map(|_| sum)
+    };
+    let mut found = None;
+    while let Some((message_type, len)) = number(&mut bytes).zip(number(&mut bytes)) {
+        let mut payload = bytes.by_ref().take(len);
+        found = payload.next().filter(|_| message_type == usize::from(RECOVERY_POINT)).or(found);
+        payload.for_each(drop);
+    }
+    found
 }
 
 /// Whether any message of an SEI is registered user data with `cc_data` (ATSC A/72 part 1).

@@ -11,12 +11,21 @@ const LAYER_II: u8 = 2;
 const LAYER_III: u8 = 1;
 const NO_CRC: u8 = 1;
 
+/// The complete frames of a sample, each with its header. Zeros between them are skipped.
+pub fn frames(mut data: &[u8]) -> impl Iterator<Item = (Header, &[u8])> {
+    std::iter::from_fn(move || {
+        data.split_off(..data.iter().take_while(|byte| **byte == 0).count())?;
+        let header = Header::parse(data)?;
+        Some((header, data.split_off(..header.frame_len)?))
+    })
+}
+
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Header {
+pub struct Header {
     bytes: [u8; 4],
-    pub(crate) config: AudioConfig,
+    pub config: AudioConfig,
     pub(crate) frame_len: usize,
-    pub(crate) frame_duration: MediaTime,
+    pub frame_duration: MediaTime,
 }
 
 impl Header {

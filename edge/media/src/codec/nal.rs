@@ -3,6 +3,45 @@
 use super::{h264, h265};
 use mp4_atom::{Atom as _, Hvcc};
 
+const SETS_MAX: usize = 30;
+const SET_LEN_MAX: usize = 1_024;
+
+/// The parameter sets in effect, ordered by type and then by age.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct ParameterSets(Vec<Vec<u8>>);
+
+impl ParameterSets {
+    pub(crate) fn units(&self) -> Vec<&[u8]> {
+        self.0.iter().map(Vec::as_slice).collect()
+    }
+
+    pub(crate) fn contains(&self, set: &[u8]) -> bool {
+        self.0.iter().any(|known| known == set)
+    }
+
+    /// At a keyframe, sets that include an SPS replace all of their types. Others are added, and override earlier ones with their ID in the decoder.
+    /// Returns whether anything has changed.
+    pub(crate) fn update(&mut self, syntax: Syntax, new: &[&[u8]], keyframe: bool) -> bool {
+        if new.is_empty() {
+            return false;
+        }
+        let (before, Self(sets)) = (self.0.clone(), self);
+        if keyframe && new.iter().any(|set| syntax.is_sps(set)) {
+            sets.retain(|old| new.iter().all(|set| syntax.unit_type(set) != syntax.unit_type(old)));
+        }
+        for set in new.iter().filter(|set| set.len() <= SET_LEN_MAX) {
+            sets.retain(|old| old != set);
+            if sets.len() == SETS_MAX {
+                let oldest = sets.iter().position(|old| syntax.unit_type(old) == syntax.unit_type(set));
+                sets.remove(oldest.unwrap_or(0));
+            }
+            sets.push(set.to_vec());
+        }
+        sets.sort_by_key(|set| syntax.unit_type(set));
+        *sets != before
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Syntax {
     H264,
@@ -23,8 +62,7 @@ impl Syntax {
 
     /// The decoder configuration record of these parameter sets. `None` unless they include an SPS and a PPS.
     pub(crate) fn write_record(self, sets: &[&[u8]]) -> Option<Vec<u8>> {
-        let pps = if self == Self::H264 { h264::PPS } else { h265::PPS };
-        sets.iter().find(|set| self.unit_type(set) == pps)?;
+        sets.iter().find(|set| self.is_pps(set))?;
         if self == Self::H264 {
             return h264::DecoderConfig::from_sets(sets).to_record();
         }
@@ -60,6 +98,19 @@ impl Syntax {
         matches!((self, self.unit_type(unit)), (Self::H264, h264::SPS) | (Self::H265, h265::SPS))
     }
 
+    pub(crate) fn is_pps(self, unit: &[u8]) -> bool {
+        matches!((self, self.unit_type(unit)), (Self::H264, h264::PPS) | (Self::H265, h265::PPS))
+    }
+
+    pub(crate) fn is_sei(self, unit: &[u8]) -> bool {
+        matches!((self, self.unit_type(unit)), (Self::H264, h264::SEI) | (Self::H265, h265::SEI))
+    }
+
+    /// Whether the header can be that of a NAL unit. No H.265 encoder uses the upper 32 layers.
+    pub(crate) fn is_valid(self, unit: &[u8]) -> bool {
+        unit.first().is_some_and(|header| header & if self == Self::H264 { 0x80 } else { 0x81 } == 0)
+    }
+
     pub(crate) fn is_parameter_set(self, unit: &[u8]) -> bool {
         matches!(
             (self, self.unit_type(unit)),
@@ -68,8 +119,7 @@ impl Syntax {
     }
 
     pub(crate) fn has_captions(self, unit: &[u8]) -> bool {
-        matches!((self, self.unit_type(unit)), (Self::H264, h264::SEI) | (Self::H265, h265::SEI))
-            && h264::has_captions(unit)
+        self.is_sei(unit) && h264::has_captions(unit)
     }
 
     /// Whether a slice is the first of its frame. `None` for other units.

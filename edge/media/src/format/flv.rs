@@ -14,7 +14,10 @@ pub use receiver::{Dropped, Receiver};
 pub use silence::GapFiller;
 pub use tag::{Tag, file_header};
 
-use crate::{TrackKind, codec::Codec};
+use crate::{
+    TrackKind,
+    codec::{Codec, mp3},
+};
 use proto::wire::rtmp::message::kind;
 
 const ENHANCED_VIDEO: u8 = 0x80;
@@ -73,12 +76,27 @@ pub const fn track(tag_type: u8) -> Option<TrackKind> {
     }
 }
 
+/// The sum of the bitrates in an `onMetaData` message. Those that are missing or implausible count as zero.
+pub(crate) fn announced_kbps(metadata: &[u8]) -> u32 {
+    const KBPS_MAX: f64 = 100_000.0;
+    // In AMF0, the length of a name precedes it, and the marker of a number follows.
+    let rate = |name: &[u8]| {
+        let value = metadata.windows(name.len() + 8).find_map(|window| window.strip_prefix(name))?;
+        Some(f64::from_be_bytes(value.try_into().ok()?)).filter(|kbps| (0.0..=KBPS_MAX).contains(kbps))
+    };
+    let sum: f64 = [b"\0\x0dvideodatarate\0", b"\0\x0daudiodatarate\0"].into_iter().filter_map(|name| rate(name)).sum();
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
+    let kbps = sum as u32;
+    kbps
+}
+
 /// A codec, a packet type and the data that follows them.
 type Split<'a> = (Codec, u8, &'a [u8]);
 
 fn legacy_audio(format: u8, rest: &[u8]) -> Option<Split<'_>> {
     let name = match format {
         10 => return rest.split_first().map(|(packet_type, data)| (Codec::Aac, *packet_type, data)),
+        2 | 14 if mp3::Header::parse_any_layer(rest).is_some_and(|(_, is_layer_3)| !is_layer_3) => "MP2",
         2 => return Some((Codec::Mp3, 1, rest)),
         0 | 3 => "PCM",
         1 => "ADPCM",

@@ -17,12 +17,13 @@ const DEFAULT_DURATION: &[u8] = &[0x23, 0xE3, 0x83];
 const AUDIO: &[u8] = &[0xE1];
 const SAMPLING_FREQUENCY: &[u8] = &[0xB5];
 const CHANNELS: &[u8] = &[0x9F];
+const BIT_DEPTH: &[u8] = &[0x62, 0x64];
 const CLUSTER: &[u8] = &[0x1F, 0x43, 0xB6, 0x75];
 const TIMESTAMP: &[u8] = &[0xE7];
 const SIMPLE_BLOCK: &[u8] = &[0xA3];
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
-/// Everything before the first frame. Decoders take the size and audio layout from the bitstream.
+/// Everything before the first frame. Decoders take the size and audio layout from the bitstream, and PCM is 16-bit stereo at 48 kHz.
 pub(crate) fn header(track: TrackKind, codec_id: &str, private: &[u8], frame_rate: u32) -> Vec<u8> {
     let mut entry = [number(TRACK_NUMBER, 1), element(CODEC_ID, &[codec_id.as_bytes()])].concat();
     if !private.is_empty() {
@@ -34,7 +35,7 @@ pub(crate) fn header(track: TrackKind, codec_id: &str, private: &[u8], frame_rat
         }
         TrackKind::Audio => {
             let rate = element(SAMPLING_FREQUENCY, &[&48_000_f64.to_be_bytes()]);
-            [number(TRACK_TYPE, 2), element(AUDIO, &[&rate, &number(CHANNELS, 2)])].concat()
+            [number(TRACK_TYPE, 2), element(AUDIO, &[&rate, &number(CHANNELS, 2), &number(BIT_DEPTH, 16)])].concat()
         }
     });
     [

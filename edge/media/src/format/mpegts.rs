@@ -11,7 +11,6 @@ mod live;
 mod muxer;
 mod slicer;
 mod tables;
-mod video;
 mod writer;
 
 pub use aligner::{Aligner, NotTransportStream};

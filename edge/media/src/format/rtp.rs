@@ -21,6 +21,11 @@ pub(crate) fn h264_units(payload: &[u8]) -> impl Iterator<Item = Nal> {
     single.into_iter().chain(length_prefixed(aggregated, 2).filter_map(Nal::parse))
 }
 
+/// The size of the video in pixels, if the payload has an SPS.
+pub fn h264_pixels(payload: &[u8]) -> Option<u32> {
+    h264_units(payload).find_map(|nal| if let Nal::Sps(sps) = nal { Some(sps.width * sps.height) } else { None })
+}
+
 /// The slice data in a payload, without NAL headers, and whether each piece starts its NAL unit.
 pub(crate) fn h264_slice_data(payload: &[u8]) -> impl Iterator<Item = (bool, &[u8])> {
     fn whole(unit: &[u8]) -> Option<(bool, &[u8])> {

@@ -15,7 +15,7 @@ pub(super) fn is_undecided(inspector: &Inspector, now: Duration) -> bool {
 }
 
 pub(super) fn describe(conversions: &Conversions) -> Option<Transcoding> {
-    let Conversions { ingest, ladder, renditions, .. } = conversions;
+    let Conversions { ingest, webrtc_audio, ladder, renditions, .. } = conversions;
     let webrtc = conversions.webrtc.unwrap_or_default();
     let problem = |conversion| if let Conversion::Impossible(problem) = conversion { Some(problem) } else { None };
     let transcoding = Transcoding {
@@ -24,7 +24,7 @@ pub(super) fn describe(conversions: &Conversions) -> Option<Transcoding> {
         webrtc: webrtc.is_offered(),
         ladder: renditions.iter().skip(1).copied().collect(),
         active: [ingest.video, webrtc, *ladder].contains(&Conversion::Running),
-        problem: [ingest.video, ingest.audio, webrtc, *ladder].into_iter().find_map(problem),
+        problem: [ingest.video, ingest.audio, webrtc, *webrtc_audio, *ladder].into_iter().find_map(problem),
     };
     (transcoding != Transcoding::default()).then_some(transcoding)
 }

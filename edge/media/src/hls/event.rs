@@ -5,7 +5,7 @@
 use super::{Error, PART_SIZE_MAX};
 use crate::{MediaTime, format::cmaf::Init, time::ms};
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
-use proto::api::Rendition;
+use proto::{api::Rendition, stream::Latency};
 use std::sync::Arc;
 
 const PART: u8 = 1;
@@ -15,6 +15,9 @@ const RESTORE: u8 = 4;
 const RENDITION: u8 = 5;
 const ANNOUNCE: u8 = 6;
 const WITHDRAW: u8 = 7;
+const LATENCY: u8 = 8;
+const BITRATE: u8 = 9;
+const GAPS: u8 = 10;
 const LENGTH_LEN: usize = 4;
 const EVENT_LEN_MAX: usize = PART_SIZE_MAX + 128 * 1024;
 /// Counters and milliseconds are far below this, so sums of them cannot overflow.
@@ -36,6 +39,12 @@ pub enum Event {
     Announce { renditions: u8 },
     /// For the window of a rendition that was removed from the ladder. Its players get an error at once, and switch to another.
     Withdraw,
+    /// The stream's setting, which new players get.
+    Latency(Latency),
+    /// What the encoder has announced.
+    Bitrate { kbps: u32 },
+    /// Playlists grow by gaps while no media arrives, until they have had this many. Gaps take sequence numbers in playlists only.
+    Gaps { total: u64 },
 }
 
 /// What is known about a segment when it starts.
@@ -54,6 +63,11 @@ pub struct Header {
     /// The date is well after the end of the previous segment, although the media continues it.
     pub(super) date_jumps: bool,
     pub(super) start: MediaTime,
+    /// The sequence number and start of its segment in playlists of whole GOPs.
+    pub(super) gop: u64,
+    pub(super) gop_start: MediaTime,
+    /// How many gaps have preceded it in all.
+    pub(super) gaps: u64,
     pub(super) init: Arc<Init>,
 }
 
@@ -87,7 +101,11 @@ impl Event {
                 out.put_u8(part.independent.into());
                 put_bytes(out, &part.data);
                 out.put_u8(header.as_ref().is_some_and(|header| header.date_jumps).into());
-                header.iter().for_each(|header| out.put_u64(header.received_ms));
+                if let Some(Header { received_ms, gop, gop_start, gaps, .. }) = header {
+                    [*received_ms, *gop, gop_start.millis().cast_unsigned(), *gaps]
+                        .into_iter()
+                        .for_each(|field| out.put_u64(field));
+                }
             }
             Self::Complete => out.put_u8(COMPLETE),
             Self::End => out.put_u8(END),
@@ -104,6 +122,18 @@ impl Event {
             }
             Self::Announce { renditions } => out.extend([ANNOUNCE, *renditions]),
             Self::Withdraw => out.push(WITHDRAW),
+            Self::Latency(latency) => {
+                out.push(LATENCY);
+                put_bytes(out, latency.as_str().as_bytes());
+            }
+            Self::Gaps { total } => {
+                out.push(GAPS);
+                out.put_u64(*total);
+            }
+            Self::Bitrate { kbps } => {
+                out.push(BITRATE);
+                out.put_u32(*kbps);
+            }
         }
     }
 
@@ -133,12 +163,16 @@ impl Event {
     }
 
     fn read_part(body: &mut Bytes) -> Result<Self, Error> {
-        let (last, header) = (flag(body)?, flag(body)?.then(|| Header::read(body)).transpose()?);
+        let (last, mut header) = (flag(body)?, flag(body)?.then(|| Header::read(body)).transpose()?);
         let part = Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? };
         let date_jumps = body.has_remaining() && flag(body)?;
-        let received_ms = if header.is_some() { trailing_number(body)? } else { None };
-        let header =
-            header.map(|header| Header { date_jumps, received_ms: received_ms.unwrap_or(header.unix_ms), ..header });
+        if let Some(header) = &mut header {
+            header.date_jumps = date_jumps;
+            header.received_ms = trailing_number(body)?.unwrap_or(header.unix_ms);
+            header.gop = trailing_number(body)?.unwrap_or(header.sequence);
+            header.gop_start = trailing_number(body)?.map_or(header.start, |millis| ms(millis.cast_signed()));
+            header.gaps = trailing_number(body)?.unwrap_or(0);
+        }
         Ok(Self::Part { header, part, last })
     }
 
@@ -154,6 +188,11 @@ impl Event {
                 keyframe_ms: trailing_number(body)?.unwrap_or(0),
             },
             Ok(WITHDRAW) => Self::Withdraw,
+            Ok(LATENCY) => {
+                return Ok(std::str::from_utf8(&bytes(body)?).ok().and_then(Latency::parse).map(Self::Latency));
+            }
+            Ok(GAPS) => Self::Gaps { total: number(body)? },
+            Ok(BITRATE) => Self::Bitrate { kbps: body.try_get_u32()? },
             Ok(ANNOUNCE) => Self::Announce { renditions: body.try_get_u8()? },
             _ => return Ok(None),
         }))
@@ -194,6 +233,9 @@ impl Header {
             received_ms: 0,
             date_jumps: false,
             start: time(body)?,
+            gop: 0,
+            gaps: 0,
+            gop_start: MediaTime::ZERO,
             init: Arc::new(Init::parse(detached(body)?)?),
         })
     }

@@ -2,23 +2,51 @@
 
 use std::fmt;
 
+/// The run and the number in the name of every gap.
+pub(super) const GAP: (u32, u64) = (0, 0);
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Kind {
     /// Numbered like the first segment that uses it.
     Init,
     Segment,
     TsSegment,
+    /// The segments from one keyframe to the next.
+    Gop,
+    TsGop,
     /// Numbered across segments, so that a preload hint holds wherever the segment ends.
     Part,
+    /// Several parts of a segment or a GOP, numbered like the first.
+    LongPart,
+    LongGopPart,
 }
 
 impl Kind {
+    const ALL: [Self; 8] = [
+        Self::Part,
+        Self::Segment,
+        Self::TsSegment,
+        Self::Init,
+        Self::Gop,
+        Self::TsGop,
+        Self::LongPart,
+        Self::LongGopPart,
+    ];
+
+    pub(super) const fn is_part(self) -> bool {
+        matches!(self, Self::Part | Self::LongPart | Self::LongGopPart)
+    }
+
     const fn affixes(self) -> (char, &'static str) {
         match self {
             Self::Init => ('i', ".mp4"),
             Self::Segment => ('s', ".m4s"),
             Self::TsSegment => ('s', ".ts"),
+            Self::Gop => ('g', ".m4s"),
+            Self::TsGop => ('g', ".ts"),
             Self::Part => ('p', ".m4s"),
+            Self::LongPart => ('q', ".m4s"),
+            Self::LongGopPart => ('r', ".m4s"),
         }
     }
 }
@@ -32,11 +60,12 @@ pub struct Name {
 }
 
 impl Name {
-    /// Accepts only the spelling that [`fmt::Display`] writes.
+    /// Accepts only the spelling that [`fmt::Display`] writes, and a preload hint without its last character, as iOS 16.1 requests it.
     pub fn parse(text: &str) -> Option<Self> {
-        [Kind::Part, Kind::Segment, Kind::TsSegment, Kind::Init].into_iter().find_map(|kind| {
+        Kind::ALL.into_iter().find_map(|kind| {
             let (letter, extension) = kind.affixes();
-            let (run, number) = text.strip_prefix(letter)?.strip_suffix(extension)?.split_once('-')?;
+            let stem = text.strip_suffix(extension).or_else(|| text.strip_suffix(".m4").filter(|_| kind.is_part()));
+            let (run, number) = stem?.strip_prefix(letter)?.split_once('-')?;
             let is_hex = run.len() == 8 && run.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'));
             let name = Self { kind, run: u32::from_str_radix(run, 16).ok()?, number: number.parse().ok()? };
             (is_hex && (number == "0" || !number.starts_with(['0', '+']))).then_some(name)
@@ -44,10 +73,7 @@ impl Name {
     }
 
     pub const fn content_type(&self) -> &'static str {
-        match self.kind {
-            Kind::Init | Kind::Segment | Kind::Part => "video/mp4",
-            Kind::TsSegment => "video/mp2t",
-        }
+        if matches!(self.kind, Kind::TsSegment | Kind::TsGop) { "video/mp2t" } else { "video/mp4" }
     }
 }
 
@@ -67,6 +93,7 @@ mod tests {
         for text in ["i0000000a-0.mp4", "s0000000a-10.m4s", "s0000000a-10.ts", "pffffffff-7.m4s"] {
             assert_eq!(Name::parse(text).unwrap().to_string(), text);
         }
+        assert_eq!(Name::parse("p0000000a-7.m4").unwrap().to_string(), "p0000000a-7.m4s");
         for text in ["sa-1.ts", "s0000000A-1.ts", "s0000000a-01.ts", "s0000000a-+1.ts", "p0000000a-1.ts", "7-1.ts", ""]
         {
             assert_eq!(Name::parse(text), None, "{text}");

@@ -16,8 +16,13 @@ pub use rendition::RenditionSegmenter;
 
 use super::{Event, Window};
 use crate::{
-    Frame, MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, codec::Codec, format::cmaf::Sample, time::ms,
+    Frame, MediaTime, PerTrack, TrackKind,
+    buffer::TRACK_TIMEOUT,
+    codec::Codec,
+    format::{cmaf::Sample, flv},
+    time::ms,
 };
+use bytes::Bytes;
 use clock::WallClock;
 use output::Output;
 use std::collections::VecDeque;
@@ -56,6 +61,7 @@ pub struct Segmenter {
     output: Output,
     reordering: MediaTime,
     shifts: VecDeque<Shift>,
+    metadata: Option<Bytes>,
 }
 
 impl Segmenter {
@@ -73,6 +79,7 @@ impl Segmenter {
             output: Output::new(run, window),
             reordering: MediaTime::ZERO,
             shifts: VecDeque::new(),
+            metadata: None,
         }
     }
 
@@ -87,6 +94,11 @@ impl Segmenter {
             },
         }
         self.output.epoch = epoch;
+        let metadata = &frame.payload.catalog.metadata;
+        if *metadata != self.metadata {
+            self.metadata.clone_from(metadata);
+            events.push(Event::Bitrate { kbps: metadata.as_deref().map_or(0, flv::announced_kbps) });
+        }
         let held = self.probe.iter().flatten().chain(&self.tracks.queues.audio).chain(&self.tracks.queues.video);
         let (count, bytes) = held.fold((0, 0), |(count, bytes), sample| (count + 1, bytes + sample.size()));
         if count > HELD_SAMPLES_MAX || bytes > HELD_BYTES_MAX {
@@ -128,6 +140,15 @@ impl Segmenter {
         self.end_probe();
         self.tracks.finish();
         self.output.write(&mut self.tracks, &self.clock, events);
+    }
+
+    /// No frame has arrived for a target duration. The first call flushes. Later ones add a gap, because players give up on an unchanged playlist.
+    pub fn idle(&mut self, events: &mut Vec<Event>) {
+        if self.tracks.finished {
+            events.extend(self.output.gap());
+        } else {
+            self.flush(events);
+        }
     }
 
     fn add(&mut self, unix_ms: u64, sample: Sample, events: &mut Vec<Event>) {

@@ -2,13 +2,15 @@
 
 mod keyframe;
 mod renditions;
+mod requests;
 mod restricted;
 
+pub use requests::{Assembly, Found, Reload};
+
 use super::{
-    Container, Error, Event, HOLD_BACK, Name, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX, Segment,
-    TARGET_DURATION,
+    Container, Error, Event, HOLD_BACK, Layout, PART_DURATION_MIN, PART_SIZE_MAX, PART_TARGET, SEGMENT_DURATION_MAX,
+    Segment, TARGET_DURATION,
     event::{Header, Part},
-    name::Kind,
 };
 use crate::{
     MediaTime,
@@ -16,7 +18,7 @@ use crate::{
     time::ms,
 };
 use bytes::Bytes;
-use proto::api::Rendition;
+use proto::{api::Rendition, stream::Latency};
 use std::{
     collections::{BTreeMap, VecDeque},
     time::Duration,
@@ -26,34 +28,16 @@ use std::{
 const LISTED: MediaTime = ms(14_000);
 /// It then stays available for its own duration and that of the playlist (6.2.2).
 const RETAINED: MediaTime = ms(32_000);
-/// The same limits for a GOP of several segments, whose keyframe is listed while new viewers need it.
+/// The keyframe of a GOP with several segments is listed while new viewers need it.
 const LONG_GOP_LISTED: MediaTime = ms(34_000);
-const LONG_GOP_RETAINED: MediaTime = ms(37_500);
+/// Playlists of whole GOPs list up to 48 s, followed by the open one.
+const LONG_GOP_RETAINED: MediaTime = ms(64_000);
 /// Above this size, the window shrinks as far as the specification allows. At twice the size, it shrinks regardless.
 const SIZE_MAX: usize = 128 * 1024 * 1024;
 const SEGMENTS_MAX: usize = 256;
+/// Consecutive gaps: more than the longest reconnect window.
+pub(super) const GAPS_MAX: u64 = 160;
 const SEGMENT_PARTS_MAX: usize = 16;
-/// The Advance Part Limit: three seconds of parts (6.2.5.2).
-const PARTS_AHEAD_MAX: u32 = 15;
-const SEGMENTS_AHEAD_MAX: u64 = 2;
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Found {
-    Ready(Bytes),
-    /// To be converted with [`cmaf::to_mpegts`].
-    Remux(Segment),
-    /// It is hinted, or another edge may already list it.
-    Pending,
-    Absent,
-}
-
-/// The state of a blocking playlist reload.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Reload {
-    Ready,
-    Pending,
-    TooFar,
-}
 
 /// A segment with at least one part. Once it is complete, the parts are slices of its data. Until then, its data is empty.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,6 +73,23 @@ impl Entry {
         self.parts.iter().map(|part| &*part.data)
     }
 
+    pub(super) fn first_part(&self) -> u64 {
+        self.parts.first().map_or(0, |part| part.number)
+    }
+
+    /// Whether it is the first segment of a run of the playlist's first publisher.
+    pub(super) const fn starts_broadcast(&self) -> bool {
+        self.header.init_number == self.header.sequence && self.header.epoch == self.header.first_epoch
+    }
+
+    pub(super) fn starts_gop(&self) -> bool {
+        self.header.gop_start == self.header.start
+    }
+
+    pub(super) fn ends_with_short_part(&self) -> bool {
+        self.parts.last().is_some_and(|part| part.duration < PART_DURATION_MIN)
+    }
+
     fn starts_with_keyframe(&self) -> bool {
         self.segment.independent && self.header.init.tracks.video.is_some()
     }
@@ -103,7 +104,7 @@ pub struct Window {
     complete: VecDeque<Entry>,
     pub(super) open: Option<Entry>,
     /// Segments with a lower sequence number are unlisted.
-    listed_from: u64,
+    pub(super) listed_from: u64,
     ended: bool,
     /// An MP4 file with the newest keyframe if its segment has expired, otherwise empty.
     expired_keyframe: Bytes,
@@ -111,6 +112,12 @@ pub struct Window {
     expired_keyframe_ms: u64,
     renditions: BTreeMap<Rendition, Self>,
     announced: u8,
+    /// How many gaps its playlists have had.
+    pub(super) gaps: u64,
+    /// The segment with which a restricted copy starts.
+    pub(super) first_permitted: Option<u64>,
+    pub(super) latency: Latency,
+    pub(super) announced_kbps: u32,
 }
 
 impl Window {
@@ -137,6 +144,18 @@ impl Window {
             }
             Event::Rendition { name, event } => self.apply_to_rendition(name, *event)?,
             Event::Announce { renditions } => self.announced = renditions,
+            Event::Gaps { total } => {
+                let newest = self.newest().filter(|_| !self.ended).ok_or(Error::OutOfOrder)?;
+                self.gaps = total.clamp(newest.header.gaps, newest.header.gaps + GAPS_MAX);
+                self.complete_segment();
+                // A rendition that lags gets them with its next segment.
+                let position = self.position();
+                for window in self.renditions.values_mut().filter(|window| window.position() == position) {
+                    window.gaps = total;
+                }
+            }
+            Event::Latency(latency) => self.latency = latency,
+            Event::Bitrate { kbps } => self.announced_kbps = kbps,
             Event::Withdraw => return Err(Error::Malformed),
             Event::Restore { listed_from, keyframe, keyframe_ms } => {
                 if !self.entries().any(|entry| entry.header.sequence == listed_from) {
@@ -179,6 +198,7 @@ impl Window {
         if independent {
             self.expired_keyframe = Bytes::new();
         }
+        self.gaps = header.gaps;
         self.open = Some(Entry::new(header, independent));
         self.drop_lagging_renditions();
     }
@@ -200,7 +220,7 @@ impl Window {
         let first = needed.into_iter().chain(recent).map(|segment| segment.sequence).min();
         self.listed_from = self.listed_from.max(first.unwrap_or_default());
         while let Some(oldest) = self.complete.front() {
-            let is_whole_gop = self.segments().take(2).all(|segment| segment.independent);
+            let is_whole_gop = self.entries().take(2).all(|entry| entry.segment.independent && entry.starts_gop());
             let is_due = age(&oldest.segment) >= if is_whole_gop { RETAINED } else { LONG_GOP_RETAINED };
             if !is_due && self.complete.len() <= SEGMENTS_MAX && self.size() <= 2 * SIZE_MAX {
                 break;
@@ -250,10 +270,13 @@ impl Window {
             }));
         }
         if !events.is_empty() {
+            events.extend((self.trailing_gaps() > 0).then_some(Event::Gaps { total: self.gaps }));
             events.extend(self.open.is_none().then_some(if self.ended { Event::End } else { Event::Complete }));
             let (keyframe, keyframe_ms) = (self.expired_keyframe.clone(), self.expired_keyframe_ms);
             events.push(Event::Restore { listed_from: self.listed_from, keyframe, keyframe_ms });
         }
+        events.extend((self.latency != Latency::default()).then_some(Event::Latency(self.latency)));
+        events.extend((self.announced_kbps > 0).then_some(Event::Bitrate { kbps: self.announced_kbps }));
         events.extend(self.rendition_snapshots());
         events
     }
@@ -266,18 +289,26 @@ impl Window {
         }
     }
 
+    /// The gaps after the last segment.
+    pub(super) fn trailing_gaps(&self) -> u64 {
+        self.newest().map_or(0, |entry| self.gaps.saturating_sub(entry.header.gaps).min(GAPS_MAX))
+    }
+
     pub const fn is_ended(&self) -> bool {
         self.ended
     }
 
     /// Players reject a playlist without a complete segment. Without parts, they also need enough to play until they reload it.
-    pub fn is_playable(&self, container: Container) -> bool {
-        let needed = if container == Container::Ts && !self.ended { TARGET_DURATION - PART_TARGET } else { ms(1) };
+    pub fn is_playable(&self, layout: Layout) -> bool {
+        let needed = if layout.has_parts() || self.ended { ms(1) } else { TARGET_DURATION - PART_TARGET };
+        if layout.whole_gops {
+            return self.listed_units(true).iter().any(|unit| unit.is_complete);
+        }
         total_duration(self.listed().map(|entry| &entry.segment)) >= needed
     }
 
-    pub const fn target_duration(&self) -> Duration {
-        Duration::from_millis(TARGET_DURATION.millis().cast_unsigned())
+    pub const fn latency(&self) -> Latency {
+        self.latency
     }
 
     /// The container in which browsers play the stream's codecs. Chromium does not accept MP3 in MP4.
@@ -306,53 +337,6 @@ impl Window {
     /// The epoch with which this playlist began.
     pub fn first_epoch(&self) -> u64 {
         self.newest().map_or(0, |entry| entry.header.first_epoch)
-    }
-
-    pub fn find(&self, name: &Name) -> Found {
-        let Name { kind, run, number } = *name;
-        let mut of_run = self.entries().rev().filter(|entry| entry.header.run == run);
-        let segment = || self.segments().rfind(|segment| (segment.run, segment.sequence) == (run, number));
-        let ready = |data: &Bytes| Found::Ready(data.clone());
-        let found = match kind {
-            Kind::Init => {
-                of_run.find(|entry| entry.header.init_number == number).map(|entry| ready(&entry.header.init.data))
-            }
-            Kind::Part => {
-                of_run.flat_map(|entry| &entry.parts).find(|part| part.number == number).map(|part| ready(&part.data))
-            }
-            Kind::Segment => segment().map(|segment| ready(&segment.data)),
-            Kind::TsSegment => segment().cloned().map(Found::Remux),
-        };
-        found.unwrap_or_else(|| if self.expects(name) { Found::Pending } else { Found::Absent })
-    }
-
-    /// A successor does not take over the hinted name: a cache may hold a part that its predecessor served under it.
-    fn expects(&self, name: &Name) -> bool {
-        let Some((newest, (sequence, _))) = self.newest().zip(self.position()) else { return true };
-        let is_running = name.run == newest.header.run && !self.ended;
-        let (next, ahead) = match name.kind {
-            Kind::Part => (newest.next_part(), PARTS_AHEAD_MAX.into()),
-            Kind::Init | Kind::Segment | Kind::TsSegment => (sequence, SEGMENTS_AHEAD_MAX),
-        };
-        (next..=next + ahead).contains(&name.number)
-            && (is_running || self.entries().all(|entry| entry.header.run != name.run))
-    }
-
-    /// Whether the playlist has what `_HLS_msn` and `_HLS_part` ask for (6.2.5.2).
-    pub fn reload(&self, msn: u64, part: Option<u32>) -> Reload {
-        let Some((sequence, parts)) = self.position() else { return Reload::Pending };
-        let is_past =
-            |last: &Entry| last.header.sequence == msn && part.is_some_and(|part| part as usize >= last.parts.len());
-        let (msn, part) = if self.complete.back().is_some_and(is_past) { (sequence, Some(0)) } else { (msn, part) };
-        let present = if msn == sequence { parts } else { 0 };
-        if self.ended || msn < sequence || part.is_some_and(|part| part < present) {
-            Reload::Ready
-        } else if msn >= sequence + SEGMENTS_AHEAD_MAX + u64::from(parts > 0) || part >= Some(present + PARTS_AHEAD_MAX)
-        {
-            Reload::TooFar
-        } else {
-            Reload::Pending
-        }
     }
 
     pub(super) fn entries(&self) -> impl DoubleEndedIterator<Item = &Entry> {

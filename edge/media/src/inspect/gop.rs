@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 const INTERVALS_KEPT: usize = 5;
 /// Video without a keyframe for this long is assumed to have none.
 const KEYFRAME_TIMEOUT_MS: u64 = 60_000;
+const PAUSE_MIN_MS: u64 = 1_000;
 
 /// Beyond this, HLS segments do not start with a keyframe, and WebRTC viewers wait too long for their first.
 pub(crate) const KEYFRAME_INTERVAL_MAX_MS: u64 = 4_200;
@@ -29,6 +30,8 @@ pub(crate) struct GopMeter {
     start: Option<u64>,
     has_keyframe: bool,
     newest: u64,
+    /// Its distance from the frame before it.
+    step: u64,
     /// Both since the last keyframe.
     recovery_points: u32,
     intra_frames: u32,
@@ -38,8 +41,12 @@ pub(crate) struct GopMeter {
 impl GopMeter {
     /// Adds a frame or a part of one. Timestamps must not decrease.
     pub(super) fn frame(&mut self, timestamp: u64) {
-        self.start.get_or_insert(timestamp);
-        self.newest = timestamp;
+        let (start, step) = (self.start.get_or_insert(timestamp), timestamp - self.newest.min(timestamp));
+        // One long step is a pause, which says nothing about the encoder's keyframe interval. Two are a low frame rate.
+        if step > PAUSE_MIN_MS && self.step <= PAUSE_MIN_MS {
+            *start = (*start + step).min(timestamp);
+        }
+        (self.newest, self.step) = (timestamp, if step > 0 { step } else { self.step });
     }
 
     /// Marks the newest frame as a keyframe.

@@ -25,6 +25,10 @@ impl Clock {
         self.reported = Some((ntp, time));
     }
 
+    pub(super) const fn forget_reports(&mut self) {
+        self.reported = None;
+    }
+
     pub fn arrive(&mut self, now: Duration, time: MediaTime) {
         let transit = MediaTime::from(now) - time;
         let paused = now.saturating_sub(std::mem::replace(&mut self.last_arrival, now)) >= PAUSE;
@@ -52,7 +56,7 @@ impl Clock {
         self.least_transit().map(|transit| MediaTime::from(now) - transit)
     }
 
-    fn least_transit(&self) -> Option<MediaTime> {
+    pub(super) fn least_transit(&self) -> Option<MediaTime> {
         self.transit.map(|(current, previous)| current.min(previous))
     }
 }

@@ -34,6 +34,10 @@ pub struct Packet<'a> {
 pub struct Packets {
     /// The sequence number of the first packet.
     pub(super) first: u64,
+    /// What was added to a timestamp of the timeline that both tracks share. `None` if each track has its own clock.
+    pub(super) timeline_offset: Option<MediaTime>,
+    /// When the cluster received the frame, if its arrival does not tell.
+    pub(super) received: Option<MediaTime>,
     data: Arc<Data>,
 }
 
@@ -67,7 +71,17 @@ impl Packets {
     pub(super) fn from_h264<'a>(units: impl Iterator<Item = &'a [u8]>, arrival: Option<Duration>) -> Self {
         let mut data = Data { arrival, ..Data::new(TrackKind::Video) };
         units.for_each(|unit| packetize_h264(unit, |header, body| data.push(header, body)));
-        Self { first: 0, data: Arc::new(data) }
+        Self::new(0, data)
+    }
+
+    pub(super) fn from_opus(packet: &[u8], arrival: Duration) -> Self {
+        let mut data = Data { arrival: Some(arrival), marker: false, ..Data::new(TrackKind::Audio) };
+        data.push(&[], packet);
+        Self::new(0, data)
+    }
+
+    fn new(first: u64, data: Data) -> Self {
+        Self { first, timeline_offset: None, received: None, data: Arc::new(data) }
     }
 
     pub fn sequences(&self) -> Range<u64> {
@@ -170,6 +184,6 @@ impl Assembly {
 
     pub(super) fn finish(self) -> Frame<Packets> {
         let Self { first, time, keyframe, data, .. } = self;
-        Frame { track: data.track, dts: time, pts: time, keyframe, payload: Packets { first, data: Arc::new(data) } }
+        Frame { track: data.track, dts: time, pts: time, keyframe, payload: Packets::new(first, data) }
     }
 }

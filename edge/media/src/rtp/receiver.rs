@@ -53,7 +53,7 @@ impl Link {
     /// Takes the track over from any other receiver. The source's packet `first` follows the stream's last.
     fn append(stream: &mut Stream, track: TrackKind, first: u64, mapping: Mapping) -> Self {
         stream.generations[track] += 1;
-        let sequence_offset = next_sequence(stream, track).wrapping_sub(first).cast_signed();
+        let sequence_offset = stream.next_sequence(track).wrapping_sub(first).cast_signed();
         Self { generation: stream.generations[track], mapping, sequence_offset, first }
     }
 
@@ -255,14 +255,10 @@ fn start_with_cached_gop(
     let mut splice = splicer.follow_cached(&stream.cached_gop)?;
     let (common, _) = splice.common.take()?;
     for mut frame in std::mem::take(&mut stream.cached_gop).into_iter().take_while(|frame| frame.dts < common.dts) {
-        frame.payload.first = next_sequence(stream, frame.track);
+        frame.payload.first = stream.next_sequence(frame.track);
         out.frames.push((frame.clone(), stream.push(frame)));
     }
     Some(splice)
-}
-
-fn next_sequence(stream: &Stream, track: TrackKind) -> u64 {
-    stream.sequences(track).end.max(FIRST_SEQUENCE)
 }
 
 fn write(link: &Link, mut frame: Frame<Packets>, stream: &mut Stream, out: &mut Output) {

@@ -3,7 +3,7 @@
 //! An SRTP index must never be used for two different packets. Media indexes only grow, and each [`Span`] of them is tied to one rendition for good.
 //! Whatever is sent again goes on the RTX stream under a new index. Without RTX it is repeated byte for byte, and so carries no transport-wide number.
 
-use super::{Packet, Stream, Video, renditions::PACKET_OVERHEAD};
+use super::{Packet, Stream, Video, renditions::PACKET_OVERHEAD, stream::START_AGE_MAX};
 use crate::{
     MediaTime, TrackKind,
     select::{Congestion, Controller, Estimator, Report},
@@ -190,6 +190,9 @@ impl Sender {
             let earliest = self.timestamp.wrapping_add(SWITCH_STEP);
             next.overlap =
                 earliest.wrapping_sub(first_timestamp.wrapping_add(next.shift)).cast_signed().max(0).cast_unsigned();
+        } else if stream.buffer().age(keyframe) > START_AGE_MAX {
+            // Receivers reset their timing if a burst spans many seconds.
+            next.overlap = stream.buffer().age(keyframe).wrapping_ticks(CLOCK_RATE) / 8 * 7;
         }
         // Retransmissions of what congested the link would congest it again.
         self.previous = self.span.replace(next).filter(|_| !self.paused);
@@ -250,7 +253,7 @@ impl Sender {
     pub fn sender_report(&self, now: Duration, unix: Duration, video: Video<'_>) -> Option<(u64, u32)> {
         let span = self.span?;
         let (ntp, time) = video.stream(span.rendition)?.clock(TrackKind::Video).sender_report(now, unix)?;
-        Some((ntp, time.wrapping_ticks(CLOCK_RATE).wrapping_add(span.shift)))
+        Some((ntp, (time + video.original.video_lag()).wrapping_ticks(CLOCK_RATE).wrapping_add(span.shift)))
     }
 
     /// See [`Estimator::feedback`].

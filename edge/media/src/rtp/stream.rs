@@ -3,8 +3,8 @@
 //! A sequence number belongs to the first packet that claims it, and is never reassigned. Senders derive SRTP indexes from these numbers and take
 //! every packet from here, so no index is used for two different packets.
 
-use super::{Clock, Packet, Packets};
-use crate::{Buffer, Frame, MediaTime, PerTrack, Share, TrackKind, time::ms};
+use super::{Clock, Packet, Packets, receiver::FIRST_SEQUENCE};
+use crate::{Buffer, Frame, MediaTime, PerTrack, Share, TrackKind, time::ms, timeline::STEP_MIN};
 use std::{collections::VecDeque, ops::Range};
 
 /// Packets indexed per track: 4 s of 10 Mbit/s.
@@ -12,6 +12,10 @@ const PACKETS_MAX: u64 = 4_096;
 /// A viewer starts at the newest keyframe unless more than this has followed, which would take too long to catch up with.
 pub(super) const START_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(super) const START_AGE_MAX: MediaTime = ms(2_000);
+/// Frames that are this far apart and this small show a still screen, whose next keyframe may be far off. Its viewers start at an older one.
+const STILL_STEP_MIN: MediaTime = ms(95);
+const STILL_FRAME_LEN_MAX: usize = 64;
+const STILL_AGE_MAX: MediaTime = ms(30_000);
 /// A media node has forwarded what it was sent this long ago.
 const FORWARDING_DELAY_MAX: MediaTime = ms(500);
 
@@ -80,9 +84,12 @@ pub struct Stream {
     pub(super) clocks: PerTrack<Clock>,
     /// Counts the splices of each track. Only the receiver that made the latest one writes.
     pub(super) generations: PerTrack<u64>,
+    /// The [`Packets::timeline_offset`] of each track's newest frame.
+    timeline_offsets: PerTrack<Option<MediaTime>>,
     pub(super) cached_gop: Vec<Frame<Packets>>,
     /// Video bytes since the newest keyframe.
     gop_bytes: usize,
+    is_still: bool,
 }
 
 impl Stream {
@@ -90,8 +97,17 @@ impl Stream {
     pub const SIZE_MAX: usize = 10 * 1024 * 1024;
 
     pub fn new(share: Share) -> Self {
-        let (indexes, clocks, generations, cached_gop) = Default::default();
-        Self { buffer: Buffer::new(share), indexes, clocks, generations, cached_gop, gop_bytes: 0 }
+        let (indexes, clocks, generations, timeline_offsets, cached_gop) = Default::default();
+        Self {
+            buffer: Buffer::new(share),
+            indexes,
+            clocks,
+            generations,
+            timeline_offsets,
+            cached_gop,
+            gop_bytes: 0,
+            is_still: false,
+        }
     }
 
     /// Adds a frame that has the stream's sequence numbers and timestamp.
@@ -109,10 +125,14 @@ impl Stream {
             frame.keyframe = false;
         } else if let Some(arrival) = frame.payload.arrival() {
             self.clocks[track].arrive(arrival, frame.dts);
+            self.timeline_offsets[track] = frame.payload.timeline_offset;
         }
         if track == TrackKind::Video {
             let starts_gop = frame.keyframe && self.keyframes().next().is_none_or(|newest| newest.dts != frame.dts);
             self.gop_bytes = frame.payload.bytes().saturating_add(if starts_gop { 0 } else { self.gop_bytes });
+            if let Some(newest) = self.buffer.newest(track).filter(|newest| frame.dts > *newest) {
+                self.is_still = frame.dts - newest >= STILL_STEP_MIN && frame.payload.bytes() <= STILL_FRAME_LEN_MAX;
+            }
             self.cached_gop.clear();
         }
         let timestamp = frame.pts.wrapping_ticks(track.clock_rate());
@@ -120,6 +140,32 @@ impl Stream {
         self.indexes[track].claim(sequences, Slot { position, timestamp });
         self.trim_indexes();
         if late { Pushed::Late } else { Pushed::Appended }
+    }
+
+    /// Adds a frame of a [`Bridge`](super::Bridge), which takes the track over from any receiver. Returns it with the stream's numbers.
+    pub fn append(&mut self, mut frame: Frame<Packets>) -> (Frame<Packets>, Pushed) {
+        let (track, newest) = (frame.track, self.buffer.newest(frame.track));
+        let current = self.timeline_offsets[track].filter(|offset| Some(frame.dts + *offset) > newest);
+        let offset = current.unwrap_or_else(|| {
+            self.generations[track] += 1;
+            self.clocks[track].forget_reports();
+            let live = frame.payload.arrival().and_then(|now| self.clocks[track].live(now));
+            live.max(newest.map(|newest| newest + STEP_MIN)).map_or(MediaTime::ZERO, |start| start - frame.dts)
+        });
+        (frame.payload.first, frame.payload.timeline_offset) = (self.next_sequence(track), Some(offset));
+        let dts = frame.dts + offset;
+        let frame = frame.at(dts);
+        (frame.clone(), self.push(frame))
+    }
+
+    pub(super) fn next_sequence(&self, track: TrackKind) -> u64 {
+        self.sequences(track).end.max(FIRST_SEQUENCE)
+    }
+
+    /// How much later video arrives than audio with the same timestamp. Zero if the tracks have separate clocks.
+    pub(super) fn video_lag(&self) -> MediaTime {
+        let transit = |track| Some(self.clocks[track].least_transit()? + self.timeline_offsets[track]?);
+        transit(TrackKind::Video).zip(transit(TrackKind::Audio)).map_or(MediaTime::ZERO, |(video, audio)| video - audio)
     }
 
     /// See [`Buffer::evict`].
@@ -180,12 +226,16 @@ impl Stream {
             return self.sequences(track).next_back().map(|newest| newest + 1);
         }
         let keyframe = self.keyframes().next()?;
-        (self.buffer.age(keyframe) <= START_AGE_MAX && self.gop_bytes <= START_BYTES_MAX)
-            .then_some(keyframe.payload.first)
+        let age = self.buffer.age(keyframe);
+        let is_recent = age <= START_AGE_MAX || (self.is_still && age <= STILL_AGE_MAX);
+        (is_recent && self.gop_bytes <= START_BYTES_MAX).then_some(keyframe.payload.first)
     }
 
     /// When a buffered video frame arrived. That of a cached GOP is reckoned from the first frame that came live.
     pub(super) fn arrival(&self, frame: &Frame<Packets>) -> Option<MediaTime> {
+        if let Some(received) = frame.payload.received {
+            return Some(received);
+        }
         let later = self.buffer.frames_from(0).filter(|later| later.track == frame.track && later.dts >= frame.dts);
         std::iter::once(frame)
             .chain(later)

@@ -118,21 +118,23 @@ fn video_waits_briefly_for_the_marker_and_audio_does_not() {
 #[test]
 fn viewers_and_nodes_start_at_suitable_keyframes() {
     let mut rig = Rig::new(Receiver::from_publisher(Video));
-    for (sequence, (millis, header, viewer, node)) in (0..).zip([
-        (0, 0x41, None, None),
-        (100, 0x65, Some(1), Some(1)),
-        (1_100, 0x65, Some(2), Some(1)),
-        (1_600, 0x41, Some(2), Some(2)),
-        (3_101, 0x41, None, Some(2)),
+    for (sequence, (millis, header, size, viewer, node)) in (0..).zip([
+        (0, 0x41, 100, None, None),
+        (100, 0x65, 100, Some(1), Some(1)),
+        (1_100, 0x65, 100, Some(2), Some(1)),
+        (1_600, 0x41, 100, Some(2), Some(2)),
+        (3_101, 0x41, 100, None, Some(2)),
+        // A still screen.
+        (3_201, 0x41, 10, Some(2), Some(2)),
     ]) {
-        rig.push(sequence, millis * 90, true, &[header]);
+        rig.push(sequence, millis * 90, true, &vec![header; size]);
         let starts = [rig.stream.viewer_start(Video), rig.stream.node_start(Video)];
         assert_eq!(starts.map(|start| Some(start? - FIRST)), [viewer, node], "{millis}");
     }
     assert_eq!(rig.stream.node_start(Audio), None);
     rig.receiver = Receiver::from_publisher(Audio);
     (0..150_u32).for_each(|n| _ = rig.push(n.into(), n * 960, true, b"a"));
-    assert_eq!([rig.stream.viewer_start(Audio), rig.stream.node_start(Audio)], [Some(FIRST + 150), Some(FIRST + 49)]);
+    assert_eq!([rig.stream.viewer_start(Audio), rig.stream.node_start(Audio)], [Some(FIRST + 150), Some(FIRST + 44)]);
 }
 
 #[test]

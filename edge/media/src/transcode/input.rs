@@ -32,9 +32,13 @@ impl Encoded {
             "VP9" => "V_VP9",
             "MPEG-2" => "V_MPEG2",
             "MPEG-4 Part 2" => "V_MPEG4/ISO/ASP",
+            "AAC" => "A_AAC",
+            "AAC in an unusual layout" => "A_AAC/MPEG4/LC",
             "MP2" => "A_MPEG/L2",
             "AC-3" => "A_AC3",
             "E-AC-3" => "A_EAC3",
+            "DTS" => "A_DTS",
+            "PCM (SMPTE 302M)" => "A_PCM/INT/LIT",
             "Opus" => "A_OPUS",
             "FLAC" => "A_FLAC",
             "AAC in LATM" => "A_MS/ACM",
@@ -51,7 +55,7 @@ impl Encoded {
     pub fn conversion(&self) -> Option<Job> {
         let container = self.container()?;
         Some(match self.track {
-            TrackKind::Audio => Job::Audio { container },
+            TrackKind::Audio => Job::Audio { container, surround: None },
             TrackKind::Video => Job::Video { container, deinterlace: self.codec == "MPEG-2", size: self.hevc_size() },
         })
     }

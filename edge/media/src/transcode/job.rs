@@ -17,6 +17,7 @@ const INGEST_KBPS_MAX: u32 = 12_000;
 /// H.264 as an encoder sends it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VideoProfile {
+    /// In square pixels.
     pub width: u32,
     pub height: u32,
     pub frame_rate: u32,
@@ -83,8 +84,8 @@ impl Container {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Job {
-    /// Any audio to AAC.
-    Audio { container: Container },
+    /// Any audio to AAC-LC. `surround` is the number of channels, if it is more than two.
+    Audio { container: Container, surround: Option<u8> },
     /// Any video to H.264. `size` is that of the input, if it is known.
     Video { container: Container, deinterlace: bool, size: Option<Size> },
     /// H.264 to renditions. Frames before `start_ms` are only decoded.
@@ -96,7 +97,7 @@ impl Job {
 
     pub const fn container(&self) -> Container {
         match self {
-            Self::Audio { container } | Self::Video { container, .. } => *container,
+            Self::Audio { container, .. } | Self::Video { container, .. } => *container,
             Self::Renditions { .. } => Container::Matroska,
         }
     }
@@ -146,8 +147,14 @@ impl Job {
             write!(text, " {options} {flv} pipe:{}", first_fd + index).expect("writing to a string cannot fail");
         };
         match self {
-            Self::Audio { .. } => {
-                add("-map 0:a:0 -af aresample=48000:async=1 -ac 2 -c:a aac -aac_coder fast -b:a 160k", 0)
+            Self::Audio { surround, .. } => {
+                let (channels, kbps) = surround.map_or((2, 160), |channels| (channels.min(8), 384));
+                add(
+                    &format!(
+                        "-map 0:a:0 -af aresample=48000:async=1 -ac {channels} -c:a aac -aac_coder fast -b:a {kbps}k"
+                    ),
+                    0,
+                );
             }
             Self::Video { deinterlace, .. } => {
                 // WebRTC receivers ignore the sample aspect ratio, so pixels are made square.
@@ -167,7 +174,7 @@ impl Job {
                 );
                 graph.extend((0..outputs.len()).map(|index| format!("[in{index}]")));
                 graph.extend(outputs.iter().enumerate().map(|(index, Output { info, .. })| {
-                    format!(";[in{index}]scale={}:{}:flags=bilinear[out{index}]", info.width, info.height)
+                    format!(";[in{index}]scale={}:{}:flags=bilinear,setsar=1[out{index}]", info.width, info.height)
                 }));
                 for (index, Output { info, kbps }) in outputs.iter().enumerate() {
                     let threads = cost((0, 0), [(info.width, info.height)], rate).div_ceil(600);

@@ -1,7 +1,7 @@
 //! FFmpeg decodes both containers to exactly what it decodes from the encoder's output.
 
 use crate::{
-    packager::Packager,
+    packager::{OPTIONS, Packager},
     source::{Tags, without},
 };
 use media::{
@@ -17,7 +17,12 @@ use std::{
 const SOURCES: &str = "-f lavfi -i testsrc2=s=96x54:r=25 -f lavfi -i sine=r=48000 -t 4";
 
 /// Fails on any error message.
-fn ffmpeg(arguments: &str, input: &[u8]) -> Vec<u8> {
+pub(crate) fn ffmpeg(arguments: &str, input: &[u8]) -> Vec<u8> {
+    ffmpeg_except("\n", arguments, input)
+}
+
+/// Fails on any error message without the `expected` text.
+pub(crate) fn ffmpeg_except(expected: &str, arguments: &str, input: &[u8]) -> Vec<u8> {
     let mut command = Command::new("ffmpeg");
     command.args(["-nostdin", "-v", "level+debug"]).args(arguments.split_whitespace());
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -30,16 +35,16 @@ fn ffmpeg(arguments: &str, input: &[u8]) -> Vec<u8> {
     let is_fault = |line: &&str| {
         ["[error]", "[fatal]", "Continuity check failed", "Packet corrupt"].iter().any(|text| line.contains(text))
     };
-    let faults: Vec<_> = log.lines().filter(is_fault).collect();
+    let faults: Vec<_> = log.lines().filter(is_fault).filter(|line| !line.contains(expected)).collect();
     assert!(output.status.success() && faults.is_empty(), "{arguments}: {faults:#?}");
     output.stdout
 }
 
-fn encode(options: &str) -> Vec<u8> {
+pub(crate) fn encode(options: &str) -> Vec<u8> {
     ffmpeg(&format!("{SOURCES} {options} -f flv -"), &[])
 }
 
-fn tags(flv: &[u8], start: u32) -> Tags {
+pub(crate) fn tags(flv: &[u8], start: u32) -> Tags {
     let mut rest = &flv[13..];
     let tags = std::iter::from_fn(|| Tag::take(&mut rest));
     tags.map(|tag| ((start + tag.timestamp).into(), Tag::new(tag.tag_type, start + tag.timestamp, tag.body.to_vec())))
@@ -47,7 +52,7 @@ fn tags(flv: &[u8], start: u32) -> Tags {
 }
 
 /// The checksums of the decoded frames of the first and the second track.
-fn decode(file: &[u8]) -> [Vec<String>; 2] {
+pub(crate) fn decode(file: &[u8]) -> [Vec<String>; 2] {
     let lines =
         String::from_utf8(ffmpeg("-i - -vsync passthrough -autoscale 0 -enc_time_base:v 1:1000 -f framecrc -", file))
             .unwrap();
@@ -61,7 +66,7 @@ fn decode(file: &[u8]) -> [Vec<String>; 2] {
 }
 
 /// All segments as one MP4 file and as one transport stream.
-fn files(packager: &Packager) -> [Vec<u8>; 2] {
+pub(crate) fn files(packager: &Packager) -> [Vec<u8>; 2] {
     let (mut mp4, mut ts) = (packager.recording[0].init.data.to_vec(), Vec::new());
     for segment in &packager.recording {
         mp4.extend_from_slice(&segment.data);
@@ -135,7 +140,7 @@ fn hevc_in_legacy_and_enhanced_tags() {
         let packager = assert_decodes_like(&mp4, tags, "hvc1.1.6.L30.90");
         let stored = cmaf::samples(&packager.recording[0].init, &files(&packager)[0]).unwrap();
         assert!(stored.iter().map(|sample| i64::from(sample.composition_offset) / 90).eq(offsets.iter().copied()));
-        assert!(packager.window.multivariant_playlist(|_| String::new(), Container::Fmp4).contains("RESOLUTION=96x54"));
+        assert!(packager.window.multivariant_playlist(|_| String::new(), OPTIONS.layout).contains("RESOLUTION=96x54"));
     }
 }
 

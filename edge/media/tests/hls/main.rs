@@ -2,6 +2,8 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod decoding;
+mod ingest;
+mod layouts;
 mod loss;
 mod packager;
 mod properties;

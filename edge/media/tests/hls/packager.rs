@@ -8,19 +8,23 @@ use bytes::BytesMut;
 use media::{
     MediaTime, PerTrack, TrackKind,
     format::{cmaf, flv::Demuxer},
-    hls::{Container, Event, PlaylistOptions, Segment, Segmenter, Window},
+    hls::{Container, Event, Layout, PlaylistOptions, Segment, Segmenter, Window},
 };
+use proto::api::Rendition;
 
 /// 2027-01-15T08:00:00Z.
 pub(crate) const START_MS: u64 = 1_800_000_000_000;
 pub(crate) const OPTIONS: PlaylistOptions<'_> = PlaylistOptions {
     prefix: "",
     suffix: "",
-    container: Container::Fmp4,
+    layout: Layout::short(Container::Fmp4),
     skip: false,
-    sequence_offset: 0,
-    discontinuity_offset: 0,
+    uri: &|_| String::new(),
 };
+
+pub(crate) fn playlist(window: &Window, options: &PlaylistOptions<'_>) -> String {
+    window.media_playlist(Rendition::Source, options).unwrap()
+}
 
 pub(crate) struct Packager {
     pub(crate) window: Window,
@@ -29,7 +33,7 @@ pub(crate) struct Packager {
     pub(crate) segmenter: Segmenter,
     demuxer: Demuxer,
     replica: Window,
-    rules: Rules,
+    pub(crate) rules: Vec<Rules>,
     run: u32,
     now: i64,
     sent: PerTrack<Vec<i64>>,
@@ -46,7 +50,7 @@ pub(crate) struct Stored {
 
 impl Packager {
     pub(crate) fn new(tags: Tags) -> Self {
-        let (window, recording, demuxer, replica, rules, sent) = Default::default();
+        let ((window, recording, demuxer, replica, sent), rules) = (Default::default(), vec![Rules::default()]);
         let segmenter = Segmenter::new(1, &window);
         let mut packager = Self { window, recording, segmenter, demuxer, replica, rules, run: 1, now: 0, sent };
         packager.push(tags);
@@ -81,6 +85,12 @@ impl Packager {
         assert!(self.window.open_segment().is_none_or(|open| open.run != self.run));
     }
 
+    pub(crate) fn idle(&mut self) {
+        let mut events = Vec::new();
+        self.segmenter.idle(&mut events);
+        self.apply(events);
+    }
+
     pub(crate) fn end(&mut self) {
         self.flush();
         self.apply(vec![Event::End]);
@@ -113,7 +123,7 @@ impl Packager {
             self.replicate(&event);
             self.window.apply(event).unwrap();
             assert!(self.replica == self.window, "the replica differs");
-            self.rules.check(&self.window);
+            self.rules.iter_mut().for_each(|rules| rules.check(&self.window));
             let recorded = self.recording.last().map(|segment| segment.sequence);
             self.recording.extend(self.window.segments().filter(|segment| Some(segment.sequence) > recorded).cloned());
         }

@@ -1,7 +1,7 @@
 //! Where segments are cut, and what happens to timestamps and dates.
 
 use crate::{
-    packager::{OPTIONS, Packager, START_MS},
+    packager::{OPTIONS, Packager, START_MS, playlist},
     source::{SETS, arriving, audio, both, frame, merge, ms, video, without},
 };
 use media::{TrackKind, format::flv::Tag};
@@ -87,10 +87,10 @@ fn a_gap_in_all_tracks_is_closed_and_shows_in_the_dates() {
 #[test]
 fn a_jump_in_the_dates_waits_for_a_keyframe_and_is_tagged_only_in_the_live_playlist() {
     let packager = Packager::new(arriving(both(0..13_000, 150), |at| if at < 1_000 { at } else { at + 3_000 }));
-    assert_eq!(packager.durations(), [1_002, 2_438, 2_400, 160, 2_400, 2_400, 1_200]);
-    assert_eq!(dates(&packager), [0, 1_002, 3_440, 5_840, 9_000, 11_400, 13_800]);
+    assert_eq!(packager.durations(), [1_002, 2_398, 2_400, 200, 2_400, 2_400, 1_200]);
+    assert_eq!(dates(&packager), [0, 1_002, 3_400, 5_800, 9_000, 11_400, 13_800]);
     assert_seamless(&packager);
-    let playlist = packager.window.media_playlist(&OPTIONS);
+    let playlist = playlist(&packager.window, &OPTIONS);
     let after_tags: Vec<_> =
         playlist.split("#EXT-X-DISCONTINUITY\n").skip(1).filter_map(|rest| rest.lines().next()).collect();
     assert_eq!(after_tags, ["#EXT-X-PROGRAM-DATE-TIME:2027-01-15T08:00:09.000Z"]);
@@ -105,7 +105,7 @@ fn bursts_do_not_move_the_dates() {
     };
     let packager = Packager::new(arriving(both(0..9_000, 50), arrival));
     assert_eq!(dates(&packager), [0, 2_000, 4_000, 6_000]);
-    assert!(packager.window.media_playlist(&OPTIONS).contains("DATE-TIME:2027-01-15T08:00:02.000Z\n"));
+    assert!(playlist(&packager.window, &OPTIONS).contains("DATE-TIME:2027-01-15T08:00:02.000Z\n"));
 }
 
 #[test]
@@ -154,6 +154,6 @@ fn a_gradual_recovery_point_starts_a_segment_after_an_immediate_one() {
 
 #[test]
 fn a_frame_without_audio_is_one_part_however_long() {
-    let playlist = Packager::new(video(0..3_001, &[1_000], 2)).window.media_playlist(&OPTIONS);
+    let playlist = playlist(&Packager::new(video(0..3_001, &[1_000], 2)).window, &OPTIONS);
     assert_eq!(["#EXT-X-PART:", "DURATION=0.210", "#EXTINF:1.000"].map(|text| playlist.matches(text).count()), [3; 3]);
 }

@@ -1,14 +1,14 @@
 //! What a window serves.
 
 use crate::{
-    packager::{OPTIONS, Packager, START_MS},
+    packager::{OPTIONS, Packager, START_MS, playlist},
     source::{arriving, both, ms, video},
 };
 use bytes::BytesMut;
 use media::{
     codec::h264::annex_b_to_sample,
     format::flv::Tag,
-    hls::{Container, Error, Event, Found, Name, PlaylistOptions, Reload, Window},
+    hls::{Error, Event, Found, Name, PlaylistOptions, Reload, Window},
 };
 
 fn find(window: &Window, name: &str) -> Found {
@@ -29,13 +29,16 @@ fn a_reload_blocks_until_its_part_exists() {
         (open, Some(17), Reload::TooFar),
         (open + 3, None, Reload::TooFar),
     ] {
-        assert_eq!(window.reload(msn, part), expected, "{msn} {part:?}");
+        assert_eq!(window.reload(OPTIONS.layout, msn, part), expected, "{msn} {part:?}");
     }
     let mut window = Packager::new(both(0..2_100, 50)).window;
-    assert_eq!([9, 10].map(|part| window.reload(open - 1, Some(part))), [Reload::Ready, Reload::Pending]);
+    assert_eq!(
+        [9, 10].map(|part| window.reload(OPTIONS.layout, open - 1, Some(part))),
+        [Reload::Ready, Reload::Pending]
+    );
     window.apply(Event::End).unwrap();
-    assert_eq!(window.reload(open + 3, None), Reload::Ready);
-    assert!(!window.media_playlist(&OPTIONS).contains("#EXT-X-PART:"));
+    assert_eq!(window.reload(OPTIONS.layout, open + 3, None), Reload::Ready);
+    assert!(!playlist(&window, &OPTIONS).contains("#EXT-X-PART:"));
 }
 
 #[test]
@@ -51,14 +54,14 @@ fn a_successor_continues_the_playlist_and_a_new_broadcast_replaces_it() {
     packager.hand_over();
     packager.push(arriving(both(0..500, 50), |at| at + 9_000));
     let window = &packager.window;
-    assert_eq!((window.first_epoch(), window.is_ended(), window.is_playable(Container::Fmp4)), (3, false, false));
+    assert_eq!((window.first_epoch(), window.is_ended(), window.is_playable(OPTIONS.layout)), (3, false, false));
     assert!(matches!(find(window, "p00000002-12.m4s"), Found::Ready(_)));
 }
 
 #[test]
 fn segments_outlive_their_listing_unless_memory_is_short() {
     let mut window = Packager::new(video(0..40_500, &[200], 10)).window;
-    let listed = |window: &Window, skip| window.media_playlist(&PlaylistOptions { skip, ..OPTIONS });
+    let listed = |window: &Window, skip| playlist(window, &PlaylistOptions { skip, ..OPTIONS });
     assert_eq!((listed(&window, false).matches("#EXTINF").count(), window.segments().count()), (7, 16));
     let delta = listed(&window, true);
     assert!(delta.contains("SKIPPED-SEGMENTS=1\n") && delta.matches("#EXTINF").count() == 6, "{delta}");
@@ -68,12 +71,12 @@ fn segments_outlive_their_listing_unless_memory_is_short() {
 
 #[test]
 fn new_viewers_of_a_long_gop_are_sent_to_its_keyframe() {
-    assert!(!Packager::new(both(0..9_000, 50)).window.media_playlist(&OPTIONS).contains("#EXT-X-START"));
+    assert!(!playlist(&Packager::new(both(0..9_000, 50)).window, &OPTIONS).contains("#EXT-X-START"));
     let packager = Packager::new(video(0..29_000, &[200], 150));
-    let playlist = packager.window.media_playlist(&OPTIONS);
+    let playlist = playlist(&packager.window, &OPTIONS);
     assert!(playlist.contains(&format!("MEDIA-SEQUENCE:{}\n", packager.recording[0].sequence)), "{playlist}");
     assert!(playlist.contains("#EXT-X-START:TIME-OFFSET=2.190\n"), "{playlist}");
-    let mut endless = Packager::new(video(0..45_000, &[200], 9_999));
+    let mut endless = Packager::new(video(0..70_000, &[200], 9_999));
     assert!(endless.window.segments().all(|segment| !segment.independent));
     assert_eq!(endless.window.keyframe().unwrap(), packager.window.keyframe().unwrap());
     endless.resubscribe();
@@ -100,7 +103,7 @@ fn a_restricted_window_starts_at_a_keyframe_that_was_received_late_enough() {
     assert!(hurried.segments().any(|segment| segment.unix_ms > START_MS + 5_000));
     assert_eq!(hurried.since(START_MS + 5_000).size(), 0);
 
-    let mut endless = Packager::new(video(0..45_000, &[200], 9_999));
+    let mut endless = Packager::new(video(0..70_000, &[200], 9_999));
     endless.resubscribe();
     assert!(endless.window.since(START_MS).keyframe().is_some() && endless.window.has_media_before(START_MS + 1));
     assert_eq!(endless.window.since(START_MS + 1).keyframe(), None);
@@ -120,10 +123,10 @@ fn the_multivariant_playlist_is_measured_and_declares_captions() {
         "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH={rate},AVERAGE-BANDWIDTH={rate},CODECS=\"avc1.42c01e,mp4a.40.2\",\
          RESOLUTION=640x360,FRAME-RATE=25.000\nmedia.m3u8\n"
     );
-    assert_eq!(window.multivariant_playlist(|_| "media.m3u8".into(), Container::Fmp4), expected);
+    assert_eq!(window.multivariant_playlist(|_| "media.m3u8".into(), OPTIONS.layout), expected);
     let sei = annex_b_to_sample(b"\0\0\x01\x06\x04\x0e\xb5\0\x31GA94\x03\xc1\xff\xfc\x94\x20\xff\x80");
     tags.insert(1, (0, Tag::avc_frame(ms(0), ms(0), false, &sei)));
-    let playlist = Packager::new(tags).window.multivariant_playlist(|_| String::new(), Container::Fmp4);
+    let playlist = Packager::new(tags).window.multivariant_playlist(|_| String::new(), OPTIONS.layout);
     assert!(
         playlist.contains("INSTREAM-ID=\"CC1\"") && playlist.contains("25.000,CLOSED-CAPTIONS=\"cc\""),
         "{playlist}"

@@ -102,6 +102,7 @@ fn at(node: &str, epoch: u64, session: u8) -> Placement {
         session: SessionId::from_bytes([session; 16]),
         protocol: Protocol::Webrtc,
         since_ms: 0,
+        edge: None,
     }
 }
 

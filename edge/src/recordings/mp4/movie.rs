@@ -5,8 +5,12 @@
 
 use super::{
     Selection,
-    header::{self, Piece, TableLengths},
-    tables::{self, Rows, TableWriter},
+    header::{
+        Piece, TableLengths, {self},
+    },
+    tables::{
+        Rows, TableWriter, {self},
+    },
     tracks::{SourceTrack, Tracks},
 };
 use crate::{

@@ -14,7 +14,9 @@ use crate::{
         segments::Entry,
     },
 };
-use media::format::mpegts::{self, Codec, Pes};
+use media::format::mpegts::{
+    Codec, Pes, {self},
+};
 use std::io;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},

@@ -5,7 +5,9 @@ use crate::error::ApiError;
 use bytes::Bytes;
 use futures_util::{
     Stream, StreamExt as _,
-    stream::{self, BoxStream},
+    stream::{
+        BoxStream, {self},
+    },
 };
 use kit::metrics::IntCounterVec;
 use std::{io, pin::pin, time::Duration};

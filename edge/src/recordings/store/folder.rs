@@ -3,7 +3,9 @@
 use super::{Store, StoreError, StoreResult};
 use crate::recordings::{
     name::{FileName, SegmentName},
-    playlist::{self, Options},
+    playlist::{
+        Options, {self},
+    },
     segments::{Entry, Segments},
     version,
 };

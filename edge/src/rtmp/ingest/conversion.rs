@@ -1,34 +1,61 @@
-//! The tracks of an RTMP or SRT publisher whose codecs media nodes cannot carry.
+//! The tracks of an RTMP or SRT publisher whose codecs or channels media nodes cannot carry.
 
 use crate::{
     sessions::Session,
-    transcode::{Converter, Transcoder},
+    stream::Stream,
+    transcode::{Converter, Policy, Transcoder},
 };
 use media::{
-    PerTrack, TrackKind,
+    MediaTime, PerTrack, TrackKind,
     format::flv::{Demuxer, Tag},
-    transcode::Encoded,
+    transcode::{Container, Encoded, Job},
 };
-use std::sync::Arc;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+const CAPACITY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct Conversion {
     transcoder: Arc<Transcoder>,
+    stream: Stream,
     session: Arc<Session>,
     converters: PerTrack<Option<Converter>>,
     demuxer: Demuxer,
     /// The video sequence header, which the node gets only if its frames are not converted.
     header: Option<Tag>,
+    /// The channels of converted audio.
+    pub(super) channels: u8,
+    /// While WHEP viewers need ffmpeg for the audio: the stream's policy, and when to check next that they could get it.
+    webrtc_audio: Option<(Policy, Instant)>,
 }
 
 impl Conversion {
-    pub(super) fn new(transcoder: Arc<Transcoder>, session: Arc<Session>) -> Self {
-        Self { transcoder, session, converters: PerTrack::default(), demuxer: Demuxer::default(), header: None }
+    pub(super) fn new(transcoder: Arc<Transcoder>, stream: Stream, session: Arc<Session>) -> Self {
+        Self {
+            transcoder,
+            stream,
+            session,
+            converters: PerTrack::default(),
+            demuxer: Demuxer::default(),
+            header: None,
+            channels: 2,
+            webrtc_audio: None,
+        }
     }
 
     /// Returns false if the frame is not converted.
     pub(super) fn push(&mut self, frame: &Encoded) -> bool {
-        let new = || Converter::new(self.transcoder.clone(), self.session.clone(), frame.track);
-        self.converters[frame.track].get_or_insert_with(new).push(frame)
+        let new = || Converter::new(self.transcoder.clone(), &self.stream, self.session.clone(), frame.track);
+        let converter = self.converters[frame.track].get_or_insert_with(new);
+        converter.channels = self.channels;
+        converter.push(frame)
+    }
+
+    /// Takes a rebased AAC tag. Returns false if it is a frame that is not converted.
+    pub(super) fn push_aac(&mut self, tag: Tag) -> bool {
+        self.demuxer.push(tag).is_none_or(|frame| Encoded::from_frame(&frame).is_some_and(|frame| self.push(&frame)))
     }
 
     /// Takes a rebased tag, and returns those that are left for the node. SRS 6 carries HEVC to HLS, which is better than no video.
@@ -47,6 +74,32 @@ impl Conversion {
         }
         let header = self.header.take_if(|_| frame.track == TrackKind::Video);
         header.map(|header| Tag { timestamp: tag.timestamp, ..header }).into_iter().chain([tag]).collect()
+    }
+
+    /// Reports in the stream's health whether WHEP viewers can get audio. `needs_ffmpeg` says whether their edges need that to decode it.
+    pub(super) fn check_webrtc_audio(&mut self, needs_ffmpeg: bool) {
+        let state = if needs_ffmpeg {
+            let subscribe = || (self.transcoder.policy(&self.stream), Instant::now());
+            let (policy, due) = self.webrtc_audio.get_or_insert_with(subscribe);
+            if Instant::now() < *due {
+                return;
+            }
+            *due = Instant::now() + CAPACITY_CHECK_INTERVAL;
+            let result =
+                self.transcoder.check(policy, &Job::Audio { container: Container::Matroska, surround: None }, 0);
+            result.map_or_else(media::Conversion::Impossible, |()| media::Conversion::Available)
+        } else if self.webrtc_audio.take().is_some() {
+            media::Conversion::Unneeded
+        } else {
+            return;
+        };
+        self.session.probe.with(|inspector, _| inspector.conversions.webrtc_audio = state);
+    }
+
+    /// How far the output of either track is behind its input.
+    pub(super) fn lag(&self) -> MediaTime {
+        let converters = TrackKind::ALL.into_iter().filter_map(|track| self.converters[track].as_ref());
+        converters.map(Converter::lag).max().unwrap_or_default()
     }
 
     /// The track has a codec again that needs no conversion.

@@ -8,7 +8,16 @@ fn at(seconds: u64) -> Duration {
 
 pub(in crate::stream) fn placement(node: &str, epoch: u64) -> Arc<Placement> {
     let EdgeSession { id: session, stream, service, protocol, .. } = record(200, Protocol::Webrtc);
-    Arc::new(Placement { stream, node: node.parse().unwrap(), service, epoch, session, protocol, since_ms: 0 })
+    Arc::new(Placement {
+        stream,
+        node: node.parse().unwrap(),
+        service,
+        epoch,
+        session,
+        protocol,
+        since_ms: 0,
+        edge: None,
+    })
 }
 
 fn node(name: &str, service: Option<&str>) -> Update {

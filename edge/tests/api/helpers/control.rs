@@ -155,11 +155,15 @@ pub(crate) fn ticket(role: Role, session: u8, epoch: u64, life_seconds: u64) -> 
 
 /// A ticket for `cam` on `n0`.
 pub(crate) fn ticket_of(role: Role, session: [u8; 16], epoch: u64, life_seconds: u64) -> String {
+    ticket_by(Protocol::Rtmp, role, session, epoch, life_seconds)
+}
+
+pub(crate) fn ticket_by(protocol: Protocol, role: Role, session: [u8; 16], epoch: u64, life_seconds: u64) -> String {
     let ticket = Ticket {
         session: SessionId::from_bytes(session),
         role,
         pull: false,
-        protocol: Protocol::Rtmp,
+        protocol,
         expires_at: kit::clock::unix() + life_seconds,
         epoch,
         client: None,

@@ -45,7 +45,7 @@ pub(crate) struct World {
     signer: MediaSigner,
     key_secret: ClusterSecret,
     edges: Vec<(u16, CancellationToken)>,
-    rtmp: Vec<edge::rtmp_server::Bound>,
+    rtmp: Vec<edge::rtmp::Bound>,
     brokers: Vec<Arc<Broker>>,
     pub(crate) webrtc: Vec<std::net::SocketAddr>,
     srt_ports: Vec<Option<u16>>,

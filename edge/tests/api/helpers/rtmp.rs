@@ -59,6 +59,7 @@ struct State {
     clients: usize,
     closed: Vec<String>,
     players: usize,
+    players_barred: CancellationToken,
     frame: Option<Vec<u8>>,
     unpublished: usize,
     segment_size: u32,
@@ -153,6 +154,11 @@ impl FakeRtmp {
         self.state().frame = Some(frame);
     }
 
+    /// Hangs up on its players, and on new ones before it has accepted them. Publishers continue.
+    pub(crate) fn bar_players(&self) {
+        self.state.lock().unwrap().players_barred.cancel();
+    }
+
     /// Its connections end, and none is accepted.
     pub(crate) fn kill(&self) {
         self.killed.cancel();
@@ -192,7 +198,11 @@ impl Host {
         let names = names_in(&all, ask.identity.stream.as_str());
         let ticket = names[0].split_once("kst=").map(|(_, ticket)| ticket.to_owned()).unwrap_or_default();
         self.state.lock().unwrap().names.extend(names);
+        let barred = self.state.lock().unwrap().players_barred.clone();
         if ask.role == Role::Play {
+            if barred.is_cancelled() {
+                return Ok(());
+            }
             // SRS says so before it asks its hook.
             server.accept(Role::Play, &mut out);
             stream.write_all(&out).await?;
@@ -219,7 +229,7 @@ impl Host {
             Role::Play => {
                 self.state.lock().unwrap().players += 1;
                 if matches!(manner, Manner::Relay | Manner::Live) {
-                    self.relay(stream, &ask.identity.stream, manner).await
+                    barred.run_until_cancelled(self.relay(stream, &ask.identity.stream, manner)).await.unwrap_or(Ok(()))
                 } else {
                     self.play(stream, server, read).await
                 }

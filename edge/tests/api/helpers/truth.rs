@@ -49,6 +49,9 @@ struct Known {
     forwards: bool,
     undecided: bool,
     health: Vec<proto::api::HealthReport>,
+    latency: Option<proto::stream::Latency>,
+    /// What `/route` says, which Redis need not know.
+    route: Option<Placement>,
     /// The ladder of every stream, and whether the quota allows it.
     transcoding: Option<(Vec<proto::api::Rendition>, bool)>,
     session_reports: Vec<SessionsRequest>,
@@ -79,6 +82,14 @@ pub(crate) struct Truth {
 impl Truth {
     pub(crate) fn set_transcoding(&self, ladder: &[proto::api::Rendition], allowed: bool) {
         self.known.lock().unwrap().transcoding = Some((ladder.into(), allowed));
+    }
+
+    pub(crate) fn set_latency(&self, latency: proto::stream::Latency) {
+        self.known.lock().unwrap().latency = Some(latency);
+    }
+
+    pub(crate) fn set_route(&self, placement: Placement) {
+        self.known.lock().unwrap().route = Some(placement);
     }
 
     /// The entries of the edges in Redis.
@@ -319,7 +330,13 @@ impl Truth {
                 // Streams whose names begin with the same letter have the same owner.
                 let policy = |stream: StreamId| {
                     let owner = Some(UserId::from_bytes([stream.as_str().as_bytes()[0]; 16]));
-                    proto::internal::TranscodingPolicy { stream, ladder: ladder.clone(), allowed, owner }
+                    proto::internal::TranscodingPolicy {
+                        stream,
+                        ladder: ladder.clone(),
+                        allowed,
+                        owner,
+                        latency: known.latency,
+                    }
                 };
                 let policies: Vec<_> = asked.streams.into_iter().map(policy).collect();
                 Reply::Http(200, Vec::new(), serde_json::to_vec(&policies).unwrap())
@@ -350,7 +367,10 @@ impl Truth {
             }
             Some("/internal/v1/route") => {
                 let id = StreamId::parse(last).ok().filter(|id| known.streams.contains_key(id));
-                id.map_or_else(|| problem(404, "stream-not-found"), |_| Reply::json(200, &json!({"placement": null})))
+                id.map_or_else(
+                    || problem(404, "stream-not-found"),
+                    |_| Reply::json(200, &json!({"placement": known.route})),
+                )
             }
             _ => known.publishers.respond(&request).unwrap_or_else(|| problem(404, "route-not-found")),
         }
@@ -386,7 +406,7 @@ impl Truth {
             "client_id": client, "edge": ticket.edge, "epoch": ticket.epoch, "opened_at": "2026-11-24T00:00:00Z"});
         self.redis(&["SET", &keys::session(&ticket.session), &session.to_string()]);
         if role == Role::Publish {
-            self.go_live(&stream, node, service, ticket.epoch, ticket.session);
+            self.announce(&stream, (node, service), ticket.epoch, ticket.session, Some(ticket.edge));
         }
         let opened = json!({"event": "session_opened", "session": session, "owner": null});
         self.redis(&["PUBLISH", keys::EVENTS, &opened.to_string()]);
@@ -402,6 +422,17 @@ impl Truth {
         epoch: u64,
         session: SessionId,
     ) {
+        self.announce(stream, (node, service), epoch, session, None);
+    }
+
+    fn announce(
+        &self,
+        stream: &StreamId,
+        (node, service): (&NodeId, &ServiceId),
+        epoch: u64,
+        session: SessionId,
+        edge: Option<proto::EdgeId>,
+    ) {
         let placement = Placement {
             stream: stream.clone(),
             node: node.clone(),
@@ -410,6 +441,7 @@ impl Truth {
             session,
             protocol: Protocol::Webrtc,
             since_ms: kit::clock::unix_ms() - self.known.lock().unwrap().publish_age_ms,
+            edge,
         };
         self.redis(&["SET", &keys::placement(stream), &serde_json::to_string(&placement).unwrap()]);
         self.tell(&Event::StreamLive { placement, owner: None, moved: false });

@@ -1,17 +1,12 @@
-//! MPEG-TS recordings: those of version 0.1, and new ones that its edges have to read.
+//! MPEG-TS recordings: those of version 0.1.
 
 use super::{
     Folder, ID,
     clips::{AUDIO_PID, Track, VIDEO_PID, encode, has_ffmpeg, without},
     decoded::Decoded,
 };
-use crate::helpers::{
-    World, header,
-    live::{clip, split},
-    refused, until,
-    wire::{self, Reply},
-};
-use proto::{RecordingId, internal::RecordingTask, keys};
+use crate::helpers::{World, header, live::clip, refused};
+use proto::{RecordingId, internal::RecordingTask};
 use std::fs;
 
 async fn download(world: &World, folder: &Folder, id: RecordingId) -> Vec<Track> {
@@ -128,35 +123,6 @@ async fn clips_and_thumbnails_go_back_to_a_segment_with_a_keyframe() {
 fn assert_old_layout(folder: &Folder) {
     let is_old = |name: &String| name == "index.m3u8" || (name.len() == 19 && name.ends_with(".ts"));
     assert!(folder.files().iter().all(is_old), "{:?}", folder.files());
-}
-
-#[actix_web::test]
-async fn a_recording_that_begins_beside_an_old_edge_stays_mpegts() {
-    let (folder, tags) = (Folder::new(), clip(8, ""));
-    let (mut world, nodes) = World::with_store(&folder, &[]).await;
-    let address = wire::serve(|_| Reply::Http(200, vec![("X-Keystone-Edge", "edge-old".into())], Vec::new())).await;
-    let info = serde_json::json!({ "id": "edge-old", "listen": "", "url": format!("http://{address}"), "version": "0.1.0",
-        "sessions": 0, "seen_at_ms": kit::clock::unix_ms() + 60_000 });
-    world.truth.redis(&["HSET", keys::EDGES, "edge-old", &info.to_string()]);
-    let (first, rest) = split(&tags, 4_000);
-    nodes[0].feed(first);
-    world.truth.live_on(world.node(), "cam", 1);
-    until("the old edge is known", || async { world.viewer(0, "").await.starts_with("/live/cam.m3u8") }).await;
-    world.truth.record(ID, "cam", RecordingTask::Record);
-    world.has_recorded(0, 4.0).await;
-
-    world.truth.redis(&["HDEL", keys::EDGES, "edge-old"]);
-    world.add_edge().await;
-    world.truth.recorder_gone();
-    until("the first edge has stopped", || async {
-        world.truth.recordings(|all| all.batches.values().any(|batch| batch.closed))
-    })
-    .await;
-    nodes[0].feed(rest);
-    world.has_recorded(0, 8.0).await;
-    assert_eq!(world.finish().await.gaps, 0);
-    assert_old_layout(&folder);
-    assert_eq!(world.download(ID, "").await.video(), Decoded::from_tags(&tags).video());
 }
 
 #[actix_web::test]

@@ -7,13 +7,14 @@ use media::{
         cmaf,
         flv::{Demuxer, Tag},
     },
-    hls::{Container, Event, Name, PlaylistOptions, Segmenter, Window},
+    hls::{Container, Event, Layout, Name, PlaylistOptions, Segmenter, Window},
 };
 use proto::{
     StreamId,
     secret::{ClusterSecret, Keyring, Purpose, mac},
     viewer::Viewer,
 };
+use proto::{api::Rendition, stream::Latency};
 use std::sync::LazyLock;
 
 static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::parse("cam").expect("a name"));
@@ -54,18 +55,19 @@ pub(crate) fn events(data: &[u8]) {
 }
 
 fn serve(window: &Window) {
-    for container in [Container::Fmp4, Container::Ts] {
-        let options = PlaylistOptions {
-            prefix: "",
-            suffix: "",
-            container,
-            skip: true,
-            sequence_offset: 0,
-            discontinuity_offset: 0,
-        };
-        any((window.media_playlist(&options), window.multivariant_playlist(|_| String::new(), container)));
+    for (container, latency) in
+        [Container::Fmp4, Container::Ts].into_iter().flat_map(|one| Latency::ALL.map(|latency| (one, latency)))
+    {
+        for layout in [false, true].map(|whole_gops| Layout { container, latency, whole_gops }) {
+            let options = PlaylistOptions { prefix: "", suffix: "", layout, skip: true, uri: &|_| String::new() };
+            any((
+                window.media_playlist(Rendition::Source, &options),
+                window.multivariant_playlist(options.uri, layout),
+            ));
+            any(window.reload(layout, u64::MAX, Some(u32::MAX)));
+        }
     }
-    any((window.keyframe(), window.reload(u64::MAX, Some(u32::MAX)), window.snapshot(), Segmenter::new(0, window)));
+    any((window.keyframe(), window.snapshot(), Segmenter::new(0, window)));
 }
 
 /// Reads the input as an initialization section followed by fragments.

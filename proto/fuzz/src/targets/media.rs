@@ -2,8 +2,9 @@
 
 use super::any;
 use media::{
-    Budget, Buffer, Inspector, PerTrack, Timeline, TrackKind, Transport,
+    Budget, Buffer, Inspector, PerTrack, StillFiller, Timeline, TrackKind, Transport,
     codec::h264::{self, DecoderConfig},
+    format::normalize::{Normalized, Normalizer},
     format::{
         flv::{self, Packet, Tag},
         mpegts,
@@ -111,20 +112,43 @@ pub(crate) fn live_stream(data: &[u8]) {
 pub(crate) fn aac(data: &[u8]) {
     let (mut guard, (config, frame)) = (media::codec::aac::ChannelGuard::default(), data.split_at(data.len().min(2)));
     guard.configure(config);
-    assert_eq!(guard.accepts(frame), guard.accepts(frame));
-    any(guard.accepts_mp3(data));
+    assert_eq!(guard.check(frame), guard.check(frame));
+    any((guard.accepts_mp3(data), guard.needs_conversion(frame)));
 }
 
-/// Reads the input as FLV tags. Each is a frame to convert, a message from another edge, and an RTP payload of H.264 and of VP8.
+/// Reads the input as FLV tags, converts their audio to Opus, and packetizes both tracks.
+pub(crate) fn bridge(data: &[u8]) {
+    let (mut rest, mut demuxer, mut bridge) = (data, flv::Demuxer::default(), rtp::Bridge::default());
+    let mut converter = audio::OpusConverter::new().expect("the encoder's settings are valid");
+    let (mut stream, mut packets) = (rtp::Stream::new(media::Budget::new(1 << 20).share(1 << 20)), Vec::new());
+    for (step, Tag { tag_type, timestamp, body }) in (0..).zip(std::iter::from_fn(|| Tag::take(&mut rest))) {
+        let now = Duration::from_millis(step * 20);
+        let Some(frame) = demuxer.push(Tag::new(tag_type, timestamp, body.to_vec())) else { continue };
+        assert!(matches!(converter.push(&frame, &mut packets), Ok(()) | Err(audio::Error::Undecodable)));
+        let video = bridge.video(now, &frame, None);
+        let audio = packets.drain(..).filter_map(|packet| bridge.audio(now, packet.time, &packet.data));
+        audio.chain(video).for_each(|frame| assert_eq!(stream.append(frame).1, rtp::Pushed::Appended));
+    }
+}
+
+/// Reads the input as FLV tags. Each is a frame to normalize and to convert, a message from another edge, and an RTP payload of H.264 and of VP8.
 pub(crate) fn transcode(data: &[u8]) {
     let (mut rest, mut demuxer, mut packetizer) = (data, flv::Demuxer::default(), rtp::Packetizer::default());
+    let (mut normalizer, mut stills) = (Normalizer::default(), StillFiller::default());
     let mut depacketizers = [rtp::VideoCodec::H264, rtp::VideoCodec::Vp8].map(rtp::Depacketizer::new);
     for (step, Tag { tag_type, timestamp, body }) in (0..).zip(std::iter::from_fn(|| Tag::take(&mut rest))) {
         let (now, tag) = (Duration::from_millis(step * 40), Tag::new(tag_type, timestamp, body.to_vec()));
+        let mut normalized = Vec::new();
+        normalizer.push(tag.clone(), &mut normalized);
+        for item in normalized {
+            if let Normalized::Tag(tag) = item {
+                stills.push(now, tag, false, &mut Vec::new());
+            }
+        }
         if let Some(Message::Frame { frame, .. }) = Message::decode(&tag) {
             any((frame.dimensions(), packetizer.push(now, &frame)));
         }
-        if let Some(frame) = demuxer.push(tag.clone().into_legacy()).as_ref().and_then(Encoded::from_frame) {
+        if let Some(frame) = demuxer.push(tag.clone()).as_ref().and_then(Encoded::from_frame) {
             let (mut input, header) = Input::new(&frame, 30);
             any((frame.conversion(), header, input.write(&frame), input.restore(&tag)));
         }

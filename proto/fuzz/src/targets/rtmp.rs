@@ -9,7 +9,7 @@ use proto::{
             MESSAGE_LEN_MAX, amf0,
             chunk::{Message, Reader, push_message},
             handshake::{self, Accept, NOISE_LEN, VERSION},
-            media::{Frame, Publisher},
+            media::{Frame, node_accepts},
             message::{self, kind},
             session::{CHUNK_SIZE, Client, Connect, Plan, Server},
         },
@@ -37,10 +37,9 @@ pub(crate) fn chunk(data: &[u8]) {
     let Ok(messages) = messages(data) else { return };
     let mut written = Vec::new();
     message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, &mut written);
-    let mut publisher = Publisher::default();
     for Message { header, payload } in messages.iter().filter(|message| message.header.kind > kind::BANDWIDTH) {
         any(Frame::of(header.kind, payload));
-        any(publisher.accepts(header.kind, payload));
+        any(node_accepts(header.kind, payload));
         push_message(header, payload, CHUNK_SIZE, &mut written);
     }
     let again = self::messages(&written).expect("what was written reads");

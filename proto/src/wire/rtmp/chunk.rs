@@ -57,9 +57,6 @@ pub enum ChunkError {
     /// Several messages in one, of which no encoder makes use.
     #[error("an aggregate message is truncated")]
     Aggregate,
-    /// A media node cannot go on with fewer channels of sound than a stream began with.
-    #[error("sound goes on with fewer channels: publish anew")]
-    Channels,
     /// A command that does not read.
     #[error("a command that cannot be read")]
     Command,

@@ -1,14 +1,12 @@
-//! What a message of sound or pictures is, by its first bytes, and whether a media node can be sent it.
+//! Classifies an audio or video message by its first bytes, and decides whether a media node may get it.
 //!
-//! SRS keeps what it has read of a message for the next. One in a format that it does not read leaves it with the samples of the message before, whose
-//! memory is free by then. And a sequence header that says that lengths have three bytes is refused and stays in force all the same: the next
-//! picture, of whoever publishes the stream then, ends the process. Its way from AAC to Opus is laid for the channels that came first: with fewer it reads
-//! from nowhere, and the process ends.
+//! After a message in a format that it does not read, SRS uses the freed samples of the previous message. It refuses a sequence header with
+//! three-byte NAL lengths but keeps it, and crashes on the stream's next video frame, whoever publishes that.
 //!
 //! Source: srs 5.0.216, `srs_kernel_codec.cpp:661-745,881-907,1351-1362`; read 2026-12-17. FLV specification E.4.2 and E.4.3; Enhanced RTMP v1 for the bit
 //! 0x80 and v2 for sound format 9.
 
-use super::{chunk::ChunkError, message::kind};
+use super::message::kind;
 
 const MP3: u8 = 2;
 const ENHANCED: u8 = 9;
@@ -20,7 +18,7 @@ const HEVC: u8 = 12;
 const AVC_LENGTH_AT: usize = 5 + 4;
 const HEVC_LENGTH_AT: usize = 5 + 21;
 
-/// What a decoder makes of a message of sound or pictures.
+/// What a decoder makes of an audio or video message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Frame {
     /// It cannot begin without this.
@@ -51,28 +49,10 @@ impl Frame {
     }
 }
 
-/// What a publisher's media has said so far.
-#[derive(Debug, Default)]
-pub struct Publisher {
-    /// Channels of AAC, by its first sequence header.
-    channels: Option<u8>,
-}
-
-impl Publisher {
-    /// Whether SRS reads the message.
-    pub fn accepts(&mut self, kind: u8, payload: &[u8]) -> Result<bool, ChunkError> {
-        let byte = |at: usize| payload.get(at).copied().unwrap_or_default();
-        if kind == kind::VIDEO {
-            return Ok(!payload.is_empty() && video(byte));
-        }
-        if byte(0) >> 4 == AAC && byte(1) == 0 && payload.len() > 3 {
-            let channels = (byte(3) >> 3) & 0x0F;
-            if channels < *self.channels.get_or_insert(channels) {
-                return Err(ChunkError::Channels);
-            }
-        }
-        Ok(matches!(byte(0) >> 4, AAC | MP3))
-    }
+/// Whether SRS reads an audio or video message.
+pub fn node_accepts(kind: u8, payload: &[u8]) -> bool {
+    let byte = |at: usize| payload.get(at).copied().unwrap_or_default();
+    if kind == kind::VIDEO { !payload.is_empty() && video(byte) } else { matches!(byte(0) >> 4, AAC | MP3) }
 }
 
 fn video(byte: impl Fn(usize) -> u8) -> bool {
@@ -92,7 +72,7 @@ mod tests {
     use super::*;
 
     fn of(kind: u8, payload: &[u8]) -> bool {
-        Publisher::default().accepts(kind, payload).unwrap()
+        node_accepts(kind, payload)
     }
 
     #[test]
@@ -147,15 +127,5 @@ mod tests {
         for (head, at) in [(&[0x17, 0][..], 9), (&[0x27, 0], 9), (&[0x1C, 0], 26), (b"\x90hvc1", 26)] {
             assert_eq!([1, 2, 3, 4].map(|size| sized(head, at, size)), [true, true, false, true], "{head:x?}");
         }
-    }
-
-    #[test]
-    fn channels_do_not_become_fewer() {
-        let mut publisher = Publisher::default();
-        let mut of = |payload: &[u8]| publisher.accepts(kind::AUDIO, payload);
-        let (mono, stereo) = ([0xAF, 0, 0x12, 0x08], [0xAF, 0, 0x12, 0x10]);
-        assert_eq!(of(&[0xAF, 1, 0x21, 0x08]), Ok(true), "sound itself says nothing");
-        assert_eq!((of(&stereo), of(&stereo)), (Ok(true), Ok(true)));
-        assert_eq!(of(&mono), Err(ChunkError::Channels));
     }
 }

@@ -104,6 +104,12 @@ impl<'a> Handshake<'a> {
         Ok(Self { head, extensions, destination: packet.destination(), version, kind, socket, cookie })
     }
 
+    /// The time since its sender began to connect. In a caller's conclusion, that is one round trip, or more if a packet was lost.
+    pub fn elapsed(&self) -> std::time::Duration {
+        let micros = Fields(self.head.get(AT_TIMESTAMP..).unwrap_or_default()).u32();
+        std::time::Duration::from_micros(micros.unwrap_or(0).into())
+    }
+
     /// The extensions in order.
     pub const fn extensions(&self) -> Extensions<'a> {
         Extensions { rest: self.extensions, seen: 0 }

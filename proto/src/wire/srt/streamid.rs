@@ -2,7 +2,7 @@
 //!
 //! Accepted: `#!::r=live/ID`, `#!::h=live/ID` (or `h=HOST/live/ID`), with `m=publish` or `m=request` and the credential under `token`, `key` or
 //! `secret`; the same behind a `?` in the resource; and plain `live/ID` or `ID` with an optional query of the same names. A stream key may
-//! replace `ID`. Without a mode, a caller with a stream key publishes and any other plays, as at SRS. A value goes up to the next separator, so it
+//! replace `ID`, or be the user name `u` without a resource. Without a mode, a caller with a stream key publishes and any other plays, as at SRS. A value goes up to the next separator, so it
 //! may hold `=`. Surrounding whitespace is ignored.
 
 use crate::{
@@ -92,7 +92,9 @@ impl StreamRequest {
                 match (parameters.resource, parameters.host) {
                     (Some(resource), _) => resource,
                     (None, Some(host)) => host_resource(host)?,
-                    (None, None) => return Err(StreamIdError::NoResource),
+                    (None, None) => {
+                        parameters.user.filter(|user| StreamKey::looks_like(user)).ok_or(StreamIdError::NoResource)?
+                    }
                 }
             }
             None => text,
@@ -139,6 +141,7 @@ fn in_app(path: &str) -> Result<&str, StreamIdError> {
 struct Parameters<'a> {
     resource: Option<&'a str>,
     host: Option<&'a str>,
+    user: Option<&'a str>,
     role: Option<Role>,
     credential: Option<&'a str>,
     takeover: Option<bool>,
@@ -158,6 +161,7 @@ impl<'a> Parameters<'a> {
             match name.trim() {
                 "r" => once(&mut self.resource, value, "r")?,
                 "h" => once(&mut self.host, value, "h")?,
+                "u" => self.user = Some(value),
                 "m" => once(&mut self.role, mode(value)?, "m")?,
                 "token" | "key" | "secret" if !value.is_empty() => once(&mut self.credential, value, "token")?,
                 "takeover" => once(&mut self.takeover, matches!(value, "1" | "true"), "takeover")?,
@@ -165,7 +169,7 @@ impl<'a> Parameters<'a> {
                 "program" => once(&mut self.tracks.program, number::<NonZeroU16>(value, "program")?.get(), "program")?,
                 "audio" => once(&mut self.tracks.audio, number(value, "audio")?, "audio")?,
                 "t" if !value.eq_ignore_ascii_case("stream") => return Err(StreamIdError::Type),
-                // An empty credential, a user's name, a session's, and whatever else players add.
+                // An empty credential, a session's name, and whatever else players add.
                 _ => {}
             }
         }
@@ -241,6 +245,7 @@ mod tests {
             " KEY\n",
             "/live/KEY",
             "#!::r=KEY,m=publish",
+            "#!::u=KEY,maker_uuid=1",
             "cam?token=KEY",
             "#!::r=live/cam, m=publish, token=KEY ",
             "'#!::r=live/cam,token=KEY'",

@@ -57,7 +57,8 @@ impl DeadAir {
     }
 }
 
-/// At the end, every connected encoder is live or on standby, every pull is at its stream's node, and no broadcast waits past its window.
+/// At the end, every connected encoder is live or on standby, every pull follows its stream, every live stream has one packager,
+/// and no broadcast waits past its window.
 pub(super) fn unsettled(w: &World) -> Vec<String> {
     let mut problems = Vec::new();
     for (e, edge) in w.edges.iter().enumerate() {
@@ -72,9 +73,17 @@ pub(super) fn unsettled(w: &World) -> Vec<String> {
             }
         }
         for held in w.pg.live() {
-            if edge.pulls.get(&held.stream).is_none_or(|(_, service)| *service != held.from.service) {
+            if edge.pulls.get(&held.stream).is_none_or(|input| *input.service() != held.from.service) {
                 problems.push(format!("edge {e} does not pull {} from {}", held.stream, held.from.node));
             }
+        }
+    }
+    for held in w.pg.live() {
+        let packagers: Vec<_> =
+            (0..w.edges.len()).filter(|e| w.edges[*e].packaged.contains_key(&held.stream)).collect();
+        let ingest = w.edges.iter().position(|edge| edge.ingests.contains_key(&held.session));
+        if packagers.len() != 1 || ingest.is_some_and(|e| packagers != [e]) {
+            problems.push(format!("{} is packaged by {packagers:?}, with its publisher at {ingest:?}", held.stream));
         }
     }
     let overdue = w.pg.parts.values().filter(|part| part.interrupted && part.window_end() + 2_000 < EPOCH_MS + w.now);

@@ -48,7 +48,7 @@ async fn nginx_shares_public_hls_and_stores_nothing_private() {
 async fn shares_public_responses(cache: &Cache, stream: &StreamId) {
     let uri = media_playlist_uri(&cache.base, stream, "").await;
     assert_eq!(uri, format!("{stream}.fmp4.m3u8"));
-    let playlist = cache.get(&uri).await.text().await.unwrap();
+    let playlist = crate::hls::checked(cache.get(&uri).await.text().await.unwrap());
     let next = media_sequence(&playlist) + playlist.matches("#EXTINF").count() + 1;
     let playlist = String::from_utf8(cache.get_shared(&format!("{uri}?_HLS_msn={next}&_HLS_part=0")).await).unwrap();
     assert!(media_sequence(&playlist) + playlist.matches("#EXTINF").count() >= next, "did not block: {playlist}");
@@ -76,7 +76,7 @@ async fn stores_no_private_response(cache: &Cache, up: &Up, stream: &StreamId) {
     assert_eq!(cache.get(&format!("{stream}.m3u8")).await.status(), 401);
 
     let uri = media_playlist_uri(&cache.base, stream, &format!("?token={token}")).await;
-    let playlist = cache.get(&uri).await.text().await.unwrap();
+    let playlist = crate::hls::checked(cache.get(&uri).await.text().await.unwrap());
     for uri in [&uri, tag_uri(&playlist, "#EXT-X-PRELOAD-HINT").unwrap()] {
         for _ in 0..2 {
             let response = cache.get(uri).await;

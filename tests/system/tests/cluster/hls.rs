@@ -57,9 +57,14 @@ async fn playlist_continues_through_a_node_and_an_edge_failure() {
 pub(crate) async fn media_playlist_uri(base: &str, stream: &StreamId, query: &str) -> String {
     eventually("the stream has a playlist", async || {
         let response = reqwest::get(format!("{base}/{stream}.m3u8{query}")).await.ok()?.error_for_status().ok()?;
-        response.text().await.ok()?.lines().last().map(str::to_owned)
+        checked(response.text().await.ok()?).lines().last().map(str::to_owned)
     })
     .await
+}
+
+pub(crate) fn checked(playlist: String) -> String {
+    playlists::check(&playlist).unwrap_or_else(|violation| panic!("{violation}"));
+    playlist
 }
 
 /// The `URI` attribute of the last such tag.
@@ -100,24 +105,26 @@ impl Viewer {
     async fn reload(&mut self, edges: &[String]) -> String {
         let mut playlist = String::new();
         for edge in edges {
-            playlist = String::from_utf8(get(edge, &self.uri).await).unwrap();
+            playlist = checked(String::from_utf8(get(edge, &self.uri).await).unwrap());
             let (mut number, mut init, mut discontinuity, mut seconds) = (media_sequence(&playlist), "", false, 0.0);
+            let mut is_gap = false;
             for line in playlist.lines() {
                 init = tag_uri(line, "#EXT-X-MAP").unwrap_or(init);
                 discontinuity |= line == "#EXT-X-DISCONTINUITY";
                 if let Some(duration) = line.strip_prefix("#EXTINF:") {
                     seconds = duration.trim_end_matches(',').parse().unwrap();
                 }
+                is_gap |= line == "#EXT-X-GAP";
                 if line.starts_with('#') {
                     continue;
                 }
                 if let Some(known) = self.segments.get(&number) {
                     assert_eq!(known.uri, line, "segment {number} changed: {playlist}");
-                } else {
+                } else if !is_gap {
                     let (init, data) = (get_identical(edges, init).await, get_identical(edges, line).await);
                     self.segments.insert(number, Segment { uri: line.to_owned(), discontinuity, seconds, init, data });
                 }
-                (number, discontinuity) = (number + 1, false);
+                (number, discontinuity, is_gap) = (number + 1, discontinuity && is_gap, false);
             }
         }
         playlist

@@ -6,6 +6,7 @@
 
 mod all_only;
 mod balancer;
+mod bridge;
 mod cdn;
 mod chaos;
 mod clients;

@@ -14,8 +14,6 @@ use tokio::process::Command;
 /// The frames in flight when the encoder is killed, and its lag on a busy machine.
 const LOST_MAX: Duration = Duration::from_secs(3);
 const FRAME_MS: u64 = 40;
-/// More missing media than this is a gap.
-const GAP_MS: u64 = 500;
 
 /// The checksums of all video frames, none of which may be damaged.
 async fn decode(url: &str) -> Vec<String> {
@@ -31,17 +29,10 @@ fn ffmpeg(arguments: &str) -> Command {
     command
 }
 
-/// The places where frames of the source are missing for longer than [`GAP_MS`], up to the last one that was recorded.
-fn count_gaps(source: &[String], recorded: &[String]) -> u64 {
-    let mut rest = source.iter();
-    let skipped = recorded.iter().map(|frame| rest.position(|sent| sent == frame).expect("no frame is repeated"));
-    skipped.filter(|frames| *frames as u64 * FRAME_MS > GAP_MS).count() as u64
-}
-
 impl Up {
     async fn playlist(&self, recording: &Recording) -> String {
         let answer = reqwest::get(&recording.hls).await.unwrap();
-        if answer.status() == 200 { answer.text().await.unwrap() } else { String::new() }
+        if answer.status() == 200 { crate::hls::checked(answer.text().await.unwrap()) } else { String::new() }
     }
 
     /// A stream whose broadcasts are recorded, and its RTMP URL at the first edge.
@@ -112,11 +103,28 @@ async fn a_recording_outlives_its_edge_and_its_media_node() {
     eventually("the playlist is complete", complete).await;
     let frames = decode(&recording.mp4).await;
     assert_eq!(frames, decode(&recording.hls).await);
-    // The failover loses the rest of a GOP if the next one begins before the edge has connected to the new node.
-    assert_eq!(ready.gaps, count_gaps(&decode(&source).await, &frames), "{list}");
-    assert!(ready.gaps <= 1, "only the failover may lose frames: {list}");
+    assert!(decode(&source).await.starts_with(&frames), "the recording has every frame from the first: {list}");
+    assert_eq!(ready.gaps, 0, "{list}");
     assert!((frames.len() as u64 * FRAME_MS).abs_diff(ready.duration_ms) < 500, "{} frames", frames.len());
     up.cluster.children().start_again("edge-1").await.unwrap();
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_file_that_is_sent_at_once_is_recorded_whole() {
+    let folder = Scratch::new("recording");
+    let source = folder.path().join("source.flv").display().to_string();
+    let encode = "-f lavfi -i testsrc2=s=320x180:r=25 -f lavfi -i sine -t 30 -c:v libx264 -preset ultrafast -g 25 -c:a aac -aac_coder fast";
+    assert!(ffmpeg(encode).arg(&source).status().await.unwrap().success());
+    let up = Up::start_default(&[]).await;
+    let (stream, url) = up.recorded_stream().await;
+    assert!(ffmpeg("-i").arg(&source).args(["-c", "copy", "-f", "flv", &url]).status().await.unwrap().success());
+    let gone = async || up.user.stream(&stream.id).await.ok()?.live.is_none().then_some(());
+    eventually("it is recorded", async || up.recording(&stream).await).await;
+    eventually("its publisher is gone", gone).await;
+    let ready = up.complete(&stream).await;
+    assert_eq!((ready.gaps, ready.problem), (0, None));
+    assert_eq!(decode(&ready.mp4).await, decode(&source).await);
     up.stop().await;
 }
 
@@ -170,9 +178,8 @@ async fn a_recording_admits_a_missing_track_but_not_one_that_was_never_sent() {
     let (unusable, audio, slow) =
         tokio::join!(record("-c:v flv1"), record("-vn"), record("-c:v libx264 -tune zerolatency -r 1 -an"));
     assert_eq!((unusable.gaps, unusable.problem), (1, Some(RecordingProblem::VideoMissing)));
-    // A media node keeps no audio for a player that comes late, as the packager does on a busy machine.
     for ready in [audio, slow] {
-        assert_eq!((ready.gaps, ready.problem), ((ready.duration_ms + GAP_MS < 6_000).into(), None), "{ready:?}");
+        assert_eq!((ready.gaps, ready.problem), (0, None), "{ready:?}");
     }
     up.stop().await;
 }

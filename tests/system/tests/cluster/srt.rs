@@ -78,7 +78,11 @@ async fn plays_rtmp_publisher(up: &Up) {
     let (id, key) = fresh(up, Visibility::Public).await;
     let at = format!("rtmp://127.0.0.1:{}/live/{id}?token={key}", up.cluster.plan().ports.edge_rtmp(0));
     let mut publisher = publish_as("-f flv", &at);
-    eventually("it is live", async || up.user.stream(&id).await.ok()?.live).await;
+    let live = async || {
+        let has_exited = publisher.try_wait().unwrap().is_some();
+        if has_exited { Some(false) } else { up.user.stream(&id).await.ok()?.live.map(|_| true) }
+    };
+    assert!(eventually("it is live", live).await, "{}", words(&publisher.wait_with_output().await.unwrap()));
     plays(&url(edge(up, 1), "", &format!("#!::r=live/{id},m=request"))).await;
     publisher.kill().await.unwrap();
 }

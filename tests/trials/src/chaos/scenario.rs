@@ -328,6 +328,7 @@ impl Stage<'_> {
             if let Some(edge) = edge {
                 self.eyes.until(QUIET_WITHIN, async |_| self.audience.scene.edges.on(&edge).is_empty()).await;
                 self.audience.settled(QUIET_WITHIN).await;
+                self.feeds.settled(QUIET_WITHIN).await;
             }
         }
         Ok(())

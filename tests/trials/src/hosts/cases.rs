@@ -17,8 +17,6 @@ const fn expected(check: &'static str, reason: &'static str) -> ExpectedFailure 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
     expected("new streams go live when a node's hooks fail", "stays offline"),
     expected("a new WHEP viewer plays when its node's hooks fail", "no video"),
-    expected("WHEP plays or ends when its edge cannot reach the node", "the session is open without video"),
-    expected("HTTP-FLV plays or ends when its edge cannot reach the node", "the session is open without video"),
     expected("an edge with a wrong clock works or is not ready", "it is ready, and its WHEP viewer gets no video"),
     expected("the doctor finds an edge's wrong clock", "no skew detected"),
     expected("an encoder outlasts a cut to the stores", "it was disconnected when control-api returned"),

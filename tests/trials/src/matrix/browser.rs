@@ -118,6 +118,9 @@ pub(crate) struct Samples {
 pub(crate) struct Player {
     pub(crate) hls: bool,
     pub(crate) captions_button: bool,
+    /// The video's width divided by its height.
+    #[serde(default)]
+    pub(crate) aspect: f64,
     /// Only the studio has one.
     pub(crate) phase: Option<String>,
 }
@@ -132,8 +135,9 @@ impl Samples {
     pub(crate) fn append_to(&self, playback: &mut Playback) -> anyhow::Result<()> {
         playback.skews.extend(&self.skews);
         for &(at_ms, uninspected, ref pixels) in &self.frames {
-            let number = signal::frame_number(&BASE64.decode(pixels.as_bytes())?);
-            playback.frames.push(Frame { at_ms, number, uninspected });
+            let image = BASE64.decode(pixels.as_bytes())?;
+            playback.frames.push(Frame { at_ms, number: signal::frame_number(&image), uninspected });
+            playback.images.push(image);
         }
         for (at_ms, samples) in &self.audio {
             playback.audio.push(Chunk::from_s16le(*at_ms, &BASE64.decode(samples.as_bytes())?));

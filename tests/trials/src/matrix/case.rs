@@ -1,12 +1,15 @@
 //! What a row of the matrix consists of: a clip, a way of publishing it, and what is expected. Pure.
 
-use super::{clip::Clip, dropout::Dropout, ffmpeg::TRACKS, flv::Edit, judge::Expected};
+use super::{clip::Clip, dropout::Dropout, ffmpeg::TRACKS, file::MediaFile, flv::Edit, judge::Expected};
 use proto::{api::Rendition, session::Protocol};
-use std::{ops::Range, time::Duration};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 /// The second of the clip at which an encoder that reconnects is interrupted, and resumes.
 pub(crate) const INTERRUPTION_SECOND: u32 = 6;
 pub(crate) const INTERRUPTION: Duration = Duration::from_secs(3);
+
+/// The seconds in which the clip of [`Check::Still`] has no video.
+pub(crate) const STILL: Range<u32> = 3..14;
 
 /// How a clip reaches the edge.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,8 +24,16 @@ pub(crate) enum Publisher {
     Reconnecting {
         first: Clip,
     },
+    /// The audio is that of `first` at the start, and changes to the case's within one RTMP connection.
+    ChangingAudio {
+        first: Clip,
+    },
     /// The clean clip's encoder fails, and one with the case's clip continues.
     Failing(Dropout),
+    /// FFmpeg by SRT with its default latency, across 40 ms of round trip and 5% loss each way.
+    Lossy,
+    /// FFmpeg without `-re`, which ends with the clip.
+    Unpaced,
     Gstreamer,
     /// It forwards the transport stream that FFmpeg sends it by UDP.
     SrtLiveTransmit,
@@ -33,6 +44,8 @@ pub(crate) enum Publisher {
     Chromium(BrowserVideo),
     /// A shell command from the documentation.
     Documented(String),
+    /// A file without the test signal, in a loop.
+    File(Arc<MediaFile>),
 }
 
 /// The form in which the stream key is given.
@@ -40,6 +53,7 @@ pub(crate) enum Publisher {
 pub(crate) enum Credential {
     Standard,
     KeyAlone,
+    KeyAsUser,
     TrailingSpace,
     PercentEncoded,
     /// The standard form. The stream also has its own SRT passphrase.
@@ -157,6 +171,9 @@ pub(crate) enum Check {
     CaptionsButton,
     NalSize,
     Bitrate,
+    Still,
+    Shape,
+    Delivery,
 }
 
 impl Check {
@@ -177,6 +194,9 @@ impl Check {
             Self::CaptionsButton => "CC button",
             Self::NalSize => "NAL size",
             Self::Bitrate => "bitrate",
+            Self::Still => "still",
+            Self::Shape => "shape",
+            Self::Delivery => "delivery",
         }
     }
 }
@@ -287,6 +307,10 @@ impl Case {
         if let Publisher::Failing(dropout) = self.publisher { Some(dropout) } else { None }
     }
 
+    pub(crate) fn file(&self) -> Option<&MediaFile> {
+        if let Publisher::File(file) = &self.publisher { Some(file) } else { None }
+    }
+
     pub(crate) fn plays(&self, output: Output) -> bool {
         self.subjects.contains(&Subject::Output(output))
     }
@@ -301,12 +325,13 @@ impl Case {
     }
 
     pub(crate) fn expected(&self, output: Output) -> Expected {
-        // These players are connected when the encoder starts or returns, so they must get its first frame.
+        // These players are connected when the encoder starts or returns, so they must get its first frame. So must a recording.
         let start = match (&self.publisher, output) {
             (Publisher::Hesitant, Output::Rtmp | Output::Flv) => 0,
             (Publisher::Reconnecting { .. }, Output::Rtmp | Output::Flv | Output::Srt | Output::Restream) => {
                 INTERRUPTION_SECOND + 1
             }
+            (Publisher::Documented(_) | Publisher::Unpaced, Output::Recording | Output::Mp4) => 0,
             _ => self.window.start,
         };
         Expected {

@@ -3,8 +3,8 @@
 use super::{
     case::{
         BrowserVideo, Case, Check, Credential,
-        Output::{Flv, Hls, LlHls, Page, Recording, Restream, Rtmp, Whep},
-        Publisher, Selection, Setting,
+        Output::{Flv, Hls, LlHls, Mp4, Page, Recording, Restream, Rtmp, Whep},
+        Publisher, STILL, Selection, Setting, Subject,
     },
     clip::Clip,
     documented::Command,
@@ -62,6 +62,7 @@ fn publishers() -> Vec<Case> {
         Case::new(Protocol::Rtmp, "rtmp", "FFmpeg").check(Check::Cleanup),
         rtmp("gstreamer", "GStreamer").publisher(Publisher::Gstreamer),
         Case::new(Protocol::Srt, "srt", "FFmpeg"),
+        srt("lossy", "FFmpeg, with 40 ms of round trip and 5% loss each way").publisher(Publisher::Lossy),
         srt("gstreamer", "GStreamer").publisher(Publisher::Gstreamer),
         srt("live-transmit", "srt-live-transmit").publisher(Publisher::SrtLiveTransmit),
         srt("encrypted", "FFmpeg with the stream's passphrase").credential(Credential::WithPassphrase),
@@ -93,6 +94,8 @@ fn documented(command: &Command) -> Case {
 }
 
 fn video() -> Vec<Case> {
+    const IN_BAND: &str =
+        "-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0 -x264-params repeat-headers=1";
     let defaults = |case: Case| {
         let case = case.video("-c:v libx264 -preset veryfast").window(9..18);
         case.warns(&["b_frames", "long_keyframe_interval"])
@@ -122,6 +125,22 @@ fn video() -> Vec<Case> {
         rtmp("new-sps", "players connect first; SPS and PPS change after ten frames")
             .clip(Clip { opening: Some("-s 256x144 -c:v libx264 -profile:v baseline"), ..Clip::CLEAN })
             .publisher(Publisher::Hesitant),
+        srt("television", "no IDR frame, and recovery points after another SEI message")
+            .video("-c:v libx264 -preset veryfast -g 30 -sc_threshold 0 -x264-params open-gop=1:repeat-headers=1")
+            .publisher(Publisher::Edited(Edit::Television))
+            .warns(&["b_frames", "no_keyframes"]),
+        rtmp("in-band", "SPS and PPS only inside keyframes").video(IN_BAND).publisher(Publisher::Edited(Edit::NoVideoHeader)),
+        rtmp("start-codes", "no sequence headers, start codes and ADTS").video(IN_BAND).publisher(Publisher::Edited(Edit::StartCodes)),
+        rtmp("still", "no video frame for 11 s")
+            .video(r"-vf select=not(between(n\,90\,419)) -fps_mode passthrough -c:v libx264 -preset veryfast -bf 0 -g 60 -sc_threshold 0")
+            .publisher(Publisher::Edited(Edit::Unchanged))
+            .window(STILL.end..STILL.end + 6)
+            .check(Check::Still)
+            .check(Check::HlsJs),
+        rtmp("anamorphic", "240 × 180 pixels for 16:9")
+            .video("-s 240x180 -aspect 16:9 -c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0")
+            .warns(&["unsupported_video_format"])
+            .check(Check::Shape),
         rtmp("captions", "CEA-608 captions")
             .publisher(Publisher::Edited(Edit::Captions))
             .check(Check::Captions)
@@ -170,17 +189,33 @@ fn audio() -> Vec<Case> {
         case
     };
     let unsupported = |case: Case| case.warns(&["unsupported_audio_codec"]);
+    let with_pce = |new: fn(&str, &str) -> Case| {
+        new("pce", "5.1 (side), whose layout is in a program config element")
+            .clip(Clip { layout: Layout::Surround, ..Clip::CLEAN })
+            .audio("-af channelmap=channel_layout=5.1(side) -c:a aac -aac_coder fast")
+    };
+    let after = |audio| Publisher::ChangingAudio { first: Clip { audio: Some(audio), ..Clip::CLEAN } };
     vec![
         audio_only(rtmp("audio-only", "no video track")).warns(&["no_video"]),
         audio_only(srt("audio-only", "no video track")).warns(&["no_video"]),
         audio_only(whip("whip-audio-only", "no video is sent")).warns(&["no_video"]),
         srt("mono", "44.1 kHz mono").clip(MONO),
         rtmp("surround", "5.1 channels").clip(Clip { layout: Layout::Surround, ..Clip::CLEAN }),
+        with_pce(rtmp),
+        // FFmpeg sends the element only in its first frame, and SRT viewers get the original from where they join.
+        unsupported(with_pce(srt)).only(&[Page, Whep, LlHls, Hls, Flv, Rtmp, Restream, Recording, Mp4]),
+        rtmp("aac-main", "AAC Main").audio("-c:a aac -aac_coder fast -profile:a aac_main"),
+        rtmp("fewer-channels", "5.1 channels become stereo").publisher(after("-c:a aac -aac_coder fast -ac 6")),
+        rtmp("new-rate", "44.1 kHz becomes 48 kHz").publisher(after("-c:a aac -aac_coder fast -ar 44100")),
+        rtmp("damaged-aac", "one AAC frame is cut in half")
+            .publisher(Publisher::Edited(Edit::DamageAudio))
+            .warns(&["damaged_audio"]),
         rtmp("mp3", "MP3").audio("-c:a libmp3lame -ar 44100"),
         srt("mp3", "MP3").audio("-c:a libmp3lame"),
         unsupported(rtmp("g711", "G.711").clip(MONO).audio("-c:a pcm_alaw -ar 8000")),
         unsupported(srt("mp2", "MP2, FFmpeg's default").audio("-c:a mp2")),
         unsupported(srt("ac3", "AC-3").audio("-c:a ac3")),
+        unsupported(srt("302m", "SMPTE 302M").audio("-c:a s302m -strict -2")),
         unsupported(srt("opus", "Opus").audio("-c:a libopus")),
         srt("ffmpeg-defaults", "MPEG-2 and MP2, as FFmpeg sends without options")
             .video("-c:v mpeg2video -q:v 4")
@@ -193,7 +228,8 @@ fn audio() -> Vec<Case> {
 fn multiplexes() -> Vec<Case> {
     vec![
         srt("two-audio-tracks", "a stereo and a mono track")
-            .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:1 1"),
+            .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:1 1")
+            .warns(&["ignored_tracks"]),
         srt("second-audio", "a mono and a stereo track, with `audio=2`")
             .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:0 1")
             .selection(Selection::SecondAudio),
@@ -220,6 +256,12 @@ fn timestamps() -> Vec<Case> {
         srt("wrap-33", "timestamps wrap at 33 bits").publisher(Publisher::Ffmpeg("-output_ts_offset 95432")),
         edited("jump", "timestamps jump an hour forward", Edit::Jump { from: 0, by: HOUR_MS }),
         edited("jump-back", "timestamps jump an hour back", Edit::Jump { from: HOUR_MS.unsigned_abs(), by: -HOUR_MS }),
+        Case {
+            subjects: [Recording, Mp4].map(Subject::Output).into(),
+            ..rtmp("unpaced", "a file without `-re`").publisher(Publisher::Unpaced).window(0..Clip::CLEAN.seconds - 1)
+        },
+        edited("late-video", "video arrives 0.6 s after its audio", Edit::DelayVideo(600)),
+        edited("stall", "the encoder stalls for 5 s and catches up", Edit::Stall(5_000)).window(12..18),
         srt("jump", "timestamps jump an hour forward")
             .publisher(Publisher::Ffmpeg(r"-bsf setts=ts=TS+gte(TS*TB\,10)*3600/TB")),
     ]
@@ -268,6 +310,7 @@ fn connections() -> Vec<Case> {
         rtmp("key-alone", "the key alone as stream name").credential(Credential::KeyAlone),
         rtmp("key-space", "a space after the key").credential(Credential::TrailingSpace),
         srt("key-alone", "the key alone as stream ID").credential(Credential::KeyAlone),
+        srt("key-user", "the key as the user name, without a resource").credential(Credential::KeyAsUser),
         srt("key-space", "a space after the key").credential(Credential::TrailingSpace),
         srt("key-encoded", "a percent-encoded stream ID").credential(Credential::PercentEncoded),
         whip("whip-lossy", "four DTLS ClientHellos are lost").publisher(Publisher::Str0m { lost_hellos: 4 }),

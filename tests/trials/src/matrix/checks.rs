@@ -2,7 +2,8 @@
 
 use super::{
     browser::{Player, Samples},
-    case::{Check, Output},
+    case::{Check, Output, STILL},
+    clip::Clip,
     ffmpeg, flv,
     judge::{self, Expected, Fault, Playback, Verdict},
     lab::{Stream, poll},
@@ -25,6 +26,7 @@ const CLEANUP_TIMEOUT: Duration = Duration::from_secs(15);
 const STARTUP_PHASE: Duration = Duration::from_millis(300);
 /// Edges report a session's rendition every 5 s.
 const RENDITION_TIMEOUT: Duration = Duration::from_secs(6);
+const STILL_START_TIMEOUT: Duration = Duration::from_secs(1);
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// SRS sends a NAL unit of this size as one FU-A fragment with both the start and the end bit.
 const SINGLE_FRAGMENT_NAL_BYTES: usize = 1_201;
@@ -42,6 +44,8 @@ pub(crate) async fn while_live(
         Check::Str0m => return Some(str0m(stream, schedule).await),
         Check::HlsJs => return Some(hls_js(stream, schedule).await),
         Check::Startup => return Some(startup(stream, schedule).await),
+        Check::Still => still_viewer(stream, schedule).await,
+        Check::Delivery => delivery(stream, schedule).await,
         Check::Continuity => continuity(stream, schedule).await,
         Check::Health => {
             let health = async || compare_warnings(&stream.get("/health").await?, stream.case.warnings);
@@ -61,6 +65,7 @@ pub(crate) async fn while_live(
         | Check::Captions
         | Check::CaptionsButton
         | Check::NalSize
+        | Check::Shape
         | Check::Bitrate => return None,
     };
     Some(result.map(|()| Verdict::default()))
@@ -100,6 +105,19 @@ pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Playe
             let found = media::nal_units(&video).any(|unit| unit.len() == SINGLE_FRAGMENT_NAL_BYTES);
             ensure!(found, "the window has no NAL unit of {SINGLE_FRAGMENT_NAL_BYTES} bytes");
         }
+        Check::Shape => {
+            for output in [Output::Flv, Output::Hls, Output::Mp4] {
+                let mut probe =
+                    ffmpeg::program("ffprobe", "-v error -select_streams v -show_entries stream=display_aspect_ratio");
+                let shape = String::from_utf8(ffmpeg::run(probe.arg(stream.dir.join(capture_file(output)))).await?)?;
+                ensure!(shape.contains("=16:9"), "{} is not 16:9", output.title());
+            }
+            ensure!(
+                (player.aspect - 16.0 / 9.0).abs() < 0.02,
+                "the page shows an aspect ratio of {:.2}",
+                player.aspect
+            );
+        }
         Check::Bitrate => {
             let bitrate = flv.metadata()?.len() * 8 / u64::from(stream.case.window.end);
             ensure!(bitrate >= HIGH_BITRATE_MIN, "the FLV viewer received {bitrate} bit/s");
@@ -112,11 +130,24 @@ pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Playe
         | Check::Startup
         | Check::Continuity
         | Check::Rendition
+        | Check::Still
+        | Check::Delivery
         | Check::Segments => {
             anyhow::bail!("this check needs a live stream")
         }
     }
     Ok(Verdict::default())
+}
+
+/// Saves the stream's health with the captures, because it explains most failures of a file.
+async fn delivery(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
+    sleep_until(schedule.end).await;
+    let health = stream.get("/health").await?;
+    std::fs::write(stream.dir.join("health.json"), format!("{health:#}"))?;
+    let mut warnings = health["warnings"].as_array().context("health has no warnings")?.iter();
+    warnings
+        .find(|warning| warning["code"] == "no_output")
+        .map_or(Ok(()), |warning| anyhow::bail!("{}", warning["message"]))
 }
 
 async fn rendition(stream: &Stream<'_>) -> anyhow::Result<()> {
@@ -208,6 +239,9 @@ async fn hls_js(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdi
     };
     let mut verdict = judge::judge(&playback, &Expected { layout: None, ..stream.case.expected(Output::Hls) });
     verdict.faults.retain(|fault| !matches!(fault, Fault::Freeze(_) | Fault::Speed(_)));
+    if stream.case.checks(Check::Still) {
+        verdict.faults.extend(judge::still(&playback, &STILL, &Clip { audio: None, ..stream.case.clip }));
+    }
     let (path, layout) = (stream.dir.join("hls.js.trace"), stream.case.clip.layout);
     tokio::task::spawn_blocking(move || std::fs::write(path, trace(&playback, layout))).await??;
     Ok(verdict)
@@ -225,6 +259,15 @@ async fn startup(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verd
     let gop = stream.case.window.len() as u64 * u64::from(stream.case.clip.frame_rate);
     ensure!(stats.frames_video > gop && stats.gaps + stats.frames_bad == 0, "the first GOP is incomplete");
     Ok(if wait_ms > judge::FREEZE_MAX_MS { Fault::Stall(wait_ms).into() } else { Verdict::default() })
+}
+
+/// A WHEP viewer who joins in the middle of a pause must get a keyframe.
+async fn still_viewer(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
+    sleep_until(schedule.start - Duration::from_secs(STILL.len() as u64 / 2)).await;
+    let local_ip = Some(stream.lab.ingest_rtc.ip());
+    let viewer = media::play(PlayOptions { url: stream.whep_url(), local_ip, ..PlayOptions::default() }).await?;
+    viewer.until(STILL_START_TIMEOUT, |stats| stats.keyframes > 0).await?;
+    Ok(viewer.stop().await.map(drop)?)
 }
 
 /// An FLV viewer behind Caddy that leaves only when the stream is `offline`, for [`Check::Cleanup`].

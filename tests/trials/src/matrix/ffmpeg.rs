@@ -80,8 +80,9 @@ fn parse(index: &str, mut video: &[u8], mut audio: &[u8]) -> Option<Playback> {
         let fields: Vec<&str> = line.split(',').map(str::trim).collect();
         let (pts, size): (f64, usize) = (fields.get(2)?.parse().ok()?, fields.get(4)?.parse().ok()?);
         if has_video && fields[0] == "0" {
-            let number = signal::frame_number(video.split_off(..size)?);
-            playback.frames.push(Frame { at_ms: pts, number, uninspected: 0 });
+            let image = video.split_off(..size)?;
+            playback.frames.push(Frame { at_ms: pts, number: signal::frame_number(image), uninspected: 0 });
+            playback.images.push(image.to_vec());
         } else {
             playback.audio.push(Chunk::from_s16le(pts * 1_000.0 / f64::from(SAMPLE_RATE), audio.split_off(..size)?));
         }

@@ -85,6 +85,19 @@ pub(crate) fn with_opening(opening: &[u8], file: &[u8]) -> Vec<u8> {
     out
 }
 
+/// `file` with the audio of `first` until the event, each part after its own sequence header.
+pub(crate) fn with_first_audio(first: &[u8], file: &[u8]) -> Vec<u8> {
+    let before = tags(first).filter(|tag| tag.is_audio() && tag.timestamp < EVENT_MS);
+    let after = tags(file).filter_map(|tag| match (tag.is_audio(), tag.is_header()) {
+        (true, true) => Some(Tag { timestamp: EVENT_MS, ..tag }),
+        (true, false) if tag.timestamp < EVENT_MS => None,
+        _ => Some(tag),
+    });
+    let mut all: Vec<_> = after.chain(before).collect();
+    all.sort_by_key(|tag| tag.timestamp);
+    file.iter().copied().take(HEADER_BYTES).chain(all.iter().flat_map(Tag::to_bytes)).collect()
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Edit {
     /// Timestamps start at `from` and jump `by` milliseconds.
@@ -95,11 +108,64 @@ pub(crate) enum Edit {
     Pad { keyframe: usize, other: usize },
     /// Every frame carries CEA-608 data.
     Captions,
+    /// One audio frame between two beeps loses its second half.
+    DamageAudio,
+    /// Video is sent this many milliseconds late, with its own timestamps.
+    DelayVideo(u32),
+    /// Nothing is sent for this many milliseconds before the event, and then all of it at once.
+    Stall(u32),
+    /// The tags are sent as they are, which FFmpeg does not do across a pause of one track.
+    Unchanged,
+    /// As in television, there is no IDR frame, and a recovery point is the second message of its SEI.
+    Television,
+    /// There is no video sequence header.
+    NoVideoHeader,
+    /// As from some phones, there are no sequence headers, video has start codes, and audio has ADTS headers.
+    StartCodes,
 }
 
 impl Edit {
+    /// When a tag that has not been edited is sent, in milliseconds.
+    pub(crate) fn due(self, tag: &Tag) -> u32 {
+        if let Self::DelayVideo(delay) = self
+            && tag.is_video_frame()
+        {
+            return tag.timestamp + delay;
+        }
+        let is_held = matches!(self, Self::Stall(duration) if (EVENT_MS - duration..EVENT_MS).contains(&tag.timestamp));
+        if is_held { EVENT_MS } else { tag.timestamp }
+    }
+
+    pub(crate) fn omits(self, tag: &Tag) -> bool {
+        match self {
+            Self::Television => !tag.is_header() && tag.timestamp < 900,
+            Self::NoVideoHeader => tag.kind == VIDEO && tag.is_header(),
+            Self::StartCodes => tag.is_header(),
+            Self::Unchanged
+            | Self::Jump { .. }
+            | Self::Wrap(_)
+            | Self::Pad { .. }
+            | Self::Captions
+            | Self::DamageAudio
+            | Self::DelayVideo(_)
+            | Self::Stall(_) => false,
+        }
+    }
+
     pub(crate) fn apply(self, tag: &mut Tag) {
         match self {
+            Self::Television if tag.is_video_frame() => rewrite_units(tag, |unit| {
+                let unit = unit
+                    .strip_prefix(&[6, 6])
+                    .map_or_else(|| unit.to_vec(), |rest| [&[6, 3, 1, 0xff, 6], rest].concat());
+                [&length(unit.len()), &*unit].concat()
+            }),
+            Self::StartCodes if tag.is_video_frame() => rewrite_units(tag, |unit| [&[0, 0, 0, 1], unit].concat()),
+            // AAC-LC, 48 kHz, stereo.
+            Self::StartCodes if tag.is_audio() => {
+                let [_, high, middle, low] = length((tag.body.len() + 5) << 5 | 0x80_001f);
+                tag.body.splice(2..2, [0xff, 0xf1, 0x4c, high, middle, low, 0xfc]);
+            }
             Self::Jump { from, by } => {
                 tag.timestamp =
                     (tag.timestamp + from).wrapping_add_signed(if tag.timestamp < EVENT_MS { 0 } else { by });
@@ -118,8 +184,31 @@ impl Edit {
                         .concat();
                 tag.body.splice(AVC_HEADER_BYTES..AVC_HEADER_BYTES, length(sei.len()).into_iter().chain(sei));
             }
-            Self::Pad { .. } | Self::Captions => {}
+            Self::DamageAudio if tag.is_audio() && (EVENT_MS + 500..EVENT_MS + 521).contains(&tag.timestamp) => {
+                tag.body.truncate(tag.body.len() / 2);
+            }
+            Self::Unchanged
+            | Self::Television
+            | Self::NoVideoHeader
+            | Self::StartCodes
+            | Self::Pad { .. }
+            | Self::Captions
+            | Self::DamageAudio
+            | Self::DelayVideo(_)
+            | Self::Stall(_) => {}
         }
+    }
+}
+
+/// Replaces each NAL unit of a frame, and its length.
+fn rewrite_units(tag: &mut Tag, rewrite: impl Fn(&[u8]) -> Vec<u8>) {
+    let units = tag.body.split_off(AVC_HEADER_BYTES);
+    let mut rest = units.as_slice();
+    while let Some((len, after)) = rest.split_first_chunk()
+        && let Some((unit, after)) = after.split_at_checked(u32::from_be_bytes(*len) as usize)
+    {
+        tag.body.extend(rewrite(unit));
+        rest = after;
     }
 }
 

@@ -1,6 +1,9 @@
 //! Decides whether what a viewer saw and heard is good playback. Pure.
 
-use super::signal::{self, BEEP_CYCLE, BLOCK_MS, Block, Chunk, Layout, Tones};
+use super::{
+    clip::Clip,
+    signal::{self, BEEP_CYCLE, BLOCK_MS, Block, Chunk, Layout, Tones},
+};
 use std::ops::Range;
 
 const FRAMES_SHARE_MIN: f64 = 0.98;
@@ -30,6 +33,8 @@ pub(crate) struct Frame {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Playback {
     pub(crate) frames: Vec<Frame>,
+    /// The pixels of each frame.
+    pub(crate) images: Vec<Vec<u8>>,
     pub(crate) audio: Vec<Chunk>,
     /// Times, and how many milliseconds a WebRTC receiver then reported its audio playout to lag behind its video playout.
     pub(crate) skews: Vec<(f64, f64)>,
@@ -129,6 +134,22 @@ pub(crate) fn judge(playback: &Playback, expected: &Expected) -> Verdict {
         }
     }
     verdict
+}
+
+/// Judges the seconds in which a clip has no video: its last frame stays, and its audio continues.
+pub(crate) fn still(playback: &Playback, pause: &Range<u32>, clip: &Clip) -> Vec<Fault> {
+    let last = Some(pause.start * clip.frame_rate - 1);
+    let frames: Vec<_> = playback.frames.iter().skip_while(|frame| frame.number < last).collect();
+    let Some((first, next)) =
+        frames.first().filter(|first| first.number == last).zip(frames.iter().find(|frame| frame.number != last))
+    else {
+        return vec![Fault::Other("the frame before the pause is not shown".into())];
+    };
+    let mut faults = Vec::from_iter((next.number < last).then_some(Fault::Damaged(1)));
+    if clip.audio.is_some() {
+        faults.extend(audio(&signal::analyse(&playback.audio, clip.layout), &(first.at_ms..next.at_ms)));
+    }
+    faults
 }
 
 /// The first presentation of an intact frame.
@@ -243,7 +264,7 @@ mod tests {
         let samples = signal::synthesize(Layout::Stereo, 10);
         let chunks = samples.as_chunks().0.chunks(800).zip(0..);
         let audio = chunks.map(|(samples, index)| Chunk { at_ms: f64::from(index * 100), samples: samples.to_vec() });
-        Playback { frames: (0..300).map(frame).collect(), audio: audio.collect(), skews: vec![] }
+        Playback { frames: (0..300).map(frame).collect(), audio: audio.collect(), ..Playback::default() }
     }
 
     fn faults(change: impl FnOnce(&mut Playback)) -> Vec<String> {

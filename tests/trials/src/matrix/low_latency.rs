@@ -52,6 +52,7 @@ impl Sections {
             tokio::fs::write(stream.dir.join(&name), section.concat()).await?;
             let decoded = ffmpeg::decode(&format!("{name} -copyts"), &stream.dir, "section").await?;
             playback.frames.extend(decoded.frames);
+            playback.images.extend(decoded.images);
             playback.audio.extend(decoded.audio);
         }
         Ok(playback)

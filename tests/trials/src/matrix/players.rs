@@ -20,16 +20,14 @@ use proto::{api::CreateStream, stream::Visibility};
 use reqwest::Method;
 use std::{process::ExitCode, time::Duration};
 
-/// Players join a broadcast that has run for this long, so that they cannot simply start at its first keyframe.
-const HEAD_START: Duration = Duration::from_secs(14);
+/// Players join a broadcast that has run for three GOPs of x264. Chromium's own player may fail on a playlist with fewer segments.
+const HEAD_START: Duration = Duration::from_secs(28);
 /// After the second of its first frame, a player has this long to settle.
 const SETTLE_SECONDS: u32 = 2;
 /// Longer than a GOP of x264.
 const JUDGED_SECONDS: u32 = 9;
 /// The most frames by which a browser's counter runs ahead of what it draws.
 const COUNTER_LEAD_MAX: u32 = 2;
-/// A run, and the only error that is excused in it.
-const KNOWN_LIMIT: (&str, &str) = ("x264-live-chromium", "DEMUXER_ERROR_COULD_NOT_PARSE");
 const STATE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs the command. The exit code is 1 if a player failed or is not installed.
@@ -81,10 +79,6 @@ async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str)
         let verdict = play(place, *player, url, &label).await;
         let verdict = verdict.unwrap_or_else(|error| Fault::Other(format!("{error:#}")).into());
         let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
-        if label == KNOWN_LIMIT.0 && faults.iter().any(|fault| fault.ends_with(KNOWN_LIMIT.1)) {
-            say::out(&format!("{label}: known limit, it cannot start at a segment without a keyframe"));
-            continue;
-        }
         say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
             Some(percent) => format!("{label}: {percent}% of the frames, and the right audio"),
             None => format!("{label}: FAILED {}", faults.join(", ")),
@@ -96,7 +90,10 @@ async fn play_all(place: &Place, players: &[HlsPlayer], url: &str, source: &str)
 
 async fn play(place: &Place, player: HlsPlayer, url: &str, label: &str) -> anyhow::Result<Verdict> {
     // These start with audio or damaged video, up to a GOP before their first keyframe.
-    let starts_early = matches!(player, HlsPlayer::Ffmpeg | HlsPlayer::Playbin | HlsPlayer::Playbin3);
+    let starts_early = matches!(
+        player,
+        HlsPlayer::Ffmpeg | HlsPlayer::Playbin | HlsPlayer::Playbin3 | HlsPlayer::Vlc | HlsPlayer::Mpv
+    );
     let seconds = SETTLE_SECONDS + JUDGED_SECONDS + if starts_early { JUDGED_SECONDS } else { 1 };
     let path = place.data.join(label);
     let mut playback = Playback::default();

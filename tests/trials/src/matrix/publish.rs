@@ -11,13 +11,17 @@ use super::{
     lab::Stream,
     signal::{HEIGHT, SAMPLE_RATE, WIDTH},
 };
-use crate::media::{self, PublishOptions};
+use crate::{
+    link::{Conditions, Link, Relay},
+    media::{self, PublishOptions},
+};
 use anyhow::{Context as _, bail, ensure};
 use data_encoding::BASE64;
 use proto::session::Protocol;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use std::{
+    collections::BTreeMap,
     net::SocketAddr,
     path::{Path, PathBuf},
     process::Stdio,
@@ -45,12 +49,18 @@ const LOG: &str = "publisher.log";
 pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let (clip, container) = (case.clip, if case.protocol == Protocol::Srt { "ts" } else { "flv" });
     let wanted = match &case.publisher {
-        Publisher::Ffmpeg(_) | Publisher::Edited(_) | Publisher::Hesitant | Publisher::SrtLiveTransmit => {
+        Publisher::Edited(_) => vec![(clip, "flv")],
+        Publisher::Ffmpeg(_)
+        | Publisher::Lossy
+        | Publisher::Unpaced
+        | Publisher::Hesitant
+        | Publisher::SrtLiveTransmit => {
             vec![(clip, container)]
         }
         Publisher::Reconnecting { first } => vec![(*first, container), (clip, "mp4")],
+        Publisher::ChangingAudio { first } => vec![(*first, "flv"), (clip, "flv")],
         Publisher::Failing(_) => vec![(Clip::CLEAN, "flv"), (clip, "flv")],
-        Publisher::Chromium(_) => Vec::new(),
+        Publisher::Chromium(_) | Publisher::File(_) => Vec::new(),
         Publisher::Gstreamer | Publisher::Documented(_) | Publisher::Str0m { .. } => {
             vec![(clip, "mp4")]
         }
@@ -73,6 +83,11 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
         Publisher::Ffmpeg(options) => run(copy(stream, "", &files[0], options)).await,
         Publisher::Edited(edit) => send_tags(stream, &files[0], Some(*edit), Duration::ZERO, stop).await,
         Publisher::Hesitant => send_tags(stream, &files[0], None, HESITATION, stop).await,
+        Publisher::ChangingAudio { .. } => {
+            let joined = stream.dir.join("joined.flv");
+            std::fs::write(&joined, flv::with_first_audio(&std::fs::read(&files[0])?, &std::fs::read(&files[1])?))?;
+            send_tags(stream, &joined, None, Duration::ZERO, stop).await
+        }
         Publisher::Failing(dropout) => fail_and_continue(stream, &files, *dropout, stop).await,
         Publisher::Reconnecting { .. } => {
             // As if the encoder had been running for a minute, so that its timestamps go far back when it returns.
@@ -81,6 +96,31 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
             ensure!(first.wait().await?.success(), "{}", last_message(stream));
             sleep(INTERRUPTION).await;
             run(copy(stream, &format!("-ss {INTERRUPTION_SECOND}"), &files[1], "")).await
+        }
+        Publisher::Unpaced => {
+            let mut command = ffmpeg::command("-i");
+            ffmpeg::run(command.arg(&files[0]).args(["-c", "copy", "-f", "flv", &rtmp_url(stream)])).await.map(drop)
+        }
+        Publisher::Lossy => {
+            let link = Link::new(Conditions { loss_percent: 5, ..Conditions::REMOTE }, 1);
+            let relay = Relay::udp(stream.lab.ingest.srt.parse()?, link).await?;
+            let mut command = ffmpeg::command("-re -i");
+            command.arg(&files[0]).args(["-c", "copy", "-f", "mpegts", "-srt_streamid", &identity(stream)]);
+            command.arg(format!("srt://{}", relay.address));
+            run(command).await
+        }
+        Publisher::File(file) if file.pace.is_empty() => {
+            run(copy_tracks(stream, "-stream_loop -1", &file.path, &file.tracks)).await
+        }
+        Publisher::File(file) => {
+            let (identity, url) = (identity(stream) + &file.selection, stream.srt_url(&stream.lab.ingest));
+            let mut command =
+                ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} -srt_streamid {identity} {url}"));
+            command.stdin(Stdio::piped());
+            let mut child = spawn(command)?;
+            let send = file.clone().send(child.stdin.take().context("no pipe to FFmpeg")?);
+            tokio::spawn(stop.clone().run_until_cancelled_owned(send));
+            supervise(stream, child, stop).await
         }
         Publisher::Gstreamer => run(gstreamer(stream, &files[0])).await,
         Publisher::SrtLiveTransmit => srt_live_transmit(stream, &files[0], stop).await,
@@ -135,6 +175,7 @@ fn identity(stream: &Stream<'_>) -> String {
     match case.credential {
         Credential::Standard | Credential::WithPassphrase => standard,
         Credential::KeyAlone => key.clone(),
+        Credential::KeyAsUser => format!("#!::u={key},maker_uuid=1"),
         Credential::TrailingSpace => standard + " ",
         Credential::PercentEncoded => standard.chars().map(encode).collect(),
     }
@@ -163,8 +204,12 @@ fn whip_url(stream: &Stream<'_>) -> String {
 }
 
 fn copy(stream: &Stream<'_>, input_options: &str, file: &Path, output_options: &str) -> Command {
+    copy_tracks(stream, input_options, file, &format!("-map 0 {output_options}"))
+}
+
+fn copy_tracks(stream: &Stream<'_>, input_options: &str, file: &Path, output_options: &str) -> Command {
     let mut command = ffmpeg::command(&format!("-re {input_options} -i"));
-    command.arg(file).args(["-map", "0", "-c", "copy"]);
+    command.arg(file).args(["-c", "copy"]);
     command.args(output_options.split_whitespace());
     // As an option, the identity is sent byte for byte. In a URL, FFmpeg may trim or decode it.
     if stream.case.protocol == Protocol::Srt {
@@ -183,32 +228,39 @@ async fn send_tags(
     delay: Duration,
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
-    let edit = move |mut tag| {
+    let edit = move |mut tag: Tag| {
+        let due = edit.map_or(tag.timestamp, |edit| edit.due(&tag));
+        let is_sent = edit.is_none_or(|edit| !edit.omits(&tag));
         edit.inspect(|edit| edit.apply(&mut tag));
-        Some(tag)
+        is_sent.then_some((due, tag))
     };
     let command = sender(stream, &stream.lab.ingest, false);
     supervise(stream, spawn_sender(stream, command, file, Instant::now() + delay, edit, stop)?, stop).await
 }
 
-/// Starts a [`sender`]. Until `stop`, each tag of `file` passes `edit` and is sent at `start` plus its original timestamp.
+/// Starts a [`sender`]. Until `stop`, each tag of `file` passes `edit`, which also says how many milliseconds after `start` it is sent.
 fn spawn_sender(
     stream: &Stream<'_>,
     mut command: Command,
     file: &Path,
     start: Instant,
-    edit: impl Fn(Tag) -> Option<Tag> + Send + 'static,
+    edit: impl Fn(Tag) -> Option<(u32, Tag)> + Send + 'static,
     stop: &CancellationToken,
 ) -> anyhow::Result<Child> {
     let mut child = ffmpeg::spawn(command.stdin(Stdio::piped()), &stream.dir.join(LOG))?;
     let (mut pipe, file) = (child.stdin.take().context("no pipe to FFmpeg")?, std::fs::read(file)?);
     let send = async move {
         pipe.write_all(&file[..flv::HEADER_BYTES]).await?;
-        for tag in flv::tags(&file) {
-            let due = start + Duration::from_millis(tag.timestamp.into());
-            let Some(tag) = edit(tag) else { continue };
-            sleep_until(due).await;
-            pipe.write_all(&tag.to_bytes()).await?;
+        // A delayed tag waits here while later ones of the file pass it.
+        let mut waiting = BTreeMap::new();
+        for (index, tag) in flv::tags(&file).enumerate() {
+            let reached = tag.timestamp;
+            waiting.extend(edit(tag).map(|(due, tag)| ((due, index), tag)));
+            while let Some(next) = waiting.first_entry().filter(|next| next.key().0 <= reached) {
+                let ((due, _), tag) = next.remove_entry();
+                sleep_until(start + Duration::from_millis(due.into())).await;
+                pipe.write_all(&tag.to_bytes()).await?;
+            }
         }
         anyhow::Ok(())
     };
@@ -225,7 +277,8 @@ async fn fail_and_continue(
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
     let start = Instant::now();
-    let first = spawn_sender(stream, sender(stream, &stream.lab.ingest, false), &files[0], start, Some, stop)?;
+    let unedited = |tag: Tag| Some((tag.timestamp, tag));
+    let first = spawn_sender(stream, sender(stream, &stream.lab.ingest, false), &files[0], start, unedited, stop)?;
     let fail = async {
         sleep_until(start + FAILURE).await;
         signal(&first, if dropout.freezes { Signal::STOP } else { Signal::KILL })
@@ -235,8 +288,9 @@ async fn fail_and_continue(
         let command = sender(stream, &stream.lab.egress, dropout.backup);
         let skipped_ms = u32::try_from(joins.as_millis())?;
         let rebase = move |mut tag: Tag| {
-            tag.timestamp = if tag.is_header() { 0 } else { tag.timestamp.checked_sub(skipped_ms)? };
-            Some(tag)
+            let due = tag.timestamp;
+            tag.timestamp = if tag.is_header() { 0 } else { due.checked_sub(skipped_ms)? };
+            Some((due, tag))
         };
         sleep_until(start + joins).await;
         supervise(stream, spawn_sender(stream, command, &files[1], start, rebase, stop)?, stop).await

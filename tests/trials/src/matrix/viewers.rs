@@ -2,7 +2,8 @@
 
 use super::{
     browser::{Player, Tab},
-    case::{INTERRUPTION, Output, Publisher},
+    case::{Check, INTERRUPTION, Output, Publisher, STILL},
+    compare::compare,
     dropout::FAILURE,
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT, TRACKS},
     flv,
@@ -36,7 +37,7 @@ const READ_BYTES: usize = 64 * 1_024;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Schedule {
     pub(crate) join: Instant,
-    /// Shortly before the encoder fails, if it does; otherwise the same as `start`.
+    /// Shortly before the encoder fails or its video pauses, if it does; otherwise the same as `start`.
     pub(crate) lead_in: Instant,
     pub(crate) start: Instant,
     pub(crate) end: Instant,
@@ -54,7 +55,8 @@ impl Schedule {
             (now + JOIN_DELAY, Duration::ZERO)
         };
         let at = |second: u32| now + delay + Duration::from_secs(second.into());
-        let lead_in = case.dropout().map_or(at(case.window.start), |_| now + FAILURE - FAILURE_LEAD);
+        let usual = at(if case.checks(Check::Still) { STILL.start - 1 } else { case.window.start });
+        let lead_in = case.dropout().map_or(usual, |_| now + FAILURE - FAILURE_LEAD);
         Self { join, lead_in, start: at(case.window.start), end: at(case.window.end) }
     }
 
@@ -204,7 +206,12 @@ pub(crate) async fn finish_recording(stream: &Stream<'_>) -> anyhow::Result<Valu
 pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Capture) -> anyhow::Result<Verdict> {
     let (name, mut faults) = (capture_file(output), Vec::new());
     let path = stream.dir.join(&name);
-    let tracks = if output == Output::Srt { stream.case.selection.tracks() } else { TRACKS };
+    let in_browser = matches!(capture, Capture::Played(..));
+    let tracks = match stream.case.file().filter(|file| !file.pace.is_empty()) {
+        _ if output != Output::Srt => TRACKS,
+        Some(file) => &file.tracks,
+        None => stream.case.selection.tracks(),
+    };
     let decode = async |input: &str| ffmpeg::decode_tracks(input, tracks, &stream.dir, output.title()).await;
     let playback = match capture {
         Capture::Failed(fault) => return Ok(fault.into()),
@@ -234,8 +241,16 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
         }
         Capture::Later => decode(finish_recording(stream).await?["hls"].as_str().context("no playlist URL")?).await?,
     };
+    if let Publisher::File(file) = stream.case.publisher.clone() {
+        let mut verdict = tokio::task::spawn_blocking(move || compare(&playback, &file.reference, in_browser)).await?;
+        verdict.faults.extend(faults);
+        return Ok(verdict);
+    }
     if let Some(dropout) = stream.case.dropout() {
         faults.extend(dropout.judge(&playback.frames, stream.case.clip.frame_rate, &stream.case.window));
+    }
+    if stream.case.checks(Check::Still) {
+        faults.extend(judge::still(&playback, &STILL, &stream.case.clip));
     }
     let (expected, layout) = (stream.case.expected(output), stream.case.clip.layout);
     tokio::task::spawn_blocking(move || {

@@ -13,6 +13,7 @@ import { PictureField } from "../../ui/upload";
 import { DetailFields, detailsOf } from "./details";
 import { fieldsOf, StreamFields } from "./fields";
 import { LadderField, ladderOf } from "./ladder";
+import { LatencyField, latencyOf } from "./latency";
 import { Outputs } from "./outputs";
 import { StreamKeys } from "./stream-keys";
 
@@ -40,7 +41,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const body = { ...fieldsOf(event), ...ladderOf(form), ...detailsOf(form, stream) };
+    const body = { ...fieldsOf(event), ...ladderOf(form), ...latencyOf(form), ...detailsOf(form, stream) };
     setState("busy");
     setProblem(undefined);
     try {
@@ -66,6 +67,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
       </PictureField>
       <StreamFields {...stream} />
       <DetailFields {...stream} />
+      <LatencyField {...stream} />
       <LadderField {...stream} />
       <Refusal problem={problem} />
       <div class="actions">

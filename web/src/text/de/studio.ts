@@ -274,6 +274,13 @@ export const studio: typeof english = {
     sitesMeans: "optional; nur diese Websites können den Stream einbetten, etwa „example.com shop.example.com“",
     start: "Geplanter Beginn",
     startMeans: "optional, Zuschauer sehen einen Countdown",
+    latency: {
+      title: "HLS-Latenz",
+      useDefault: (name) => `Voreinstellung: ${name}`,
+      low: "Niedrig, etwa 1 s",
+      mobile: "Mobilfunk, etwa 4 s",
+      standard: "Standard, etwa 6 s",
+    },
     ladder: {
       title: "Adaptive Bitrate",
       means:

@@ -33,6 +33,7 @@ export const warnings: typeof english = {
     no_playable_audio: { message: "Es kommt kein abspielbarer Ton an.", remedy: useAac },
     no_video: { message: "Der Stream hat kein Video.", remedy: checkSources },
     no_audio: { message: "Der Stream hat keinen Ton.", remedy: checkSources },
+    track_stopped: { message: "Der Encoder sendet nur noch Bild oder nur noch Ton.", remedy: checkSources },
     stalls: {
       message: "Der Stream kommt mit Aussetzern an.",
       remedy: "Senke die Bitrate oder nutze eine stabilere Verbindung.",
@@ -45,6 +46,24 @@ export const warnings: typeof english = {
     invalid_audio: {
       message: "Audio-Frames wurden verworfen, weil sich ihre Kanäle oder ihr Profil nicht sicher decodieren lassen.",
       remedy: "Sende AAC-LC oder HE-AAC, und starte den Encoder neu, wenn du die Kanäle änderst.",
+    },
+    damaged_audio: {
+      message: "Beschädigte Audio-Frames wurden durch Stille ersetzt.",
+      remedy: "Prüfe die Tonquelle des Encoders und jede Verbindung, über die der Stream zum Encoder gelangt.",
+    },
+    damaged_video: {
+      message: "Beschädigte Video-Frames wurden verworfen.",
+      remedy: "Prüfe die Bildquelle des Encoders und jede Verbindung, über die der Stream zum Encoder gelangt.",
+    },
+    ignored_tracks: {
+      message:
+        "Der Encoder sendet weitere Spuren oder Programme. Außer per SRT gibt es nur eine Video- und eine Tonspur.",
+      remedy:
+        "Falls das nicht gewollt ist, sende nur eine Video- und eine Tonspur. Bei SRT wählen program= und audio= in der Stream-ID andere.",
+    },
+    no_output: {
+      message: "Eine Spur kommt vom Encoder an, lässt sich aber nicht an Zuschauer ausliefern.",
+      remedy: "Starte den Encoder neu, und stelle H.264 und AAC mit einem Keyframe-Intervall von 2 s ein.",
     },
     track_not_found: {
       message: "Das gewählte Programm oder die gewählte Tonspur fehlt im Transportstrom.",

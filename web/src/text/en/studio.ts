@@ -279,6 +279,13 @@ export const studio = {
     sitesMeans: "optional; only these sites can embed the stream, such as “example.com shop.example.com”",
     start: "Scheduled start",
     startMeans: "optional, shown to viewers with a countdown",
+    latency: {
+      title: "HLS latency",
+      useDefault: (name: string) => `Default: ${name}`,
+      low: "Low, about 1 s",
+      mobile: "Mobile networks, about 4 s",
+      standard: "Standard, about 6 s",
+    },
     ladder: {
       title: "Adaptive bitrate",
       means:

@@ -1,4 +1,4 @@
-//! What edges need for HLS, transcoding and encrypted SRT: each other, ffmpeg, spare cores and the passphrase.
+//! What edges need for HLS, WHEP, transcoding and encrypted SRT: each other, ffmpeg, spare cores and the passphrase.
 
 use super::{Finding, fail, ok, skipped, warn};
 use crate::doctor::facts::{Facts, Service};
@@ -10,12 +10,12 @@ const TRANSCODING_WARN_PERCENT: u64 = 80;
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let edges: Vec<_> = facts.services.iter().flatten().flatten().filter(|service| service.kind == "edge").collect();
     if edges.is_empty() {
-        return ["hls", "ffmpeg", "encoder", "transcoding", "srt"]
+        return ["hls", "whep", "ffmpeg", "encoder", "transcoding", "srt"]
             .map(|check| skipped(check, "needs the edge list"))
             .into();
     }
     let mut findings = hls(&edges);
-    findings.extend([ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(facts, &edges)]);
+    findings.extend([whep(&edges), ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(facts, &edges)]);
     findings
 }
 
@@ -36,14 +36,28 @@ fn hls(edges: &[&Service]) -> Vec<Finding> {
     if let Some(old) = ids(edges, |edge| edge.packages_hls == Some(false)) {
         findings.push(warn(
             "hls",
-            format!("HLS has normal latency on all edges, because these do not package it: {old}"),
-            "upgrade or stop them, and keep HLS enabled in SRS until then",
+            format!("HLS fails for some viewers, because these edges of 0.1 do not package it: {old}"),
+            "upgrade or stop them",
         ));
     }
     if findings.is_empty() {
         findings.push(ok("hls", "all edges package Low-Latency HLS, and none reports an unreachable edge"));
     }
     findings
+}
+
+/// SRS's API does not report `rtmp_to_rtc`, so the warning stands for as long as any edge depends on it.
+fn whep(edges: &[&Service]) -> Finding {
+    match ids(edges, |edge| ["0.1.", "0.2."].iter().any(|release| edge.version.starts_with(release))) {
+        Some(old) => warn(
+            "whep",
+            format!(
+                "a node with the current srs.conf is ahead of {old}, where its RTMP and SRT streams do not play by WebRTC"
+            ),
+            "keep `rtmp_to_rtc on` in SRS until those edges are upgraded (docs/operations.md)",
+        ),
+        None => ok("whep", "all edges packetize RTMP and SRT streams, so SRS needs no `rtmp_to_rtc`"),
+    }
 }
 
 fn ffmpeg(edges: &[&Service]) -> Finding {

@@ -27,7 +27,7 @@ fn well() -> Facts {
     let service = |kind, id: &str| Service {
         kind,
         id: id.to_owned(),
-        version: "0.1.0".to_owned(),
+        version: "0.3.0".to_owned(),
         answers: vec![("/healthz", Ok(200)), ("/readyz", Ok(200)), ("/metrics", Ok(200))],
         url: format!("http://{id}:8082"),
         packages_hls: Some(true),
@@ -167,7 +167,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
 
 #[test]
 fn edge_and_node_findings_name_their_cause() {
-    let cases: [(&str, Verdict, &str, Damage); 18] = [
+    let cases: [(&str, Verdict, &str, Damage); 19] = [
         ("transcoding", Verdict::Ok, "off on all edges", |f| edge(f).transcoding = None),
         ("transcoding", Verdict::Ok, "0.6 of 2.0 cores", |f| edge(f).transcoding = Some((600, 2_000))),
         ("transcoding", Verdict::Warn, "1.9 of 2.0 cores", |f| edge(f).transcoding = Some((1_900, 2_000))),
@@ -175,7 +175,8 @@ fn edge_and_node_findings_name_their_cause() {
             edge(f).unreachable_edges.push("e1".into())
         }),
         ("hls", Verdict::Ok, "Low-Latency", |f| edge(f).unreachable_edges.push("stopped".into())),
-        ("hls", Verdict::Warn, "normal latency", |f| edge(f).packages_hls = Some(false)),
+        ("hls", Verdict::Warn, "fails for some viewers", |f| edge(f).packages_hls = Some(false)),
+        ("whep", Verdict::Warn, "is ahead of e2", |f| edge(f).version = "0.2.0 (3bc687b3)".into()),
         ("hls", Verdict::Skipped, "newer control-api", |f| edge(f).packages_hls = None),
         ("ffmpeg", Verdict::Warn, "no ffmpeg on e2:", |f| edge(f).has_ffmpeg = Some(false)),
         ("encoder", Verdict::Ok, "test frame on every edge that transcodes: h264_nvenc", |f| {

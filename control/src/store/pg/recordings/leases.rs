@@ -90,7 +90,7 @@ fn details(row: &Row) -> StoreResult<WorkDetails> {
 }
 
 fn placement(row: &Row) -> StoreResult<Placement> {
-    read!(row, Placement { stream, node, service, epoch, session, protocol, since_ms })
+    read!(row, Placement { edge: None, stream, node, service, epoch, session, protocol, since_ms })
 }
 
 /// Moves the unfinished recordings of `streams` to `edge`, whichever edge has them.

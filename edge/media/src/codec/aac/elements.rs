@@ -4,6 +4,7 @@ use super::{
     Config,
     tables::{self, Codebook},
 };
+use std::ops::Range;
 
 const MAIN: u8 = 1;
 const LONG_TERM_PREDICTION: u8 = 4;
@@ -27,12 +28,21 @@ pub(super) struct Layout {
     /// The channels that a program config element in the frame announces.
     pub(super) announced: Option<usize>,
     pub(super) has_sbr: bool,
+    /// The single channels and pairs, without LFE channels.
+    pub(super) elements: Vec<Element>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Element {
+    pub(super) channels: u8,
+    /// Where it is in the frame.
+    pub(super) bits: Range<usize>,
 }
 
 pub(super) fn layout(config: &Config, frame: &[u8]) -> Result<Layout> {
     let (mut parser, mut layout) = (Parser { config, frame, position: 0 }, Layout::default());
     loop {
-        let element = parser.read(3)?;
+        let (start, element) = (parser.position, parser.read(3)?);
         if element == 7 {
             return Ok(layout);
         }
@@ -44,6 +54,9 @@ pub(super) fn layout(config: &Config, frame: &[u8]) -> Result<Layout> {
             5 if layout.announced.is_none() => layout.announced = Some(parser.program_config()?),
             6 => layout.has_sbr |= parser.fill(tag, layout.channels > 0)?,
             _ => return Err(Error::Unsupported),
+        }
+        if element <= 1 {
+            layout.elements.push(Element { channels: if element == 0 { 1 } else { 2 }, bits: start..parser.position });
         }
     }
 }

@@ -1,7 +1,7 @@
-//! Keeps audio frames whose channels contradict their configuration, or earlier frames, away from media nodes.
+//! Keeps damaged audio frames, and those whose channels contradict their configuration or earlier frames, away from media nodes and players.
 //!
-//! SRS sets up its resampler for the channels of the first decoded frame, and crashes on a later frame with fewer. Its decoder follows the
-//! elements in each frame, so checking the configuration is not enough.
+//! With `rtmp_to_rtc`, SRS disconnects the publisher of a frame that it cannot decode. It sets up its resampler for the channels of the first decoded
+//! frame, and crashes on a later frame with fewer. Its decoder follows the elements in each frame, so checking the configuration is not enough.
 
 use super::{
     Config,
@@ -9,19 +9,66 @@ use super::{
 };
 use crate::codec::{audio::AudioConfig, mp3};
 
+/// Damage can look like other channels. Only more such frames in a row than this are the encoder's setting.
+const MISMATCHES_MAX: u32 = 25;
+
+/// What becomes of an AAC frame.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Verdict {
+    Pass,
+    /// No decoder accepts it. With a silent frame to take its place, if the format has one.
+    Damaged(Option<Vec<u8>>),
+    Refuse,
+}
+
 /// Checks the audio of one publisher.
 #[derive(Debug, Default)]
 pub struct ChannelGuard {
     /// `Some(None)` after a configuration whose frames cannot be checked.
     config: Option<Option<Config>>,
+    record: Vec<u8>,
     /// The most channels that a decoder has output.
     decoded: usize,
+    mismatches: u32,
 }
 
 impl ChannelGuard {
     /// Takes an `AudioSpecificConfig`.
     pub fn configure(&mut self, config: &[u8]) {
-        self.config = Some(Config::parse(config));
+        (self.config, self.record) = (Some(Config::parse(config)), config.to_vec());
+    }
+
+    /// Whether frames of this `AudioSpecificConfig` must be converted: it has an unusual profile or layout, or fewer channels than earlier frames.
+    pub fn needs_conversion(&self, config: &[u8]) -> bool {
+        let audio = AudioConfig::from_aac(config).filter(|_| Config::parse(config).is_some());
+        let Some((channels, profile)) = audio.and_then(|audio| Some((audio.channels?, audio.profile))) else {
+            return true;
+        };
+        let decoded = usize::from(channels).max(if profile == Some("HE") { 2 } else { 1 });
+        decoded < self.decoded && config != self.record
+    }
+
+    /// The channels that converted audio must have: 2, 6 or 8.
+    pub const fn conversion_channels(&self) -> u8 {
+        match self.decoded {
+            0..=2 => 2,
+            3..=6 => 6,
+            _ => 8,
+        }
+    }
+
+    pub fn check(&mut self, frame: &[u8]) -> Verdict {
+        let result = self.accepts(frame);
+        let is_mismatch = matches!(result, Ok(false) | Err(Error::Unsupported));
+        self.mismatches = if is_mismatch { self.mismatches.saturating_add(1) } else { 0 };
+        match result {
+            Ok(true) => Verdict::Pass,
+            _ if self.mismatches > MISMATCHES_MAX => Verdict::Refuse,
+            Ok(false) | Err(_) => {
+                let silence = self.config.iter().flatten().find_map(Config::silent_frame);
+                Verdict::Damaged(silence.filter(|silence| self.accepts(silence) == Ok(true)))
+            }
+        }
     }
 
     /// Whether a node may get these MP3 frames. Each names its own channels, and decoders skip zeros before it.
@@ -39,14 +86,11 @@ impl ChannelGuard {
     }
 
     /// Whether a node may get this raw AAC frame.
-    pub fn accepts(&mut self, frame: &[u8]) -> bool {
+    fn accepts(&mut self, frame: &[u8]) -> Result<bool, Error> {
         // Nodes ignore frames before the first configuration.
-        let Some(config) = &self.config else { return true };
-        let Some(config) = config else { return false };
-        let layout = match layout(config, frame) {
-            Ok(layout) => layout,
-            Err(error) => return error == Error::Damaged,
-        };
+        let Some(config) = &self.config else { return Ok(true) };
+        let config = config.as_ref().ok_or(Error::Unsupported)?;
+        let layout = layout(config, frame)?;
         let matches_config = match config.channel_configuration {
             0 => layout.channels > 0,
             // Decoders tolerate encoders that confuse mono and stereo.
@@ -61,7 +105,7 @@ impl ChannelGuard {
         if accepted {
             self.decoded = decoded;
         }
-        accepted
+        Ok(accepted)
     }
 }
 
@@ -81,6 +125,12 @@ mod tests {
         let tags = std::iter::from_fn(|| Tag::take(&mut file)).filter(|tag| tag.tag_type == 8);
         let mut bodies = tags.map(|tag| tag.body[2..].to_vec());
         (bodies.next().unwrap(), bodies.collect())
+    }
+
+    impl ChannelGuard {
+        fn passes(&mut self, frame: &[u8]) -> bool {
+            self.check(frame) == Verdict::Pass
+        }
     }
 
     fn guard(config: &[u8]) -> ChannelGuard {
@@ -104,7 +154,7 @@ mod tests {
             for frame in frames {
                 assert_eq!(layout(&parsed, &frame).map(|layout| layout.channels), Ok(channels), "{options}");
                 assert_eq!(layout(&parsed, &frame[..frame.len() - 1]), Err(Error::Damaged), "{options}");
-                assert!(guard.accepts(&frame), "{options}");
+                assert!(guard.passes(&frame), "{options}");
             }
         }
     }
@@ -113,13 +163,13 @@ mod tests {
     fn frames_with_other_channels_are_refused() {
         let [mono, stereo, surround] = ["-ac 1", "-ac 2", "-ac 6"].map(encode);
         let mut of_stereo = guard(&stereo.0);
-        assert!(of_stereo.accepts(&stereo.1[5]));
-        assert!(!of_stereo.accepts(&mono.1[5]) && !of_stereo.accepts(&surround.1[5]));
-        assert!(!of_stereo.accepts(&Config::parse(&mono.0).unwrap().to_adts(&mono.1[5]).unwrap()));
-        assert!(of_stereo.accepts(&stereo.1[6]));
-        assert!(!guard(&surround.0).accepts(&stereo.1[5]));
+        assert!(of_stereo.passes(&stereo.1[5]));
+        assert!(!of_stereo.passes(&mono.1[5]) && !of_stereo.passes(&surround.1[5]));
+        assert!(!of_stereo.passes(&Config::parse(&mono.0).unwrap().to_adts(&mono.1[5]).unwrap()));
+        assert!(of_stereo.passes(&stereo.1[6]));
+        assert!(!guard(&surround.0).passes(&stereo.1[5]));
         let mut mislabelled = guard(&mono.0);
-        assert!(mislabelled.accepts(&stereo.1[5]) && !mislabelled.accepts(&mono.1[5]));
+        assert!(mislabelled.passes(&stereo.1[5]) && !mislabelled.passes(&mono.1[5]));
     }
 
     #[test]
@@ -127,8 +177,45 @@ mod tests {
         let silent_pair = format!("001 0000 {}", "0".repeat(45));
         for (is_pair, accepted) in [(1, true), (0, false)] {
             let front = format!("101 0000 01 0011 0001 0000 0000 00 000 0000 000 {is_pair}0000 00 00000000");
-            assert_eq!(guard(&[0x11, 0x90]).accepts(&bits(&format!("{silent_pair} {front} 111"))), accepted);
+            assert_eq!(guard(&[0x11, 0x90]).passes(&bits(&format!("{silent_pair} {front} 111"))), accepted);
         }
+    }
+
+    #[test]
+    fn a_damaged_frame_becomes_silence_of_the_same_layout() {
+        for (config, frames) in ["-ac 1", "-ac 2", "-ac 6"].map(encode) {
+            let mut guard = guard(&config);
+            assert!(guard.passes(&frames[4]));
+            let silence = Config::parse(&config).unwrap().silent_frame();
+            assert!(silence.is_some());
+            assert_eq!(guard.check(&frames[5][..frames[5].len() / 2]), Verdict::Damaged(silence));
+            assert!(guard.passes(&frames[6]));
+        }
+    }
+
+    #[test]
+    fn only_a_lasting_mismatch_is_refused_instead_of_silenced() {
+        let [mono, stereo] = ["-ac 1", "-ac 2"].map(encode);
+        let mut guard = guard(&stereo.0);
+        assert!(guard.passes(&stereo.1[5]));
+        let verdicts: Vec<_> = mono.1.iter().map(|frame| guard.check(frame)).collect();
+        let (first, later) = verdicts.split_at(MISMATCHES_MAX as usize);
+        assert!(first.iter().all(|verdict| matches!(verdict, Verdict::Damaged(Some(_)))));
+        assert!(!later.is_empty() && later.iter().all(|verdict| *verdict == Verdict::Refuse));
+    }
+
+    #[test]
+    fn fewer_channels_and_program_configs_are_converted() {
+        let [mono, stereo, surround, listed] = ["-ac 1", "-ac 2", "-ac 6", "-aac_pce 1"].map(encode);
+        let mut guard = guard(&stereo.0);
+        assert!(guard.needs_conversion(&listed.0) && !guard.needs_conversion(&mono.0));
+        assert!(guard.passes(&stereo.1[5]));
+        assert!(guard.needs_conversion(&mono.0) && !guard.needs_conversion(&surround.0));
+        assert_eq!(guard.conversion_channels(), 2);
+        guard.configure(&surround.0);
+        assert!(guard.passes(&surround.1[5]));
+        assert!(guard.needs_conversion(&stereo.0) && !guard.needs_conversion(&surround.0));
+        assert_eq!(guard.conversion_channels(), 6);
     }
 
     #[test]
@@ -142,7 +229,7 @@ mod tests {
     #[test]
     fn mono_with_sbr_counts_as_stereo() {
         let (mut guard, silent) = (guard(&[0xEB, 0x09, 0x88, 0x00]), format!("000 0000 {}", "0".repeat(22)));
-        assert!(guard.accepts(&bits(&format!("{silent} 110 0001 1101 0000 111"))));
-        assert!(!guard.accepts(&bits(&format!("{silent} 111"))));
+        assert!(guard.passes(&bits(&format!("{silent} 110 0001 1101 0000 111"))));
+        assert!(!guard.passes(&bits(&format!("{silent} 111"))));
     }
 }

@@ -1,6 +1,6 @@
 //! The two framings of NAL units: start codes (ITU-T H.264, annex B) and length prefixes (ISO/IEC 14496-15).
 
-use super::{IDR_SLICE, PPS, SPS, VideoConfig, is_first_slice, is_slice, length_prefixed, unit_type};
+use super::{IDR_SLICE, PPS, SPS, Sps, is_first_slice, is_slice, length_prefixed, unit_type};
 
 const START_CODE: &[u8] = &[0, 0, 0, 1];
 
@@ -13,6 +13,12 @@ pub fn annex_b_units(frame: &[u8]) -> impl Iterator<Item = &[u8]> {
         frame.get(from..start.unwrap_or(frame.len()))
     })
     .filter_map(|unit| unit.get(..=unit.iter().rposition(|byte| *byte != 0)?))
+}
+
+/// What precedes the first start code, and the rest.
+pub(crate) fn split_at_start_code(data: &[u8]) -> (&[u8], &[u8]) {
+    let Some(at) = find_start_code(data, 0) else { return (data, &[]) };
+    data.split_at(data.iter().take(at).rposition(|byte| *byte != 0).map_or(0, |last| last + 1))
 }
 
 /// A byte above 1 rules out every start code that would contain it, so most steps skip three bytes.
@@ -86,8 +92,8 @@ impl<'a> DecoderConfig<'a> {
         self.video().map(|video| (video.width, video.height))
     }
 
-    pub(crate) fn video(&self) -> Option<VideoConfig> {
-        VideoConfig::parse(self.sps.first()?)
+    pub(crate) fn video(&self) -> Option<Sps> {
+        Sps::parse(self.sps.first()?)
     }
 
     pub(crate) const fn length_size(&self) -> usize {

@@ -74,7 +74,7 @@ impl Init {
 }
 
 fn trak(format: &Format, timescale: u32) -> Trak {
-    let (is_video, (width, height)) = (format.kind() == TrackKind::Video, format.dimensions.unwrap_or_default());
+    let (is_video, (width, height)) = (format.kind() == TrackKind::Video, format.display_size().unwrap_or_default());
     let tkhd = Tkhd {
         track_id: TRACK_IDS[format.kind()],
         enabled: true,

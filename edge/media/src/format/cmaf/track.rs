@@ -2,11 +2,11 @@
 
 use crate::{
     TrackKind,
-    codec::{aac, audio::AudioConfig, h264, h265},
+    codec::{aac, audio::AudioConfig, h264, h265, nal::Syntax},
     format::mpegts::Codec,
 };
 use bytes::Bytes;
-use mp4_atom::{Atom as _, Audio, Avc1, Avcc, Codec as Entry, Esds, Hvc1, Mp4a, Visual, esds};
+use mp4_atom::{Atom as _, Audio, Avc1, Avcc, Codec as Entry, Esds, Hvc1, Mp4a, Pasp, Visual, esds};
 
 /// Object type indications (ISO/IEC 14496-1, table 5).
 const AAC: u8 = 0x40;
@@ -44,15 +44,29 @@ impl Format {
         if self.codec.is_video() { TrackKind::Video } else { TrackKind::Audio }
     }
 
-    pub(crate) fn h264(sets: &[&[u8]]) -> Option<Self> {
+    pub(crate) fn video(syntax: Syntax, sets: &[&[u8]]) -> Option<Self> {
+        if syntax == Syntax::H265 {
+            let (hvcc, dimensions) = h265::describe(sets)?;
+            return Self::from_entry(Hvc1 { visual: visual(dimensions)?, hvcc, ..Hvc1::default() }.into());
+        }
         let config = h264::DecoderConfig::from_sets(sets);
-        let avcc = Avcc::decode_body(&mut config.to_record()?.as_slice()).ok()?;
-        Self::from_entry(Avc1 { visual: visual(config.dimensions()?)?, avcc, ..Avc1::default() }.into())
+        let (sps, avcc) = (config.video()?, Avcc::decode_body(&mut config.to_record()?.as_slice()).ok()?);
+        let pasp = sps.pixel_aspect.map(|(x, y)| Pasp { h_spacing: x.into(), v_spacing: y.into() });
+        Self::from_entry(Avc1 { visual: visual((sps.width, sps.height))?, avcc, pasp, ..Avc1::default() }.into())
     }
 
-    pub(crate) fn h265(sets: &[&[u8]]) -> Option<Self> {
-        let (hvcc, dimensions) = h265::describe(sets)?;
-        Self::from_entry(Hvc1 { visual: visual(dimensions)?, hvcc, ..Hvc1::default() }.into())
+    /// Whether a decoder that was set up for this video follows the other by its in-band parameter sets.
+    pub(crate) fn is_similar(&self, other: &Self) -> bool {
+        (self.dimensions, self.display_size(), &self.codec_string)
+            == (other.dimensions, other.display_size(), &other.codec_string)
+    }
+
+    /// Width and height of video in square pixels.
+    pub(crate) fn display_size(&self) -> Option<(u16, u16)> {
+        let (width, height) = self.dimensions?;
+        let Entry::Avc1(Avc1 { pasp: Some(pasp), .. }) = &self.entry else { return self.dimensions };
+        let pixel_aspect = pasp.h_spacing.try_into().ok().zip(pasp.v_spacing.try_into().ok());
+        Some((h264::display_width(width.into(), pixel_aspect).try_into().ok()?, height))
     }
 
     pub(crate) fn aac(config: &[u8]) -> Option<Self> {

@@ -48,18 +48,11 @@ impl Demuxer {
         let codec = packet.map(|packet| packet.codec);
         self.update_tracks(track, codec, dts);
         let header_len = tag.body.len() - packet.map_or(0, |packet| packet.data.len());
-        let composition_time = match (codec, tag.body.get(..header_len)) {
-            // A legacy header, or an enhanced one that continues after its FourCC.
-            (
-                Some(Codec::H264 | Codec::HEVC),
-                Some(&[0..0x80, _, high, middle, low] | &[_, _, _, _, _, high, middle, low]),
-            ) => i32::from_be_bytes([high, middle, low, 0]) >> 8,
-            _ => 0,
-        };
+        let pts = dts + tag.composition_time();
         let catalog_size = if std::mem::take(&mut self.changed) { self.catalog.size() } else { 0 };
         let keyframe = tag.is_keyframe();
         let payload = Sample { catalog: self.catalog.clone(), body: tag.body, header_len, catalog_size };
-        Some(Frame { track, dts, pts: dts + ms(composition_time.into()), keyframe, payload })
+        Some(Frame { track, dts, pts, keyframe, payload })
     }
 
     fn update_tracks(&mut self, kind: TrackKind, codec: Option<Codec>, dts: MediaTime) {

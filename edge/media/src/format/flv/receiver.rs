@@ -47,6 +47,12 @@ impl Receiver {
         (self.replay_until, self.first_frame_at) = (None, None);
     }
 
+    /// The following tags come straight from a new publisher. None of them repeats an earlier one, even if it sends the same file again.
+    pub fn append_source(&mut self) {
+        self.switch_source();
+        self.splicer.iter_mut().for_each(|splicer| *splicer = Splicer::new(Playout::Buffered, false));
+    }
+
     /// The following tags come from the same publisher through another node, which keeps its timestamps.
     pub fn fail_over(&mut self) {
         let written = self.replay_until.or(self.received);

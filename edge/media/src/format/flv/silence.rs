@@ -1,7 +1,7 @@
 //! Fills short gaps in a publisher's AAC with silence.
 //!
-//! SRS derives the timestamps of its Opus output from the sample count, and corrects them only when they are off by a second. A shorter gap would
-//! shift the audio of WebRTC viewers against the video.
+//! A player that derives time from the sample count would shift audio against video by each gap. So would SRS with `rtmp_to_rtc`, which corrects
+//! its Opus timestamps only when they are off by a second.
 
 use super::{Content, Tag};
 use crate::{

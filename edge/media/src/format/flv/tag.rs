@@ -1,7 +1,10 @@
 //! The FLV tag and file header (FLV specification 10.1, E.2 to E.4).
 
 use super::Packet;
-use crate::{MediaTime, Timeline, TrackKind, codec::nal::Syntax};
+use crate::{
+    MediaTime, Timeline, TrackKind,
+    codec::{Codec, nal::Syntax},
+};
 use bytes::{Buf as _, Bytes, BytesMut};
 use proto::wire::rtmp::{media::Frame as FrameType, message::kind};
 use std::time::Duration;
@@ -39,25 +42,6 @@ impl Tag {
         let tag = Self::new(tag_type, timestamp, body.to_vec());
         input.advance(input.len() - rest.len());
         Some(tag)
-    }
-
-    /// Rewrites H.264, AAC and MP3 from Enhanced RTMP to the older form, which media nodes read. Other tags stay as they are.
-    pub fn into_legacy(self) -> Self {
-        let Some((&[first, ref four_cc @ ..], data)) = self.body.split_first_chunk::<5>() else { return self };
-        let video = first & 0x70 | 7;
-        let header: &[u8] = match (self.tag_type, first, four_cc) {
-            // Only packet type 1 has a composition time.
-            (kind::VIDEO, 0x80.., b"avc1") => match first & 0x0F {
-                1 => &[video, 1],
-                3 => &[video, 1, 0, 0, 0],
-                packet_type @ (0 | 2) => &[video, packet_type, 0, 0, 0],
-                _ => return self,
-            },
-            (kind::AUDIO, 0x90 | 0x91, b"mp4a") => &[0xAF, first & 1],
-            (kind::AUDIO, 0x91, b".mp3") => &[0x2F],
-            _ => return self,
-        };
-        Self::new(self.tag_type, self.timestamp, [header, data].concat())
     }
 
     /// The sequence header with an `AVCDecoderConfigurationRecord`.
@@ -108,6 +92,18 @@ impl Tag {
         Packet::parse(self.tag_type, &self.body)
     }
 
+    /// The presentation timestamp minus the decode timestamp.
+    pub(crate) fn composition_time(&self) -> MediaTime {
+        let packet = self.packet().filter(|packet| matches!(packet.codec, Codec::H264 | Codec::HEVC));
+        match packet.and_then(|packet| self.body.get(..self.body.len() - packet.data.len())) {
+            // A legacy header, or an enhanced one that continues after its FourCC.
+            Some(&[0..0x80, _, high, middle, low] | &[_, _, _, _, _, high, middle, low]) => {
+                MediaTime::from_millis((i32::from_be_bytes([high, middle, low, 0]) >> 8).into())
+            }
+            _ => MediaTime::ZERO,
+        }
+    }
+
     /// Whether it is metadata or a sequence header.
     pub fn is_header(&self) -> bool {
         self.track().is_none() || FrameType::of(self.tag_type, &self.body) == FrameType::SequenceHeader
@@ -152,16 +148,6 @@ pub fn file_header(audio: bool, video: bool) -> [u8; 13] {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn enhanced_tags_of_supported_codecs_become_legacy_tags() {
-        let legacy = |tag_type, body: &[u8]| Tag::new(tag_type, 0, body.to_vec()).into_legacy().body;
-        assert_eq!(legacy(kind::VIDEO, b"\x90avc1c"), b"\x17\0\0\0\0c"[..]);
-        assert_eq!(legacy(kind::VIDEO, b"\xA1avc1\0\0\x28f"), b"\x27\x01\0\0\x28f"[..]);
-        assert_eq!(legacy(kind::VIDEO, b"\x93avc1f"), b"\x17\x01\0\0\0f"[..]);
-        assert_eq!(legacy(kind::AUDIO, b"\x91mp4af"), b"\xAF\x01f"[..]);
-        assert_eq!(legacy(kind::VIDEO, b"\x91hvc1f"), b"\x91hvc1f"[..]);
-    }
 
     #[test]
     fn tag_with_extended_timestamp_round_trips() {

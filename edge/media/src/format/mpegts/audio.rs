@@ -1,6 +1,7 @@
 //! Splits ADTS and MPEG audio into FLV tags. A PES packet may hold many frames, and a frame may continue in the next packet.
+//! The frames decide which of the two a track has, because multiplexers confuse their stream types.
 
-use super::{Codec, demuxer::Demuxed};
+use super::demuxer::Demuxed;
 use crate::{
     MediaTime, TrackKind,
     codec::{aac::AdtsHeader, mp3},
@@ -8,6 +9,7 @@ use crate::{
     format::flv::Tag,
 };
 
+pub(super) const S302M: &str = "PCM (SMPTE 302M)";
 /// The longest frame header.
 const HEADER_LEN: usize = 7;
 
@@ -27,9 +29,8 @@ struct Header {
     duration: MediaTime,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct AudioFramer {
-    codec: Codec,
     /// The start of an incomplete frame.
     rest: Vec<u8>,
     /// The timestamp of the next frame.
@@ -39,10 +40,6 @@ pub(super) struct AudioFramer {
 }
 
 impl AudioFramer {
-    pub(super) const fn new(codec: Codec) -> Self {
-        Self { codec, rest: Vec::new(), next: None, format: None, in_sync: false }
-    }
-
     /// The following data does not continue the previous.
     pub(super) fn reset(&mut self) {
         (self.rest, self.next, self.in_sync) = (Vec::new(), None, false);
@@ -50,10 +47,13 @@ impl AudioFramer {
 
     /// `pts` belongs to the first frame that starts in `data`.
     pub(super) fn push(&mut self, mut pts: Option<MediaTime>, data: &[u8], out: &mut Vec<Demuxed>) {
+        if let (false, Some(pts), [0x56, 0xE0..=0xFF, ..]) = (self.format.is_some(), pts, data) {
+            return out.push(unsupported("AAC in LATM", pts, data));
+        }
         let buffer = [self.rest.as_slice(), data].concat();
         let mut input = buffer.as_slice();
         while input.len() >= HEADER_LEN {
-            let Some(header) = self.header(input).filter(|header| self.is_plausible(header, input)) else {
+            let Some(header) = Self::header(input).filter(|header| self.is_plausible(header, input)) else {
                 (input, self.in_sync) = (input.get(1..).unwrap_or_default(), false);
                 continue;
             };
@@ -73,16 +73,19 @@ impl AudioFramer {
     /// Sync words also occur inside frames. Unless it continues the stream, a header needs a matching one after its frame.
     fn is_plausible(&self, header: &Header, input: &[u8]) -> bool {
         let following = input.get(header.frame_len..).filter(|rest| rest.len() >= HEADER_LEN);
+        let is_adts = |format| !matches!(format, Format::Mp3 | Format::Unsupported("MP2"));
+        let is_expected = || self.format.is_none_or(|format| is_adts(format) == is_adts(header.format));
         (self.in_sync && self.format == Some(header.format))
-            || following.is_none_or(|rest| self.header(rest).is_some_and(|next| next.format == header.format))
+            || following
+                .map_or_else(is_expected, |rest| Self::header(rest).is_some_and(|next| next.format == header.format))
     }
 
-    fn header(&self, input: &[u8]) -> Option<Header> {
-        if self.codec == Codec::Aac {
-            let AdtsHeader { config, len, frame_len, duration } = AdtsHeader::parse(input)?;
+    fn header(input: &[u8]) -> Option<Header> {
+        if let Some(AdtsHeader { config, len, frame_len, duration }) = AdtsHeader::parse(input) {
             let format =
                 config.map_or(Format::Unsupported("AAC in an unusual layout"), |config| Format::Aac { config });
-            return Some(Header { format, skipped: len, frame_len, duration });
+            // A converter needs the ADTS header.
+            return Some(Header { format, skipped: config.map_or(0, |_| len), frame_len, duration });
         }
         let (header, is_layer_3) = mp3::Header::parse_any_layer(input)?;
         let format = if is_layer_3 { Format::Mp3 } else { Format::Unsupported("MP2") };
@@ -107,6 +110,19 @@ impl AudioFramer {
 
 fn unsupported(codec: &'static str, dts: MediaTime, data: &[u8]) -> Demuxed {
     Demuxed::Unsupported(Encoded::in_band(TrackKind::Audio, codec, (dts, dts), data.to_vec().into()))
+}
+
+/// The first two channels of SMPTE 302M as 16-bit little-endian samples. Its words have their lowest bit first, and four flags after them.
+pub(super) fn unpack_302m(pts: MediaTime, data: &[u8]) -> Option<Demuxed> {
+    let ([_, _, channels, depth], words) = data.split_first_chunk()?;
+    let (pairs, bits) = (usize::from(channels >> 6) + 1, 16 + 4 * usize::from(depth >> 4 & 3));
+    let pair_len = bits / 4 + 1;
+    let samples = words.chunks_exact(pairs * pair_len).flat_map(|channels| {
+        let pair = channels.iter().take(pair_len).rfold(0, |word, byte| word << 8 | u64::from(byte.reverse_bits()));
+        let [[a, b, ..], [c, d, ..]] = [bits - 16, 2 * bits - 12].map(|shift| (pair >> shift).to_le_bytes());
+        [a, b, c, d]
+    });
+    Some(unsupported(S302M, pts, &samples.collect::<Vec<_>>()))
 }
 
 /// Splits a PES packet into Opus packets.

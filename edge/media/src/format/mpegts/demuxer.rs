@@ -2,17 +2,27 @@
 
 use super::{
     Codec, PACKET_LEN, Packet, TIMESCALE, TIMESTAMP_RANGE,
-    audio::{AudioFramer, split_opus},
+    audio::{AudioFramer, S302M, split_opus, unpack_302m},
     payload, pid, read_timestamp,
-    tables::{Entry, Tables},
-    video::VideoFramer,
+    tables::{Entry, MPEG2, Tables},
 };
-use crate::{MediaTime, PerTrack, TrackKind, codec::nal::Syntax, encoded::Encoded, format::flv::Tag};
+use crate::{
+    MediaTime, PerTrack, TrackKind,
+    codec::nal::Syntax,
+    encoded::Encoded,
+    format::flv::Tag,
+    format::normalize::{Normalized, Video},
+    time::ms,
+};
 use proto::wire::srt::TrackSelection;
 use std::time::Duration;
 
 /// A larger frame is dropped as damaged.
 const FRAME_LEN_MAX: usize = 8 * 1024 * 1024;
+/// A start code, and enough of what follows to recognize a first slice.
+const FRAME_START_LEN: usize = 6;
+/// FLV has 24 bits for the composition time, and no encoder reorders this far.
+const REORDERING_MAX: MediaTime = ms(60_000);
 /// A video frame normally ends where the next one starts. After this pause, one that looks complete is taken as it is.
 const FRAME_END_TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -21,19 +31,21 @@ pub enum Demuxed {
     Tag(Tag),
     /// Media in a codec that nodes cannot carry.
     Unsupported(Encoded),
+    /// A frame whose parameter sets have not arrived.
+    Unusable(Tag),
     /// Packets of a selected track are missing.
     Loss,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Timestamps {
-    pub(super) dts: MediaTime,
-    pub(super) pts: MediaTime,
+struct Timestamps {
+    dts: MediaTime,
+    pts: MediaTime,
 }
 
 #[derive(Debug)]
 enum Framer {
-    Video(VideoFramer),
+    Video(Box<Video>),
     Audio(AudioFramer),
     Unsupported(&'static str),
 }
@@ -56,6 +68,10 @@ struct Track {
     framer: Framer,
     previous: Option<Packet>,
     unit: Option<Unit>,
+    /// The video frame before `unit`, until its end is found. PES packets need not start with a frame.
+    held: Option<Unit>,
+    /// That has happened, so the end of a PES packet says nothing.
+    is_unaligned: bool,
 }
 
 #[derive(Debug)]
@@ -76,6 +92,11 @@ impl Demuxer {
         self.tables.selection_missing
     }
 
+    /// Whether the stream has further programs or tracks, and none was asked for.
+    pub const fn has_other_tracks(&self) -> bool {
+        self.tables.has_other_tracks
+    }
+
     /// The selected tracks whose stream type media nodes can carry.
     pub fn tracks(&self) -> PerTrack<bool> {
         PerTrack::from_fn(|kind| self.tables.tracks[kind].is_some_and(|entry| entry.codec.is_ok()))
@@ -85,6 +106,9 @@ impl Demuxer {
     pub fn push(&mut self, now: Duration, packets: &[u8], out: &mut Vec<Demuxed>) {
         for packet in packets.as_chunks::<PACKET_LEN>().0 {
             let (packet_pid, has_error) = (pid(packet[1], packet[2]), packet[1] & 0x80 != 0);
+            if packet[1] & 0x40 != 0 && !has_error {
+                self.tables.count(packet_pid);
+            }
             let tracks = [&mut self.tracks.video, &mut self.tracks.audio];
             let track = tracks.into_iter().flatten().find(|track| track.entry.pid == packet_pid);
             match track {
@@ -97,6 +121,7 @@ impl Demuxer {
             }
         }
         if let Some(track) = &mut self.tracks.video
+            && !track.is_unaligned
             && track.unit.as_ref().and_then(|unit| unit.ended_at).is_some_and(|at| now >= at + FRAME_END_TIMEOUT)
         {
             track.emit(out);
@@ -124,12 +149,12 @@ impl Demuxer {
 impl Track {
     fn new(kind: TrackKind, entry: Entry) -> Self {
         let framer = match entry.codec {
-            Ok(Codec::H264) => Framer::Video(VideoFramer::new(Syntax::H264)),
-            Ok(Codec::H265) => Framer::Video(VideoFramer::new(Syntax::H265)),
-            Ok(codec @ (Codec::Aac | Codec::Mp3)) => Framer::Audio(AudioFramer::new(codec)),
+            Ok(Codec::H264) => Framer::Video(Box::new(Video::new(Syntax::H264))),
+            Ok(Codec::H265) => Framer::Video(Box::new(Video::new(Syntax::H265))),
+            Ok(Codec::Aac | Codec::Mp3) => Framer::Audio(AudioFramer::default()),
             Err(name) => Framer::Unsupported(name),
         };
-        Self { kind, entry, framer, previous: None, unit: None }
+        Self { kind, entry, framer, previous: None, unit: None, held: None, is_unaligned: false }
     }
 
     fn push(&mut self, now: Duration, packet: &Packet, clock: &mut Option<MediaTime>, out: &mut Vec<Demuxed>) {
@@ -140,8 +165,10 @@ impl Track {
         if unit_start {
             let Some((timestamps, len, rest)) = read_pes_header(data, clock) else { return self.lose(out) };
             let is_same_frame = |unit: &Unit| timestamps.is_none() || timestamps == unit.timestamps;
-            if self.kind == TrackKind::Audio || !self.unit.as_ref().is_some_and(is_same_frame) {
+            if self.kind == TrackKind::Audio {
                 self.emit(out);
+            } else if !self.unit.as_ref().is_some_and(is_same_frame) {
+                self.held = self.take_unit();
             }
             self.unit.get_or_insert(Unit { timestamps, data: Vec::new(), missing: None, ended_at: None }).missing = len;
             data = rest;
@@ -151,11 +178,35 @@ impl Track {
         unit.data.extend_from_slice(data);
         unit.missing = unit.missing.map(|missing| missing - data.len());
         unit.ended_at = unit.missing.map_or(is_stuffed(packet), |missing| missing == 0).then_some(now);
-        if unit.data.len() > FRAME_LEN_MAX {
+        if unit.data.len() + self.held.as_ref().map_or(0, |held| held.data.len()) > FRAME_LEN_MAX {
             self.lose(out);
         } else if self.kind == TrackKind::Audio && unit.missing == Some(0) {
             self.emit(out);
+        } else {
+            self.complete_held(data.len(), out);
         }
+    }
+
+    /// Emits the held frame if the next one starts within the last `new_len` bytes.
+    fn complete_held(&mut self, new_len: usize, out: &mut Vec<Demuxed>) -> Option<()> {
+        let (unit, held) = (self.unit.as_mut()?, self.held.as_mut()?);
+        let from = unit.data.len().saturating_sub(new_len + FRAME_START_LEN - 1);
+        let mut starts = unit.data.get(from..)?.windows(FRAME_START_LEN);
+        let at = from + starts.position(|bytes| starts_frame(self.entry.codec, bytes))?;
+        // One zero belongs to a long start code.
+        let end = at - usize::from(unit.data.get(..at)?.ends_with(&[0]));
+        self.is_unaligned |= unit.data.get(..end)?.iter().any(|byte| *byte != 0);
+        held.data.extend(unit.data.drain(..end));
+        let held = self.held.take()?;
+        self.emit_unit(held, out);
+        Some(())
+    }
+
+    /// A unit in which no frame has started is the rest of the held one.
+    fn take_unit(&mut self) -> Option<Unit> {
+        let Some(mut held) = self.held.take() else { return self.unit.take() };
+        held.data.extend(self.unit.take()?.data);
+        Some(held)
     }
 
     /// Returns false for a duplicate packet.
@@ -188,16 +239,42 @@ impl Track {
     }
 
     fn emit(&mut self, out: &mut Vec<Demuxed>) {
-        let Some(Unit { timestamps, data, .. }) = self.unit.take() else { return };
+        if let Some(unit) = self.take_unit() {
+            self.emit_unit(unit, out);
+        }
+    }
+
+    fn emit_unit(&mut self, Unit { timestamps, data, .. }: Unit, out: &mut Vec<Demuxed>) {
         match (&mut self.framer, timestamps) {
             (Framer::Audio(framer), _) => framer.push(timestamps.map(|at| at.pts), &data, out),
-            (Framer::Video(framer), Some(at)) => framer.push(at, &data, out),
+            (Framer::Video(video), Some(Timestamps { dts, pts })) => {
+                let mut normalized = Vec::new();
+                video.push_annex_b(dts, pts.clamp(dts, dts + REORDERING_MAX), &data, &mut normalized);
+                out.extend(normalized.into_iter().filter_map(|item| match item {
+                    Normalized::Tag(tag) => Some(Demuxed::Tag(tag)),
+                    Normalized::Unusable(tag) => Some(Demuxed::Unusable(tag)),
+                    Normalized::OtherTrack => None,
+                }));
+            }
+            (Framer::Unsupported(S302M), Some(at)) => out.extend(unpack_302m(at.pts, &data)),
             (Framer::Unsupported("Opus"), Some(at)) => split_opus(at.pts, &data, out),
             (Framer::Unsupported(codec), Some(at)) => {
                 out.push(Demuxed::Unsupported(Encoded::in_band(self.kind, codec, (at.dts, at.pts), data.into())));
             }
             (Framer::Video(_) | Framer::Unsupported(_), None) => {}
         }
+    }
+}
+
+/// Whether `bytes` can be the start of a frame, and not a further slice or filler data.
+fn starts_frame(codec: Result<Codec, &str>, bytes: &[u8]) -> bool {
+    const MPEG2_SLICES: std::ops::RangeInclusive<u8> = 0x01..=0xAF;
+    let is_first = |syntax: Syntax, unit| syntax.starts_frame(unit) != Some(false) && !syntax.is_filler(unit);
+    match (codec, bytes.strip_prefix(&[0, 0, 1])) {
+        (Ok(Codec::H264), unit) => unit.is_some_and(|unit| is_first(Syntax::H264, unit)),
+        (Ok(Codec::H265), unit) => unit.is_some_and(|unit| is_first(Syntax::H265, unit)),
+        (Err(MPEG2), unit) => unit.and_then(<[u8]>::first).is_some_and(|code| !MPEG2_SLICES.contains(code)),
+        (Ok(Codec::Aac | Codec::Mp3) | Err(_), _) => true,
     }
 }
 

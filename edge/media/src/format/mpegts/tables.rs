@@ -1,12 +1,17 @@
 //! Follows the program tables, and selects one video and one audio track (ISO/IEC 13818-1, 2.4.4).
 
-use super::{Codec, length, pid, writer::crc32};
+use super::{Codec, audio::S302M, length, pid, writer::crc32};
 use crate::{PerTrack, TrackKind};
 use proto::wire::srt::TrackSelection;
+use std::collections::BTreeMap;
 
+pub(super) const MPEG2: &str = "MPEG-2";
 const PAT: u8 = 0;
 pub(super) const PMT: u8 = 2;
 const STUFFING: u8 = 0xff;
+const PROGRAMS_MAX: usize = 256;
+/// A listed track is not carried if it has had no PES packet when another has had this many.
+const CARRIED_PACKETS_MIN: u8 = 10;
 
 /// An elementary stream of the selected program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,16 +58,29 @@ impl Sections {
     }
 }
 
+/// A program of the PAT.
+#[derive(Debug, Default)]
+struct Program {
+    number: u16,
+    pmt_pid: u16,
+    /// The tracks in its PMT, and how often that has arrived with any.
+    tracks: PerTrack<Vec<Entry>>,
+    arrivals: u8,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Tables {
     selection: TrackSelection,
-    pat: Sections,
-    pmt: Sections,
-    /// The selected program's number and the PID of its PMT.
-    program: Option<(u16, u16)>,
+    sections: BTreeMap<u16, Sections>,
+    programs: Vec<Program>,
+    /// The number of the selected program.
+    current: Option<u16>,
+    /// How many PES packets each PID has had.
+    packets: BTreeMap<u16, u8>,
     pub(super) tracks: PerTrack<Option<Entry>>,
     /// The tables lack the program or audio track that was asked for.
     pub(super) selection_missing: bool,
+    pub(super) has_other_tracks: bool,
 }
 
 impl Tables {
@@ -70,42 +88,94 @@ impl Tables {
         Self { selection, ..Self::default() }
     }
 
+    /// Counts a PES packet. Without a request for one, an audio track is selected among those that are carried.
+    pub(super) fn count(&mut self, packet_pid: u16) {
+        let count = self.packets.entry(packet_pid).or_default();
+        *count = count.saturating_add(1);
+    }
+
     pub(super) fn push(&mut self, packet_pid: u16, unit_start: bool, payload: &[u8]) {
-        let sections = match self.program {
-            _ if packet_pid == 0 => &mut self.pat,
-            Some((_, pmt_pid)) if pmt_pid == packet_pid => &mut self.pmt,
-            Some(_) | None => return,
-        };
-        for section in sections.push(unit_start, payload) {
+        if packet_pid != 0 && self.programs.iter().all(|program| program.pmt_pid != packet_pid) {
+            return;
+        }
+        for section in self.sections.entry(packet_pid).or_default().push(unit_start, payload) {
             let [table_id, _, _, id_high, id_low, version, _, last_section, body @ .., _, _, _, _] = section.as_slice()
             else {
                 continue;
             };
             let (id, is_current) = (u16::from_be_bytes([*id_high, *id_low]), version & 1 != 0);
-            match *table_id {
-                PAT if is_current && packet_pid == 0 => self.read_pat(body, *last_section == 0),
-                PMT if is_current && self.program == Some((id, packet_pid)) => self.read_pmt(body),
+            let program =
+                self.programs.iter_mut().find(|program| (program.number, program.pmt_pid) == (id, packet_pid));
+            match (*table_id, program) {
+                (PAT, _) if is_current && packet_pid == 0 => self.read_pat(body, *last_section == 0),
+                (PMT, Some(program)) if is_current => {
+                    program.read_pmt(body);
+                    self.select();
+                }
                 _ => {}
             }
         }
     }
 
-    /// Stays with the current program for as long as it is listed.
     fn read_pat(&mut self, body: &[u8], is_whole_table: bool) {
-        let entries = body.as_chunks::<4>().0.iter();
-        let mut programs =
-            entries.map(|&[a, b, c, d]| (u16::from_be_bytes([a, b]), pid(c, d))).filter(|(number, _)| *number != 0);
-        let wanted = self.selection.program.or(self.program.map(|(number, _)| number));
-        let found = programs.clone().find(|(number, _)| Some(*number) == wanted);
-        if found.is_none() && !is_whole_table && wanted.is_some() {
-            return;
+        let entries = body.as_chunks::<4>().0.iter().map(|&[a, b, c, d]| (u16::from_be_bytes([a, b]), pid(c, d)));
+        let listed: Vec<_> = entries.filter(|(number, _)| *number != 0).collect();
+        self.programs.retain(|program| !is_whole_table || listed.iter().any(|(number, _)| *number == program.number));
+        for (number, pmt_pid) in listed {
+            let has_room = self.programs.len() < PROGRAMS_MAX;
+            match self.programs.iter_mut().find(|program| program.number == number) {
+                Some(program) => program.pmt_pid = pmt_pid,
+                None if has_room => self.programs.push(Program { number, pmt_pid, ..Program::default() }),
+                None => {}
+            }
         }
-        self.program = found.or_else(|| programs.next().filter(|_| self.selection.program.is_none()));
-        if self.program.is_none() {
+        self.sections.retain(|at, _| *at == 0 || self.programs.iter().any(|program| program.pmt_pid == *at));
+        let is_listed = |number| self.programs.iter().any(|program| program.number == number);
+        if self.programs.is_empty()
+            || (is_whole_table && self.selection.program.is_some_and(|wanted| !is_listed(wanted)))
+        {
             (self.tracks, self.selection_missing) = (PerTrack::default(), self.selection.program.is_some());
         }
     }
 
+    /// Stays with the current program for as long as it is listed. Otherwise it takes the first with video, or else with audio. Multiplexes list
+    /// data services, and programs that they do not carry, so an earlier program is awaited until a later one has been described twice.
+    fn choose(&self) -> Option<&Program> {
+        let find = |number| self.programs.iter().find(|program| program.number == number);
+        if let Some(number) = self.selection.program.or(self.current.filter(|number| find(*number).is_some())) {
+            return find(number).filter(|program| program.arrivals > 0);
+        }
+        let has_video = |program: &&Program| !program.tracks.video.is_empty();
+        let first = self.programs.first().filter(|first| has_video(first) || self.programs.len() == 1);
+        let is_complete = self.programs.iter().any(|program| program.arrivals > 1);
+        let any = || self.programs.iter().find(has_video).or_else(|| self.programs.iter().find(|one| one.arrivals > 0));
+        first.or_else(|| any().filter(|_| is_complete))
+    }
+
+    fn select(&mut self) {
+        let Some(Program { number, tracks: found, .. }) = self.choose() else { return };
+        let packets = |entry: &Entry| self.packets.get(&entry.pid).copied().unwrap_or(0);
+        let is_settled = found.audio.iter().any(|entry| packets(entry) >= CARRIED_PACKETS_MIN);
+        let mut carried = found.audio.iter().filter(|entry| !is_settled || packets(entry) > 0);
+        // Broadcast feeds often put MP2 or AC-3 before AAC.
+        let first_aac = carried.clone().find(|entry| entry.codec == Ok(Codec::Aac));
+        let audio = match self.selection.audio {
+            Some(number) => found.audio.get(usize::from(number.get()) - 1),
+            None => first_aac.or_else(|| carried.next()),
+        };
+        let has_other_programs = self.programs.iter().filter(|program| program.arrivals > 0).count() > 1;
+        (self.current, self.tracks, self.selection_missing, self.has_other_tracks) = (
+            Some(*number),
+            PerTrack { audio: audio.copied(), video: found.video.first().copied() },
+            self.selection.audio.is_some() && audio.is_none(),
+            found.video.len() > 1
+                || (found.audio.len() > 1 && self.selection.audio.is_none())
+                || (has_other_programs && self.selection.program.is_none()),
+        );
+    }
+}
+
+impl Program {
     fn read_pmt(&mut self, body: &[u8]) {
         let [_, _, high, low, rest @ ..] = body else { return };
         let (mut entries, mut found) =
@@ -118,14 +188,8 @@ impl Tables {
             }
             entries = rest;
         }
-        // Broadcast feeds often put MP2 or AC-3 before AAC.
-        let first_aac = found.audio.iter().find(|entry| entry.codec == Ok(Codec::Aac));
-        let audio = match self.selection.audio {
-            Some(number) => found.audio.get(usize::from(number.get()) - 1),
-            None => first_aac.or(found.audio.first()),
-        };
-        self.selection_missing = self.selection.audio.is_some() && audio.is_none();
-        self.tracks = PerTrack { audio: audio.copied(), video: found.video.first().copied() };
+        self.arrivals = self.arrivals.saturating_add((found != PerTrack::default()).into());
+        self.tracks = found;
     }
 }
 
@@ -136,13 +200,16 @@ fn identify(stream_type: u8, descriptors: &[u8]) -> Option<(TrackKind, Result<Co
         return Some((if codec.is_video() { Video } else { Audio }, Ok(codec)));
     }
     let (kind, name) = match stream_type {
-        0x01 | 0x02 => (Video, "MPEG-2"),
+        0x01 | 0x02 => (Video, MPEG2),
         0x10 => (Video, "MPEG-4 Part 2"),
         0x33 => (Video, "VVC"),
         0x11 => (Audio, "AAC in LATM"),
         0x81 => (Audio, "AC-3"),
-        0x87 => (Audio, "E-AC-3"),
-        0x06 => identify_private(descriptors)?,
+        0x84 | 0x87 => (Audio, "E-AC-3"),
+        // Cable networks use 0x82 for subtitles, which have a language.
+        0x82 if descriptors.is_empty() => (Audio, "DTS"),
+        0x85 | 0x88 | 0x8a => (Audio, "DTS"),
+        0x06 | 0x80.. => identify_private(descriptors)?,
         _ => return None,
     };
     Some((kind, Err(name)))
@@ -155,8 +222,10 @@ fn identify_private(mut descriptors: &[u8]) -> Option<(TrackKind, &'static str)>
         match (tag, body.first_chunk::<4>()) {
             (0x6a, _) | (0x05, Some(b"AC-3")) => return Some((TrackKind::Audio, "AC-3")),
             (0x7a, _) | (0x05, Some(b"EAC3")) => return Some((TrackKind::Audio, "E-AC-3")),
+            (0x7b, _) | (0x05, Some([b'D', b'T', b'S', _])) => return Some((TrackKind::Audio, "DTS")),
+            (0x05, Some(b"AC-4")) => return Some((TrackKind::Audio, "AC-4")),
             (0x05, Some(b"Opus")) => return Some((TrackKind::Audio, "Opus")),
-            (0x05, Some(b"BSSD")) => return Some((TrackKind::Audio, "PCM (SMPTE 302M)")),
+            (0x05, Some(b"BSSD")) => return Some((TrackKind::Audio, S302M)),
             (0x05, Some(b"AV01")) => return Some((TrackKind::Video, "AV1 in MPEG-TS")),
             _ => descriptors = rest,
         }

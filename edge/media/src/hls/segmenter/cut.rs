@@ -7,20 +7,16 @@ use super::{tracks::Tracks, whole_ms};
 use crate::{
     MediaTime, PerTrack, TrackKind,
     format::cmaf::{Format, Sample},
-    hls::{PART_TARGET, SEGMENT_DURATION_MAX, TARGET_DURATION},
+    hls::{PART_DURATION_MIN, PART_TARGET, SEGMENT_DURATION_MAX, TARGET_DURATION},
     time::ms,
     timeline::STEP_MIN,
 };
 use std::sync::Arc;
 
-/// 85% of the target. Only the last part of a segment is shorter (4.4.4.9).
-const PART_DURATION_MIN: MediaTime = ms(179);
 /// A part ends at the first frame boundary from here on.
 const PART_DURATION: MediaTime = ms(190);
 /// A keyframe ends a segment of at least this duration. A segment that did not start with a keyframe ends at any.
 const SEGMENT_DURATION_MIN: MediaTime = ms(950);
-/// How long a segment waits for a keyframe: 60 frames at 25 fps.
-const KEYFRAME_TIMEOUT: MediaTime = ms(2_400);
 /// Format changes of both tracks within this time share one discontinuity.
 const CHANGE_SKEW_MAX: MediaTime = ms(150);
 
@@ -68,10 +64,12 @@ impl Draft {
             let mut boundaries = tracks.queues[self.leading_track()].iter().map(|sample| whole_ms(sample.dts));
             boundaries.find(|dts| *dts >= position + least).filter(|dts| *dts <= limit)
         };
+        // Without a keyframe, a segment ends after a whole part. In playlists of whole GOPs, that part is not the last of its segment.
+        let cut_at = |end| Cut { end, last: end + PART_TARGET >= self.start + SEGMENT_DURATION_MAX };
         if let Some(end) = boundary(PART_DURATION) {
-            return is_known(end).then_some(Cut { end, last: false });
+            return is_known(end).then_some(cut_at(end));
         }
-        let cut = Cut { end: boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION), last: false };
+        let cut = cut_at(boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION));
         let remaining = TrackKind::ALL.map(|kind| tracks.queues[kind].get(self.count(kind, cut, tracks)));
         let next = remaining.into_iter().flatten().map(|sample| whole_ms(sample.dts)).fold(segment_end, MediaTime::min);
         if next < segment_end.min(cut.end + PART_DURATION_MIN) {
@@ -91,7 +89,7 @@ impl Draft {
             (TrackKind::Audio, elapsed) => elapsed >= TARGET_DURATION,
             (TrackKind::Video, elapsed) if sample.keyframe && !self.independent => elapsed > MediaTime::ZERO,
             (TrackKind::Video, elapsed) => {
-                elapsed >= if sample.keyframe { SEGMENT_DURATION_MIN } else { KEYFRAME_TIMEOUT }
+                (sample.keyframe && elapsed >= SEGMENT_DURATION_MIN)
                     || (sample.end() > limit && elapsed >= CHANGE_SKEW_MAX)
             }
         };

@@ -11,9 +11,10 @@ use crate::{
     buffer::cached_gop_ms,
     format::cmaf::{self, Init, Sample},
     hls::{
-        Event, Window,
+        Event, PART_DURATION_MIN, TARGET_DURATION, Window,
         event::{Header, Part},
-        window::Entry,
+        layout::GOP_TARGET_DURATION,
+        window::{Entry, GAPS_MAX},
     },
     time::ms,
 };
@@ -45,6 +46,9 @@ pub(super) struct Output {
     segment_has_video: bool,
     position: MediaTime,
     next_part: u64,
+    gaps: u64,
+    /// The last part was short, so it ends its segment in playlists of whole GOPs too.
+    was_short: bool,
     /// During the first GOP, the earliest time at which it can have been received.
     cached_ms: Option<u64>,
 }
@@ -71,6 +75,8 @@ impl Output {
             segment_has_video: false,
             position: window.entries().rev().take(2).map(media_end).max().unwrap_or(ORIGIN),
             next_part: newest.map_or(0, Entry::next_part),
+            gaps: window.gaps,
+            was_short: newest.is_some_and(Entry::ends_with_short_part),
             cached_ms: None,
         }
     }
@@ -78,6 +84,13 @@ impl Output {
     /// Where the next part starts.
     pub(super) const fn position(&self) -> MediaTime {
         self.position
+    }
+
+    /// `None` before the first segment, and if playlists end with as many gaps as they may.
+    pub(super) fn gap(&mut self) -> Option<Event> {
+        self.header.as_ref().filter(|header| self.gaps < header.gaps + GAPS_MAX)?;
+        self.gaps += 1;
+        Some(Event::Gaps { total: self.gaps })
     }
 
     /// Writes the parts whose samples are all queued.
@@ -116,11 +129,21 @@ impl Output {
         let (run, epoch, start, previous) = (self.run, self.epoch, draft.start, self.header.as_ref());
         let by_clock = now.saturating_sub(SEQUENCE_ORIGIN_MS) / SEQUENCE_INTERVAL_MS % SEQUENCE_RANGE;
         let sequence = previous.map_or(by_clock, |previous| previous.sequence + 1);
+        let next_gop = (previous.map_or(sequence, |previous| previous.gop + 1), start);
         if let Some(previous) = previous.filter(|_| draft.formats == self.formats) {
             // Players reset their decoders at the tag that marks a jump, so the jump waits for a keyframe.
             let jump_from = self.end_unix_ms.filter(|end| unix_ms >= end + DATE_JUMP_MIN_MS);
-            let date_jumps = jump_from.is_some() && draft.is_decodable();
+            let follows_gap = self.gaps > previous.gaps;
+            let date_jumps = follows_gap || (jump_from.is_some() && draft.is_decodable());
+            let continues = !draft.is_decodable()
+                && !follows_gap
+                && !self.was_short
+                && start - previous.gop_start <= GOP_TARGET_DURATION - TARGET_DURATION;
+            let (gop, gop_start) = if continues { (previous.gop, previous.gop_start) } else { next_gop };
             return Ok(Header {
+                gop,
+                gop_start,
+                gaps: self.gaps,
                 epoch,
                 sequence,
                 discontinuity_sequence: previous.discontinuity_sequence + u64::from(date_jumps),
@@ -142,6 +165,9 @@ impl Output {
             received_ms,
             date_jumps: false,
             start,
+            gop: next_gop.0,
+            gop_start: start,
+            gaps: self.gaps,
             init: Arc::new(Init::new(PerTrack::from_fn(|kind| draft.formats[kind].as_deref()))?),
         })
     }
@@ -174,6 +200,7 @@ impl Output {
         self.end_unix_ms = self.end_unix_ms.map(|date| date + part.duration.millis().cast_unsigned());
         self.segment_size += part.data.len();
         self.next_part += 1;
+        self.was_short = part.duration < PART_DURATION_MIN;
         Ok(Event::Part { header, part, last: cut.last })
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     codec::{
         Codec,
         h264::{self, length_prefixed, write_length_prefixed},
-        nal::Syntax,
+        nal::{ParameterSets, Syntax},
     },
     format::cmaf::{Format, Sample},
 };
@@ -15,8 +15,6 @@ use std::sync::Arc;
 
 /// The only size of NAL unit lengths with which hls.js finds captions.
 const LENGTH_SIZE: usize = 4;
-const SETS_MAX: usize = 30;
-const SET_LEN_MAX: usize = 1_024;
 const FRAME_UNITS_MAX: usize = 8_192;
 const PREFIX_LEN_MAX: usize = 64 * 1024;
 
@@ -31,12 +29,14 @@ pub(super) struct Reader {
     /// The sequence header in effect, and the size of lengths that it announces.
     record: Option<(Syntax, Bytes)>,
     length_size: usize,
-    /// The parameter sets in effect, ordered by type and then by age, and the same with length prefixes.
-    sets: Vec<Vec<u8>>,
+    sets: ParameterSets,
+    /// The same with length prefixes.
     joined_sets: Bytes,
     /// `sets` has changed since the last frame, and since the last keyframe.
     unsent: bool,
     undescribed: bool,
+    /// So has the sequence header.
+    has_new_record: bool,
     /// `None` until the first keyframe.
     format: Option<Arc<Format>>,
     /// Units that arrived without a slice, such as SEI. They belong to the next frame.
@@ -67,8 +67,11 @@ impl Reader {
         if self.previous_dts.replace(frame.dts) == Some(frame.dts) && !starts_frame {
             return self.format.as_ref().map(|_| Read::Slices(data));
         }
-        if keyframe && std::mem::take(&mut self.undescribed) {
-            self.describe(syntax, !sets.is_empty());
+        if keyframe {
+            let is_in_band = !std::mem::take(&mut self.has_new_record) || !sets.is_empty();
+            if std::mem::take(&mut self.undescribed) {
+                self.describe(syntax, is_in_band);
+            }
         }
         if !self.prefix.is_empty() {
             data = [&std::mem::take(&mut self.prefix), &*data].concat().into();
@@ -105,42 +108,22 @@ impl Reader {
         if std::mem::replace(&mut self.record, record) != self.record {
             // Without a usable sequence header, keyframes may still have the parameter sets.
             let (length_size, sets) = syntax.read_record(&track.config).unwrap_or((LENGTH_SIZE, Vec::new()));
-            self.length_size = length_size;
+            (self.length_size, self.has_new_record) = (length_size, true);
             self.update_sets(syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
         }
         Some(syntax)
     }
 
-    /// At a keyframe, sets that include an SPS replace all of their types. Others are added, and override earlier ones with their ID in the decoder.
     fn update_sets(&mut self, syntax: Syntax, new: &[&[u8]], keyframe: bool) {
-        if new.is_empty() {
-            return;
-        }
-        if keyframe && new.iter().any(|set| syntax.is_sps(set)) {
-            self.sets.retain(|old| new.iter().all(|set| syntax.unit_type(set) != syntax.unit_type(old)));
-        }
-        for set in new.iter().filter(|set| set.len() <= SET_LEN_MAX) {
-            self.sets.retain(|old| old != set);
-            if self.sets.len() == SETS_MAX {
-                let oldest = self.sets.iter().position(|old| syntax.unit_type(old) == syntax.unit_type(set));
-                self.sets.remove(oldest.unwrap_or(0));
-            }
-            self.sets.push(set.to_vec());
-        }
-        self.sets.sort_by_key(|set| syntax.unit_type(set));
-        let joined = join(&self.sets);
-        if joined != self.joined_sets {
-            (self.joined_sets, self.unsent, self.undescribed) = (joined, true, true);
+        if self.sets.update(syntax, new, keyframe) {
+            (self.joined_sets, self.unsent, self.undescribed) = (join(&self.sets.units()), true, true);
         }
     }
 
     /// Some encoders renumber their in-band sets at every keyframe, which is not worth a discontinuity.
     fn describe(&mut self, syntax: Syntax, in_band: bool) {
-        let sets: Vec<_> = self.sets.iter().map(Vec::as_slice).collect();
-        let format = if syntax == Syntax::H264 { Format::h264(&sets) } else { Format::h265(&sets) };
-        let is_similar =
-            |(old, new): (&Format, &Format)| old.dimensions == new.dimensions && old.codec_string == new.codec_string;
-        if !(in_band && self.format.as_deref().zip(format.as_ref()).is_some_and(is_similar)) {
+        let format = Format::video(syntax, &self.sets.units());
+        if !(in_band && self.format.as_ref().zip(format.as_ref()).is_some_and(|(old, new)| old.is_similar(new))) {
             self.format = format.map(Arc::new);
         }
     }

@@ -1,6 +1,6 @@
 //! The windows of a stream's renditions. They live in the parent's window, so they are replicated and expire with it.
 
-use super::{Container, Error, Event, Window};
+use super::{Error, Event, Layout, Window};
 use proto::api::Rendition;
 
 /// A rendition is removed when its parent is this many segments ahead. Its players then get an error, and switch to another.
@@ -15,15 +15,15 @@ impl Window {
     }
 
     /// The source and the renditions that a new player can switch to, largest first.
-    pub(in crate::hls) fn variants(&self, container: Container) -> impl Iterator<Item = (Rendition, &Self)> {
-        let is_usable = move |(_, window): &(_, &Self)| window.is_playable(container) && window.ended == self.ended;
+    pub(in crate::hls) fn variants(&self, layout: Layout) -> impl Iterator<Item = (Rendition, &Self)> {
+        let is_usable = move |(_, window): &(_, &Self)| window.is_playable(layout) && window.ended == self.ended;
         let renditions = self.renditions.iter().map(|(name, window)| (*name, window)).filter(is_usable);
         std::iter::once((Rendition::Source, self)).chain(renditions)
     }
 
     /// Whether a multivariant playlist would lack renditions that are about to start. Players load it only once.
-    pub fn awaits_renditions(&self, container: Container) -> bool {
-        self.listed().count() < AWAIT_SEGMENTS_MAX && self.variants(container).count() <= self.announced.into()
+    pub fn awaits_renditions(&self, layout: Layout) -> bool {
+        self.listed().count() < AWAIT_SEGMENTS_MAX && self.variants(layout).count() <= self.announced.into()
     }
 
     pub(super) fn apply_to_rendition(&mut self, name: Rendition, event: Event) -> Result<(), Error> {

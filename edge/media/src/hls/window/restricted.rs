@@ -26,6 +26,7 @@ impl Window {
 
     fn retain(&mut self, first_sequence: u64, from_ms: u64) {
         let is_kept = |entry: &Entry| entry.header.sequence >= first_sequence && entry.header.received_ms >= from_ms;
+        self.first_permitted = Some(first_sequence).filter(|first| *first > 0);
         self.complete.retain(is_kept);
         self.open.take_if(|entry| !is_kept(entry));
         self.ended &= !self.complete.is_empty();

@@ -1,0 +1,216 @@
+//! H.264 and H.265, from FLV or MPEG-TS.
+
+use super::Normalized;
+use crate::{
+    MediaTime,
+    codec::{
+        h264::{self, Nal, annex_b_units, length_prefixed, write_length_prefixed},
+        nal::{ParameterSets, Syntax},
+    },
+    format::{
+        cmaf::Format,
+        flv::{Content, Tag},
+    },
+    time::ms,
+};
+
+const LENGTH_SIZE: usize = 4;
+const FRAME_UNITS_MAX: usize = 8_192;
+const PREFIX_LEN_MAX: usize = 64 * 1024;
+/// Intra frames become keyframes in a stream that has had no IDR frame or recovery point for this long.
+const RANDOM_ACCESS_TIMEOUT: MediaTime = ms(5_000);
+
+/// The sequence header that was passed on last.
+#[derive(Debug)]
+struct Announced {
+    sets: ParameterSets,
+    format: Option<Format>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Video {
+    pub(super) syntax: Syntax,
+    /// The size of lengths that the encoder has announced.
+    length_size: usize,
+    sets: ParameterSets,
+    /// `sets` has changed since the last frame.
+    has_new_sets: bool,
+    announced: Option<Announced>,
+    /// SEI that arrived without a slice. It belongs to the next frame.
+    prefix: Vec<Vec<u8>>,
+    /// The timestamp of the first frame or the last random access point, and whether there was one.
+    random_access: Option<(MediaTime, bool)>,
+}
+
+/// A frame as it arrived.
+struct Input<'a> {
+    dts: MediaTime,
+    pts: MediaTime,
+    is_flagged: bool,
+    units: Vec<&'a [u8]>,
+    /// Its tag, if that has exactly these units with 4-byte lengths.
+    tag: Option<&'a Tag>,
+}
+
+impl Video {
+    pub(crate) fn new(syntax: Syntax) -> Self {
+        let (sets, has_new_sets, announced, prefix, random_access) = Default::default();
+        Self { syntax, length_size: LENGTH_SIZE, sets, has_new_sets, announced, prefix, random_access }
+    }
+
+    /// Takes an access unit of a transport stream.
+    pub(crate) fn push_annex_b(&mut self, dts: MediaTime, pts: MediaTime, frame: &[u8], out: &mut Vec<Normalized>) {
+        let units = self.split_annex_b(frame);
+        self.frame(Input { dts, pts, is_flagged: false, units, tag: None }, out);
+    }
+
+    pub(super) fn push_tag(&mut self, tag: Tag, out: &mut Vec<Normalized>) {
+        let (Some(packet), dts) = (tag.packet(), ms(tag.timestamp.into())) else { return };
+        let is_flagged = match packet.content {
+            Content::EndOfSequence => return out.push(Normalized::Tag(tag)),
+            Content::SequenceHeader if !starts_with_code(packet.data) => return self.configure(&tag, packet.data, out),
+            Content::SequenceHeader => true,
+            Content::Frame { keyframe } => keyframe,
+        };
+        let Some(units) = self.split(packet.data) else {
+            // Some encoders label their record as a frame. Nodes ignore frames before a sequence header, but hang up on a damaged one after it.
+            return match self.syntax.read_record(packet.data).filter(|(_, sets)| self.are_complete(sets)) {
+                Some(_) => self.configure(&Tag::video_config(self.syntax, dts, packet.data), packet.data, out),
+                None if self.announced.is_none() => out.push(Normalized::Tag(tag)),
+                None => out.push(Normalized::Unusable(tag)),
+            };
+        };
+        let is_same = |(a, b): (&[u8], &&[u8])| std::ptr::eq(a, *b);
+        let is_normal = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum::<usize>() == packet.data.len()
+            && length_prefixed(packet.data, LENGTH_SIZE).zip(&units).filter(|pair| is_same(*pair)).count()
+                == units.len();
+        let pts = dts + tag.composition_time();
+        self.frame(Input { dts, pts, is_flagged, units, tag: is_normal.then_some(&tag) }, out);
+    }
+
+    /// A record that lacks its parameter sets is left out, because frames may have them.
+    fn configure(&mut self, tag: &Tag, record: &[u8], out: &mut Vec<Normalized>) {
+        let Some((length_size, sets)) = self.syntax.read_record(record) else { return };
+        self.length_size = length_size;
+        if !self.are_complete(&sets) {
+            return;
+        }
+        self.sets = ParameterSets::default();
+        self.sets.update(self.syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
+        self.has_new_sets = false;
+        let original = (length_size == LENGTH_SIZE).then(|| tag.clone());
+        self.announce(ms(tag.timestamp.into()), original, out);
+    }
+
+    fn are_complete(&self, sets: &[Vec<u8>]) -> bool {
+        sets.iter().any(|set| self.syntax.is_sps(set)) && sets.iter().any(|set| self.syntax.is_pps(set))
+    }
+
+    fn announce(&mut self, dts: MediaTime, original: Option<Tag>, out: &mut Vec<Normalized>) {
+        let (syntax, sets) = (self.syntax, self.sets.units());
+        let Some(header) = original.or_else(|| Some(Tag::video_config(syntax, dts, &syntax.write_record(&sets)?)))
+        else {
+            return;
+        };
+        self.announced = Some(Announced { sets: self.sets.clone(), format: Format::video(syntax, &sets) });
+        out.push(Normalized::Tag(header));
+    }
+
+    /// Only a new format gets a new sequence header. Players and converters restart at one, and some encoders change their sets in every GOP.
+    fn is_announced(&self) -> bool {
+        let Some(announced) = &self.announced else { return false };
+        let format = Format::video(self.syntax, &self.sets.units());
+        format.is_none_or(|format| announced.format.as_ref().is_some_and(|known| known.is_similar(&format)))
+    }
+
+    /// The NAL units of a tag's data, in whichever framing fits.
+    fn split<'a>(&self, data: &'a [u8]) -> Option<Vec<&'a [u8]>> {
+        let with_lengths = |size| self.split_lengths(data, size);
+        let with_codes = || starts_with_code(data).then(|| self.split_annex_b(data));
+        let units = with_lengths(self.length_size).or_else(|| with_lengths(LENGTH_SIZE)).or_else(with_codes);
+        units.filter(|units| !units.is_empty() && units.iter().all(|unit| self.syntax.is_valid(unit)))
+    }
+
+    /// Android's encoders output start codes, which some libraries leave inside their lengths.
+    fn split_lengths<'a>(&self, data: &'a [u8], size: usize) -> Option<Vec<&'a [u8]>> {
+        let (mut units, mut len) = (Vec::new(), 0);
+        for unit in length_prefixed(data, size).take(FRAME_UNITS_MAX) {
+            if unit.is_empty() && size < LENGTH_SIZE && len == 0 {
+                return None;
+            }
+            len += size + unit.len();
+            let (first, rest) = h264::split_at_start_code(unit);
+            let inner = std::iter::once(first).filter(|unit| !unit.is_empty()).chain(annex_b_units(rest));
+            units.extend(inner.take(FRAME_UNITS_MAX.saturating_sub(units.len())));
+        }
+        let is_whole = data.get(len..)?.iter().all(|byte| *byte == 0);
+        (is_whole && units.iter().all(|unit| self.syntax.is_valid(unit))).then_some(units)
+    }
+
+    fn split_annex_b<'a>(&self, data: &'a [u8]) -> Vec<&'a [u8]> {
+        let is_needed = |unit: &&[u8]| !self.syntax.is_delimiter(unit) && !self.syntax.is_filler(unit);
+        annex_b_units(data).filter(is_needed).take(FRAME_UNITS_MAX).collect()
+    }
+
+    fn frame(&mut self, Input { dts, pts, is_flagged, units, tag }: Input<'_>, out: &mut Vec<Normalized>) {
+        let syntax = self.syntax;
+        let own_sets: Vec<_> = units.iter().copied().filter(|unit| syntax.is_parameter_set(unit)).collect();
+        let Some(first_slice) = units.iter().position(|unit| syntax.starts_frame(unit).is_some()) else {
+            self.has_new_sets |= self.sets.update(syntax, &own_sets, true);
+            let len: usize = self.prefix.iter().map(Vec::len).chain(units.iter().map(|unit| unit.len())).sum();
+            let messages = units.iter().filter(|unit| syntax.is_sei(unit) && len <= PREFIX_LEN_MAX);
+            return self.prefix.extend(messages.map(|unit| unit.to_vec()));
+        };
+        let prefix = std::mem::take(&mut self.prefix);
+        let is_random_access =
+            prefix.iter().map(Vec::as_slice).chain(units.iter().copied()).any(|unit| syntax.is_random_access(unit));
+        let had_new_sets = std::mem::take(&mut self.has_new_sets);
+        let has_sps = had_new_sets || own_sets.iter().any(|set| syntax.is_sps(set));
+        let is_intra = self.starts_at_intra_frame(dts, &units, is_random_access, (is_flagged, has_sps));
+        let keyframe = is_random_access || is_intra || (is_flagged && syntax == Syntax::H265);
+        if (self.sets.update(syntax, &own_sets, keyframe) || had_new_sets) && !self.is_announced() {
+            self.announce(dts, None, out);
+        }
+        // A viewer who starts at this frame knows only the sequence header.
+        let is_known =
+            |set: &&[u8]| own_sets.contains(set) || self.announced.iter().any(|known| known.sets.contains(set));
+        let needs_sets = (keyframe || had_new_sets) && !self.sets.units().iter().all(is_known);
+        let is_unchanged = keyframe == is_flagged && !is_intra && !needs_sets && prefix.is_empty();
+        let tag = tag.filter(|_| is_unchanged).cloned().unwrap_or_else(|| {
+            let (head, slices) = units.split_at(first_slice);
+            let is_replaced = |unit: &&[u8]| syntax.is_delimiter(unit) || (needs_sets && syntax.is_parameter_set(unit));
+            let sets = if needs_sets { self.sets.units() } else { Vec::new() };
+            let head = prefix.iter().map(Vec::as_slice).chain(head.iter().copied().filter(|unit| !is_replaced(unit)));
+            let head = sets.into_iter().chain(head).chain(is_intra.then_some(h264::IMMEDIATE_RECOVERY));
+            let mut sample = Vec::with_capacity(units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum());
+            write_length_prefixed(&mut sample, head.chain(slices.iter().copied()));
+            Tag::video_frame(syntax, dts, pts, keyframe, &sample)
+        });
+        out.push(if self.announced.is_some() { Normalized::Tag(tag) } else { Normalized::Unusable(tag) });
+    }
+
+    /// Whether an H.264 frame needs a recovery point, without which browsers do not start at it.
+    fn starts_at_intra_frame(
+        &mut self,
+        dts: MediaTime,
+        units: &[&[u8]],
+        is_random_access: bool,
+        (is_flagged, has_sps): (bool, bool),
+    ) -> bool {
+        if is_random_access || self.syntax != Syntax::H264 {
+            self.random_access = Some((dts, true));
+            return false;
+        }
+        let (since, has_any) = *self.random_access.get_or_insert((dts, false));
+        let is_wanted = is_flagged || (has_sps && !has_any) || (dts - since).abs() >= RANDOM_ACCESS_TIMEOUT;
+        // The second field of an intra frame is usually predicted from the first.
+        let mut slices = units.iter().filter_map(|unit| Some((self.syntax.starts_frame(unit)?, Nal::parse(unit))));
+        is_wanted
+            && slices.next() == Some((true, Some(Nal::ISlice)))
+            && slices.take_while(|(starts, _)| !starts).all(|(_, nal)| nal == Some(Nal::ISlice))
+    }
+}
+
+fn starts_with_code(data: &[u8]) -> bool {
+    data.iter().position(|byte| *byte != 0).is_some_and(|at| at >= 2 && data.get(at) == Some(&1))
+}

@@ -1,0 +1,154 @@
+//! Answers requests for a window's files, and blocking playlist reloads.
+
+use super::{Window, concat};
+use crate::{
+    format::cmaf,
+    hls::{
+        Container, Layout, Name,
+        event::Part,
+        layout::Unit,
+        name::{GAP, Kind},
+    },
+};
+use bytes::Bytes;
+use proto::stream::Latency;
+use std::sync::Arc;
+
+/// The Advance Part Limit: three seconds of parts (6.2.5.2).
+const PARTS_AHEAD_MAX: u32 = 15;
+const SEGMENTS_AHEAD_MAX: u64 = 2;
+
+const FREE_BOX: &[u8] = b"\0\0\0\x08free";
+const NULL_PACKET_HEADER: [u8; 4] = [0x47, 0x1F, 0xFF, 0x10];
+const NULL_PAYLOAD_LEN: usize = 184;
+
+/// A media sequence number and a part index.
+type Position = (u64, u32);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Found {
+    Ready(Bytes),
+    Assemble(Assembly),
+    /// It is hinted, or another edge may already list it.
+    Pending,
+    Absent,
+}
+
+/// A file that costs a copy, so that it is worth caching.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Assembly {
+    fragments: Vec<Bytes>,
+    /// Present if the file is MPEG-TS.
+    init: Option<Arc<cmaf::Init>>,
+}
+
+impl Assembly {
+    pub fn build(&self) -> Result<Bytes, cmaf::Error> {
+        let data = concat(self.fragments.iter().map(|data| &**data));
+        self.init.as_ref().map_or_else(|| Ok(data.clone()), |init| cmaf::to_mpegts(init, &data))
+    }
+}
+
+/// The state of a blocking playlist reload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reload {
+    Ready,
+    Pending,
+    TooFar,
+}
+
+impl Window {
+    pub fn find(&self, name: &Name) -> Found {
+        let Name { kind, run, number } = *name;
+        let units = |whole_gops| self.units(whole_gops).into_iter().filter(move |unit| unit.first.header.run == run);
+        let assemble = |parts: &mut dyn Iterator<Item = &Part>, init| {
+            Found::Assemble(Assembly { fragments: parts.map(|part| part.data.clone()).collect(), init })
+        };
+        let mut of_run = self.entries().rev().filter(|entry| entry.header.run == run);
+        let segment = || self.segments().rfind(|segment| (segment.run, segment.sequence) == (run, number));
+        let ready = |data: &Bytes| Found::Ready(data.clone());
+        let found = match kind {
+            // Chromium and FFmpeg load gaps, and Chromium fails on an error. These are padding, which parsers skip.
+            Kind::Segment | Kind::Gop if (run, number) == GAP => Some(Found::Ready(Bytes::from_static(FREE_BOX))),
+            Kind::TsSegment | Kind::TsGop if (run, number) == GAP => {
+                Some(Found::Ready([&NULL_PACKET_HEADER[..], &[0xFF; NULL_PAYLOAD_LEN]].concat().into()))
+            }
+            Kind::Init => {
+                of_run.find(|entry| entry.header.init_number == number).map(|entry| ready(&entry.header.init.data))
+            }
+            Kind::Part => {
+                of_run.flat_map(|entry| &entry.parts).find(|part| part.number == number).map(|part| ready(&part.data))
+            }
+            Kind::Segment => segment().map(|segment| ready(&segment.data)),
+            Kind::TsSegment | Kind::Gop | Kind::TsGop => {
+                let unit = units(kind != Kind::TsSegment).find(|unit| unit.number == number && unit.is_complete);
+                unit.map(|unit| {
+                    assemble(&mut unit.all_parts(), (kind != Kind::Gop).then(|| unit.first.header.init.clone()))
+                })
+            }
+            Kind::LongPart | Kind::LongGopPart => {
+                let layout = Layout {
+                    container: Container::Fmp4,
+                    latency: Latency::Mobile,
+                    whole_gops: kind == Kind::LongGopPart,
+                };
+                let unit = units(layout.whole_gops).find(|unit| unit.all_parts().any(|part| part.number == number));
+                let is_wanted = |run: &Vec<&Part>| run.first().is_some_and(|part| part.number == number);
+                unit.and_then(|unit| match unit.parts(layout).into_iter().find(is_wanted) {
+                    Some(run) => Some(assemble(&mut run.into_iter(), None)),
+                    None => (!unit.is_complete).then_some(Found::Pending),
+                })
+            }
+        };
+        found.unwrap_or_else(|| if self.expects(name) { Found::Pending } else { Found::Absent })
+    }
+
+    /// A successor does not take over the hinted name: a cache may hold a part that its predecessor served under it.
+    fn expects(&self, name: &Name) -> bool {
+        let Some((newest, (sequence, _))) = self.newest().zip(self.position()) else { return true };
+        let is_running = name.run == newest.header.run && !self.ended;
+        let (next, ahead) = match name.kind {
+            Kind::Part | Kind::LongPart | Kind::LongGopPart => (newest.next_part(), PARTS_AHEAD_MAX.into()),
+            Kind::Gop | Kind::TsGop => (newest.header.gop, SEGMENTS_AHEAD_MAX),
+            Kind::Init | Kind::Segment | Kind::TsSegment => (sequence, SEGMENTS_AHEAD_MAX),
+        };
+        (next..=next + ahead).contains(&name.number)
+            && (is_running || self.entries().all(|entry| entry.header.run != name.run))
+    }
+
+    /// Whether the playlist has what `_HLS_msn` and `_HLS_part` ask for (6.2.5.2).
+    pub fn reload(&self, layout: Layout, msn: u64, part: Option<u32>) -> Reload {
+        let Some(((sequence, parts), last)) = self.position_in(layout) else { return Reload::Pending };
+        let is_past = last.is_some_and(|(last, parts)| last == msn && part >= Some(parts));
+        let (msn, part) = if is_past { (sequence, Some(0)) } else { (msn, part) };
+        let present = if msn == sequence { parts } else { 0 };
+        if self.ended || msn < sequence || part.is_some_and(|part| part < present) {
+            Reload::Ready
+        } else if msn >= sequence + SEGMENTS_AHEAD_MAX + u64::from(parts > 0) || part >= Some(present + PARTS_AHEAD_MAX)
+        {
+            Reload::TooFar
+        } else {
+            Reload::Pending
+        }
+    }
+
+    /// [`Self::position`] in a playlist, and the sequence number and part count of its last complete segment.
+    pub(in crate::hls) fn position_in(&self, layout: Layout) -> Option<(Position, Option<Position>)> {
+        let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
+        // Every blocked request asks this after every part.
+        let ((next, parts), last) = if !layout.whole_gops && layout.latency == Latency::Low {
+            (
+                self.position()?,
+                self.complete.back().map(|last| (last.header.sequence + last.header.gaps, count(last.parts.len()))),
+            )
+        } else {
+            let (units, parts) = (self.units(layout.whole_gops), |unit: &Unit<'_>| count(unit.parts(layout).len()));
+            let next = units
+                .last()
+                .map(|unit| if unit.is_complete { (unit.number + 1, 0) } else { (unit.number, parts(unit)) })?;
+            (next, units.iter().rfind(|unit| unit.is_complete).map(|unit| (unit.sequence(), parts(unit))))
+        };
+        let sequence = next + self.newest()?.header.gaps + self.trailing_gaps();
+        Some(((sequence, parts), last.filter(|(last, _)| last + 1 == sequence)))
+    }
+}

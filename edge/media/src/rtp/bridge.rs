@@ -1,0 +1,55 @@
+//! Packetizes a stream that arrives as whole frames, by RTMP, for [`Stream::append`](super::Stream::append).
+
+use super::{Packets, retimer::Retimer};
+use crate::{
+    Frame, MediaTime, TrackKind,
+    codec::{
+        Codec,
+        h264::{DecoderConfig, Nal, is_idr, unit_type},
+    },
+    time::ms,
+};
+use std::time::Duration;
+
+const OPUS_DURATION: MediaTime = ms(20);
+const ACCESS_UNIT_DELIMITER: u8 = 9;
+const FILLER_DATA: u8 = 12;
+
+#[derive(Debug, Default)]
+pub struct Bridge {
+    retimer: Retimer,
+    has_keyframe: bool,
+}
+
+impl Bridge {
+    /// `None` for a frame that WebRTC receivers cannot use: another codec, a B-frame, or one before the first keyframe.
+    ///
+    /// `received` is the earliest time, on the clock of `now`, at which the cluster can have received a keyframe.
+    pub fn video(&mut self, now: Duration, frame: &Frame, received: Option<MediaTime>) -> Option<Frame<Packets>> {
+        let format = frame.format().filter(|format| format.codec == Codec::H264)?;
+        let config = DecoderConfig::parse(&format.config)?;
+        let has = |wanted: Nal| config.units(frame.data(), false).any(|unit| Nal::parse(unit) == Some(wanted));
+        let keyframe = is_idr(config.units(frame.data(), false))?
+            || (frame.keyframe && (has(Nal::ISlice) || has(Nal::RecoveryPoint)));
+        self.has_keyframe |= keyframe;
+        if !self.has_keyframe || has(Nal::BSlice) {
+            return None;
+        }
+        let is_needed = |unit: &&[u8]| !matches!(unit_type(unit), ACCESS_UNIT_DELIMITER | FILLER_DATA);
+        let mut payload = Packets::from_h264(config.units(frame.data(), keyframe).filter(is_needed), Some(now));
+        // A keyframe that the encoder did not mark has no date, and must not start a viewer who needs one.
+        payload.received = Some(received.unwrap_or(MediaTime::MIN));
+        let (dts, pts) = self.retimer.video(now, frame.dts, frame.pts);
+        Some(Frame { track: TrackKind::Video, dts, pts, keyframe, payload })
+    }
+
+    /// Takes 20 ms of Opus on the video's timeline. `None` if it is dropped to catch up.
+    pub fn audio(&mut self, now: Duration, time: MediaTime, packet: &[u8]) -> Option<Frame<Packets>> {
+        let time = self.retimer.audio(now, time, OPUS_DURATION)?;
+        let payload = Packets::from_opus(packet, now);
+        Some(Frame { track: TrackKind::Audio, dts: time, pts: time, keyframe: false, payload })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,164 @@
+//! Continues H.264 that pauses while audio goes on, as that of a still screen does.
+//!
+//! Browsers stop playback, audio included, where a track has no frames. So the last frame is repeated until the encoder sends the next.
+
+use crate::{
+    Frame, MediaTime, TrackKind,
+    codec::{
+        Codec,
+        h264::{self, DecoderConfig, Sps},
+    },
+    format::flv::{Demuxer, Tag},
+    time::ms,
+    timeline::STEP_MIN,
+};
+use std::time::Duration;
+
+/// Video has paused when audio has advanced this far without it.
+const PAUSE_MIN: MediaTime = ms(400);
+/// The same for video whose frames are regularly further apart, and for video that has turned out to arrive in bursts.
+const SLOW_PAUSE_MAX: MediaTime = ms(2_000);
+const BURST_PAUSE_MAX: MediaTime = ms(10_000);
+/// Audio that arrives within this time after video may only be a batch.
+const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(200);
+const REPEAT_INTERVAL: MediaTime = ms(100);
+/// A longer step of the audio is an outage of both tracks.
+const AUDIO_STEP_MAX: MediaTime = ms(500);
+/// A frame that is presented this long after the last one is decoded lies beyond the pause, so its references cannot be repeated.
+const REORDERING_MAX: MediaTime = ms(500);
+/// New viewers need a keyframe, and HLS and media nodes keep one only a little longer than this. So the last GOP is replayed, a frame each millisecond.
+const REPLAY_INTERVAL: MediaTime = ms(25_000);
+const GOP_FRAMES_MAX: usize = 600;
+const GOP_SIZE_MAX: usize = 16 * 1024 * 1024;
+
+/// The video since the last keyframe.
+#[derive(Debug)]
+struct Gop {
+    keyframe: Frame,
+    /// When the keyframe was last sent.
+    sent_at: MediaTime,
+    /// All frames and their size, unless they exceed the limits.
+    frames: Option<(Vec<Frame>, usize)>,
+    decoded: Frame,
+    shown: Frame,
+    /// The distances between the last three frames.
+    steps: [MediaTime; 2],
+    arrived_at: Duration,
+    /// How far the video is regularly behind the audio. `None` after an outage.
+    lag: Option<MediaTime>,
+}
+
+impl Gop {
+    fn repeat(&self) -> Option<Vec<u8>> {
+        let config = DecoderConfig::parse(&self.keyframe.format()?.config)?;
+        let sps = config.units(self.keyframe.data(), true).filter_map(Sps::parse).last()?;
+        let [decoded, shown] = [&self.decoded, &self.shown]
+            .map(|frame| config.units(frame.data(), false).filter(|unit| h264::is_slice(h264::unit_type(unit))).last());
+        h264::repeat(&sps, decoded?, shown?).filter(|_| self.delay() <= REORDERING_MAX)
+    }
+
+    /// How much later than their decode time repeats are presented.
+    fn delay(&self) -> MediaTime {
+        self.shown.pts - self.decoded.dts
+    }
+
+    /// The frames in fast motion from `start` on. They leave the decoder as it was, if they start with an IDR frame.
+    fn replay(&self, start: MediaTime) -> Option<Vec<Tag>> {
+        h264::is_idr(h264::length_prefixed(self.keyframe.data(), 4)).filter(|is_idr| *is_idr)?;
+        let (frames, _) = self.frames.as_ref().filter(|(frames, _)| frames.is_sorted_by_key(|frame| frame.pts))?;
+        let tag = |(index, frame): (i64, &Frame)| {
+            Tag::avc_frame(start + ms(index), start + ms(index) + self.delay(), frame.keyframe, frame.data())
+        };
+        Some((0..).zip(frames).map(tag).collect())
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct StillFiller {
+    demuxer: Demuxer,
+    gop: Option<Gop>,
+    audio: Option<MediaTime>,
+    /// The timestamp of the newest video that was passed on, while that is ahead of the encoder's.
+    filled_until: Option<MediaTime>,
+    /// The most by which a frame has been behind it.
+    lateness: MediaTime,
+    /// The longest pause that was only a delay.
+    burst: MediaTime,
+}
+
+impl StillFiller {
+    /// Passes on a normalized and [rebased](Tag::rebase) tag, after any repeats. `is_delayed` says that more video is on its way.
+    pub fn push(&mut self, now: Duration, mut tag: Tag, is_delayed: bool, out: &mut Vec<Tag>) {
+        match self.demuxer.push(tag.clone()) {
+            Some(frame) if frame.track == TrackKind::Video => {
+                tag.timestamp = self.video(now, frame).wrapping_ticks(1_000)
+            }
+            Some(frame) => {
+                let is_continuous =
+                    self.audio.replace(frame.dts).is_some_and(|last| frame.dts - last <= AUDIO_STEP_MAX);
+                match &mut self.gop {
+                    Some(gop) if !is_continuous => gop.lag = None,
+                    Some(_) if !is_delayed => _ = self.fill(now, frame.dts, out),
+                    Some(_) | None => {}
+                }
+            }
+            None => {}
+        }
+        out.push(tag);
+    }
+
+    /// Returns the frame's timestamp, which follows those of the repeats.
+    fn video(&mut self, now: Duration, frame: Frame) -> MediaTime {
+        self.filled_until = self.filled_until.filter(|until| frame.dts <= *until).map(|until| until + STEP_MIN);
+        let dts = self.filled_until.unwrap_or(frame.dts);
+        let previous = self.gop.take().filter(|_| frame.format().is_some_and(|format| format.codec == Codec::H264));
+        let steps = previous.as_ref().map_or_else(Default::default, |gop| [gop.steps[1], frame.dts - gop.decoded.dts]);
+        let mut lag = previous.as_ref().and_then(|gop| gop.lag);
+        // An encoder may send the last frames before a pause late. Only video that then catches up arrives in bursts.
+        if self.filled_until.is_some() {
+            self.lateness = self.lateness.max(dts - frame.dts);
+        } else {
+            let lateness = std::mem::take(&mut self.lateness);
+            self.burst = self.burst.max(if steps[1] < PAUSE_MIN { lateness } else { MediaTime::ZERO });
+            lag = self.audio.map(|audio| (audio - dts).max(MediaTime::ZERO));
+        }
+        let (keyframe, sent_at, mut frames, shown) = match previous {
+            _ if frame.keyframe => (frame.clone(), dts, Some(Default::default()), frame.clone()),
+            Some(Gop { keyframe, sent_at, frames, shown, .. }) => {
+                (keyframe, sent_at, frames, std::cmp::max_by_key(shown, frame.clone(), |frame| frame.pts))
+            }
+            None => return dts,
+        };
+        if let Some((frames, size)) = &mut frames {
+            *size += frame.data().len();
+            frames.push(frame.clone());
+        }
+        frames.take_if(|(frames, size)| frames.len() > GOP_FRAMES_MAX || *size > GOP_SIZE_MAX);
+        self.gop = Some(Gop { keyframe, sent_at, frames, decoded: frame, shown, steps, arrived_at: now, lag });
+        dts
+    }
+
+    fn fill(&mut self, now: Duration, audio: MediaTime, out: &mut Vec<Tag>) -> Option<()> {
+        let gop = self.gop.as_mut().filter(|gop| now.saturating_sub(gop.arrived_at) >= ARRIVAL_TIMEOUT)?;
+        let pause = audio - gop.lag? - gop.decoded.dts;
+        let step = gop.steps[0].min(gop.steps[1]);
+        let burst = (self.burst + self.burst + PAUSE_MIN).min(BURST_PAUSE_MAX);
+        let mut next = self.filled_until.unwrap_or(gop.decoded.dts) + REPEAT_INTERVAL;
+        let until = gop.decoded.dts + pause - REPEAT_INTERVAL;
+        if pause < burst.max((step + step).min(SLOW_PAUSE_MAX)) || next > until {
+            return None;
+        }
+        let repeat = gop.repeat()?;
+        while next <= until {
+            if next - gop.sent_at >= REPLAY_INTERVAL {
+                let replay = gop.replay(next)?;
+                (gop.sent_at, next) = (next, next + ms(replay.len().try_into().ok()?));
+                out.extend(replay);
+            }
+            out.push(Tag::avc_frame(next, next + gop.delay(), false, &repeat));
+            self.filled_until = Some(next);
+            next = next + REPEAT_INTERVAL;
+        }
+        Some(())
+    }
+}

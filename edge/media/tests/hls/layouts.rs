@@ -1,0 +1,120 @@
+//! Longer parts and segments, gaps, and rendition reports.
+
+use crate::{
+    packager::{OPTIONS, Packager, playlist},
+    rules::{Rules, fetch, layouts},
+    source::{arriving, audio, both, merge, video},
+};
+use media::{
+    TrackKind,
+    format::{cmaf, flv::Tag},
+    hls::{Container, Event, Layout, PlaylistOptions, Reload, Window},
+};
+use playlists::Playlist;
+use proto::{api::Rendition, stream::Latency};
+
+const SHORT: Layout = Layout::short(Container::Fmp4);
+const GOPS: Layout = Layout { whole_gops: true, ..SHORT };
+
+fn list(window: &Window, layout: Layout) -> Playlist {
+    playlists::check(&playlist(window, &PlaylistOptions { layout, ..OPTIONS })).unwrap()
+}
+
+fn checking_all_layouts() -> Packager {
+    let mut packager = Packager::new(Vec::new());
+    packager.rules = layouts().map(Rules::of).collect();
+    packager
+}
+
+#[test]
+fn every_layout_keeps_the_rules_at_common_frame_rates() {
+    for (steps, gop) in [(&[42, 41, 42][..], 250), (&[33, 34, 33], 60)] {
+        let mut packager = checking_all_layouts();
+        packager.push(merge([video(0..22_000, steps, gop), audio(0..22_000, 48_000)]));
+        packager.end();
+    }
+}
+
+#[test]
+fn long_gops_become_segments_that_start_with_a_keyframe() {
+    assert_eq!(Packager::new(both(0..9_000, 50)).window.layout(Container::Fmp4, None), SHORT);
+    let packager = Packager::new(video(0..75_000, &[200], 50));
+    let (window, init) = (&packager.window, &packager.recording[0].init);
+    assert_eq!(window.layout(Container::Fmp4, None), GOPS);
+    let young = Packager::new(video(0..23_000, &[200], 50)).window;
+    assert_eq!([window, &young].map(|window| window.layout(Container::Ts, None).whole_gops), [true, false]);
+    let segments: Vec<_> = list(window, GOPS).segments.into_values().filter_map(|segment| segment.uri).collect();
+    assert_eq!(segments.len(), 4);
+    for uri in segments {
+        let samples = cmaf::samples(init, &fetch(window, &uri)).unwrap();
+        assert!(samples.len() == 50 && samples[0].keyframe && samples[0].track == TrackKind::Video);
+        assert_eq!(fetch(window, &uri.replace(".m4s", ".ts"))[0], 0x47);
+    }
+    assert!(window.multivariant_playlist(|_| "m".into(), GOPS).contains("#EXT-X-INDEPENDENT-SEGMENTS"));
+    assert!(!window.multivariant_playlist(|_| "m".into(), SHORT).contains("#EXT-X-INDEPENDENT-SEGMENTS"));
+}
+
+#[test]
+fn the_latency_setting_selects_the_parts() {
+    let mut window = Packager::new(both(0..3_500, 50)).window;
+    window.apply(Event::Latency(Latency::Mobile)).unwrap();
+    let mobile = window.layout(Container::Fmp4, None);
+    let listed = list(&window, mobile);
+    let parts: Vec<_> = listed.segments.values().flat_map(|segment| &segment.parts).map(|part| part.duration).collect();
+    assert_eq!((listed.part_target(), parts), (Some(1_050), vec![1_000; 3]));
+    let open = *listed.segments.keys().last().unwrap();
+    assert_eq!([0, 1].map(|part| window.reload(mobile, open, Some(part))), [Reload::Ready, Reload::Pending]);
+    let standard = list(&window, window.layout(Container::Fmp4, Some(Latency::Standard)));
+    assert_eq!((standard.part_target(), standard.segments.len()), (None, 1));
+}
+
+#[test]
+fn playlists_grow_through_a_dropout_and_recordings_get_no_gap() {
+    let mut packager = checking_all_layouts();
+    packager.push(both(0..5_000, 50));
+    packager.idle();
+    for _ in 0..5 {
+        let next = layouts()
+            .map(|layout| list(&packager.window, layout).segments.keys().last().unwrap() + 1)
+            .collect::<Vec<_>>();
+        packager.idle();
+        for (layout, next) in layouts().zip(next) {
+            let listed = list(&packager.window, layout);
+            assert!(listed.segments.last_key_value().is_some_and(|(last, segment)| *last >= next && segment.is_gap));
+            assert_eq!(packager.window.reload(layout, next, Some(0)), Reload::Ready);
+        }
+        let gap = list(&packager.window, SHORT).segments.pop_last().unwrap().1.uri.unwrap();
+        assert_eq!([gap.replace(".m4s", ".ts"), gap].map(|uri| fetch(&packager.window, &uri).len()), [188, 8]);
+        packager.resubscribe();
+    }
+    packager.push(arriving(both(5_000..25_000, 50), |at| at + 13_000));
+    packager.end();
+    packager.assert_lossless();
+    assert_eq!(packager.discontinuities(), 0);
+    assert!(packager.recording.array_windows().all(|[a, b]| (a.sequence + 1, a.end()) == (b.sequence, b.start)));
+}
+
+#[test]
+fn each_variant_reports_the_others() {
+    let (mut window, uri) =
+        (Packager::new(both(0..2_500, 50)).window, &|name: Rendition| format!("{}?v=1", name.as_str()));
+    for event in window.snapshot() {
+        window.apply(Event::Rendition { name: Rendition::P240, event: Box::new(event) }).unwrap();
+    }
+    let multivariant = playlists::check(&window.multivariant_playlist(uri, SHORT)).unwrap();
+    for name in [Rendition::Source, Rendition::P240] {
+        let media =
+            playlists::check(&window.media_playlist(name, &PlaylistOptions { uri, ..OPTIONS }).unwrap()).unwrap();
+        playlists::check_reports(&multivariant, &uri(name), &media).unwrap();
+        let last = ["LAST-MSN", "LAST-PART"].map(|name| media.attribute("RENDITION-REPORT", name).unwrap());
+        assert_eq!(last, [window.position().unwrap().0.to_string(), "1".into()]);
+    }
+}
+
+#[test]
+fn the_bandwidth_is_at_least_what_the_encoder_announced() {
+    let metadata =
+        [&b"\0\x0dvideodatarate\0"[..], &2_500_f64.to_be_bytes(), b"\0\x0daudiodatarate\0", &160_f64.to_be_bytes()];
+    let tags = [vec![(0, Tag::new(18, 0, metadata.concat()))], both(0..2_100, 50)].concat();
+    assert!(Packager::new(tags).window.multivariant_playlist(|_| "m".into(), SHORT).contains(":BANDWIDTH=2660000,"));
+}

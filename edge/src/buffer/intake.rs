@@ -1,0 +1,70 @@
+//! Writes the pulls or local publishers of a stream, one after the other, into its buffer.
+
+use super::SharedBuffer;
+use crate::metrics::{DropReason, MediaMetrics};
+use media::{
+    Buffer,
+    format::flv::{Dropped, Receiver, Tag},
+};
+use proto::SessionId;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+#[derive(Debug)]
+pub(crate) struct Intake {
+    buffer: Arc<SharedBuffer>,
+    receiver: Receiver,
+    /// The publisher when the current pull was opened, if that is from a node.
+    publisher: Option<SessionId>,
+    started: Instant,
+    metrics: MediaMetrics,
+}
+
+impl Intake {
+    pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: MediaMetrics) -> Self {
+        Self { buffer, receiver: Receiver::default(), publisher: None, started: Instant::now(), metrics }
+    }
+
+    /// The following tags come from a new pull. A media node keeps the publisher's timestamps; another edge does not.
+    pub(crate) fn switch_source(&mut self, is_node: bool) {
+        self.buffer.expect_cached_gop();
+        let previous = std::mem::replace(&mut self.publisher, self.buffer.publisher().filter(|_| is_node));
+        if previous.is_some() && previous == self.publisher {
+            self.receiver.fail_over();
+        } else {
+            self.receiver.switch_source();
+        }
+    }
+
+    /// The following tags come from a new local publisher.
+    pub(super) fn append_source(&mut self) {
+        self.receiver.append_source();
+    }
+
+    /// Whether frames are held back, so that [`Self::poll`] is due every few tens of milliseconds.
+    pub(crate) fn is_splicing(&self) -> bool {
+        self.receiver.is_splicing()
+    }
+
+    /// To be called while no tags arrive.
+    pub(crate) fn poll(&mut self) {
+        if self.is_splicing() { self.write(Receiver::poll) } else { self.buffer.evict() }
+    }
+
+    pub(crate) fn push_tag(&mut self, tag: Tag) {
+        self.write(|receiver, now, buffer| receiver.push(now, tag, buffer));
+    }
+
+    fn write(&mut self, step: impl FnOnce(&mut Receiver, Duration, &mut Buffer)) {
+        if let skipped @ 1.. = self.buffer.write(|buffer| step(&mut self.receiver, self.started.elapsed(), buffer)) {
+            self.metrics.dropped(DropReason::SlowReader, skipped);
+        }
+        let dropped = self.receiver.take_dropped();
+        if dropped != Dropped::default() {
+            self.metrics.dropped(DropReason::Duplicate, dropped.duplicate);
+            self.metrics.dropped(DropReason::BeforeKeyframe, dropped.before_keyframe);
+        }
+    }
+}

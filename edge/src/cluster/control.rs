@@ -1,0 +1,362 @@
+//! Client of control-api's internal API: claims, keys, visibility, routes, sessions.
+//!
+//! Any control-api will do. One that refuses the connection, is too slow or says 503 is passed over for the next; the one that answered
+//! last is asked first.
+
+use crate::{
+    cluster::{replica::Replica, srs},
+    error::{ApiError, BUSY_RETRY_SECONDS},
+    metrics::Metrics,
+};
+use proto::{
+    EdgeId, NodeId, RecordingId, SessionId, StreamId,
+    access::StreamAccess,
+    api::{HealthReport, SrtPassphrase},
+    fleet::{KeyCache, Placement},
+    internal::{
+        EndedSession, InventoryEntry, InventoryRequest, NodeFailure, OutputWork, OutputsRequest, RecordingAccess,
+        RecordingAccessRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest, Reservation, ReserveRequest,
+        RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport, StandbyAnswer, StandbyRequest,
+        TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
+    },
+    journal::JournalRequest,
+    node::NodeReport,
+};
+use reqwest::{Method, RequestBuilder, StatusCode, header};
+use serde::{Serialize, de::DeserializeOwned};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
+use url::Url;
+
+/// How long a control-api may take to accept a connection.
+const CONNECT_MAX: Duration = Duration::from_millis(300);
+/// control-api closes idle connections after 5 s, and a request that is sent at that moment would fail.
+const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long a look-up may take, over all control-apis asked.
+const LOOKUP_MAX: Duration = Duration::from_secs(1);
+/// How long one control-api may take for a look-up before the next is asked.
+const LOOKUP_TRY_MAX: Duration = Duration::from_millis(500);
+/// How long a reservation may take: control-api may watch a silent publisher for 2 s before it decides about a takeover.
+const RESERVE_MAX: Duration = Duration::from_millis(2_800);
+/// How long it may take to write a batch of journal entries down.
+const JOURNAL_MAX: Duration = Duration::from_secs(5);
+/// How long it may take to put a batch of sessions into the table.
+const SESSIONS_MAX: Duration = Duration::from_secs(5);
+/// Assigning recordings takes several statements.
+const RECORDINGS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Largest answer that is read, in bytes.
+const ANSWER_BYTES_MAX: usize = 256 * 1024;
+/// Most control-apis that are tried for one call.
+const TRIED_MAX: usize = 4;
+
+/// Why there is no answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum ControlError {
+    /// None could be asked, or none could decide.
+    #[error("no control-api answers")]
+    Unavailable,
+    /// There is no such thing.
+    #[error("control-api knows none")]
+    NotFound,
+    #[error("control-api says it is taken")]
+    Busy {
+        /// Seconds after which to try again.
+        retry_after: u64,
+    },
+    #[error("the account has reached its limit of {limit}")]
+    QuotaExceeded { limit: &'static str },
+    /// Our request or bearer was refused: a bug, or secrets that differ.
+    #[error("control-api refuses the edge: {0}")]
+    Refused(StatusCode),
+}
+
+impl From<ControlError> for ApiError {
+    fn from(error: ControlError) -> Self {
+        match error {
+            ControlError::Busy { retry_after } => Self::StreamBusy { retry_after },
+            ControlError::QuotaExceeded { limit } => Self::QuotaExceeded { limit },
+            ControlError::NotFound => Self::StreamNotFound,
+            ControlError::Unavailable => Self::Unavailable { dependency: "control-api" },
+            ControlError::Refused(_) => Self::Internal,
+        }
+    }
+}
+
+#[derive(Debug, Clone)]
+pub struct Control {
+    /// Connections are kept: towards control-api, unlike towards SRS, that is safe.
+    pub(crate) http: reqwest::Client,
+    fixed: Arc<[Url]>,
+    replica: Replica,
+    edge: EdgeId,
+    metrics: Metrics,
+    preferred: Arc<AtomicUsize>,
+}
+
+impl Control {
+    /// `fixed` is `CONTROL_API_URL`; when empty the control-apis alive in Redis are asked.
+    pub fn new(fixed: &[Url], replica: Replica, edge: EdgeId, metrics: Metrics) -> reqwest::Result<Self> {
+        let http = reqwest::Client::builder()
+            .redirect(reqwest::redirect::Policy::none())
+            .no_proxy()
+            .connect_timeout(CONNECT_MAX)
+            .pool_idle_timeout(POOL_IDLE_TIMEOUT)
+            .tcp_nodelay(true)
+            .build()?;
+        Ok(Self { http, fixed: fixed.into(), replica, edge, metrics, preferred: Arc::default() })
+    }
+
+    /// Reserves a stream for a publisher.
+    pub async fn reserve(&self, request: &ReserveRequest) -> Result<Reservation, ControlError> {
+        self.post("/internal/v1/claims", request, RESERVE_MAX).await?.ok_or(ControlError::Unavailable)
+    }
+
+    /// Gives a reservation back; one that is not ends by itself.
+    pub async fn release(&self, request: &ReleaseRequest) -> Result<(), ControlError> {
+        self.tell("/internal/v1/claims:release", request, LOOKUP_MAX).await
+    }
+
+    /// Asks for a stream key by its hash; `None` for one that is not valid.
+    pub async fn key(&self, hash: &str) -> Result<Option<KeyCache>, ControlError> {
+        let request = VerifyKeyRequest { hash: hash.to_owned() };
+        found(self.post("/internal/v1/keys:verify", &request, LOOKUP_MAX).await)
+    }
+
+    /// Asks for a stream's visibility and owner.
+    pub async fn stream(&self, stream: &StreamId) -> Result<Option<StreamAccess>, ControlError> {
+        found(self.get(&format!("/internal/v1/streams/{stream}")).await)
+    }
+
+    pub async fn srt_passphrase(&self, stream: &StreamId) -> Result<Option<String>, ControlError> {
+        let answer = found::<SrtPassphrase>(self.get(&format!("/internal/v1/streams/{stream}/srt-passphrase")).await)?;
+        Ok(answer.map(|answer| answer.passphrase))
+    }
+
+    /// Reports that a node failed while it carried a publisher.
+    pub async fn node_failed(&self, failure: &NodeFailure) -> Result<(), ControlError> {
+        self.tell("/internal/v1/publishers:node-failed", failure, LOOKUP_MAX).await
+    }
+
+    /// Asks where a stream is live; `None` when nobody publishes it, [`ControlError::NotFound`] when there is no such stream.
+    pub async fn route(&self, stream: &StreamId) -> Result<Option<Placement>, ControlError> {
+        let answer: Option<RouteAnswer> = self.get(&format!("/internal/v1/route/{stream}")).await?;
+        Ok(answer.and_then(|route| route.placement))
+    }
+
+    /// Asks for a session; `None` when there never was one or it is forgotten.
+    pub async fn session(&self, session: &SessionId) -> Result<Option<SessionAnswer>, ControlError> {
+        found(self.get(&format!("/internal/v1/sessions/{session}")).await)
+    }
+
+    /// Tells of sessions that only this edge knows, and hears what became of them.
+    pub async fn sessions(&self, request: &SessionsRequest) -> Result<SessionsAnswer, ControlError> {
+        self.post("/internal/v1/sessions", request, SESSIONS_MAX).await?.ok_or(ControlError::Unavailable)
+    }
+
+    /// Reports the health of publishers.
+    pub async fn health(&self, reports: &[&HealthReport]) -> Result<(), ControlError> {
+        self.tell("/internal/v1/health", &reports, SESSIONS_MAX).await
+    }
+
+    /// Asks for the ladder and quota of live streams.
+    pub async fn transcoding(&self, request: &TranscodingRequest) -> Result<Vec<TranscodingPolicy>, ControlError> {
+        // An older control-api lacks the route, and has no ladders.
+        found(self.post("/internal/v1/transcoding", request, LOOKUP_MAX).await).map(Option::unwrap_or_default)
+    }
+
+    /// Tells why a publisher's session is about to end.
+    pub async fn ending(&self, ended: &EndedSession) -> Result<(), ControlError> {
+        self.tell("/internal/v1/sessions:ending", ended, LOOKUP_MAX).await
+    }
+
+    /// Reports that a publisher has stopped or resumed sending media.
+    pub async fn silence(&self, report: &SilenceReport) -> Result<(), ControlError> {
+        // An older control-api lacks the route, and has no use for the report.
+        found::<serde_json::Value>(self.post("/internal/v1/publishers:silence", report, LOOKUP_MAX).await).map(drop)
+    }
+
+    /// Takes or renews a stream's standby lease.
+    pub async fn standby(&self, request: &StandbyRequest) -> Result<StandbyAnswer, ControlError> {
+        self.post("/internal/v1/publishers:standby", request, RESERVE_MAX).await?.ok_or(ControlError::Unavailable)
+    }
+
+    /// Tells what became of recordings, and asks for those to work on.
+    pub async fn recordings(&self, request: &RecordingsRequest) -> Result<RecordingsResponse, ControlError> {
+        self.post("/internal/v1/recordings", request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
+    }
+
+    pub async fn recording_access(&self, request: &RecordingAccessRequest) -> Result<RecordingAccess, ControlError> {
+        self.post("/internal/v1/recordings:access", request, LOOKUP_MAX).await?.ok_or(ControlError::Unavailable)
+    }
+
+    /// The next page of all recordings; empty after the last.
+    pub async fn recording_inventory(&self, after: Option<RecordingId>) -> Result<Vec<InventoryEntry>, ControlError> {
+        let request = InventoryRequest { after };
+        self.post("/internal/v1/recordings:list", &request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
+    }
+
+    /// Tells how outputs do, and asks where to send streams.
+    pub async fn outputs(&self, request: &OutputsRequest) -> Result<Vec<OutputWork>, ControlError> {
+        self.post("/internal/v1/outputs", request, LOOKUP_MAX).await?.ok_or(ControlError::Unavailable)
+    }
+
+    /// Tells what was met at a media node; what still lasts is told again.
+    pub async fn report(&self, node: &NodeId, report: &NodeReport) -> Result<(), ControlError> {
+        self.tell(&format!("/internal/v1/nodes/{node}:report"), report, LOOKUP_MAX).await
+    }
+
+    /// Whether any control-api is there at all: tells a hook that was refused from one that nobody heard.
+    pub async fn answers(&self) -> bool {
+        let looks = self.origins().into_iter().take(TRIED_MAX).map(|url| self.is_alive(url));
+        futures_util::future::join_all(looks).await.contains(&true)
+    }
+
+    async fn is_alive(&self, mut url: Url) -> bool {
+        url.set_path("/healthz");
+        let answer = self.http.get(url).timeout(LOOKUP_TRY_MAX).send().await;
+        answer.is_ok_and(|response| !response.status().is_server_error())
+    }
+
+    /// Returns once a control-api that was asked for something long does not even say that it is alive.
+    async fn until_dead(&self, url: Url) {
+        loop {
+            tokio::time::sleep(LOOKUP_TRY_MAX).await;
+            if !self.is_alive(url.clone()).await {
+                return;
+            }
+        }
+    }
+
+    /// Hands journal entries in; they are written down, or void, when this is `Ok`.
+    pub async fn journal(&self, request: &JournalRequest) -> Result<(), ControlError> {
+        // Only an answer without a body says so: the entries are dropped here after it.
+        match self.post::<_, serde_json::Value>("/internal/v1/journal", request, JOURNAL_MAX).await? {
+            None => Ok(()),
+            Some(_) => Err(ControlError::Unavailable),
+        }
+    }
+
+    /// One that was asked first did not answer: the next is asked first from now on.
+    pub(crate) fn passed_over(&self) {
+        self.metrics.edge.control_unavailable.inc();
+        self.preferred.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Where they are, the one that answered last first.
+    pub(crate) fn origins(&self) -> Vec<Url> {
+        let mut origins = if self.fixed.is_empty() { self.replica.controls() } else { self.fixed.to_vec() };
+        if !origins.is_empty() {
+            let first = self.preferred.load(Ordering::Relaxed) % origins.len();
+            origins.rotate_left(first);
+        }
+        origins
+    }
+
+    async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<Option<T>, ControlError> {
+        self.call::<(), _>(Method::GET, path, None, LOOKUP_MAX).await
+    }
+
+    async fn post<B, T>(&self, path: &str, body: &B, within: Duration) -> Result<Option<T>, ControlError>
+    where
+        B: Serialize + Sync,
+        T: DeserializeOwned,
+    {
+        self.call(Method::POST, path, Some(body), within).await
+    }
+
+    async fn tell<B: Serialize + Sync>(&self, path: &str, body: &B, within: Duration) -> Result<(), ControlError> {
+        self.post::<_, serde_json::Value>(path, body, within).await.map(drop)
+    }
+
+    /// Asks one control-api after the other; `None` is an answer without a body.
+    async fn call<B, T>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<&B>,
+        within: Duration,
+    ) -> Result<Option<T>, ControlError>
+    where
+        B: Serialize + Sync,
+        T: DeserializeOwned,
+    {
+        let deadline = tokio::time::Instant::now() + within;
+        let Some(secrets) = self.replica.secrets() else { return Err(ControlError::Unavailable) };
+        for origin in self.origins().into_iter().take(TRIED_MAX) {
+            let left = deadline.saturating_duration_since(tokio::time::Instant::now());
+            if left.is_zero() {
+                break;
+            }
+            let bearer = proto::internal::bearer(&secrets.keyring.current, &self.edge, kit::clock::unix());
+            let mut url = origin.clone();
+            url.set_path(path);
+            let patience = if within > LOOKUP_MAX { left } else { left.min(LOOKUP_TRY_MAX) };
+            let mut request = self.http.request(method.clone(), url).bearer_auth(bearer).timeout(patience);
+            if let Some(body) = body {
+                request = request.json(body);
+            }
+            let answer = tokio::select! {
+                answer = ask(request) => answer,
+                () = self.until_dead(origin) => Err(ControlError::Unavailable),
+            };
+            match answer {
+                Ok(answer) => return Ok(answer),
+                Err(ControlError::Unavailable) => self.passed_over(),
+                Err(other) => return Err(other),
+            }
+        }
+        Err(ControlError::Unavailable)
+    }
+}
+
+fn found<T>(answer: Result<Option<T>, ControlError>) -> Result<Option<T>, ControlError> {
+    match answer {
+        Err(ControlError::NotFound) => Ok(None),
+        other => other,
+    }
+}
+
+/// A 409 means that the stream is taken, unless its body names a quota.
+async fn conflict(response: reqwest::Response) -> ControlError {
+    let after = response.headers().get(header::RETRY_AFTER).and_then(|v| v.to_str().ok()?.parse().ok());
+    let body = srs::read(response, ANSWER_BYTES_MAX).await.unwrap_or_default();
+    let problem: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
+    match (problem["code"].as_str(), problem["field"].as_str()) {
+        (Some("quota-exceeded"), Some("ingest_kbps")) => ControlError::QuotaExceeded { limit: "ingest bitrate" },
+        (Some("quota-exceeded"), _) => ControlError::QuotaExceeded { limit: "concurrent live streams" },
+        _ => ControlError::Busy { retry_after: after.unwrap_or(BUSY_RETRY_SECONDS) },
+    }
+}
+
+async fn ask<T: DeserializeOwned>(request: RequestBuilder) -> Result<Option<T>, ControlError> {
+    let response = request.send().await.map_err(|error| {
+        tracing::debug!(error = %error.without_url(), "a control-api did not answer");
+        ControlError::Unavailable
+    })?;
+    let status = response.status();
+    match status {
+        StatusCode::NO_CONTENT => return Ok(None),
+        StatusCode::NOT_FOUND => return Err(ControlError::NotFound),
+        StatusCode::CONFLICT => return Err(conflict(response).await),
+        _ if status.is_server_error()
+            || matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT) =>
+        {
+            return Err(ControlError::Unavailable);
+        }
+        _ if !status.is_success() => {
+            tracing::error!(%status, "control-api refuses this edge: do EDGE_SECRET and the clocks agree?");
+            return Err(ControlError::Refused(status));
+        }
+        _ => {}
+    }
+    let body = srs::read(response, ANSWER_BYTES_MAX).await.map_err(|_| ControlError::Unavailable)?;
+    serde_json::from_slice(&body).map(Some).map_err(|error| {
+        tracing::error!(%error, "control-api answered what cannot be read");
+        ControlError::Unavailable
+    })
+}

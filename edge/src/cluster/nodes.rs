@@ -1,0 +1,299 @@
+//! The media nodes: who they are, which run, whether they answer, and in which order a stream would like them.
+//!
+//! They come from the membership that control-api publishes, and from `SRS_UPSTREAM`. [`table`](NodeTable) holds what is known, [`witness`] what is
+//! told of a node that misbehaves; both are pure. [`watch`] asks the nodes.
+
+mod table;
+pub mod watch;
+
+pub use table::{NodeAddress, NodeTable};
+
+use crate::{
+    cluster::{
+        replica::{Replica, feed::Listener},
+        srs::SrsError,
+    },
+    config::Upstream,
+    error::{ApiError, BUSY_RETRY_SECONDS},
+    metrics::Metrics,
+};
+use placement::{Load, Policy, Refusal, Zone, decide};
+use proto::{
+    NodeId, ServiceId, StreamId,
+    event::Event,
+    fleet::Placement,
+    internal::{PROPOSED_NODES_MAX, ProposedNode, Reservation},
+    node::{Membership, ProbeOutcome, SrtPort},
+};
+use std::{
+    collections::BTreeMap,
+    io::{
+        ErrorKind, {self},
+    },
+    net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
+    sync::{Arc, PoisonError, RwLock},
+    time::Duration,
+};
+use table::{Change, NodeAnswer};
+use tokio::sync::{mpsc, watch::Sender};
+use watch::Input;
+
+/// Experiences waiting for the watch at most; more are dropped: each is met again.
+const SIGNS_MAX: usize = 1_024;
+
+/// The table, shared.
+#[derive(Debug, Clone)]
+pub struct Nodes {
+    table: Arc<RwLock<NodeTable>>,
+    signs: mpsc::Sender<Input>,
+    zone: Option<Zone>,
+    /// Signals a new membership, and a node that has failed or recovered.
+    pub(crate) changed: Sender<()>,
+}
+
+impl Nodes {
+    /// Nothing is known of them yet. `zone` is whose nodes are preferred. What is met at nodes comes out of the receiver.
+    pub fn new(upstreams: &[Upstream], zone: Option<&str>) -> (Self, mpsc::Receiver<Input>) {
+        let (signs, inbox) = mpsc::channel(SIGNS_MAX);
+        let table = Arc::new(RwLock::new(NodeTable::new(upstreams)));
+        (Self { table, signs, zone: zone.map(|name| Zone(name.into())), changed: Sender::new(()) }, inbox)
+    }
+
+    /// Looks at the table.
+    pub fn look<T>(&self, look: impl FnOnce(&NodeTable) -> T) -> T {
+        look(&self.table.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    fn change<T>(&self, change: impl FnOnce(&mut NodeTable) -> T) -> T {
+        change(&mut self.table.write().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// A node by its id.
+    pub fn get(&self, node: &NodeId) -> Option<NodeAddress> {
+        self.look(|table| table.get(node))
+    }
+
+    pub(crate) fn set_needs_priming(&self, node: &NodeId, needed: bool) {
+        self.change(|table| table.set_needs_priming(node, needed));
+    }
+
+    /// The node of a placement, if the stream can still be there.
+    pub(crate) fn home_of(&self, at: &Placement) -> Result<NodeAddress, ApiError> {
+        let Some(node) = self.get(&at.node) else {
+            tracing::error!(node = %at.node, "a stream is on a node that neither the membership nor SRS_UPSTREAM names");
+            return Err(ApiError::NodeUnavailable);
+        };
+        // The node is gone, or was restarted since: whoever published there is gone too.
+        if node.lost || node.service.as_ref().is_some_and(|run| *run != at.service) {
+            return Err(ApiError::StreamNotLive);
+        }
+        if node.up { Ok(node) } else { Err(ApiError::NodeUnavailable) }
+    }
+
+    /// Notes that a node that was in trouble answered a request. Costs a look when it was not.
+    pub fn fine(&self, node: &NodeId, service: &ServiceId) {
+        if self.look(|table| table.in_trouble(node)) && self.service(node).as_ref() == Some(service) {
+            drop(self.change(|table| table.answers(node, service)));
+            self.changed.send_replace(());
+            self.sign(Input::Observation {
+                node: node.clone(),
+                service: service.clone(),
+                outcome: ProbeOutcome::Answered,
+            });
+        }
+    }
+
+    /// Nodes that answer and have room, in the order to propose them for a new publisher of `stream`; `srt` is the kind of port it needs. Loads are the live streams heard of.
+    pub fn proposed(
+        &self,
+        stream: &StreamId,
+        replica: &Replica,
+        srt: Option<SrtPort>,
+    ) -> Result<Vec<ProposedNode>, Refusal> {
+        self.look(|table| {
+            let ring = &table.ring;
+            let loads: BTreeMap<_, _> = replica.placements(|all| {
+                let load = |streams| Load { streams, ..Load::default() };
+                let count = |id| load(u32::try_from(all.on_node(id)).unwrap_or(u32::MAX));
+                ring.members().iter().map(|member| (member.id.clone(), count(&member.id))).collect()
+            });
+            let policy = Policy { zone: self.zone.as_ref(), unfit: &table.unfit(srt), ..Policy::default() };
+            let decision = decide(ring, &loads, stream.as_str().as_bytes(), &policy);
+            if let Some(refusal) = decision.refusal {
+                return Err(refusal);
+            }
+            let known = decision.candidates.into_iter().filter_map(|node| table.get(&node));
+            let proposed = known.filter_map(|at| Some(ProposedNode { service: at.service?, node: at.id }));
+            Ok(proposed.take(PROPOSED_NODES_MAX).collect())
+        })
+    }
+
+    /// Where a publisher may try while every control-api is unavailable: only at the stream's last known home, else the ring's home of the last
+    /// membership. The node itself refuses a second one, and whoever journals the hook has the last word.
+    /// Refused where somebody publishes, as far as is known, or where the node that all edges would choose cannot be used here.
+    pub(crate) fn provisional(&self, stream: &StreamId, replica: &Replica) -> Result<Reservation, ApiError> {
+        let (live, last) = replica.placements(|all| (all.get(stream).cloned(), all.last_home(stream).cloned()));
+        self.look(|table| {
+            if let Some(live) = &live
+                && table.get(&live.node).is_none_or(|at| !at.lost && at.service.is_none_or(|run| run == live.service))
+            {
+                return Err(ApiError::StreamBusy { retry_after: BUSY_RETRY_SECONDS });
+            }
+            let home = live.as_ref().map(|live| &live.node).or_else(|| last.as_ref().map(|last| &last.node));
+            let known = live.as_ref().map(|live| live.epoch).max(last.as_ref().map(|last| last.epoch)).unwrap_or(0);
+            let home = table.home(stream.as_str().as_bytes(), home);
+            let (node, service) = home.ok_or(ApiError::Unavailable { dependency: "control-api" })?;
+            Ok(Reservation { node, service, epoch: known.saturating_add(1) })
+        })
+    }
+
+    fn sign(&self, sign: Input) {
+        if self.signs.try_send(sign).is_err() {
+            tracing::debug!("a report about a media node was dropped: the queue is full");
+        }
+    }
+
+    /// The run a node had when it was last heard of.
+    pub fn service(&self, node: &NodeId) -> Option<ServiceId> {
+        self.get(node).and_then(|at| at.service)
+    }
+}
+
+/// The stream actors, as the receivers of changes in the cluster.
+pub trait StreamEvents: std::fmt::Debug + Send + Sync {
+    fn event(&self, event: &Event);
+    /// Events have stopped arriving, or arrive again.
+    fn healthy(&self, healthy: bool);
+    /// A node has restarted as another instance, or is down.
+    fn node_changed(&self, node: &NodeId, service: Option<&ServiceId>);
+    /// A node does not respond to this edge.
+    fn node_doubted(&self, node: &NodeId);
+}
+
+/// Carries what changed about the nodes to those who act on it: streams and their sessions, the replica, the watch.
+#[derive(Debug, Clone)]
+pub struct Keeper {
+    pub nodes: Nodes,
+    pub streams: Arc<dyn StreamEvents>,
+    pub replica: Replica,
+    pub metrics: Metrics,
+}
+
+impl Keeper {
+    /// Applies a stream event that originates at this edge.
+    pub(crate) fn apply(&self, event: &Event) {
+        self.replica.change_placements(|all| all.event(event, kit::clock::unix_ms()));
+        self.streams.event(event);
+    }
+
+    /// A node answered this edge: a new run ends everything on the one before.
+    pub fn record_answer(&self, answer: &NodeAnswer) {
+        if answer.came_up || answer.before.is_some() {
+            let restarted = answer.before.is_some();
+            tracing::info!(node = %answer.id, service = %answer.service, restarted, "media node answers");
+            self.nodes.changed.send_replace(());
+        }
+        if answer.before.is_some() {
+            self.ended(&answer.id, Some(&answer.service));
+        }
+        self.count();
+    }
+
+    /// A node refused a connection, or was silent. True if it is not used from now on, until it answers again: streams on it are asked for again.
+    pub(crate) fn failed(&self, node: &NodeId, service: &ServiceId, outcome: ProbeOutcome) -> bool {
+        let went_down = self.nodes.change(|table| table.fails(node, outcome));
+        if went_down {
+            self.nodes.changed.send_replace(());
+            self.streams.node_doubted(node);
+            self.count();
+        }
+        self.nodes.sign(Input::Observation { node: node.clone(), service: service.clone(), outcome });
+        went_down
+    }
+
+    /// Notes what a failed request tells of its node. One that was not answered may also be the hook's doing: then the node is looked at.
+    pub(crate) fn erred(&self, node: &NodeId, service: &ServiceId, error: SrsError) {
+        match error {
+            SrsError::NotListening => drop(self.failed(node, service, ProbeOutcome::Refused)),
+            SrsError::Unreachable => drop(self.failed(node, service, ProbeOutcome::Silent)),
+            SrsError::TimedOut | SrsError::HungUp | SrsError::NoHook => {
+                self.nodes.sign(Input::Look { node: node.clone(), service: service.clone(), tell: false });
+            }
+            SrsError::Busy | SrsError::Refused | SrsError::Offer | SrsError::NameTaken | SrsError::BadAnswer(_) => {}
+        }
+    }
+
+    /// Writes down how many nodes are used.
+    pub fn count(&self) {
+        let ((up, all), version) = self.nodes.look(|table| (table.counts(), table.version));
+        self.metrics.nodes.known(up, all, version);
+    }
+
+    /// Everything on a node is gone but what is on its present run, if it has one.
+    fn ended(&self, node: &NodeId, service: Option<&ServiceId>) {
+        let streams = self.replica.change_placements(|all| all.node_changed(node, service));
+        self.streams.node_changed(node, service);
+        self.nodes.changed.send_replace(());
+        self.metrics.nodes.lost.inc();
+        tracing::warn!(node = %node, streams, "what a media node carried is gone");
+    }
+
+    fn change(&self, change: Change) {
+        match change {
+            Change::Lost(node) => {
+                self.ended(&node, None);
+                self.nodes.sign(Input::Over(node));
+            }
+            Change::Restarted(node, service) => {
+                self.ended(&node, Some(&service));
+                self.nodes.sign(Input::Over(node));
+            }
+            Change::Suspect(node) => {
+                if let Some(service) = self.nodes.service(&node) {
+                    self.nodes.sign(Input::Look { node, service, tell: true });
+                }
+            }
+        }
+    }
+}
+
+impl Listener for Keeper {
+    fn event(&self, event: &Event) {
+        self.streams.event(event);
+    }
+
+    fn healthy(&self, healthy: bool) {
+        self.streams.healthy(healthy);
+    }
+
+    fn members(&self, membership: &Membership) {
+        match self.nodes.change(|table| table.learn(membership)) {
+            Ok(changes) => {
+                self.nodes.changed.send_replace(());
+                changes.into_iter().for_each(|change| self.change(change));
+            }
+            Err(error) => {
+                tracing::error!(%error, version = membership.version, "the membership cannot be used; the last one stays");
+            }
+        }
+        self.count();
+    }
+}
+
+/// Finds an address; a name must be resolved `within` that time.
+pub(crate) async fn resolve(endpoint: &str, within: Duration) -> io::Result<SocketAddr> {
+    if let Ok(address) = endpoint.parse() {
+        return Ok(address);
+    }
+    let mut found = tokio::time::timeout(within, tokio::net::lookup_host(endpoint)).await??;
+    found.next().ok_or_else(|| ErrorKind::NotFound.into())
+}
+
+/// A socket for datagrams of one session: SRS tells sessions apart by the address they come from.
+pub(crate) fn connect(node: SocketAddr) -> io::Result<UdpSocket> {
+    let any: SocketAddr =
+        if node.is_ipv4() { (Ipv4Addr::UNSPECIFIED, 0).into() } else { (Ipv6Addr::UNSPECIFIED, 0).into() };
+    let socket = UdpSocket::bind(any)?;
+    socket.connect(node)?;
+    Ok(socket)
+}

@@ -1,0 +1,199 @@
+//! The other edges: which exist, whether they are reachable, and requests to them.
+
+use crate::cluster::{replica::Replica, srs};
+use data_encoding::BASE64URL_NOPAD;
+use futures_util::future::join_all;
+use kit::kv::{Cmd, Kv, KvError};
+use parking_lot::RwLock;
+use proto::{
+    EdgeId,
+    api::{TranscodingCapacity, TranscodingJob},
+    fleet::{EdgeInfo, EdgeState, FLEET_ALIVE_MS, Placement},
+    keys,
+    secret::{Keyring, Purpose},
+};
+use reqwest::RequestBuilder;
+use std::{
+    collections::BTreeMap,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+/// The response header with the id of the edge.
+pub(crate) const EDGE_HEADER: &str = "x-keystone-edge";
+const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
+/// A peer is kept this long after Redis last listed it, which gives it time to register with an empty Redis.
+const UNLISTED_TIMEOUT: Duration = Duration::from_secs(5);
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// So many probes in a row must fail. By then an edge that was killed has left the list.
+const UNREACHABLE_PROBES: u32 = 4;
+const TICKET_SECONDS: u64 = 60;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Peer {
+    pub(crate) id: EdgeId,
+    pub(crate) url: String,
+    pub(crate) version: String,
+    pub(crate) draining: bool,
+    pub(crate) transcoding: Option<TranscodingCapacity>,
+    pub(crate) transcoding_jobs: Arc<[TranscodingJob]>,
+    listed_at: Instant,
+    failed_probes: u32,
+}
+
+impl Peer {
+    pub(crate) const fn is_unreachable(&self) -> bool {
+        self.failed_probes >= UNREACHABLE_PROBES
+    }
+
+    pub(crate) const fn is_ready(&self) -> bool {
+        !self.draining && !self.is_unreachable()
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Peers {
+    edge: EdgeId,
+    kv: Kv,
+    replica: Replica,
+    http: reqwest::Client,
+    known: RwLock<BTreeMap<EdgeId, Peer>>,
+}
+
+impl Peers {
+    pub(crate) fn new(edge: EdgeId, kv: Kv, replica: Replica) -> reqwest::Result<Self> {
+        Ok(Self { edge, kv, replica, http: srs::http_client()?, known: RwLock::default() })
+    }
+
+    pub(crate) fn filter(&self, wanted: impl Fn(&Peer) -> bool) -> Vec<Peer> {
+        self.known.read().values().filter(|peer| wanted(peer)).cloned().collect()
+    }
+
+    /// Whether another edge is of release 0.2, which has only the short HLS layouts.
+    pub(crate) fn has_previous_release(&self) -> bool {
+        self.known.read().values().any(|peer| peer.version.starts_with("0.2."))
+    }
+
+    /// Whether a placement names another edge, and that is reachable.
+    pub(crate) fn reaches_publisher(&self, at: &Placement) -> bool {
+        at.edge.as_ref().is_some_and(|edge| self.known.read().get(edge).is_some_and(|peer| !peer.is_unreachable()))
+    }
+
+    /// A request with a ticket for its path.
+    pub(crate) fn get(&self, peer: &Peer, path: &str) -> RequestBuilder {
+        self.authorize(self.get_public(peer, path), path)
+    }
+
+    pub(crate) fn post(&self, peer: &Peer, path: &str) -> RequestBuilder {
+        self.authorize(self.http.post(format!("{}{path}", peer.url)), path)
+    }
+
+    fn authorize(&self, request: RequestBuilder, path: &str) -> RequestBuilder {
+        let ticket = self.replica.secrets().and_then(|secrets| seal(&secrets.keyring, path, kit::clock::unix()));
+        // Without the cluster secret, the peer refuses the request.
+        request.bearer_auth(ticket.unwrap_or_default())
+    }
+
+    fn get_public(&self, peer: &Peer, path: &str) -> RequestBuilder {
+        self.http.get(format!("{}{path}", peer.url))
+    }
+
+    /// Whether another edge made this ticket for this path.
+    pub(crate) fn accepts(&self, ticket: &str, path: &str) -> bool {
+        self.replica.secrets().is_some_and(|secrets| is_valid(ticket, &secrets.keyring, path, kit::clock::unix()))
+    }
+
+    /// Reads the list of edges. During an outage of Redis the last one stays.
+    pub(crate) async fn refresh(&self) {
+        let listed = if self.replica.events_healthy() { self.read().await.ok() } else { None };
+        let (mut known, listed_at) = (self.known.write(), Instant::now());
+        let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
+        for EdgeInfo { id, url, version, state, transcoding, transcoding_jobs, .. } in listed {
+            let failed_probes = known.get(&id).map_or(0, |peer| peer.failed_probes);
+            let (draining, transcoding_jobs) = (state == EdgeState::Draining, transcoding_jobs.into());
+            known.insert(
+                id.clone(),
+                Peer { id, url, version, draining, transcoding, transcoding_jobs, listed_at, failed_probes },
+            );
+        }
+        // A draining edge that is missing has signed off.
+        known.retain(|_, peer| {
+            peer.listed_at == listed_at || (!peer.draining && peer.listed_at.elapsed() < UNLISTED_TIMEOUT)
+        });
+    }
+
+    async fn read(&self) -> Result<Vec<EdgeInfo>, KvError> {
+        let entries = self.kv.one(Cmd::hgetall(keys::EDGES)).await?.map()?;
+        let oldest = kit::clock::unix_ms().saturating_sub(FLEET_ALIVE_MS);
+        let edges = entries.values().filter_map(|json| serde_json::from_slice::<EdgeInfo>(json).ok());
+        Ok(edges.filter(|edge| edge.seen_at_ms >= oldest && edge.id != self.edge).collect())
+    }
+
+    pub(crate) async fn run(self: Arc<Self>, stop: CancellationToken) {
+        let refresh = async {
+            loop {
+                sleep(REFRESH_INTERVAL).await;
+                self.refresh().await;
+            }
+        };
+        let probe = async {
+            loop {
+                sleep(PROBE_INTERVAL).await;
+                join_all(self.filter(|_| true).iter().map(|peer| self.probe(peer))).await;
+            }
+        };
+        tokio::select! {
+            () = refresh => {}
+            () = probe => {}
+            () = stop.cancelled() => {}
+        }
+    }
+
+    async fn probe(&self, peer: &Peer) {
+        let response = self.get_public(peer, "/healthz").timeout(PROBE_TIMEOUT).send().await;
+        let reached = response.is_ok_and(|response| is_from(&response, peer));
+        let mut known = self.known.write();
+        let Some(peer) = known.get_mut(&peer.id) else { return };
+        peer.failed_probes = if reached { 0 } else { peer.failed_probes.saturating_add(1) };
+        if peer.failed_probes == UNREACHABLE_PROBES {
+            tracing::warn!(peer = %peer.id, url = peer.url, "cannot reach another edge; check its EDGE_ADVERTISE_URL and the firewall");
+        }
+    }
+}
+
+/// A restarted edge has a new id at the URL of its predecessor.
+pub(crate) fn is_from(response: &reqwest::Response, peer: &Peer) -> bool {
+    response.headers().get(EDGE_HEADER).is_some_and(|id| id == peer.id.as_str())
+}
+
+fn seal(keyring: &Keyring, path: &str, now: u64) -> Option<String> {
+    let plain = [&now.saturating_add(TICKET_SECONDS).to_be_bytes(), path.as_bytes()].concat();
+    keyring.current.seal(Purpose::Peer, kit::random::bytes(), plain).map(|sealed| BASE64URL_NOPAD.encode(&sealed))
+}
+
+fn is_valid(ticket: &str, keyring: &Keyring, path: &str, now: u64) -> bool {
+    let plain = BASE64URL_NOPAD.decode(ticket.as_bytes()).ok().and_then(|sealed| keyring.open(Purpose::Peer, &sealed));
+    let fields = plain.as_ref().and_then(|plain| plain.split_first_chunk());
+    fields.is_some_and(|(expiry, scope)| now <= u64::from_be_bytes(*expiry) && scope == path.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::secret::ClusterSecret;
+
+    #[test]
+    fn ticket_is_valid_for_one_cluster_path_and_minute() {
+        let [ours, theirs] =
+            ["a", "b"].map(|text| Keyring { current: ClusterSecret::from_setting(text), previous: None });
+        let ticket = seal(&ours, "/cam", 1_000).unwrap();
+        assert!(is_valid(&ticket, &ours, "/cam", 1_060));
+        assert!(!is_valid(&ticket, &ours, "/cam", 1_061));
+        assert!(!is_valid(&ticket, &ours, "/cam2", 1_000));
+        assert!(!is_valid(&ticket, &theirs, "/cam", 1_000));
+        assert!(!is_valid("", &ours, "/cam", 1_000));
+    }
+}

@@ -1,0 +1,396 @@
+//! Keeps the replica filled: whole at start and after every lost connection, in part every few seconds, and by events in between.
+
+use super::Replica;
+use crate::metrics::Metrics;
+use kit::kv::{Cmd, Kv, KvError, PubSubMessage};
+use proto::{
+    TokenId, event::Event, fleet::Placement, keys, node::Membership, secret::PublishedSecrets, session::Protocol,
+};
+use serde::Deserialize;
+use std::{cmp::Ordering, future::pending, sync::Arc, time::Duration};
+use tokio::{
+    sync::broadcast::{
+        error::RecvError,
+        {self},
+    },
+    time::Instant,
+};
+use tokio_util::sync::CancellationToken;
+
+/// Between two readings of what is small: secrets, control-apis, revocations.
+const REFRESH_EVERY: Duration = Duration::from_secs(3);
+/// Every so many refreshes the placements are read whole as well: 1 min.
+const WHOLE_EVERY: u32 = 20;
+/// How long an event may be on its way after its number was read.
+const ON_ITS_WAY: Duration = Duration::from_millis(250);
+/// Keys asked for in one step of a scan.
+const SCAN_COUNT: u32 = 500;
+/// Steps of one scan at most, so that a store that never says "done" cannot hold the feed.
+const SCAN_STEPS_MAX: u32 = 4_000;
+
+/// Who else receives the events.
+pub trait Listener: Send + Sync {
+    /// One event, after the replica took it.
+    fn event(&self, event: &Event);
+    /// Events were missed, or arrive again: what they say must be asked for.
+    fn healthy(&self, healthy: bool);
+    /// A membership was read; it may be known already.
+    fn members(&self, membership: &Membership);
+}
+
+/// The number of a message, also of one whose event cannot be read.
+#[derive(Debug, Default, Deserialize)]
+struct Numbered {
+    #[serde(default)]
+    n: u64,
+}
+
+pub struct Feed {
+    kv: Kv,
+    replica: Replica,
+    listener: Arc<dyn Listener>,
+    metrics: Metrics,
+    messages: broadcast::Receiver<PubSubMessage>,
+    subscribed: bool,
+    /// What is read every few seconds has changed.
+    is_stale: bool,
+    numbers: Numbers,
+    /// When the event whose number was read must have come.
+    late_at: Option<Instant>,
+}
+
+proto::debug_fields!(Feed { subscribed });
+
+impl Feed {
+    /// Receives events from now on.
+    pub fn new(kv: Kv, replica: Replica, listener: Arc<dyn Listener>, metrics: Metrics) -> Self {
+        let messages = kv.messages();
+        let (numbers, late_at) = (Numbers::default(), None);
+        Self { kv, replica, listener, metrics, messages, subscribed: false, is_stale: false, numbers, late_at }
+    }
+
+    /// Subscribes and reads everything once; a Redis that is unavailable is tried again by [`Feed::run`].
+    pub async fn first(&mut self) {
+        self.tick(true).await;
+    }
+
+    /// Runs until `stop`.
+    pub async fn run(mut self, stop: CancellationToken) {
+        stop.run_until_cancelled(self.forever()).await;
+    }
+
+    async fn forever(&mut self) {
+        let mut ticks = tokio::time::interval(REFRESH_EVERY);
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        // Everything was read by `first`; if it was not, the subscription is not healthy and the next reading is whole anyhow.
+        let mut count = 1_u32;
+        loop {
+            let late_at = self.late_at;
+            let late = async {
+                match late_at {
+                    Some(at) => tokio::time::sleep_until(at).await,
+                    None => pending().await,
+                }
+            };
+            let verdict = tokio::select! {
+                biased;
+                item = self.messages.recv() => match item {
+                    // A channel of another reader of this Redis.
+                    Ok(PubSubMessage::Message { channel, .. }) if channel != keys::EVENTS => Verdict::Fine,
+                    Ok(PubSubMessage::Message { payload, .. }) => self.message(&payload),
+                    Ok(PubSubMessage::Reconnected) | Err(RecvError::Lagged(_)) => Verdict::Missed,
+                    Err(RecvError::Closed) => return,
+                },
+                _ = ticks.tick() => {
+                    // A reading that failed is tried again whole.
+                    let (read, verdict) = self.tick(count.is_multiple_of(WHOLE_EVERY)).await;
+                    count = if read { count.wrapping_add(1) } else { 0 };
+                    verdict
+                }
+                () = late => {
+                    self.late_at = None;
+                    self.numbers.late()
+                }
+            };
+            if std::mem::take(&mut self.is_stale) {
+                ticks.reset_immediately();
+            }
+            match verdict {
+                Verdict::Fine => {}
+                Verdict::Wait => self.late_at = Some(Instant::now() + ON_ITS_WAY),
+                Verdict::Missed => {
+                    tracing::warn!("events from Redis were missed; everything is read again");
+                    self.metrics.edge.events_missed.inc();
+                    self.replica.forget_streams();
+                    self.set_healthy(false);
+                    count = 0;
+                    ticks.reset_immediately();
+                }
+            }
+        }
+    }
+
+    /// Reads once; false when Redis is unavailable. Also what the number of the last event says.
+    async fn tick(&mut self, whole: bool) -> (bool, Verdict) {
+        // What was missed while events were missed is read whole, whenever that succeeds.
+        let whole = whole || !self.replica.events_healthy();
+        if !self.subscribed {
+            self.subscribed = self.kv.subscribe(vec![keys::EVENTS.to_owned()]).await.is_ok();
+        }
+        let read = self.refresh(whole).await;
+        self.metrics.edge.redis_up.set(i64::from(read.is_ok()));
+        let verdict = match &read {
+            Ok(number) if whole => {
+                self.numbers.restart(*number);
+                self.late_at = None;
+                Verdict::Fine
+            }
+            Ok(number) => self.numbers.asked(*number),
+            Err(error) => {
+                tracing::debug!(%error, "the replica could not be refreshed");
+                Verdict::Fine
+            }
+        };
+        self.set_healthy(self.subscribed && read.is_ok());
+        (read.is_ok(), verdict)
+    }
+
+    fn set_healthy(&self, healthy: bool) {
+        if self.replica.events_healthy() != healthy {
+            self.replica.set_events_healthy(healthy);
+            self.listener.healthy(healthy);
+            tracing::info!(healthy, "subscription to Redis");
+        }
+    }
+
+    fn message(&mut self, payload: &[u8]) -> Verdict {
+        let number = serde_json::from_slice::<Numbered>(payload).unwrap_or_default().n;
+        match serde_json::from_slice(payload) {
+            Ok(event) => self.take(&event),
+            // A newer control-api may publish events that this edge does not know.
+            Err(error) => tracing::debug!(%error, "an event that cannot be read"),
+        }
+        self.numbers.message(number)
+    }
+
+    fn take(&mut self, event: &Event) {
+        match event {
+            Event::StreamLive { .. } | Event::StreamEnded { .. } => {
+                self.replica.change_placements(|all| all.event(event, kit::clock::unix_ms()));
+            }
+            Event::SessionClosed { id, reason, .. } => self.replica.learn_ended(*id, *reason),
+            Event::TokenRevoked { jti, expires_at } => self.replica.learn_revoked(*jti, *expires_at),
+            Event::StreamChanged { stream, .. } => self.replica.forget_stream(stream),
+            Event::SecretsChanged | Event::MembersChanged { .. } | Event::NodeUp { .. } | Event::NodeDown { .. } => {
+                self.is_stale = true;
+            }
+            // An HLS session may be taken up again by another edge, under its own id.
+            Event::SessionOpened { session, .. } if session.protocol == Protocol::Hls => {
+                self.replica.learn_opened(&session.id);
+            }
+            Event::SessionOpened { .. } | Event::KeyRevoked { .. } => {}
+        }
+        self.listener.event(event);
+    }
+
+    /// Reads what is small, and if `whole` the placements too. Returns the number of the last event before it.
+    async fn refresh(&self, whole: bool) -> Result<u64, KvError> {
+        let now = kit::clock::unix();
+        let revoked = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(now).arg("+inf").arg("WITHSCORES");
+        let revoked = revoked.arg("LIMIT").num(0).num(super::REVOKED_MAX);
+        let (number, members) = (Cmd::get(keys::EVENTS_NUMBER), Cmd::get(keys::MEMBERS));
+        let commands = vec![number, Cmd::get(keys::SECRETS), Cmd::hgetall(keys::CONTROLS), members, revoked];
+        let replies = self.kv.run(commands).await?;
+        let [number, secrets, controls, members, revoked] = <[_; 5]>::try_from(replies).map_err(|_| KvError::Shape)?;
+        let number = number.text().and_then(|text| text.parse().ok()).unwrap_or(0);
+        if let Some(membership) = members.json::<Membership>()? {
+            self.listener.members(&membership);
+        }
+        if let Some(secrets) = secrets.json::<PublishedSecrets>()? {
+            self.replica.learn_secrets(&secrets);
+        }
+        let controls = controls.map()?;
+        let controls = controls.values().filter_map(|json| serde_json::from_slice(json).ok());
+        self.replica.learn_controls(controls, kit::clock::unix_ms());
+        for pair in revoked.list()?.chunks_exact(2) {
+            if let [member, score] = pair
+                && let Some(jti) = member.text().and_then(|text| TokenId::parse(text).ok())
+            {
+                self.replica
+                    .learn_revoked(jti, score.int().ok().and_then(|s| u64::try_from(s).ok()).unwrap_or(u64::MAX));
+            }
+        }
+        self.replica.forget_revoked(now);
+        if whole {
+            let all = self.placements().await?;
+            self.replica.change_placements(|held| held.replace(all.into_iter()));
+        }
+        Ok(number)
+    }
+
+    /// Reads every placement.
+    async fn placements(&self) -> Result<Vec<Placement>, KvError> {
+        let mut all = Vec::new();
+        let mut cursor = "0".to_owned();
+        for _ in 0..SCAN_STEPS_MAX {
+            let scan =
+                Cmd::new("SCAN").arg(&cursor).arg("MATCH").arg(keys::PLACEMENTS_PATTERN).arg("COUNT").num(SCAN_COUNT);
+            let mut reply = self.kv.one(scan).await?.list()?.into_iter();
+            let (next, page) = reply.next().zip(reply.next()).ok_or(KvError::Shape)?;
+            let gets: Vec<Cmd> = page.texts()?.iter().map(|key| Cmd::get(key)).collect();
+            if !gets.is_empty() {
+                for reply in self.kv.run(gets).await? {
+                    all.extend(reply.json::<Placement>()?);
+                }
+            }
+            next.text().ok_or(KvError::Shape)?.clone_into(&mut cursor);
+            if cursor == "0" {
+                break;
+            }
+        }
+        Ok(all)
+    }
+}
+
+/// What the shell must do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Fine,
+    /// An event was published that may be on its way: call [`Numbers::late`] a moment later.
+    Wait,
+    /// Events were missed: read everything again, then call [`Numbers::restart`].
+    Missed,
+}
+
+/// What was heard and read so far.
+#[derive(Debug, Default, Clone, PartialEq, Eq)]
+pub struct Numbers {
+    /// The number everything was last read at; `None` before the first.
+    read: Option<u64>,
+    /// The number of the last message since then.
+    last_message: Option<u64>,
+    /// A number that was read and must have been heard by the next call of [`Numbers::late`].
+    awaited: Option<u64>,
+}
+
+impl Numbers {
+    /// Everything is being read, and this was the number before it was.
+    pub fn restart(&mut self, number: u64) {
+        *self = Self { read: Some(number), last_message: None, awaited: None };
+    }
+
+    /// A message came; 0 is one that was not numbered.
+    pub fn message(&mut self, number: u64) -> Verdict {
+        let Some(read) = self.read else { return Verdict::Fine };
+        if number == 0 {
+            return Verdict::Fine;
+        }
+        let fits = match self.last_message {
+            // Redis keeps the order: one that is not the next shows a gap, or a Redis that counts anew.
+            Some(last) => number == last.saturating_add(1),
+            // Those up to `read` may still have been on their way.
+            None => number <= read.saturating_add(1),
+        };
+        self.last_message = Some(number);
+        if fits { Verdict::Fine } else { Verdict::Missed }
+    }
+
+    /// The number was read, after all messages heard so far: a lower one is of a Redis that counts anew.
+    pub fn asked(&mut self, number: u64) -> Verdict {
+        if self.read.is_none() {
+            return Verdict::Fine;
+        }
+        match number.cmp(&self.last()) {
+            Ordering::Less => Verdict::Missed,
+            Ordering::Equal => Verdict::Fine,
+            Ordering::Greater => {
+                self.awaited = Some(number);
+                Verdict::Wait
+            }
+        }
+    }
+
+    /// A moment has passed since [`Verdict::Wait`].
+    pub fn late(&mut self) -> Verdict {
+        match self.awaited.take() {
+            Some(awaited) if self.last() < awaited => Verdict::Missed,
+            Some(_) | None => Verdict::Fine,
+        }
+    }
+
+    fn last(&self) -> u64 {
+        self.last_message.unwrap_or(0).max(self.read.unwrap_or(0))
+    }
+}
+
+#[cfg(test)]
+mod tests;
+
+#[cfg(test)]
+mod numbers_tests {
+    use super::{Verdict::*, *};
+    use proptest::prelude::*;
+
+    fn at(number: u64) -> Numbers {
+        let mut numbers = Numbers::default();
+        numbers.restart(number);
+        numbers
+    }
+
+    #[test]
+    fn messages_in_order_are_fine_and_one_left_out_is_not() {
+        let mut numbers = at(10);
+        assert_eq!([8, 9, 10, 11, 12].map(|n| numbers.message(n)), [Fine; 5], "the first were on their way");
+        assert_eq!(numbers.message(0), Fine, "not numbered");
+        assert_eq!(numbers.message(14), Missed);
+        assert_eq!(at(10).message(12), Missed, "the first after the reading was lost");
+        assert_eq!(at(10).message(11), Fine);
+        let mut numbers = Numbers::default();
+        assert_eq!(
+            (numbers.message(7), numbers.message(9), numbers.asked(3)),
+            (Fine, Fine, Fine),
+            "nothing was read yet"
+        );
+    }
+
+    #[test]
+    fn a_number_without_its_message_counts_as_missed_a_moment_later() {
+        let mut numbers = at(10);
+        assert_eq!((numbers.asked(10), numbers.late()), (Fine, Fine));
+        assert_eq!(
+            (numbers.asked(12), numbers.message(11), numbers.message(12), numbers.late()),
+            (Wait, Fine, Fine, Fine)
+        );
+        assert_eq!((numbers.asked(13), numbers.late()), (Wait, Missed));
+    }
+
+    #[test]
+    fn a_redis_that_counts_anew_is_noticed() {
+        assert_eq!(at(10).asked(0), Missed);
+        let mut numbers = at(10);
+        assert_eq!((numbers.message(11), numbers.message(1)), (Fine, Missed));
+    }
+
+    proptest! {
+        /// Whatever is lost is noticed at the latest with the next reading; when nothing is lost, nothing is read again.
+        #[test]
+        fn every_loss_is_noticed_and_only_losses(lost in proptest::collection::vec(any::<bool>(), 1..40), reads in proptest::collection::vec(any::<bool>(), 40), start in 0_u64..1000) {
+            let mut numbers = at(start);
+            let (mut missed, mut lost_any) = (false, false);
+            for (n, (lost, read)) in (start + 1..).zip(lost.iter().zip(&reads)) {
+                if *read {
+                    missed |= numbers.asked(n) == Missed;
+                }
+                if *lost {
+                    lost_any = true;
+                } else {
+                    missed |= numbers.message(n) == Missed;
+                }
+                missed |= numbers.late() == Missed;
+            }
+            missed |= numbers.asked(start + lost.len() as u64) == Missed;
+            missed |= numbers.late() == Missed;
+            prop_assert_eq!(missed, lost_any);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Requests of other edges. Without their ticket, these routes do not exist.
+
+use super::{HttpResult, Services, request};
+use crate::{
+    error::ApiError,
+    renditions::Renditions,
+    rtmp, srt,
+    subscription::{BACKLOG_HEADER, Feed, Track, previous},
+};
+use actix_web::{HttpRequest, HttpResponse, http::Method, web};
+use bytes::Bytes;
+use futures_util::{Stream, StreamExt as _};
+use proto::StreamId;
+use std::{convert::Infallible, future::ready};
+
+fn query<T: serde::de::DeserializeOwned>(req: &HttpRequest) -> Result<T, ApiError> {
+    let query = web::Query::from_query(req.query_string());
+    query.map(web::Query::into_inner).map_err(|error| ApiError::BadRequest(error.to_string()))
+}
+
+fn authorize(method: &Method, req: &HttpRequest, services: &Services) -> Result<(), ApiError> {
+    request::is_from_peer_by(method, req, &services.cluster.peers).then_some(()).ok_or(ApiError::RouteNotFound)
+}
+
+fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
+    StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::RouteNotFound)
+}
+
+fn feed(services: &Services, stream: &StreamId, track: Track) -> Result<Feed, ApiError> {
+    let feed = services.broker.streams.find(stream).and_then(|stream| match track {
+        Track::Frames => rtmp::serve_frames(&services.broker.upstream, &stream),
+        Track::Hls { recorded } => crate::hls::serve_events(&stream, recorded),
+        Track::Renditions => Renditions::serve(&stream),
+        Track::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
+    });
+    feed.ok_or(ApiError::StreamNotLive)
+}
+
+fn respond(backlog_len: usize, body: impl Stream<Item = Bytes> + 'static) -> HttpResponse {
+    HttpResponse::Ok().insert_header((BACKLOG_HEADER, backlog_len)).streaming(body.map(Ok::<_, Infallible>))
+}
+
+pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    authorize(&Method::GET, &req, &services)?;
+    let track = Track::parse(request::last(&req), query(&req)?);
+    let track = track.ok_or_else(|| ApiError::BadRequest("unknown track or version".into()))?;
+    let feed = feed(&services, &stream(&req)?, track)?;
+    Ok(respond(feed.backlog_len, feed.into_body()))
+}
+
+pub(super) async fn subscribe_previous(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    authorize(&Method::GET, &req, &services)?;
+    let (path, sessions) = (req.match_info(), &services.cluster.replica.sessions);
+    let (stream, track) = previous::parse(path.query("track"), path.query("key"), query(&req)?, sessions)
+        .ok_or(ApiError::StreamNotLive)?;
+    let feed = feed(&services, &stream, track)?;
+    Ok(respond(feed.backlog_len, previous::body(feed, track)))
+}
+
+/// The packager's election, and thumbnails.
+pub(super) async fn hls(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    authorize(&Method::GET, &req, &services)?;
+    let (stream, channels) = (stream(&req)?, &services.hls.channels);
+    match request::last(&req) {
+        "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
+        "keyframe" => {
+            Ok(HttpResponse::Ok().body(channels.keyframe(&stream, query(&req)?).ok_or(ApiError::ThumbnailAbsent)?))
+        }
+        _ => Err(ApiError::RouteNotFound),
+    }
+}
+
+pub(super) async fn job(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
+    authorize(&Method::POST, &req, &services)?;
+    let input = body.scan((), |(), chunk| ready(chunk.ok()));
+    let output = services.broker.upstream.transcoder.serve(&query(&req)?, input)?;
+    Ok(HttpResponse::Ok().streaming(output.map(Ok::<_, Infallible>)))
+}

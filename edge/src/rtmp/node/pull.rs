@@ -1,0 +1,210 @@
+//! The one pull of a stream's frames at this edge, and the same frames for other edges.
+
+use super::Opened;
+use crate::{
+    buffer::{EVICT_INTERVAL, Intake, Reader, SharedBuffer},
+    cluster::{Cluster, srs::SrsError},
+    metrics::{DropReason, MediaMetrics},
+    sessions::Session,
+    stream::{Child, Demand, LINGER, Origin, Stream},
+    subscription::{Feed, Subscription, Track},
+    upstream::{Pull, PullTransport, Target, Transport, Upstream},
+};
+use bytes::BytesMut;
+use futures_util::{StreamExt as _, stream};
+use media::{
+    format::flv::{Packet, Tag},
+    source::Instance,
+};
+use proto::{
+    session::Protocol,
+    wire::rtmp::{
+        chunk::Message,
+        message::{self, kind},
+    },
+};
+use std::{sync::Arc, time::Duration};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+const SPLICE_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The buffer with a stream's frames from this origin. It is filled for as long as the demand lasts.
+pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> (Arc<SharedBuffer>, Demand) {
+    match origin {
+        Origin::Local => {
+            let local = upstream.local_source(stream);
+            (local.buffer.clone(), local.demand)
+        }
+        Origin::Node => {
+            let pull = stream.child::<RtmpPull>(upstream);
+            (pull.buffer.clone(), pull.demand)
+        }
+    }
+}
+
+/// [`Track::Frames`], for as long as the publisher is at this edge.
+pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream) -> Option<Feed> {
+    let mut state = stream.state();
+    let origin = state.borrow().ingest?;
+    let (buffer, demand) = source(upstream, stream, origin);
+    let tags = stream::unfold(Reader::new(buffer, &upstream.cluster.metrics), async |mut reader| {
+        reader.ready().await;
+        Some((reader.flv().unwrap_or_default(), reader))
+    });
+    let left = async move {
+        let _demand = demand;
+        state.wait_for(|state| state.ingest != Some(origin)).await.is_ok()
+    };
+    Some(Feed::new(Vec::new(), tags.take_until(left)))
+}
+
+#[derive(Debug)]
+struct RtmpPull {
+    buffer: Arc<SharedBuffer>,
+}
+
+impl Child for RtmpPull {
+    type Context = Arc<Upstream>;
+    const LINGER: Duration = LINGER;
+
+    fn new(upstream: &Arc<Upstream>, _: &Stream) -> Self {
+        Self { buffer: Arc::new(SharedBuffer::new(&upstream.budget)) }
+    }
+
+    async fn run(&self, upstream: Arc<Upstream>, stream: Stream, stop: CancellationToken) {
+        let (metrics, mut state) = (upstream.cluster.metrics.media.clone(), stream.state());
+        let intake = Intake::new(self.buffer.clone(), metrics.clone());
+        let receiver = Receiver { upstream: &upstream, stream: &stream, intake, metrics, input: None };
+        let follow = state.wait_for(|state| {
+            state.live().into_iter().for_each(|at| self.buffer.follow((&**at).into()));
+            false
+        });
+        tokio::select! {
+            // The buffer learns of a new publisher before it gets any of its frames.
+            biased;
+            _ = follow => {}
+            () = Pull::run(&upstream, &stream, receiver, stop) => {}
+        }
+    }
+}
+
+#[expect(clippy::large_enum_variant, reason = "a pull has only one")]
+enum Input {
+    Node(Opened, Instance),
+    Edge(Subscription, BytesMut),
+}
+
+impl Input {
+    /// `None` when the connection has ended. Cancel safe.
+    async fn next_tag(&mut self, metrics: &MediaMetrics) -> Option<Tag> {
+        loop {
+            let tag = match self {
+                Self::Node(node, _) => to_tag(node.next_message().await?, metrics),
+                Self::Edge(subscription, bytes) => {
+                    let tag = Tag::split_from(bytes);
+                    if tag.is_none() {
+                        bytes.extend_from_slice(&subscription.next().await.ok()??);
+                    }
+                    tag
+                }
+            };
+            if tag.is_some() {
+                return tag;
+            }
+        }
+    }
+}
+
+fn to_tag(Message { header, payload }: Message, metrics: &MediaMetrics) -> Option<Tag> {
+    let body = match header.kind {
+        kind::AUDIO | kind::VIDEO if payload.is_empty() => {
+            metrics.dropped(DropReason::Malformed, 1);
+            None
+        }
+        kind::AUDIO | kind::VIDEO => Some(payload),
+        kind::DATA => message::metadata(kind::DATA, &payload),
+        _ => None,
+    };
+    Some(Tag::new(header.kind, header.timestamp, body?))
+}
+
+struct Receiver<'a> {
+    upstream: &'a Upstream,
+    stream: &'a Stream,
+    intake: Intake,
+    metrics: MediaMetrics,
+    input: Option<Input>,
+}
+
+impl Transport for Receiver<'_> {
+    const PROTOCOL: Protocol = Protocol::Rtmp;
+
+    async fn connect(&mut self, target: Target) -> Result<(), SrsError> {
+        self.input = Some(Input::Node(target.play_rtmp().await?, target.instance));
+        self.intake.switch_source(true);
+        // SRS caches no GOP of a WHIP publisher until its first RTMP player.
+        self.stream.sessions(Session::is_on_air).iter().for_each(|publisher| publisher.pull_opened.notify_one());
+        Ok(())
+    }
+
+    async fn lost(&mut self) {
+        let Some(input) = &mut self.input else { return std::future::pending().await };
+        loop {
+            let splicing = self.intake.is_splicing();
+            let wait = if splicing { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL };
+            match timeout(wait, input.next_tag(&self.metrics)).await {
+                Ok(Some(tag)) => self.intake.push_tag(tag),
+                Ok(None) => break,
+                Err(_) => {
+                    match input {
+                        Input::Node(node, _) if splicing => node.request_flush(),
+                        // The encoder has paused, or packets between this edge and the node are being dropped.
+                        Input::Node(_, instance) if self.stream.state().borrow().live().is_some() => {
+                            let (prober, instance) = (self.upstream.prober.clone(), instance.clone());
+                            actix::spawn(async move { prober.probe(&instance).await });
+                        }
+                        Input::Node(..) | Input::Edge(..) => {}
+                    }
+                    self.intake.poll();
+                }
+            }
+        }
+        self.input = None;
+    }
+}
+
+impl PullTransport for Receiver<'_> {
+    const TRACK: Option<Track> = Some(Track::Frames);
+
+    fn subscribed(&mut self, subscription: Subscription) {
+        self.input = Some(Input::Edge(subscription, BytesMut::new()));
+        self.intake.switch_source(false);
+    }
+
+    /// A closed RTMP port must not take the node away from WebRTC. It only prompts a check.
+    fn node_error(error: SrsError) -> SrsError {
+        if matches!(error, SrsError::NotListening | SrsError::Unreachable) { SrsError::HungUp } else { error }
+    }
+}
+
+/// Feeds the probe of a relayed SRT publisher from its node, because the edge cannot decrypt it. Never returns.
+pub(crate) async fn inspect(cluster: &Cluster, session: &Session) {
+    let (stream, node) = (&session.record.stream, session.first_node());
+    let open = async || Target::for_pull(cluster, stream, &node, Protocol::Rtmp)?.play_rtmp().await;
+    loop {
+        match open().await {
+            Ok(mut connection) => {
+                session.probe.start();
+                while let Some(Message { header, payload }) = connection.next_message().await {
+                    if let Some(packet) = Packet::parse(header.kind, &payload) {
+                        session.probe.flv(header.timestamp, packet);
+                    }
+                }
+            }
+            Err(error) => tracing::warn!(stream.id = %stream, %error, "cannot pull an SRT stream to inspect it"),
+        }
+        tokio::time::sleep(INSPECT_RETRY_INTERVAL).await;
+    }
+}

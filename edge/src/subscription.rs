@@ -1,0 +1,221 @@
+//! The one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version=1`.
+//!
+//! The response is a sequence of chunks, each after its length as 4 bytes in network order. An empty chunk is a keepalive. The chunks form one
+//! byte stream in the [`Track`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request.
+
+pub(crate) mod previous;
+mod subscriber;
+
+pub(crate) use subscriber::Subscriber;
+
+use crate::{
+    buffer::BUFFER_SIZE_MAX,
+    cluster::peers::{Peer, Peers},
+};
+use bytes::{Bytes, BytesMut};
+use futures_util::{
+    Stream, StreamExt as _,
+    future::select_ok,
+    stream::{self, BoxStream},
+};
+use proto::{SessionId, StreamId, fleet::Placement, session::Protocol};
+use serde::{Deserialize, Serialize};
+use std::{io, time::Duration};
+use tokio::time::timeout;
+use tokio_util::codec::{Decoder as _, LengthDelimitedCodec};
+
+pub(crate) const PATH: &str = "/internal/v1/subscriptions";
+pub(crate) const BACKLOG_HEADER: &str = "x-keystone-snapshot-length";
+const VERSION: u32 = 1;
+const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(500);
+/// The longest wait for the response, and for its next bytes.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Track {
+    /// FLV tags, from the newest keyframe on.
+    Frames,
+    /// The window of HLS segments, and then its events. `recorded`: it must keep enough for the successor of the subscriber's recording.
+    Hls { recorded: bool },
+    /// [`media::transcode::Message`]s.
+    Renditions,
+    /// The original transport stream of this SRT publisher.
+    Mpegts(SessionId),
+}
+
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Query {
+    version: u32,
+    recorded: bool,
+    publisher: Option<SessionId>,
+}
+
+impl Track {
+    /// `None` for a track or version that this edge does not know.
+    pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
+        let Query { version, recorded, publisher } = query;
+        let mut all =
+            [Self::Frames, Self::Hls { recorded }, Self::Renditions].into_iter().chain(publisher.map(Self::Mpegts));
+        all.find(|track| version == VERSION && track.name() == name)
+    }
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Frames => "frames",
+            Self::Hls { .. } => "hls",
+            Self::Renditions => "renditions",
+            Self::Mpegts(_) => "mpegts",
+        }
+    }
+
+    fn query(self) -> Query {
+        let publisher = if let Self::Mpegts(publisher) = self { Some(publisher) } else { None };
+        Query { version: VERSION, recorded: self == Self::Hls { recorded: true }, publisher }
+    }
+}
+
+/// A track at the edge that has it.
+pub(crate) struct Feed {
+    pub(crate) backlog_len: usize,
+    chunks: BoxStream<'static, Bytes>,
+}
+
+impl Feed {
+    pub(crate) fn new(backlog: Vec<Bytes>, live: impl Stream<Item = Bytes> + Send + 'static) -> Self {
+        Self { backlog_len: backlog.iter().map(Bytes::len).sum(), chunks: stream::iter(backlog).chain(live).boxed() }
+    }
+
+    /// The response body.
+    pub(crate) fn into_body(self) -> impl Stream<Item = Bytes> {
+        self.with_keepalive(Bytes::new()).flat_map(|chunk| {
+            // A chunk of 4 GiB would be refused by the subscriber anyway.
+            let len = Bytes::copy_from_slice(&u32::try_from(chunk.len()).unwrap_or(u32::MAX).to_be_bytes());
+            stream::iter([len, chunk].into_iter().filter(|bytes| !bytes.is_empty()))
+        })
+    }
+
+    fn with_keepalive(self, keepalive: Bytes) -> impl Stream<Item = Bytes> {
+        stream::unfold((self.chunks, keepalive), async |(mut chunks, keepalive)| {
+            let next = timeout(KEEPALIVE_INTERVAL, chunks.next()).await.unwrap_or_else(|_| Some(keepalive.clone()));
+            Some((next?, (chunks, keepalive)))
+        })
+    }
+}
+
+/// A track at an edge that receives it.
+pub(crate) struct Subscription {
+    pub(crate) backlog_len: usize,
+    chunks: BoxStream<'static, io::Result<Bytes>>,
+}
+
+impl From<Feed> for Subscription {
+    fn from(Feed { backlog_len, chunks }: Feed) -> Self {
+        Self { backlog_len, chunks: chunks.map(Ok).boxed() }
+    }
+}
+
+impl Subscription {
+    /// Subscribes at the publisher's edge. All edges are asked if the placement names none, or if a WHIP publisher has connected to another
+    /// than the one that answered its offer.
+    pub(crate) async fn find(peers: &Peers, at: &Placement, track: Track) -> io::Result<Self> {
+        let (named, others): (Vec<_>, Vec<_>) = peers
+            .filter(|peer| !peer.is_unreachable())
+            .into_iter()
+            .partition(|peer| Some(&peer.id) == at.edge.as_ref());
+        if let Some(peer) = named.first() {
+            let result = Self::open(peers, peer, &at.stream, track).await;
+            if result.is_ok() || at.protocol != Protocol::Webrtc {
+                return result;
+            }
+        }
+        if others.is_empty() {
+            return Err(io::Error::other("no other edge has the stream"));
+        }
+        Ok(select_ok(others.iter().map(|peer| Box::pin(Self::open(peers, peer, &at.stream, track)))).await?.0)
+    }
+
+    pub(crate) async fn open(peers: &Peers, peer: &Peer, stream: &StreamId, track: Track) -> io::Result<Self> {
+        if previous::is_run_by(peer) {
+            return previous::open(peers, peer, stream, track).await;
+        }
+        let request = peers.get(peer, &format!("{PATH}/{stream}/{}", track.name())).query(&track.query());
+        Ok(Self::request(request, READ_TIMEOUT).await?.unframed())
+    }
+
+    /// The response body as it is.
+    async fn request(request: reqwest::RequestBuilder, read_timeout: Duration) -> io::Result<Self> {
+        let response = timeout(READ_TIMEOUT, request.send()).await?;
+        let response = response.and_then(reqwest::Response::error_for_status).map_err(io::Error::other)?;
+        let backlog_len = match response.headers().get(BACKLOG_HEADER) {
+            Some(len) => len.to_str().ok().and_then(|len| len.parse().ok()).ok_or(io::ErrorKind::InvalidData)?,
+            None => 0,
+        };
+        let chunks = stream::try_unfold(response, move |mut response| async move {
+            let chunk = timeout(read_timeout, response.chunk()).await?.map_err(io::Error::other)?;
+            Ok(chunk.map(|chunk| (chunk, response)))
+        });
+        Ok(Self { backlog_len, chunks: chunks.boxed() })
+    }
+
+    fn unframed(self) -> Self {
+        let codec = LengthDelimitedCodec::builder().max_frame_length(BUFFER_SIZE_MAX).new_codec();
+        let backlog_len = self.backlog_len;
+        let chunks = stream::try_unfold((self, codec, BytesMut::new()), async |(mut body, mut codec, mut input)| {
+            loop {
+                match codec.decode(&mut input)? {
+                    Some(chunk) if chunk.is_empty() => {}
+                    Some(chunk) => return Ok(Some((chunk.freeze(), (body, codec, input)))),
+                    None => match body.next().await? {
+                        Some(bytes) => input.extend_from_slice(&bytes),
+                        None => return Ok(None),
+                    },
+                }
+            }
+        });
+        Self { backlog_len, chunks: chunks.boxed() }
+    }
+
+    /// The next bytes; `None` when the other edge has ended the track. Cancel safe.
+    pub(crate) async fn next(&mut self) -> io::Result<Option<Bytes>> {
+        self.chunks.next().await.transpose()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_track_survives_its_url_and_another_version_is_refused() {
+        let publisher = SessionId::from_bytes([7; 16]);
+        for track in [Track::Frames, Track::Hls { recorded: true }, Track::Renditions, Track::Mpegts(publisher)] {
+            assert_eq!(Track::parse(track.name(), track.query()), Some(track));
+            assert_eq!(Track::parse(track.name(), Query { version: 2, ..track.query() }), None);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn chunks_arrive_whole_across_any_split_and_keepalives_fill_a_pause() {
+        let late = stream::once(async {
+            tokio::time::sleep(READ_TIMEOUT + KEEPALIVE_INTERVAL / 2).await;
+            Bytes::from("late")
+        });
+        let body: Vec<Bytes> = Feed::new(vec!["first".into()], late).into_body().collect().await;
+        let body = body.concat();
+        assert_eq!(body.len(), 4 + 5 + 4 * 4 + 4 + 4);
+        for size in 1..=body.len() {
+            let pieces = body.chunks(size).map(Bytes::copy_from_slice).collect();
+            let mut subscription = Subscription::from(Feed::new(pieces, stream::empty())).unframed();
+            for expected in [Some("first"), Some("late"), None] {
+                assert_eq!(subscription.next().await.unwrap(), expected.map(Bytes::from));
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn an_oversized_chunk_is_an_error() {
+        let body = Feed::new(vec![Bytes::from_static(&[0xff; 8])], stream::empty());
+        assert!(Subscription::from(body).unframed().next().await.is_err());
+    }
+}

@@ -1,0 +1,432 @@
+//! DTLS-SRTP (RFC 5764) by OpenSSL: the handshake, and the keys that come out of it.
+//!
+//! It is done by OpenSSL because clients with RSA certificates exist (GStreamer before 1.26), which no DTLS in Rust takes that brings no second set of
+//! cryptography with it (CONTRIBUTING.md).
+
+use super::{
+    core::Mono,
+    srtp::{
+        Decryptor, Encryptor, Profile, {self},
+    },
+};
+use openssl::{
+    asn1::Asn1Time,
+    bn::{BigNum, MsbOption},
+    ec::{EcGroup, EcKey},
+    error::ErrorStack,
+    hash::MessageDigest,
+    nid::Nid,
+    pkey::{PKey, Private},
+    srtp::SrtpProfileId,
+    ssl::{ErrorCode, Ssl, SslContext, SslMethod, SslMode, SslOptions, SslStream, SslVerifyMode, SslVersion},
+    x509::{X509, X509NameBuilder, X509Ref},
+};
+use std::{
+    collections::VecDeque,
+    io::{
+        Read, Write, {self},
+    },
+    sync::Arc,
+};
+
+/// Bytes of a handshake's datagrams at most: what passes every tunnel.
+const MTU: u32 = 1_200;
+/// Datagrams that wait to be read at most: a handshake has a handful.
+const WAITING_MAX: usize = 64;
+/// Milliseconds before each early retransmission of a flight. OpenSSL's own timer, which continues after these, waits 1, 2, 4 and 8 s:
+/// longer than clients wait. The `openssl` crate cannot change it.
+const RETRANSMIT_BACKOFF_MS: [u64; 7] = [100, 100, 150, 200, 300, 400, 800];
+const PROFILES: &str = "SRTP_AEAD_AES_128_GCM:SRTP_AEAD_AES_256_GCM:SRTP_AES128_CM_SHA1_80";
+const CIPHERS: &str = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES";
+/// Every WebRTC peer supports P-256 (RFC 8827, section 6.5). SRS follows the client's order, and some systems put the far slower P-384 first.
+const GROUPS: &str = "P-256:P-384:P-521";
+/// A certificate that nobody looks at the dates of.
+const DAYS: u32 = 3_650;
+const DAY_SECONDS: i64 = 86_400;
+
+/// A certificate that clients and nodes know by its fingerprint.
+pub(super) struct Certificate {
+    context: SslContext,
+    x509: X509,
+    key: PKey<Private>,
+    /// As descriptions have it: `sha-256 AB:CD:..`.
+    pub(super) fingerprint: String,
+}
+
+proto::debug_fields!(Certificate { fingerprint });
+
+impl Certificate {
+    /// A new one.
+    pub(super) fn generate() -> Result<Self, ErrorStack> {
+        let group = EcGroup::from_curve_name(Nid::X9_62_PRIME256V1)?;
+        Self::signed_by(PKey::from_ec_key(EcKey::generate(&group)?)?)
+    }
+
+    /// One for this key, signed with it.
+    fn signed_by(key: PKey<Private>) -> Result<Self, ErrorStack> {
+        let mut name = X509NameBuilder::new()?;
+        name.append_entry_by_text("CN", "WebRTC")?;
+        let name = name.build();
+        let mut serial = BigNum::new()?;
+        serial.rand(64, MsbOption::MAYBE_ZERO, false)?;
+        let mut builder = X509::builder()?;
+        builder.set_version(2)?;
+        builder.set_serial_number(serial.to_asn1_integer()?.as_ref())?;
+        builder.set_subject_name(&name)?;
+        builder.set_issuer_name(&name)?;
+        let now = i64::try_from(kit::clock::unix()).unwrap_or_default();
+        builder.set_not_before(Asn1Time::from_unix(now - DAY_SECONDS)?.as_ref())?;
+        builder.set_not_after(Asn1Time::days_from_now(DAYS)?.as_ref())?;
+        builder.set_pubkey(&key)?;
+        builder.sign(&key, MessageDigest::sha256())?;
+        Self::new(builder.build(), key)
+    }
+
+    fn new(x509: X509, key: PKey<Private>) -> Result<Self, ErrorStack> {
+        let mut context = SslContext::builder(SslMethod::dtls())?;
+        context.set_certificate(&x509)?;
+        context.set_private_key(&key)?;
+        context.set_min_proto_version(Some(SslVersion::DTLS1_2))?;
+        context.set_cipher_list(CIPHERS)?;
+        context.set_groups_list(GROUPS)?;
+        context.set_options(SslOptions::NO_QUERY_MTU | SslOptions::NO_RENEGOTIATION | SslOptions::NO_TICKET);
+        context.set_mode(SslMode::RELEASE_BUFFERS);
+        context.set_tlsext_use_srtp(PROFILES)?;
+        // The fingerprint alone says whose certificate it is.
+        context.set_verify_callback(SslVerifyMode::PEER | SslVerifyMode::FAIL_IF_NO_PEER_CERT, |_, _| true);
+        let fingerprint = format!("sha-256 {}", fingerprint(&x509, MessageDigest::sha256())?);
+        Ok(Self { context: context.build(), x509, key, fingerprint })
+    }
+
+    /// Takes one that another edge made.
+    pub(super) fn from_der(certificate: &[u8], key: &[u8]) -> Result<Self, ErrorStack> {
+        Self::new(X509::from_der(certificate)?, PKey::private_key_from_der(key)?)
+    }
+
+    /// Certificate and private key, for another edge.
+    pub(super) fn to_der(&self) -> Result<(Vec<u8>, Vec<u8>), ErrorStack> {
+        Ok((self.x509.to_der()?, self.key.private_key_to_der()?))
+    }
+}
+
+fn fingerprint(certificate: &X509Ref, hash: MessageDigest) -> Result<String, ErrorStack> {
+    let bytes = certificate.digest(hash)?;
+    Ok(bytes.iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":"))
+}
+
+/// Whether a certificate has one of these fingerprints, `hash value`; a hash that is not known says nothing.
+fn matches(certificate: &X509Ref, wanted: &[String]) -> bool {
+    wanted.iter().any(|one| {
+        let Some((hash, value)) = one.split_once(' ') else { return false };
+        let hash = match hash.to_ascii_lowercase().as_str() {
+            "sha-256" => MessageDigest::sha256(),
+            "sha-384" => MessageDigest::sha384(),
+            "sha-512" => MessageDigest::sha512(),
+            "sha-1" => MessageDigest::sha1(),
+            _ => return false,
+        };
+        fingerprint(certificate, hash).is_ok_and(|own| own.eq_ignore_ascii_case(value.trim()))
+    })
+}
+
+/// Datagrams on their way in and out.
+#[derive(Debug, Default)]
+struct Datagrams {
+    received: VecDeque<Vec<u8>>,
+    sent: Vec<Vec<u8>>,
+}
+
+impl Read for Datagrams {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let one = self.received.pop_front().ok_or(io::ErrorKind::WouldBlock)?;
+        one.as_slice().read(buffer)
+    }
+}
+
+impl Write for Datagrams {
+    fn write(&mut self, datagram: &[u8]) -> io::Result<usize> {
+        self.sent.push(datagram.to_vec());
+        Ok(datagram.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// What a datagram led to.
+pub(super) enum Progress {
+    Wait,
+    /// The keys are agreed on.
+    Done(Box<(Encryptor, Decryptor)>),
+    /// The other side closed the connection, is somebody else, or speaks something else.
+    Over(&'static str),
+}
+
+/// The handshake datagrams that were sent last. The peer's replay protection discards the copies it does not need.
+#[derive(Default)]
+struct Flight {
+    datagrams: Vec<Vec<u8>>,
+    sent_at: Mono,
+    retransmissions: usize,
+}
+
+impl Flight {
+    fn retransmit(&mut self, now: Mono, mut send: impl FnMut(&[u8])) {
+        let backoff = RETRANSMIT_BACKOFF_MS.get(self.retransmissions);
+        if backoff.is_some_and(|ms| now >= self.sent_at + Mono::from_millis(*ms)) {
+            (self.sent_at, self.retransmissions) = (now, self.retransmissions + 1);
+            self.datagrams.iter().for_each(|datagram| send(datagram));
+        }
+    }
+}
+
+pub(super) struct Connection {
+    flight: Flight,
+    stream: SslStream<Datagrams>,
+    active: bool,
+    fingerprints: Vec<String>,
+    done: bool,
+}
+
+proto::debug_fields!(Connection { active, done });
+
+impl Connection {
+    /// `active`: this side opens the handshake. `fingerprints` are the other side's.
+    pub(super) fn new(certificate: &Certificate, active: bool, fingerprints: Vec<String>) -> Result<Self, ErrorStack> {
+        let mut ssl = Ssl::new(&certificate.context)?;
+        ssl.set_mtu(MTU)?;
+        if active {
+            ssl.set_connect_state();
+        } else {
+            ssl.set_accept_state();
+        }
+        Ok(Self {
+            stream: SslStream::new(ssl, Datagrams::default())?,
+            active,
+            fingerprints,
+            flight: Flight::default(),
+            done: false,
+        })
+    }
+
+    /// Takes a datagram, if there is one, and goes on; also what was lost is sent again then. `send` gets what is to be sent.
+    pub(super) fn advance(&mut self, now: Mono, datagram: Option<&[u8]>, mut send: impl FnMut(&[u8])) -> Progress {
+        let inbox = &mut self.stream.get_mut().received;
+        if let Some(datagram) = datagram.filter(|_| inbox.len() < WAITING_MAX) {
+            inbox.push_back(datagram.to_vec());
+        }
+        let progress = if self.done { self.read() } else { self.handshake() };
+        let datagrams = std::mem::take(&mut self.stream.get_mut().sent);
+        datagrams.iter().for_each(|datagram| send(datagram));
+        if self.done {
+            self.flight = Flight::default();
+        } else if datagrams.is_empty() {
+            self.flight.retransmit(now, send);
+        } else {
+            // Only a response from the peer restarts the backoff; OpenSSL's timer does not.
+            let retransmissions = match datagram {
+                // FFmpeg stops sending if a copy of the client's last flight arrives after its handshake, so that flight is left to OpenSSL's timer.
+                Some(_) if self.active => RETRANSMIT_BACKOFF_MS.len(),
+                Some(_) => 0,
+                None => self.flight.retransmissions,
+            };
+            self.flight = Flight { datagrams, sent_at: now, retransmissions };
+        }
+        progress
+    }
+
+    /// The alert that ends the connection for the other side; `None` while there is no connection yet.
+    pub(super) fn close(mut self) -> Option<Box<[u8]>> {
+        if !self.done {
+            return None;
+        }
+        drop(self.stream.shutdown());
+        self.stream.get_mut().sent.pop().map(Vec::into_boxed_slice)
+    }
+
+    fn handshake(&mut self) -> Progress {
+        match self.stream.do_handshake() {
+            Ok(()) => {
+                self.done = true;
+                self.keys().map_or_else(Progress::Over, |keys| Progress::Done(Box::new(keys)))
+            }
+            Err(error) if waits(error.code()) => Progress::Wait,
+            Err(_) => Progress::Over("the handshake failed"),
+        }
+    }
+
+    /// After the handshake nothing comes but its end, or parts of it again.
+    fn read(&mut self) -> Progress {
+        let mut nothing = [0; 64];
+        loop {
+            match self.stream.ssl_read(&mut nothing) {
+                Ok(_) => {}
+                Err(error) if waits(error.code()) => return Progress::Wait,
+                Err(_) => return Progress::Over("closed"),
+            }
+        }
+    }
+
+    fn keys(&self) -> Result<(Encryptor, Decryptor), &'static str> {
+        let ssl = self.stream.ssl();
+        let certificate = ssl.peer_certificate().ok_or("no certificate")?;
+        if !matches(&certificate, &self.fingerprints) {
+            return Err("another certificate than was announced");
+        }
+        let profile = match ssl.selected_srtp_profile().map(openssl::srtp::SrtpProtectionProfileRef::id) {
+            Some(SrtpProfileId::SRTP_AEAD_AES_128_GCM) => Profile::Aes128Gcm,
+            Some(SrtpProfileId::SRTP_AEAD_AES_256_GCM) => Profile::Aes256Gcm,
+            Some(SrtpProfileId::SRTP_AES128_CM_SHA1_80) => Profile::Aes128CmSha1,
+            _ => return Err("no SRTP profile"),
+        };
+        let mut material = vec![0; profile.material()];
+        ssl.export_keying_material(&mut material, "EXTRACTOR-dtls_srtp", None).map_err(|_| "no keying material")?;
+        srtp::keys(profile, &material, self.active).ok_or("keys that cannot be used")
+    }
+}
+
+fn waits(code: ErrorCode) -> bool {
+    code == ErrorCode::WANT_READ || code == ErrorCode::WANT_WRITE
+}
+
+/// With whom a handshake is done, and who begins.
+#[derive(Debug, Clone)]
+pub(super) struct Terms {
+    pub(super) certificate: Arc<Certificate>,
+    /// This side opens the handshake.
+    pub(super) active: bool,
+    pub(super) fingerprints: Vec<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Hands datagrams over until both have keys, or one gives up.
+    fn meet(client: &mut Connection, server: &mut Connection) -> Result<[(Encryptor, Decryptor); 2], &'static str> {
+        // The client's first turn has nothing to read.
+        let (mut waiting, mut keys) = (vec![None], Vec::new());
+        for _ in 0..10 {
+            for side in [&mut *client, &mut *server] {
+                let mut sent = Vec::new();
+                for datagram in std::mem::take(&mut waiting) {
+                    match side.advance(Mono::ZERO, datagram.as_deref(), |bytes| sent.push(Some(bytes.to_vec()))) {
+                        Progress::Wait => {}
+                        Progress::Done(made) => keys.push(*made),
+                        Progress::Over(why) => return Err(why),
+                    }
+                }
+                waiting = sent;
+            }
+            if let Ok(both) = std::mem::take(&mut keys).try_into().map_err(|left| keys = left) {
+                return Ok(both);
+            }
+        }
+        Err("no end")
+    }
+
+    fn pair(client: &Certificate, server: &Certificate, announced: &str) -> (Connection, Connection) {
+        (
+            Connection::new(client, true, vec![server.fingerprint.clone()]).unwrap(),
+            Connection::new(server, false, vec![announced.to_owned()]).unwrap(),
+        )
+    }
+
+    #[test]
+    fn both_sides_get_the_same_keys_and_the_close_is_received() {
+        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
+        let [(mut seal, _), (_, mut open)] = meet(&mut client, &mut server).unwrap();
+        let (mut reports, mut sealed) = (Vec::new(), Vec::new());
+        proto::wire::rtcp::keyframe_request(&mut reports, 1, 2);
+        seal.rtcp(&reports, &mut sealed);
+        assert_eq!(open.rtcp(&mut sealed), Some(&reports[..]));
+        let alert = client.close().unwrap();
+        assert!(matches!(server.advance(Mono::ZERO, Some(&alert), |_| {}), Progress::Over("closed")));
+        assert!(pair(&one, &other, &one.fingerprint).0.close().is_none());
+    }
+
+    /// Runs a handshake in virtual time, losing the first four copies of each flight of one side. Returns how many sides have keys after 2 s.
+    fn connected_despite_loss(lossy: usize) -> usize {
+        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let mut sides: [Connection; 2] = pair(&one, &other, &one.fingerprint).into();
+        let (mut in_flight, mut copies) = (Vec::<Vec<u8>>::new(), 0);
+        for now in (0..2_000).step_by(50).map(Mono::from_millis) {
+            for (at, side) in sides.iter_mut().enumerate() {
+                let received = std::mem::take(&mut in_flight);
+                for datagram in received.iter().map(|bytes| Some(bytes.as_slice())).chain([None]) {
+                    let progress = side.advance(now, datagram, |bytes| in_flight.push(bytes.to_vec()));
+                    assert!(!matches!(progress, Progress::Over(_)));
+                }
+                if at == lossy && !in_flight.is_empty() && !side.done && copies < 5 {
+                    copies += 1;
+                    in_flight.retain(|_| copies % 5 == 0);
+                }
+            }
+        }
+        sides.iter().filter(|side| side.done).count()
+    }
+
+    #[test]
+    fn lost_flights_are_retransmitted_early_in_both_roles() {
+        assert_eq!([0, 1].map(connected_despite_loss), [2, 2]);
+    }
+
+    #[test]
+    fn last_client_flight_is_not_retransmitted_early() {
+        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
+        let (start, mut hello, mut response, mut sent) = (Mono::from_millis(0), Vec::new(), Vec::new(), 0);
+        client.advance(start, None, |bytes| hello.push(bytes.to_vec()));
+        for datagram in &hello {
+            server.advance(start, Some(datagram), |bytes| response.push(bytes.to_vec()));
+        }
+        for datagram in &response {
+            client.advance(start, Some(datagram), |_| sent += 1);
+        }
+        assert!(sent > 0);
+        client.flight.retransmit(Mono::from_millis(900), |_| panic!("FFmpeg would hang"));
+    }
+
+    #[test]
+    fn a_node_agrees_on_its_fastest_curve() {
+        let (edge, mut node) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let mut context = SslContext::builder(SslMethod::dtls()).unwrap();
+        context.set_certificate(&node.x509).unwrap();
+        context.set_private_key(&node.key).unwrap();
+        context.set_options(SslOptions::NO_QUERY_MTU);
+        context.set_tlsext_use_srtp(PROFILES).unwrap();
+        context.set_verify_callback(SslVerifyMode::PEER, |_, _| true);
+        // The list of SRS.
+        context.set_groups_list("P-521:P-384:P-256").unwrap();
+        node.context = context.build();
+        let (mut client, mut server) = pair(&edge, &node, &edge.fingerprint);
+        meet(&mut client, &mut server).unwrap();
+        assert_eq!(client.stream.ssl().peer_tmp_key().unwrap().bits(), 256);
+    }
+
+    #[test]
+    fn another_certificate_than_the_announced_is_refused() {
+        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let (mut client, mut server) = pair(&one, &other, &other.fingerprint);
+        assert_eq!(meet(&mut client, &mut server).err(), Some("another certificate than was announced"));
+    }
+
+    /// What GStreamer before 1.26 has.
+    #[test]
+    fn a_client_with_an_rsa_certificate_is_taken() {
+        let other = Certificate::generate().unwrap();
+        let key = PKey::from_rsa(openssl::rsa::Rsa::generate(2_048).unwrap()).unwrap();
+        let one = Certificate::signed_by(key).unwrap();
+        let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
+        assert_eq!(meet(&mut client, &mut server).err(), None);
+    }
+
+    #[test]
+    fn another_edge_goes_on_with_a_certificate() {
+        let one = Certificate::generate().unwrap();
+        let (certificate, key) = one.to_der().unwrap();
+        assert_eq!(Certificate::from_der(&certificate, &key).unwrap().fingerprint, one.fingerprint);
+    }
+}

@@ -1,0 +1,114 @@
+//! The ICE client of one session at a media node.
+
+use super::{
+    core::Mono,
+    dtls::{Certificate, Terms},
+    socket::{Destination, Udp},
+};
+use proto::{
+    NodeId, ServiceId,
+    wire::{
+        sdp::NodeAnswer,
+        stun::{Class, IntegrityKey, Message, Writer, kind},
+    },
+};
+use serde::{Deserialize, Serialize};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use tokio_util::sync::CancellationToken;
+
+/// Until the node has responded, and afterwards. SRS times a session out after 30 s.
+const CONNECT_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const CONSENT_TIMEOUT: Duration = Duration::from_secs(4);
+/// RFC 8445's priority of a host's only candidate.
+const PRIORITY: u32 = (126 << 24) | (0xffff << 8) | 255;
+
+/// One instance of a node.
+pub(crate) type Run = (NodeId, ServiceId);
+
+/// How to reach a session that a node accepted.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct NodeSession {
+    pub(crate) at: SocketAddr,
+    /// The ufrag that the edge gave itself in its offer.
+    pub(crate) ufrag: String,
+    pub(crate) answer: NodeAnswer,
+    /// The SSRCs of a push: audio and video.
+    pub(crate) sources: [Option<u32>; 2],
+}
+
+/// A session that a node accepted, for the thread that connects to it.
+pub(crate) struct NodeLink {
+    pub(crate) run: Run,
+    /// Cancelled when the connection is lost, unless it was replaced.
+    pub(crate) lost: CancellationToken,
+    pub(crate) to: NodeSession,
+    /// The certificate of the edge's offer.
+    pub(in crate::webrtc::gateway) certificate: Arc<Certificate>,
+}
+
+pub(super) struct Node {
+    pub(crate) socket: Arc<Udp>,
+    pub(crate) destination: Destination,
+    pub(crate) lost: CancellationToken,
+    /// The index of its instance in the thread's list.
+    pub(crate) run: usize,
+    username: String,
+    key: IntegrityKey,
+    pub(super) check_at: Mono,
+    pub(crate) received_at: Mono,
+    /// The DTLS parameters, until the node has responded.
+    pub(super) terms: Option<Terms>,
+}
+
+impl Node {
+    /// Opens a socket.
+    pub(crate) fn new(now: Mono, link: &NodeLink, run: usize) -> io::Result<Self> {
+        let socket = Arc::new(Udp::node(link.to.at)?);
+        let terms = Terms {
+            certificate: link.certificate.clone(),
+            active: true,
+            fingerprints: link.to.answer.fingerprints.clone(),
+        };
+        Ok(Self {
+            destination: Destination::Udp { socket: socket.clone(), to: link.to.at, from: None },
+            socket,
+            lost: link.lost.clone(),
+            run,
+            username: format!("{}:{}", link.to.answer.ufrag, link.to.ufrag),
+            key: IntegrityKey::new(&link.to.answer.password),
+            check_at: now,
+            received_at: now,
+            terms: Some(terms),
+        })
+    }
+
+    /// Sends a check if one is due. Returns false after the consent timeout.
+    pub(crate) fn check(&mut self, now: Mono, room: &mut Vec<u8>) -> bool {
+        if now.saturating_sub(self.received_at) >= CONSENT_TIMEOUT {
+            return false;
+        }
+        if now >= self.check_at {
+            self.check_at = now + if self.terms.is_some() { CONNECT_CHECK_INTERVAL } else { CHECK_INTERVAL };
+            let transaction = kit::random::bytes();
+            Writer::binding(Class::Request, &transaction, room)
+                .attribute(kind::USERNAME, self.username.as_bytes())
+                .attribute(kind::PRIORITY, &PRIORITY.to_be_bytes())
+                .attribute(kind::ICE_CONTROLLING, &[0; 8])
+                .attribute(kind::USE_CANDIDATE, &[])
+                .integrity(&self.key)
+                .fingerprint();
+            // A closed port shows at the next receive.
+            self.destination.send(room, room.len());
+        }
+        true
+    }
+
+    /// Takes the response to a check. The first one returns the DTLS parameters.
+    pub(crate) fn answered(&mut self, now: Mono, datagram: &[u8]) -> Option<Terms> {
+        let message = Message::parse(datagram).ok().filter(Message::is_success)?;
+        message.verify(&self.key).ok()?;
+        self.received_at = now;
+        self.terms.take()
+    }
+}

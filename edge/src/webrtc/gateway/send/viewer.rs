@@ -1,0 +1,225 @@
+//! What a WHEP viewer gets: all audio, and the video that [`media::rtp::Sender`] selects.
+
+use super::{Link, ReportTimer, first_sequence, rtp::RtpSender};
+use crate::webrtc::gateway::{
+    core::{Drop, Mono, Pace, SeqNo, Ssrc},
+    feed::Feed,
+};
+use media::{
+    PerTrack,
+    TrackKind::{self, Audio, Video},
+    rtp::{ReportClock, Sender as Selector, SenderOptions},
+};
+use proto::{
+    api::Rendition,
+    traffic::Quality,
+    wire::{
+        rtcp::{Loss, Nack, TransportFeedback},
+        sdp::Format,
+    },
+};
+use std::time::Duration;
+
+/// Audio has one source, so its sequence numbers are the stream's less a constant.
+#[derive(Debug)]
+struct AudioTrack {
+    rtp: RtpSender,
+    first: SeqNo,
+    /// The stream's number of the next packet; `None` before the start.
+    next: Option<u64>,
+    offset: u64,
+}
+
+impl AudioTrack {
+    /// Sends the packet with this number in the stream, if the viewer has passed it. Returns its size.
+    #[inline]
+    fn send(&mut self, now: Mono, feed: &Feed, number: u64, link: &mut Link<'_>) -> Option<usize> {
+        let sequence = number.checked_sub(self.offset).map(SeqNo).filter(|sequence| *sequence >= self.first)?;
+        let packet = feed.stream.packet(Audio, number).filter(|_| Some(number) < self.next)?;
+        self.rtp.send_as(now, link, sequence, packet);
+        Some(packet.payload.len())
+    }
+}
+
+#[derive(Debug)]
+struct VideoTrack {
+    rtp: RtpSender,
+    selector: Selector,
+}
+
+#[derive(Debug)]
+pub(in crate::webrtc::gateway) struct ViewerSender {
+    audio: Option<AudioTrack>,
+    video: Option<VideoTrack>,
+    pace: Pace,
+    report_clock: ReportClock,
+    reports: ReportTimer,
+}
+
+impl ViewerSender {
+    /// Video starts at a keyframe that arrived at `not_before` or later.
+    pub(in crate::webrtc::gateway) fn new(
+        tracks: PerTrack<Option<(Format, Ssrc)>>,
+        pinned: Option<Rendition>,
+        not_before: Option<Mono>,
+    ) -> Self {
+        let audio = tracks.audio.map(|(format, ssrc)| AudioTrack {
+            rtp: RtpSender::new(&format, ssrc),
+            first: first_sequence(),
+            next: None,
+            offset: 0,
+        });
+        let video = tracks.video.map(|(format, ssrc)| {
+            let (rtx, transport_wide) = (format.retransmission.is_some(), format.transport_wide.is_some());
+            let options = SenderOptions { first_index: first_sequence().0, rtx, transport_wide, pinned, not_before };
+            VideoTrack { rtp: RtpSender::new(&format, ssrc), selector: Selector::new(options) }
+        });
+        Self {
+            audio,
+            video,
+            pace: Pace::viewer(),
+            report_clock: ReportClock::default(),
+            reports: ReportTimer::default(),
+        }
+    }
+
+    pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
+        self.pace.refill(now, feed.top_rate());
+        let is_audio_behind = self.send_audio(now, feed, link);
+        self.send_video(now, feed, link) || is_audio_behind
+    }
+
+    fn send_audio(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
+        let Some(audio) = &mut self.audio else { return false };
+        let buffered = feed.stream.sequences(Audio);
+        let Some(mut next) = audio.next.or_else(|| feed.stream.viewer_start(Audio)) else { return false };
+        if audio.next.is_none() {
+            audio.offset = next.saturating_sub(audio.first.0);
+        }
+        // A lagging viewer skips to where a new one would start.
+        if next < buffered.start {
+            let resumed = feed.stream.viewer_start(Audio).unwrap_or(buffered.end);
+            link.batch.dropped.add(Drop::SlowReceiver, resumed - next);
+            next = resumed;
+        }
+        audio.next = Some(next);
+        while next < buffered.end && self.pace.is_open() {
+            audio.next = Some(next + 1);
+            if let Some(len) = audio.send(now, feed, next, link) {
+                self.reports.sent_at = now;
+                self.pace.spend(len);
+            }
+            next += 1;
+        }
+        link.flush();
+        next < buffered.end
+    }
+
+    fn send_video(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
+        let Some(video) = &mut self.video else { return false };
+        while self.pace.is_open()
+            && let Some(outgoing) = video.selector.poll(now, feed.video())
+        {
+            video.rtp.send(now, link, &outgoing);
+            self.reports.sent_at = now;
+            self.pace.spend(outgoing.packet.payload.len());
+        }
+        link.flush();
+        link.batch.dropped.add(Drop::SlowReceiver, video.selector.take_skipped());
+        !self.pace.is_open()
+    }
+
+    pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, (kind, number): (TrackKind, u64), link: &mut Link<'_>) {
+        if let (Audio, Some(audio)) = (kind, &mut self.audio) {
+            audio.send(now, feed, number, link);
+        } else if let (Video, Some(video)) = (kind, &mut self.video)
+            && let Some(outgoing) = video.selector.late(now, number, feed.video())
+        {
+            video.rtp.send(now, link, &outgoing);
+        }
+    }
+
+    pub(super) fn retransmit(&mut self, now: Mono, feed: &Feed, nack: &Nack<'_>, link: &mut Link<'_>) -> u64 {
+        let mut resend = |wire: u16| {
+            if let Some(video) = self.video.as_mut().filter(|video| video.rtp.ssrc == Ssrc(nack.ssrc)) {
+                let outgoing = video.selector.retransmit(now, wire, feed.video())?;
+                video.rtp.send(now, link, &outgoing);
+                return Some(outgoing.packet.payload.len());
+            }
+            let audio = self.audio.as_mut().filter(|audio| audio.rtp.ssrc == Ssrc(nack.ssrc))?;
+            let sequence = SeqNo(audio.next? - audio.offset).latest_before(wire)?;
+            audio.send(now, feed, sequence.0 + audio.offset, link)
+        };
+        let (mut numbers, mut count) = (nack.numbers(), 0);
+        while self.pace.is_open()
+            && let Some(len) = numbers.find_map(&mut resend)
+        {
+            self.pace.spend(len);
+            count += 1;
+        }
+        count
+    }
+
+    #[inline]
+    pub(super) fn report(&mut self, now: Mono, unix: Duration, feed: &Feed, out: &mut Vec<u8>) {
+        if !self.reports.is_due(now) {
+            return;
+        }
+        let unix = self.report_clock.time(unix, feed.stream.clock(Audio));
+        if let Some(audio) = self.audio.as_mut().filter(|audio| audio.rtp.has_sent())
+            && let Some((ntp, time)) = feed.stream.clock(Audio).sender_report(now, unix)
+        {
+            audio.rtp.report(now, (ntp, time.wrapping_ticks(Audio.clock_rate())), out);
+            self.reports.reported(now);
+        }
+        if let Some(video) = self.video.as_mut().filter(|video| video.rtp.has_sent())
+            && let Some(clocks) = video.selector.sender_report(now, unix, feed.video())
+        {
+            video.rtp.report(now, clocks, out);
+            self.reports.reported(now);
+        }
+    }
+
+    pub(super) fn awaits_keyframe(&self) -> bool {
+        self.video.as_ref().is_some_and(|video| !video.selector.has_started())
+    }
+
+    /// What the viewer gets, if there is a choice.
+    pub(in crate::webrtc::gateway) fn rendition(&self, feed: &Feed) -> Option<Rendition> {
+        let rendition = self.video.as_ref()?.selector.rendition();
+        rendition.filter(|name| *name != Rendition::Source || feed.renditions.choices().len() > 1)
+    }
+
+    pub(in crate::webrtc::gateway) fn needs_renditions(&self, feed: &Feed) -> bool {
+        self.video.as_ref().is_some_and(|video| video.selector.needs_renditions(feed.video()))
+    }
+
+    pub(in crate::webrtc::gateway) fn twcc_feedback(
+        &mut self,
+        now: Mono,
+        feed: &Feed,
+        feedback: &TransportFeedback<'_>,
+    ) {
+        if let Some(video) = &mut self.video {
+            video.selector.feedback(now, feedback.arrivals(), feed.video());
+        }
+    }
+
+    /// Takes a report block. Only that of video counts, or of audio in a stream without video. `age` is the time since the viewer's POST.
+    pub(in crate::webrtc::gateway) fn measure(
+        &mut self,
+        now: Mono,
+        feed: &Feed,
+        age: Duration,
+        loss: &Loss,
+    ) -> Quality {
+        match (self.video.as_mut().filter(|video| video.rtp.has_sent()), &mut self.audio) {
+            (Some(video), _) if video.rtp.ssrc == Ssrc(loss.ssrc) => {
+                video.selector.receiver_report(now, loss.fraction, feed.video());
+                video.rtp.meter.take(now, age, Video, loss)
+            }
+            (None, Some(audio)) if audio.rtp.ssrc == Ssrc(loss.ssrc) => audio.rtp.meter.take(now, age, Audio, loss),
+            _ => Quality::default(),
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! Sockets: how they are bound, and batches in and out of them.
+
+use super::{core::DropCounts, outbox::Outbox};
+use crate::cluster::nodes;
+use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSockRef, UdpSocketState};
+use rustix::net::sockopt::{
+    Ipv4PathMtuDiscovery, Ipv6PathMtuDiscovery, set_ip_mtu_discover, set_ipv6_mtu_discover,
+    set_socket_recv_buffer_size_force, set_socket_send_buffer_size_force,
+};
+use socket2::{Domain, Protocol, SockAddr, Socket, Type};
+use std::{
+    io::{
+        IoSliceMut, {self},
+    },
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, UdpSocket},
+    sync::Arc,
+};
+
+/// Bytes that one receive may bring: the kernel joins up to 64 datagrams of one flow.
+pub(super) const CHUNK_BYTES: usize = 64 * 1024;
+/// Bytes of datagrams sent in one call at most: what one IP packet could hold, and the kernel's limit of segmentation.
+pub(super) const SEND_BYTES_MAX: usize = 65_507 - 1_500;
+/// Datagrams waiting at the public sockets, in bytes: 100 ms of 300 Mbit/s. Given if the process may, else what the system allows.
+const PUBLIC_BUFFER_BYTES: usize = 4 * 1024 * 1024;
+/// The same for the socket of one stream towards a media node.
+const NODE_BUFFER_BYTES: usize = 1024 * 1024;
+/// Connections waiting to be accepted.
+const BACKLOG: i32 = 512;
+/// Ports to try when any will do and UDP and TCP must have the same.
+const SAME_PORT_TRIES: usize = 16;
+
+/// A UDP socket with what batching needs to know of it.
+pub(super) struct Udp {
+    pub(super) socket: UdpSocket,
+    state: UdpSocketState,
+    pub(super) is_v4: bool,
+}
+
+impl Udp {
+    fn new(socket: UdpSocket, buffer: usize) -> io::Result<Self> {
+        let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
+        // It asks never to fragment, as QUIC wants. Media packets larger than a tunnel's MTU exist, and a fragment is better than a hole.
+        let is_v4 = socket.local_addr()?.is_ipv4();
+        if is_v4 {
+            set_ip_mtu_discover(&socket, Ipv4PathMtuDiscovery::DONT)?;
+        } else {
+            set_ipv6_mtu_discover(&socket, Ipv6PathMtuDiscovery::DONT)?;
+        }
+        let plain = socket2::SockRef::from(&socket);
+        if set_socket_recv_buffer_size_force(&socket, buffer).is_err() {
+            plain.set_recv_buffer_size(buffer)?;
+        }
+        if set_socket_send_buffer_size_force(&socket, buffer).is_err() {
+            plain.set_send_buffer_size(buffer)?;
+        }
+        Ok(Self { socket, state, is_v4 })
+    }
+
+    /// A socket that talks to one media node only.
+    pub(super) fn node(node: SocketAddr) -> io::Result<Self> {
+        Self::new(nodes::connect(node)?, NODE_BUFFER_BYTES)
+    }
+
+    /// Receives a batch; `Ok(0)` when nothing is there.
+    pub(super) fn receive(&self, batch: &mut Batch) -> io::Result<usize> {
+        let mut rest: &mut [u8] = &mut batch.bytes;
+        let mut slices: [IoSliceMut<'_>; BATCH_SIZE] = std::array::from_fn(|_| {
+            let (chunk, tail) = std::mem::take(&mut rest).split_at_mut(CHUNK_BYTES);
+            rest = tail;
+            IoSliceMut::new(chunk)
+        });
+        match self.state.recv(UdpSockRef::from(&self.socket), &mut slices, &mut batch.metas) {
+            Ok(count) => Ok(count),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(0),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Sends datagrams of `size` bytes each (the last may be shorter) to one address.
+    /// What the kernel does not take is lost, as on any network.
+    pub(super) fn send(&self, bytes: &[u8], size: usize, to: SocketAddr, from: Option<IpAddr>) -> io::Result<()> {
+        let transmit =
+            |contents, segment_size| Transmit { destination: to, ecn: None, contents, segment_size, src_ip: from };
+        let socket = UdpSockRef::from(&self.socket);
+        if bytes.len() <= size {
+            return self.state.try_send(socket, &transmit(bytes, None));
+        }
+        if self.state.max_gso_segments() > 1 {
+            match self.state.try_send(socket, &transmit(bytes, Some(size))) {
+                Ok(()) => return Ok(()),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Err(error),
+                // GSO is unavailable, or the size exceeds the MTU.
+                Err(_) => {}
+            }
+        }
+        let mut result = Ok(());
+        for one in bytes.chunks(size) {
+            let sent = self.state.try_send(UdpSockRef::from(&self.socket), &transmit(one, None));
+            result = result.and(sent);
+        }
+        result
+    }
+}
+
+/// The receive buffer that all of a thread's sockets share.
+pub(super) struct Batch {
+    bytes: Box<[u8]>,
+    metas: [RecvMeta; BATCH_SIZE],
+}
+
+impl Batch {
+    pub(super) fn new() -> Self {
+        Self { bytes: vec![0; CHUNK_BYTES * BATCH_SIZE].into_boxed_slice(), metas: [RecvMeta::default(); BATCH_SIZE] }
+    }
+
+    /// What the last receive brought: bytes of one or more datagrams of one flow, and about them.
+    pub(super) fn received(&mut self, count: usize) -> impl Iterator<Item = (&mut [u8], &RecvMeta)> {
+        let chunks = self.bytes.chunks_exact_mut(CHUNK_BYTES).zip(&self.metas).take(count);
+        chunks.map(|(chunk, meta)| (chunk.get_mut(..meta.len).unwrap_or_default(), meta))
+    }
+}
+
+/// The public sockets of one thread.
+pub(super) struct Public {
+    pub(super) udp: Vec<Arc<Udp>>,
+    pub(super) tcp: Vec<mio::net::TcpListener>,
+}
+
+/// Binds the public sockets of all threads: the same addresses for each, shared out by the kernel.
+///
+/// A wildcard means both families where the machine has both. Nobody else may have the port: the first socket of each address is bound alone.
+pub(super) fn bind(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<(Vec<Public>, Vec<SocketAddr>)> {
+    let mut last = None;
+    for _ in 0..if listen.port() == 0 { SAME_PORT_TRIES } else { 1 } {
+        match bind_once(listen, tcp, threads) {
+            Ok(bound) => return Ok(bound),
+            Err(error) => last = Some(error),
+        }
+    }
+    Err(last.unwrap_or_else(|| io::Error::other("no port was tried")))
+}
+
+fn bind_once(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<(Vec<Public>, Vec<SocketAddr>)> {
+    let first = alone(listen, Type::DGRAM)?;
+    let port = first.local_addr()?.as_socket().map_or(listen.port(), |at| at.port());
+    let mut addresses = vec![SocketAddr::new(listen.ip(), port)];
+    if listen.ip().is_unspecified() {
+        let other = match listen.ip() {
+            IpAddr::V4(_) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
+            IpAddr::V6(_) => IpAddr::V4(Ipv4Addr::UNSPECIFIED),
+        };
+        match alone(SocketAddr::new(other, port), Type::DGRAM) {
+            Ok(_) => addresses.push(SocketAddr::new(other, port)),
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
+            Err(error) => tracing::info!(%error, %other, "the WebRTC port is not open on the other address family"),
+        }
+    }
+    if tcp {
+        for address in &addresses {
+            drop(alone(*address, Type::STREAM)?);
+        }
+    }
+    drop(first);
+    let one = |_| {
+        let udp =
+            addresses.iter().map(|at| Ok(Arc::new(Udp::new(shared(*at, Type::DGRAM)?.into(), PUBLIC_BUFFER_BYTES)?)));
+        let udp = udp.collect::<io::Result<_>>()?;
+        let listeners = addresses.iter().filter(|_| tcp).map(|at| {
+            let socket = shared(*at, Type::STREAM)?;
+            socket.listen(BACKLOG)?;
+            Ok(mio::net::TcpListener::from_std(TcpListener::from(socket)))
+        });
+        Ok(Public { udp, tcp: listeners.collect::<io::Result<_>>()? })
+    };
+    Ok(((0..threads).map(one).collect::<io::Result<_>>()?, addresses))
+}
+
+/// Fails if another process has the address.
+fn alone(at: SocketAddr, kind: Type) -> io::Result<Socket> {
+    let socket = plain(at, kind)?;
+    socket.bind(&SockAddr::from(at))?;
+    Ok(socket)
+}
+
+/// A socket that shares its port with this process's other threads.
+fn shared(at: SocketAddr, kind: Type) -> io::Result<Socket> {
+    let socket = plain(at, kind)?;
+    socket.set_reuse_port(true)?;
+    socket.bind(&SockAddr::from(at))?;
+    socket.set_nonblocking(true)?;
+    Ok(socket)
+}
+
+fn plain(at: SocketAddr, kind: Type) -> io::Result<Socket> {
+    let protocol = if kind == Type::STREAM { Protocol::TCP } else { Protocol::UDP };
+    let socket = Socket::new(Domain::for_address(at), kind, Some(protocol))?;
+    socket.set_reuse_address(kind == Type::STREAM)?;
+    if at.is_ipv6() {
+        socket.set_only_v6(true)?;
+    }
+    Ok(socket)
+}
+
+#[derive(Clone)]
+pub(super) enum Destination {
+    /// `from` is the local address that the receiver knows.
+    Udp {
+        socket: Arc<Udp>,
+        to: SocketAddr,
+        from: Option<IpAddr>,
+    },
+    Tcp(Arc<Outbox>),
+}
+
+impl Destination {
+    /// Sends datagrams of `size` bytes each, the last of which may be shorter. False: some were not taken.
+    pub(super) fn send(&self, bytes: &[u8], size: usize) -> bool {
+        match self {
+            Self::Udp { socket, to, from } => socket.send(bytes, size, *to, *from).is_ok(),
+            Self::Tcp(outbox) => {
+                let mut all = true;
+                bytes.chunks(size.max(1)).for_each(|one| all &= outbox.write(one));
+                all
+            }
+        }
+    }
+
+    /// Datagrams that one call may send.
+    fn most(&self) -> usize {
+        match self {
+            Self::Udp { socket, .. } => socket.state.max_gso_segments(),
+            Self::Tcp(_) => usize::MAX,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Sent {
+    pub(crate) packets: u64,
+    pub(crate) bytes: u64,
+    /// Not taken by the kernel, or by a slow connection.
+    pub(crate) lost: u64,
+}
+
+/// Datagrams of one size for one receiver, which GSO sends in one call. The last may be shorter.
+#[derive(Debug, Default)]
+pub(super) struct DatagramBatch {
+    room: Vec<u8>,
+    size: usize,
+    count: usize,
+    pub(super) sent: Sent,
+    /// Packets that were skipped instead of being added.
+    pub(super) dropped: DropCounts,
+}
+
+impl DatagramBatch {
+    /// Adds a datagram of `len` bytes, which `write` appends. The batch is flushed first if it does not fit.
+    pub(super) fn add(&mut self, destination: &Destination, len: usize, write: impl FnOnce(&mut Vec<u8>)) {
+        let ragged = self.room.len() != self.size * self.count;
+        if self.count > 0
+            && (ragged || len > self.size || self.count >= destination.most() || self.room.len() + len > SEND_BYTES_MAX)
+        {
+            self.flush(destination);
+        }
+        if self.count == 0 {
+            self.size = len;
+        }
+        write(&mut self.room);
+        self.count += 1;
+    }
+
+    pub(super) fn flush(&mut self, destination: &Destination) {
+        if self.count == 0 {
+            return;
+        }
+        if destination.send(&self.room, self.size) {
+            self.sent.packets += self.count as u64;
+            self.sent.bytes += self.room.len() as u64;
+        } else {
+            self.sent.lost += self.count as u64;
+        }
+        self.room.clear();
+        self.count = 0;
+    }
+}

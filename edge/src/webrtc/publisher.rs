@@ -1,0 +1,196 @@
+//! The video of a WHIP publisher that is not forwarded as it arrives: VP8 is converted, and the smaller simulcast layers become renditions.
+
+use super::Webrtc;
+use crate::{
+    renditions::Renditions,
+    sessions::Session,
+    stream::Stream,
+    transcode::{Converter, Transcoder},
+    webrtc::gateway::{Gateway, PublisherUpdate, SidePacket},
+};
+use media::{
+    MediaTime, TrackKind,
+    format::flv::{Demuxer, Tag},
+    rtp::{Clock, Depacketizer, VideoCodec},
+    transcode::{Encoded, Message, VideoFrame},
+};
+use proto::api::{Rendition, RenditionInfo};
+use std::{
+    collections::HashMap,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
+use tokio::{sync::mpsc, time::interval};
+
+const CLOCK_RATE: u32 = TrackKind::Video.clock_rate();
+const TICK_INTERVAL: Duration = Duration::from_millis(500);
+/// Viewers switch at keyframes, and browsers send them only on request.
+const KEYFRAME_INTERVAL: Duration = Duration::from_secs(2);
+/// A layer without packets for this long has been paused by its sender.
+const LAYER_TIMEOUT: Duration = Duration::from_secs(3);
+
+struct Source {
+    depacketizer: Depacketizer,
+    clock: Clock,
+    received_at: Duration,
+    keyframe_at: Duration,
+    /// Known from its first keyframe on, if it is a simulcast layer.
+    info: Option<RenditionInfo>,
+}
+
+struct Video {
+    transcoder: Arc<Transcoder>,
+    gateway: Arc<Gateway>,
+    stream: Stream,
+    session: Arc<Session>,
+    /// By SSRC. The data thread limits their number.
+    sources: HashMap<u32, Source>,
+    /// The converter of VP8, and the source that it is for. Another source has other timestamps.
+    converter: Option<(u32, Converter)>,
+    vp8_size: bytes::Bytes,
+    demuxer: Demuxer,
+}
+
+/// Runs until the publisher's connection has closed.
+pub(super) async fn run(
+    Webrtc { upstream, gateway }: Webrtc,
+    stream: Stream,
+    session: Arc<Session>,
+    codec: VideoCodec,
+    packets: mpsc::Receiver<SidePacket>,
+) {
+    let request_keyframes = async {
+        loop {
+            session.pull_opened.notified().await;
+            gateway.update_publisher(&session, PublisherUpdate::RtmpPullOpened);
+        }
+    };
+    tokio::select! {
+        () = receive_video(upstream.transcoder.clone(), gateway.clone(), stream, session.clone(), codec, packets) => {}
+        () = request_keyframes => {}
+    }
+}
+
+async fn receive_video(
+    transcoder: Arc<Transcoder>,
+    gateway: Arc<Gateway>,
+    stream: Stream,
+    session: Arc<Session>,
+    codec: VideoCodec,
+    mut packets: mpsc::Receiver<SidePacket>,
+) {
+    // Most publishers send one layer of H.264, and never a packet here.
+    let Some(first) = packets.recv().await else { return };
+    let (sources, converter, vp8_size, demuxer) = Default::default();
+    let (mut video, mut ticks) = (
+        Video { transcoder, gateway, stream, session, sources, converter, vp8_size, demuxer },
+        interval(TICK_INTERVAL),
+    );
+    video.receive(codec, &first);
+    loop {
+        let converted = async {
+            match &mut video.converter {
+                Some((_, converter)) => converter.next().await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            (time, tag) = converted => video.forward(time, tag),
+            packet = packets.recv() => match packet {
+                Some(packet) => video.receive(codec, &packet),
+                None => return,
+            },
+            _ = ticks.tick() => video.tick(),
+        }
+    }
+}
+
+impl Video {
+    fn receive(&mut self, codec: VideoCodec, packet: &SidePacket) {
+        let now = self.gateway.now();
+        let new = || Source {
+            depacketizer: Depacketizer::new(codec),
+            clock: Clock::default(),
+            received_at: now,
+            keyframe_at: now,
+            info: None,
+        };
+        let source = self.sources.entry(packet.ssrc).or_insert_with(new);
+        source.received_at = now;
+        source.depacketizer.push(now, &packet.packet());
+        for (ticks, frame) in std::iter::from_fn(|| source.depacketizer.pop(now)).collect::<Vec<_>>() {
+            match codec {
+                VideoCodec::H264 => self.offer_layer(now, packet.ssrc, MediaTime::from_ticks(ticks, CLOCK_RATE), frame),
+                VideoCodec::Vp8 => self.convert(packet.ssrc, MediaTime::from_ticks(ticks, CLOCK_RATE), frame),
+            }
+        }
+    }
+
+    fn offer_layer(&mut self, now: Duration, ssrc: u32, time: MediaTime, frame: VideoFrame) {
+        let taken: Vec<_> = self
+            .sources
+            .iter()
+            .filter(|(other, _)| **other != ssrc)
+            .filter_map(|(_, other)| Some(other.info?.name))
+            .collect();
+        let Some(source) = self.sources.get_mut(&ssrc) else { return };
+        source.clock.arrive(now, time);
+        if frame.keyframe {
+            source.keyframe_at = now;
+            source.info = frame.dimensions().map(name_layer).filter(|info| !taken.contains(&info.name));
+        }
+        let hub = Renditions::hub(&self.stream);
+        if let Some((hub, info)) =
+            hub.filter(|hub| self.session.is_on_air() && !hub.has_ladder.load(Relaxed)).zip(source.info)
+        {
+            hub.send(|| Some(Message::Frame { rendition: info.name, delay: source.clock.age(now, time), frame }));
+        }
+    }
+
+    fn convert(&mut self, ssrc: u32, time: MediaTime, VideoFrame { keyframe, data, .. }: VideoFrame) {
+        self.session.activity.media_received();
+        self.session.probe.with(|inspector, now| inspector.unsupported(now, TrackKind::Video, "VP8", time, data.len()));
+        // Browsers change the size with their bandwidth, and each needs a new process. A keyframe has it at this offset (RFC 6386, section 9.1).
+        if let Some(size) = data.get(6..10).filter(|_| keyframe) {
+            self.vp8_size = size.to_vec().into();
+        }
+        let mut frame = Encoded::in_band(TrackKind::Video, "VP8", (time, time), data);
+        (frame.keyframe, frame.config) = (keyframe, self.vp8_size.clone());
+        self.converter.take_if(|(source, _)| *source != ssrc);
+        let new =
+            || (ssrc, Converter::new(self.transcoder.clone(), &self.stream, self.session.clone(), TrackKind::Video));
+        self.converter.get_or_insert_with(new).1.push(&frame);
+    }
+
+    fn forward(&mut self, time: MediaTime, tag: Tag) {
+        if let Some(frame) = self.demuxer.push(tag).as_ref().and_then(VideoFrame::from_frame) {
+            self.gateway
+                .update_publisher(&self.session, PublisherUpdate::Converted(time.wrapping_ticks(CLOCK_RATE), frame));
+        }
+    }
+
+    fn tick(&mut self) {
+        let now = self.gateway.now();
+        self.sources.retain(|_, source| now.saturating_sub(source.received_at) < LAYER_TIMEOUT);
+        self.converter.take_if(|(source, _)| !self.sources.contains_key(source));
+        let is_watched = Renditions::hub(&self.stream).is_some_and(|hub| hub.is_watched());
+        for (ssrc, source) in &self.sources {
+            let is_due = match &self.converter {
+                Some((source, converter)) => source == ssrc && !converter.is_running(),
+                None => is_watched && now.saturating_sub(source.keyframe_at) >= KEYFRAME_INTERVAL,
+            };
+            if is_due || source.depacketizer.needs_keyframe() {
+                self.gateway.update_publisher(&self.session, PublisherUpdate::Keyframe(*ssrc));
+            }
+        }
+        let mut layers: Vec<_> = self.sources.values().filter_map(|source| source.info).collect();
+        layers.sort_by_key(|layer| layer.name);
+        self.session.probe.with(|inspector, _| inspector.conversions.layers = layers);
+    }
+}
+
+/// A layer goes by the name of the nearest preset.
+fn name_layer((width, height): (u32, u32)) -> RenditionInfo {
+    let distance = |name: &Rendition| name.short_side().map_or(u32::MAX, |side| side.abs_diff(width.min(height)));
+    RenditionInfo { name: Rendition::ALL.into_iter().min_by_key(distance).unwrap_or(Rendition::P144), width, height }
+}

@@ -1,0 +1,80 @@
+//! The feed of a stream's WHEP viewers. It outlasts a change of publisher, and takes its input by the current one's protocol.
+
+mod bridge;
+mod opus;
+mod renditions;
+
+use super::{Webrtc, gateway::FeedId, node::WebrtcPull};
+use crate::{
+    rtmp::Watched,
+    stream::{Child, LINGER, Origin, State, Stream},
+    upstream::Pull,
+};
+use proto::{fleet::Placement, session::Protocol};
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+
+/// How long before its placement a publisher's first keyframe may have arrived here.
+const PLACEMENT_DELAY_MAX_MS: u64 = 500;
+
+#[derive(Debug)]
+pub(super) struct WhepFeed {
+    pub(super) id: FeedId,
+}
+
+/// The packets of a WHIP publisher are forwarded. Other streams are bridged from the RTMP pull, whose timestamps are the encoder's.
+fn is_forwarded(at: &Placement) -> bool {
+    at.protocol == Protocol::Webrtc
+}
+
+impl Child for WhepFeed {
+    type Context = Webrtc;
+    const LINGER: Duration = LINGER;
+
+    fn new(webrtc: &Webrtc, stream: &Stream) -> Self {
+        Self { id: webrtc.gateway.open_feed(stream.id()) }
+    }
+
+    async fn run(&self, webrtc: Webrtc, stream: Stream, stop: CancellationToken) {
+        let renditions = stop.run_until_cancelled(renditions::follow(&webrtc, &stream, self.id));
+        tokio::join!(self.fill(&webrtc, &stream, &stop), renditions);
+        // A later write would open it again.
+        webrtc.gateway.close_feed(self.id);
+    }
+}
+
+impl WhepFeed {
+    async fn fill(&self, webrtc: &Webrtc, stream: &Stream, stop: &CancellationToken) {
+        let (mut state, mut is_successor) = (stream.state(), false);
+        loop {
+            let live = stop.run_until_cancelled(state.wait_for(|state| state.live().is_some())).await;
+            let Some(at) = live.and_then(|state| state.ok()?.live().cloned()) else { return };
+            let differs = |state: &State| state.live().is_some_and(|now| is_forwarded(now) != is_forwarded(&at));
+            let switch = stop.child_token();
+            let input = async {
+                if is_forwarded(&at) {
+                    return Pull::run(
+                        &webrtc.upstream,
+                        stream,
+                        WebrtcPull::new(webrtc.clone(), self.id),
+                        switch.clone(),
+                    )
+                    .await;
+                }
+                let mut watched = Watched::new(&webrtc.upstream, stream, Origin::Node);
+                if is_successor {
+                    // Viewers have had the buffered frames of the earlier publisher. The placement's time comes from another host's clock.
+                    let latest_ms = kit::clock::unix_ms().saturating_sub(PLACEMENT_DELAY_MAX_MS);
+                    watched.media.set_not_before(at.since_ms.min(latest_ms));
+                }
+                switch.run_until_cancelled(bridge::run(webrtc, stream, &mut watched.media, self.id)).await;
+            };
+            let changed = async {
+                switch.run_until_cancelled(state.wait_for(differs)).await;
+                switch.cancel();
+            };
+            tokio::join!(Box::pin(input), changed);
+            is_successor = true;
+        }
+    }
+}

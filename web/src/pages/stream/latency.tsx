@@ -1,0 +1,34 @@
+/** How far behind a stream's HLS viewers are. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { Latency, Stream, UpdateStream } from "../../api/schema";
+import { studio } from "../../text/studio";
+import { useSite } from "../../ui/site";
+
+const CHOICES: readonly Latency[] = ["low", "mobile", "standard"];
+
+export function LatencyField({ latency }: Pick<Stream, "latency">): JSX.Element | null {
+  const text = studio.settings.latency;
+  const { default_latency } = useSite();
+  const [chosen, setChosen] = useState<string>(latency ?? "");
+  // An older control-api has no such setting.
+  if (!default_latency) return null;
+  return (
+    <label>
+      {text.title}
+      <select name="latency" value={chosen} onChange={(event) => setChosen(event.currentTarget.value)}>
+        <option value="">{text.useDefault(text[default_latency])}</option>
+        {CHOICES.map((name) => (
+          <option key={name} value={name}>
+            {text[name]}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+export function latencyOf(form: HTMLFormElement): Pick<UpdateStream, "latency"> {
+  const chosen = new FormData(form).get("latency");
+  return chosen === null ? {} : { latency: CHOICES.find((name) => name === chosen) ?? null };
+}
