@@ -36,6 +36,7 @@ nav:
       - Runbooks: runbooks/README.md
   - Protocols:
       - WebRTC, WHIP and WHEP: webrtc.md
+      - Encoders: encoders.md
       - RTMP: rtmp.md
       - SRT: srt.md
       - Transcoding: transcoding.md
