@@ -18,6 +18,7 @@ mod flv;
 mod judge;
 mod lab;
 mod low_latency;
+mod nodes;
 mod page;
 pub mod players;
 mod programme;

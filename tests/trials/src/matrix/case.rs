@@ -174,6 +174,8 @@ pub(crate) enum Check {
     Still,
     Shape,
     Delivery,
+    FrozenNode,
+    Overload,
 }
 
 impl Check {
@@ -197,6 +199,8 @@ impl Check {
             Self::Still => "still",
             Self::Shape => "shape",
             Self::Delivery => "delivery",
+            Self::FrozenNode => "frozen node",
+            Self::Overload => "overload",
         }
     }
 }

@@ -52,6 +52,7 @@ pub(crate) fn all(commands: &[Command]) -> Vec<Case> {
         reconnects(),
         dropouts(),
         connections(),
+        troubled_nodes(),
         vec![long()],
     ]
     .concat()
@@ -317,6 +318,17 @@ fn connections() -> Vec<Case> {
         rtmp("round-robin", "HLS requests alternate between edges").check(Check::Segments),
     ];
     cases.map(|case| case.only(&[Flv]).window(4..8)).into()
+}
+
+/// HLS and the recording do not pass through a node, so they must have every frame.
+fn troubled_nodes() -> Vec<Case> {
+    let cases = [
+        rtmp("frozen-node", "the stream's node freezes for 4 s")
+            .only(&[LlHls, Hls, Recording, Mp4])
+            .check(Check::FrozenNode),
+        rtmp("overload", "ten busy threads per core").only(&[Recording, Mp4]).check(Check::Overload),
+    ];
+    cases.map(|case| case.window(4..18).setting(Setting::Alone)).into()
 }
 
 /// Drift and rare stalls show only over minutes. The noise makes the encoder use its bitrate.

@@ -7,7 +7,7 @@ use super::{
     ffmpeg, flv,
     judge::{self, Expected, Fault, Playback, Verdict},
     lab::{Stream, poll},
-    low_latency,
+    low_latency, nodes,
     viewers::{Capture, Schedule, capture_file, finish_recording, in_browser, trace},
 };
 use crate::media::{self, PlayOptions};
@@ -47,6 +47,8 @@ pub(crate) async fn while_live(
         Check::Still => still_viewer(stream, schedule).await,
         Check::Delivery => delivery(stream, schedule).await,
         Check::Continuity => continuity(stream, schedule).await,
+        Check::FrozenNode => nodes::freeze(stream, schedule).await,
+        Check::Overload => nodes::overload(stream, schedule).await,
         Check::Health => {
             let health = async || compare_warnings(&stream.get("/health").await?, stream.case.warnings);
             eventually(schedule.end, HEALTH_TIMEOUT, health).await
@@ -132,6 +134,8 @@ pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Playe
         | Check::Rendition
         | Check::Still
         | Check::Delivery
+        | Check::FrozenNode
+        | Check::Overload
         | Check::Segments => {
             anyhow::bail!("this check needs a live stream")
         }

@@ -12,6 +12,7 @@ use proto::{api::CreateStream, stream::Visibility};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::{
+    collections::BTreeMap,
     net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
@@ -28,6 +29,8 @@ pub(crate) struct Lab<'a> {
     cluster: &'a Cluster,
     accounts: Mutex<Option<Accounts>>,
     pub(crate) browser: &'a Browser,
+    /// The process ID of each service, by name.
+    pub(crate) processes: BTreeMap<String, u32>,
     /// The repository.
     pub(crate) root: &'a Path,
     pub(crate) http: reqwest::Client,
@@ -39,11 +42,14 @@ pub(crate) struct Lab<'a> {
 }
 
 impl<'a> Lab<'a> {
-    pub(crate) fn new(cluster: &'a Cluster, browser: &'a Browser, root: &'a Path) -> anyhow::Result<Self> {
+    pub(crate) fn new(cluster: &'a mut Cluster, browser: &'a Browser, root: &'a Path) -> anyhow::Result<Self> {
+        let processes = cluster.children().running().into_iter().map(|(name, pid)| (name.to_owned(), pid)).collect();
+        let cluster = &*cluster;
         Ok(Self {
             cluster,
             accounts: Mutex::default(),
             browser,
+            processes,
             root,
             http: reqwest::Client::builder().no_proxy().read_timeout(READ_TIMEOUT).build()?,
             origin: cluster.origin(),
