@@ -243,7 +243,7 @@ async fn measure_backlogs(ports: &Ports) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Ends the sessions of edges that are gone. Every control node watches; a lease only saves telling the same twice. With Redis away nobody is judged.
+/// Ends the sessions of edges that are gone. Every control node watches; a lease only saves telling the same twice. No edge is judged without Redis, or while this host is cut off.
 async fn end_edges(ports: &Ports, seen: &Mutex<Leases>) -> Result<(), Failure> {
     let holding = ports.sessions.edges();
     let signs = match signs(ports).await {
@@ -253,6 +253,9 @@ async fn end_edges(ports: &Ports, seen: &Mutex<Leases>) -> Result<(), Failure> {
             return Err(error);
         }
     };
+    if ports.health.is_isolated(clock::unix_ms()) {
+        seen.lock().blind(clock::unix_ms());
+    }
     let gone = seen.lock().judge(&holding, &signs, clock::unix_ms());
     if gone.is_empty() || !ports.lease("edges", EDGES_LEASE).await {
         return Ok(());

@@ -113,6 +113,11 @@ impl Health {
         self.others_are_up = others_are_up;
     }
 
+    /// The node's silence so far proves nothing, because this control-api was cut off itself.
+    pub fn forget_silence(&mut self, now_ms: u64) {
+        self.missing_since = self.missing_since.map(|_| now_ms);
+    }
+
     /// Says whether this process judges the node. One that takes over begins with the state that the other judged.
     pub fn judge(&mut self, judges: bool) {
         if judges && !self.judges {
@@ -143,7 +148,7 @@ impl Health {
             Input::Checked(good) => self.checked = good,
             Input::Stale(left) => self.stale = left,
             Input::JudgedElsewhere(state, service) => self.judged_elsewhere(state, service),
-            Input::Disconnected => self.missing_since = self.missing_since.map(|_| now_ms),
+            Input::Disconnected => self.forget_silence(now_ms),
             Input::Tick => {}
         }
         if settles && self.judges {

@@ -3,7 +3,7 @@
 
 use super::{
     controls::Controls,
-    health::{Health, Input, Output},
+    health::{Health, Input, Output, Witness},
 };
 use parking_lot::Mutex;
 use proto::{
@@ -12,7 +12,7 @@ use proto::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::{AtomicBool, AtomicU64, Ordering},
 };
 use tokio::sync::Notify;
 
@@ -23,6 +23,8 @@ const PROBE_UNEASY_MS: u64 = 250;
 /// How long edges have to take their publishers from a lost node to another: what is left is ended then, and every so often again, since something may
 /// have come late.
 pub const END_AFTER_MS: u64 = 5_000;
+/// Two heartbeat intervals, which is less than any verdict takes that rests on silence alone.
+const CONTACT_TIMEOUT_MS: u64 = 10_000;
 
 /// Work on a node; one of each kind at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,6 +63,8 @@ pub struct HealthTable {
     /// Something changed: the membership is to be written, or a node probed.
     pub wake: Notify,
     dirty: AtomicBool,
+    /// When a packet last arrived from any node or edge.
+    contact_ms: AtomicU64,
     writing: tokio::sync::Mutex<()>,
 }
 
@@ -71,6 +75,7 @@ impl HealthTable {
             controls,
             wake: Notify::new(),
             dirty: AtomicBool::new(true),
+            contact_ms: AtomicU64::new(0),
             writing: tokio::sync::Mutex::default(),
         }
     }
@@ -85,6 +90,17 @@ impl HealthTable {
         self.nodes.lock().get(node).and_then(|entry| entry.health.service().cloned())
     }
 
+    /// Whether nothing has been heard of any node or edge lately. Their silence is then more likely a fault of this host's network.
+    pub fn is_isolated(&self, now_ms: u64) -> bool {
+        let contact_ms = self.contact_ms.load(Ordering::Relaxed);
+        contact_ms > 0 && now_ms.saturating_sub(contact_ms) >= CONTACT_TIMEOUT_MS && !self.nodes.lock().is_empty()
+    }
+
+    /// Records that a node or an edge was heard.
+    fn record_contact(&self, now_ms: u64) {
+        self.contact_ms.fetch_max(now_ms, Ordering::Relaxed);
+    }
+
     /// A hook of a node: a sign of life. Costs no round trip; other control nodes hear of it within a second.
     pub fn hook(&self, node: &NodeId, service: &ServiceId, now_ms: u64) {
         let mut nodes = self.nodes.lock();
@@ -93,6 +109,7 @@ impl HealthTable {
             return;
         }
         (entry.hooked_ms, entry.alive_ms) = (now_ms, now_ms);
+        self.record_contact(now_ms);
         let outputs = entry.health.step(Input::Hook(service.clone()), now_ms);
         if outputs.contains(&Output::Probe) {
             entry.due_ms = now_ms;
@@ -118,11 +135,15 @@ impl HealthTable {
 
     /// Feeds one node's machine; what is to be done comes back, with how long ago the node was alive last, in milliseconds.
     pub fn step(&self, node: &NodeId, input: Input, now_ms: u64) -> (Vec<Output>, Option<u64>) {
+        let is_isolated = self.is_isolated(now_ms);
         let mut nodes = self.nodes.lock();
         let is_up = |(other, entry): &(&NodeId, &Entry)| *other != node && entry.health.state() == NodeState::Up;
         let (up, all) = (nodes.iter().filter(is_up).count(), nodes.len());
         let Some(entry) = nodes.get_mut(node) else { return (Vec::new(), None) };
         entry.health.compare(2 * up >= all);
+        if is_isolated {
+            entry.health.forget_silence(now_ms);
+        }
         let before = entry.alive_ms;
         let alive = match &input {
             Input::Heartbeat(_) | Input::RelayedHeartbeat(_) | Input::Report(_, _, ProbeOutcome::Answered) => true,
@@ -136,6 +157,9 @@ impl HealthTable {
         };
         if alive {
             entry.alive_ms = now_ms;
+        }
+        if alive || matches!(input, Input::Report(Witness::Edge(_), ..) | Input::Report(_, _, ProbeOutcome::Refused)) {
+            self.record_contact(now_ms);
         }
         let outputs = entry.health.step(input, now_ms);
         for output in &outputs {
@@ -294,6 +318,35 @@ mod tests {
             table.step(&node, Input::JudgedElsewhere(NodeState::Up, Some(service.clone())), 2_000);
         }
         assert_eq!(table.run_of(&node), Some(new));
+    }
+
+    /// Two nodes that were up at 1 s. Until 30 s, the first is silent and the second does what `second` says.
+    fn state_of_silent_node(second: impl Fn(u64) -> ProbeOutcome) -> NodeState {
+        let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
+        let (nodes, service) = (["n1", "n2"].map(|id| NodeId::parse(id).unwrap()), ServiceId::parse("run1").unwrap());
+        let probed = |met| Input::Report(Witness::Prober, service.clone(), met);
+        for node in &nodes {
+            table.ensure(node);
+            table.take_on(node, true, 0);
+            for input in [Input::Heartbeat(service.clone()), Input::Checked(true), probed(ProbeOutcome::Answered)] {
+                table.step(node, input, 1_000);
+            }
+            assert_eq!(table.state(node), Some(NodeState::Up));
+        }
+        for now_ms in (2_000..=30_000).step_by(1_000) {
+            for (node, met) in nodes.iter().zip([ProbeOutcome::Silent, second(now_ms)]) {
+                table.step(node, probed(met), now_ms);
+            }
+        }
+        table.state(&nodes[0]).unwrap()
+    }
+
+    #[test]
+    fn silence_is_no_verdict_while_everything_is_silent() {
+        assert_eq!(state_of_silent_node(|_| ProbeOutcome::Answered), NodeState::Down);
+        assert_eq!(state_of_silent_node(|_| ProbeOutcome::Silent), NodeState::Suspect);
+        let returns = |now_ms| if now_ms < 25_000 { ProbeOutcome::Silent } else { ProbeOutcome::Answered };
+        assert_eq!(state_of_silent_node(returns), NodeState::Suspect, "the silence counts from the return");
     }
 
     #[test]
