@@ -103,7 +103,7 @@ impl App {
             .bind(listen)
             .with_context(|| format!("cannot listen on {listen}"))?;
         let address = server.addrs().first().copied().context("a bound server has an address")?;
-        let listener = Rtmp::bind(&config.media).await?;
+        let listener = Rtmp::bind(&config.media)?;
         let (rtmp, webrtc) = (listener.bound, gateway.addresses.clone());
         let start = |at| {
             srt::Listener::start(at, broker, &config.srt)
@@ -266,7 +266,9 @@ impl Background {
         let mut tasks = Tasks::default();
         let stop = tasks.token();
         let mut feed = Feed::new(kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());
-        // Whoever serves knows what there is, if Redis does.
+        crate::cluster::clock::check(cluster).await;
+        tasks.spawn("clock", crate::cluster::clock::run(cluster.clone(), stop.clone()));
+        // The replica is filled before the first request, if Redis is available.
         feed.first().await;
         cluster.peers.refresh().await;
         tasks.spawn("peers", cluster.peers.clone().run(stop.clone()));

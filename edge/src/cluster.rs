@@ -1,5 +1,6 @@
 //! This edge as a member of the cluster: its identity, its clients for Redis and control-api, and what it knows of the other members.
 
+pub(crate) mod clock;
 pub mod control;
 pub(crate) mod drain;
 pub(crate) mod load;

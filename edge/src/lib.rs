@@ -22,6 +22,7 @@ mod renditions;
 mod reports;
 pub mod rtmp;
 pub mod sessions;
+mod socket;
 pub mod srt;
 mod stream;
 mod subscription;

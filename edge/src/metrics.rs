@@ -64,6 +64,7 @@ kit::metrics! {
         streams: IntGauge("keystone_edge_streams", "Stream actors running."),
         sessions: IntGauge("keystone_edge_sessions", "WebRTC, RTMP, SRT and HTTP-FLV sessions opened here that still run."),
         publishers: IntGauge("keystone_edge_publishers", "Those of `keystone_edge_sessions` that publish."),
+        clock_correction: IntGauge("keystone_edge_clock_correction_seconds", "What the edge adds to its host's wrong clock; normally 0."),
         abandoned: IntCounter("keystone_edge_abandoned_sessions_total",
             "Sessions ended at once because the client disconnected before the answer."),
         events_missed: IntCounter("keystone_edge_events_missed_total",

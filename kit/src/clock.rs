@@ -1,9 +1,25 @@
 //! The wall clock, in the units the rest of Keystone uses. Cores take these numbers as inputs.
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{
+    sync::atomic::{AtomicI64, Ordering},
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+static CORRECTION_MS: AtomicI64 = AtomicI64::new(0);
+
+/// What this process adds to its host's clock.
+pub fn correction_ms() -> i64 {
+    CORRECTION_MS.load(Ordering::Relaxed)
+}
+
+pub fn set_correction_ms(correction_ms: i64) {
+    CORRECTION_MS.store(correction_ms, Ordering::Relaxed);
+}
 
 /// Since 1970. Zero on a machine whose clock is set before that.
 pub fn since_epoch() -> Duration {
-    SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
+    let (host, correction_ms) = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(), correction_ms());
+    let correction = Duration::from_millis(correction_ms.unsigned_abs());
+    if correction_ms < 0 { host.saturating_sub(correction) } else { host.saturating_add(correction) }
 }
 
 /// Unix seconds.

@@ -41,6 +41,9 @@ pub struct Bound {
     pub tls: Option<SocketAddr>,
 }
 
+/// Connections that wait to be accepted.
+const BACKLOG: i32 = 1_024;
+
 /// Bound ports, not yet accepting.
 pub struct Rtmp {
     /// Also when a port was 0.
@@ -53,15 +56,15 @@ proto::debug_fields!(Rtmp { bound });
 
 impl Rtmp {
     /// Binds what the settings ask for.
-    pub async fn bind(media: &MediaSettings) -> anyhow::Result<Self> {
+    pub fn bind(media: &MediaSettings) -> anyhow::Result<Self> {
         let plain = match media.rtmp {
-            Some(at) => Some(listen("EDGE_RTMP_LISTEN", at).await?),
+            Some(at) => Some(listen("EDGE_RTMP_LISTEN", at)?),
             None => None,
         };
         let tls = match &media.rtmps {
             Some(rtmps) => {
                 let config = kit::tls::server_config(&rtmps.cert, &rtmps.key).map_err(anyhow::Error::msg)?;
-                let listener = listen("EDGE_RTMPS_LISTEN", rtmps.listen).await?;
+                let listener = listen("EDGE_RTMPS_LISTEN", rtmps.listen)?;
                 Some((listener, TlsAcceptor::from(Arc::new(config))))
             }
             None => None,
@@ -111,8 +114,16 @@ impl Rtmp {
     }
 }
 
-async fn listen(name: &str, at: SocketAddr) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(at).await.with_context(|| format!("cannot listen on {at} ({name}; `off` switches it off)"))
+fn listen(name: &str, at: SocketAddr) -> anyhow::Result<TcpListener> {
+    let bind = || {
+        let (socket, at) = crate::socket::dual_stack(at, socket2::Type::STREAM)?;
+        socket.set_reuse_address(true)?;
+        socket.set_nonblocking(true)?;
+        socket.bind(&at.into())?;
+        socket.listen(BACKLOG)?;
+        TcpListener::from_std(socket.into())
+    };
+    bind().with_context(|| format!("cannot listen on {at} ({name}; `off` switches it off)"))
 }
 
 async fn accept(listener: Option<&TcpListener>) -> std::io::Result<(tokio::net::TcpStream, SocketAddr)> {

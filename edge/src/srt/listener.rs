@@ -11,7 +11,7 @@ use super::{
     shard::{Shard, Shared},
     socket::{Room, Socket, Train},
 };
-use crate::{broker::Broker, cluster::replica::Secrets, config::SrtSettings};
+use crate::{broker::Broker, cluster::replica::Secrets, config::SrtSettings, socket::dual_stack};
 use kit::{
     permits::{Most, Permits},
     rate::{ClientRates, Rate},
@@ -92,25 +92,19 @@ impl Listener {
 
 /// Sockets on one port. The first takes it for this process alone; then the others join it.
 fn bind(at: SocketAddr, count: usize) -> io::Result<(Vec<UdpSocket>, SocketAddr)> {
-    let make = || -> io::Result<socket2::Socket> {
-        let socket = socket2::Socket::new(socket2::Domain::for_address(at), socket2::Type::DGRAM, None)?;
-        if at.is_ipv6() {
-            socket.set_only_v6(false)?;
-        }
-        Ok(socket)
-    };
-    let first = make()?;
-    first.bind(&at.into())?;
+    let (first, mut bound) = dual_stack(at, socket2::Type::DGRAM)?;
+    first.bind(&bound.into())?;
     first.set_reuse_port(true)?;
     let first = UdpSocket::from(first);
-    let address = first.local_addr()?;
+    bound.set_port(first.local_addr()?.port());
     let mut sockets = vec![first];
     for _ in 1..count {
-        let socket = make()?;
+        let (socket, _) = dual_stack(bound, socket2::Type::DGRAM)?;
         socket.set_reuse_port(true)?;
-        socket.bind(&address.into())?;
+        socket.bind(&bound.into())?;
         sockets.push(socket.into());
     }
+    let address = SocketAddr::new(at.ip(), bound.port());
     Ok((sockets, address))
 }
 
@@ -198,7 +192,7 @@ impl Dispatcher {
             let what = if garbage { Unwanted::Garbage } else { Unwanted::NoConnection };
             return self.discard(what);
         }
-        if !self.answers.borrow_mut().take(train.from.ip(), self.shard.now()) {
+        if !self.answers.borrow_mut().take(train.from.ip().to_canonical(), self.shard.now()) {
             self.shard.drops.count(DropReason::Budget);
             return self.shard.metrics.shaken("budget");
         }
@@ -234,7 +228,7 @@ impl Dispatcher {
                 return self.reply(train, &rejection(conclusion, reason));
             }
         };
-        let Ok(permit) = self.permits.acquire(Some(train.from.ip())) else {
+        let Ok(permit) = self.permits.acquire(Some(train.from.ip().to_canonical())) else {
             self.shard.metrics.shaken("no_room");
             return self.reply(train, &rejection(conclusion, reject::NO_ROOM));
         };

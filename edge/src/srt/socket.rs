@@ -1,5 +1,6 @@
 //! UDP in bursts: many datagrams a system call, in and out.
 
+use crate::socket::{allow_fragments, send_batch};
 use quinn_udp::{RecvMeta, Transmit, UdpSocketState};
 use std::{
     io::{
@@ -71,6 +72,7 @@ impl Socket {
     /// Takes a bound socket.
     pub(super) fn new(socket: UdpSocket) -> io::Result<Self> {
         let state = UdpSocketState::new((&socket).into())?;
+        allow_fragments(&socket)?;
         // A smaller queue loses bursts, which SRT repairs: no reason not to start.
         for failed in [
             state.set_recv_buffer_size((&socket).into(), QUEUE_BYTES),
@@ -120,7 +122,7 @@ impl Socket {
         for part in bytes.chunks(stride.saturating_mul(segments)) {
             let segment_size = (part.len() > stride).then_some(stride);
             let transmit = Transmit { destination: to, ecn: None, contents: part, segment_size, src_ip: local };
-            if let Err(error) = self.state.try_send((&self.io).into(), &transmit) {
+            if let Err(error) = send_batch(&self.state, &self.io, &transmit) {
                 sent.lost += part.len().div_ceil(stride);
                 sent.refused |= error.kind() == ErrorKind::ConnectionRefused;
             }

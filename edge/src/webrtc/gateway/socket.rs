@@ -1,12 +1,12 @@
 //! Sockets: how they are bound, and batches in and out of them.
 
 use super::{core::DropCounts, outbox::Outbox};
-use crate::cluster::nodes;
-use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSockRef, UdpSocketState};
-use rustix::net::sockopt::{
-    Ipv4PathMtuDiscovery, Ipv6PathMtuDiscovery, set_ip_mtu_discover, set_ipv6_mtu_discover,
-    set_socket_recv_buffer_size_force, set_socket_send_buffer_size_force,
+use crate::{
+    cluster::nodes,
+    socket::{allow_fragments, send_batch},
 };
+use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSockRef, UdpSocketState};
+use rustix::net::sockopt::{set_socket_recv_buffer_size_force, set_socket_send_buffer_size_force};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 use std::{
     io::{
@@ -39,13 +39,8 @@ pub(super) struct Udp {
 impl Udp {
     fn new(socket: UdpSocket, buffer: usize) -> io::Result<Self> {
         let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
-        // It asks never to fragment, as QUIC wants. Media packets larger than a tunnel's MTU exist, and a fragment is better than a hole.
+        allow_fragments(&socket)?;
         let is_v4 = socket.local_addr()?.is_ipv4();
-        if is_v4 {
-            set_ip_mtu_discover(&socket, Ipv4PathMtuDiscovery::DONT)?;
-        } else {
-            set_ipv6_mtu_discover(&socket, Ipv6PathMtuDiscovery::DONT)?;
-        }
         let plain = socket2::SockRef::from(&socket);
         if set_socket_recv_buffer_size_force(&socket, buffer).is_err() {
             plain.set_recv_buffer_size(buffer)?;
@@ -79,26 +74,12 @@ impl Udp {
     /// Sends datagrams of `size` bytes each (the last may be shorter) to one address.
     /// What the kernel does not take is lost, as on any network.
     pub(super) fn send(&self, bytes: &[u8], size: usize, to: SocketAddr, from: Option<IpAddr>) -> io::Result<()> {
-        let transmit =
-            |contents, segment_size| Transmit { destination: to, ecn: None, contents, segment_size, src_ip: from };
-        let socket = UdpSockRef::from(&self.socket);
-        if bytes.len() <= size {
-            return self.state.try_send(socket, &transmit(bytes, None));
-        }
-        if self.state.max_gso_segments() > 1 {
-            match self.state.try_send(socket, &transmit(bytes, Some(size))) {
-                Ok(()) => return Ok(()),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Err(error),
-                // GSO is unavailable, or the size exceeds the MTU.
-                Err(_) => {}
-            }
-        }
-        let mut result = Ok(());
-        for one in bytes.chunks(size) {
-            let sent = self.state.try_send(UdpSockRef::from(&self.socket), &transmit(one, None));
-            result = result.and(sent);
-        }
-        result
+        let segment_size = (bytes.len() > size).then_some(size);
+        send_batch(
+            &self.state,
+            &self.socket,
+            &Transmit { destination: to, ecn: None, contents: bytes, segment_size, src_ip: from },
+        )
     }
 }
 

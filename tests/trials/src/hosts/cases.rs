@@ -17,9 +17,6 @@ const fn expected(check: &'static str, reason: &'static str) -> ExpectedFailure 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
     expected("new streams go live when a node's hooks fail", "stays offline"),
     expected("a new WHEP viewer plays when its node's hooks fail", "no video"),
-    expected("an edge with a wrong clock works or is not ready", "it is ready, and its WHEP viewer gets no video"),
-    expected("the doctor finds an edge's wrong clock", "no skew detected"),
-    expected("an encoder outlasts a cut to the stores", "it was disconnected when control-api returned"),
     expected("the balancer retries requests to a silent edge", "requests failed"),
     expected("a distant edge fetches a stream once", "times its bitrate"),
     expected("HTTP-FLV at a distant edge survives 1% loss", "of the frames arrive"),
@@ -28,9 +25,6 @@ pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
     expected("the watch page soon falls back to HLS", "later than by WebRTC"),
     expected("the studio reports a blocked network", "it is still going live"),
     expected("a stream is not live before its publisher connects", "it is listed as live"),
-    expected("RTMP plays by IPv6", "no video"),
-    expected("SRT plays by IPv6", "no video"),
-    expected("SRT plays with an MTU of 1280", "no video"),
     expected("the watch page is smooth at 150 ms and 5% loss", "of the frames are shown"),
     expected("the watch page resumes soon after an outage", "it freezes for"),
 ];
