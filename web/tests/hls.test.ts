@@ -58,6 +58,7 @@ beforeEach(async () => {
     HAVE_FUTURE_DATA: 3,
     played,
     buffered: { length: 0 },
+    querySelector: () => null,
   }) as unknown as HTMLVideoElement;
   player = playHls(
     video,
@@ -84,6 +85,15 @@ test("the session survives a dropout", async () => {
   video.currentTime += 0.2;
   await pass(200);
   expect(stalls).toEqual([true, false]);
+  expect(sessions).toHaveLength(1);
+});
+
+test("the session survives a dropout that the playlist fills with gaps", async () => {
+  for (let second = 0; second < 25; second++) {
+    playlist(11 + second, { fragments: [{ gap: true }] });
+    await pass(1_000);
+  }
+  await vi.dynamicImportSettled();
   expect(sessions).toHaveLength(1);
 });
 
