@@ -7,7 +7,7 @@ import { client, useWho } from "../api/keystone";
 import { registration } from "../api/queries";
 import { API_BASE } from "../config";
 import { go, useTitle } from "../router";
-import { common } from "../text/common";
+import { common, knownProblems } from "../text/common";
 import { studio } from "../text/studio";
 import { Note, Refusal } from "../ui/notice";
 import { useSite } from "../ui/site";
@@ -76,7 +76,7 @@ export function Account({ register }: { register: boolean }): JSX.Element {
             <input name="code" required inputMode="numeric" autocomplete="one-time-code" maxLength={7} />
           </label>
         )}
-        <Refusal problem={problem ?? returned(common.problems)} />
+        <Refusal problem={problem ?? returned(knownProblems())} />
         <button type="submit" class="primary" disabled={busy}>
           {busy ? common.oneMoment : name}
         </button>

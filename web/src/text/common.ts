@@ -3,3 +3,8 @@ import { common as english } from "./en/common";
 import { texts } from "./language";
 
 export const common = texts("common", english);
+
+/** Where the texts of error codes are. Pages that load later add theirs, so that the player does not have to load them. */
+export const problemTexts: (() => Record<string, string>)[] = [() => common.problems];
+
+export const knownProblems = (): Record<string, string> => Object.assign({}, ...problemTexts.map((texts) => texts()));

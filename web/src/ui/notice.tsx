@@ -1,7 +1,7 @@
 /** The one place that shows refusals: what happened, in words, and what to do. */
 import type { ComponentChildren, JSX } from "preact";
 import { Problem } from "../../rtc/src/problem";
-import { common } from "../text/common";
+import { common, knownProblems } from "../text/common";
 import { Icon } from "./icons";
 
 /** A refusal in plain words. `again` offers another try; children are further ways out. */
@@ -52,9 +52,8 @@ export function Note({
 /** A known refusal in the reader's language. The services' own texts are for people too, but start in lower case because they also stand in logs. */
 export function words(problem: unknown): string {
   if (problem instanceof Problem) {
-    const known: Record<string, string> = common.problems;
     // A proxy's own error page has no code of ours.
-    const translated = problem.code.startsWith("http-") ? common.unavailable : known[problem.code];
+    const translated = problem.code.startsWith("http-") ? common.unavailable : knownProblems()[problem.code];
     if (translated) return translated;
   }
   const text = problem instanceof Error ? problem.message : String(problem);

@@ -176,7 +176,7 @@ function Notes({ publisher, shown }: { publisher: Publisher; shown: Shown }): JS
 function NoH264({ stream }: { stream: Stream }): JSX.Element {
   return (
     <Note tone="warn">
-      <p>{common.problems["no-h264"]}</p>
+      <p>{studio.refusals["no-h264"]}</p>
       <a class="button small" href={`/streams/${stream.id}/encoder`}>
         {studio.useEncoder}
       </a>
