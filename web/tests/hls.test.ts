@@ -90,7 +90,7 @@ test("the session survives a dropout", async () => {
 
 test("the session survives a dropout that the playlist fills with gaps", async () => {
   for (let second = 0; second < 25; second++) {
-    playlist(11 + second, { fragments: [{ gap: true }] });
+    playlist(11 + second, { startSN: 0, endSN: second, fragments: [{ gap: true }] });
     await pass(1_000);
   }
   await vi.dynamicImportSettled();

@@ -106,6 +106,13 @@ test("what never came up is not tried again", async () => {
   expect(states()).toEqual(["starting", "failed"]);
 });
 
+test("a session that never connects fails within 10 s and is deleted", async () => {
+  keep(publish, (now) => told.push(now));
+  await pass(7_000);
+  expect(told.at(-1)).toMatchObject({ state: "failed", problem: { code: "media-lost" } });
+  expect(opened[0]?.stop).toHaveBeenCalledOnce();
+});
+
 test("a stream that somebody else has by now is left to them in the end", async () => {
   await live();
   refuse = new Problem(409, "stream-busy", "busy");

@@ -6,6 +6,7 @@ import type { Watching } from "../rtc/src/whep";
 /** As much of a session as the player sees; `bring` lets a frame come in. */
 class Session extends EventTarget {
   connectionState = "new";
+  iceConnectionState = "checking";
   signalingState = "stable";
   frames = 0;
   audioPackets = 0;
@@ -34,7 +35,7 @@ class Session extends EventTarget {
     ]);
   }
   become(state: string): void {
-    this.connectionState = state;
+    this.connectionState = this.iceConnectionState = state;
     this.dispatchEvent(new Event("connectionstatechange"));
   }
 }
@@ -188,6 +189,48 @@ test("the player starts over if the second session has no media either", async (
   expect(silent.stop).toHaveBeenCalledOnce();
   expect(told.slice(-2)).toEqual(["connecting", "playing"]);
   expect(sessions).toHaveLength(3);
+});
+
+test("a session is kept through an outage of the viewer's network, and resumes with it", async () => {
+  last().become("connected");
+  last().heard = 1;
+  await flow(2);
+  refuse = new Problem(0, "network", "offline");
+  await pass(14_000);
+  expect(stalls).toEqual([true]);
+  refuse = undefined;
+  await flow(5);
+  expect(sessions).toHaveLength(1);
+  expect(last().stop).not.toHaveBeenCalled();
+  expect([told, stalls]).toEqual([
+    ["connecting", "playing"],
+    [true, false],
+  ]);
+});
+
+test("a silent session is replaced as soon as a server responds", async () => {
+  last().become("connected");
+  last().heard = 1;
+  await flow(2);
+  refuse = new Problem(0, "network", "offline");
+  await pass(5_000);
+  refuse = undefined;
+  await pass(1_500);
+  await flow(1);
+  expect(sessions).toHaveLength(2);
+  expect(sessions[0]?.stop).toHaveBeenCalledOnce();
+});
+
+test.each([
+  ["checking", "blocked"],
+  ["connected", "playing"],
+])("with a short blockedTimeoutMs, ICE that is %s leads to %s", async (ice, expected) => {
+  player.stop();
+  player = play(video, "/whep", { blockedTimeoutMs: 1_500, onState: ({ state }) => told.push(state) });
+  await pass(0);
+  last().iceConnectionState = ice;
+  await pass(1_500);
+  expect(told.at(-1)).toBe(expected);
 });
 
 test("not live is waited for, a refusal is final", async () => {

@@ -8,8 +8,17 @@ class Peer extends EventTarget {
   iceGatheringState = "new";
   signalingState = "stable";
   answer: string | undefined;
-  async setLocalDescription(): Promise<void> {
-    this.localDescription = { sdp: "v=0\r\nm=audio 9 X 111\r\na=ice-ufrag:u\r\na=ice-pwd:p\r\na=mid:0\r\n" };
+  /** The ICE servers when gathering began. */
+  gathersWith: unknown;
+  configuration: RTCConfiguration = { bundlePolicy: "max-bundle" };
+  getConfiguration = () => this.configuration;
+  setConfiguration(configuration: RTCConfiguration): void {
+    this.configuration = configuration;
+  }
+  createOffer = async () => ({ sdp: "v=0\r\nm=audio 9 X 111\r\na=ice-ufrag:u\r\na=ice-pwd:p\r\na=mid:0\r\n" });
+  async setLocalDescription(offer: { sdp: string }): Promise<void> {
+    this.localDescription = offer;
+    this.gathersWith = this.configuration;
   }
   async setRemoteDescription({ sdp }: { sdp: string }): Promise<void> {
     if (!sdp.startsWith("v=0")) throw new Error("no SDP");
@@ -64,19 +73,30 @@ describe("open", () => {
     ["minptime=10;useinbandfec=1", "minptime=10;useinbandfec=1;stereo=1"],
     ["sprop-stereo=1", "sprop-stereo=1;stereo=1"],
     ["maxplaybackrate=48000;stereo=1", "maxplaybackrate=48000;stereo=1"],
-  ])("a viewer whose browser offers %s requests stereo", async (offered, sent) => {
+  ])("a viewer whose browser offers %s requests stereo and retransmission", async (offered, sent) => {
     const sdp = (opus: string) => `v=0\r\na=fmtp:63 111/111\r\na=rtpmap:111 opus/48000/2\r\na=fmtp:111 ${opus}\r\n`;
     class Viewer extends Peer {
       addTransceiver = vi.fn();
-      createOffer = async () => ({ sdp: sdp(offered) });
-      override async setLocalDescription(offer = { sdp: sdp(offered) }): Promise<void> {
-        this.localDescription = offer;
-      }
+      override createOffer = async () => ({ sdp: sdp(offered) });
     }
     vi.stubGlobal("RTCPeerConnection", Viewer);
     answers.POST = created({});
     await watch("http://edge.test/rtc/v1/whep/cam1", undefined);
-    expect(asked[0]?.body).toBe(sdp(sent));
+    expect(asked[0]?.body).toBe(sdp(sent).replace("/2\r\n", "/2\r\na=rtcp-fb:111 nack\r\n"));
+  });
+
+  test("gathers with the TURN servers of the response", async () => {
+    const { made, pc } = peer();
+    const turn = '<turns:relay.test:443?transport=tcp>; rel="ice-server"; username="1:a,b"; credential="x;y="';
+    answers.POST = created({ Link: `<https://edge.test/x>; rel=other, ${turn}, <stun:relay.test>; REL=ice-server` });
+    await open(pc, "/rtc/v1/whep/cam1");
+    expect(made.gathersWith).toEqual({
+      bundlePolicy: "max-bundle",
+      iceServers: [
+        { urls: "turns:relay.test:443?transport=tcp", username: "1:a,b", credential: "x;y=" },
+        { urls: "stun:relay.test" },
+      ],
+    });
   });
 
   test("follows Location from the URL that answered, trickles with the tag, and deletes once", async () => {
@@ -86,7 +106,7 @@ describe("open", () => {
       undefined,
       "http://other.test/rtc/v1/whip/cam1",
     );
-    const session = await open(pc, "http://edge.test/rtc/v1/whip/cam1", "tok", undefined, "http://edge.test/s/old");
+    const session = await open(pc, "http://edge.test/rtc/v1/whip/cam1", "tok", { replaces: "http://edge.test/s/old" });
     expect(session.url).toBe("http://other.test/rtc/v1/sessions/abc");
     expect(made.answer).toContain("answer");
     made.found("candidate:1 1 udp 1 192.0.2.2 5 typ host");

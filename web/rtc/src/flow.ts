@@ -33,6 +33,14 @@ export class Flow {
     this.state = silence > MEDIA_TIMEOUT_MS ? "interrupted" : stalled ? "stalled" : "flowing";
   }
 
+  /** Nothing at all arrives, which says nothing about the encoder. */
+  unreachable(now: number): void {
+    if (this.state === "interrupted") return;
+    this.state = "stalled";
+    this.#packetAt = now - STALL_TIMEOUT_MS - 1;
+    this.expect(now, this.dropoutTimeoutMs);
+  }
+
   /** Takes the total of decoded frames and audio packets, and returns whether it has grown. */
   decoded(now: number, total: number): boolean {
     const grown = total !== this.#decoded;

@@ -8,7 +8,7 @@ const READY_TIMEOUT_MS = 7_000;
 /** A new session starts at the last keyframe, and has caught up this long after its first frame. */
 const CATCH_UP_MS = 1_000;
 
-export const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const delay = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Polls a session's URL, and calls `move` each time its edge is draining. Returns a function that stops polling. */
 export function whenDraining(url: string | undefined, move: () => Promise<void>): () => void {

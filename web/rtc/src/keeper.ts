@@ -9,6 +9,8 @@ import { Problem } from "./problem.js";
 
 /** A connection that is `disconnected` for this long is given up; it may come back by itself before, ms. */
 const BROKEN_MS = 1_500;
+/** A session that has not connected by then is blocked by the network. */
+const CONNECT_TIMEOUT_MS = 7_000;
 /** Tries in a row after a loss. They span well over the time that a lost node takes to be noticed and replaced. */
 const TRIES_MAX = 10;
 /** For this long after a loss, an unreachable server is retried without backoff, so that the broadcast resumes as soon as the network does. */
@@ -98,7 +100,7 @@ export function keep<P extends Kept>(
     unwatch?.();
     [present, former] = [undefined, from];
     lostAt = Date.now();
-    const problem = new Problem(0, "media-lost", "the connection was lost");
+    const problem = new Problem(0, "media-lost", proven ? "the connection was lost" : "the network blocks WebRTC");
     if (proven && tries < TRIES_MAX) again(problem, Math.min(4, tries++));
     else end(problem);
   };
@@ -143,11 +145,13 @@ export function keep<P extends Kept>(
   };
   const observe = (opened: P): void => {
     let broken: ReturnType<typeof setTimeout> | undefined;
+    const unconnected = setTimeout(() => lost(opened), CONNECT_TIMEOUT_MS);
     const look = (): void => {
       clearTimeout(broken);
       if (stopped || present !== opened) return;
       const state = opened.pc.connectionState;
       if (state === "connected") {
+        clearTimeout(unconnected);
         proven = true;
         tries = 0;
         onState({ state: "live" }, opened);

@@ -17,12 +17,14 @@ export type Link = Pick<RTCPeerConnection, "getStats" | "getTransceivers">;
  * Calls `gone` at most once, and returns a function that stops watching. A connection whose bytes the browser does not count never times out.
  * `onAlive` gets the total of RTP packets received whenever the edge has sent anything, even RTCP alone.
  * `onQuiet` is an early warning, once in each silence. It may be no more than a hiccup of the network.
+ * `isKept` is asked repeatedly once the silence has timed out, and postpones `gone` while it returns true.
  */
 export function whenGone(
   pc: Link,
   gone: () => void,
   onAlive?: (packets: number) => void,
   onQuiet?: () => void,
+  isKept?: () => boolean,
 ): () => void {
   let heard = 0;
   let at = 0;
@@ -36,7 +38,7 @@ export function whenGone(
     if (bytes === 0 || now - at < QUIET_MS || timer === undefined) return;
     if (warnedFor !== at) onQuiet?.();
     warnedFor = at;
-    if (now - at < SILENT_MS) return;
+    if (now - at < SILENT_MS || isKept?.()) return;
     stop();
     gone();
   };

@@ -1,17 +1,19 @@
 /** Keeps a stream playing: starts sessions, waits for a publisher, keeps the session through an encoder's dropout, and replaces a broken one. */
+import { JitterTarget, SlowLink } from "./adaptation.js";
 import { Flow, MEDIA_TIMEOUT_MS } from "./flow.js";
-import { delay, isReady, replaceTracks, whenDraining } from "./handover.js";
+import { isReady, replaceTracks, whenDraining } from "./handover.js";
 import { whenGone } from "./link.js";
 import { Problem } from "./problem.js";
+import { Rescue } from "./rescue.js";
 import { follow, type Rates } from "./stats.js";
 import { type Watching, watch } from "./whep.js";
 
 /** All viewers of an edge that dies notice it together: each comes back within this time, ms. */
 const SPREAD_MS = 300;
-/** How long a replacement for a silent session may take before the player starts over. */
-const RESCUE_TIMEOUT_MS = 2_000;
 /** A session that was answered but over which nothing came within this time is cut off by something in between, ms. */
 const CONNECT_MS = 7_000;
+/** ICE takes at most this many times as long as the POST, also through TURN over TLS. */
+const ICE_ROUND_TRIPS_MAX = 8;
 /** So many of them in a row before a player that once played gives up: its node may have gone just after answering. */
 const UNCONNECTED_MAX = 3;
 /** Longest pause between two tries, s. */
@@ -40,6 +42,11 @@ export interface PlayOptions {
   audioOnly?: boolean;
   /** How long a session without media is kept while its edge is alive: 35 s by default. Raise it for a longer reconnect window. */
   dropoutTimeoutMs?: number;
+  /**
+   * How long the first session's ICE checks may go unanswered before the state is `blocked`: 7 s by default. Lower it if you fall back to HLS.
+   * It is extended on networks with a long round trip.
+   */
+  blockedTimeoutMs?: number;
   onState?: (now: PlayerState) => void;
   /** Called once a second while it plays. */
   onRates?: (now: Rates) => void;
@@ -104,7 +111,7 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
 }
 
 function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptions): Player {
-  const { token, onState, onRates, onStall } = options;
+  const { token, onState, onRates, onStall, blockedTimeoutMs = CONNECT_MS } = options;
   let stopped = false;
   let tries = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -133,10 +140,16 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
   const open = async (): Promise<Watching> =>
     watch(url, await (typeof token === "function" ? token() : token), options.audioOnly);
   /** Plays on from `previous` until a session at another edge is ready. */
-  const move = async (previous: Watching, catchUpMs?: number, isNeeded = (): boolean => true): Promise<void> => {
+  const move = async (
+    previous: Watching,
+    catchUpMs?: number,
+    isNeeded = (): boolean => true,
+    onAnswer?: () => void,
+  ): Promise<void> => {
     if (session !== previous || !isNeeded()) return;
     const next = await open();
-    const ready = await isReady(next.pc, video.videoWidth > 0, catchUpMs);
+    onAnswer?.();
+    const ready = isNeeded() && (await isReady(next.pc, video.videoWidth > 0, catchUpMs));
     if (!ready || session !== previous || !isNeeded()) return next.stop();
     for (const stream of new Set([previous.media, video.srcObject as MediaStream])) replaceTracks(stream, next.media);
     const wasInterrupted = flow.state === "interrupted";
@@ -149,11 +162,12 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     if (!waiting) onState?.({ state: "connecting" });
     timer = undefined;
     try {
+      const requestedAt = performance.now();
       const opened = await open();
       if (stopped) return void opened.stop();
       session = opened;
       waiting = false;
-      observe(opened);
+      observe(opened, Math.max(blockedTimeoutMs, ICE_ROUND_TRIPS_MAX * (performance.now() - requestedAt)));
       video.srcObject = opened.media;
       onState?.({ state: "playing" });
     } catch (thrown) {
@@ -177,13 +191,12 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     const problem = new Problem(409, "stream-not-live", "the stream is interrupted");
     onState?.({ state: "waiting", problem, interrupted: true });
   };
-  const observe = (opened: Watching): void => {
+  const observe = (opened: Watching, iceTimeoutMs = CONNECT_MS): void => {
     const { pc, media } = opened;
     let began = performance.now();
     let connected = false;
     const lost = (): void => {
       if (stopped || session?.pc !== pc) return;
-      clearTimeout(overdue);
       drop();
       if (!connected && ++unconnected >= (proven ? UNCONNECTED_MAX : 1)) {
         stopped = true;
@@ -194,6 +207,9 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
       again(Math.min(LONGEST_PAUSE, 2 * tries++));
     };
     const overdue = setTimeout(() => connected || lost(), CONNECT_MS);
+    const unanswered = setTimeout(() => {
+      if (!proven && (pc.iceConnectionState === "new" || pc.iceConnectionState === "checking")) lost();
+    }, iceTimeoutMs);
     const onConnectionState = (): void => {
       if (pc.connectionState === "connected") {
         connected = true;
@@ -206,28 +222,38 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     };
     pc.addEventListener("connectionstatechange", onConnectionState);
     if (pc.connectionState === "connected") onConnectionState();
-    // A second session races the silent one, so a dead edge costs little time and a hiccup costs nothing.
-    let rescue: Promise<void> | undefined;
+    let rescue: Rescue | undefined;
     const onQuiet = (): void => {
-      const attempt = delay(Math.random() * SPREAD_MS).then(() => move(opened, 0, () => rescue === current));
-      const current: Promise<void> = Promise.race([attempt.catch(() => undefined), delay(RESCUE_TIMEOUT_MS)]);
-      rescue = current;
+      rescue = new Rescue((isNeeded, onAnswer) => move(opened, 0, isNeeded, onAnswer), Math.random() * SPREAD_MS);
     };
     const onAlive = (packets: number): void => {
-      rescue = undefined;
+      rescue?.cancel();
       alive(packets);
     };
-    const unwatch = whenGone(pc, () => (rescue ? void rescue.then(lost) : lost()), onAlive, onQuiet);
+    const isKept = (): boolean => {
+      if (!rescue?.isPending) return false;
+      if (flow.state === "flowing") onStall?.(true);
+      flow.unreachable(performance.now());
+      return true;
+    };
+    const unwatch = whenGone(pc, lost, onAlive, onQuiet, isKept);
     const unpoll = whenDraining(opened.url, () => move(opened));
+    const [jitter, link] = [new JitterTarget(), new SlowLink()];
     const unread = follow(pc, "inbound-rtp", (rates) => {
       // A session's first frames may be cached ones of a lost publisher, so only later frames reset the backoff.
       if (flow.decoded(rates.at, rates.frames + rates.audioPackets) && rates.at - began > MEDIA_TIMEOUT_MS) tries = 0;
       stalledMs = rates.stalledMs;
       selectTracks(video, media, rates);
-      if (flow.state !== "interrupted") onRates?.(rates);
+      const jitterBufferTarget = jitter.update(rates);
+      for (const { receiver } of pc.getTransceivers()) receiver.jitterBufferTarget = jitterBufferTarget;
+      const isSlow = link.update(rates);
+      if (flow.state !== "interrupted") onRates?.(isSlow ? { ...rates, slow: true } : rates);
       if (connected && flow.broken(rates.at)) lost();
     });
     unfollow = () => {
+      clearTimeout(overdue);
+      clearTimeout(unanswered);
+      rescue?.cancel();
       unwatch();
       unpoll();
       unread();

@@ -3,6 +3,8 @@
  * they follow by PATCH, which a server may refuse without harm.
  */
 import { fragment, type Local } from "./fragment.js";
+import { iceServers } from "./ice-servers.js";
+import { withAudioNack } from "./offer.js";
 import { networkProblem, Problem, problemOf } from "./problem.js";
 
 /** Candidates found within this time go out together. */
@@ -20,16 +22,23 @@ export interface Opened {
 /** Hears the id of a session that the server has opened, before any media flows; what it throws ends the session. */
 export type Allow = (session: string) => Promise<void>;
 
+export interface OpenOptions {
+  allow?: Allow | undefined;
+  /** The URL of a publisher's previous session, which this one replaces. */
+  replaces?: string | undefined;
+  /** Changes the offer. */
+  tune?: (sdp: string) => string;
+}
+
 /**
- * Offers what `pc` has, takes the answer, and keeps telling of candidates. A publisher's own session before, named by its URL, makes way.
+ * Sends the offer of `pc`, applies the answer, and trickles candidates.
  * Throws a {@link Problem}; then no session is left behind, and `pc` is still the caller's to close.
  */
 export async function open(
   pc: RTCPeerConnection,
   endpoint: string,
   token?: string,
-  allow?: Allow,
-  replaces?: string,
+  { allow, replaces, tune = (sdp) => sdp }: OpenOptions = {},
 ): Promise<Opened> {
   const found: RTCIceCandidate[] = [];
   let tell: (() => void) | undefined;
@@ -37,9 +46,7 @@ export async function open(
     if (candidate && candidate.candidate !== "") found.push(candidate);
     tell?.();
   });
-  // The caller may have set an offer of its own.
-  if (!pc.localDescription) await pc.setLocalDescription();
-  const offer = pc.localDescription?.sdp ?? "";
+  const offer = tune(withAudioNack((await pc.createOffer()).sdp ?? ""));
   const auth: Record<string, string> = token === undefined ? {} : { Authorization: `Bearer ${token}` };
   const answer = await send(endpoint, {
     method: "POST",
@@ -58,6 +65,10 @@ export async function open(
   };
   try {
     await allow?.(answer.headers.get("x-keystone-session") ?? "");
+    // Gathering starts with the local description, so that is set only once the TURN servers are known.
+    const servers = iceServers(answer.headers.get("link"));
+    if (servers.length > 0) pc.setConfiguration({ ...pc.getConfiguration(), iceServers: servers });
+    await pc.setLocalDescription({ type: "offer", sdp: offer });
     await pc.setRemoteDescription({ type: "answer", sdp: await answer.text() });
   } catch (cause) {
     await close();

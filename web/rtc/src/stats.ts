@@ -15,6 +15,8 @@ export interface Reading {
   waited?: { seconds: number; count: number };
   /** How long the picture stood still in all, ms; absent where the browser does not count it. */
   stalledMs?: number;
+  /** Requests for retransmission; absent until there is one. */
+  nacks?: number;
   /** Why the encoder sends less than it may: `cpu`, `bandwidth`. */
   limited?: string;
 }
@@ -24,6 +26,8 @@ export interface Rates extends Reading {
   fps: number;
   /** How far behind the publisher's camera, ms, as far as this end can tell; absent until measured. */
   latency?: number;
+  /** A viewer's connection is too slow for the video, so frames are left out. */
+  slow?: true;
 }
 
 type Row = Record<string, unknown>;
@@ -43,6 +47,7 @@ function add(reading: Reading, row: Row, inbound: boolean): void {
   const number = (name: string): number => (typeof row[name] === "number" ? (row[name] as number) : 0);
   reading.bytes += number(inbound ? "bytesReceived" : "bytesSent");
   reading.lost += Math.max(0, number("packetsLost"));
+  if (number("nackCount") > 0) reading.nacks = (reading.nacks ?? 0) + number("nackCount");
   if (row.kind === "audio") reading.audioPackets += number(inbound ? "packetsReceived" : "packetsSent");
   if (row.kind !== "video") return;
   // Simulcast layers are copies of the same frames.

@@ -1,4 +1,5 @@
 /** Watching by WHEP. */
+import { withStereo } from "./offer.js";
 import { type Opened, open } from "./signal.js";
 
 export interface Watching {
@@ -17,9 +18,7 @@ export async function watch(url: string, token: string | undefined, audioOnly = 
   pc.addTransceiver("audio", { direction: "recvonly" });
   if (!audioOnly) pc.addTransceiver("video", { direction: "recvonly" });
   try {
-    const { sdp = "" } = await pc.createOffer();
-    await pc.setLocalDescription({ type: "offer", sdp: withStereo(sdp) });
-    const session: Opened = await open(pc, url, token);
+    const session: Opened = await open(pc, url, token, { tune: withStereo });
     const stop = async (stalledMs?: number): Promise<void> => {
       const ended = session.close(stalledMs);
       pc.close();
@@ -30,12 +29,4 @@ export async function watch(url: string, token: string | undefined, audioOnly = 
     pc.close();
     throw problem;
   }
-}
-
-/** Requests stereo Opus (RFC 7587, section 6.1). Chromium downmixes to mono unless its own offer has `stereo=1`. */
-export function withStereo(sdp: string): string {
-  const payloadType = /^a=rtpmap:(\d+) opus\//im.exec(sdp)?.[1];
-  if (payloadType === undefined) return sdp;
-  const fmtp = new RegExp(`^a=fmtp:${payloadType} .*`, "m");
-  return sdp.replace(fmtp, (line) => (/[ ;]stereo=/.test(line) ? line : `${line};stereo=1`));
 }

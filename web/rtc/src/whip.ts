@@ -53,7 +53,7 @@ export async function send(
     }
     const endpoint = new URL(url, document.baseURI);
     if (takeover) endpoint.searchParams.set("takeover", "1");
-    const session: Opened = await open(pc, endpoint.href, token, allow, replaces);
+    const session: Opened = await open(pc, endpoint.href, token, { allow, replaces });
     const stop = async (): Promise<void> => {
       const ended = session.close();
       pc.close();

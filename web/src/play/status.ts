@@ -8,7 +8,8 @@ export type StreamStatus = Pick<Stream, "live" | "reconnecting" | "ended">;
 export type Phase = "loading" | "reconnecting" | "interrupted" | "offline" | "ended" | "unplayable";
 
 /** What is missing from a stream that is playing. */
-export type Limitation = "awaitingVideo" | "audioOnly" | "unplayableVideo" | "unplayableAudio" | "choppy";
+export type Limitation =
+  "awaitingVideo" | "audioOnly" | "unplayableVideo" | "unplayableAudio" | "choppy" | "slowConnection";
 
 /** `connection_lost` is reported only after the reconnect window. After other reasons, a new broadcast often follows within seconds. */
 const FINAL_ENDS: readonly EndReason[] = ["client_left", "kicked", "revoked", "connection_lost", "invalid_media"];
@@ -55,9 +56,11 @@ export function limitationOf(
   media: Partial<Live["media"]>,
   hasVideo: boolean,
   byWebrtc: boolean,
+  isSlow = false,
 ): Limitation | undefined {
   if (!hasVideo && media?.unplayable_video) return "unplayableVideo";
   if (!hasVideo) return media?.video === false ? "audioOnly" : "awaitingVideo";
+  if (isSlow) return "slowConnection";
   if (media?.unplayable_audio) return "unplayableAudio";
   return byWebrtc && media?.webrtc === false ? "choppy" : undefined;
 }

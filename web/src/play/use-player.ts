@@ -91,6 +91,8 @@ const POLL_INTERVAL_MAX_MS = 2_000;
 const POLLS_MAX = 20;
 /** Covers the longest reconnect window. The session is closed earlier when the status says that the broadcast has ended. */
 const DROPOUT_TIMEOUT_MS = 330_000;
+/** "Automatic" gives up WebRTC this soon, because it has HLS. */
+const BLOCKED_TIMEOUT_MS = 1_500;
 /** The session outlasts an RTMP or SRT encoder's clean stop by this long, in case the encoder is only being restarted. */
 const RESTART_TIMEOUT_MS = 20_000;
 
@@ -210,7 +212,7 @@ function usePlayback(
     phase,
     silent: media?.audio === false,
     limitation: flowing
-      ? limitationOf(replay ? { video: false } : media, rates.frames + rates.width > 0, way === "webrtc")
+      ? limitationOf(replay ? { video: false } : media, rates.frames + rates.width > 0, way === "webrtc", rates.slow)
       : undefined,
     blocked: choice === "auto" && failure === "network" && !replay,
     quality: { renditions, pinned: available(pinned, renditions), pin },
@@ -225,7 +227,7 @@ const available = (pinned: string | undefined, renditions: readonly RenditionInf
 /** Runs the player of one protocol. */
 function useSession(
   video: RefObject<HTMLVideoElement | null>,
-  { id, server, ready, turn, token, stream }: Wanted,
+  { id, server, choice, ready, turn, token, stream }: Wanted,
   way: Source,
   audioOnly: boolean,
   replay: Replay | undefined,
@@ -266,6 +268,7 @@ function useSession(
             token: () => token(way),
             audioOnly,
             dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
+            ...(choice === "auto" && { blockedTimeoutMs: BLOCKED_TIMEOUT_MS }),
             onState,
             onRates: setRates,
             onStall,

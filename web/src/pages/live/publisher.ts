@@ -153,7 +153,9 @@ export class Publisher {
         // Who is off air without having wished it may not be looking: no camera stays on then.
         if (wasLive) this.close();
         else this.stop();
-        this.#show({ problem: now.problem, dropped: wasLive });
+        const isBlocked = !wasLive && now.problem instanceof Problem && now.problem.code === "media-lost";
+        const problem = isBlocked ? new Problem(0, "network-blocks", studio.problems.networkBlocks) : now.problem;
+        this.#show({ problem, dropped: wasLive });
       },
     });
   }

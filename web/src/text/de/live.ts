@@ -60,6 +60,8 @@ export const live: typeof english.live = {
 };
 
 export const problems: typeof english.problems = {
+  networkBlocks:
+    "Dein Netzwerk blockiert Livevideo (WebRTC). Versuche ein anderes, etwa mobile Daten, oder frag dessen Administration.",
   insecure: "Browser erlauben die Kamera nur auf https-Seiten und auf localhost. Öffne diese Seite dort.",
   devices: {
     NotAllowedError:

@@ -61,6 +61,8 @@ export const live = {
 
 /** Why a broadcast cannot begin, or has ended. */
 export const problems = {
+  networkBlocks:
+    "Your network blocks live video (WebRTC). Try another network, such as mobile data, or ask its administrator.",
   insecure: "Browsers allow the camera only on https pages and on localhost. Open this page there.",
   /** By the browser's names. */
   devices: {

@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import { JitterTarget, SlowLink } from "../rtc/src/adaptation";
+import type { Rates } from "../rtc/src/stats";
+
+const CLEAN = { at: 0, frames: 0, audioPackets: 0, bytes: 0, lost: 0, width: 640, height: 360, kbps: 800, fps: 30 };
+
+/** Feeds one reading a second. `lost` and `nacks` are per second. */
+function feeder<T>(update: (rates: Rates) => T) {
+  const total = { at: 0, bytes: 0, lost: 0, nacks: 0 };
+  return (seconds: number, { lost = 0, nacks = 0, ...rest }: Partial<Rates> = {}): T[] =>
+    Array.from({ length: seconds }, () => {
+      total.at += 1_000;
+      total.bytes += (rest.kbps ?? CLEAN.kbps) * 125;
+      total.lost += lost;
+      total.nacks += nacks;
+      return update({ ...CLEAN, rtt: 150, ...rest, ...total });
+    });
+}
+
+test("the jitter buffer grows under repeated loss, and returns to the browser's choice", () => {
+  const target = new JitterTarget();
+  const feed = feeder((rates) => target.update(rates));
+  expect([...feed(1, { nacks: 9 }), ...feed(9)]).toEqual(Array(10).fill(null));
+  expect(feed(3, { nacks: 2 })).toEqual([null, 540, 540]);
+  expect(feed(2, { nacks: 2, rtt: 900 })).toEqual([1_000, 1_000]);
+  const after = feed(70);
+  expect(after[19]).toBeGreaterThanOrEqual(540);
+  expect(after.at(-1)).toBeNull();
+});
+
+test("a link is slow while video stays choppy after heavy loss", () => {
+  const link = new SlowLink();
+  const feed = feeder((rates) => link.update(rates));
+  feed(5);
+  feed(2, { lost: 80, fps: 0 });
+  expect(feed(20, { fps: 1 }).indexOf(true)).toBe(3);
+  expect(feed(3).at(-1)).toBe(false);
+});
+
+test("neither an outage, nor loss alone, nor a slide show is a slow link", () => {
+  const link = new SlowLink();
+  const feed = feeder((rates) => link.update(rates));
+  const slides = feed(20, { fps: 1 });
+  const outage = [...feed(5), ...feed(9, { kbps: 0, fps: 0 }), ...feed(2, { lost: 500, fps: 0 }), ...feed(5)];
+  expect([...slides, ...outage, ...feed(20, { lost: 30 })]).not.toContain(true);
+});
