@@ -1,11 +1,13 @@
 //! Chooses a WebRTC viewer's rendition from the feedback of its connection.
 //!
 //! A viewer starts at the top. It steps down when packets queue up or many are lost, to what still arrived. It steps up after its link has carried
-//! padding at the higher rate.
+//! padding at the higher rate. Below the smallest rendition, a [`Throttle`] takes over.
 
 mod estimator;
+mod throttle;
 
 pub use estimator::Estimator;
+pub use throttle::Throttle;
 
 use proto::api::Rendition;
 use std::time::Duration;
@@ -58,6 +60,21 @@ pub struct Report {
     pub lost: u64,
     /// `None` for a receiver without transport-wide feedback.
     pub timing: Option<Timing>,
+}
+
+impl Report {
+    pub const fn is_lossy(&self) -> bool {
+        self.loses(LOSS_PERCENT_MAX)
+    }
+
+    const fn loses(&self, percent: u64) -> bool {
+        self.lost >= LOST_PACKETS_MIN && self.lost * 100 > (self.received + self.lost) * percent
+    }
+
+    /// The bytes per second that arrived while `rate` was sent.
+    fn arrived(&self, rate: u64) -> u64 {
+        self.timing.map_or(rate * self.received / (self.received + self.lost).max(1), |timing| timing.rate)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -125,6 +142,11 @@ impl Controller {
         choices.iter().find(|choice| choice.name >= self.ceiling).or(choices.last()).copied()
     }
 
+    /// The viewer's rendition, if it cannot step down from it.
+    pub fn floor(&self, choices: &[Choice]) -> Option<Choice> {
+        self.target(choices).filter(|target| self.pinned || choices.last() == Some(target))
+    }
+
     /// The bytes per second that media and padding together should have now; zero without a probe.
     pub fn probe_rate(&self, now: Duration) -> u64 {
         self.probe.filter(|probe| now < probe.until).map_or(0, |probe| probe.rate)
@@ -132,8 +154,8 @@ impl Controller {
 
     pub fn observe(&mut self, now: Duration, report: Report, choices: &[Choice]) -> Option<Congestion> {
         let current = self.target(choices).filter(|_| self.adapts(choices))?;
-        let (Report { received, lost, timing }, queue) = (report, report.timing.map(|timing| timing.queue));
-        let is_lossy = lost >= LOST_PACKETS_MIN && lost * 100 > (received + lost) * LOSS_PERCENT_MAX;
+        let (timing, is_lossy) = (report.timing, report.is_lossy());
+        let queue = timing.map(|timing| timing.queue);
         let previous = std::mem::replace(&mut self.queue, queue);
         let is_growing = queue.zip(previous).is_some_and(|(queue, previous)| queue > QUEUE_MAX && queue > previous);
         if let Some(probe) = self.probe {
@@ -145,8 +167,7 @@ impl Controller {
         // One report is enough if the link has collapsed, or if it is a receiver report, because those are seconds apart.
         let is_urgent = timing.is_none_or(|timing| timing.rate * 100 < current.rate * PAUSE_BELOW_PERCENT);
         if self.congested_reports >= if is_urgent { 1 } else { CONGESTED_REPORTS } {
-            let arrived = timing.map_or(current.rate * received / (received + lost).max(1), |timing| timing.rate);
-            return self.step_down(now, current, arrived, choices);
+            return self.step_down(now, current, report.arrived(current.rate), choices);
         }
         let above = choices.iter().rfind(|choice| choice.name < current.name);
         if let Some(next) = above.filter(|_| now >= self.probe_at && self.congested_reports == 0) {

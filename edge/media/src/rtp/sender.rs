@@ -6,7 +6,7 @@
 use super::{Packet, Stream, Video, renditions::PACKET_OVERHEAD, stream::START_AGE_MAX};
 use crate::{
     MediaTime, TrackKind,
-    select::{Congestion, Controller, Estimator, Report},
+    select::{Congestion, Controller, Estimator, Report, Throttle},
     time::ms,
 };
 use proto::api::Rendition;
@@ -23,6 +23,12 @@ const OVERLAP_PACKETS_MAX: u64 = 4_096;
 const PADDING_CANDIDATES: u64 = 32;
 /// Padding that was not sent within this time is not made up for.
 const PADDING_BURST: Duration = Duration::from_millis(60);
+
+/// Retransmissions may add this share to the media, and save up this many bytes.
+const RETRANSMISSION_PERCENT: usize = 50;
+const RETRANSMISSION_BYTES_MAX: usize = 192 * 1024;
+/// A throttled viewer skips to the next keyframe once it is this far behind.
+const LAG_MAX: MediaTime = ms(400);
 
 /// What a viewer has negotiated and asked for.
 #[derive(Debug, Clone, Copy, Default)]
@@ -76,7 +82,8 @@ impl Span {
 pub struct Sender {
     options: SenderOptions,
     controller: Controller,
-    /// Present once the stream has had several renditions, if the viewer gives transport-wide feedback.
+    throttle: Throttle,
+    /// Present once the stream has had several renditions or the viewer heavy loss, if the viewer gives transport-wide feedback.
     estimator: Option<Box<Estimator>>,
     span: Option<Span>,
     /// The span before it, whose last packets may still be requested.
@@ -89,6 +96,10 @@ pub struct Sender {
     at_boundary: bool,
     /// Nothing is sent until the next switch.
     paused: bool,
+    /// The rest of the GOP is left out, but what was sent of it is still retransmitted.
+    skipping: bool,
+    /// The bytes that may be retransmitted.
+    budget: usize,
     /// Up to when the rate of a probe has been sent.
     padded_until: Duration,
     skipped: u64,
@@ -99,6 +110,7 @@ impl Sender {
         Self {
             options,
             controller: Controller::new(options.pinned),
+            throttle: Throttle::default(),
             estimator: None,
             span: None,
             previous: None,
@@ -107,6 +119,8 @@ impl Sender {
             timestamp: 0,
             at_boundary: true,
             paused: false,
+            skipping: false,
+            budget: RETRANSMISSION_BYTES_MAX,
             padded_until: Duration::ZERO,
             skipped: 0,
         }
@@ -137,9 +151,13 @@ impl Sender {
     pub fn poll<'a>(&mut self, now: Duration, video: Video<'a>) -> Option<Outgoing<'a>> {
         let is_drained =
             |span: &Span| video.stream(span.rendition).is_none_or(|stream| self.next >= sequences(stream).end);
+        if !self.throttle.is_open(now) {
+            return None;
+        }
         if self.at_boundary || self.span.as_ref().is_none_or(is_drained) {
+            self.skipping |= self.throttle.is_active() && self.lag(video) > Some(LAG_MAX);
             self.switch(now, video);
-            if self.paused {
+            if self.paused || self.skipping {
                 return None;
             }
         }
@@ -156,20 +174,35 @@ impl Sender {
                 if !packet.payload.is_empty() {
                     (self.timestamp, self.at_boundary) = (packet.timestamp, packet.marker);
                 }
+                let earned = packet.payload.len() * RETRANSMISSION_PERCENT / 100;
+                self.budget = (self.budget + earned).min(RETRANSMISSION_BYTES_MAX);
                 return Some(self.send(now, packet, None));
             }
         }
         self.pad(now, span, video)
     }
 
+    /// How far the next frame is behind the newest one.
+    fn lag(&self, video: Video<'_>) -> Option<MediaTime> {
+        let stream = video.stream(self.span?.rendition)?;
+        Some(stream.buffer().age(stream.frame(TrackKind::Video, self.next)?))
+    }
+
+    fn start_estimator(&mut self) {
+        if self.options.rtx && self.options.transport_wide {
+            self.estimator.get_or_insert_default();
+        }
+    }
+
     /// Moves to the controller's choice, if that has a keyframe to start with.
     fn switch(&mut self, now: Duration, video: Video<'_>) -> Option<()> {
         let choices = video.renditions.choices();
-        if self.options.rtx && self.options.transport_wide && self.controller.adapts(choices) {
-            self.estimator.get_or_insert_default();
+        if self.controller.adapts(choices) {
+            self.start_estimator();
         }
         let rendition = self.controller.target(choices).map(|choice| (!choice.original).then_some(choice.name))?;
-        if !self.paused && self.span.is_some_and(|span| span.rendition == rendition) {
+        let is_same = self.span.is_some_and(|span| span.rendition == rendition);
+        if is_same && !self.paused && !self.skipping {
             return None;
         }
         let stream = video.stream(rendition)?;
@@ -181,7 +214,9 @@ impl Sender {
         let (first_index, first_timestamp) = (self.next_index(), keyframe.pts.wrapping_ticks(CLOCK_RATE));
         let mut next = Span { rendition, first, first_index, first_timestamp, shift: 0, overlap: 0 };
         if let Some(span) = self.span {
-            if stream.buffer().age(keyframe) > SWITCH_AGE_MAX {
+            if is_same {
+                self.skipped += first.checked_sub(self.next)?;
+            } else if stream.buffer().age(keyframe) > SWITCH_AGE_MAX {
                 return None;
             }
             // Each rendition's clock says which of its timestamps is live, so the viewer's clock runs on, and stays in sync with audio.
@@ -196,7 +231,7 @@ impl Sender {
         }
         // Retransmissions of what congested the link would congest it again.
         self.previous = self.span.replace(next).filter(|_| !self.paused);
-        (self.next, self.paused) = (first, false);
+        (self.next, self.paused, self.skipping) = (first, false, false);
         Some(())
     }
 
@@ -208,6 +243,7 @@ impl Sender {
     fn send<'a>(&mut self, now: Duration, packet: Packet<'a>, rtx_index: Option<u64>) -> Outgoing<'a> {
         let len = packet.payload.len() + PACKET_OVERHEAD;
         let transport_wide = self.estimator.as_mut().map(|estimator| estimator.send(now, len));
+        self.throttle.spend(now, len);
         if let rate @ 1.. = self.controller.probe_rate(now) {
             let duration = Duration::from_micros(len as u64 * 1_000_000 / rate);
             self.padded_until = self.padded_until.max(now.saturating_sub(PADDING_BURST)) + duration;
@@ -232,13 +268,14 @@ impl Sender {
         Some(self.send_again(now, span.map(packet)))
     }
 
-    /// A packet that the viewer has requested by its sequence number.
+    /// A packet that the viewer has requested by its sequence number, if the budget allows.
     pub fn retransmit<'a>(&mut self, now: Duration, sequence: u16, video: Video<'a>) -> Option<Outgoing<'a>> {
         let [.., high, low] = self.next_index().to_be_bytes();
         let distance = u16::from_be_bytes([high, low]).wrapping_sub(sequence);
         let index = self.next_index().checked_sub(distance.into()).filter(|_| distance > 0 && !self.paused)?;
         let span = self.span.into_iter().chain(self.previous).find(|span| span.first_index <= index)?;
         let packet = video.packet(span.rendition, span.first + (index - span.first_index))?;
+        self.budget = self.budget.checked_sub(packet.payload.len())?;
         Some(self.send_again(now, span.map(packet)))
     }
 
@@ -266,11 +303,12 @@ impl Sender {
     /// The fraction lost of a receiver report, in 256ths. It counts only without transport-wide feedback.
     pub fn receiver_report(&mut self, now: Duration, fraction: u8, video: Video<'_>) {
         if self.estimator.is_none() {
-            self.observe(
-                now,
-                Report { received: 256 - u64::from(fraction), lost: fraction.into(), timing: None },
-                video,
-            );
+            let report = Report { received: 256 - u64::from(fraction), lost: fraction.into(), timing: None };
+            self.observe(now, report, video);
+            // Feedback costs too much to request it of every viewer.
+            if report.is_lossy() {
+                self.start_estimator();
+            }
         }
     }
 
@@ -279,6 +317,17 @@ impl Sender {
         // Until a step down has taken effect, reports describe the previous rendition.
         if self.controller.target(choices).map(|choice| choice.name) > self.rendition() {
             return self.estimator.iter_mut().for_each(|estimator| estimator.forget());
+        }
+        if let Some(floor) = self.controller.floor(choices).filter(|_| self.controller.probe_rate(now) == 0) {
+            if self.throttle.observe(now, report, floor.rate) {
+                self.paused = true;
+                self.estimator.iter_mut().for_each(|estimator| estimator.forget());
+            }
+            if self.throttle.is_active() {
+                return;
+            }
+        } else {
+            self.throttle = Throttle::default();
         }
         if let Some(Congestion { pause }) = self.controller.observe(now, report, choices) {
             self.paused = pause;

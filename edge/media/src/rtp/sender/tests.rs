@@ -39,6 +39,9 @@ struct World {
     stopped: [bool; 3],
     sender: Sender,
     link_free_at: u64,
+    /// Bytes that were sent, and that the link dropped.
+    offered: u64,
+    dropped: u64,
     /// The longest wait in the link's queue, in milliseconds.
     queue_peak: u64,
     /// When the sender learns of a packet, its numbers, and its arrival.
@@ -63,6 +66,8 @@ impl World {
             stopped: [false; 3],
             sender: Sender::new(SenderOptions { first_index: 65_000, rtx, transport_wide, pinned, not_before: None }),
             link_free_at: 0,
+            offered: 0,
+            dropped: 0,
             queue_peak: 0,
             in_flight: VecDeque::new(),
             sealed: HashMap::new(),
@@ -158,8 +163,12 @@ impl World {
                 self.queue_peak = self.queue_peak.max(start / 1_000 - self.now);
                 let is_lost =
                     (self.random >> 33) % 1_000 < link.loss_permille || start > (self.now + link.queue_ms) * 1_000;
-                if !is_lost {
-                    self.link_free_at = start + (packet.payload.len() + PACKET_OVERHEAD) as u64 * 8_000 / link.kbps;
+                let len = (packet.payload.len() + PACKET_OVERHEAD) as u64;
+                self.offered += len;
+                if is_lost {
+                    self.dropped += len;
+                } else {
+                    self.link_free_at = start + len * 8_000 / link.kbps;
                 }
                 let arrival = (!is_lost).then_some(self.link_free_at as i64 - 777_000_000);
                 let known_at = self.link_free_at.max(start) / 1_000 + 2 * ONE_WAY_MS;
@@ -251,6 +260,65 @@ fn pinned_viewer_ignores_its_link_and_falls_back_while_its_rendition_is_down() {
     world.run(2, link(5_000));
     assert_eq!(world.sender.rendition(), Some(P480));
     world.check_timestamps();
+}
+
+/// A stream of 2,500 kbit/s without renditions.
+fn without_ladder(feedback: bool) -> World {
+    World { stopped: [false, true, true], ..World::new(feedback, feedback, None) }
+}
+
+#[test]
+fn link_below_the_smallest_rendition_gets_the_video_that_fits() {
+    for (feedback, kbps, dropped_percent_max) in
+        [(true, 300, 2), (true, 1_000, 2), (true, 1_800, 2), (false, 1_000, 10)]
+    {
+        let (mut world, slow) = (without_ladder(feedback), Link { queue_ms: 250, ..link(kbps) });
+        world.run(5, link(8_000));
+        world.run(6, slow);
+        (world.offered, world.dropped) = (0, 0);
+        let settled = world.frames.len();
+        world.run(60, slow);
+        let (load_percent, case) = (world.offered * 8 / 600 / kbps, format!("{kbps} kbit/s, feedback {feedback}"));
+        assert!((15..=100).contains(&load_percent), "{case}: {load_percent}% of the link");
+        assert!(world.dropped * 100 <= world.offered * dropped_percent_max, "{case}: {} dropped", world.dropped);
+        for pair in world.frames[settled..].windows(2) {
+            let [(_, _, before, sent_before), (_, _, number, sent)] = *pair else { unreachable!() };
+            assert!(number == before + 1 || number.is_multiple_of(50), "{case}: frame {number} cannot be decoded");
+            assert!(sent - sent_before <= 4_000, "{case}: no frame for {} ms", sent - sent_before);
+        }
+        world.run(45, link(8_000));
+        let recovered = world.frames.len();
+        world.run(10, link(8_000));
+        assert_eq!(world.frames.len() - recovered, 250, "{case}");
+        world.check_timestamps();
+    }
+}
+
+#[test]
+fn random_loss_on_a_fast_link_is_not_throttled() {
+    for feedback in [true, false] {
+        let mut world = without_ladder(feedback);
+        world.run(3, link(20_000));
+        let before = world.frames.len();
+        world.run(120, Link { loss_permille: 200, ..link(20_000) });
+        assert_eq!(world.frames.len() - before, 3_000, "feedback {feedback}");
+    }
+}
+
+#[test]
+fn retransmissions_are_limited_to_half_of_the_media() {
+    let mut world = without_ladder(true);
+    world.run(5, link(8_000));
+    let request_all = |world: &mut World| {
+        let (now, video) =
+            (Duration::from_millis(world.now), Video { original: &world.original, renditions: &world.renditions });
+        let newest = (world.sender.next_index() - 1) as u16;
+        std::iter::from_fn(|| world.sender.retransmit(now, newest, video)).map(|it| it.packet.payload.len()).sum()
+    };
+    let (saved, before): (usize, _) = (request_all(&mut world), world.offered);
+    world.run(1, link(8_000));
+    let percent = request_all(&mut world) as u64 * 100 / (world.offered - before);
+    assert!(saved <= RETRANSMISSION_BYTES_MAX && (40..=50).contains(&percent), "{saved} bytes, then {percent}%");
 }
 
 proptest! {

@@ -55,7 +55,7 @@ proto::labels! {
         Failover = "failover",
         /// It arrived after the stream had moved on.
         Late = "late",
-        /// A receiver fell further behind than the buffer reaches.
+        /// A receiver fell further behind than the buffer reaches, or its link is too slow for the video.
         SlowReceiver = "slow_receiver",
     }
 }
