@@ -163,7 +163,25 @@ pub(super) enum Progress {
     Over(&'static str),
 }
 
-/// The handshake datagrams that were sent last. The peer's replay protection discards the copies it does not need.
+/// Numbers the unencrypted records, so that a retransmitted one is not discarded as a replay (RFC 6347, section 4.2.4). The handshake's hash
+/// does not cover record headers. Encrypted records are only retransmitted by OpenSSL, which numbers them itself.
+#[derive(Default)]
+struct RecordNumbers {
+    next: u64,
+}
+
+impl RecordNumbers {
+    fn assign(&mut self, mut datagram: &mut [u8]) {
+        // The type, version, epoch, sequence number and length (section 4.1).
+        while let Some(([_, _, _, 0, 0, sequence @ .., high, low], rest)) = datagram.split_first_chunk_mut::<13>() {
+            let [_, _, number @ ..] = self.next.to_be_bytes();
+            (*sequence, self.next) = (number, self.next + 1);
+            datagram = rest.get_mut(usize::from(u16::from_be_bytes([*high, *low]))..).unwrap_or_default();
+        }
+    }
+}
+
+/// The handshake datagrams that were sent last.
 #[derive(Default)]
 struct Flight {
     datagrams: Vec<Vec<u8>>,
@@ -172,17 +190,18 @@ struct Flight {
 }
 
 impl Flight {
-    fn retransmit(&mut self, now: Mono, mut send: impl FnMut(&[u8])) {
+    fn retransmit(&mut self, now: Mono, mut send: impl FnMut(&mut [u8])) {
         let backoff = RETRANSMIT_BACKOFF_MS.get(self.retransmissions);
         if backoff.is_some_and(|ms| now >= self.sent_at + Mono::from_millis(*ms)) {
             (self.sent_at, self.retransmissions) = (now, self.retransmissions + 1);
-            self.datagrams.iter().for_each(|datagram| send(datagram));
+            self.datagrams.iter_mut().for_each(|datagram| send(datagram));
         }
     }
 }
 
 pub(super) struct Connection {
     flight: Flight,
+    numbers: RecordNumbers,
     stream: SslStream<Datagrams>,
     active: bool,
     fingerprints: Vec<String>,
@@ -206,6 +225,7 @@ impl Connection {
             active,
             fingerprints,
             flight: Flight::default(),
+            numbers: RecordNumbers::default(),
             done: false,
         })
     }
@@ -217,8 +237,12 @@ impl Connection {
             inbox.push_back(datagram.to_vec());
         }
         let progress = if self.done { self.read() } else { self.handshake() };
-        let datagrams = std::mem::take(&mut self.stream.get_mut().sent);
-        datagrams.iter().for_each(|datagram| send(datagram));
+        let mut datagrams = std::mem::take(&mut self.stream.get_mut().sent);
+        let mut send = |datagram: &mut [u8]| {
+            self.numbers.assign(datagram);
+            send(datagram);
+        };
+        datagrams.iter_mut().for_each(|datagram| send(datagram));
         if self.done {
             self.flight = Flight::default();
         } else if datagrams.is_empty() {
@@ -371,6 +395,24 @@ mod tests {
     #[test]
     fn lost_flights_are_retransmitted_early_in_both_roles() {
         assert_eq!([0, 1].map(connected_despite_loss), [2, 2]);
+    }
+
+    #[test]
+    fn retransmitted_records_have_new_sequence_numbers() {
+        let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
+        let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
+        let (mut hello, mut sent) = (Vec::new(), Vec::new());
+        client.advance(Mono::ZERO, None, |bytes| hello = bytes.to_vec());
+        server.advance(Mono::ZERO, Some(&hello), |bytes| sent.extend_from_slice(bytes));
+        let flight_len = sent.len();
+        server.advance(Mono::from_millis(100), None, |bytes| sent.extend_from_slice(bytes));
+        assert_eq!(sent.len(), 2 * flight_len);
+        let (mut rest, mut numbers) = (&sent[..], Vec::new());
+        while !rest.is_empty() {
+            numbers.push(rest[10]);
+            rest = &rest[13 + usize::from(u16::from_be_bytes([rest[11], rest[12]]))..];
+        }
+        assert!(numbers.len() >= 10 && numbers.iter().copied().eq((0..).take(numbers.len())), "{numbers:?}");
     }
 
     #[test]
