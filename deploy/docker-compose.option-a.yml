@@ -183,6 +183,10 @@ services:
       EDGE_SRT_REQUIRE_ENCRYPTION: ${EDGE_SRT_REQUIRE_ENCRYPTION:-}
       EDGE_RTC_LISTEN: ${EDGE_RTC_LISTEN:-[::]:8000}
       WEBRTC_TCP: ${WEBRTC_TCP:-}
+      WEBRTC_TCP_LISTEN: ${WEBRTC_TCP_LISTEN:-}
+      WEBRTC_TCP_PUBLIC_ADDR: ${WEBRTC_TCP_PUBLIC_ADDR:-}
+      TURN_URLS: ${TURN_URLS:-}
+      TURN_SECRET: ${TURN_SECRET:-}
       # Without PUBLIC_IP, for this machine alone: browsers drop UDP that Docker forwards from 127.0.0.1, and reach the container itself.
       WEBRTC_PUBLIC_ADDR: &webrtc ${WEBRTC_PUBLIC_ADDR:-${PUBLIC_IP:-172.28.64.10,127.0.0.1}}
       EDGE_FFMPEG: ${EDGE_FFMPEG:-}
@@ -318,6 +322,8 @@ services:
       <<: *control
       KEYSTONE_API: http://172.28.64.20:8081
       KEYSTONE_TOKEN: ${KEYSTONE_TOKEN:-}
+      TURN_URLS: ${TURN_URLS:-}
+      TURN_SECRET: ${TURN_SECRET:-}
       WEBRTC_PUBLIC_ADDR: *webrtc
 
 networks:

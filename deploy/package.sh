@@ -34,9 +34,11 @@ install -D -m 644 -t "$tree/usr/lib/systemd/system" deploy/systemd/keystone-*.se
 install -D -m 644 deploy/systemd/sysusers.conf "$tree/usr/lib/sysusers.d/keystone-live.conf"
 install -D -m 644 -t "$doc" docs/*.md CHANGELOG.md web/openapi.json
 install -D -m 644 -t "$doc/runbooks" docs/runbooks/*.md
-install -D -m 644 -t "$doc/examples" deploy/systemd/*.env.example deploy/systemd/srs.service deploy/srs.conf.container deploy/nginx/hls-cache.conf
+install -D -m 644 -t "$doc/examples" deploy/systemd/*.env.example deploy/systemd/srs.service deploy/srs.conf.container deploy/nginx/hls-cache.conf \
+    deploy/systemd/haproxy.cfg deploy/turnserver.conf
 deploy/systemd/caddyfile.sh >"$doc/examples/Caddyfile"
-chmod 644 "$doc/examples/Caddyfile"
+deploy/systemd/caddyfile.sh hooks >"$doc/examples/Caddyfile.hooks"
+chmod 644 "$doc"/examples/Caddyfile*
 install -D -m 644 LICENSE "$doc/copyright"
 mkdir -p "$tree/usr/share/keystone" "$tree/etc/keystone"
 cp -R web/dist "$tree/usr/share/keystone/web"

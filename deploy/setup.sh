@@ -74,6 +74,8 @@ missing_hosts() {
     have ip || echo iproute2
     have nft || echo nftables
     have socat || echo socat
+    have turnserver || echo coturn
+    have haproxy || echo haproxy
     have openssl || echo openssl
     have_chromium || echo chromium
     ls /usr/lib/*/faketime/libfaketimeMT.so.1 >/dev/null 2>&1 || echo libfaketime

@@ -35,14 +35,16 @@ check "Compose, option A with Prometheus and Grafana" check-jsonschema compose d
     deploy/docker-compose.observe.yml
 check "Compose, a cluster" check-jsonschema compose deploy/docker-compose.cluster.yml
 check "Compose, development" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.dev.yml
+check "Compose, TURN" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.turn.yml
 check ".env.example" check-jsonschema python deploy/checks/compose.py variables
 
 # --- what stands in front, and media nodes
 caddyfile() { env KEYSTONE_SITE="$1" CONTROLS="a:8081 b:8081" caddy validate --adapter caddyfile --config deploy/Caddyfile.option-a; }
 check "Caddyfile.option-a, HTTP" caddy caddyfile :80
 check "Caddyfile.option-a, a domain" caddy caddyfile keystone.example.com
-vm_caddyfile() { deploy/systemd/caddyfile.sh >"$work/Caddyfile" && caddy validate --adapter caddyfile --config "$work/Caddyfile"; }
+vm_caddyfile() { deploy/systemd/caddyfile.sh "$@" >"$work/Caddyfile" && caddy validate --adapter caddyfile --config "$work/Caddyfile"; }
 check "Caddyfile of a VM" caddy vm_caddyfile
+check "Caddyfile of a media node" caddy vm_caddyfile hooks
 check "Caddyfile.option-a is served as it says" caddy python deploy/checks/front.py
 nginx_conf() {
     mkdir -p "$work/nginx" && sed -e "s|/usr/share/nginx/html|$work/nginx|; s|listen 8080;|listen 127.0.0.1:65080;|; /listen \[::\]:8080;/d" \

@@ -7,6 +7,7 @@ mod lifecycle;
 mod recordings;
 mod srt;
 mod transcode;
+mod turn;
 mod upstream;
 
 pub use ffmpeg::Ffmpeg;
@@ -15,6 +16,7 @@ pub use lifecycle::{CpuLimit, DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
 pub use recordings::RecordingsConfig;
 pub use srt::SrtSettings;
 pub use transcode::TranscodeSettings;
+pub use turn::TurnSettings;
 pub use upstream::Upstream;
 
 use kit::{
@@ -44,6 +46,7 @@ pub const HLS_CACHE_MIB: (u64, u64) = (32, 65_536);
 pub const BUFFER_MEMORY_MIB: (u64, u64) = (16, 65_536);
 
 const HTTP_PORT: u16 = 8082;
+const HTTPS_PORT: u16 = 443;
 const RTMP_PORT: u16 = 1935;
 const RTMPS_PORT: u16 = 1936;
 const SRT_PORT: u16 = 10080;
@@ -85,6 +88,7 @@ pub struct Config {
     pub limits: LoadLimits,
     pub media: MediaSettings,
     pub srt: SrtSettings,
+    pub turn: Option<TurnSettings>,
     /// `EDGE_HLS_CACHE`: MiB of memory for live HLS segments, [`HLS_CACHE_MIB`]; default 256.
     pub hls_cache_bytes: u64,
     /// `EDGE_HLS_CDN`: anonymous viewers share playlists and have no sessions; default false.
@@ -111,6 +115,10 @@ pub struct Config {
 pub struct MediaSettings {
     /// `WEBRTC_TCP`: `on` (default), or `off`: answers then carry no TCP candidate, and the port is open for UDP only.
     pub webrtc_tcp: bool,
+    /// `WEBRTC_TCP_LISTEN`: where ICE-TCP is accepted instead of [`Self::webrtc`].
+    pub webrtc_tcp_listen: Option<SocketAddr>,
+    /// `WEBRTC_TCP_PUBLIC_ADDR`: like [`Self::webrtc_public`], for TCP candidates.
+    pub webrtc_tcp_public: Vec<PublicAddr>,
     /// `WEBRTC_PUBLIC_ADDR`: `ip[:port]` list put into answers; default: the listen address.
     pub webrtc_public: Vec<PublicAddr>,
     /// `EDGE_RTMP_LISTEN`, or `off`; default `0.0.0.0:1935`.
@@ -254,6 +262,8 @@ impl Config {
         let http = env_mut.read("EDGE_LISTEN", |text| address(text, HTTP_PORT));
         let media = MediaSettings {
             webrtc_tcp: env_mut.read("WEBRTC_TCP", switch).unwrap_or(true),
+            webrtc_tcp_listen: env_mut.read("WEBRTC_TCP_LISTEN", |text| address(text, HTTPS_PORT)),
+            webrtc_tcp_public: env_mut.list("WEBRTC_TCP_PUBLIC_ADDR"),
             webrtc_public: env_mut.list("WEBRTC_PUBLIC_ADDR"),
             rtmp: listen(env_mut, "EDGE_RTMP_LISTEN", RTMP_PORT),
             rtmps: rtmps(env_mut),
@@ -262,6 +272,9 @@ impl Config {
                 .read("EDGE_RTC_LISTEN", |text| address(text, RTC_PORT))
                 .unwrap_or_else(|| SocketAddr::from((Ipv4Addr::UNSPECIFIED, RTC_PORT))),
         };
+        if !media.webrtc_tcp && (media.webrtc_tcp_listen.is_some() || !media.webrtc_tcp_public.is_empty()) {
+            env_mut.mistake("WEBRTC_TCP", "is off, but WEBRTC_TCP_LISTEN or WEBRTC_TCP_PUBLIC_ADDR is set");
+        }
         let controls = env_mut.read("CONTROL_API_URL", |text| {
             let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty());
             parts.map(|part| origin(part).map_err(str::to_owned)).collect::<Result<Vec<_>, _>>()
@@ -286,6 +299,7 @@ impl Config {
             limits: LoadLimits::read(env_mut),
             media,
             srt: SrtSettings::read(env_mut),
+            turn: TurnSettings::read(env_mut),
             hls_cache_bytes: env_mut.read("EDGE_HLS_CACHE", |text| mebibytes(text, HLS_CACHE_MIB)).unwrap_or(256 << 20),
             hls_cdn: env_mut.or("EDGE_HLS_CDN", false),
             hls_blocked_max: env_mut

@@ -130,6 +130,7 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         transcoding_jobs: transcoder.jobs(),
         encoder_test: transcoder.encoder_test(),
         unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
+        unreachable_nodes: cluster.nodes.look(crate::cluster::nodes::NodeTable::unreachable),
         seen_at_ms: kit::clock::unix_ms(),
     };
     let (info, egress) = match serde_json::to_vec(&info).and_then(|info| Ok((info, serde_json::to_vec(&egress)?))) {

@@ -34,7 +34,7 @@ impl fmt::Display for EnvError {
 impl std::error::Error for EnvError {}
 
 /// Settings that hold a secret. Each can be read from a file instead, whose path is in `NAME_FILE`.
-pub const SECRETS: [&str; 12] = [
+pub const SECRETS: [&str; 13] = [
     "DATABASE_URL",
     "DATABASE_URL_DIRECT",
     "EDGE_SECRET",
@@ -47,6 +47,7 @@ pub const SECRETS: [&str; 12] = [
     "REDIS_PASSWORD",
     "REDIS_SENTINEL_PASSWORD",
     "REDIS_URL",
+    "TURN_SECRET",
 ];
 
 /// Puts the secrets that stand in files into `vars`, without the newline at a file's end. Gives the mistakes, one line each.

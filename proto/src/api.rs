@@ -38,8 +38,8 @@ pub use account::{
 };
 pub use api_keys::{ApiKey, CreateApiKey, NewApiKey, Scope};
 pub use cluster::{
-    AuditEntry, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining, RotateNodeSecret,
-    RotatedNodeSecret, UpdateNode,
+    AuditEntry, ClusterProblem, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining,
+    RotateNodeSecret, RotatedNodeSecret, UpdateNode,
 };
 pub use diagnostics::{Diagnostics, RestreamCounts, SealCounts, WebhookCounts};
 pub use encoders::{EncoderRole, Reconnecting, Standby, StandbyStatus};

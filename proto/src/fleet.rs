@@ -172,6 +172,9 @@ pub struct EdgeInfo {
     /// Other edges that it cannot reach at their `url`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable_edges: Vec<EdgeId>,
+    /// Media nodes that are not `down`, but do not respond to it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreachable_nodes: Vec<NodeId>,
     /// Unix milliseconds of its last sign of life.
     pub seen_at_ms: u64,
 }

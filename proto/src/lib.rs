@@ -26,6 +26,7 @@ pub mod stream_key;
 pub mod ticket;
 pub mod token;
 pub mod traffic;
+pub mod turn;
 pub mod viewer;
 pub mod wire;
 

@@ -10,6 +10,7 @@ pub mod judge;
 mod settings;
 mod srs_conf;
 mod stores;
+mod turn;
 mod web;
 
 use crate::cli::Doctor;

@@ -42,7 +42,7 @@ pub(crate) const INHERITED: [&str; 29] = [
 ];
 
 /// What `keystone doctor` compares a cluster with (docs/config.md).
-const SERVICE_SETTINGS: [&str; 22] = [
+const SERVICE_SETTINGS: [&str; 24] = [
     "DATABASE_URL",
     "REDIS_URL",
     "REDIS_ADDR",
@@ -65,6 +65,8 @@ const SERVICE_SETTINGS: [&str; 22] = [
     "EDGE_CORS_ORIGINS",
     "EDGE_RTC_LISTEN",
     "WEBRTC_PUBLIC_ADDR",
+    "TURN_URLS",
+    "TURN_SECRET",
 ];
 
 /// Which media nodes a cluster runs.

@@ -5,6 +5,7 @@ pub mod connection;
 pub mod hooks;
 pub mod monitor;
 pub mod nodes;
+pub mod problems;
 pub mod recovery;
 pub mod sessions;
 

@@ -1,23 +1,26 @@
 //! `GET /v1/cluster`, for admins.
 
-use super::{caller::Admin, nodes::alive};
+use super::{caller::Admin, nodes::entries};
 use crate::ports::Ports;
 use actix_web::web::{self, Data};
+use cluster::problems::{is_alive, problems};
 use proto::{api::ClusterTotals, fleet::EdgeInfo, keys, session::Role};
 
 /// Get the cluster's totals
 ///
-/// Live streams, sessions and outgoing bitrate.
+/// Live streams, sessions, outgoing bitrate, and faults of edges.
 #[utoipa::path(get, path = "/v1/cluster", tag = "cluster", security(("bearer" = [])),
     responses((status = 200, description = "The current totals.", body = ClusterTotals), (status = 403, description = "forbidden")))]
 pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
-    let edges = alive(&ports.kv, keys::EDGES, |edge: &EdgeInfo| edge.seen_at_ms).await.ok();
+    let (edges, now_ms) = (entries::<EdgeInfo>(&ports.kv, keys::EDGES).await.ok(), kit::clock::unix_ms());
     let (open, (live_streams, _)) = (ports.sessions.open_by(), ports.sessions.busiest(0));
     let count = |wanted| open.iter().filter(|(role, ..)| *role == wanted).map(|(.., count)| *count as u64).sum();
     web::Json(ClusterTotals {
         live_streams: live_streams as u64,
         publishers: count(Role::Publish),
         viewers: count(Role::Play),
-        kbps_out: edges.and_then(|edges| edges.iter().map(|edge| edge.load.kbps_out).sum()),
+        problems: problems(edges.as_deref().unwrap_or_default(), now_ms),
+        kbps_out: edges
+            .and_then(|edges| edges.iter().filter(|edge| is_alive(edge, now_ms)).map(|edge| edge.load.kbps_out).sum()),
     })
 }

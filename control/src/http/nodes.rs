@@ -132,10 +132,14 @@ pub(super) async fn alive<T: DeserializeOwned>(
     hash: &str,
     seen_at_ms: impl Fn(&T) -> u64,
 ) -> Result<Vec<T>, ApiError> {
+    let (mut all, now_ms) = (entries(kv, hash).await?, clock::unix_ms());
+    all.retain(|entry| now_ms.saturating_sub(seen_at_ms(entry)) < FLEET_ALIVE_MS);
+    Ok(all)
+}
+
+pub(super) async fn entries<T: DeserializeOwned>(kv: &Kv, hash: &str) -> Result<Vec<T>, ApiError> {
     let map = kv.one(Cmd::hgetall(hash)).await?.map()?;
-    let now_ms = clock::unix_ms();
-    let read = map.values().filter_map(|value| serde_json::from_slice::<T>(value).ok());
-    Ok(read.filter(|entry| now_ms.saturating_sub(seen_at_ms(entry)) < FLEET_ALIVE_MS).collect())
+    Ok(map.values().filter_map(|value| serde_json::from_slice(value).ok()).collect())
 }
 
 /// List running control-apis

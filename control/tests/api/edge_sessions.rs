@@ -47,6 +47,7 @@ pub(crate) async fn sign(scene: &Scene) {
         transcoding_jobs: Vec::new(),
         encoder_test: None,
         unreachable_edges: Vec::new(),
+        unreachable_nodes: Vec::new(),
         seen_at_ms: kit::clock::unix_ms(),
     };
     let json = serde_json::to_vec(&info).unwrap();

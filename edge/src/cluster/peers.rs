@@ -26,10 +26,12 @@ pub(crate) const EDGE_HEADER: &str = "x-keystone-edge";
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 /// A peer is kept this long after Redis last listed it, which gives it time to register with an empty Redis.
 const UNLISTED_TIMEOUT: Duration = Duration::from_secs(5);
-const PROBE_INTERVAL: Duration = Duration::from_secs(5);
-const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// So many probes in a row must fail. By then an edge that was killed has left the list.
-const UNREACHABLE_PROBES: u32 = 4;
+/// Also the timeout of a probe.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+/// So many probes in a row must fail.
+const UNREACHABLE_PROBES: u32 = 5;
+/// So many probes in a row must find a peer connected to Redis while this edge is not. By then the peer would have noticed a shared outage.
+const CUT_OFF_PROBES: u32 = 2;
 const TICKET_SECONDS: u64 = 60;
 
 #[derive(Debug, Clone)]
@@ -42,6 +44,8 @@ pub(crate) struct Peer {
     pub(crate) transcoding_jobs: Arc<[TranscodingJob]>,
     listed_at: Instant,
     failed_probes: u32,
+    /// Consecutive probes that found it connected to Redis while this edge was not.
+    connected_probes: u32,
 }
 
 impl Peer {
@@ -82,6 +86,12 @@ impl Peers {
         at.edge.as_ref().is_some_and(|edge| self.known.read().get(edge).is_some_and(|peer| !peer.is_unreachable()))
     }
 
+    /// Whether this edge has lost Redis while another one has not, and so serves new clients worse.
+    pub(crate) fn is_cut_off(&self) -> bool {
+        let is_better = |peer: &Peer| !peer.draining && peer.connected_probes >= CUT_OFF_PROBES;
+        !self.kv.connected() && self.known.read().values().any(is_better)
+    }
+
     /// A request with a ticket for its path.
     pub(crate) fn get(&self, peer: &Peer, path: &str) -> RequestBuilder {
         self.authorize(self.get_public(peer, path), path)
@@ -112,11 +122,21 @@ impl Peers {
         let (mut known, listed_at) = (self.known.write(), Instant::now());
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
         for EdgeInfo { id, url, version, state, transcoding, transcoding_jobs, .. } in listed {
-            let failed_probes = known.get(&id).map_or(0, |peer| peer.failed_probes);
+            let (failed_probes, connected_probes) = (known.get(&id).map_or(0, |peer| peer.failed_probes), 0);
             let (draining, transcoding_jobs) = (state == EdgeState::Draining, transcoding_jobs.into());
             known.insert(
                 id.clone(),
-                Peer { id, url, version, draining, transcoding, transcoding_jobs, listed_at, failed_probes },
+                Peer {
+                    id,
+                    url,
+                    version,
+                    draining,
+                    transcoding,
+                    transcoding_jobs,
+                    listed_at,
+                    failed_probes,
+                    connected_probes,
+                },
             );
         }
         // A draining edge that is missing has signed off.
@@ -141,8 +161,8 @@ impl Peers {
         };
         let probe = async {
             loop {
-                sleep(PROBE_INTERVAL).await;
-                join_all(self.filter(|_| true).iter().map(|peer| self.probe(peer))).await;
+                let peers = self.filter(|_| true);
+                tokio::join!(sleep(PROBE_INTERVAL), join_all(peers.iter().map(|peer| self.probe(peer))));
             }
         };
         tokio::select! {
@@ -153,13 +173,16 @@ impl Peers {
     }
 
     async fn probe(&self, peer: &Peer) {
-        let response = self.get_public(peer, "/healthz").timeout(PROBE_TIMEOUT).send().await;
-        let reached = response.is_ok_and(|response| is_from(&response, peer));
+        let was_connected = self.kv.connected();
+        let response = self.get_public(peer, "/readyz?only=edge,redis").timeout(PROBE_INTERVAL).send().await;
+        let status = response.ok().filter(|response| is_from(response, peer)).map(|response| response.status());
+        let is_better = !was_connected && status.is_some_and(|status| status.is_success());
         let mut known = self.known.write();
         let Some(peer) = known.get_mut(&peer.id) else { return };
-        peer.failed_probes = if reached { 0 } else { peer.failed_probes.saturating_add(1) };
+        peer.connected_probes = if is_better { peer.connected_probes.saturating_add(1) } else { 0 };
+        peer.failed_probes = if status.is_some() { 0 } else { peer.failed_probes.saturating_add(1) };
         if peer.failed_probes == UNREACHABLE_PROBES {
-            tracing::warn!(peer = %peer.id, url = peer.url, "cannot reach another edge; check its EDGE_ADVERTISE_URL and the firewall");
+            tracing::warn!(peer = %peer.id, url = peer.url, "cannot reach another edge; if it is running, check its EDGE_ADVERTISE_URL and the firewall");
         }
     }
 }

@@ -89,7 +89,7 @@ async fn node_versions(services: &Services) -> Result<Versions, ApiError> {
 
 /// The last known state of every dependency.
 fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
-    let Cluster { kv, replica, nodes, drain, .. } = &**cluster;
+    let Cluster { kv, replica, nodes, drain, peers, .. } = &**cluster;
     let (up, all) = nodes.look(NodeTable::counts);
     let controls = if config.controls.is_empty() { replica.controls().len() } else { config.controls.len() };
     let entry = |name, ready, good: &str, bad: &str| Dependency {
@@ -100,7 +100,11 @@ fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
     let (known, answer) = (format!("{controls} known"), format!("{up} of {all} answer"));
     let none = "none: neither control-api enrolled one nor SRS_UPSTREAM names one";
     vec![
-        entry("edge", !drain.started.is_cancelled(), "takes sessions", "is about to end"),
+        if peers.is_cut_off() {
+            entry("edge", false, "", "cannot reach Redis, while another edge can")
+        } else {
+            entry("edge", !drain.started.is_cancelled(), "takes sessions", "is about to end")
+        },
         entry("redis", kv.connected(), "connected", "not connected"),
         entry("secrets", replica.secrets().is_some(), "known", "neither EDGE_SECRET nor Redis gave them yet"),
         entry("control-api", controls > 0, &known, &known),

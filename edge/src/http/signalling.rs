@@ -109,6 +109,9 @@ async fn open(req: &HttpRequest, body: web::Payload, services: &Services, wanted
     created.insert_header((header::CACHE_CONTROL, "no-store"));
     created.insert_header((SESSION, session.to_string()));
     created.insert_header(("accept-patch", FRAGMENT));
+    for link in services.config.turn.iter().flat_map(|turn| turn.links(session, kit::clock::unix())) {
+        created.append_header((header::LINK, link));
+    }
     Ok(created.body(answer))
 }
 

@@ -7,9 +7,10 @@
 //! | [`feed`] | a stream's packets at one thread |
 //! | [`send`] | sends to a viewer or a node |
 //! | [`ice`], [`handshake`], [`dtls`], [`srtp`] | ICE towards nodes, DTLS on threads of its own, and encryption |
-//! | [`socket`], [`outbox`] | UDP and TCP |
+//! | [`socket`], [`outbox`], [`candidates`] | UDP and TCP, and their addresses in answers |
 //! | [`core`] | rules without I/O |
 
+mod candidates;
 pub mod core;
 mod description;
 mod dtls;
@@ -54,7 +55,7 @@ use proto::{
     internal::EdgeSession,
     session::Role,
     wire::{
-        sdp::{Answer, AnswerError, AnswerOptions, Host, NodeAnswer, NodeOffer, Offer, Over},
+        sdp::{Answer, AnswerError, AnswerOptions, Host, NodeAnswer, NodeOffer, Offer},
         stun::IntegrityKey,
     },
 };
@@ -123,7 +124,9 @@ impl Gateway {
     ) -> io::Result<(Arc<Self>, Inboxes)> {
         raise_files();
         let count = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
-        let (public, addresses) = socket::bind(settings.webrtc, settings.webrtc_tcp, count)?;
+        let shares_port = settings.webrtc_tcp && settings.webrtc_tcp_listen.is_none();
+        let (mut public, addresses) = socket::bind(settings.webrtc, shares_port, count)?;
+        let tcp_address = settings.webrtc_tcp_listen.map(|at| socket::bind_tcp(at, &mut public)).transpose()?;
         let certificate = Certificate::generate().map_err(io::Error::other)?;
         let encoded = description::encode(&certificate.to_der().map_err(io::Error::other)?);
         let (adopt, unknown) = mpsc::channel(WAITING_MAX);
@@ -144,7 +147,7 @@ impl Gateway {
             registry,
             certificate: Arc::new(certificate),
             encoded,
-            hosts: hosts(settings, &addresses),
+            hosts: candidates::hosts(settings, addresses.first().copied().unwrap_or(settings.webrtc), tcp_address),
             addresses,
             threads: Mutex::new(threads),
             hasher: RandomState::new(),
@@ -331,21 +334,6 @@ impl Gateway {
     }
 }
 
-/// The host candidates: the configured addresses, or else the bound ones. A wildcard stands for the address of this machine.
-fn hosts(settings: &MediaSettings, bound: &[SocketAddr]) -> Vec<Host> {
-    let port = bound.first().map_or(settings.webrtc.port(), SocketAddr::port);
-    let configured =
-        settings.webrtc_public.iter().map(|public| SocketAddr::new(public.ip, public.port.unwrap_or(port)));
-    let mut at: Vec<SocketAddr> = configured.collect();
-    if at.is_empty() {
-        let ip = if settings.webrtc.ip().is_unspecified() { kit::net::own_address() } else { settings.webrtc.ip() };
-        at.push(SocketAddr::new(ip, port));
-    }
-    let udp = at.iter().map(|at| Host { at: *at, over: Over::Udp });
-    let tcp = at.iter().filter(|_| settings.webrtc_tcp).map(|at| Host { at: *at, over: Over::Tcp });
-    udp.chain(tcp).collect()
-}
-
 /// Raises the limit on open files, because each stream takes a socket.
 fn raise_files() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -353,28 +341,5 @@ fn raise_files() {
     let most = limit.maximum.unwrap_or(FILES_WANTED).min(FILES_WANTED);
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: Some(most), maximum: limit.maximum }) {
         tracing::warn!(%error, "the limit of open files stays where it is");
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn hosts_of(listen: &str, public: &[&str], tcp: bool) -> Vec<String> {
-        let (webrtc, webrtc_public) =
-            (listen.parse().unwrap(), public.iter().map(|text| text.parse().unwrap()).collect());
-        let settings = MediaSettings { webrtc, webrtc_public, webrtc_tcp: tcp, rtmp: None, rtmps: None, srt: None };
-        let bound = SocketAddr::new(settings.webrtc.ip(), 8000);
-        hosts(&settings, &[bound]).iter().map(|host| format!("{:?} {}", host.over, host.at)).collect()
-    }
-
-    #[test]
-    fn answers_carry_what_is_configured_else_what_is_bound() {
-        assert_eq!(hosts_of("127.0.0.1:0", &[], true), ["Udp 127.0.0.1:8000", "Tcp 127.0.0.1:8000"]);
-        assert_eq!(
-            hosts_of("0.0.0.0:0", &["203.0.113.7", "[2001:db8::1]:9000"], false),
-            ["Udp 203.0.113.7:8000", "Udp [2001:db8::1]:9000"]
-        );
-        assert!(!hosts_of("0.0.0.0:0", &[], true).iter().any(|host| host.contains("0.0.0.0")));
     }
 }

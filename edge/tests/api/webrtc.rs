@@ -58,6 +58,16 @@ async fn without_ice_tcp_there_is_no_tcp_candidate() {
 }
 
 #[actix_web::test]
+async fn ice_tcp_listens_on_an_address_of_its_own() {
+    let world = World::with(1, &[("WEBRTC_TCP_LISTEN", "127.0.0.2:0")]).await;
+    let answer = world.publish().await.answer;
+    let candidates = values(&answer, "a=candidate:");
+    let fields: Vec<_> = candidates.iter().find(|line| line.contains("tcptype")).unwrap().split(' ').collect();
+    assert_eq!(fields[4], "127.0.0.2");
+    tokio::net::TcpStream::connect(format!("127.0.0.2:{}", fields[5])).await.unwrap();
+}
+
+#[actix_web::test]
 async fn only_a_signed_check_is_answered() {
     let (world, opened) = published().await;
     let client = Client::of(&opened).await;

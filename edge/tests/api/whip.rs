@@ -194,6 +194,17 @@ async fn w44_no_ice_server_is_needed_and_none_is_named() {
 }
 
 #[actix_web::test]
+async fn w44_turn_servers_are_named_with_credentials_of_the_session() {
+    let secret = "sixteen bytes or more";
+    let world = World::with(1, &[("TURN_URLS", "turns:relay.example:443"), ("TURN_SECRET", secret)]).await;
+    let response = world.whip("pub.sdp").await;
+    let (link, session) = (header(&response, "link").to_owned(), header(&response, "x-keystone-session").to_owned());
+    let issued =
+        |now| proto::turn::Credentials::new(secret, &session, now).link(&"turns:relay.example:443".parse().unwrap());
+    assert!((0..10).any(|age| issued(kit::clock::unix() - age) == link), "{link}");
+}
+
+#[actix_web::test]
 async fn w52_behind_a_tls_proxy_the_session_is_at_https() {
     let world = World::start().await;
     let post = |world: &World| {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use time::OffsetDateTime;
 
 /// `GET /v1/cluster`: the totals of the whole installation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ClusterTotals {
     /// Streams that have a publisher.
     pub live_streams: u64,
@@ -20,6 +20,17 @@ pub struct ClusterTotals {
     /// What the edges send to viewers of live streams, in kbit/s over the last 10 s. Absent while Redis is unavailable or an edge runs version 0.2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kbps_out: Option<u64>,
+    /// Faults of edges and of their links. Those of media nodes are their `state`.
+    #[serde(default)]
+    pub problems: Vec<ClusterProblem>,
+}
+
+/// A fault in the cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct ClusterProblem {
+    /// `edge_lost`, `edge_unreachable` or `node_unreachable`. Later versions may add codes.
+    pub code: String,
+    pub detail: String,
 }
 
 /// A media node, `GET /v1/nodes`.

@@ -182,8 +182,13 @@ pub struct Writer<'b> {
 impl<'b> Writer<'b> {
     /// Begins a binding message; what `out` held is gone.
     pub fn binding(class: Class, transaction: &Transaction, out: &'b mut Vec<u8>) -> Self {
+        Self::new(class, BINDING, transaction, out)
+    }
+
+    /// Begins a message of any method, such as TURN's.
+    pub fn new(class: Class, method: u16, transaction: &Transaction, out: &'b mut Vec<u8>) -> Self {
         out.clear();
-        out.extend(kind_of(class, BINDING).to_be_bytes());
+        out.extend(kind_of(class, method).to_be_bytes());
         out.extend([0, 0]);
         out.extend(MAGIC_COOKIE);
         out.extend(transaction);
@@ -197,7 +202,12 @@ impl<'b> Writer<'b> {
 
     /// Adds `XOR-MAPPED-ADDRESS`. An IPv4 address in IPv6's clothes is written as what it is.
     pub fn mapped(self, address: SocketAddr, transaction: &Transaction) -> Self {
-        self.with(kind::XOR_MAPPED_ADDRESS, |out| mask(address, transaction, out))
+        self.address(kind::XOR_MAPPED_ADDRESS, address, transaction)
+    }
+
+    /// Adds an attribute that has the form of `XOR-MAPPED-ADDRESS`.
+    pub fn address(self, kind: u16, address: SocketAddr, transaction: &Transaction) -> Self {
+        self.with(kind, |out| mask(address, transaction, out))
     }
 
     /// Signs all that was written so far.

@@ -17,7 +17,8 @@ const [socket, tabCount, site] = process.argv.slice(2);
 const FLAGS = [
   "--allow-loopback-in-peer-connection",
   "--no-proxy-server",
-  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1".concat(site ? `, EXCLUDE ${site}` : ""),
+  // The rules also apply to the addresses of ICE-TCP and TURN. A site is in a network namespace with these.
+  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1".concat(site ? `, EXCLUDE ${site}, EXCLUDE 203.0.113.*` : ""),
   // The cadence algorithm drops some WebRTC frames that arrived in time, depending on the phase of the simulated display.
   // It stays on for a site, whose viewers lose late frames to it.
   site ? "--ignore-certificate-errors" : "--disable-rtc-smoothness-algorithm",

@@ -152,6 +152,7 @@ window.takeSamples = () => {
     player: {
       hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
       phase: document.querySelector(".stage[data-phase]")?.dataset.phase,
+      limitation: document.querySelector("[data-limitation]")?.dataset.limitation,
       aspect: [...document.querySelectorAll("video")].reduce((_, video) => video.videoWidth / video.videoHeight || 0, 0),
       captions_button: document.querySelector(".stage button[aria-label*=caption i]") !== null,
     },

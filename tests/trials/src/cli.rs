@@ -96,12 +96,18 @@ pub struct Hosts {
     /// Only these cases.
     #[arg(long, value_name = "CASE", value_delimiter = ',')]
     pub only: Vec<HostsCase>,
+    /// Only the table's faults whose names start like this, such as `cut.edge-a`, `dies` or `all`. By default, all cases and a sample of the table run.
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
+    pub faults: Vec<String>,
+    /// Chooses the sample.
+    #[arg(long, default_value_t = 0)]
+    pub seed: usize,
     /// Keep the logs of each case here.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
     /// How the program calls itself inside the namespaces of a case.
     #[arg(long, hide = true, requires = "data")]
-    pub inside: Option<HostsCase>,
+    pub inside: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -110,8 +116,10 @@ pub enum HostsCase {
     DeadNode,
     /// An edge dies silently behind the balancer.
     DeadEdge,
-    /// The edge that takes a node's hooks is killed.
+    /// One of the edges that take the nodes' hooks is killed.
     LostHooks,
+    /// A node's hook proxy is killed.
+    LostHookProxy,
     /// The viewers' edge cannot reach the stream's node.
     NodeCut,
     /// The host of control-api and the stores is unreachable for 25 s.
@@ -128,6 +136,11 @@ pub enum HostsCase {
     Outage,
     /// The client's firewall allows only TCP port 443.
     OnlyHttps,
+    /// The same, and the edges accept ICE-TCP on that port.
+    #[value(name = "tcp-443")]
+    Tcp443,
+    /// The same, with a TURN server on that port.
+    Turn,
     /// The client connects by IPv6.
     Ipv6,
     /// The client's path has an MTU of 1,280 bytes.

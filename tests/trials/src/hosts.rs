@@ -16,7 +16,7 @@ use crate::{
     trial::{self, Place},
 };
 use anyhow::{Context as _, ensure};
-use cases::{Check, EXPECTED_FAILURES};
+use cases::{Check, EXPECTED_FAILURES, table::Fault};
 use clap::ValueEnum as _;
 use clients::Lab;
 use deployment::{CERTIFICATE, Deployment, Programs, SITE};
@@ -30,6 +30,8 @@ use std::{
 use tokio::time::{Instant, timeout};
 
 const CASE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+/// The sample has every n-th fault of the table. It is prime, so that the sample has different kinds.
+const SAMPLE_STEP: usize = 13;
 const NAMESPACES: &str = "--net --mount --ipc --pid --fork --kill-child --mount-proc";
 /// PostgreSQL refuses to run as root, so the user stays the same and only gets capabilities.
 const USER_NAMESPACE: &str = "--user --map-current-user --keep-caps";
@@ -47,7 +49,7 @@ const TOOLS: [(&str, &str); 7] = [
 /// Runs the command. The exit code is 1 if a check failed unexpectedly, or an expected failure passed.
 pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCode> {
     let programs = Programs::find(&config)?;
-    if let Some((case, logs)) = args.inside.zip(args.data.as_deref()) {
+    if let Some((case, logs)) = args.inside.as_deref().zip(args.data.as_deref()) {
         let checks = Box::pin(play(case, programs, logs, &config)).await?;
         say::out(&serde_json::to_string(&checks)?);
         return Ok(ExitCode::SUCCESS);
@@ -57,11 +59,11 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
     }
     let tun = std::fs::File::options().read(true).write(true).open("/dev/net/tun");
     tun.context("the link emulator needs /dev/net/tun; run this as root, or as a user who may open it")?;
+    let names = chosen(&args)?;
     trial::command("hosts", (args.data, None), config, async |place| {
         ensure!(place.root.join("web/dist/index.html").exists(), "web/dist is missing: run `make web`");
         let mut results = Results::default();
-        for case in trial::chosen(&args.only) {
-            let name = case.to_possible_value().context("a case without a name")?.get_name().to_owned();
+        for name in names {
             let started = Instant::now();
             let checks = place.cancel.run_until_cancelled(in_namespaces(&name, place)).await;
             match checks.ok_or(ClusterError::Cancelled)? {
@@ -76,6 +78,23 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
         Ok((String::new(), results.failed.len()))
     })
     .await
+}
+
+/// The names of the cases and faults to run.
+fn chosen(args: &cli::Hosts) -> anyhow::Result<Vec<String>> {
+    let name = |case: &HostsCase| Some(case.to_possible_value()?.get_name().to_owned());
+    let table: Vec<_> = Fault::all().iter().map(Fault::to_string).collect();
+    if args.only.is_empty() && args.faults.is_empty() {
+        let sample = table.into_iter().skip(args.seed % SAMPLE_STEP).step_by(SAMPLE_STEP);
+        return Ok(HostsCase::value_variants().iter().filter_map(name).chain(sample).collect());
+    }
+    let mut names: Vec<_> = args.only.iter().filter_map(name).collect();
+    for prefix in &args.faults {
+        let before = names.len();
+        names.extend(table.iter().filter(|fault| prefix == "all" || fault.starts_with(prefix)).cloned());
+        ensure!(names.len() > before, "no fault starts with `{prefix}`; there are {}", table.join(", "));
+    }
+    Ok(names)
 }
 
 /// Everything that the hosts write, except their logs, goes to file systems that end with the namespaces.
@@ -100,10 +119,13 @@ async fn in_namespaces(case: &str, place: &Place) -> anyhow::Result<Vec<Check>> 
 }
 
 /// Runs inside the namespaces.
-async fn play(case: HostsCase, programs: Programs, logs: &Path, config: &Config) -> anyhow::Result<Vec<Check>> {
+async fn play(name: &str, programs: Programs, logs: &Path, config: &Config) -> anyhow::Result<Vec<Check>> {
     let network = Network::build().await?;
     let root = repository(&std::env::current_dir()?);
     let deployment = Box::pin(Deployment::start(programs, &root, logs, config)).await?;
     let mut lab = Lab { network, deployment, root, logs: logs.to_owned() };
-    cases::play(case, &mut lab).await
+    match Fault::all().into_iter().find(|fault| fault.to_string() == name) {
+        Some(fault) => Box::pin(cases::table::play(fault, &mut lab)).await,
+        None => cases::play(HostsCase::from_str(name, false).map_err(anyhow::Error::msg)?, &mut lab).await,
+    }
 }

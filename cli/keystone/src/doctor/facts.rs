@@ -33,6 +33,8 @@ pub struct Facts {
     pub paths: Vec<Path>,
     /// Public ports: what came of knocking.
     pub ports: Vec<Port>,
+    /// Each entry of `TURN_URLS`. Those of UDP are not inspected.
+    pub turn: Vec<(String, Option<Answer<Relay>>)>,
     /// This machine's clock against others', milliseconds that they are ahead.
     pub clocks: Vec<(String, i64)>,
     /// Folders: path, bytes free, bytes in all.
@@ -145,6 +147,13 @@ pub struct Service {
 pub struct Certificate {
     /// Unix seconds of its end.
     pub not_after: i64,
+}
+
+/// Whom a TURN server relays to.
+#[derive(Debug, Clone, Copy)]
+pub struct Relay {
+    pub permits_strangers: bool,
+    pub refuses_edge: bool,
 }
 
 /// A public path that was asked.

@@ -2,7 +2,7 @@
 
 use super::{
     facts::{Answer, Facts, Node, Service},
-    settings, srs_conf, stores, web,
+    settings, srs_conf, stores, turn, web,
 };
 use crate::{
     cli::Doctor,
@@ -35,6 +35,7 @@ pub(super) async fn gather(args: &Doctor, config: &Config) -> anyhow::Result<Fac
     }
     cluster(args, config, &mut facts).await;
     public(&mut facts).await;
+    relays(&mut facts).await;
     if facts.on_server {
         facts.srs_confs = folder.as_deref().map(confs).unwrap_or_default();
         facts.disks = folder.as_deref().into_iter().chain([Path::new("/")]).filter_map(disk).collect();
@@ -186,6 +187,19 @@ async fn public(facts: &mut Facts) {
         || host.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback());
     if !here {
         facts.ports.extend(web::closed(&host).await);
+    }
+}
+
+async fn relays(facts: &mut Facts) {
+    let edge = candidates(facts).iter().find_map(|(ip, _)| ip.parse::<std::net::Ipv4Addr>().ok());
+    let [urls, secret] = ["TURN_URLS", "TURN_SECRET"].map(|name| facts.setting(name).unwrap_or_default().to_owned());
+    for text in urls.split(',').map(str::trim).filter(|text| !text.is_empty()) {
+        let relay = match text.parse::<proto::turn::TurnUrl>() {
+            Ok(url) if url.tcp => Some(turn::inspect(&url, &secret, edge.map(Into::into)).await),
+            Ok(_) => None,
+            Err(why) => Some(Err(format!("TURN_URLS {why}"))),
+        };
+        facts.turn.push((text.to_owned(), relay));
     }
 }
 

@@ -6,6 +6,7 @@ mod features;
 mod parts;
 mod secrets;
 mod storage;
+mod turn;
 
 use super::facts::{Answer, Facts};
 
@@ -84,6 +85,7 @@ pub fn judge(facts: &Facts) -> Vec<Finding> {
     all.extend(redis(facts));
     all.extend(tls(facts));
     all.extend(addresses::judge(facts));
+    all.extend(turn::judge(facts));
     all.extend(parts::judge(facts));
     all.extend(edges::judge(facts));
     all.extend(features::judge(facts));

@@ -82,9 +82,10 @@ impl Seen {
         let up = nodes.iter().filter(|node| node["state"] == "up").count();
         let sessions = self.sessions.as_deref().unwrap_or_default();
         let has_edge = self.edges.as_ref().is_ok_and(|edges| !edges.is_empty());
-        let state = if self.whole() && has_edge && up > 0 && up == nodes.len() { "OK" } else { "PROBLEM" };
+        let is_well = self.whole() && has_edge && up > 0 && self.problems().is_empty();
+        let state = if is_well { "OK" } else { "PROBLEM" };
         let counts = match self.totals {
-            Some(ClusterTotals { live_streams, publishers, viewers, kbps_out }) => {
+            Some(ClusterTotals { live_streams, publishers, viewers, kbps_out, .. }) => {
                 let outgoing = kbps_out.map(|kbps| format!(", {} outgoing", bitrate(kbps))).unwrap_or_default();
                 format!("{live_streams} live, {} sessions, {viewers} viewers{outgoing}", publishers + viewers)
             }
@@ -96,9 +97,18 @@ impl Seen {
         format!("{state}: {up} of {} nodes up, {counts}", nodes.len())
     }
 
+    fn problems(&self) -> Vec<String> {
+        let nodes = self.nodes.iter().flatten().filter(|node| node["state"] != "up");
+        let nodes = nodes.map(|node| format!("node {} is {}", text(node, &["/id"]), text(node, &["/state"])));
+        let edges = self.totals.iter().flat_map(|totals| &totals.problems).map(|problem| problem.detail.clone());
+        nodes.chain(edges).collect()
+    }
+
     /// The summary and the tables, with at most `shown` sessions.
     pub(crate) fn lines(&self, now_ms: u64, shown: usize) -> Vec<String> {
-        let mut lines = vec![self.summary(), String::new()];
+        let mut lines = vec![self.summary()];
+        lines.extend(self.problems().iter().map(|problem| format!("  {problem}")));
+        lines.push(String::new());
         section(&mut lines, "nodes", &self.nodes, |nodes| node_table(nodes, now_ms));
         section(&mut lines, "edges", &self.edges, |edges| edge_table(edges, now_ms));
         section(&mut lines, "controls", &self.controls, |controls| control_table(controls, now_ms));
@@ -324,11 +334,27 @@ mod tests {
 
     #[test]
     fn summary_has_the_totals_of_the_cluster_and_edges_have_their_bitrate() {
-        let totals = Some(ClusterTotals { live_streams: 2, publishers: 2, viewers: 25_000, kbps_out: Some(11_649) });
+        let totals = Some(ClusterTotals {
+            live_streams: 2,
+            publishers: 2,
+            viewers: 25_000,
+            kbps_out: Some(11_649),
+            problems: Vec::new(),
+        });
         let edges = Ok(vec![json!({ "id": "edge-1", "load": { "kbps_out": 580 } })]);
         let lines = Seen { totals, edges, ..seen() }.lines(0, 0);
         assert_eq!(lines[0], "OK: 1 of 1 nodes up, 2 live, 25002 sessions, 25000 viewers, 11.6 Mbit/s outgoing");
         assert!(lines.iter().any(|line| line.contains("edge-1") && line.contains("580 kbit/s")), "{lines:?}");
+    }
+
+    #[test]
+    fn problems_follow_the_first_line() {
+        let problems = [json!({ "code": "node_unreachable", "detail": "an edge cannot reach node-0" })];
+        let totals = json!({ "live_streams": 0, "publishers": 0, "viewers": 0, "problems": problems });
+        let seen = Seen { totals: serde_json::from_value(totals).ok(), edges: Ok(vec![json!({})]), ..seen() };
+        let lines = seen.lines(0, 0);
+        assert!(lines[0].starts_with("PROBLEM: 1 of 1 nodes up"), "{lines:?}");
+        assert_eq!(lines[1], "  an edge cannot reach node-0");
     }
 
     #[test]

@@ -3,10 +3,12 @@
 //! One control node, the node's prober, judges; the others feed their machines too, follow what the prober tells, and are ready to take over.
 //! docs/cluster.md has the table of states.
 
+mod hooks;
 mod signals;
 
 pub use signals::{Cause, Input, Output, Witness};
 
+use hooks::Hooks;
 use proto::{
     ServiceId,
     node::{NodeState, ProbeOutcome},
@@ -38,6 +40,7 @@ pub struct Health {
     over: VecDeque<ServiceId>,
     beaten: bool,
     sign_ms: u64,
+    pub(super) hooks: Hooks,
     /// The membership has named `service`.
     confirmed: bool,
     reports: BTreeMap<Witness, (ProbeOutcome, u64)>,
@@ -61,6 +64,7 @@ impl Default for Health {
             over: VecDeque::new(),
             beaten: false,
             sign_ms: 0,
+            hooks: Hooks::default(),
             confirmed: false,
             reports: BTreeMap::new(),
             good: 0,
@@ -116,6 +120,7 @@ impl Health {
     /// The node's silence so far proves nothing, because this control-api was cut off itself.
     pub fn forget_silence(&mut self, now_ms: u64) {
         self.missing_since = self.missing_since.map(|_| now_ms);
+        self.hooks.compare(false, now_ms);
     }
 
     /// Says whether this process judges the node. One that takes over begins with the state that the other judged.
@@ -137,7 +142,7 @@ impl Health {
             Input::RelayedHeartbeat(service) => self.relayed_heartbeat(service, now_ms, &mut out),
             Input::Hook(service) => {
                 if self.service.as_ref() == Some(&service) {
-                    self.sign_ms = now_ms;
+                    (self.sign_ms, self.hooks.heard_ms) = (now_ms, now_ms);
                     if self.state == NodeState::Down {
                         out.push(Output::Probe);
                     }
@@ -161,7 +166,7 @@ impl Health {
         if self.over.contains(&service) {
             return;
         }
-        (self.beaten, self.sign_ms) = (true, now_ms);
+        (self.beaten, self.sign_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
         if self.service.as_ref() != Some(&service) {
             self.run(service, out);
         } else if matches!(self.state, NodeState::Down | NodeState::Suspect) {
@@ -174,7 +179,7 @@ impl Health {
         match &self.service {
             None => {
                 self.next_run(service);
-                (self.beaten, self.sign_ms) = (true, now_ms);
+                (self.beaten, self.sign_ms, self.hooks.heard_ms) = (true, now_ms, now_ms);
                 out.push(Output::Probe);
             }
             Some(known) if *known == service => self.beat(service, now_ms, out),
@@ -298,12 +303,15 @@ impl Health {
                         out.push(Output::Probe);
                     }
                     self.ask(now_ms, out);
+                } else if self.hooks.are_missing(now_ms) {
+                    self.beaten = false;
+                    self.change(NodeState::Down, Cause::NoHooks, out);
                 } else if self.state == NodeState::Suspect && self.good >= GOOD {
                     self.change(NodeState::Up, Cause::Answers, out);
                 }
             }
             NodeState::Down => {
-                if self.good > 0 {
+                if self.good > 0 && (self.beaten || !self.hooks.are_missing(now_ms)) {
                     (self.good, self.returned, self.stale) = (0, true, true);
                     self.change(NodeState::Joining, Cause::Back, out);
                     self.clear(now_ms, out);

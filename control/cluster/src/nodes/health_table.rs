@@ -139,8 +139,10 @@ impl HealthTable {
         let mut nodes = self.nodes.lock();
         let is_up = |(other, entry): &(&NodeId, &Entry)| *other != node && entry.health.state() == NodeState::Up;
         let (up, all) = (nodes.iter().filter(is_up).count(), nodes.len());
+        let others_arrive = nodes.iter().filter(is_up).any(|(_, entry)| entry.health.hooks.are_arriving(now_ms));
         let Some(entry) = nodes.get_mut(node) else { return (Vec::new(), None) };
         entry.health.compare(2 * up >= all);
+        entry.health.hooks.compare(others_arrive, now_ms);
         if is_isolated {
             entry.health.forget_silence(now_ms);
         }
@@ -347,6 +349,38 @@ mod tests {
         assert_eq!(state_of_silent_node(|_| ProbeOutcome::Silent), NodeState::Suspect);
         let returns = |now_ms| if now_ms < 25_000 { ProbeOutcome::Silent } else { ProbeOutcome::Answered };
         assert_eq!(state_of_silent_node(returns), NodeState::Suspect, "the silence counts from the return");
+    }
+
+    /// The changes of the first of two nodes that always answer probes. `heard` says whose heartbeat arrives in which second.
+    fn changes_with_heartbeats(heard: impl Fn(usize, u64) -> bool) -> Vec<(u64, NodeState)> {
+        let table = HealthTable::new(Controls::new(ControlId::parse("control-0").unwrap()));
+        let (nodes, service) = (["n1", "n2"].map(|id| NodeId::parse(id).unwrap()), ServiceId::parse("run1").unwrap());
+        let mut states = Vec::new();
+        for second in 1..90 {
+            for (index, node) in nodes.iter().enumerate() {
+                table.ensure(node);
+                table.take_on(node, true, 0);
+                let heartbeat = heard(index, second).then(|| Input::Heartbeat(service.clone()));
+                let probed = Input::Report(Witness::Prober, service.clone(), ProbeOutcome::Answered);
+                for input in heartbeat.into_iter().chain([Input::Checked(true), Input::Stale(false), probed]) {
+                    table.step(node, input, second * 1_000);
+                }
+            }
+            states.push((second, table.state(&nodes[0]).unwrap()));
+        }
+        states.dedup_by_key(|(_, state)| *state);
+        states
+    }
+
+    #[test]
+    fn a_node_whose_hooks_fail_is_down_until_they_arrive_again() {
+        use NodeState::{Down, Joining, Up};
+        let fails = |second| (11..60).contains(&second);
+        let alone = changes_with_heartbeats(|node, second| node == 1 || !fails(second));
+        assert_eq!(alone, [(1, Up), (22, Down), (60, Joining), (61, Up)]);
+        assert_eq!(changes_with_heartbeats(|_, second| !fails(second)), [(1, Up)], "the cause is shared");
+        let returns_later = |node, second| !fails(second) && (node == 1 || !(60..65).contains(&second));
+        assert_eq!(changes_with_heartbeats(returns_later), [(1, Up)]);
     }
 
     #[test]

@@ -136,6 +136,12 @@ impl NodeTable {
         self.nodes.keys().filter_map(|id| self.get(id)).filter(|node| node.up).collect()
     }
 
+    /// The nodes that do not respond to this edge, although the cluster uses them.
+    pub fn unreachable(&self) -> Vec<NodeId> {
+        let is_unreachable = |node: &Node| !node.lost() && (node.own == Own::Fails || node.silences >= SILENCES_MAX);
+        self.nodes.iter().filter(|(_, node)| is_unreachable(node)).map(|(id, _)| id.clone()).collect()
+    }
+
     /// The nodes that cannot take an SRT caller of this kind.
     pub fn unfit(&self, wanted: Option<SrtPort>) -> Vec<NodeId> {
         let Some(wanted) = wanted else { return Vec::new() };

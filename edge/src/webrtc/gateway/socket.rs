@@ -122,7 +122,33 @@ pub(super) fn bind(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<
 }
 
 fn bind_once(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<(Vec<Public>, Vec<SocketAddr>)> {
-    let first = alone(listen, Type::DGRAM)?;
+    let addresses = free_addresses(listen, Type::DGRAM)?;
+    let bind_udp = |at: &SocketAddr| Ok(Arc::new(Udp::new(shared(*at, Type::DGRAM)?.into(), PUBLIC_BUFFER_BYTES)?));
+    let one = |_| Ok(Public { udp: addresses.iter().map(bind_udp).collect::<io::Result<_>>()?, tcp: Vec::new() });
+    let mut public = (0..threads).map(one).collect::<io::Result<Vec<_>>>()?;
+    if let Some(first) = addresses.first().filter(|_| tcp) {
+        bind_tcp(*first, &mut public)?;
+    }
+    Ok((public, addresses))
+}
+
+/// Adds listeners for ICE-TCP to each thread's sockets, and returns their address.
+pub(super) fn bind_tcp(listen: SocketAddr, public: &mut [Public]) -> io::Result<SocketAddr> {
+    let named = |error: io::Error| io::Error::new(error.kind(), format!("TCP {listen}: {error}"));
+    let addresses = free_addresses(listen, Type::STREAM).map_err(named)?;
+    for Public { tcp, .. } in public {
+        for at in &addresses {
+            let socket = shared(*at, Type::STREAM)?;
+            socket.listen(BACKLOG)?;
+            tcp.push(mio::net::TcpListener::from_std(TcpListener::from(socket)));
+        }
+    }
+    Ok(addresses.first().copied().unwrap_or(listen))
+}
+
+/// The addresses that `listen` stands for, with a port that no other process has.
+fn free_addresses(listen: SocketAddr, kind: Type) -> io::Result<Vec<SocketAddr>> {
+    let first = alone(listen, kind)?;
     let port = first.local_addr()?.as_socket().map_or(listen.port(), |at| at.port());
     let mut addresses = vec![SocketAddr::new(listen.ip(), port)];
     if listen.ip().is_unspecified() {
@@ -130,30 +156,13 @@ fn bind_once(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<(Vec<P
             IpAddr::V4(_) => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
             IpAddr::V6(_) => IpAddr::V4(Ipv4Addr::UNSPECIFIED),
         };
-        match alone(SocketAddr::new(other, port), Type::DGRAM) {
+        match alone(SocketAddr::new(other, port), kind) {
             Ok(_) => addresses.push(SocketAddr::new(other, port)),
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
             Err(error) => tracing::info!(%error, %other, "the WebRTC port is not open on the other address family"),
         }
     }
-    if tcp {
-        for address in &addresses {
-            drop(alone(*address, Type::STREAM)?);
-        }
-    }
-    drop(first);
-    let one = |_| {
-        let udp =
-            addresses.iter().map(|at| Ok(Arc::new(Udp::new(shared(*at, Type::DGRAM)?.into(), PUBLIC_BUFFER_BYTES)?)));
-        let udp = udp.collect::<io::Result<_>>()?;
-        let listeners = addresses.iter().filter(|_| tcp).map(|at| {
-            let socket = shared(*at, Type::STREAM)?;
-            socket.listen(BACKLOG)?;
-            Ok(mio::net::TcpListener::from_std(TcpListener::from(socket)))
-        });
-        Ok(Public { udp, tcp: listeners.collect::<io::Result<_>>()? })
-    };
-    Ok(((0..threads).map(one).collect::<io::Result<_>>()?, addresses))
+    Ok(addresses)
 }
 
 /// Fails if another process has the address.

@@ -199,7 +199,12 @@ crate::debug_fields!(IntegrityKey {});
 impl IntegrityKey {
     /// From an `ice-pwd`. RFC 8265's preparation leaves its alphabet as it is.
     pub fn new(password: &str) -> Self {
-        Self(hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, password.as_bytes()))
+        Self::from_bytes(password.as_bytes())
+    }
+
+    /// From the hash of long-term credentials (RFC 8489, section 9.2.2).
+    pub fn from_bytes(key: &[u8]) -> Self {
+        Self(hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, key))
     }
 
     /// The MESSAGE-INTEGRITY of a message whose bytes before that attribute are `covered`.

@@ -5,6 +5,7 @@
 
 mod access;
 mod servers;
+pub(super) mod table;
 
 use super::clients::Lab;
 use crate::{cli::HostsCase, expected::ExpectedFailure};
@@ -15,18 +16,10 @@ const fn expected(check: &'static str, reason: &'static str) -> ExpectedFailure 
 }
 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
-    expected("new streams go live when a node's hooks fail", "stays offline"),
-    expected("a new WHEP viewer plays when its node's hooks fail", "no video"),
-    expected("the balancer retries requests to a silent edge", "requests failed"),
     expected("a distant edge fetches a stream once", "times its bitrate"),
     expected("HTTP-FLV at a distant edge survives 1% loss", "of the frames arrive"),
-    expected("an edge does not flood a slow link", "times the link's rate"),
-    expected("video moves on a slow link", "it freezes for"),
     expected("the watch page soon falls back to HLS", "later than by WebRTC"),
-    expected("the studio reports a blocked network", "it is still going live"),
     expected("a stream is not live before its publisher connects", "it is listed as live"),
-    expected("the watch page is smooth at 150 ms and 5% loss", "of the frames are shown"),
-    expected("the watch page resumes soon after an outage", "it freezes for"),
 ];
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,6 +37,7 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
         HostsCase::DeadNode => Box::pin(servers::dead_node(lab)).await,
         HostsCase::DeadEdge => Box::pin(servers::dead_edge(lab)).await,
         HostsCase::LostHooks => Box::pin(servers::lost_hooks(lab)).await,
+        HostsCase::LostHookProxy => Box::pin(servers::lost_hook_proxy(lab)).await,
         HostsCase::NodeCut => Box::pin(servers::node_cut(lab)).await,
         HostsCase::StoresCut => Box::pin(servers::stores_cut(lab)).await,
         HostsCase::WrongClock => Box::pin(servers::wrong_clock(lab)).await,
@@ -52,6 +46,8 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
         HostsCase::LossyLink => Box::pin(access::lossy_link(lab)).await,
         HostsCase::Outage => Box::pin(access::outage(lab)).await,
         HostsCase::OnlyHttps => Box::pin(access::only_https(lab)).await,
+        HostsCase::Tcp443 => Box::pin(access::tcp_443(lab)).await,
+        HostsCase::Turn => Box::pin(access::turn(lab)).await,
         HostsCase::Ipv6 => Box::pin(access::ipv6(lab)).await,
         HostsCase::SmallMtu => Box::pin(access::small_mtu(lab)).await,
     }

@@ -29,6 +29,10 @@ pub(super) const FRAME_RATE: u32 = 30;
 pub(super) const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0f=t -c:v libx264 -preset ultrafast -g 60 \
                                 -b:v 1500k -maxrate 1500k -bufsize 1500k";
 
+pub(super) const LIGHT_VIDEO: &str = "-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0";
+/// More than the load bound admits to one of two nodes.
+pub(super) const STREAMS_TO_FILL_A_NODE: usize = 8;
+
 /// What a case works with.
 pub(super) struct Lab {
     pub(super) network: Network,
@@ -63,6 +67,19 @@ impl Lab {
             node: node.context("the stream has no node")?,
             encoder,
         })
+    }
+
+    /// Publishes a light stream at `edge` that is placed on `node`.
+    pub(super) async fn broadcast_on(&self, edge: Host, node: Host) -> anyhow::Result<Broadcast> {
+        // The others stay live meanwhile, so that the load bound soon chooses `node`.
+        let mut others = Vec::new();
+        while others.len() < STREAMS_TO_FILL_A_NODE {
+            match self.broadcast(edge, LIGHT_VIDEO).await? {
+                broadcast if broadcast.node == node => return Ok(broadcast),
+                other => others.push(other),
+            }
+        }
+        anyhow::bail!("no stream was placed on {}", node.name())
     }
 
     pub(super) async fn publish(&self, stream: &NewStream, edge: Host, video: &'static str) -> anyhow::Result<Child> {
@@ -165,6 +182,8 @@ pub(super) struct Page<'a> {
 pub(super) struct Shown {
     pub(super) frames_percent: u32,
     pub(super) longest_freeze: Duration,
+    /// What the page's banner says is missing, at the end.
+    pub(super) limitation: Option<String>,
 }
 
 impl<'a> Page<'a> {
@@ -199,6 +218,7 @@ impl<'a> Page<'a> {
         Ok(Shown {
             frames_percent: u32::try_from(count * 100 * 1_000 / (elapsed_ms * u128::from(FRAME_RATE)))?,
             longest_freeze: Duration::try_from_secs_f64(freeze_ms / 1_000.0)?,
+            limitation: samples.player.limitation.clone(),
         })
     }
 

@@ -2,6 +2,8 @@
 //!
 //! Programs are started as their units start them, but without systemd and its sandbox.
 
+mod proxies;
+
 use super::network::Host;
 use crate::matrix::{ffmpeg, poll};
 use anyhow::{Context as _, bail, ensure};
@@ -17,6 +19,7 @@ use local::{
     tools::{self, MediaChoice},
     users::{self, RunAs},
 };
+use rustix::process::Signal;
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
@@ -40,6 +43,8 @@ pub(super) struct Programs {
     keystone: PathBuf,
     srs: PathBuf,
     caddy: PathBuf,
+    haproxy: PathBuf,
+    coturn: PathBuf,
     redis: PathBuf,
     postgres: PathBuf,
     libfaketime: PathBuf,
@@ -56,6 +61,8 @@ impl Programs {
             keystone: tools::ours(config, "keystone")?,
             srs,
             caddy: tools::system(config, "caddy", "caddy")?,
+            haproxy: tools::system(config, "haproxy", "haproxy")?,
+            coturn: tools::system(config, "turnserver", "coturn")?,
             redis: tools::system(config, "redis-server", "redis-server")?,
             postgres: tools::postgres_bin(config)?,
             libfaketime: libraries
@@ -82,7 +89,8 @@ impl Deployment {
     pub(super) async fn start(programs: Programs, root: &Path, logs: &Path, config: &Config) -> anyhow::Result<Self> {
         ffmpeg::run(&mut ffmpeg::program("openssl", &format!(
             "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN={SITE} -keyout {KEY} -out {CERTIFICATE} \
-             -addext subjectAltName=DNS:{SITE} -addext basicConstraints=CA:FALSE"
+             -addext subjectAltName=DNS:{SITE},IP:{} -addext basicConstraints=CA:FALSE",
+            Host::Turn.public()
         )))
         .await?;
         let mut deployment = Self {
@@ -99,8 +107,9 @@ impl Deployment {
         let (database_url, redis_url) = deployment.start_stores().await?;
         deployment.start_control(&database_url, &redis_url).await?;
         deployment.start_edges(&redis_url).await?;
-        for (node, edge) in Host::NODES.into_iter().zip(Host::EDGES) {
-            deployment.start_node(node, edge).await?;
+        for node in Host::NODES {
+            deployment.start_hook_proxy(node).await?;
+            deployment.start_node(node).await?;
         }
         deployment.start_balancer().await?;
         deployment.until_nodes_are_up().await?;
@@ -171,36 +180,20 @@ impl Deployment {
         Ok(())
     }
 
-    async fn start_node(&mut self, node: Host, edge: Host) -> anyhow::Result<()> {
-        let (name, ip, hooks) = (node.name(), node.private().to_string(), format!("{}:8082", edge.private()));
+    async fn start_node(&mut self, node: Host) -> anyhow::Result<()> {
+        let (name, ip) = (node.name(), node.private().to_string());
         let enrolled = self.keystone(&format!(
-            "nodes add {name} --api {ip}:1985 --http {ip}:8080 --rtmp {ip}:11935 --srt {ip}:20080 --rtc {ip}:18000 --hooks-to {hooks}"
+            "nodes add {name} --api {ip}:1985 --http {ip}:8080 --rtmp {ip}:11935 --srt {ip}:20080 --rtc {ip}:18000 --hooks-to 127.0.0.1:8881"
         ))
         .await?;
         let secret = enrolled.split_whitespace().last().context("`keystone nodes add` printed no secret")?;
-        let changes =
-            [(SHIPPED_ADDRESSES[0], ip.as_str()), ("127.0.0.1:8082", &hooks), ("srs-0", name), ("SECRET", secret)];
+        let changes = [(SHIPPED_ADDRESSES[0], ip.as_str()), ("srs-0", name), ("SECRET", secret)];
         let dir = Path::new("/run").join(name);
         let settings = self.shipped("srs.env.example", &changes)? + &format!("SRS_PID={}/pid\n", dir.display());
         fs::create_dir_all(dir.join("objs/nginx/html"))?;
         fs::copy(self.root.join("deploy/srs.conf.container"), dir.join("srs.conf"))?;
         let ready = Ready::Srs { url: format!("http://{ip}:1985/api/v1/versions") };
         self.run(node, Spec { ready, dir, ..self.spec(name, &self.programs.srs, "-c srs.conf", &settings) }).await
-    }
-
-    async fn start_balancer(&mut self) -> anyhow::Result<()> {
-        let shipped = ffmpeg::run(&mut ffmpeg::program(self.root.join("deploy/systemd/caddyfile.sh"), "")).await?;
-        let changes = [
-            ("127.0.0.1:8082", Host::EDGES.map(|edge| format!("{}:8082", edge.private())).join(" ")),
-            ("/usr/share/keystone/web", self.root.join("web/dist").display().to_string()),
-            // With a certificate of its own, Caddy asks no authority for one.
-            (&format!("{SITE} {{"), format!("{SITE} {{\ntls {CERTIFICATE} {KEY}")),
-        ];
-        let changes = changes.each_ref().map(|(from, to)| (*from, to.as_str()));
-        fs::write("/run/Caddyfile", replace(String::from_utf8(shipped)?, &changes)?)?;
-        let ready = Ready::Http { url: format!("https://{SITE}/api/healthz") };
-        let caddy = self.spec("caddy", &self.programs.caddy, "run --adapter caddyfile --config /run/Caddyfile", "");
-        self.run(Host::Balancer, Spec { ready, ..caddy }).await
     }
 
     pub(super) async fn until_nodes_are_up(&self) -> anyhow::Result<()> {
@@ -217,35 +210,53 @@ impl Deployment {
         Ok(())
     }
 
-    /// Restarts the host's services with a wall clock that is off by `seconds`. It does not wait for them, as they may never be ready.
-    pub(super) async fn shift_clock(&mut self, host: Host, seconds: i32) -> anyhow::Result<()> {
-        self.kill(host).await?;
-        let (services, others) = std::mem::take(&mut self.services).into_iter().partition(|(on, _)| *on == host);
-        self.services = others;
-        for (_, mut spec) in services {
-            spec.env.push(("LD_PRELOAD".into(), self.programs.libfaketime.clone().into()));
-            spec.env.push(("FAKETIME".into(), format!("{seconds:+}").into()));
-            spec.env.push(("FAKETIME_DONT_FAKE_MONOTONIC".into(), "1".into()));
-            self.run(host, Spec { name: format!("{} at {seconds:+} s", spec.name), ready: Ready::Running, ..spec })
-                .await?;
+    /// Sends a signal to the host's services.
+    pub(super) fn signal(&mut self, host: Host, signal: Signal) -> anyhow::Result<()> {
+        for (_, spec) in self.services.iter().filter(|(on, _)| *on == host) {
+            self.supervisor.signal(&spec.name, signal)?;
         }
         Ok(())
     }
 
-    /// The findings of `keystone doctor`.
-    pub(super) async fn doctor(&self) -> anyhow::Result<Vec<Value>> {
+    /// Restarts the host's services with a wall clock that is off by `seconds`.
+    pub(super) async fn shift_clock(&mut self, host: Host, seconds: i32) -> anyhow::Result<()> {
+        let library = self.programs.libfaketime.display();
+        self.restart(host, &format!("LD_PRELOAD={library}\nFAKETIME={seconds:+}\nFAKETIME_DONT_FAKE_MONOTONIC=1")).await
+    }
+
+    /// Restarts the host's services with more settings. It does not wait for them, as they may never be ready.
+    pub(super) async fn restart(&mut self, host: Host, settings: &str) -> anyhow::Result<()> {
+        self.kill(host).await?;
+        let (services, others) = std::mem::take(&mut self.services).into_iter().partition(|(on, _)| *on == host);
+        self.services = others;
+        for (_, mut spec) in services {
+            spec.env.extend(variables(settings).into_iter().map(|(name, value)| (name.into(), value.into())));
+            self.run(host, Spec { name: format!("{} again", spec.name), ready: Ready::Running, ..spec }).await?;
+        }
+        Ok(())
+    }
+
+    /// The findings of `keystone doctor`, with more settings than control-api's.
+    pub(super) async fn doctor(&self, host: Host, settings: &str) -> anyhow::Result<Vec<Value>> {
         // Its exit status says whether the cluster is healthy.
-        let output = self.keystone_command(&format!("doctor --json --env-file {CONTROL_ENV}")).output().await?;
+        let mut command = self.keystone_command(host, &format!("doctor --json --env-file {CONTROL_ENV}"));
+        let output = command.envs(variables(settings)).output().await?;
         let report: Value = serde_json::from_slice(&output.stdout).context("the doctor printed no report")?;
         report["checks"].as_array().cloned().context("the doctor's report has no checks")
     }
 
-    async fn keystone(&self, args: &str) -> anyhow::Result<String> {
-        Ok(String::from_utf8(ffmpeg::run(&mut self.keystone_command(args)).await?)?)
+    /// The first paragraph of `keystone status`.
+    pub(super) async fn status(&self) -> anyhow::Result<String> {
+        let output = String::from_utf8(self.keystone_command(Host::Stores, "status").output().await?.stdout)?;
+        Ok(output.split("\n\n").next().unwrap_or_default().to_owned())
     }
 
-    fn keystone_command(&self, args: &str) -> tokio::process::Command {
-        let mut command = Host::Stores.command(&self.programs.keystone, args);
+    async fn keystone(&self, args: &str) -> anyhow::Result<String> {
+        Ok(String::from_utf8(ffmpeg::run(&mut self.keystone_command(Host::Stores, args)).await?)?)
+    }
+
+    fn keystone_command(&self, host: Host, args: &str) -> tokio::process::Command {
+        let mut command = host.command(&self.programs.keystone, args);
         command.env("KEYSTONE_API", control_url()).env("KEYSTONE_TOKEN", &self.token).current_dir("/run");
         command
     }

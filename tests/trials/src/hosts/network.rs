@@ -37,11 +37,11 @@ pub(super) enum Host {
     Stores = 4,
     EdgeA = 5,
     EdgeB = 6,
-    /// Its hooks go to edge A.
     NodeA = 7,
-    /// Its hooks go to edge B.
     NodeB = 8,
+    /// Caddy and `HAProxy`.
     Balancer = 9,
+    Turn = 10,
 }
 
 impl Host {
@@ -58,6 +58,7 @@ impl Host {
             Self::NodeA => "srs-a",
             Self::NodeB => "srs-b",
             Self::Balancer => "balancer",
+            Self::Turn => "turn",
         }
     }
 
@@ -65,7 +66,7 @@ impl Host {
         Ipv4Addr::new(10, 0, 0, self as u8)
     }
 
-    /// Only the edges and the balancer have this and [`Self::ipv6`].
+    /// Only the edges, the balancer and the TURN server have this and [`Self::ipv6`].
     pub(super) const fn public(self) -> Ipv4Addr {
         Ipv4Addr::new(203, 0, 113, self as u8)
     }
@@ -79,7 +80,7 @@ impl Host {
         match self {
             Self::Router | Self::Client => vec![HOME_PUBLIC.into(), Self::Client.ipv6().into()],
             Self::Stores | Self::NodeA | Self::NodeB => vec![self.private().into()],
-            Self::EdgeA | Self::EdgeB | Self::Balancer => {
+            Self::EdgeA | Self::EdgeB | Self::Balancer | Self::Turn => {
                 vec![self.private().into(), self.public().into(), self.ipv6().into()]
             }
         }
@@ -125,7 +126,7 @@ impl Network {
             ),
         )
         .await?;
-        for host in [Host::Stores, Host::Balancer].into_iter().chain(Host::EDGES).chain(Host::NODES) {
+        for host in [Host::Stores, Host::Balancer, Host::Turn].into_iter().chain(Host::EDGES).chain(Host::NODES) {
             shell(None, &server(host)).await?;
         }
         shell(None, &home()).await?;
@@ -164,6 +165,23 @@ impl Network {
              add chain {table} into {{ type filter hook postrouting priority 0; }}; add rule {table} into oifname {port} drop'"
         ))
         .await
+    }
+
+    /// Drops the packets from `from` to `to`, and not those of the other direction.
+    pub(super) async fn cut_one_way(&self, from: Host, to: Host) -> anyhow::Result<()> {
+        let (from, to) = (from.port(), to.port());
+        shell(
+            None,
+            &format!(
+                "nft 'add table inet cuts; add chain inet cuts pass {{ type filter hook forward priority 0; }}
+             add rule inet cuts pass iifname {from} oifname {to} drop'"
+            ),
+        )
+        .await
+    }
+
+    pub(super) async fn remove_cuts(&self) -> anyhow::Result<()> {
+        shell(None, "nft delete table inet cuts").await
     }
 
     pub(super) async fn reconnect(&self, host: Host) -> anyhow::Result<()> {

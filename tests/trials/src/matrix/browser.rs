@@ -123,6 +123,7 @@ pub(crate) struct Player {
     pub(crate) aspect: f64,
     /// Only the studio has one.
     pub(crate) phase: Option<String>,
+    pub(crate) limitation: Option<String>,
 }
 
 impl Samples {

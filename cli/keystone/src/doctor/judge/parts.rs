@@ -50,7 +50,7 @@ fn nodes_of(nodes: &[Node]) -> Vec<Finding> {
             ("down", _) => found.push(fail(
                 "nodes",
                 format!("{id} is down"),
-                format!("start it, or remove it with `keystone nodes remove {id}`"),
+                format!("start it and check that its hooks arrive, or remove it with `keystone nodes remove {id}`"),
             )),
             (state, _) => {
                 let failed: Vec<String> =

@@ -48,6 +48,8 @@ proto::labels! {
         TwoMissed = "two_missed",
         /// Nobody heard anything for [`super::ALONE_MS`].
         Silence = "silence",
+        /// It answers, but its hooks and heartbeats do not arrive, so it would refuse every client.
+        NoHooks = "no_hooks",
         Restarted = "restarted",
         /// It answers again after it was down.
         Back = "back",

@@ -3,8 +3,8 @@
 use super::{Check, check};
 use crate::{
     hosts::{
-        clients::{HEALTHY_TIMEOUT, Lab, Page, VIDEO},
-        deployment::SITE,
+        clients::{HEALTHY_TIMEOUT, Lab, Page, Player, VIDEO},
+        deployment::{SITE, readiness_url},
         network::Host,
     },
     link::{Conditions, Direction, Link},
@@ -55,12 +55,18 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     // The queue holds 250 ms.
     set_access(lab, Conditions { kbps: Some(KBPS), queue_bytes: 31_250, ..Conditions::REMOTE }).await?;
     let sent = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
-    let (before, freeze) = (sent(), page.watch(Duration::from_secs(SECONDS.into())).await?.longest_freeze);
+    let (before, shown) = (sent(), page.watch(Duration::from_secs(SECONDS.into())).await?);
+    let (freeze, banner) = (shown.longest_freeze, shown.limitation.unwrap_or_default());
     let load = (sent() - before) as f64 * 8.0 / f64::from(KBPS * 1_000 * SECONDS);
     Ok(vec![
         // The stream itself has 1.7 times that rate.
-        check("an edge does not flood a slow link", load <= 2.0, &format!("it sends {load:.1} times the link's rate")),
+        check("an edge does not flood a slow link", load <= 1.2, &format!("it sends {load:.1} times the link's rate")),
         check("video moves on a slow link", freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
+        check(
+            "the watch page says that the link is slow",
+            banner == "slowConnection",
+            &format!("its banner is `{banner}`"),
+        ),
     ])
 }
 
@@ -137,6 +143,54 @@ pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         ),
         check("the studio reports a blocked network", !is_starting().await?, "it is still going live"),
         check("a stream is not live before its publisher connects", listed.is_none(), "it is listed as live"),
+    ])
+}
+
+pub(super) async fn tcp_443(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    webrtc_with_only_https(lab, "WEBRTC_TCP_LISTEN=:443", "ICE-TCP").await
+}
+
+pub(super) async fn turn(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    let settings = lab.deployment.start_turn().await?;
+    let mut checks = webrtc_with_only_https(lab, &settings, "TURN").await?;
+    for (name, settings, expected) in [
+        ("the doctor accepts the shipped TURN server", settings.clone(), "ok"),
+        ("the doctor finds a wrong TURN secret", settings + "x", "FAIL"),
+    ] {
+        let findings = lab.deployment.doctor(Host::EdgeA, &settings).await?;
+        let finding = findings.iter().find(|finding| finding["check"] == "turn").context("the doctor ignores TURN")?;
+        let is_right = finding["verdict"].as_str().is_some_and(|verdict| verdict.eq_ignore_ascii_case(expected));
+        checks.push(check(name, is_right, &finding["reason"].to_string()));
+    }
+    Ok(checks)
+}
+
+async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyhow::Result<Vec<Check>> {
+    for edge in Host::EDGES {
+        lab.deployment.restart(edge, settings).await?;
+    }
+    let http = reqwest::Client::builder().no_proxy().build()?;
+    for url in Host::EDGES.map(readiness_url).into_iter().chain([format!("https://{SITE}/rtc/v1/whep/any")]) {
+        let is_ready = async || http.get(&url).send().await.ok()?.error_for_status().ok();
+        poll(HEALTHY_TIMEOUT, is_ready).await.context("an edge does not start")?;
+    }
+    lab.network.allow_only_https().await?;
+    let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
+    set_access(lab, Conditions::REMOTE).await?;
+    let page = Page::open(&browser, &broadcast.id).await?;
+    let (percent, uses_hls) = (page.watch(SAMPLE_DURATION).await?.frames_percent, page.uses_hls);
+    page.close().await?;
+    let (_studio, stream) = lab.studio(&browser).await?;
+    let viewer = poll(HEALTHY_TIMEOUT, async || Player::whep(Host::EdgeA, stream.stream.id.as_str()).await.ok()).await;
+    let publishes = viewer.context("the studio does not publish")?.advances(PLAY_TIMEOUT).await;
+    let failure = if uses_hls { "it uses HLS".to_owned() } else { format!("{percent}% of the frames are shown") };
+    Ok(vec![
+        check(
+            &format!("the watch page plays by {by} on port 443"),
+            !uses_hls && percent >= FRAMES_PERCENT_MIN,
+            &failure,
+        ),
+        check(&format!("the studio publishes by {by} on port 443"), publishes, "its viewer gets no video"),
     ])
 }
 

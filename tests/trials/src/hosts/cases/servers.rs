@@ -3,7 +3,7 @@
 use super::{Check, check};
 use crate::{
     hosts::{
-        clients::{FRAME_RATE, HEALTHY_TIMEOUT, Lab, Player, VIDEO},
+        clients::{Broadcast, FRAME_RATE, HEALTHY_TIMEOUT, LIGHT_VIDEO, Lab, Player, STREAMS_TO_FILL_A_NODE, VIDEO},
         deployment::{SITE, edge_url, readiness_url},
         network::Host,
     },
@@ -23,7 +23,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(6);
 const DRAIN_TIME: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
 
-fn flv(lab: &Lab, edge: Host, stream: &str) -> anyhow::Result<Player> {
+pub(super) fn flv(lab: &Lab, edge: Host, stream: &str) -> anyhow::Result<Player> {
     lab.player(None, &format!("{}/live/{stream}.flv", edge_url(edge)))
 }
 
@@ -59,32 +59,40 @@ pub(super) async fn dead_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let healthy = poll(HEALTHY_TIMEOUT, async || (failures().await == 0).then_some(())).await;
     healthy.context("the playlist is not served, even without the fault")?;
     kill_silently(lab, Host::EdgeB).await?;
+    // HAProxy alternates between idle edges, so one of two connections is tried at the dead one first.
+    let rtmp = format!("rtmp://{}/live/{}", Host::Balancer.public(), broadcast.id);
+    let viewers = [lab.player(None, &rtmp)?, lab.player(None, &rtmp)?];
     let failed = failures().await;
+    let plays = join_all(viewers.iter().map(|viewer| viewer.advances(RECOVERY_TIMEOUT))).await == [true; 2];
     let direct = http.get(format!("{}/live/{}.m3u8", edge_url(Host::EdgeA), broadcast.id)).send().await?;
     direct.error_for_status().context("the other edge does not serve the playlist")?;
     let failure = format!("{failed} of {REQUESTS} requests failed");
-    Ok(vec![check("the balancer retries requests to a silent edge", failed == 0, &failure)])
+    Ok(vec![
+        check("the balancer retries requests to a silent edge", failed == 0, &failure),
+        check("the RTMP balancer avoids a silent edge", plays, "no video"),
+    ])
 }
 
 pub(super) async fn lost_hooks(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
-    /// More than the load bound admits to one of two nodes.
-    const STREAMS: usize = 8;
-    const LIGHT_VIDEO: &str = "-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0";
+    let kept = lab.broadcast_on(Host::EdgeB, Host::NodeA).await?;
+    lab.deployment.kill(Host::EdgeA).await?;
+    Box::pin(serves_new_clients(lab, kept, "an edge that took hooks is gone")).await
+}
+
+pub(super) async fn lost_hook_proxy(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    let kept = lab.broadcast_on(Host::EdgeB, Host::NodeA).await?;
+    lab.deployment.kill_hook_proxy(Host::NodeA).await?;
+    Box::pin(serves_new_clients(lab, kept, "a node's hooks fail")).await
+}
+
+/// `kept` has no viewer yet, so its first one needs a hook.
+async fn serves_new_clients(lab: &Lab, mut kept: Broadcast, fault: &str) -> anyhow::Result<Vec<Check>> {
+    const STREAMS: usize = STREAMS_TO_FILL_A_NODE;
     const TIME_TO_NOTICE: Duration = Duration::from_secs(18);
     const LIVE_TIMEOUT: Duration = Duration::from_secs(15);
-    let mut broadcasts = Vec::new();
-    for _ in 0..STREAMS {
-        broadcasts.push(lab.broadcast(Host::EdgeB, LIGHT_VIDEO).await?);
-    }
-    let on_a = broadcasts.iter().position(|broadcast| broadcast.node == Host::NodeA);
-    let kept = broadcasts.swap_remove(on_a.context("no stream was placed on the first node")?);
-    // At the edge that will die, so that the other one has no WebRTC pull yet.
-    Player::whep(Host::EdgeA, &kept.id).await?.playing("WHEP").await?;
-    drop(broadcasts);
-
-    lab.deployment.kill(Host::EdgeA).await?;
     sleep(TIME_TO_NOTICE).await;
-    ensure!(lab.live(&kept.created).await.is_some(), "a stream ended with an edge that it did not use");
+    let stays = kept.encoder.try_wait()?.is_none() && lab.live(&kept.created).await.is_some();
+    ensure!(stays, "a healthy publisher was disconnected");
     let plays = Player::whep(Host::EdgeB, &kept.id).await?.advances(LIVE_TIMEOUT).await;
     let mut encoders = Vec::new();
     while encoders.len() < STREAMS {
@@ -98,8 +106,8 @@ pub(super) async fn lost_hooks(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     ensure!(!encoders.is_empty(), "the other node takes no streams either");
     let failure = format!("stream {} of {STREAMS} stays offline", encoders.len() + 1);
     Ok(vec![
-        check("new streams go live when a node's hooks fail", encoders.len() == STREAMS, &failure),
-        check("a new WHEP viewer plays when its node's hooks fail", plays, "no video"),
+        check(&format!("new streams go live when {fault}"), encoders.len() == STREAMS, &failure),
+        check(&format!("a new WHEP viewer plays when {fault}"), plays, "no video"),
     ])
 }
 
@@ -183,7 +191,7 @@ pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 }
 
 async fn clock_finding(lab: &Lab) -> anyhow::Result<Value> {
-    let findings = lab.deployment.doctor().await?;
+    let findings = lab.deployment.doctor(Host::Stores, "").await?;
     findings.into_iter().find(|finding| finding["check"] == "clock").context("the doctor does not check clocks")
 }
 

@@ -1,0 +1,29 @@
+//! Whether a node's hooks arrive. Its heartbeats take the same path, so they show that while it has no clients.
+
+/// More than SRS's default heartbeat interval of 9.9 s.
+const HOOKS_TIMEOUT_MS: u64 = 12_000;
+/// The longest shipped heartbeat interval, and the time to relay a heartbeat through Redis.
+const ARRIVING_WITHIN_MS: u64 = 7_000;
+
+#[derive(Debug, Clone, Default)]
+pub(in crate::nodes) struct Hooks {
+    /// When the last hook or heartbeat arrived.
+    pub(super) heard_ms: u64,
+    /// Since when another node's have been arriving without a break.
+    others_since: Option<u64>,
+}
+
+impl Hooks {
+    pub(in crate::nodes) const fn are_arriving(&self, now_ms: u64) -> bool {
+        now_ms.saturating_sub(self.heard_ms) < ARRIVING_WITHIN_MS
+    }
+
+    /// If no other node's hooks arrive either, the cause is shared, and no node would be better than this one.
+    pub(in crate::nodes) fn compare(&mut self, others_arrive: bool, now_ms: u64) {
+        self.others_since = self.others_since.or(Some(now_ms)).filter(|_| others_arrive);
+    }
+
+    pub(super) fn are_missing(&self, now_ms: u64) -> bool {
+        self.others_since.is_some_and(|since| now_ms.saturating_sub(since.max(self.heard_ms)) >= HOOKS_TIMEOUT_MS)
+    }
+}

@@ -1,0 +1,75 @@
+//! The faults that the edges' entries show.
+
+use proto::{
+    api::ClusterProblem,
+    fleet::{EdgeInfo, FLEET_ALIVE_MS},
+};
+
+/// An edge that stopped reporting without signing off is listed for this long, unless another one takes its address.
+const LOST_LISTED_MS: u64 = 600_000;
+
+pub const fn is_alive(edge: &EdgeInfo, now_ms: u64) -> bool {
+    now_ms.saturating_sub(edge.seen_at_ms) < FLEET_ALIVE_MS
+}
+
+/// `edges` includes the entries that are no longer renewed.
+pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
+    let mut found = Vec::new();
+    let mut add = |code: &str, detail| found.push(ClusterProblem { code: code.to_owned(), detail });
+    for edge in edges {
+        let (url, age_ms) = (&edge.url, now_ms.saturating_sub(edge.seen_at_ms));
+        if is_alive(edge, now_ms) {
+            for peer in edges.iter().filter(|peer| is_alive(peer, now_ms) && edge.unreachable_edges.contains(&peer.id))
+            {
+                add("edge_unreachable", format!("the edge at {url} cannot reach the edge at {}", peer.url));
+            }
+            for node in &edge.unreachable_nodes {
+                add("node_unreachable", format!("the edge at {url} cannot reach node {node}"));
+            }
+        } else if age_ms < LOST_LISTED_MS
+            && !edges.iter().any(|next| next.url == *url && next.seen_at_ms > edge.seen_at_ms)
+        {
+            let seconds = age_ms / 1_000;
+            add(
+                "edge_lost",
+                format!("the edge at {url} has not reported for {seconds} s: it has failed, or cannot reach Redis"),
+            );
+        }
+    }
+    found.sort_by(|a, b| a.detail.cmp(&b.detail));
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    const NOW_MS: u64 = 1_000_000;
+
+    fn edge(id: &str, url: &str, age_ms: u64) -> EdgeInfo {
+        let entry =
+            json!({ "id": id, "listen": "", "url": url, "version": "", "sessions": 0, "seen_at_ms": NOW_MS - age_ms });
+        serde_json::from_value(entry).unwrap()
+    }
+
+    fn codes(edges: &[EdgeInfo]) -> Vec<String> {
+        problems(edges, NOW_MS).into_iter().map(|problem| problem.code).collect()
+    }
+
+    #[test]
+    fn a_lost_edge_is_listed_until_it_is_replaced_or_long_gone() {
+        assert_eq!(codes(&[edge("e1", "a", 10_000), edge("e2", "b", 0)]), ["edge_lost"]);
+        assert!(codes(&[edge("e1", "a", 10_000), edge("e2", "a", 0)]).is_empty());
+        assert!(codes(&[edge("e1", "a", 9_999), edge("e2", "b", 600_000)]).is_empty());
+    }
+
+    #[test]
+    fn broken_links_name_both_ends() {
+        let (mut first, second) = (edge("e1", "a", 0), edge("e2", "b", 0));
+        first.unreachable_edges = vec![second.id.clone(), edge("gone", "c", 0).id];
+        first.unreachable_nodes = vec![proto::NodeId::parse("srs-0").unwrap()];
+        let details: Vec<_> = problems(&[first, second], NOW_MS).into_iter().map(|problem| problem.detail).collect();
+        assert_eq!(details, ["the edge at a cannot reach node srs-0", "the edge at a cannot reach the edge at b"]);
+    }
+}

@@ -1,0 +1,182 @@
+//! The cluster's promise, for every fault of one host or one link: a healthy publisher stays connected, viewers have video again within 5 s,
+//! and `keystone status` names the fault within 15 s.
+
+use super::{Check, check, servers::flv};
+use crate::{
+    hosts::{
+        clients::{Broadcast, HEALTHY_TIMEOUT, Lab, Player},
+        network::Host,
+    },
+    link::Conditions,
+    matrix::poll,
+};
+use anyhow::Context as _;
+use futures_util::future::join_all;
+use rustix::process::Signal;
+use std::{fmt, time::Duration};
+use tokio::time::{Instant, sleep};
+
+const SERVERS: [Host; 5] = [Host::Stores, Host::EdgeA, Host::EdgeB, Host::NodeA, Host::NodeB];
+const FAULT_DURATION: Duration = Duration::from_secs(25);
+/// Several rounds of reconciliation.
+const AFTERMATH: Duration = Duration::from_secs(12);
+const GAP_MAX: Duration = Duration::from_secs(5);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
+const STATUS_INTERVAL: Duration = Duration::from_millis(500);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+const LOSSY: Conditions = Conditions { loss_percent: 30, ..Conditions::PERFECT };
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::hosts) enum Fault {
+    Cut(Host, Host),
+    CutOneWay(Host, Host),
+    Loss(Host, Host),
+    Dies(Host),
+    Freezes(Host),
+    /// The services restart with a clock that is off by this many seconds.
+    Clock(Host, i32),
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Cut(a, b) => write!(f, "cut.{}.{}", a.name(), b.name()),
+            Self::CutOneWay(from, to) => write!(f, "one-way.{}.{}", from.name(), to.name()),
+            Self::Loss(a, b) => write!(f, "loss.{}.{}", a.name(), b.name()),
+            Self::Dies(host) => write!(f, "dies.{}", host.name()),
+            Self::Freezes(host) => write!(f, "freezes.{}", host.name()),
+            Self::Clock(host, seconds) => write!(f, "{}.{}", if seconds < 0 { "behind" } else { "ahead" }, host.name()),
+        }
+    }
+}
+
+impl Fault {
+    pub(in crate::hosts) fn all() -> Vec<Self> {
+        let pairs = SERVERS.into_iter().flat_map(|a| SERVERS.into_iter().filter(move |b| a < *b).map(move |b| (a, b)));
+        let links =
+            pairs.flat_map(|(a, b)| [Self::Cut(a, b), Self::CutOneWay(a, b), Self::CutOneWay(b, a), Self::Loss(a, b)]);
+        let hosts = SERVERS
+            .map(|host| [Self::Dies(host), Self::Freezes(host), Self::Clock(host, -180), Self::Clock(host, 180)]);
+        links.chain(hosts.into_iter().flatten()).collect()
+    }
+
+    /// The host whose own clients have to reconnect.
+    const fn victim(self) -> Option<Host> {
+        match self {
+            Self::Dies(host) | Self::Freezes(host) | Self::Clock(host, _) => Some(host),
+            Self::Cut(..) | Self::CutOneWay(..) | Self::Loss(..) => None,
+        }
+    }
+
+    /// The hosts of which `status` must name one. None if the fault stops nothing, or stops `status` itself.
+    fn named(self) -> Vec<Host> {
+        match self {
+            Self::Cut(a, b) | Self::CutOneWay(a, b) if a.min(b) < Host::NodeA => vec![a, b],
+            Self::Dies(host) | Self::Freezes(host) if host != Host::Stores => vec![host],
+            Self::Cut(..)
+            | Self::CutOneWay(..)
+            | Self::Loss(..)
+            | Self::Dies(_)
+            | Self::Freezes(_)
+            | Self::Clock(..) => Vec::new(),
+        }
+    }
+
+    async fn begin(self, lab: &mut Lab) -> anyhow::Result<()> {
+        match self {
+            Self::Cut(a, b) => {
+                lab.network.cut_one_way(a, b).await?;
+                lab.network.cut_one_way(b, a).await
+            }
+            Self::CutOneWay(from, to) => lab.network.cut_one_way(from, to).await,
+            Self::Loss(a, b) => lab.network.set(a, b, LOSSY).await.map(drop),
+            Self::Dies(host) => {
+                lab.network.isolate(host).await?;
+                lab.deployment.kill(host).await
+            }
+            Self::Freezes(host) => lab.deployment.signal(host, Signal::STOP),
+            Self::Clock(host, seconds) => lab.deployment.shift_clock(host, seconds).await,
+        }
+    }
+
+    async fn end(self, lab: &mut Lab) -> anyhow::Result<()> {
+        match self {
+            Self::Cut(..) | Self::CutOneWay(..) => lab.network.remove_cuts().await,
+            Self::Loss(a, b) => lab.network.set(a, b, Conditions::PERFECT).await.map(drop),
+            Self::Freezes(host) => lab.deployment.signal(host, Signal::CONT),
+            Self::Dies(_) | Self::Clock(..) => Ok(()),
+        }
+    }
+}
+
+/// Each edge has a publisher on a node of its own, and viewers of both streams, so that every link between edges and nodes is in use.
+pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    let (mut broadcasts, mut viewers) = (Vec::<(Host, Broadcast)>::new(), Vec::new());
+    let healthy_edges = || Host::EDGES.into_iter().filter(|edge| Some(*edge) != fault.victim());
+    for (edge, node) in Host::EDGES.into_iter().zip(Host::NODES) {
+        broadcasts.push((edge, lab.broadcast_on(edge, node).await?));
+    }
+    for (source, broadcast) in broadcasts.iter().filter(|(edge, _)| Some(*edge) != fault.victim()) {
+        for edge in healthy_edges() {
+            let name = |protocol| format!("{protocol} at {} from {}", edge.name(), source.name());
+            viewers.push((name("WHEP"), Player::whep(edge, &broadcast.id).await?));
+            viewers.push((name("HTTP-FLV"), flv(lab, edge, &broadcast.id)?));
+        }
+    }
+    for (name, viewer) in &viewers {
+        anyhow::ensure!(viewer.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
+    }
+    let is_well = async || lab.deployment.status().await.ok().filter(|status| status.starts_with("OK"));
+    poll(HEALTHY_TIMEOUT, is_well).await.context("the status is not OK, even without the fault")?;
+
+    let events = async {
+        fault.begin(lab).await?;
+        let (status, ()) = tokio::join!(status_naming(lab, fault.named()), sleep(FAULT_DURATION));
+        fault.end(lab).await?;
+        anyhow::Ok(status)
+    };
+    let gaps = join_all(viewers.iter().map(|(_, viewer)| longest_gap(viewer, FAULT_DURATION + AFTERMATH)));
+    let (status, gaps) = tokio::join!(events, gaps);
+    let mut disconnected = Vec::new();
+    for (edge, broadcast) in broadcasts.iter_mut().filter(|(edge, _)| Some(*edge) != fault.victim()) {
+        disconnected.extend(broadcast.encoder.try_wait()?.map(|_| edge.name()));
+    }
+    let frozen = viewers.iter().zip(gaps).filter(|(_, gap)| *gap > GAP_MAX);
+    let frozen: Vec<_> = frozen.map(|((name, _), gap)| format!("{name} for {gap:.1?}")).collect();
+    let mut checks = vec![
+        check(
+            &format!("{fault}: publishers stay"),
+            disconnected.is_empty(),
+            &format!("disconnected at {disconnected:?}"),
+        ),
+        check(&format!("{fault}: viewers have video"), frozen.is_empty(), &format!("none: {}", frozen.join(", "))),
+    ];
+    checks.extend(status?.map(|said| Check { name: format!("{fault}: status names it"), failure: said.err() }));
+    Ok(checks)
+}
+
+/// The error is the last thing that it said instead.
+async fn status_naming(lab: &Lab, hosts: Vec<Host>) -> Option<Result<(), String>> {
+    let (deadline, mut said) = (hosts.first().map(|_| Instant::now() + STATUS_TIMEOUT)?, String::new());
+    while Instant::now() < deadline {
+        said = lab.deployment.status().await.unwrap_or_else(|error| error.to_string());
+        if hosts.iter().any(|host| said.contains(host.name()) || said.contains(&host.private().to_string())) {
+            return Some(Ok(()));
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+    Some(Err(format!("it says {said:?}")))
+}
+
+async fn longest_gap(viewer: &Player, duration: Duration) -> Duration {
+    let start = Instant::now();
+    let (mut frames, mut advanced_at, mut longest) = (viewer.progress().frames, start, Duration::ZERO);
+    while start.elapsed() < duration {
+        sleep(SAMPLE_INTERVAL).await;
+        longest = longest.max(advanced_at.elapsed());
+        if std::mem::replace(&mut frames, viewer.progress().frames) != frames {
+            advanced_at = Instant::now();
+        }
+    }
+    longest
+}
