@@ -3,50 +3,10 @@ import type { EndReason, OutputState } from "../../api/schema";
 import { encoder } from "./encoder";
 import { health } from "./health";
 import { live, problems } from "./live";
+import { refusals } from "./refusals";
 
 export const studio = {
-  /** By error code. Those that viewers can get are `common.problems`. */
-  refusals: {
-    "too-many-tokens": "This stream has too many share links. Revoke some first.",
-    "token-not-found": "This link doesn't exist anymore.",
-    "recordings-off": "Streams can't be recorded here. Ask an administrator.",
-    "query-too-slow": "This request took too long.",
-    "bad-login": "Wrong email or password.",
-    busy: "Too many people are signing in right now.",
-    "common-password":
-      "This is one of the most common passwords, so it's easy to guess. Use another one, for example four random words.",
-    "edge-not-found": "This edge has stopped.",
-    "edge-too-old": "This edge is too old to be drained from here. Stop its process instead.",
-    "email-taken": "An account with this email already exists.",
-    "key-not-found": "This stream key has already been revoked.",
-    "last-admin": "You're the only administrator. Make someone else an administrator first.",
-    "handle-taken": "This address is taken. Choose another.",
-    "last-edge": "No other edge is ready to take over. Start one first.",
-    "last-node": "No other node can accept streams.",
-    "node-busy": "This node still has streams or sessions. Drain it first.",
-    "node-exists": "A node with this ID already exists.",
-    "node-not-found": "This node doesn't exist.",
-    "own-account": "You're signed in with this account. Another administrator can change it.",
-    "registration-closed": "This site is invite-only. Ask an administrator for an invitation.",
-    "reset-invalid": "This link is invalid or has expired. Ask an administrator for a new one.",
-    "company-login-failed": "Signing in with your company account didn't work. Try again, or contact an administrator.",
-    "email-unverified": "Your SSO provider hasn't verified your email. Contact an administrator.",
-    "sso-not-allowed": "Your company account has no access to this site. Contact an administrator.",
-    "sso-account-conflict": "This email is linked to another company account. An administrator can unlink it.",
-    "sso-groups-overage": "Your company account is in too many groups to check its access. Contact an administrator.",
-    "output-not-found": "This platform has already been removed.",
-    "too-many-outputs": "This stream has too many platforms. Remove some first.",
-    "code-needed": "Enter the code from your authenticator app.",
-    "wrong-code": "This code is wrong or was already used. Wait for the next one.",
-    "sign-in-not-found": "This sign-in has already ended.",
-    "too-many-keys": "This stream has too many stream keys. Revoke some first.",
-    "too-many-streams": "You can't create more streams. Delete some first.",
-    "wrong-password": "The current password is wrong.",
-    "no-h264":
-      "This browser can't stream H.264 video. In Firefox, enable the OpenH264 plugin under Add-ons → Plugins and reload. Or use Chrome, Edge or Safari.",
-    "media-lost": "Connection lost. If this keeps happening, your network may be blocking live video.",
-    slept: "Your device went to sleep, so the broadcast has ended.",
-  },
+  refusals,
   email: "Email",
   loadingFigures: "Loading stats…",
   mediaNode: "Media node",
