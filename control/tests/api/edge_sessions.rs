@@ -98,7 +98,11 @@ async fn they_are_listed_counted_and_ended_like_all_others() {
     assert_eq!(shown["rendition"], "480p");
     let root = control.admin("root").await;
     let totals = control.get("/v1/cluster", Some(&root)).await.is(200).body;
-    assert_eq!(totals, json!({ "live_streams": 1, "publishers": 1, "viewers": 2 }), "this edge reports no bitrate");
+    assert_eq!(
+        totals,
+        json!({ "live_streams": 1, "publishers": 1, "viewers": 2, "problems": [] }),
+        "this edge reports no bitrate"
+    );
     assert_eq!(control.get("/v1/nodes", Some(&root)).await.is(200).body["items"][0]["viewers"], 2);
     let edges = control.get("/v1/edges", Some(&root)).await.is(200).body;
     assert_eq!(edges["items"][0]["transcoding"], json!({ "budget_millicores": 2_000, "used_millicores": 600 }));

@@ -174,7 +174,7 @@ async fn viewers_and_bitrates_become_history_also_those_that_waited_in_redis() {
     assert_eq!(broadcasts["items"][0]["peak_viewers"], 1, "a point from before it began is not its peak");
     let admin = control.admin("root").await;
     let totals = control.get("/v1/cluster", Some(&admin)).await.is(200).body;
-    assert_eq!(totals, json!({ "live_streams": 1, "publishers": 1, "viewers": 1, "kbps_out": 11_700 }));
+    assert_eq!(totals, json!({ "live_streams": 1, "publishers": 1, "viewers": 1, "kbps_out": 11_700, "problems": [] }));
     let day = control.get("/v1/history", Some(&admin)).await.is(200).body;
     assert!(day["items"].as_array().unwrap().len() <= 2, "a point every 5 min: {day}");
     let all = control.get("/v1/broadcasts", Some(&admin)).await.is(200).body;
