@@ -94,9 +94,10 @@ def check_idle_timeouts(file: pathlib.Path, env: dict[str, str]) -> None:
     adapt = ["caddy", "adapt", "--config", str(file), "--adapter", "caddyfile"]
     config = json.loads(subprocess.run(adapt, env=env, check=True, capture_output=True).stdout)
     services = [proxy for proxy in proxies(config) if proxy["upstreams"][0]["dial"] != env["WEB"]]
-    timeouts = [proxy.get("transport", {}).get("keep_alive", {}).get("idle_timeout") for proxy in services]
-    if timeouts != [4_000_000_000] * 3:
-        sys.exit(f"the idle timeouts of the API, edge and hook proxies are {timeouts} ns, not 4 s each")
+    settings = [proxy.get("transport", {}).get("keep_alive") or {} for proxy in services]
+    timeouts = ["off" if setting.get("enabled") is False else setting.get("idle_timeout") for setting in settings]
+    if timeouts.count(4_000_000_000) != 2 or timeouts.count("off") != 2:
+        sys.exit(f"idle timeouts in ns are {timeouts}; the API and edges need 4 s, session starts and hooks no keep-alive")
 
 
 def wait(port, caddy):

@@ -152,10 +152,11 @@ describe.each(WAYS)("after %s", (_, happens) => {
     async (reason) => {
       server.broadcasts = [{ session: "own-1", reason }, ended("kicked", "of-yesterday")];
       await happens();
+      for (let ms = 0; ms < ALL_TRIES && server.published.length < 2; ms += 1_000) await pass(1_000);
+      server.published[1]?.become("connected");
       await pass(ALL_TRIES);
       expect(server.published).toHaveLength(2);
       expect(server.replaced).toEqual([undefined, "/rtc/v1/sessions/own-1"]);
-      server.published[1]?.become("connected");
       expect(publisher.shown.phase).toBe("live");
       expect(camera.stop).not.toHaveBeenCalled();
     },
