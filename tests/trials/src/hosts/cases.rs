@@ -19,6 +19,8 @@ pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
     expected("a distant edge fetches a stream once", "times its bitrate"),
     expected("HTTP-FLV at a distant edge survives 1% loss", "of the frames arrive"),
     expected("the watch page soon falls back to HLS", "later than by WebRTC"),
+    // control-api closes the viewers of an edge whose lease has expired, and the edge disconnects them when it returns.
+    expected("cut.stores.edge-a: viewers have video", "at edge-a"),
     expected("a stream is not live before its publisher connects", "it is listed as live"),
 ];
 
