@@ -23,6 +23,7 @@ struct Other {
 struct Inside {
     others: BTreeMap<ControlId, Other>,
     read_ms: u64,
+    own_url: String,
 }
 
 #[derive(Debug)]
@@ -41,6 +42,9 @@ impl Controls {
         let mut inside = self.inside.lock();
         let first = inside.read_ms == 0;
         inside.read_ms = now_ms;
+        if let Some(own) = infos.iter().find(|info| info.id == self.me) {
+            inside.own_url.clone_from(&own.url);
+        }
         for info in infos.into_iter().filter(|info| info.id != self.me).take(CONTROLS_MAX) {
             let known = inside.others.get(&info.id);
             if known.is_some_and(|other| other.seen_at_ms >= info.seen_at_ms) {
@@ -57,6 +61,20 @@ impl Controls {
     /// Whether Redis told of the others lately. If not, nobody knows who is alive, and everybody judges for itself.
     pub fn is_informed(&self, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.inside.lock().read_ms) < ALIVE_MS
+    }
+
+    /// Empty until this control-api has read its own entry.
+    pub fn own_url(&self) -> String {
+        self.inside.lock().own_url.clone()
+    }
+
+    /// Whether every other one renews its entry, or has a successor at its address. One that does not may be taking heartbeats that it cannot relay.
+    pub fn all_relay(&self, now_ms: u64) -> bool {
+        let inside = self.inside.lock();
+        let is_alive = |other: &&Other| now_ms.saturating_sub(other.received_ms) < ALIVE_MS;
+        let is_served =
+            |url: &str| url == inside.own_url || inside.others.values().filter(is_alive).any(|it| it.url == url);
+        inside.others.values().all(|other| is_served(&other.url))
     }
 
     /// One did not answer: it probes nothing until it is heard again.
@@ -111,6 +129,15 @@ mod tests {
             seen_at_ms,
             newest_ticket: 0,
         }
+    }
+
+    #[test]
+    fn a_silent_control_may_not_relay_until_it_has_a_successor() {
+        let controls = Controls::new(ControlId::parse("a").unwrap());
+        controls.learn(vec![info("a", 1_000), info("b", 1_000)], 1_000);
+        assert!(controls.all_relay(2_000) && !controls.all_relay(5_000));
+        controls.learn(vec![ControlInfo { url: info("b", 0).url, ..info("c", 6_000) }], 6_000);
+        assert!(controls.all_relay(6_000));
     }
 
     #[test]

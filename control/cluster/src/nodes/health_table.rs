@@ -135,14 +135,14 @@ impl HealthTable {
 
     /// Feeds one node's machine; what is to be done comes back, with how long ago the node was alive last, in milliseconds.
     pub fn step(&self, node: &NodeId, input: Input, now_ms: u64) -> (Vec<Output>, Option<u64>) {
-        let is_isolated = self.is_isolated(now_ms);
+        let (is_isolated, all_relay) = (self.is_isolated(now_ms), self.controls.all_relay(now_ms));
         let mut nodes = self.nodes.lock();
         let is_up = |(other, entry): &(&NodeId, &Entry)| *other != node && entry.health.state() == NodeState::Up;
         let (up, all) = (nodes.iter().filter(is_up).count(), nodes.len());
         let others_arrive = nodes.iter().filter(is_up).any(|(_, entry)| entry.health.hooks.are_arriving(now_ms));
         let Some(entry) = nodes.get_mut(node) else { return (Vec::new(), None) };
         entry.health.compare(2 * up >= all);
-        entry.health.hooks.compare(others_arrive, now_ms);
+        entry.health.hooks.compare(others_arrive && all_relay, now_ms);
         if is_isolated {
             entry.health.forget_silence(now_ms);
         }
