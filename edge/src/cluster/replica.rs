@@ -222,8 +222,11 @@ impl Replica {
         self.sessions.end(&session);
     }
 
-    /// The same, with the reason that was told.
+    /// The same, with control-api's reason. A viewer that was only presumed lost with this edge continues, and is reported again.
     pub fn learn_ended(&self, session: SessionId, reason: EndReason) {
+        if is_presumed(reason) && self.sessions.report_again(&session) {
+            return;
+        }
         self.closed.insert(session, Some(reason));
         self.sessions.end(&session);
     }
@@ -231,6 +234,13 @@ impl Replica {
     /// Takes back that a session ended: an edge opened it anew.
     pub fn learn_opened(&self, session: &SessionId) {
         self.closed.invalidate(session);
+    }
+
+    /// Another edge has reported a viewer, which may have been presumed lost.
+    pub(crate) fn learn_found(&self, session: &SessionId) {
+        if self.end_of(session).is_some_and(is_presumed) {
+            self.learn_opened(session);
+        }
     }
 
     /// Why a session ended, if that is known.
@@ -242,6 +252,11 @@ impl Replica {
     pub fn closed(&self, session: &SessionId) -> bool {
         self.closed.contains_key(session)
     }
+}
+
+/// control-api closes the viewers of an edge that stops reporting with these reasons.
+const fn is_presumed(reason: EndReason) -> bool {
+    matches!(reason, EndReason::NodeLost | EndReason::Reconciled)
 }
 
 #[cfg(test)]

@@ -59,6 +59,12 @@ impl Sessions {
         outbox.starts.push_back(session.id());
     }
 
+    /// Queues another start for a connected viewer of this edge. Returns false if there is none.
+    pub(crate) fn report_again(&self, id: &SessionId) -> bool {
+        let viewer = self.get(id).filter(|it| it.is_reported() && !it.is_hls() && !it.ended.is_cancelled());
+        viewer.inspect(|viewer| self.report_start(viewer)).is_some()
+    }
+
     /// Queues a viewer's departure, once, if control-api knows the viewer and has not ended the session itself.
     pub(crate) fn report_departure(&self, session: &Session) {
         let Reporting { owned, accepted } = &session.reporting;

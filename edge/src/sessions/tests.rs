@@ -139,3 +139,16 @@ fn session_of_another_edge_is_announced_while_it_is_served() {
     foreign.polling.seen(3_500, Duration::from_secs(2));
     assert_eq!([4_000, 6_100, 9_900].map(|now| sessions.take_announcements(now).len()), [0, 1, 0]);
 }
+
+#[test]
+fn viewer_that_was_presumed_lost_continues_and_is_reported_again() {
+    let replica = crate::cluster::replica::Replica::new(None);
+    let viewer = replica.sessions.insert(Session::new(record(1, Protocol::Rtmp), Role::Play));
+    replica.sessions.report_start(&viewer);
+    replica.sessions.acknowledge(&replica.sessions.take_batch().opened, &SessionsAnswer::default());
+    replica.learn_ended(id(1), EndReason::NodeLost);
+    assert!(!viewer.ended.is_cancelled());
+    assert_eq!(ids(&replica.sessions.take_batch().opened), [id(1)]);
+    replica.learn_ended(id(1), EndReason::Kicked);
+    assert!(viewer.ended.is_cancelled());
+}

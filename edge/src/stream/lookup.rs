@@ -56,8 +56,10 @@ impl Lookup {
         for ids in ids.chunks(SESSIONS_PER_REQUEST) {
             let replies = self.kv.run(ids.iter().map(|id| Cmd::get(&keys::session(id))).collect()).await?;
             for (id, reply) in ids.iter().zip(replies) {
-                if reply.json::<Session>()?.is_some_and(|session| session.closed_at.is_some()) {
-                    self.replica.learn_closed(*id);
+                match reply.json::<Session>()?.filter(|session| session.closed_at.is_some()).map(|it| it.reason) {
+                    Some(Some(reason)) => self.replica.learn_ended(*id, reason),
+                    Some(None) => self.replica.learn_closed(*id),
+                    None => {}
                 }
             }
         }

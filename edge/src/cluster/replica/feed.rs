@@ -4,7 +4,13 @@ use super::Replica;
 use crate::metrics::Metrics;
 use kit::kv::{Cmd, Kv, KvError, PubSubMessage};
 use proto::{
-    TokenId, event::Event, fleet::Placement, keys, node::Membership, secret::PublishedSecrets, session::Protocol,
+    TokenId,
+    event::Event,
+    fleet::Placement,
+    keys,
+    node::Membership,
+    secret::PublishedSecrets,
+    session::{Protocol, Role},
 };
 use serde::Deserialize;
 use std::{cmp::Ordering, future::pending, sync::Arc, time::Duration};
@@ -188,6 +194,7 @@ impl Feed {
             Event::SessionOpened { session, .. } if session.protocol == Protocol::Hls => {
                 self.replica.learn_opened(&session.id);
             }
+            Event::SessionOpened { session, .. } if session.role == Role::Play => self.replica.learn_found(&session.id),
             Event::SessionOpened { .. } | Event::KeyRevoked { .. } => {}
         }
         self.listener.event(event);
