@@ -40,6 +40,8 @@ pub struct SessionRequest {
     pub takeover: bool,
     /// `backup=1`: wait on standby while another publisher is on air.
     pub backup: bool,
+    /// `defer=1`: a WHIP publisher goes live with its first media instead of its offer.
+    pub defer: bool,
     /// The publisher's own previous session.
     pub replaces: Option<SessionId>,
     /// The kind of SRT port that the node of a relayed publisher must have.
@@ -66,6 +68,7 @@ impl SessionRequest {
             client,
             takeover: false,
             backup: false,
+            defer: false,
             replaces: None,
             srt: None,
             rendition: None,

@@ -62,8 +62,21 @@ impl Client<'_> {
         let reserve = async { self.reserve(stream.publish_turn()?, &[]).await };
         match reserve.await {
             Err(busy @ ApiError::StreamBusy { .. }) => self.stand_by().await.ok_or(busy),
+            Ok((_, Place::Reserved(claim, turn))) if self.is_deferred() => {
+                // The reservation has checked the quotas. A standby takes a free stream with its first media.
+                claim.cancel().await;
+                match self.stand_by().await {
+                    Some(placed) => Ok(placed),
+                    None => self.reserve(turn, &[]).await,
+                }
+            }
             result => result,
         }
+    }
+
+    /// A publisher that replaces another one has evicted it by its reservation, so it cannot wait.
+    const fn is_deferred(&self) -> bool {
+        self.request.defer && !self.request.takeover && self.request.replaces.is_none()
     }
 
     pub(super) async fn reserve(&self, turn: OwnedSemaphorePermit, failed: &[NodeId]) -> Placed {

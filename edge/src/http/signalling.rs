@@ -54,9 +54,9 @@ pub(super) async fn post(
 ) -> HttpResult {
     let (stream, token) = (request::stream(&req)?, request::value(req.query_string(), "token"));
     let wanted = wanted(&req, &services, role, stream, token)?;
-    let (takeover, backup) = (request::flag(&req, "takeover"), request::flag(&req, "backup"));
+    let [takeover, backup, defer] = ["takeover", "backup", "defer"].map(|name| request::flag(&req, name));
     let rendition = if role == Role::Play { rendition(&req)? } else { None };
-    open(&req, body, &services, SessionRequest { takeover, backup, rendition, ..wanted }).await
+    open(&req, body, &services, SessionRequest { takeover, backup, defer, rendition, ..wanted }).await
 }
 
 fn rendition(req: &HttpRequest) -> Result<Option<Rendition>, ApiError> {

@@ -83,6 +83,13 @@ impl Claim {
         }
     }
 
+    /// No node was asked.
+    pub(crate) async fn cancel(mut self) {
+        if let Some(release) = self.take_release(false) {
+            release.await;
+        }
+    }
+
     fn take_release(&mut self, needs_kick: bool) -> Option<impl Future<Output = ()> + use<>> {
         let Placement { stream, session, epoch, node, service, .. } = self.placement.clone();
         let request = ReleaseRequest { stream, session, epoch, refused_by: needs_kick.then_some((node, service)) };

@@ -131,6 +131,7 @@ impl Task {
         let (EdgeSession { id, stream, .. }, mut changed) = (&self.session.record, self.stream.encoders_changed());
         while !self.session.ended.is_cancelled() {
             let state = if self.silence.borrow().is_receiving() { StandbyState::Ready } else { StandbyState::Silent };
+            let interval = if self.awaits_client() { Silence::SAMPLE_INTERVAL } else { STANDBY_INTERVAL };
             let answer = self.renew(standby, state).await;
             // control-api does not know the tokens of other issuers, and may be down.
             if self.session.bounds.expires_at.is_some_and(|at| at <= kit::clock::unix()) {
@@ -151,7 +152,7 @@ impl Task {
                 },
             }
             tokio::select! {
-                () = sleep(STANDBY_INTERVAL) => {}
+                () = sleep(interval) => {}
                 Ok(()) = changed.changed() => {}
                 () = self.session.ended.cancelled() => {}
             }
@@ -159,13 +160,17 @@ impl Task {
         self.renew(standby, StandbyState::Closed).await;
     }
 
+    /// A WHIP client without media may have connected to another edge, which then holds the lease.
+    fn awaits_client(&self) -> bool {
+        self.session.record.protocol == Protocol::Webrtc && !self.silence.borrow().has_started()
+    }
+
     async fn renew(&self, standby: Standby, state: StandbyState) -> StandbyAnswer {
         let (cluster, record) = (&self.upstream.cluster, &self.session.record);
+        if self.awaits_client() {
+            return StandbyAnswer::Wait;
+        }
         if record.protocol == Protocol::Webrtc {
-            // The client may have connected to another edge, which then holds the lease.
-            if !self.silence.borrow().has_started() {
-                return StandbyAnswer::Wait;
-            }
             // control-api lists no session for a standby, so other edges serve its URL by this key.
             let ttl = if state == StandbyState::Closed { 0 } else { keys::DESCRIPTION_TTL_SECONDS };
             if let Err(error) =

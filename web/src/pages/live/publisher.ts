@@ -129,7 +129,7 @@ export class Publisher {
     let own: string[] = [];
     let interrupted: string | undefined;
     this.#show({ problem: undefined, rates: undefined });
-    this.#broadcast = publish(media, `${RTC_BASE}/v1/whip/${this.stream}`, {
+    this.#broadcast = publish(media, `${RTC_BASE}/v1/whip/${this.stream}?defer=1`, {
       takeover,
       bitrate: settings.quality.bitrate,
       simulcast,
