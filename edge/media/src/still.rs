@@ -91,7 +91,8 @@ impl StillFiller {
     pub fn push(&mut self, now: Duration, mut tag: Tag, is_delayed: bool, out: &mut Vec<Tag>) {
         match self.demuxer.push(tag.clone()) {
             Some(frame) if frame.track == TrackKind::Video => {
-                tag.timestamp = self.video(now, frame).wrapping_ticks(1_000)
+                self.fill_before(&frame, out);
+                tag.timestamp = self.video(now, frame).wrapping_ticks(1_000);
             }
             Some(frame) => {
                 let is_continuous =
@@ -136,6 +137,18 @@ impl StillFiller {
         frames.take_if(|(frames, size)| frames.len() > GOP_FRAMES_MAX || *size > GOP_SIZE_MAX);
         self.gop = Some(Gop { keyframe, sent_at, frames, decoded: frame, shown, steps, arrived_at: now, lag });
         dts
+    }
+
+    /// Repeats lag behind the audio. Without the last ones, a long frame would end the pause, and HLS parts would end inside it.
+    fn fill_before(&mut self, frame: &Frame, out: &mut Vec<Tag>) -> Option<()> {
+        let gop = self.gop.as_ref().filter(|gop| gop.keyframe.format() == frame.format())?;
+        let mut next = self.filled_until.filter(|until| frame.dts - *until <= PAUSE_MIN)? + REPEAT_INTERVAL;
+        while next + STEP_MIN < frame.dts.min(frame.pts - gop.delay()) {
+            out.push(Tag::avc_frame(next, next + gop.delay(), false, &gop.repeat()?));
+            self.filled_until = Some(next);
+            next = next + REPEAT_INTERVAL;
+        }
+        Some(())
     }
 
     fn fill(&mut self, now: Duration, audio: MediaTime, out: &mut Vec<Tag>) -> Option<()> {
