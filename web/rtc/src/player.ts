@@ -162,12 +162,11 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     if (!waiting) onState?.({ state: "connecting" });
     timer = undefined;
     try {
-      const requestedAt = performance.now();
       const opened = await open();
       if (stopped) return void opened.stop();
       session = opened;
       waiting = false;
-      observe(opened, Math.max(blockedTimeoutMs, ICE_ROUND_TRIPS_MAX * (performance.now() - requestedAt)));
+      observe(opened, Math.max(blockedTimeoutMs, ICE_ROUND_TRIPS_MAX * opened.postMs));
       video.srcObject = opened.media;
       onState?.({ state: "playing" });
     } catch (thrown) {

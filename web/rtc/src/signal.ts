@@ -15,6 +15,8 @@ const ANSWER_MS = 10_000;
 export interface Opened {
   /** The session's own URL: the right to end it. */
   url: string | undefined;
+  /** How long the POST took, which tells how far away the server is. */
+  postMs: number;
   /** Ends the session; safe to call twice. `stalledMs`: how long a viewer's picture stood still, if that is known. */
   close(stalledMs?: number): Promise<void>;
 }
@@ -48,12 +50,14 @@ export async function open(
   });
   const offer = tune(withAudioNack((await pc.createOffer()).sdp ?? ""));
   const auth: Record<string, string> = token === undefined ? {} : { Authorization: `Bearer ${token}` };
+  const postedAt = performance.now();
   const answer = await send(endpoint, {
     method: "POST",
     headers: { ...auth, ...(replaces && { "X-Keystone-Replaces": replaces }), "Content-Type": "application/sdp" },
     body: offer,
     signal: AbortSignal.timeout(ANSWER_MS),
   });
+  const postMs = performance.now() - postedAt;
   const place = answer.headers.get("location");
   // Relative to the URL that answered, which after a redirect is not the one asked.
   const session = place === null ? undefined : new URL(place, answer.url || new URL(endpoint, document.baseURI)).href;
@@ -77,7 +81,7 @@ export async function open(
   }
   if (session !== undefined) tell = trickler(pc, session, auth, answer.headers.get("etag"), found);
   tell?.();
-  return { url: session, close };
+  return { url: session, postMs, close };
 }
 
 /** Answers the function to call whenever there may be something new to tell. */

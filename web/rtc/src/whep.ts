@@ -7,6 +7,7 @@ export interface Watching {
   media: MediaStream;
   /** See {@link Opened.url}. */
   url?: string | undefined;
+  postMs: number;
   stop(stalledMs?: number): Promise<void>;
 }
 
@@ -24,7 +25,7 @@ export async function watch(url: string, token: string | undefined, audioOnly = 
       pc.close();
       await ended;
     };
-    return { pc, media, url: session.url, stop };
+    return { pc, media, url: session.url, postMs: session.postMs, stop };
   } catch (problem) {
     pc.close();
     throw problem;
