@@ -179,7 +179,7 @@ impl Accounts {
             return Err(ApiError::BadLogin);
         }
         store::set_used(&transaction, family, client.device, client.ip).await?;
-        store::insert(&transaction, &token, family, OffsetDateTime::now_utc() + REFRESH_LIFE).await?;
+        store::insert(&transaction, &token, family, crate::clock::now() + REFRESH_LIFE).await?;
         let by = Actor { user: user.id, ip: client.ip };
         audit::commit(transaction, &by, "user.login", ("user", user.id), json!({})).await?;
         Ok(Granted { user, family, token })
@@ -188,7 +188,7 @@ impl Accounts {
     /// Exchanges a refresh token. After a re-use the whole sign-in is over.
     pub async fn refresh(&self, token: &RefreshToken, client: &Client) -> Result<Granted, ApiError> {
         let transaction = self.pg.begin().await?;
-        let now = OffsetDateTime::now_utc();
+        let now = crate::clock::now();
         let mut token = token.clone();
         for _ in 0..REPEATS_MAX {
             let found = store::lock(&transaction, &token).await?;

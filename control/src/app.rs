@@ -147,6 +147,7 @@ impl App {
                 "the enrolled nodes cannot be read yet; those of NODES_BOOTSTRAP count until they can"
             );
         }
+        crate::clock::check(&parts.ports.kv).await;
         let server = serve(parts.clone(), listener)?;
         Ok(Self { parts, server, address })
     }

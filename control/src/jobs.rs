@@ -115,6 +115,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
         let (jobs, stop) = (Arc::clone(jobs), tasks.token());
         tasks.spawn(name, async move { stop.run_until_cancelled(run(&jobs)).map(drop).await });
     };
+    on_and_on("clock", |jobs| Box::pin(keep_time(&jobs.ports)));
     on_and_on("health", |jobs| Box::pin(jobs.monitor.run()));
     on_and_on("dialback", |jobs| Box::pin(jobs.dialback.run()));
     on_and_on("enrolments", |jobs| Box::pin(enrol(jobs)));
@@ -167,6 +168,13 @@ async fn kick(jobs: Arc<Jobs>, stop: CancellationToken) {
         let done;
         (again, done) = jobs.kicks.run_once(woken).await;
         report(&jobs.ports, "kicks", &mut failing, done.map_err(Failure::from));
+    }
+}
+
+async fn keep_time(ports: &Ports) {
+    loop {
+        tokio::time::sleep(clock::CHECK_INTERVAL).await;
+        crate::clock::check(&ports.kv).await;
     }
 }
 

@@ -7,6 +7,7 @@
 pub mod accounts;
 pub mod app;
 pub mod cli;
+mod clock;
 pub mod config;
 pub mod domain;
 pub mod edge_sessions;

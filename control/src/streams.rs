@@ -43,7 +43,6 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
-use time::OffsetDateTime;
 use tokio::sync::Mutex;
 
 /// Ids drawn before giving up: two equal ones are less likely than a broken random source.
@@ -69,7 +68,7 @@ impl Streams {
     /// Creates a stream and its first key.
     pub async fn create(&self, body: &CreateStream, by: &Actor) -> Result<(Stream, StreamKey), ApiError> {
         let title = title(&body.title)?;
-        let schedule = body.starts_at.map(|at| starts_at(at, OffsetDateTime::now_utc())).transpose()?;
+        let schedule = body.starts_at.map(|at| starts_at(at, crate::clock::now())).transpose()?;
         let ladder = body.ladder.as_deref().map(ladder).transpose()?;
         let transaction = self.pg.begin().await?;
         if store::count_of(&transaction, by.user).await?.ok_or(ApiError::Unauthenticated)? >= STREAMS_PER_OWNER_MAX {
@@ -136,7 +135,7 @@ impl Streams {
         let id = &was.id;
         let title = body.title.as_deref().map(title).transpose()?;
         let schedule = match body.starts_at {
-            Some(Some(at)) => Some(Some(starts_at(at, OffsetDateTime::now_utc())?)),
+            Some(Some(at)) => Some(Some(starts_at(at, crate::clock::now())?)),
             unchanged_or_none => unchanged_or_none,
         };
         let ladder = body.ladder.as_ref().map(|own| own.as_deref().map(ladder).transpose()).transpose()?;

@@ -131,6 +131,8 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         encoder_test: transcoder.encoder_test(),
         unreachable_edges: cluster.peers.filter(Peer::is_unreachable).into_iter().map(|peer| peer.id).collect(),
         unreachable_nodes: cluster.nodes.look(crate::cluster::nodes::NodeTable::unreachable),
+        control_unreachable: cluster.control.is_unreachable().await,
+        clock_correction_ms: Some(kit::clock::correction_ms()).filter(|ms| *ms != 0),
         seen_at_ms: kit::clock::unix_ms(),
     };
     let (info, egress) = match serde_json::to_vec(&info).and_then(|info| Ok((info, serde_json::to_vec(&egress)?))) {

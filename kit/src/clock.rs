@@ -1,4 +1,9 @@
 //! The wall clock, in the units the rest of Keystone uses. Cores take these numbers as inputs.
+
+mod correction;
+
+pub use correction::{CHECK_INTERVAL, check};
+
 use std::{
     sync::atomic::{AtomicI64, Ordering},
     time::{Duration, SystemTime, UNIX_EPOCH},
@@ -9,10 +14,6 @@ static CORRECTION_MS: AtomicI64 = AtomicI64::new(0);
 /// What this process adds to its host's clock.
 pub fn correction_ms() -> i64 {
     CORRECTION_MS.load(Ordering::Relaxed)
-}
-
-pub fn set_correction_ms(correction_ms: i64) {
-    CORRECTION_MS.store(correction_ms, Ordering::Relaxed);
 }
 
 /// Since 1970. Zero on a machine whose clock is set before that.

@@ -175,6 +175,12 @@ pub struct EdgeInfo {
     /// Media nodes that are not `down`, but do not respond to it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreachable_nodes: Vec<NodeId>,
+    /// No control-api responds to it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub control_unreachable: bool,
+    /// What it adds to its host's clock, if that is wrong.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_correction_ms: Option<i64>,
     /// Unix milliseconds of its last sign of life.
     pub seen_at_ms: u64,
 }

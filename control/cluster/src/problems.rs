@@ -7,9 +7,21 @@ use proto::{
 
 /// An edge that stopped reporting without signing off is listed for this long, unless another one takes its address.
 const LOST_LISTED_MS: u64 = 600_000;
+const CLOCK_WRONG: &str = "clock_wrong";
 
 pub const fn is_alive(edge: &EdgeInfo, now_ms: u64) -> bool {
     now_ms.saturating_sub(edge.seen_at_ms) < FLEET_ALIVE_MS
+}
+
+/// The problem of a control-api that corrects its clock.
+pub fn wrong_control_clock(url: &str, correction_ms: i64) -> Option<ClusterProblem> {
+    let detail = wrong_clock_detail(&format!("the control-api at {url}"), correction_ms);
+    (correction_ms != 0).then(|| ClusterProblem { code: CLOCK_WRONG.to_owned(), detail })
+}
+
+fn wrong_clock_detail(service: &str, correction_ms: i64) -> String {
+    let direction = if correction_ms < 0 { "ahead" } else { "behind" };
+    format!("the clock of {service} is {} s {direction}", correction_ms.unsigned_abs().saturating_add(500) / 1_000)
 }
 
 /// `edges` includes the entries that are no longer renewed.
@@ -25,6 +37,12 @@ pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
             }
             for node in &edge.unreachable_nodes {
                 add("node_unreachable", format!("the edge at {url} cannot reach node {node}"));
+            }
+            if edge.control_unreachable {
+                add("control_unreachable", format!("the edge at {url} cannot reach any control-api"));
+            }
+            if let Some(correction_ms) = edge.clock_correction_ms {
+                add(CLOCK_WRONG, wrong_clock_detail(&format!("the edge at {url}"), correction_ms));
             }
         } else if age_ms < LOST_LISTED_MS
             && !edges.iter().any(|next| next.url == *url && next.seen_at_ms > edge.seen_at_ms)
@@ -62,6 +80,22 @@ mod tests {
         assert_eq!(codes(&[edge("e1", "a", 10_000), edge("e2", "b", 0)]), ["edge_lost"]);
         assert!(codes(&[edge("e1", "a", 10_000), edge("e2", "a", 0)]).is_empty());
         assert!(codes(&[edge("e1", "a", 9_999), edge("e2", "b", 600_000)]).is_empty());
+    }
+
+    #[test]
+    fn wrong_clocks_and_a_lost_control_api_are_named() {
+        let entry = EdgeInfo { control_unreachable: true, clock_correction_ms: Some(179_990), ..edge("e1", "a", 0) };
+        let found = problems(&[entry], NOW_MS)
+            .into_iter()
+            .chain([0, -6_000].map(|ms| wrong_control_clock("c", ms)).into_iter().flatten());
+        assert_eq!(
+            found.map(|problem| problem.detail).collect::<Vec<_>>(),
+            [
+                "the clock of the edge at a is 180 s behind",
+                "the edge at a cannot reach any control-api",
+                "the clock of the control-api at c is 6 s ahead"
+            ]
+        );
     }
 
     #[test]

@@ -21,7 +21,7 @@ use proto::{
 };
 use serde_json::json;
 use std::net::IpAddr;
-use time::{Duration, OffsetDateTime};
+use time::Duration;
 use uuid::Uuid;
 
 /// Email and password are asked for together.
@@ -121,7 +121,7 @@ impl Accounts {
         if !users::get(&self.pg, user).await?.is_some_and(|user| user.sso) {
             return Err(password_missing());
         }
-        if !refresh::began_after(&self.pg, family, OffsetDateTime::now_utc() - RECENT_SIGN_IN).await? {
+        if !refresh::began_after(&self.pg, family, crate::clock::now() - RECENT_SIGN_IN).await? {
             return Err(ApiError::ReauthenticationNeeded);
         }
         users::password_hash(&self.pg, user).await?.ok_or(ApiError::Unauthenticated)
@@ -172,7 +172,7 @@ impl Accounts {
 /// Draws a code that is good for `life`; `None` when there is no such account.
 pub(super) async fn put_code(db: &impl Db, of: UserId, life: Duration) -> StoreResult<Option<PasswordReset>> {
     let code = ResetCode::from_bytes(kit::random::bytes());
-    let expires_at = OffsetDateTime::now_utc() + life;
+    let expires_at = crate::clock::now() + life;
     let put = resets::put(db, of, &code, expires_at).await?;
     Ok(put.then(|| PasswordReset { code: code.expose(), expires_at }))
 }

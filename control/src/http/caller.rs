@@ -277,8 +277,7 @@ impl Guard for Node {
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let node = NodeId::parse(req.match_info().query("node")).ok();
         let enrolment = node.and_then(|node| part::<Nodes>(req).enrolment(&node));
-        let accepts =
-            |secrets: &NodeSecrets| secrets.accept(req.match_info().query("secret"), OffsetDateTime::now_utc());
+        let accepts = |secrets: &NodeSecrets| secrets.accept(req.match_info().query("secret"), crate::clock::now());
         let known = enrolment.filter(|enrolment| accepts(&enrolment.secrets));
         Ok(Self { node: known.ok_or_else(|| stranger(req))?.id.clone() })
     }

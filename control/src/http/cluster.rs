@@ -3,7 +3,7 @@
 use super::{caller::Admin, nodes::entries};
 use crate::ports::Ports;
 use actix_web::web::{self, Data};
-use cluster::problems::{is_alive, problems};
+use cluster::problems::{is_alive, problems, wrong_control_clock};
 use proto::{api::ClusterTotals, fleet::EdgeInfo, keys, session::Role};
 
 /// Get the cluster's totals
@@ -15,11 +15,13 @@ pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
     let (edges, now_ms) = (entries::<EdgeInfo>(&ports.kv, keys::EDGES).await.ok(), kit::clock::unix_ms());
     let (open, (live_streams, _)) = (ports.sessions.open_by(), ports.sessions.busiest(0));
     let count = |wanted| open.iter().filter(|(role, ..)| *role == wanted).map(|(.., count)| *count as u64).sum();
+    let mut problems = problems(edges.as_deref().unwrap_or_default(), now_ms);
+    problems.extend(wrong_control_clock(&ports.health.controls.own_url(), kit::clock::correction_ms()));
     web::Json(ClusterTotals {
         live_streams: live_streams as u64,
         publishers: count(Role::Publish),
         viewers: count(Role::Play),
-        problems: problems(edges.as_deref().unwrap_or_default(), now_ms),
+        problems,
         kbps_out: edges
             .and_then(|edges| edges.iter().filter(|edge| is_alive(edge, now_ms)).map(|edge| edge.load.kbps_out).sum()),
     })

@@ -12,7 +12,7 @@ use proto::{
 };
 use serde_json::json;
 use std::time::Duration;
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::format_description::well_known::Rfc3339;
 
 /// An edge checks for a request every second, and remembers it.
 const REQUEST_TTL: Duration = Duration::from_secs(60);
@@ -41,7 +41,7 @@ pub async fn drain(
     ports: Data<Ports>,
     kv: Data<Kv>,
 ) -> Result<web::Json<EdgeInfo>, ApiError> {
-    let deadline = rules::deadline(body.value.unwrap_or_default().deadline_seconds, OffsetDateTime::now_utc())?;
+    let deadline = rules::deadline(body.value.unwrap_or_default().deadline_seconds, crate::clock::now())?;
     let deadline_ms = u64::try_from(deadline.unix_timestamp_nanos() / 1_000_000).unwrap_or_default();
     let mut others = running(&kv).await?;
     let position = others.iter().position(|edge| edge.id.as_str() == *path).ok_or(ApiError::EdgeNotFound)?;

@@ -88,7 +88,7 @@ pub async fn history(owner: Owner, query: Query<Span>, pg: Data<Pg>) -> Result<w
 #[utoipa::path(get, path = "/v1/history", tag = "history", operation_id = "day", security(("bearer" = [])),
     responses((status = 200, body = Page<Sample>), (status = 403, description = "forbidden")))]
 pub async fn day(_: Admin, pg: Data<Pg>) -> Result<web::Json<Page<Sample>>, ApiError> {
-    let now = OffsetDateTime::now_utc();
+    let now = crate::clock::now();
     let items =
         samples::together(&pg, now - Duration::days(1), now, STEP_SECONDS).await.map_err(ApiError::of_report)?;
     Ok(web::Json(Page { items, next_cursor: None }))

@@ -29,7 +29,6 @@ use proto::{
     },
 };
 use std::time::Instant;
-use time::OffsetDateTime;
 
 const YES: &str = r#"{"code":0}"#;
 /// SRS wants a list of places to forward to; there are none.
@@ -120,7 +119,7 @@ pub async fn register(
     let ports = &heartbeats.ports;
     let beat = read(&heartbeats, None, payload).await?;
     let enrolment = NodeId::parse(&beat.server).ok().and_then(|id| ports.nodes.enrolment(&id));
-    let own = |node: &_| bearer.is_of(node, OffsetDateTime::now_utc());
+    let own = |node: &_| bearer.is_of(node, crate::clock::now());
     let Some(enrolment) = enrolment.filter(|node| own(&node.secrets)) else {
         ports.metrics.media.strangers.with_label_values(&["name"]).inc();
         return Err(ApiError::NodeUnknown);

@@ -29,7 +29,6 @@ use proto::{
 };
 use serde::{Deserialize, de::DeserializeOwned};
 use std::sync::Arc;
-use time::OffsetDateTime;
 
 pub fn node_in_path(path: &str) -> Result<NodeId, ApiError> {
     NodeId::parse(path).map_err(|_| ApiError::NodeNotFound)
@@ -92,7 +91,7 @@ impl NodeList {
                 drain: None,
                 checks: self.checks(&id, rejection),
                 enrolled_at: Some(enrolment.created_at),
-                previous_secret_valid_until: until.filter(|until| *until > OffsetDateTime::now_utc()),
+                previous_secret_valid_until: until.filter(|until| *until > crate::clock::now()),
                 prober: probers.order(&id, clock::unix_ms()).first().map(|(control, _)| control.to_string()),
                 id: id.to_string(),
                 info,
@@ -271,7 +270,7 @@ pub async fn drain(
 ) -> Result<web::Json<Node>, ApiError> {
     let id = node_in_path(&path)?;
     let asked = body.value.unwrap_or_default();
-    let deadline = rules::deadline(asked.deadline_seconds, OffsetDateTime::now_utc())?;
+    let deadline = rules::deadline(asked.deadline_seconds, crate::clock::now())?;
     nodes.drains.cordon(&id, Some(deadline), query.force == 1, &admin.by).await?;
     nodes.show(&id).await.map(web::Json)
 }

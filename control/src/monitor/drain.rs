@@ -59,7 +59,7 @@ impl Drains {
 
     /// Ends the next batch of each node whose deadline is over and that this process judges.
     pub async fn run_once(&self) -> Result<(), Failure> {
-        let now = OffsetDateTime::now_utc();
+        let now = crate::clock::now();
         let enrolled = self.ports.nodes.enrolments();
         let due = enrolled.values().filter(|node| node.drain_deadline.is_some_and(|deadline| deadline <= now));
         let ours = due.map(|node| &node.id).filter(|node| self.ports.health.is_judged(node));

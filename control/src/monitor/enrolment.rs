@@ -25,11 +25,10 @@ use proto::{
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::{Value, json};
 use std::sync::Arc;
-use time::OffsetDateTime;
 
 /// What `NODES_BOOTSTRAP` says; it counts until Postgres was read.
 pub fn bootstrap(config: &Config) -> Vec<Enrolment> {
-    let now = OffsetDateTime::now_utc();
+    let now = crate::clock::now();
     let enrolment = |(id, secret): (&NodeId, &SecretString)| Enrolment {
         srt_encrypted: config.nodes_srt_encrypted.contains(id),
         ..Enrolment::bare(id.clone(), secret.expose_secret(), now)
@@ -98,7 +97,7 @@ impl Enrolments {
     pub async fn create(&self, asked: &EnrolNode, by: &Actor) -> Result<(String, String), ApiError> {
         let base = hooks_base(asked.hooks_to.as_deref(), &self.url)?;
         let secret = kit::random::letters(SECRET_LEN);
-        let node = Enrolment::asked(asked, &secret, OffsetDateTime::now_utc())?;
+        let node = Enrolment::asked(asked, &secret, crate::clock::now())?;
         let transaction = self.ports.pg.begin().await?;
         if store::count(&transaction).await? >= NODES_MAX {
             return Err(ApiError::TooManyNodes { limit: NODES_MAX });

@@ -87,7 +87,7 @@ impl Client {
         // The address may hold a secret.
         let answer = request.send().await.map_err(|error| kit::telemetry::chain(&error.without_url()).to_string())?;
         let header = answer.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
-        let retry_after_seconds = header.and_then(|value| retry_after(value, OffsetDateTime::now_utc()));
+        let retry_after_seconds = header.and_then(|value| retry_after(value, crate::clock::now()));
         Ok(Response { status: answer.status().as_u16(), retry_after_seconds })
     }
 }

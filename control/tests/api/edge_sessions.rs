@@ -48,6 +48,8 @@ pub(crate) async fn sign(scene: &Scene) {
         encoder_test: None,
         unreachable_edges: Vec::new(),
         unreachable_nodes: Vec::new(),
+        control_unreachable: false,
+        clock_correction_ms: None,
         seen_at_ms: kit::clock::unix_ms(),
     };
     let json = serde_json::to_vec(&info).unwrap();

@@ -27,7 +27,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -96,6 +96,8 @@ pub struct Control {
     edge: EdgeId,
     metrics: Metrics,
     preferred: Arc<AtomicUsize>,
+    /// An attempt has failed since the last check of [`Self::is_unreachable`] that succeeded.
+    has_failed: Arc<AtomicBool>,
 }
 
 impl Control {
@@ -108,7 +110,15 @@ impl Control {
             .pool_idle_timeout(POOL_IDLE_TIMEOUT)
             .tcp_nodelay(true)
             .build()?;
-        Ok(Self { http, fixed: fixed.into(), replica, edge, metrics, preferred: Arc::default() })
+        Ok(Self {
+            http,
+            fixed: fixed.into(),
+            replica,
+            edge,
+            metrics,
+            preferred: Arc::default(),
+            has_failed: Arc::default(),
+        })
     }
 
     /// Reserves a stream for a publisher.
@@ -216,6 +226,13 @@ impl Control {
         futures_util::future::join_all(looks).await.contains(&true)
     }
 
+    /// Asks only after a failed request, so that it costs nothing in a healthy cluster.
+    pub(crate) async fn is_unreachable(&self) -> bool {
+        let is_unreachable = self.has_failed.load(Ordering::Relaxed) && !self.answers().await;
+        self.has_failed.store(is_unreachable, Ordering::Relaxed);
+        is_unreachable
+    }
+
     async fn is_alive(&self, mut url: Url) -> bool {
         url.set_path("/healthz");
         let answer = self.http.get(url).timeout(LOOKUP_TRY_MAX).send().await;
@@ -245,6 +262,7 @@ impl Control {
     pub(crate) fn passed_over(&self) {
         self.metrics.edge.control_unavailable.inc();
         self.preferred.fetch_add(1, Ordering::Relaxed);
+        self.has_failed.store(true, Ordering::Relaxed);
     }
 
     /// Where they are, the one that answered last first.

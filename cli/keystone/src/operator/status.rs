@@ -9,7 +9,7 @@ use super::{
 };
 use proto::api::ClusterTotals;
 use serde_json::{Map, Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Sessions read at most; the API gives 200 at a time.
 const SESSIONS_MAX: usize = 10_000;
@@ -101,7 +101,9 @@ impl Seen {
         let nodes = self.nodes.iter().flatten().filter(|node| node["state"] != "up");
         let nodes = nodes.map(|node| format!("node {} is {}", text(node, &["/id"]), text(node, &["/state"])));
         let edges = self.totals.iter().flat_map(|totals| &totals.problems).map(|problem| problem.detail.clone());
-        nodes.chain(edges).collect()
+        let parts = [&self.nodes, &self.edges, &self.controls, &self.sessions];
+        let errors: BTreeSet<_> = parts.iter().filter_map(|part| Some(part.as_ref().err()?.to_string())).collect();
+        nodes.chain(edges).chain(errors).collect()
     }
 
     /// The summary and the tables, with at most `shown` sessions.
