@@ -12,6 +12,8 @@ const frames = [];
 const audio = [];
 /** @type {[number, number][]} */
 const skews = [];
+/** Concealed and all audio samples of the newest WebRTC session. */
+let concealment = [0, 0];
 /** @type {WeakSet<HTMLMediaElement | MediaStreamTrack>} */
 const observed = new WeakSet();
 /** @type {Map<string, MediaStream>} */
@@ -110,6 +112,7 @@ async function observeSkew(pc) {
     const playout = {};
     for (const stats of (await pc.getStats()).values()) {
       if (stats.type === "inbound-rtp") playout[stats.kind] = stats.estimatedPlayoutTimestamp;
+      if (stats.totalSamplesReceived) concealment = [stats.concealedSamples, stats.totalSamplesReceived];
     }
     if (playout.audio && playout.video) skews.push([performance.now(), playout.video - playout.audio]);
     await new Promise((resolve) => setTimeout(resolve, STATS_INTERVAL_MS));
@@ -146,6 +149,7 @@ window.takeSamples = () => {
     frames: frames.splice(0),
     audio: audio.splice(0).map(({ timestamp, clock, samples }) => [timestamp + clock.offset, samples]),
     skews: skews.splice(0),
+    concealment,
     now: performance.now(),
     time_origin: performance.timeOrigin,
     ...window.clients?.report,

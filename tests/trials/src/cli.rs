@@ -99,6 +99,9 @@ pub struct Hosts {
     /// Only the table's faults whose names start like this, such as `cut.edge-a`, `dies` or `all`. By default, all cases and a sample of the table run.
     #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
     pub faults: Vec<String>,
+    /// Cases that run at once. Those with a browser need two cores each.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
+    pub jobs: u8,
     /// Chooses the sample.
     #[arg(long, default_value_t = 0)]
     pub seed: usize,
@@ -122,7 +125,7 @@ pub enum HostsCase {
     LostHookProxy,
     /// The viewers' edge cannot reach the stream's node.
     NodeCut,
-    /// The host of control-api and the stores is unreachable for 25 s.
+    /// control-api and the stores are unreachable for 25 s.
     StoresCut,
     /// An edge's clock is three minutes behind.
     WrongClock,
@@ -130,10 +133,12 @@ pub enum HostsCase {
     DistantEdge,
     /// The viewer's link is slower than the stream.
     SlowLink,
-    /// The viewer is 150 ms away and loses 5%.
+    /// The viewer is 150 ms away and loses 1%, 5%, and bursts of 200 ms.
     LossyLink,
-    /// The viewer is offline for 5 s, and its HTTP for 5 s more.
+    /// The viewer is offline for 2, 5 and 15 s, and its HTTP for 5 s more.
     Outage,
+    /// The same for the studio.
+    StudioOutage,
     /// The client's firewall allows only TCP port 443.
     OnlyHttps,
     /// The same, and the edges accept ICE-TCP on that port.

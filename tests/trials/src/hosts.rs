@@ -20,6 +20,7 @@ use cases::{Check, EXPECTED_FAILURES, table::Fault};
 use clap::ValueEnum as _;
 use clients::Lab;
 use deployment::{CERTIFICATE, Deployment, Programs, SITE};
+use futures_util::{StreamExt as _, stream};
 use local::{config::Config, paths::repository, plan::ClusterError, say, tools, users};
 use network::{Host, Network};
 use std::{
@@ -63,16 +64,23 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
     trial::command("hosts", (args.data, None), config, async |place| {
         ensure!(place.root.join("web/dist/index.html").exists(), "web/dist is missing: run `make web`");
         let mut results = Results::default();
-        for name in names {
+        let run = async |name: String| {
             let started = Instant::now();
             let checks = place.cancel.run_until_cancelled(in_namespaces(&name, place)).await;
+            (name, checks, started.elapsed())
+        };
+        let mut finished = stream::iter(names).map(run).buffer_unordered(args.jobs.into());
+        while let Some((name, checks, took)) = finished.next().await {
+            let failed_before = results.failed.len();
             match checks.ok_or(ClusterError::Cancelled)? {
-                Ok(checks) => checks
-                    .iter()
-                    .for_each(|check| results.add(&check.name, check.failure.as_slice(), EXPECTED_FAILURES)),
+                Ok(checks) => checks.iter().for_each(|Check { name, failure, figure }| {
+                    results.add(name, failure.as_slice(), EXPECTED_FAILURES);
+                    figure.iter().for_each(|figure| say::note(&format!("hosts: {name}: {figure}")));
+                }),
                 Err(error) => results.failed.push(format!("{name}: not carried out: {error:#}")),
             }
-            say::note(&format!("hosts: {name} took {} s", started.elapsed().as_secs()));
+            say::note(&format!("hosts: {name} took {} s", took.as_secs()));
+            results.failed.iter().skip(failed_before).for_each(|failure| say::note(&format!("  {failure}")));
         }
         results.lines().iter().for_each(|line| say::out(line));
         Ok((String::new(), results.failed.len()))

@@ -29,7 +29,7 @@ pub(crate) mod signal;
 mod viewers;
 
 pub use browser::Browser;
-pub(crate) use browser::Tab;
+pub(crate) use browser::{Samples, Tab};
 pub use clients::Source;
 pub(crate) use lab::poll;
 pub use programme::Programme;

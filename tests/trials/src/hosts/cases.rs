@@ -19,19 +19,22 @@ pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
     expected("a distant edge fetches a stream once", "times its bitrate"),
     expected("HTTP-FLV at a distant edge survives 1% loss", "of the frames arrive"),
     expected("the watch page soon falls back to HLS", "later than by WebRTC"),
-    // control-api closes the viewers of an edge whose lease has expired, and the edge disconnects them when it returns.
-    expected("cut.stores.edge-a: viewers have video", "at edge-a"),
-    expected("a stream is not live before its publisher connects", "it is listed as live"),
 ];
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Check {
     pub(super) name: String,
     pub(super) failure: Option<String>,
+    pub(super) figure: Option<String>,
+}
+
+/// A check of a figure, which is also printed when it holds.
+fn measure(name: &str, holds: bool, figure: &str) -> Check {
+    Check { figure: Some(figure.to_owned()), ..check(name, holds, figure) }
 }
 
 fn check(name: &str, holds: bool, otherwise: &str) -> Check {
-    Check { name: name.to_owned(), failure: (!holds).then(|| otherwise.to_owned()) }
+    Check { name: name.to_owned(), failure: (!holds).then(|| otherwise.to_owned()), figure: None }
 }
 
 pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -47,6 +50,7 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
         HostsCase::SlowLink => Box::pin(access::slow_link(lab)).await,
         HostsCase::LossyLink => Box::pin(access::lossy_link(lab)).await,
         HostsCase::Outage => Box::pin(access::outage(lab)).await,
+        HostsCase::StudioOutage => Box::pin(access::studio_outage(lab)).await,
         HostsCase::OnlyHttps => Box::pin(access::only_https(lab)).await,
         HostsCase::Tcp443 => Box::pin(access::tcp_443(lab)).await,
         HostsCase::Turn => Box::pin(access::turn(lab)).await,

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     matrix::{
-        Browser, Programme, Tab, ffmpeg, poll,
+        Browser, Programme, Samples, Tab, ffmpeg, poll,
         signal::{self, FRAME_BYTES, HEIGHT, WIDTH},
     },
     media::{self, PlayOptions, SessionHandle},
@@ -163,6 +163,21 @@ impl Player {
         self.progress().frames >= wanted
     }
 
+    /// The longest time without a new frame during `duration`.
+    pub(super) async fn longest_gap(&self, duration: Duration) -> Duration {
+        const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+        let start = Instant::now();
+        let (mut frames, mut advanced_at, mut longest) = (self.progress().frames, start, Duration::ZERO);
+        while start.elapsed() < duration {
+            sleep(SAMPLE_INTERVAL).await;
+            longest = longest.max(advanced_at.elapsed());
+            if std::mem::replace(&mut frames, self.progress().frames) != frames {
+                advanced_at = Instant::now();
+            }
+        }
+        longest
+    }
+
     /// The precondition of most cases.
     pub(super) async fn playing(self, name: &str) -> anyhow::Result<Self> {
         ensure!(self.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
@@ -182,6 +197,7 @@ pub(super) struct Page<'a> {
 pub(super) struct Shown {
     pub(super) frames_percent: u32,
     pub(super) longest_freeze: Duration,
+    pub(super) concealed_percent: f64,
     /// What the page's banner says is missing, at the end.
     pub(super) limitation: Option<String>,
 }
@@ -207,7 +223,8 @@ impl<'a> Page<'a> {
     }
 
     pub(super) async fn during(&self, events: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<Shown> {
-        let (start_ms, started) = (self.tab.take().await?.now, Instant::now());
+        let (Samples { now: start_ms, concealment: (concealed, played), .. }, started) =
+            (self.tab.take().await?, Instant::now());
         events.await?;
         let samples = self.tab.take().await?;
         let (frames, elapsed_ms) = (samples.intact_frames()?, started.elapsed().as_millis().max(1));
@@ -218,6 +235,7 @@ impl<'a> Page<'a> {
         Ok(Shown {
             frames_percent: u32::try_from(count * 100 * 1_000 / (elapsed_ms * u128::from(FRAME_RATE)))?,
             longest_freeze: Duration::try_from_secs_f64(freeze_ms / 1_000.0)?,
+            concealed_percent: 100.0 * (samples.concealment.0 - concealed) / (samples.concealment.1 - played),
             limitation: samples.player.limitation.clone(),
         })
     }

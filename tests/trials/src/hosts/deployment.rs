@@ -128,7 +128,10 @@ impl Deployment {
             durable: false,
         };
         postgres.prepare().await?;
-        self.run(Host::Stores, Spec { ready: Ready::Running, ..postgres.spec() }).await?;
+        let (mut spec, ip) = (postgres.spec(), Host::Stores.private());
+        spec.args.extend(["-c".into(), format!("listen_addresses={ip}").into()]);
+        fs::write(postgres.dir().join("pg_hba.conf"), "host all all all scram-sha-256\n")?;
+        self.run(Host::Stores, Spec { ready: Ready::Running, ..spec }).await?;
 
         let (program, password) = (self.programs.redis.clone(), random_text());
         let redis =
@@ -138,7 +141,7 @@ impl Deployment {
         let mut spec = redis.spec(self.spec("redis", &redis.program, "", ""));
         spec.args.extend(["--bind".into(), Host::Stores.private().to_string().into()]);
         self.run(Host::Stores, Spec { ready: Ready::Redis { address, password: password.clone() }, ..spec }).await?;
-        Ok((postgres.url("postgres"), format!("redis://:{password}@{address}")))
+        Ok((postgres.url("postgres").replace("127.0.0.1", &ip.to_string()), format!("redis://:{password}@{address}")))
     }
 
     async fn start_control(&mut self, database_url: &str, redis_url: &str) -> anyhow::Result<()> {
@@ -155,14 +158,14 @@ impl Deployment {
         )?;
         let control = |name, args: &str| self.spec(name, &self.programs.control, args, &settings);
         // It fails until PostgreSQL has started.
-        let migrate = on(Host::Stores, control("migrate", "migrate"));
+        let migrate = on(Host::Control, control("migrate", "migrate"));
         if poll(START_TIMEOUT, async || run_once(&migrate, "").await.ok()).await.is_none() {
             run_once(&migrate, "").await?;
         }
         let create = control("admin-create", &format!("admin create --email {ADMIN_EMAIL} --password-stdin"));
-        run_once(&on(Host::Stores, create), &self.password).await?;
+        run_once(&on(Host::Control, create), &self.password).await?;
         let ready = Ready::Http { url: format!("{}/readyz?only=secrets,sessions", control_url()) };
-        self.run(Host::Stores, Spec { ready, ..control("control-api", "") }).await?;
+        self.run(Host::Control, Spec { ready, ..control("control-api", "") }).await?;
         self.token = self.api.login(ADMIN_EMAIL, &self.password, None).await?.access_token;
         self.api = self.api.with_bearer(&self.token);
         Ok(())
@@ -247,12 +250,12 @@ impl Deployment {
 
     /// The first paragraph of `keystone status`.
     pub(super) async fn status(&self) -> anyhow::Result<String> {
-        let output = String::from_utf8(self.keystone_command(Host::Stores, "status").output().await?.stdout)?;
+        let output = String::from_utf8(self.keystone_command(Host::Control, "status").output().await?.stdout)?;
         Ok(output.split("\n\n").next().unwrap_or_default().to_owned())
     }
 
     async fn keystone(&self, args: &str) -> anyhow::Result<String> {
-        Ok(String::from_utf8(ffmpeg::run(&mut self.keystone_command(Host::Stores, args)).await?)?)
+        Ok(String::from_utf8(ffmpeg::run(&mut self.keystone_command(Host::Control, args)).await?)?)
     }
 
     fn keystone_command(&self, host: Host, args: &str) -> tokio::process::Command {
@@ -287,7 +290,7 @@ impl Deployment {
 }
 
 fn control_url() -> String {
-    format!("http://{}:8081", Host::Stores.private())
+    format!("http://{}:8081", Host::Control.private())
 }
 
 pub(super) fn edge_url(edge: Host) -> String {

@@ -32,9 +32,9 @@ const WAN_TABLE: u8 = 100;
 pub(super) enum Host {
     /// The client's NAT router.
     Router = 2,
-    Client = 3,
-    /// PostgreSQL, Redis and control-api.
-    Stores = 4,
+    /// PostgreSQL and Redis.
+    Stores = 3,
+    Control = 4,
     EdgeA = 5,
     EdgeB = 6,
     NodeA = 7,
@@ -42,6 +42,7 @@ pub(super) enum Host {
     /// Caddy and `HAProxy`.
     Balancer = 9,
     Turn = 10,
+    Client = 11,
 }
 
 impl Host {
@@ -53,6 +54,7 @@ impl Host {
             Self::Router => "router",
             Self::Client => "client",
             Self::Stores => "stores",
+            Self::Control => "control",
             Self::EdgeA => "edge-a",
             Self::EdgeB => "edge-b",
             Self::NodeA => "srs-a",
@@ -79,7 +81,7 @@ impl Host {
     fn addresses(self) -> Vec<IpAddr> {
         match self {
             Self::Router | Self::Client => vec![HOME_PUBLIC.into(), Self::Client.ipv6().into()],
-            Self::Stores | Self::NodeA | Self::NodeB => vec![self.private().into()],
+            Self::Stores | Self::Control | Self::NodeA | Self::NodeB => vec![self.private().into()],
             Self::EdgeA | Self::EdgeB | Self::Balancer | Self::Turn => {
                 vec![self.private().into(), self.public().into(), self.ipv6().into()]
             }
@@ -126,7 +128,9 @@ impl Network {
             ),
         )
         .await?;
-        for host in [Host::Stores, Host::Balancer, Host::Turn].into_iter().chain(Host::EDGES).chain(Host::NODES) {
+        for host in
+            [Host::Stores, Host::Control, Host::Balancer, Host::Turn].into_iter().chain(Host::EDGES).chain(Host::NODES)
+        {
             shell(None, &server(host)).await?;
         }
         shell(None, &home()).await?;
@@ -182,10 +186,6 @@ impl Network {
 
     pub(super) async fn remove_cuts(&self) -> anyhow::Result<()> {
         shell(None, "nft delete table inet cuts").await
-    }
-
-    pub(super) async fn reconnect(&self, host: Host) -> anyhow::Result<()> {
-        shell(None, &format!("nft delete table inet {}", host.name())).await
     }
 
     /// Makes the client's router drop everything but TCP port 443.

@@ -98,6 +98,9 @@ pub(crate) struct Samples {
     audio: Vec<(f64, String)>,
     #[serde(default)]
     skews: Vec<(f64, f64)>,
+    /// Concealed and all audio samples of the WebRTC session so far.
+    #[serde(default)]
+    pub(crate) concealment: (f64, f64),
     #[serde(default)]
     pub(crate) player: Player,
     /// The Unix time from which the other milliseconds count.

@@ -1,9 +1,9 @@
 //! Faults of the client's network.
 
-use super::{Check, check};
+use super::{Check, check, measure};
 use crate::{
     hosts::{
-        clients::{HEALTHY_TIMEOUT, Lab, Page, Player, VIDEO},
+        clients::{HEALTHY_TIMEOUT, Lab, Page, Player, Shown, VIDEO},
         deployment::{SITE, readiness_url},
         network::Host,
     },
@@ -22,6 +22,9 @@ const FRAMES_PERCENT_MIN: u32 = 85;
 const SAMPLE_DURATION: Duration = Duration::from_secs(8);
 /// FFmpeg has started and decoded a keyframe by then, with time to spare.
 const PLAY_TIMEOUT: Duration = Duration::from_secs(15);
+const OUTAGES: [Duration; 3] = [Duration::from_secs(2), Duration::from_secs(5), Duration::from_secs(15)];
+const AFTERMATH: Duration = Duration::from_secs(10);
+const RESUME_MAX: Duration = Duration::from_millis(1_500);
 
 /// Sets the conditions between the client and every public host, each of which has a link of its own.
 async fn set_access(lab: &mut Lab, conditions: Conditions) -> anyhow::Result<Vec<Link>> {
@@ -56,12 +59,18 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     set_access(lab, Conditions { kbps: Some(KBPS), queue_bytes: 31_250, ..Conditions::REMOTE }).await?;
     let sent = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
     let (before, shown) = (sent(), page.watch(Duration::from_secs(SECONDS.into())).await?);
-    let (freeze, banner) = (shown.longest_freeze, shown.limitation.unwrap_or_default());
+    let (freeze, concealed, banner) =
+        (shown.longest_freeze, shown.concealed_percent, shown.limitation.unwrap_or_default());
     let load = (sent() - before) as f64 * 8.0 / f64::from(KBPS * 1_000 * SECONDS);
     Ok(vec![
         // The stream itself has 1.7 times that rate.
-        check("an edge does not flood a slow link", load <= 1.2, &format!("it sends {load:.1} times the link's rate")),
-        check("video moves on a slow link", freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
+        measure(
+            "an edge does not flood a slow link",
+            load <= 1.2,
+            &format!("it sends {load:.2} times the link's rate"),
+        ),
+        measure("audio stays whole on a slow link", concealed < 2.0, &format!("{concealed:.1}% is concealed")),
+        measure("video moves on a slow link", freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
         check(
             "the watch page says that the link is slow",
             banner == "slowConnection",
@@ -72,45 +81,87 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 
 pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const DISTANT: Conditions = Conditions { round_trip: Duration::from_millis(150), ..Conditions::PERFECT };
-    /// For the jitter buffer to grow.
-    const ADAPTATION: Duration = Duration::from_secs(3);
+    const BURST: Duration = Duration::from_millis(200);
+    const BURST_INTERVAL: Duration = Duration::from_secs(3);
+    const BURSTS: u32 = 5;
+    /// The player notices loss within 3 s, and Chromium then lengthens its buffer by about 100 ms a second.
+    const ADAPTATION: Duration = Duration::from_secs(9);
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
     set_access(lab, DISTANT).await?;
     let page = smooth_page(&browser, &broadcast.id).await?;
-    set_access(lab, Conditions { loss_percent: 5, ..DISTANT }).await?;
-    sleep(ADAPTATION).await;
-    let percent = page.watch(2 * SAMPLE_DURATION).await?.frames_percent;
-    let failure = format!("{percent}% of the frames are shown");
-    Ok(vec![check("the watch page is smooth at 150 ms and 5% loss", percent >= FRAMES_PERCENT_MIN, &failure)])
+    let mut checks = Vec::new();
+    let smooth = |loss: &str, percent, percent_min| {
+        let name = format!("the watch page is smooth at 150 ms with {loss}");
+        measure(&name, percent >= percent_min, &format!("{percent}% of the frames are shown"))
+    };
+    for (loss_percent, percent_min) in [(1, 97), (5, 90)] {
+        set_access(lab, Conditions { loss_percent, ..DISTANT }).await?;
+        sleep(ADAPTATION).await;
+        let Shown { frames_percent, concealed_percent, .. } = page.watch(2 * SAMPLE_DURATION).await?;
+        checks.push(smooth(&format!("{loss_percent}% loss"), frames_percent, percent_min));
+        let name = format!("audio stays whole at 150 ms with {loss_percent}% loss");
+        checks.push(measure(&name, concealed_percent < 1.0, &format!("{concealed_percent:.1}% is concealed")));
+    }
+    let bursts = async {
+        for _ in 0..BURSTS {
+            set_access(lab, Conditions::CUT).await?;
+            sleep(BURST).await;
+            set_access(lab, DISTANT).await?;
+            sleep(BURST_INTERVAL.saturating_sub(BURST)).await;
+        }
+        Ok(())
+    };
+    checks.push(smooth("bursts", page.during(bursts).await?.frames_percent, 93));
+    Ok(checks)
+}
+
+/// Cuts the client off, and then gives it time to recover.
+async fn interrupt(lab: &mut Lab, outage: Duration) -> anyhow::Result<()> {
+    set_access(lab, Conditions::CUT).await?;
+    sleep(outage).await;
+    // How long TCP's backoff delays HTTP after an outage is a matter of chance. A longer outage of the balancer stands in for it.
+    for edge in Host::EDGES {
+        lab.network.set(Host::Client, edge, Conditions::REMOTE).await?;
+    }
+    sleep(AFTERMATH / 2).await;
+    set_access(lab, Conditions::REMOTE).await?;
+    sleep(AFTERMATH / 2).await;
+    Ok(())
+}
+
+fn resumes(client: &str, outage: Duration, freeze: Duration) -> anyhow::Result<Check> {
+    ensure!(freeze > outage / 2, "the outage did not stop the video");
+    let (name, delay) = (format!("{client} resumes soon after an outage of {outage:?}"), freeze.saturating_sub(outage));
+    Ok(measure(&name, delay <= RESUME_MAX, &format!("video returns {delay:.1?} after the network")))
 }
 
 pub(super) async fn outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
-    const OUTAGE: Duration = Duration::from_secs(5);
-    /// A session that is kept resumes at the next keyframe, at the latest.
-    const FREEZE_MAX: Duration = Duration::from_millis(7_500);
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
     set_access(lab, Conditions::REMOTE).await?;
-    let page = smooth_page(&browser, &broadcast.id).await?;
-    let interruption = async {
-        set_access(lab, Conditions::CUT).await?;
-        sleep(OUTAGE).await;
-        // How long TCP's backoff delays HTTP after an outage is a matter of chance. A second outage stands in for it.
-        for edge in Host::EDGES {
-            lab.network.set(Host::Client, edge, Conditions::REMOTE).await?;
-        }
-        sleep(OUTAGE).await;
-        set_access(lab, Conditions::REMOTE).await?;
-        sleep(2 * SAMPLE_DURATION).await;
-        Ok(())
-    };
-    let freeze = page.during(interruption).await?.longest_freeze;
-    ensure!(freeze > OUTAGE / 2, "the outage did not stop the video");
-    ensure!(page.watch(OUTAGE).await?.frames_percent > 0, "the watch page never resumed");
-    Ok(vec![check(
-        "the watch page resumes soon after an outage",
-        freeze <= FREEZE_MAX,
-        &format!("it freezes for {freeze:.1?}"),
-    )])
+    let (page, mut checks) = (smooth_page(&browser, &broadcast.id).await?, Vec::new());
+    for outage in OUTAGES {
+        checks.push(resumes("the watch page", outage, page.during(interrupt(lab, outage)).await?.longest_freeze)?);
+    }
+    Ok(checks)
+}
+
+pub(super) async fn studio_outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    let browser = lab.browser().await?;
+    set_access(lab, Conditions::REMOTE).await?;
+    let (_studio, stream) = lab.studio(&browser).await?;
+    let mut checks = Vec::new();
+    for outage in OUTAGES {
+        let viewer = studio_viewer(stream.stream.id.as_str()).await?.playing("the studio's viewer").await?;
+        let (gap, interrupted) = tokio::join!(viewer.longest_gap(outage + AFTERMATH), interrupt(lab, outage));
+        interrupted?;
+        checks.push(resumes("the studio", outage, gap)?);
+    }
+    Ok(checks)
+}
+
+async fn studio_viewer(stream: &str) -> anyhow::Result<Player> {
+    let viewer = poll(HEALTHY_TIMEOUT, async || Player::whep(Host::EdgeA, stream).await.ok()).await;
+    viewer.context("the studio does not publish")
 }
 
 pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -136,7 +187,7 @@ pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let is_starting = async || anyhow::Ok(studio.take().await?.player.phase.as_deref() == Some("starting"));
     let (listed, ()) = tokio::join!(poll(REPORT_TIMEOUT, async || lab.live(&stream).await), sleep(REPORT_TIMEOUT));
     Ok(vec![
-        check(
+        measure(
             "the watch page soon falls back to HLS",
             delay <= FALLBACK_MAX,
             &format!("it starts {delay:.1?} later than by WebRTC"),
@@ -166,6 +217,7 @@ pub(super) async fn turn(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 }
 
 async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyhow::Result<Vec<Check>> {
+    const STARTUP_MAX: Duration = Duration::from_secs(3);
     for edge in Host::EDGES {
         lab.deployment.restart(edge, settings).await?;
     }
@@ -178,17 +230,21 @@ async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyh
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
     set_access(lab, Conditions::REMOTE).await?;
     let page = Page::open(&browser, &broadcast.id).await?;
-    let (percent, uses_hls) = (page.watch(SAMPLE_DURATION).await?.frames_percent, page.uses_hls);
+    let (percent, uses_hls, startup) = (page.watch(SAMPLE_DURATION).await?.frames_percent, page.uses_hls, page.startup);
     page.close().await?;
     let (_studio, stream) = lab.studio(&browser).await?;
-    let viewer = poll(HEALTHY_TIMEOUT, async || Player::whep(Host::EdgeA, stream.stream.id.as_str()).await.ok()).await;
-    let publishes = viewer.context("the studio does not publish")?.advances(PLAY_TIMEOUT).await;
+    let publishes = studio_viewer(stream.stream.id.as_str()).await?.advances(PLAY_TIMEOUT).await;
     let failure = if uses_hls { "it uses HLS".to_owned() } else { format!("{percent}% of the frames are shown") };
     Ok(vec![
         check(
             &format!("the watch page plays by {by} on port 443"),
             !uses_hls && percent >= FRAMES_PERCENT_MIN,
             &failure,
+        ),
+        measure(
+            &format!("the watch page soon starts by {by}"),
+            startup <= STARTUP_MAX,
+            &format!("it takes {startup:.1?}"),
         ),
         check(&format!("the studio publishes by {by} on port 443"), publishes, "its viewer gets no video"),
     ])

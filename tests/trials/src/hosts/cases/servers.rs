@@ -136,10 +136,15 @@ pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const AFTERMATH: Duration = Duration::from_secs(15);
     let mut broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let viewer = flv(lab, Host::EdgeB, &broadcast.id)?.playing("HTTP-FLV").await?;
-    lab.network.isolate(Host::Stores).await?;
+    // control-api keeps its stores, so it could act on what it concludes.
+    for host in Host::EDGES.into_iter().chain(Host::NODES) {
+        for (from, to) in [Host::Stores, Host::Control].into_iter().flat_map(|own| [(own, host), (host, own)]) {
+            lab.network.cut_one_way(from, to).await?;
+        }
+    }
     sleep(CUT).await;
     let during = viewer.advances(RECOVERY_TIMEOUT).await;
-    lab.network.reconnect(Host::Stores).await?;
+    lab.network.remove_cuts().await?;
     ensure!(during && broadcast.encoder.try_wait()?.is_none(), "media stopped during the cut");
     lab.deployment.until_nodes_are_up().await?;
     let connected = tokio::time::timeout(AFTERMATH, broadcast.encoder.wait()).await.is_err();
@@ -191,7 +196,7 @@ pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 }
 
 async fn clock_finding(lab: &Lab) -> anyhow::Result<Value> {
-    let findings = lab.deployment.doctor(Host::Stores, "").await?;
+    let findings = lab.deployment.doctor(Host::Control, "").await?;
     findings.into_iter().find(|finding| finding["check"] == "clock").context("the doctor does not check clocks")
 }
 
@@ -211,7 +216,7 @@ pub(super) async fn distant_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const DISTANT: Conditions =
         Conditions { round_trip: Duration::from_millis(80), queue_bytes: 1 << 20, ..Conditions::PERFECT };
     let mut links = Vec::new();
-    for host in [Host::EdgeA, Host::NodeA, Host::NodeB, Host::Stores] {
+    for host in [Host::EdgeA, Host::NodeA, Host::NodeB, Host::Stores, Host::Control] {
         links.push(lab.network.set(Host::EdgeB, host, DISTANT).await?);
     }
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;

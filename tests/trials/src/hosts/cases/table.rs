@@ -16,14 +16,13 @@ use rustix::process::Signal;
 use std::{fmt, time::Duration};
 use tokio::time::{Instant, sleep};
 
-const SERVERS: [Host; 5] = [Host::Stores, Host::EdgeA, Host::EdgeB, Host::NodeA, Host::NodeB];
+const SERVERS: [Host; 6] = [Host::Stores, Host::Control, Host::EdgeA, Host::EdgeB, Host::NodeA, Host::NodeB];
 const FAULT_DURATION: Duration = Duration::from_secs(25);
 /// Several rounds of reconciliation.
 const AFTERMATH: Duration = Duration::from_secs(12);
 const GAP_MAX: Duration = Duration::from_secs(5);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
 const STATUS_INTERVAL: Duration = Duration::from_millis(500);
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 const LOSSY: Conditions = Conditions { loss_percent: 30, ..Conditions::PERFECT };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -70,9 +69,12 @@ impl Fault {
 
     /// The hosts of which `status` must name one. None if the fault stops nothing, or stops `status` itself.
     fn named(self) -> Vec<Host> {
+        let is_node = |host| Host::NODES.contains(&host);
+        let is_unused = |a: Host, b: Host| is_node(a.max(b)) && (a.min(b) == Host::Stores || is_node(a.min(b)));
         match self {
-            Self::Cut(a, b) | Self::CutOneWay(a, b) if a.min(b) < Host::NodeA => vec![a, b],
-            Self::Dies(host) | Self::Freezes(host) if host != Host::Stores => vec![host],
+            Self::Cut(a, b) | Self::CutOneWay(a, b) if !is_unused(a, b) => vec![a, b],
+            Self::Dies(host) | Self::Freezes(host) if host != Host::Control => vec![host],
+            Self::Clock(host, _) if host != Host::Stores && !is_node(host) => vec![host],
             Self::Cut(..)
             | Self::CutOneWay(..)
             | Self::Loss(..)
@@ -135,7 +137,7 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
         fault.end(lab).await?;
         anyhow::Ok(status)
     };
-    let gaps = join_all(viewers.iter().map(|(_, viewer)| longest_gap(viewer, FAULT_DURATION + AFTERMATH)));
+    let gaps = join_all(viewers.iter().map(|(_, viewer)| viewer.longest_gap(FAULT_DURATION + AFTERMATH)));
     let (status, gaps) = tokio::join!(events, gaps);
     let mut disconnected = Vec::new();
     for (edge, broadcast) in broadcasts.iter_mut().filter(|(edge, _)| Some(*edge) != fault.victim()) {
@@ -151,7 +153,11 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
         ),
         check(&format!("{fault}: viewers have video"), frozen.is_empty(), &format!("none: {}", frozen.join(", "))),
     ];
-    checks.extend(status?.map(|said| Check { name: format!("{fault}: status names it"), failure: said.err() }));
+    checks.extend(status?.map(|said| Check {
+        name: format!("{fault}: status names it"),
+        failure: said.err(),
+        figure: None,
+    }));
     Ok(checks)
 }
 
@@ -160,23 +166,14 @@ async fn status_naming(lab: &Lab, hosts: Vec<Host>) -> Option<Result<(), String>
     let (deadline, mut said) = (hosts.first().map(|_| Instant::now() + STATUS_TIMEOUT)?, String::new());
     while Instant::now() < deadline {
         said = lab.deployment.status().await.unwrap_or_else(|error| error.to_string());
-        if hosts.iter().any(|host| said.contains(host.name()) || said.contains(&host.private().to_string())) {
+        let names = |host: Host| match host {
+            Host::Stores => ["Redis".to_owned(), "PostgreSQL".to_owned()],
+            host => [host.name().to_owned(), host.private().to_string()],
+        };
+        if hosts.iter().copied().flat_map(names).any(|name| said.contains(&name)) {
             return Some(Ok(()));
         }
         sleep(STATUS_INTERVAL).await;
     }
     Some(Err(format!("it says {said:?}")))
-}
-
-async fn longest_gap(viewer: &Player, duration: Duration) -> Duration {
-    let start = Instant::now();
-    let (mut frames, mut advanced_at, mut longest) = (viewer.progress().frames, start, Duration::ZERO);
-    while start.elapsed() < duration {
-        sleep(SAMPLE_INTERVAL).await;
-        longest = longest.max(advanced_at.elapsed());
-        if std::mem::replace(&mut frames, viewer.progress().frames) != frames {
-            advanced_at = Instant::now();
-        }
-    }
-    longest
 }
