@@ -43,8 +43,12 @@ impl Window {
     pub fn media_playlist(&self, rendition: Rendition, options: &PlaylistOptions<'_>) -> Option<String> {
         let (window, layout) = (self.rendition(rendition)?, options.layout);
         let mut units = window.listed_units(layout.whole_gops);
+        // A rendition can start at any segment of a broadcast.
+        let may_start_late = rendition != Rendition::Source && !layout.whole_gops;
         let first = units.first().filter(|unit| {
-            (unit.first.starts_broadcast() || window.first_permitted == Some(unit.first.header.sequence))
+            (may_start_late
+                || unit.first.starts_broadcast()
+                || window.first_permitted == Some(unit.first.header.sequence))
                 && layout.has_parts()
                 && !window.is_ended()
         });

@@ -112,6 +112,18 @@ fn each_variant_reports_the_others() {
 }
 
 #[test]
+fn a_rendition_that_starts_late_has_enough_segments() {
+    let mut window = Packager::new(both(0..6_500, 50)).window;
+    let starts_segment = |event: &Event| matches!(event, Event::Part { header: Some(_), .. });
+    let snapshot = window.snapshot();
+    let (second, _) = snapshot.iter().enumerate().filter(|(_, event)| starts_segment(event)).nth(1).unwrap();
+    for event in snapshot.into_iter().skip(second) {
+        window.apply(Event::Rendition { name: Rendition::P240, event: Box::new(event) }).unwrap();
+    }
+    playlists::check(&window.media_playlist(Rendition::P240, &OPTIONS).unwrap()).unwrap();
+}
+
+#[test]
 fn the_bandwidth_is_at_least_what_the_encoder_announced() {
     let metadata =
         [&b"\0\x0dvideodatarate\0"[..], &2_500_f64.to_be_bytes(), b"\0\x0daudiodatarate\0", &160_f64.to_be_bytes()];
