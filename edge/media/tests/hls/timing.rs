@@ -73,6 +73,17 @@ fn tracks_that_start_late_lag_pause_or_drift_stay_seamless_and_in_sync() {
 }
 
 #[test]
+fn audio_that_is_sent_after_its_pause_does_not_freeze_video() {
+    let samples = without(audio(0..15_000, 48_000), 4_000..8_000);
+    let samples = arriving(samples, |at| if (3_700..4_000).contains(&at) { 8_000 } else { at });
+    let mut packager = Packager::new(merge([video(0..15_000, &[40], 25), samples]));
+    packager.end();
+    packager.assert_lossless();
+    assert_seamless(&packager);
+    assert!(packager.stored(TrackKind::Video).iter().all(|frame| frame.end - frame.dts < ms(80)));
+}
+
+#[test]
 fn a_gap_in_all_tracks_is_closed_and_shows_in_the_dates() {
     let skipped = without(both(0..13_000, 25), 3_000..9_000);
     let delayed = arriving(both(0..7_000, 25), |at| if at < 3_000 { at } else { at + 6_000 });

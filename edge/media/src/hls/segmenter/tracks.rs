@@ -14,6 +14,8 @@ pub(super) const FRAME_DURATION_MAX: MediaTime = ms(2_200);
 const FRAME_DURATION_DEFAULT: MediaTime = ms(33);
 /// The same for audio, which FFmpeg sends in batches of up to 700 ms in MPEG-TS.
 const AUDIO_TIMEOUT: MediaTime = ms(1_000);
+/// A muxer sends the last batch before a pause only when audio resumes. This much of it takes the place of silence, instead of delaying video.
+const LATE_BATCH_MAX: MediaTime = ms(750);
 /// Timestamps that are this far ahead are a gap and not jitter.
 const GAP_MIN: MediaTime = ms(80);
 /// Audio timestamps that are this far behind are an overlap. Some encoders give a batch of frames the same one.
@@ -44,6 +46,8 @@ struct Audio {
     end: MediaTime,
     /// The number of consecutive frames with an error in one direction, and the least of these errors.
     drift: (u32, MediaTime),
+    /// The duration of the frames up to `previous` that arrived after silence had been inserted for them.
+    late: MediaTime,
 }
 
 /// The previous video frame.
@@ -102,18 +106,23 @@ impl Tracks {
     }
 
     fn push_audio(&mut self, mut sample: Sample) {
-        let mut drift = Default::default();
+        let (mut drift, mut late, mut delay) = Default::default();
         if let Some(audio) = &mut self.audio {
             let error = audio.error(&sample);
             if error > MediaTime::ZERO {
                 audio.fill(audio.end + error + DRIFT_MAX, &mut self.queues.audio);
+            } else if audio.is_late_batch(&sample) {
+                late = audio.late + sample.duration;
             } else {
-                self.offset = self.offset - whole_ms(error);
+                delay = MediaTime::ZERO - whole_ms(error);
+                self.offset = self.offset + delay;
             }
             (sample.dts, drift) = (audio.end, audio.drift);
         }
         self.newest = self.newest.max(sample.dts);
-        self.audio = Some(Audio { previous: sample.clone(), seen_at: self.newest, end: sample.end(), drift });
+        // The delay advances video, which must not look like a pause of the audio.
+        let seen_at = self.audio.as_ref().map_or(self.newest, |audio| audio.seen_at.max(self.newest)) + delay;
+        self.audio = Some(Audio { previous: sample.clone(), seen_at, end: sample.end(), drift, late });
         self.queues.audio.push_back(sample);
     }
 
@@ -198,6 +207,11 @@ impl Audio {
             };
         }
         if self.drift.0 == DRIFT_FRAMES { std::mem::take(&mut self.drift).1 } else { MediaTime::ZERO }
+    }
+
+    fn is_late_batch(&self, sample: &Sample) -> bool {
+        let follows_silence = self.end > self.previous.end() || self.late > MediaTime::ZERO;
+        follows_silence && self.end - sample.dts >= OVERLAP_MIN && self.late < LATE_BATCH_MAX
     }
 
     /// Appends the silent frames that end by `until`. A format without a silent frame gets a gap.
