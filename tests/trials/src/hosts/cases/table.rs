@@ -166,9 +166,13 @@ async fn status_naming(lab: &Lab, hosts: Vec<Host>) -> Option<Result<(), String>
     let (deadline, mut said) = (hosts.first().map(|_| Instant::now() + STATUS_TIMEOUT)?, String::new());
     while Instant::now() < deadline {
         said = lab.deployment.status().await.unwrap_or_else(|error| error.to_string());
-        let names = |host: Host| match host {
-            Host::Stores => ["Redis".to_owned(), "PostgreSQL".to_owned()],
-            host => [host.name().to_owned(), host.private().to_string()],
+        let names = |host: Host| {
+            let is_stores = host == Host::Stores;
+            if is_stores {
+                ["Redis", "PostgreSQL"].map(String::from)
+            } else {
+                [host.name().into(), host.private().to_string()]
+            }
         };
         if hosts.iter().copied().flat_map(names).any(|name| said.contains(&name)) {
             return Some(Ok(()));
