@@ -117,7 +117,7 @@ fn a_rendition_that_starts_late_has_enough_segments() {
     let starts_segment = |event: &Event| matches!(event, Event::Part { header: Some(_), .. });
     let snapshot = window.snapshot();
     let (second, _) = snapshot.iter().enumerate().filter(|(_, event)| starts_segment(event)).nth(1).unwrap();
-    for event in snapshot.into_iter().skip(second) {
+    for event in snapshot.into_iter().skip(second).filter(|event| matches!(event, Event::Part { .. })) {
         window.apply(Event::Rendition { name: Rendition::P240, event: Box::new(event) }).unwrap();
     }
     playlists::check(&window.media_playlist(Rendition::P240, &OPTIONS).unwrap()).unwrap();
