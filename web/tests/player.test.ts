@@ -49,7 +49,7 @@ vi.mock("../rtc/src/whep", () => ({
     if (refuse) throw refuse;
     const pc = new Session();
     sessions.push(pc);
-    return { pc: pc as unknown as RTCPeerConnection, media: pc.media, stop: pc.stop };
+    return { pc: pc as unknown as RTCPeerConnection, media: pc.media, postMs: 0, stop: pc.stop };
   },
 }));
 
