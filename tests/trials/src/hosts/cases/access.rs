@@ -84,8 +84,8 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const BURST: Duration = Duration::from_millis(200);
     const BURST_INTERVAL: Duration = Duration::from_secs(3);
     const BURSTS: u32 = 5;
-    /// The player notices loss within 3 s, and Chromium then lengthens its buffer by about 100 ms a second.
-    const ADAPTATION: Duration = Duration::from_secs(9);
+    /// For the jitter buffer to grow.
+    const ADAPTATION: Duration = Duration::from_secs(3);
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
     set_access(lab, DISTANT).await?;
     let page = smooth_page(&browser, &broadcast.id).await?;
