@@ -96,9 +96,23 @@ function measureFastLinks(hls: Hls): void {
   });
 }
 
+/**
+ * hls.js takes a complete segment for buffered when no more than 0.2 s of it is missing. It then never loads the last part, and stalls.
+ * That happens if the playlist completes the segment while the part before it is being appended.
+ */
+function loadLastParts(hls: Hls): void {
+  hls.on((hls.constructor as typeof Hls).Events.FRAG_PARSED, (_, { frag, part }) => {
+    const parts = hls.latestLevelDetails?.partList;
+    if (!part || !parts) return;
+    const partial = parts.some(({ fragment, index }) => fragment.sn === frag.sn && index > part.index);
+    for (const stream of Object.values(frag.elementaryStreams)) if (stream) stream.partial = partial;
+  });
+}
+
 /** Keeps playback near the live edge, and at the quality that the link carries, until `hls` is destroyed. */
 export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
   measureFastLinks(hls);
+  loadLastParts(hls);
   const pacer = new Pacer();
   /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
   let joined = false;

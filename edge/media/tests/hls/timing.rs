@@ -50,6 +50,14 @@ fn a_part_is_published_with_the_first_frame_after_it() {
 }
 
 #[test]
+fn a_short_last_part_is_published_when_a_whole_one_would_be() {
+    // The keyframe at 1,040 ms leaves one frame for the sixth part.
+    let completed = |until| Packager::new(both(0..until, 26)).durations();
+    assert_eq!(completed(1_200), [0; 0]);
+    assert_eq!(completed(1_201), [1_040]);
+}
+
+#[test]
 fn tracks_that_start_late_lag_pause_or_drift_stay_seamless_and_in_sync() {
     let (frames, samples) = (|start| video(start..16_000, &[40], 50), |rate| audio(0..16_000, rate));
     let jitter = |(at, tag): (i64, Tag)| (at, Tag { timestamp: tag.timestamp / 20 * 20, ..tag });

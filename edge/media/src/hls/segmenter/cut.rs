@@ -58,7 +58,10 @@ impl Draft {
         let is_known = |time| tracks.finished || time <= horizon;
         let segment_end = self.end(tracks).max(self.start + STEP_MIN).max(position);
         if segment_end <= limit {
-            return is_known(segment_end).then_some(Cut { end: segment_end, last: true });
+            // A short part is published when a whole one would be. hls.js stalls for seconds if a segment is completed while it appends
+            // the part before the last.
+            let due = if segment_end > position { segment_end.max(position + PART_DURATION) } else { position };
+            return is_known(due).then_some(Cut { end: segment_end, last: true });
         }
         let boundary = |least: MediaTime| {
             let mut boundaries = tracks.queues[self.leading_track()].iter().map(|sample| whole_ms(sample.dts));
