@@ -57,8 +57,9 @@ pub(super) async fn decode(input: &str, dir: &Path, name: &str) -> anyhow::Resul
 
 /// The same for the tracks that these `-map` options select.
 pub(super) async fn decode_tracks(input: &str, tracks: &str, dir: &Path, name: &str) -> anyhow::Result<Playback> {
+    // Neither FLV nor MPEG-TS carries the rotation of an MP4 file.
     let mut command = command(&format!(
-        "-threads 1 -i {input} -max_error_rate 1 {tracks} -filter_threads 1 -threads 1 \
+        "-threads 1 -noautorotate -i {input} -max_error_rate 1 {tracks} -filter_threads 1 -threads 1 \
          -vf scale={WIDTH}:{HEIGHT}:flags=area,format=gray -fps_mode passthrough -enc_time_base:v 1:1000 -c:v rawvideo \
          -c:a pcm_s16le -ar {SAMPLE_RATE} -ac 2 -f tee \
          [f=framecrc]{name}.index|[select=v:f=rawvideo:onfail=ignore]{name}.gray|[select=a:f=s16le:onfail=ignore]{name}.pcm"
