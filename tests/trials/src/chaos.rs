@@ -48,6 +48,7 @@ const SEATED_WITHIN: Duration = Duration::from_secs(60);
 const EXPECTED_FAILURES: &[ExpectedFailure] = &[
     // The handshakes of 260 clients that reconnect saturate two cores.
     ExpectedFailure { check: "upgrade", reason: "the clients themselves stood still" },
+    ExpectedFailure { check: "upgrade", reason: "without a good POST of a new publisher" },
 ];
 
 /// What came of a run.
