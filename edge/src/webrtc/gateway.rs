@@ -2,7 +2,7 @@
 //!
 //! | Module | Job |
 //! |---|---|
-//! | [`thread`], [`registry`], [`mailbox`] | the event loop, and what the threads share |
+//! | [`thread`], [`registry`], [`mailbox`] | the event loop, and shared state |
 //! | [`intake`] | receives from a publisher or a node |
 //! | [`feed`] | a stream's packets at one thread |
 //! | [`send`] | sends to a viewer or a node |
@@ -93,7 +93,7 @@ pub(crate) struct Inboxes {
 /// What an expected client will do.
 pub(crate) enum Direction {
     Play(FeedId),
-    /// `lost` is cancelled when the connection to its first node is.
+    /// `lost` is cancelled when the connection to its first node is lost.
     Publish {
         lost: CancellationToken,
         side: mpsc::Sender<SidePacket>,
@@ -103,7 +103,7 @@ pub(crate) enum Direction {
 pub struct Gateway {
     registry: Arc<Registry>,
     certificate: Arc<Certificate>,
-    /// The certificate as [`Description`]s have it.
+    /// The certificate and its key, encoded for a [`Description`].
     encoded: (String, String),
     /// The candidates in answers.
     pub hosts: Vec<Host>,
@@ -173,7 +173,7 @@ impl Gateway {
         stream: &StreamId,
     ) -> Result<(Answer, [u32; 2]), AnswerError> {
         let ufrag = proto::ice::ufrag(session);
-        // They are distinct and not 0.
+        // The SSRCs are distinct and not 0.
         let sources = [u32::from_ne_bytes(kit::random::bytes()) | 1, u32::from_ne_bytes(kit::random::bytes()) & !1 | 2];
         let answer = offer.answer(&AnswerOptions {
             ufrag: &ufrag,

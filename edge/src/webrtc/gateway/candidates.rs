@@ -20,7 +20,7 @@ pub(super) fn hosts(settings: &MediaSettings, udp: SocketAddr, tcp: Option<Socke
     hosts(udp_hosts, Over::Udp).chain(hosts(tcp_hosts, Over::Tcp)).collect()
 }
 
-/// The configured addresses, or else the bound one. A wildcard stands for the address of this machine.
+/// The configured addresses, or else the bound one. A wildcard is replaced with this machine's address.
 fn advertised(configured: &[PublicAddr], bound: SocketAddr) -> Vec<SocketAddr> {
     if configured.is_empty() {
         let ip = if bound.ip().is_unspecified() { kit::net::own_address() } else { bound.ip() };

@@ -1,9 +1,9 @@
-//! Rules of WebRTC at the edge. No sockets, no clock: datagrams, addresses and times come in as values.
+//! WebRTC logic without I/O: datagrams, addresses and times are passed in as values.
 //!
 //! | module | decides |
 //! |---|---|
-//! | [`gate`] | what a datagram is, whose address it comes from, and which of a client's addresses its media goes to |
-//! | [`reception`] | what is missing of a source, and how media arrives; how much a viewer is sent at once |
+//! | [`gate`] | a datagram's protocol and session, and which of a client's paths carries its media |
+//! | [`reception`] | NACKs, reception statistics, the simulcast layer to forward, and pacing |
 //! | [`replay`] | which SRTP indexes were seen |
 //! | [`upload`] | the order and sequence numbers in which a media node gets a publisher's packets |
 
@@ -23,12 +23,12 @@ pub(super) use upload::{SequenceMap, awaits_retransmission};
 
 use std::time::Duration;
 
-/// Time since the process began to take WebRTC. A plain number, so that tests can write it down.
+/// Monotonic time since the gateway started. A plain duration, so that tests can construct it.
 pub type Mono = Duration;
 
-/// A session whose client sent nothing for this long is over.
+/// A session ends when its client has sent nothing for this long.
 pub(super) const IDLE: Duration = Duration::from_secs(30);
-/// Media stops when nothing authentic came from its receiver for this long.
+/// The consent timeout: media stops when its receiver has sent no authentic packet for this long.
 pub(super) const CONSENT: Duration = Duration::from_secs(10);
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! What an edge must know to go on with a session whose answer another edge gave: behind one UDP address a client's POST and its packets reach different
-//! edges. It waits in Redis, sealed with the cluster secret.
+//! The state that an edge needs to adopt a session whose offer another edge answered: behind one UDP address, a client's POST and its packets can
+//! reach different edges. It is stored in Redis, sealed with the cluster secret.
 
 use super::{dtls::Certificate, ice::NodeSession};
 use crate::sessions::Bounds;
@@ -17,11 +17,11 @@ use std::net::IpAddr;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Description {
-    /// The session as its URL has it.
+    /// The session handle from its URL.
     pub(crate) handle: String,
     pub(crate) client: IpAddr,
     pub(crate) credential: Credential,
-    /// Unix milliseconds of its POST. An edge of an older version does not tell.
+    /// The Unix time of its POST in milliseconds. Older edges omit it.
     #[serde(default = "kit::clock::unix_ms")]
     pub(crate) asked_ms: u64,
     /// The publisher connected with `backup=1`.
@@ -33,21 +33,21 @@ pub(crate) struct Description {
     #[serde(default)]
     pub(crate) bounds: Bounds,
     pub(super) fingerprints: Vec<String>,
-    /// The edge opens the handshake.
+    /// The edge is the DTLS client.
     pub(super) active: bool,
     /// The edge's certificate and key, which the client knows by their fingerprint.
     pub(super) certificate: (String, String),
-    /// How sound and pictures are sent.
+    /// The payload formats of audio and video.
     pub(super) formats: [Option<Format>; 2],
-    /// Whose packets a viewer gets.
+    /// The SSRCs of a viewer's audio and video.
     pub(super) sources: [u32; 2],
-    /// Where a publisher's stream goes.
+    /// The node session that a publisher's stream is pushed to.
     pub(super) upload: Option<NodeSession>,
 }
 
 proto::debug_fields!(Description { formats });
 
-/// A certificate and its key, as a description has them.
+/// Encodes a DER certificate and its key for a [`Description`].
 pub(super) fn encode((certificate, key): &(Vec<u8>, Vec<u8>)) -> (String, String) {
     (BASE64URL_NOPAD.encode(certificate), BASE64URL_NOPAD.encode(key))
 }
@@ -58,7 +58,7 @@ impl Description {
         Some(BASE64URL_NOPAD.encode(&keys.current.seal(Purpose::Description, kit::random::bytes(), plain)?))
     }
 
-    /// Opens one that an edge of this cluster sealed.
+    /// Decrypts a description that an edge of this cluster sealed.
     pub(crate) fn open(text: &str, keys: &Keyring) -> Option<(Self, Handle)> {
         let plain = keys.open(Purpose::Description, &BASE64URL_NOPAD.decode(text.as_bytes()).ok()?)?;
         let description: Self = serde_json::from_slice(&plain).ok()?;
@@ -66,7 +66,7 @@ impl Description {
         Some((description, handle))
     }
 
-    /// Whether there is sound, and pictures.
+    /// Whether the session has audio, and whether it has video.
     pub(crate) fn media(&self) -> [bool; 2] {
         self.formats.each_ref().map(Option::is_some)
     }
@@ -75,7 +75,7 @@ impl Description {
         if self.formats.iter().flatten().any(|format| format.vp8) { VideoCodec::Vp8 } else { VideoCodec::H264 }
     }
 
-    /// The certificate that the client knows.
+    /// Decodes the certificate whose fingerprint was in the answer.
     pub(super) fn certificate(&self) -> Option<Certificate> {
         let decode = |text: &str| BASE64URL_NOPAD.decode(text.as_bytes()).ok();
         Certificate::from_der(&decode(&self.certificate.0)?, &decode(&self.certificate.1)?).ok()

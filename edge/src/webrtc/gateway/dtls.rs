@@ -1,7 +1,7 @@
-//! DTLS-SRTP (RFC 5764) by OpenSSL: the handshake, and the keys that come out of it.
+//! DTLS-SRTP (RFC 5764) with OpenSSL: the handshake and the export of SRTP keys.
 //!
-//! It is done by OpenSSL because clients with RSA certificates exist (GStreamer before 1.26), which no DTLS in Rust takes that brings no second set of
-//! cryptography with it (CONTRIBUTING.md).
+//! OpenSSL is used because some clients have RSA certificates (GStreamer before 1.26), and every Rust DTLS implementation that accepts those brings
+//! a second cryptography library with it (CONTRIBUTING.md).
 
 use super::{
     core::Mono,
@@ -29,9 +29,9 @@ use std::{
     sync::Arc,
 };
 
-/// Bytes of a handshake's datagrams at most: what passes every tunnel.
+/// The size limit of handshake datagrams, small enough for any tunnel.
 const MTU: u32 = 1_200;
-/// Datagrams that wait to be read at most: a handshake has a handful.
+/// The limit on queued incoming datagrams. A handshake has only a few.
 const WAITING_MAX: usize = 64;
 /// Milliseconds before each early retransmission of a flight. OpenSSL's own timer, which continues after these, waits 1, 2, 4 and 8 s:
 /// longer than clients wait. The `openssl` crate cannot change it.
@@ -40,7 +40,7 @@ const PROFILES: &str = "SRTP_AEAD_AES_128_GCM:SRTP_AEAD_AES_256_GCM:SRTP_AES128_
 const CIPHERS: &str = "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE+AES";
 /// Every WebRTC peer supports P-256 (RFC 8827, section 6.5). SRS follows the client's order, and some systems put the far slower P-384 first.
 const GROUPS: &str = "P-256:P-384:P-521";
-/// A certificate that nobody looks at the dates of.
+/// The certificate's validity period. Peers do not check it.
 const DAYS: u32 = 3_650;
 const DAY_SECONDS: i64 = 86_400;
 
@@ -49,20 +49,20 @@ pub(super) struct Certificate {
     context: SslContext,
     x509: X509,
     key: PKey<Private>,
-    /// As descriptions have it: `sha-256 AB:CD:..`.
+    /// In SDP format: `sha-256 AB:CD:..`.
     pub(super) fingerprint: String,
 }
 
 proto::debug_fields!(Certificate { fingerprint });
 
 impl Certificate {
-    /// A new one.
+    /// Generates a self-signed ECDSA P-256 certificate.
     pub(super) fn generate() -> Result<Self, ErrorStack> {
         let group = EcGroup::from_curve_name(Nid::X9_62_PRIME256V1)?;
         Self::signed_by(PKey::from_ec_key(EcKey::generate(&group)?)?)
     }
 
-    /// One for this key, signed with it.
+    /// Creates a self-signed certificate for `key`.
     fn signed_by(key: PKey<Private>) -> Result<Self, ErrorStack> {
         let mut name = X509NameBuilder::new()?;
         name.append_entry_by_text("CN", "WebRTC")?;
@@ -92,18 +92,18 @@ impl Certificate {
         context.set_options(SslOptions::NO_QUERY_MTU | SslOptions::NO_RENEGOTIATION | SslOptions::NO_TICKET);
         context.set_mode(SslMode::RELEASE_BUFFERS);
         context.set_tlsext_use_srtp(PROFILES)?;
-        // The fingerprint alone says whose certificate it is.
+        // The peer is authenticated by its fingerprint alone, after the handshake.
         context.set_verify_callback(SslVerifyMode::PEER | SslVerifyMode::FAIL_IF_NO_PEER_CERT, |_, _| true);
         let fingerprint = format!("sha-256 {}", fingerprint(&x509, MessageDigest::sha256())?);
         Ok(Self { context: context.build(), x509, key, fingerprint })
     }
 
-    /// Takes one that another edge made.
+    /// Loads another edge's certificate and private key.
     pub(super) fn from_der(certificate: &[u8], key: &[u8]) -> Result<Self, ErrorStack> {
         Self::new(X509::from_der(certificate)?, PKey::private_key_from_der(key)?)
     }
 
-    /// Certificate and private key, for another edge.
+    /// Exports the certificate and private key for another edge.
     pub(super) fn to_der(&self) -> Result<(Vec<u8>, Vec<u8>), ErrorStack> {
         Ok((self.x509.to_der()?, self.key.private_key_to_der()?))
     }
@@ -114,7 +114,7 @@ fn fingerprint(certificate: &X509Ref, hash: MessageDigest) -> Result<String, Err
     Ok(bytes.iter().map(|byte| format!("{byte:02X}")).collect::<Vec<_>>().join(":"))
 }
 
-/// Whether a certificate has one of these fingerprints, `hash value`; a hash that is not known says nothing.
+/// Whether a certificate has one of these fingerprints, each `hash value`. An unknown hash function never matches.
 fn matches(certificate: &X509Ref, wanted: &[String]) -> bool {
     wanted.iter().any(|one| {
         let Some((hash, value)) = one.split_once(' ') else { return false };
@@ -129,7 +129,7 @@ fn matches(certificate: &X509Ref, wanted: &[String]) -> bool {
     })
 }
 
-/// Datagrams on their way in and out.
+/// The in-memory transport that OpenSSL reads from and writes to.
 #[derive(Debug, Default)]
 struct Datagrams {
     received: VecDeque<Vec<u8>>,
@@ -154,12 +154,12 @@ impl Write for Datagrams {
     }
 }
 
-/// What a datagram led to.
+/// The result of [`Connection::advance`].
 pub(super) enum Progress {
     Wait,
-    /// The keys are agreed on.
+    /// The handshake has completed with these SRTP keys.
     Done(Box<(Encryptor, Decryptor)>),
-    /// The other side closed the connection, is somebody else, or speaks something else.
+    /// The peer closed the connection, has the wrong certificate, or is incompatible.
     Over(&'static str),
 }
 
@@ -211,7 +211,7 @@ pub(super) struct Connection {
 proto::debug_fields!(Connection { active, done });
 
 impl Connection {
-    /// `active`: this side opens the handshake. `fingerprints` are the other side's.
+    /// `active`: this side is the DTLS client. `fingerprints` are the peer's.
     pub(super) fn new(certificate: &Certificate, active: bool, fingerprints: Vec<String>) -> Result<Self, ErrorStack> {
         let mut ssl = Ssl::new(&certificate.context)?;
         ssl.set_mtu(MTU)?;
@@ -230,7 +230,7 @@ impl Connection {
         })
     }
 
-    /// Takes a datagram, if there is one, and goes on; also what was lost is sent again then. `send` gets what is to be sent.
+    /// Processes a datagram, if there is one, and retransmits a flight when that is due. `send` is called for each outgoing datagram.
     pub(super) fn advance(&mut self, now: Mono, datagram: Option<&[u8]>, mut send: impl FnMut(&[u8])) -> Progress {
         let inbox = &mut self.stream.get_mut().received;
         if let Some(datagram) = datagram.filter(|_| inbox.len() < WAITING_MAX) {
@@ -260,7 +260,7 @@ impl Connection {
         progress
     }
 
-    /// The alert that ends the connection for the other side; `None` while there is no connection yet.
+    /// Returns the `close_notify` alert for the peer, or `None` if the handshake has not completed.
     pub(super) fn close(mut self) -> Option<Box<[u8]>> {
         if !self.done {
             return None;
@@ -280,7 +280,7 @@ impl Connection {
         }
     }
 
-    /// After the handshake nothing comes but its end, or parts of it again.
+    /// Reads after the handshake, when only alerts and retransmitted flights are expected.
     fn read(&mut self) -> Progress {
         let mut nothing = [0; 64];
         loop {
@@ -314,11 +314,11 @@ fn waits(code: ErrorCode) -> bool {
     code == ErrorCode::WANT_READ || code == ErrorCode::WANT_WRITE
 }
 
-/// With whom a handshake is done, and who begins.
+/// The parameters of a DTLS handshake.
 #[derive(Debug, Clone)]
 pub(super) struct Terms {
     pub(super) certificate: Arc<Certificate>,
-    /// This side opens the handshake.
+    /// This side is the DTLS client.
     pub(super) active: bool,
     pub(super) fingerprints: Vec<String>,
 }
@@ -327,7 +327,7 @@ pub(super) struct Terms {
 mod tests {
     use super::*;
 
-    /// Hands datagrams over until both have keys, or one gives up.
+    /// Exchanges datagrams until both sides have keys, or one fails.
     fn meet(client: &mut Connection, server: &mut Connection) -> Result<[(Encryptor, Decryptor); 2], &'static str> {
         // The client's first turn has nothing to read.
         let (mut waiting, mut keys) = (vec![None], Vec::new());
@@ -440,7 +440,7 @@ mod tests {
         context.set_options(SslOptions::NO_QUERY_MTU);
         context.set_tlsext_use_srtp(PROFILES).unwrap();
         context.set_verify_callback(SslVerifyMode::PEER, |_, _| true);
-        // The list of SRS.
+        // The groups that SRS configures.
         context.set_groups_list("P-521:P-384:P-256").unwrap();
         node.context = context.build();
         let (mut client, mut server) = pair(&edge, &node, &edge.fingerprint);
@@ -455,7 +455,7 @@ mod tests {
         assert_eq!(meet(&mut client, &mut server).err(), Some("another certificate than was announced"));
     }
 
-    /// What GStreamer before 1.26 has.
+    /// GStreamer before 1.26 uses RSA certificates.
     #[test]
     fn a_client_with_an_rsa_certificate_is_taken() {
         let other = Certificate::generate().unwrap();

@@ -1,4 +1,4 @@
-//! A stream as one data thread has it.
+//! One data thread's state of a stream.
 
 use super::{
     core::{DropCounts, Mono},
@@ -10,7 +10,7 @@ use media::{
 };
 use std::{ops::Range, time::Duration};
 
-/// The least time between two keyframe requests to the source.
+/// The minimum interval between keyframe requests to the source.
 const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_secs(1);
 /// The same when media is lost until the keyframe arrives. Chromium ignores a request within 300 ms of the previous one.
 const URGENT_REQUEST_INTERVAL: Duration = Duration::from_millis(320);
@@ -43,10 +43,10 @@ pub(super) struct Feed {
     pub(super) again_at: Option<Mono>,
     /// The last pass over the members.
     pumped_at: Mono,
-    /// Since when there are no members.
+    /// When the feed became empty; `None` while it has members.
     pub(super) unwatched: Option<Mono>,
     pub(super) wants_keyframe: bool,
-    /// Urgent, unlike `wants_key`, which viewers can set as often as they like.
+    /// Urgent, unlike `wants_keyframe`, which viewers can set as often as they like.
     pub(super) needs_keyframe: bool,
     requested_at: Option<Mono>,
     /// Bytes per second in the previous window.

@@ -133,7 +133,7 @@ fn look(registry: &Registry, all: &mut HashMap<Owner, Pending>) {
 fn advance(registry: &Registry, all: &mut HashMap<Owner, Pending>, owner: Owner, datagram: Option<&[u8]>) {
     let Some(pending) = all.get_mut(&owner) else { return };
     let destination = &pending.destination;
-    // DTLS retransmits what the socket does not take.
+    // DTLS retransmits datagrams that the socket drops.
     let progress = pending.connection.advance(registry.now(), datagram, |sent| {
         destination.send(sent, sent.len());
     });

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// Until the node has responded, and afterwards. SRS times a session out after 30 s.
+/// The intervals of ICE checks before and after the node's first response. SRS times a session out after 30 s.
 const CONNECT_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const CONSENT_TIMEOUT: Duration = Duration::from_secs(4);
@@ -30,7 +30,7 @@ pub(crate) type Run = (NodeId, ServiceId);
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct NodeSession {
     pub(crate) at: SocketAddr,
-    /// The ufrag that the edge gave itself in its offer.
+    /// The edge's ufrag in its offer.
     pub(crate) ufrag: String,
     pub(crate) answer: NodeAnswer,
     /// The SSRCs of a push: audio and video.
@@ -98,13 +98,13 @@ impl Node {
                 .attribute(kind::USE_CANDIDATE, &[])
                 .integrity(&self.key)
                 .fingerprint();
-            // A closed port shows at the next receive.
+            // A closed port is reported by the next receive.
             self.destination.send(room, room.len());
         }
         true
     }
 
-    /// Takes the response to a check. The first one returns the DTLS parameters.
+    /// Handles the response to a check. The first one returns the DTLS parameters.
     pub(crate) fn answered(&mut self, now: Mono, datagram: &[u8]) -> Option<Terms> {
         let message = Message::parse(datagram).ok().filter(Message::is_success)?;
         message.verify(&self.key).ok()?;

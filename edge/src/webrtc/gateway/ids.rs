@@ -1,4 +1,4 @@
-//! Identifiers that name the data thread in charge.
+//! Identifiers that include the owning data thread.
 
 /// A stream, and the thread that reads its source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -7,7 +7,7 @@ pub(crate) struct FeedId {
     pub(super) number: u64,
 }
 
-/// A connection, and the thread that has it.
+/// A connection, and the thread that owns it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Owner {
     pub(super) thread: usize,

@@ -187,7 +187,7 @@ impl Intake {
         holes && track == TrackKind::Video
     }
 
-    /// Takes sender reports. `unix` is the wall clock.
+    /// Handles sender reports. `unix` is the wall clock.
     pub(super) fn rtcp(&mut self, now: Mono, unix: Duration, feed: &mut Feed, reports: &[u8]) {
         for message in rtcp::messages(reports) {
             let Message::SenderReport { ssrc, ntp: sent_at, timestamp, .. } = message else { continue };

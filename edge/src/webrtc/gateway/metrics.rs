@@ -1,16 +1,16 @@
-//! What WebRTC counts. Threads count for themselves and hand over once a turn, so that no packet waits for another's counter.
+//! WebRTC metrics. Each thread counts locally and flushes once per event loop turn, so that packets do not contend for shared counters.
 
 use super::{Drop, Sent, core::DropCounts};
 use kit::metrics::{Book, IntCounter};
 use proto::{session::Role, traffic::Quality};
 
-/// Upper bounds of buckets: fractions of packets, and seconds on the way to a viewer.
+/// The histograms' upper bounds: the fraction of packets lost, and a viewer's delays in seconds.
 const LOSS_BUCKETS: [f64; 8] = [0.0, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5];
 const DELAY_BUCKETS: [f64; 12] = [0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 1.0, 3.0];
 
 const DIRECTIONS: [&str; 2] = ["received", "sent"];
 
-/// What one thread counted since it handed over last.
+/// One thread's counts since its last flush.
 #[derive(Debug)]
 pub(crate) struct Counts {
     /// The series of packets and bytes, for [`DIRECTIONS`]. Looking them up would cost more than a turn's other counting.
@@ -21,7 +21,7 @@ pub(crate) struct Counts {
     dropped: DropCounts,
     resent: u64,
     moved: u64,
-    /// Whether there is anything to hand over.
+    /// Whether there is anything to flush.
     any: bool,
 }
 
@@ -37,7 +37,7 @@ impl Counts {
         self.any = true;
     }
 
-    /// A packet of media came.
+    /// Counts a received RTP packet.
     pub(crate) const fn received(&mut self, bytes: usize) {
         self.received.0 += 1;
         self.received.1 += bytes as u64;
@@ -51,13 +51,13 @@ impl Counts {
         self.any = true;
     }
 
-    /// Packets were sent again.
+    /// Counts retransmitted packets.
     pub(crate) const fn resent(&mut self, count: u64) {
         self.resent += count;
         self.any = true;
     }
 
-    /// A client went on at another address, or not.
+    /// Counts a client's path change if `moved` is true.
     pub(crate) fn moved(&mut self, moved: bool) {
         self.moved += u64::from(moved);
         self.any |= moved;
@@ -98,7 +98,7 @@ kit::metrics! {
 }
 
 impl WebrtcMetrics {
-    /// Registers them, with the series that there always are.
+    /// Registers the metrics, and initializes each labelled series to zero.
     pub(crate) fn start(book: &Book) -> Self {
         let metrics = Self::new(book);
         for direction in DIRECTIONS {
@@ -110,7 +110,7 @@ impl WebrtcMetrics {
         metrics
     }
 
-    /// Takes over what a thread counted.
+    /// Adds a thread's counts to the metrics, and resets them.
     pub(crate) fn count(&self, counts: &mut Counts) {
         if !std::mem::take(&mut counts.any) {
             return;
@@ -129,12 +129,12 @@ impl WebrtcMetrics {
         self.moved.inc_by(std::mem::take(&mut counts.moved));
     }
 
-    /// Clients connected in this role.
+    /// The gauge of clients connected in this role.
     pub(crate) fn of(&self, role: Role) -> kit::metrics::IntGauge {
         self.connections.with_label_values(&[role.as_str()])
     }
 
-    /// How media arrives at one viewer now, as far as it was measured.
+    /// Records a viewer's loss, jitter and round-trip time, where measured.
     pub(crate) fn viewer(&self, quality: Quality) {
         let Quality { loss_permille, jitter_ms, round_trip_ms, .. } = quality;
         let all = [(&self.loss, loss_permille), (&self.jitter, jitter_ms), (&self.round_trip, round_trip_ms)];
@@ -143,7 +143,7 @@ impl WebrtcMetrics {
         }
     }
 
-    /// A viewer's first picture has arrived, if that was measured just now.
+    /// Records a viewer's time to first frame, if `quality` has it.
     pub(crate) fn first_picture(&self, quality: Quality) {
         quality.first_picture_ms.into_iter().for_each(|ms| self.first_picture.observe(f64::from(ms) / 1_000.0));
     }

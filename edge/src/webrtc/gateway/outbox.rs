@@ -9,10 +9,10 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// Bytes waiting for one connection at most: a second of 2 Mbit/s. What comes on top is dropped whole, as a network would.
+/// The limit on queued bytes per connection: a second at 2 Mbit/s. Further datagrams are dropped whole, as on a congested network.
 const WAITING_BYTES_MAX: usize = 256 * 1024;
 
-/// The writing half: any thread writes frames, the one that holds the connection goes on when the kernel has room again.
+/// The write half of a connection. Any thread may write frames; the owning thread flushes the queue when the socket becomes writable.
 pub(crate) struct Outbox {
     stream: Mutex<Out>,
 }
@@ -31,13 +31,13 @@ impl Outbox {
         use_it(&mut self.stream.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Writes one datagram as a frame. False: there was no room, it is dropped.
+    /// Writes or queues one datagram as a frame. Returns false if it was dropped, as when the queue is full.
     pub(crate) fn write(&self, datagram: &[u8]) -> bool {
         let Ok(length) = u16::try_from(datagram.len()) else { return false };
         self.with(|out| out.write(length.to_be_bytes(), datagram))
     }
 
-    /// Goes on with what waits.
+    /// Flushes the send queue until the socket would block.
     pub(crate) fn flush(&self) -> io::Result<()> {
         self.with(Out::flush)
     }
@@ -50,7 +50,7 @@ impl Out {
         }
         match self.stream.write_vectored(&[IoSlice::new(&length), IoSlice::new(datagram)]) {
             Ok(written) if written == length.len() + datagram.len() => true,
-            // Part of it is under way: the rest must follow.
+            // After a partial write the rest must be queued, even above the limit.
             Ok(written) => {
                 let of_length = written.min(length.len());
                 self.waiting.extend(length.get(of_length..).unwrap_or_default());
@@ -58,7 +58,7 @@ impl Out {
                 true
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => self.keep(&length, datagram),
-            // Its thread sees the end of it by itself.
+            // The owning thread notices the failure when it reads.
             Err(_) => false,
         }
     }

@@ -1,4 +1,4 @@
-//! What the threads share: their inboxes, and the lookup of the thread that has a session.
+//! State that the threads share: their inboxes, and the lookup of the thread that owns a session.
 
 use super::{
     core::{Check, Drop, Mono, Path, Ssrc},
@@ -39,7 +39,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The limit on droppable commands in the mailbox of one thread.
 const COMMANDS_MAX: usize = 16_384;
-/// From the answer until the first ICE check.
+/// The time allowed between the answer and the first ICE check.
 const ICE_TIMEOUT: Duration = Duration::from_secs(35);
 /// How often another edge's session is looked up.
 const LOOKUP_INTERVAL: Duration = Duration::from_millis(500);
@@ -208,7 +208,7 @@ impl Registry {
         self.stopping.load(Ordering::Acquire)
     }
 
-    /// A number that is never used again.
+    /// Returns a number that is never reused.
     pub(super) fn number(&self) -> u64 {
         self.next.fetch_add(1, Ordering::Relaxed)
     }

@@ -54,7 +54,7 @@ impl ReportTimer {
     }
 }
 
-/// It is random, because SRS takes a publisher's packets for late ones if they begin within 128 of where its predecessor ended.
+/// A random initial sequence number. SRS treats a publisher's packets as late if they begin within 128 of where its predecessor ended.
 fn first_sequence() -> SeqNo {
     SeqNo(u64::from(u16::from_ne_bytes(kit::random::bytes()) >> 1).max(1))
 }

@@ -1,4 +1,4 @@
-//! What passes between the data threads and the tasks of publishers and renditions.
+//! Messages between the data threads and the tasks of publishers and renditions.
 
 use media::{
     Frame,

@@ -1,4 +1,4 @@
-//! Sockets: how they are bound, and batches in and out of them.
+//! Socket binding, and batched sending and receiving.
 
 use super::{core::DropCounts, outbox::Outbox};
 use crate::{
@@ -16,20 +16,20 @@ use std::{
     sync::Arc,
 };
 
-/// Bytes that one receive may bring: the kernel joins up to 64 datagrams of one flow.
+/// The buffer size for one receive. GRO coalesces up to 64 datagrams of one flow.
 pub(super) const CHUNK_BYTES: usize = 64 * 1024;
-/// Bytes of datagrams sent in one call at most: what one IP packet could hold, and the kernel's limit of segmentation.
+/// The limit on bytes per send call. It is below the payload of one IP packet, which is also the kernel's limit for GSO.
 pub(super) const SEND_BYTES_MAX: usize = 65_507 - 1_500;
-/// Datagrams waiting at the public sockets, in bytes: 100 ms of 300 Mbit/s. Given if the process may, else what the system allows.
+/// The buffer size of the public sockets: 100 ms at 300 Mbit/s. It is forced if the process has the privilege, and otherwise capped by the system.
 const PUBLIC_BUFFER_BYTES: usize = 4 * 1024 * 1024;
-/// The same for the socket of one stream towards a media node.
+/// The buffer size of one stream's socket to a media node.
 const NODE_BUFFER_BYTES: usize = 1024 * 1024;
-/// Connections waiting to be accepted.
+/// The limit on TCP connections waiting to be accepted.
 const BACKLOG: i32 = 512;
-/// Ports to try when any will do and UDP and TCP must have the same.
+/// How many ephemeral ports to try for one that is free for both UDP and TCP.
 const SAME_PORT_TRIES: usize = 16;
 
-/// A UDP socket with what batching needs to know of it.
+/// A UDP socket and its state for batched I/O.
 pub(super) struct Udp {
     pub(super) socket: UdpSocket,
     state: UdpSocketState,
@@ -51,12 +51,12 @@ impl Udp {
         Ok(Self { socket, state, is_v4 })
     }
 
-    /// A socket that talks to one media node only.
+    /// Opens a socket that is connected to one media node.
     pub(super) fn node(node: SocketAddr) -> io::Result<Self> {
         Self::new(nodes::connect(node)?, NODE_BUFFER_BYTES)
     }
 
-    /// Receives a batch; `Ok(0)` when nothing is there.
+    /// Receives a batch. Returns `Ok(0)` if the socket would block.
     pub(super) fn receive(&self, batch: &mut Batch) -> io::Result<usize> {
         let mut rest: &mut [u8] = &mut batch.bytes;
         let mut slices: [IoSliceMut<'_>; BATCH_SIZE] = std::array::from_fn(|_| {
@@ -72,7 +72,7 @@ impl Udp {
     }
 
     /// Sends datagrams of `size` bytes each (the last may be shorter) to one address.
-    /// What the kernel does not take is lost, as on any network.
+    /// Datagrams that the kernel does not accept are lost, as on any network.
     pub(super) fn send(&self, bytes: &[u8], size: usize, to: SocketAddr, from: Option<IpAddr>) -> io::Result<()> {
         let segment_size = (bytes.len() > size).then_some(size);
         send_batch(
@@ -94,7 +94,7 @@ impl Batch {
         Self { bytes: vec![0; CHUNK_BYTES * BATCH_SIZE].into_boxed_slice(), metas: [RecvMeta::default(); BATCH_SIZE] }
     }
 
-    /// What the last receive brought: bytes of one or more datagrams of one flow, and about them.
+    /// The buffers that the last receive filled, each with one or more datagrams of one flow, and their metadata.
     pub(super) fn received(&mut self, count: usize) -> impl Iterator<Item = (&mut [u8], &RecvMeta)> {
         let chunks = self.bytes.chunks_exact_mut(CHUNK_BYTES).zip(&self.metas).take(count);
         chunks.map(|(chunk, meta)| (chunk.get_mut(..meta.len).unwrap_or_default(), meta))
@@ -107,9 +107,9 @@ pub(super) struct Public {
     pub(super) tcp: Vec<mio::net::TcpListener>,
 }
 
-/// Binds the public sockets of all threads: the same addresses for each, shared out by the kernel.
+/// Binds the public sockets of all threads to the same addresses. The kernel distributes clients among them (`SO_REUSEPORT`).
 ///
-/// A wildcard means both families where the machine has both. Nobody else may have the port: the first socket of each address is bound alone.
+/// A wildcard binds both address families if available. Each address is first bound exclusively, to check that no other process has the port.
 pub(super) fn bind(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<(Vec<Public>, Vec<SocketAddr>)> {
     let mut last = None;
     for _ in 0..if listen.port() == 0 { SAME_PORT_TRIES } else { 1 } {
@@ -146,7 +146,7 @@ pub(super) fn bind_tcp(listen: SocketAddr, public: &mut [Public]) -> io::Result<
     Ok(addresses.first().copied().unwrap_or(listen))
 }
 
-/// The addresses that `listen` stands for, with a port that no other process has.
+/// The addresses that `listen` expands to, with a port that no other process has bound.
 fn free_addresses(listen: SocketAddr, kind: Type) -> io::Result<Vec<SocketAddr>> {
     let first = alone(listen, kind)?;
     let port = first.local_addr()?.as_socket().map_or(listen.port(), |at| at.port());
@@ -165,7 +165,7 @@ fn free_addresses(listen: SocketAddr, kind: Type) -> io::Result<Vec<SocketAddr>>
     Ok(addresses)
 }
 
-/// Fails if another process has the address.
+/// Binds without `SO_REUSEPORT`, which fails if another process has the address.
 fn alone(at: SocketAddr, kind: Type) -> io::Result<Socket> {
     let socket = plain(at, kind)?;
     socket.bind(&SockAddr::from(at))?;
@@ -203,7 +203,7 @@ pub(super) enum Destination {
 }
 
 impl Destination {
-    /// Sends datagrams of `size` bytes each, the last of which may be shorter. False: some were not taken.
+    /// Sends datagrams of `size` bytes each, the last of which may be shorter. Returns false if any were dropped.
     pub(super) fn send(&self, bytes: &[u8], size: usize) -> bool {
         match self {
             Self::Udp { socket, to, from } => socket.send(bytes, size, *to, *from).is_ok(),
@@ -215,7 +215,7 @@ impl Destination {
         }
     }
 
-    /// Datagrams that one call may send.
+    /// The limit on datagrams per send call.
     fn most(&self) -> usize {
         match self {
             Self::Udp { socket, .. } => socket.state.max_gso_segments(),
@@ -228,7 +228,7 @@ impl Destination {
 pub(crate) struct Sent {
     pub(crate) packets: u64,
     pub(crate) bytes: u64,
-    /// Not taken by the kernel, or by a slow connection.
+    /// Packets dropped by the kernel, or by a slow TCP connection's send queue.
     pub(crate) lost: u64,
 }
 

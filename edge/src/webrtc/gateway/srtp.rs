@@ -1,5 +1,5 @@
-//! SRTP and SRTCP (RFC 3711, 7714), made for one packet that goes to many: the payload is read from where all share it and encrypted into the buffer
-//! that is sent. No key schedule is made for a packet.
+//! SRTP and SRTCP (RFC 3711, 7714), designed for fan-out: the payload is read from the shared buffer and encrypted directly into the send
+//! buffer. No key schedule is computed per packet.
 //!
 //! An SRTP index must never be used for two different packets. The callers of [`Encryptor::rtp_with_head`] ensure that.
 
@@ -31,7 +31,7 @@ pub(super) enum Profile {
 }
 
 impl Profile {
-    /// Bytes of a master key and of its salt.
+    /// The lengths of the master key and the master salt, in bytes.
     const fn lengths(self) -> (usize, usize) {
         match self {
             Self::Aes128Gcm => (16, 12),
@@ -40,7 +40,7 @@ impl Profile {
         }
     }
 
-    /// Bytes of keying material for both directions.
+    /// The length of the keying material for both directions, in bytes.
     pub(super) const fn material(self) -> usize {
         let (key, salt) = self.lengths();
         2 * (key + salt)
@@ -94,7 +94,7 @@ impl<const BLOCKS: usize> Sources<BLOCKS> {
 
 /// An authentic RTP packet.
 pub(super) struct Decrypted<'p> {
-    /// The sequence number with its rollovers.
+    /// The extended sequence number.
     pub(super) index: u64,
     /// The packet without its authentication tag.
     pub(super) plain: &'p [u8],
@@ -102,7 +102,7 @@ pub(super) struct Decrypted<'p> {
     pub(super) replayed: bool,
 }
 
-/// Makes the keys of both directions. `active`: this side opened the handshake.
+/// Derives the keys of both directions. `active`: this side is the DTLS client.
 pub(super) fn keys(profile: Profile, material: &[u8], active: bool) -> Option<(Encryptor, Decryptor)> {
     let (key, salt) = profile.lengths();
     let (client_key, rest) = material.split_at_checked(key)?;
@@ -118,7 +118,7 @@ pub(super) fn keys(profile: Profile, material: &[u8], active: bool) -> Option<(E
 }
 
 impl Keys {
-    /// Derives the session keys (RFC 3711 section 4.3): the cipher's own key stream under the master key, from a place that the label names.
+    /// Derives the session keys (RFC 3711 section 4.3) from the AES-CTR keystream of the master key. The label selects the IV.
     fn new(profile: Profile, master: &[u8], salt: &[u8]) -> Option<Self> {
         let algorithm = if master.len() == 32 { &AES_256 } else { &AES_128 };
         let stream = EncryptingKey::ctr(UnboundCipherKey::new(algorithm, master).ok()?).ok()?;
@@ -163,7 +163,7 @@ impl Cipher {
     }
 }
 
-/// RFC 7714 sections 8.1 and 9.1: the salt, with the source and the index laid over it.
+/// The GCM nonce: the salt XOR the SSRC and index (RFC 7714 sections 8.1 and 9.1).
 fn nonce(salt: &[u8; NONCE_LEN], ssrc: u32, index: u64) -> Nonce {
     let mut iv = *salt;
     let [_, _, i0, i1, i2, i3, i4, i5] = index.to_be_bytes();
@@ -195,7 +195,7 @@ fn rounds(index: u64) -> [u8; 4] {
 }
 
 impl Encryptor {
-    /// Bytes that a packet with this payload has.
+    /// The length of an SRTP packet with `payload` bytes of payload and no header extension.
     pub(super) const fn packet_len(&self, payload: usize) -> usize {
         HEADER_BYTES + payload + self.keys.rtp.tag()
     }
@@ -232,7 +232,7 @@ impl Encryptor {
         }
     }
 
-    /// Encrypts a compound packet of reports.
+    /// Encrypts a compound RTCP packet.
     pub(super) fn rtcp(&mut self, reports: &[u8], out: &mut Vec<u8>) {
         out.clear();
         let Some((head, text)) = reports.split_first_chunk::<REPORT_HEAD>() else { return };
@@ -302,7 +302,7 @@ impl Decryptor {
         }
     }
 
-    /// Decrypts reports in place.
+    /// Decrypts a compound RTCP packet in place.
     pub(super) fn rtcp<'p>(&mut self, packet: &'p mut [u8]) -> Option<&'p [u8]> {
         let ssrc = u32::from_be_bytes(*packet.get(4..)?.first_chunk::<4>()?);
         let (trailer, end) = match &self.keys.rtcp {

@@ -45,7 +45,7 @@ const COMMANDS_AT_ONCE: usize = 4_096;
 /// A token has the socket's kind above this many bits.
 const KIND_SHIFT: u32 = 56;
 
-/// What a readiness event is about.
+/// The source of a readiness event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum Socket {
     Wake,
@@ -109,7 +109,7 @@ struct Scratch {
 }
 
 impl Scratch {
-    /// Sends the reports that were written, if any.
+    /// Encrypts and sends the pending RTCP, if any.
     fn send_reports(&mut self, seal: &mut Encryptor, destination: &Destination) {
         if !self.reports.is_empty() {
             seal.rtcp(&self.reports, &mut self.sealed);
@@ -297,7 +297,7 @@ impl Thread {
         }
     }
 
-    /// Removes what has ended or timed out.
+    /// Removes the connections and feeds that have ended or timed out.
     fn sweep(&mut self, now: Mono) {
         let over = |peer: &Peer| match &peer.end {
             End::Client(client) => {

@@ -1,13 +1,13 @@
-//! How one source's packets arrive: what is missing and is asked for again, and what the source is told.
+//! Reception statistics and NACKs per SSRC, simulcast layer selection, quality measurement, and pacing.
 
 use super::Mono;
 use media::{TrackKind, rtp::Packet};
 use proto::{traffic::Quality, wire::rtcp::Loss};
 use std::{collections::BTreeMap, time::Duration};
 
-/// Missing packets that are waited for at most; a larger hole is given up at once.
+/// The largest gap, in packets, that is requested with NACKs. A larger one counts as lost at once.
 const MISSING_MAX: u64 = 512;
-/// How long one is asked for, and how often.
+/// How long a missing packet is requested, and at what interval.
 pub(super) const WAIT_MAX: Duration = Duration::from_secs(1);
 const AGAIN_AFTER: Duration = Duration::from_millis(60);
 
@@ -24,18 +24,18 @@ pub(in crate::webrtc::gateway) struct Reception {
     first: u64,
     highest: u64,
     received: u64,
-    /// Expected and received at the last report.
+    /// The packets expected and received as of the last receiver report.
     before: (u64, u64),
-    /// Microseconds between a packet's own time and its arrival, of the last one; and their mean change, in 1/16 ticks.
+    /// The last packet's relative transit time in RTP ticks, and the interarrival jitter in 1/16 ticks.
     transit: Option<i64>,
     jitter: u32,
-    /// The middle of the last sender report's time, and when it came.
+    /// The middle 32 bits of the last sender report's NTP timestamp, and its arrival time.
     report: Option<(u32, Mono)>,
     missing: BTreeMap<u64, Missing>,
 }
 
 impl Reception {
-    /// Its first packet came.
+    /// `index` is the extended sequence number of the source's first packet.
     pub(in crate::webrtc::gateway) const fn new(track: TrackKind, ssrc: u32, index: u64) -> Self {
         Self {
             track,
@@ -51,7 +51,7 @@ impl Reception {
         }
     }
 
-    /// A packet came. True: so much is missing before it that a keyframe is needed.
+    /// Records a packet. Returns true if the gap before it is so large that a keyframe is needed.
     pub(in crate::webrtc::gateway) fn arrive(&mut self, now: Mono, index: u64, timestamp: u32) -> bool {
         self.received += 1;
         self.missing.remove(&index);
@@ -65,7 +65,7 @@ impl Reception {
             i64::try_from(now.as_micros() * u128::from(self.track.clock_rate()) / 1_000_000).unwrap_or(i64::MAX);
         let transit = arrival - i64::from(timestamp);
         if let Some(last) = self.transit.replace(transit) {
-            // The timestamp's rounds fall out of the difference.
+            // The difference is taken modulo 2^32, because RTP timestamps wrap.
             let [low, ..] = [transit - last].map(|change| change.rem_euclid(1 << 32));
             let change = u32::try_from(low.min((1 << 32) - low)).unwrap_or_default().min(1 << 24);
             self.jitter = self.jitter + change - ((self.jitter + 8) >> 4);
@@ -73,17 +73,17 @@ impl Reception {
         gap > MISSING_MAX
     }
 
-    /// The missing packet whose number ends like this.
+    /// The extended sequence number of the missing packet with these low 16 bits.
     pub(in crate::webrtc::gateway) fn missing(&self, low: u16) -> Option<u64> {
         self.missing.keys().copied().find(|number| number & 0xffff == u64::from(low))
     }
 
-    /// The source told its clock.
+    /// Records a sender report.
     pub(in crate::webrtc::gateway) fn report(&mut self, now: Mono, ntp: u64) {
         self.report = u32::try_from((ntp >> 16) & u64::from(u32::MAX)).ok().map(|middle| (middle, now));
     }
 
-    /// Numbers to ask for now, in order. True: some were given up, so that a keyframe is needed.
+    /// Appends the sequence numbers to NACK now, in order. Returns true if some have timed out, so that a keyframe is needed.
     pub(in crate::webrtc::gateway) fn ask(&mut self, now: Mono, out: &mut Vec<u16>) -> bool {
         let before = self.missing.len();
         self.missing.retain(|_, one| now.saturating_sub(one.since) < WAIT_MAX);
@@ -94,7 +94,7 @@ impl Reception {
         self.missing.len() < before
     }
 
-    /// What the source is told, once a second or so.
+    /// Returns the block for a receiver report, which is sent about once a second, and starts a new interval.
     pub(in crate::webrtc::gateway) fn loss(&mut self, now: Mono) -> Loss {
         let expected = self.highest - self.first + 1;
         let (expected_since, received_since) = (expected - self.before.0, self.received - self.before.1);
@@ -115,11 +115,11 @@ impl Reception {
     }
 }
 
-/// Sources that are told apart at most.
+/// The limit on SSRCs per track.
 const SOURCES_MAX: usize = 16;
-/// Bytes are counted over so long.
+/// The window over which bitrates are measured.
 const COUNT_OVER: Duration = Duration::from_secs(1);
-/// A source that is silent for so long is left for any other.
+/// A source that has been silent for this long can be replaced by any other.
 const SILENT: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, Copy)]
@@ -127,24 +127,24 @@ struct Source {
     ssrc: u32,
     received_at: Mono,
     bytes: u64,
-    /// Of the last whole second.
+    /// The bytes received in the previous window.
     rate: u64,
-    /// The size of its last keyframe, if that is H.264.
+    /// The pixel count of its last keyframe, for H.264 only.
     pixels: Option<u32>,
 }
 
-/// The sources of one track.
+/// The simulcast layers of one track.
 #[derive(Debug, Default)]
 pub(in crate::webrtc::gateway) struct Layers {
     all: Vec<Source>,
-    /// The one that is passed on.
+    /// The SSRC that is forwarded.
     pub(in crate::webrtc::gateway) current: Option<u32>,
     counted_at: Mono,
     pub(in crate::webrtc::gateway) is_h264: bool,
 }
 
 impl Layers {
-    /// Whether a packet is passed on. Another source takes over only at a keyframe, if the current one is silent or smaller.
+    /// Whether to forward a packet. Another source takes over only at a keyframe, if the current one is silent or smaller.
     pub(in crate::webrtc::gateway) fn take(&mut self, now: Mono, ssrc: u32, key: bool, payload: &[u8]) -> bool {
         let bytes = payload.len();
         if now.saturating_sub(self.counted_at) >= COUNT_OVER {
@@ -171,7 +171,7 @@ impl Layers {
         self.current == Some(ssrc)
     }
 
-    /// A source that is to take over once it sends a keyframe.
+    /// The source to switch to at its next keyframe.
     pub(in crate::webrtc::gateway) fn better(&self, now: Mono) -> Option<u32> {
         let present = self.all.iter().find(|one| Some(one.ssrc) == self.current)?;
         let silent = now.saturating_sub(present.received_at) >= SILENT;
@@ -185,36 +185,36 @@ impl Layers {
     }
 }
 
-/// Reports of ours that the other end may answer: those of the last seconds.
+/// How many of our latest sender reports a receiver report may refer to: a few seconds' worth.
 const REPORTS: usize = 4;
-/// A longer way, or more jitter, is no network's.
+/// A round-trip time or jitter above this is implausible, and is ignored.
 const DELAY_MAX: Duration = Duration::from_secs(10);
 
-/// The first keyframe, as far as it was sent.
+/// The part of the first keyframe that has been sent.
 #[derive(Debug, Clone, Copy)]
 struct Key {
     time: u32,
-    /// The highest number of its packets.
+    /// The highest sequence number of its packets.
     last: u64,
-    /// Its end was among them.
+    /// Its packet with the marker bit has been sent.
     whole: bool,
     sent_at: Mono,
 }
 
-/// What reports about one source refer to.
+/// Derives the connection quality from the report blocks about one SSRC.
 #[derive(Debug, Default)]
 pub(in crate::webrtc::gateway) struct Meter {
-    /// The middle of the time in each of our reports, and when it was sent; newest first.
+    /// The middle 32 bits of each sender report's NTP timestamp, and when it was sent; newest first.
     reports: [(u32, Mono); REPORTS],
-    /// The highest number that was reported.
+    /// The highest sequence number in the last report block.
     highest: u32,
     key: Option<Key>,
-    /// The first picture has arrived.
+    /// The first video frame has reached the receiver.
     shown: bool,
 }
 
 impl Meter {
-    /// A report of ours went out, with this time in it.
+    /// Records that a sender report with this NTP timestamp was sent.
     pub(in crate::webrtc::gateway) fn reported(&mut self, now: Mono, ntp: u64) {
         let [_, _, high, low, next, after, _, _] = ntp.to_be_bytes();
         self.reports.rotate_right(1);
@@ -222,7 +222,7 @@ impl Meter {
         *newest = (u32::from_be_bytes([high, low, next, after]), now);
     }
 
-    /// A packet went out under this number, for the first time or again.
+    /// Records that a packet was sent or retransmitted with the extended sequence number `index`.
     pub(in crate::webrtc::gateway) fn sent(&mut self, now: Mono, index: u64, packet: &Packet<'_>) {
         match &mut self.key {
             _ if self.shown => {}
@@ -230,7 +230,7 @@ impl Meter {
                 (key.last, key.whole, key.sent_at) = (key.last.max(index), key.whole || packet.marker, now);
             }
             Some(key) if key.whole => {}
-            // One that was broken off shows nothing.
+            // An incomplete keyframe cannot be displayed, so the next one replaces it.
             Some(_) | None if packet.keyframe => {
                 self.key = Some(Key { time: packet.timestamp, last: index, whole: packet.marker, sent_at: now });
             }
@@ -238,7 +238,7 @@ impl Meter {
         }
     }
 
-    /// Takes a report about the source; `asked` is how long ago the client's POST was.
+    /// Evaluates a report block. `asked` is the time since the client's POST.
     pub(in crate::webrtc::gateway) fn take(
         &mut self,
         now: Mono,
@@ -246,7 +246,7 @@ impl Meter {
         track: TrackKind,
         loss: &Loss,
     ) -> Quality {
-        // Nothing is lost of nothing.
+        // The loss fraction is meaningless without new packets.
         let new = loss.highest.wrapping_sub(self.highest).cast_signed() > 0;
         self.highest = loss.highest;
         let ticks = |count: u32, a_second: u32| Duration::from_secs(count.into()) / a_second;
@@ -270,14 +270,14 @@ impl Meter {
     }
 }
 
-/// Bytes a second at least: 10 Mbit/s to a viewer, 100 Mbit/s to a media node, whose receive buffer is smaller than a group of pictures.
+/// The minimum pacing rates in bytes per second: 10 Mbit/s to a viewer, 100 Mbit/s to a media node, whose receive buffer is smaller than a GOP.
 const VIEWER_MIN: u64 = 1_250_000;
 const NODE_MIN: u64 = 12_500_000;
-/// How much faster than its stream somebody who is behind is sent.
+/// The pacing rate as a multiple of the stream's bitrate, so that a lagging receiver catches up.
 const TIMES: u64 = 3;
-/// Sent at once at least: an ordinary picture in one piece.
+/// The minimum burst size in bytes, which lets a typical video frame go out at once.
 const BURST_MIN: u64 = 16_000;
-/// How long the rate may be saved up.
+/// How long unused budget accumulates.
 const SAVED: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Clone, Copy)]
@@ -296,7 +296,7 @@ impl Pace {
         Self { least: NODE_MIN, left: 0, at: Mono::ZERO }
     }
 
-    /// Adds what the time since the last call allows; `rate` is the stream's own, in bytes a second.
+    /// Adds the budget for the time since the last call. `rate` is the stream's, in bytes per second.
     pub(in crate::webrtc::gateway) fn refill(&mut self, now: Mono, rate: u64) {
         let rate = rate.saturating_mul(TIMES).max(self.least);
         let bytes =
@@ -306,12 +306,12 @@ impl Pace {
         self.at = now;
     }
 
-    /// Whether there is anything left.
+    /// Whether any budget is left.
     pub(in crate::webrtc::gateway) const fn is_open(&self) -> bool {
         self.left > 0
     }
 
-    /// Bytes were sent. The last packet may take more than there is.
+    /// Deducts sent bytes from the budget. The last packet may exceed it.
     pub(in crate::webrtc::gateway) const fn spend(&mut self, bytes: usize) {
         self.left = self.left.saturating_sub(bytes as u64);
     }

@@ -1,4 +1,4 @@
-//! Datagrams, addresses and paths; [`media`] is what goes over them, [`quality`] how it arrives.
+//! Tests of datagrams, addresses and paths. [`media`] tests pacing, NACKs and layers, and [`quality`] the measurements.
 
 mod media;
 mod quality;
@@ -112,7 +112,7 @@ fn media_goes_to_the_first_path_until_another_is_nominated() {
     assert_eq!(paths.chosen, Some(wifi), "checking a second path moves nothing");
     assert_eq!(paths.check(s(1), cable, true), Checked { evicted: None, moved: true });
     assert_eq!(paths.chosen, Some(cable));
-    // A browser goes on pinging the path it does not use.
+    // A browser keeps sending checks on the path that it does not use.
     assert!(!paths.check(s(2), wifi, false).moved);
     assert_eq!(paths.chosen, Some(cable));
 }
@@ -166,7 +166,7 @@ fn silence_is_counted_from_the_last_that_was_authentic() {
 }
 
 proptest! {
-    /// Whatever a client does, media goes to a path it proved.
+    /// Whatever a client does, media goes only to a path with a verified check.
     #[test]
     fn media_goes_only_to_paths_that_proved_themselves(
         steps in proptest::collection::vec((0_u8..4, 1_u16..12, any::<bool>()), 1..60),

@@ -8,9 +8,9 @@ use super::{SeqNo, reception::WAIT_MAX};
 use media::{TrackKind::Video, rtp::Stream};
 use std::collections::VecDeque;
 
-/// Packets that a node can ask for again.
+/// How many packets a node can request with NACKs.
 const HISTORY_MAX: usize = 4_096;
-/// How many packets late one may be sent for the first time.
+/// How many packets late a packet's first transmission may be.
 const REORDER_MAX: u64 = 100;
 
 /// Whether to hold video back at the missing packet `number`: while the publisher is still asked for it and no keyframe makes it obsolete.

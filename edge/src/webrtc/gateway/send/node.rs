@@ -1,4 +1,4 @@
-//! What a media node gets of a WHIP publisher: each track in order, without padding, and renumbered.
+//! Sends a WHIP publisher's stream to a media node: each track in order, without padding, and renumbered.
 
 use super::{Link, ReportTimer, first_sequence, rtp::RtpSender};
 use crate::webrtc::gateway::{

@@ -1,4 +1,4 @@
-//! What a WHEP viewer gets: all audio, and the video that [`media::rtp::Sender`] selects.
+//! Sends a stream to a WHEP viewer: all audio, and the video that [`media::rtp::Sender`] selects.
 
 use super::{Link, ReportTimer, first_sequence, rtp::RtpSender};
 use crate::webrtc::gateway::{
@@ -184,7 +184,7 @@ impl ViewerSender {
         self.video.as_ref().is_some_and(|video| !video.selector.has_started())
     }
 
-    /// What the viewer gets, if there is a choice.
+    /// The viewer's current rendition, if there is a choice.
     pub(in crate::webrtc::gateway) fn rendition(&self, feed: &Feed) -> Option<Rendition> {
         let rendition = self.video.as_ref()?.selector.rendition();
         rendition.filter(|name| *name != Rendition::Source || feed.renditions.choices().len() > 1)
@@ -205,7 +205,7 @@ impl ViewerSender {
         }
     }
 
-    /// Takes a report block. Only that of video counts, or of audio in a stream without video. `age` is the time since the viewer's POST.
+    /// Handles a report block. Only that of video counts, or of audio in a stream without video. `age` is the time since the viewer's POST.
     pub(in crate::webrtc::gateway) fn measure(
         &mut self,
         now: Mono,

@@ -1,4 +1,4 @@
-//! Notices a media node that has fallen silent on all of a thread's connections.
+//! Detects a media node that has fallen silent on all of a thread's connections.
 
 use super::peer::{End, Peer};
 use crate::webrtc::gateway::{core::Mono, ice::Run};
@@ -86,7 +86,7 @@ impl NodeMonitor {
                 End::Node(node) if node.run == at && node.terms.is_none() => Some((*number, node)),
                 End::Node(_) | End::Client(_) => None,
             });
-            // A session that the node has not answered yet proves nothing.
+            // Silence proves nothing on a connection where the node has not responded yet.
             let Some((number, node)) = known.min_by_key(|(number, _)| (*number <= run.asked, *number)) else {
                 run.received_at = now;
                 continue;

@@ -72,7 +72,7 @@ pub(super) struct Peer {
     pub(super) keys: Option<Box<(Encryptor, Decryptor)>>,
     /// A publisher's upload, or an upload's publisher: one ends with the other.
     pub(super) partner: Option<u64>,
-    /// Until when media may be sent there. Kept here because every pass over a stream's viewers reads it.
+    /// When consent to send media expires. Kept here because every pass over a stream's viewers reads it.
     pub(super) consent_ends: Mono,
 }
 

@@ -33,7 +33,7 @@ pub(super) struct TcpConnections {
 }
 
 impl Thread {
-    /// Returns whether more may be waiting.
+    /// Accepts new connections. Returns whether more may be waiting.
     pub(super) fn accept(&mut self, now: Mono, at: usize) -> bool {
         for _ in 0..ACCEPTED_AT_ONCE {
             let Some(listener) = self.listeners.get(at) else { return false };
@@ -51,7 +51,7 @@ impl Thread {
                 self.counts.drop(if room { Drop::Budget } else { Drop::Full }, 1);
                 continue;
             }
-            // A real client sends its check at once, so the oldest connection without one yields.
+            // A real client sends its check at once, so the oldest connection without one is closed.
             while self.tcp.unverified_count >= UNVERIFIED_MAX && self.close_oldest_unverified() {}
             if let Err(error) = stream.set_nodelay(true) {
                 tracing::debug!(%error, "a connection was gone again");
@@ -215,7 +215,7 @@ pub(crate) struct Connection {
 }
 
 pub(crate) const FRAME_BYTES_MAX: usize = 2_048;
-/// It holds an incomplete frame and the next read.
+/// Enough for an incomplete frame and the next read.
 const BUFFER_BYTES: usize = 4 * (2 + FRAME_BYTES_MAX);
 
 /// Splits a connection into frames (RFC 4571). Its buffer is allocated for the first bytes, and never grows.
@@ -227,7 +227,7 @@ pub(crate) struct FrameReader {
 }
 
 impl FrameReader {
-    /// Where the next bytes go; never empty as long as all frames were taken out.
+    /// The free space for the next read. It is never empty if all complete frames have been consumed.
     pub(crate) fn space(&mut self) -> &mut [u8] {
         if self.bytes.is_empty() {
             self.bytes = vec![0; BUFFER_BYTES];
@@ -243,7 +243,7 @@ impl FrameReader {
         self.end = (self.end + count).min(self.bytes.len());
     }
 
-    /// The next whole frame.
+    /// Returns the next complete frame.
     pub(crate) fn frame(&mut self) -> Result<Option<&mut [u8]>, Close> {
         let held = self.bytes.get_mut(self.start..self.end).unwrap_or_default();
         let Some((length, rest)) = held.split_first_chunk_mut::<2>() else { return Ok(None) };

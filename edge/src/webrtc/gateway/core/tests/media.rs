@@ -64,7 +64,7 @@ fn the_best_layer_takes_over_with_a_keyframe() {
     assert_eq!(layers.better(s(3)), Some(3));
     assert!(!layers.take(s(3), 2, true, &[0; 400]) && layers.take(s(3), 3, true, &[0; 1_000]));
     assert_eq!(second(&mut layers, 3, &all), [3]);
-    // An encoder with too little room stops sending its largest.
+    // An encoder that is short of bandwidth stops sending its largest layer.
     assert_eq!(second(&mut layers, 4, &all[..2]), [0_u32; 0]);
     assert_eq!(layers.better(s(5)), Some(2));
     assert!(layers.take(s(5), 2, true, &[0; 400]));

@@ -1,11 +1,11 @@
-//! What reports say of a connection, honest ones and others.
+//! Connection quality from receiver reports, both valid and bogus.
 
 use super::*;
 use ::media::{TrackKind, rtp::Packet};
 use proto::{traffic::Quality, wire::rtcp::Loss};
 use std::time::Duration;
 
-/// The middle of this is 2.
+/// An NTP timestamp whose middle 32 bits are 2.
 const NTP: u64 = 2 << 16;
 
 fn ms(millis: u64) -> Mono {
@@ -16,7 +16,7 @@ fn packet(time: u32, marker: bool, key: bool) -> Packet<'static> {
     Packet { sequence: 0, timestamp: time, marker, keyframe: key, payload: &[] }
 }
 
-/// A report that answers [`NTP`] after it was held for so long.
+/// A report block that refers to the sender report at [`NTP`], with a delay (DLSR) of `held`.
 fn loss(highest: u32, fraction: u8, jitter: u32, held: Duration) -> Loss {
     let held = u32::try_from(held.as_micros() * 65_536 / 1_000_000).unwrap();
     Loss { ssrc: 1, fraction, lost: 0, highest, jitter, last_report: (2, held) }
@@ -43,7 +43,7 @@ fn a_report_may_answer_one_before_the_last_and_one_that_was_repeated() {
     meter.reported(ms(1_000), NTP);
     meter.reported(ms(2_000), NTP << 1);
     assert_eq!(round_trip(&mut meter, 2_500, 0), Some(1_500));
-    // A source that tells its clock rarely is repeated: what is held is so since the last time.
+    // If the source's sender reports are rare, an NTP timestamp is repeated. The delay counts from the last repetition.
     meter.reported(ms(3_000), NTP);
     assert_eq!(round_trip(&mut meter, 3_100, 50), Some(50));
     assert_eq!(round_trip(&mut meter, 3_010, 960), None, "sent before the repetition came");
@@ -62,14 +62,14 @@ fn the_first_picture_is_there_when_its_last_packet_was_reported() {
     meter.sent(ms(900), 1, &packet(10, false, false));
     meter.reported(ms(1_000), NTP);
     assert_eq!(take(&mut meter, 1_000, 500, 1), None, "no keyframe yet");
-    // Broken off: the receiver was too far behind.
+    // An incomplete keyframe: the receiver was too far behind.
     meter.sent(ms(1_000), 2, &packet(20, false, true));
     meter.sent(ms(1_010), 3, &packet(30, false, true));
     meter.sent(ms(1_020), 4, &packet(30, true, false));
     meter.sent(ms(1_030), 5, &packet(40, true, false));
     assert_eq!(take(&mut meter, 1_040, 540, 3), None, "its end is not there");
     meter.sent(ms(1_050), 3, &packet(30, false, true));
-    // It was asked for at 500, its last packet went out at 1,050, and the way there takes half of 100.
+    // The POST was at 500, the keyframe's last packet was sent at 1,050, and the one-way delay is half of 100.
     assert_eq!(take(&mut meter, 1_100, 600, 5), Some(600));
     meter.sent(ms(1_200), 6, &packet(50, true, true));
     assert_eq!(take(&mut meter, 1_300, 800, 6), None, "told once");
@@ -89,7 +89,7 @@ fn what_no_network_does_is_not_taken() {
 }
 
 proptest! {
-    /// Whatever is reported and sent, in whatever order: numbers stay those of a network.
+    /// Any reports and packets, in any order, give plausible measurements.
     #[test]
     fn no_report_gives_absurd_numbers(
         steps in proptest::collection::vec((0_u64..20_000, any::<[u32; 5]>(), any::<u8>(), 0_u64..9, any::<[bool; 3]>()), 1..60)
