@@ -1,5 +1,6 @@
 //! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
 
+use crate::steal::Steal;
 use anyhow::Context as _;
 use local::{
     api::{Api, ApiError},
@@ -120,6 +121,7 @@ pub(crate) async fn command(
     let keep = data.is_some();
     let (root, cancel) = (repository(&std::env::current_dir()?), cancel_on_signal()?);
     let place = Place { root, data: data.unwrap_or(scratch), config, cancel };
+    let steal = Steal::watch();
     let (page, broken) = match run(&place).await {
         Err(error) if matches!(error.downcast_ref(), Some(ClusterError::Cancelled)) => {
             say::note(&format!("{name}: interrupted; all of it was ended"));
@@ -134,6 +136,9 @@ pub(crate) async fn command(
         std::fs::write(file, page).with_context(|| file.display().to_string())?;
     }
     if broken > 0 {
+        if let Some(warning) = steal.warning() {
+            say::note(&format!("{name}: {warning}"));
+        }
         say::note(&format!("{name}: logs are in {}", place.data.display()));
         return Ok(ExitCode::FAILURE);
     }
