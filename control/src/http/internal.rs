@@ -12,7 +12,6 @@ use crate::{
     metrics::Metrics,
     ports::Ports,
     quotas::AccountQuotas,
-    sessions::SessionTable,
     store::{
         cache::{self, Cache},
         pg::{Pg, claims},
@@ -134,11 +133,10 @@ pub async fn route(_: Edge, path: web::Path<String>, pg: Data<Pg>) -> Result<web
 pub async fn session(
     _: Edge,
     path: web::Path<String>,
-    sessions: Data<SessionTable>,
+    claims: Data<Claims<Ports>>,
 ) -> Result<web::Json<SessionAnswer>, ApiError> {
     let id = SessionId::parse(&path).map_err(|_| ApiError::SessionNotFound)?;
-    let found = sessions.get(id).await;
-    found.map(|known| web::Json(known.session)).ok_or(ApiError::SessionNotFound)
+    claims.current_session(id).await.map(web::Json).ok_or(ApiError::SessionNotFound)
 }
 
 /// Most bytes of one request: three lists of [`SESSIONS_BATCH_MAX`], of which openings have less than 600 bytes each and ends less than 300.

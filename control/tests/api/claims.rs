@@ -284,6 +284,12 @@ async fn edges_ask_for_keys_streams_routes_and_sessions() {
     let session = edge.get(control, &format!("/internal/v1/sessions/{}", admitted.session)).await.is(200).body;
     assert_eq!(session["client_id"], "c1");
     edge.get(control, &format!("/internal/v1/sessions/{}", new_session())).await.is_problem(404, "session-not-found");
+    // As after a takeover by a control-api that cannot reach Redis.
+    let successor = new_session().uuid();
+    scene.test.database.run(&format!("UPDATE claims SET epoch = epoch + 1, session_id = '{successor}'")).await;
+    edge.get(control, &format!("/internal/v1/sessions/{}", admitted.session))
+        .await
+        .is_problem(404, "session-not-found");
     scene.stop().await;
 }
 

@@ -10,7 +10,7 @@ use crate::connection::ConnectionId;
 use proto::{
     SessionId,
     internal::SilenceReport,
-    session::{EndReason, Protocol},
+    session::{EndReason, Protocol, Role, Session},
 };
 use std::time::Duration;
 
@@ -84,6 +84,18 @@ impl<P: Ports> Claims<P> {
             None => self.end_standby(Target::Session(session)).await?,
         }
         Ok(false)
+    }
+
+    /// A session, unless it is an open one whose stream has a later publisher. The table misses that end if the control-api that decided it cannot
+    /// reach Redis, and the replaced publisher's edge would then fail over again and again.
+    pub async fn current_session(&self, id: SessionId) -> Option<Session> {
+        let session = self.ports.session(id).await?.session;
+        if session.role != Role::Publish || session.closed_at.is_some() {
+            return Some(session);
+        }
+        // Without PostgreSQL, the table decides.
+        let live = self.of_stream(&session.stream).await.ok().flatten().flatten().and_then(|present| present.live);
+        live.is_none_or(|held| held.session == id || held.epoch <= session.epoch).then_some(session)
     }
 
     /// The node's hook gives no reason. If it came first, the broadcast was taken for lost, and this may end it.

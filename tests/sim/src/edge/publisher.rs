@@ -240,7 +240,7 @@ impl Publisher {
     /// A node also closes the connection of a publisher that was kicked, which must not fail over.
     async fn check_session(&self) {
         let closed = ask_control(&self.sim, self.e, self.request.session, async |sim, c, session| {
-            Some(sim.w().controls[c].table.get(session).is_none_or(|known| known.session.closed_at.is_some()))
+            Some(claims(&sim, c).current_session(session).await.is_none_or(|session| session.closed_at.is_some()))
         });
         if closed.await == Some(true) {
             self.ingest(|ingest| ingest.closed = true);
