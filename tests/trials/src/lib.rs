@@ -9,5 +9,4 @@ pub mod hosts;
 pub mod link;
 pub mod matrix;
 pub mod media;
-mod steal;
 pub mod trial;

@@ -1,6 +1,7 @@
 //! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
 
-use crate::steal::Steal;
+mod steal;
+
 use anyhow::Context as _;
 use local::{
     api::{Api, ApiError},
@@ -22,6 +23,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
+use steal::Steal;
 use tokio::{task::JoinHandle, time::Instant};
 use tokio_util::sync::CancellationToken;
 

@@ -1,6 +1,6 @@
 //! Notices a hypervisor that gives this machine's cores to others, which makes real-time trials fail.
 
-use crate::trial::{Notes, locked};
+use super::{Notes, locked};
 use std::time::Duration;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
