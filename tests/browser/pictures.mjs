@@ -195,7 +195,7 @@ export const own_pages = (live, quiet) => [
     wait: "form",
     act: async (page) => {
       await page.getByRole("button", { name: "Add platform" }).click();
-      await page.getByRole("combobox").selectOption({ label: "Other…" });
+      await page.getByRole("combobox").filter({ hasText: "Other…" }).selectOption({ label: "Other…" });
       await page.getByLabel("Server").fill("srt://live.example.com:9000");
       await page.getByLabel("Passphrase").waitFor();
     },
