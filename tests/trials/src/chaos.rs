@@ -46,7 +46,7 @@ const FRAME_INTERVAL: Duration = Duration::from_millis(200);
 const SEATED_WITHIN: Duration = Duration::from_secs(60);
 /// Promises that are known to break. A check is named by the title of its fault.
 const EXPECTED_FAILURES: &[ExpectedFailure] = &[
-    // The handshakes of 260 clients that reconnect saturate two cores.
+    // The reconnects of 260 clients saturate two cores, and no single process dominates.
     ExpectedFailure { check: "upgrade", reason: "the clients themselves stood still" },
     ExpectedFailure { check: "upgrade", reason: "without a good POST of a new publisher" },
 ];
