@@ -69,8 +69,8 @@ impl FakeControl {
         let address = wire::serve(move |request| {
             let mut state = inner.lock().unwrap();
             if request.path != "/internal/v1/journal" {
-                // What an edge asks for itself is no hook.
-                if !request.path.starts_with("/internal/") {
+                // The edge's own requests and probes arrive at any time, and are not hooks.
+                if !request.path.starts_with("/internal/") && request.path != "/healthz" {
                     state.seen.push(request);
                 }
                 return state.hooks.reply();

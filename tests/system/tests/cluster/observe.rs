@@ -155,7 +155,7 @@ impl Watched {
             assert!(self.http.get(at).send().await.unwrap().status().is_server_error());
         }
         let failed = "keystone_control_http_requests_total{status=~\"5..\", route=\"/v1/streams/{stream}\"}";
-        self.scraped(&format!("count({failed}) == 2")).await;
+        self.scraped(&format!("count(count by (instance) ({failed})) == 2")).await;
         for _ in 0..200 {
             drop(self.http.get(&read).send().await);
         }
