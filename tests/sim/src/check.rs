@@ -109,13 +109,19 @@ fn has_kick(w: &World, (node, client): (usize, u32)) -> bool {
     w.nodes[node].owner(client).is_some_and(|owner| w.pg.kicks.iter().any(|kick| kick.client == owner))
 }
 
+fn is_journaled(w: &World, (node, client): (usize, u32)) -> bool {
+    let mut entries = w.journals.get(&node).into_iter().flatten();
+    w.nodes[node].owner(client).is_some_and(|owner| entries.any(|(id, _)| id == owner.client.as_str()))
+}
+
 /// Until when two publishers are excused, if they are.
 fn excuse(w: &World, all: &[(usize, u32)], now: u64) -> Option<u64> {
     // Postgres was away, or a node whose client should be kicked cannot be reached by those who would do it.
     let outage = w.pg_down_ms.map(|at| at + ONE_AGAIN_MS);
     let cut = all.iter().filter_map(|(n, _)| w.cut_ms.get(&Proc::N(*n))).map(|at| at + KICKED_AGAIN_MS).max();
-    // A control-api died while it evicted one of them: the kick is carried out from the queue.
-    let died = w.control_down_ms.filter(|_| all.iter().any(|client| has_kick(w, *client))).map(|at| at + ONE_AGAIN_MS);
+    // A control-api died while it evicted one of them, or none ran when an edge admitted it. The kick follows from the queue or the journal.
+    let is_pending = all.iter().any(|client| has_kick(w, *client) || is_journaled(w, *client));
+    let died = w.control_down_ms.filter(|_| is_pending).map(|at| at + ONE_AGAIN_MS);
     // Nobody knows of a publisher whose hook was lost, until it has had no claim for long. Without Postgres nobody looks for claims, nor while hooks wait that
     // Redis has not saved.
     let unsaved = (0..w.controls.len()).filter_map(|c| w.missing_ms.get(&(Proc::Redis, Proc::C(c)))).max();

@@ -27,6 +27,10 @@ enum Fault {
     BadChannel,
     /// A control-api dies while another one's channel is cut.
     AdoptionDuringCut,
+    LinkCut,
+    LinkCutOneWay,
+    /// To TCP, heavy loss is a series of short outages: its retransmission timeouts.
+    LinkLossy,
 }
 
 /// Draws the faults of a seed and lets them happen from `from` to `to`.
@@ -93,6 +97,7 @@ async fn happen(sim: &Sim, fault: Fault) {
             sim.w().seen("node cut off");
             cut_off(sim, Proc::N(n), |proc| proc != Proc::Out, 2_000, 30_000).await;
         }
+        Fault::LinkCut | Fault::LinkCutOneWay | Fault::LinkLossy => link(sim, fault).await,
         Fault::Drain => drain(sim).await,
         Fault::BadChannel => bad_channel(sim).await,
         Fault::AdoptionDuringCut => {
@@ -158,10 +163,8 @@ async fn fall_back(sim: &Sim) {
 async fn cut_off(sim: &Sim, one: Proc, from: impl Fn(Proc) -> bool, least: u64, most: u64) {
     let others: Vec<Proc> = {
         let mut w = sim.w();
-        let mut all: Vec<Proc> = (0..w.controls.len()).map(Proc::C).collect();
-        all.extend((0..w.edges.len()).map(Proc::E));
-        all.extend((0..w.nodes.len()).map(Proc::N));
-        all.extend([Proc::Pg, Proc::Redis, Proc::Out]);
+        let mut all = w.servers();
+        all.push(Proc::Out);
         all.retain(|other| *other != one && from(*other));
         all.iter().for_each(|other| w.cut(one, *other));
         w.note(|| format!("{one:?} is cut off from {all:?}"));
@@ -171,6 +174,35 @@ async fn cut_off(sim: &Sim, one: Proc, from: impl Fn(Proc) -> bool, least: u64, 
     let mut w = sim.w();
     others.iter().for_each(|other| w.join(one, *other));
     w.note(|| format!("{one:?} is joined again"));
+}
+
+/// Breaks the link between any two servers.
+async fn link(sim: &Sim, fault: Fault) {
+    let (from, to, until) = {
+        let mut w = sim.w();
+        let mut servers = w.servers();
+        w.dice.shuffle(&mut servers);
+        let (from, to) = (servers[0], servers[1]);
+        w.note(|| format!("{fault:?} from {from:?} to {to:?}"));
+        (from, to, w.now + w.dice.between(2_000, 30_000))
+    };
+    while sim.now() < until {
+        let (name, outage_ms) = match fault {
+            Fault::LinkLossy => ("link lossy", 200 << sim.w().dice.below(4)),
+            Fault::LinkCutOneWay => ("link cut one way", until - sim.now()),
+            _ => ("link cut", until - sim.now()),
+        };
+        sim.w().seen(name);
+        if fault == Fault::LinkCutOneWay {
+            sim.w().cut_one_way(from, to);
+        } else {
+            sim.w().cut(from, to);
+        }
+        sim.sleep(outage_ms).await;
+        sim.w().join(from, to);
+        for_a_while(sim, 20, 400).await;
+    }
+    sim.w().note(|| format!("the link from {from:?} to {to:?} is restored"));
 }
 
 async fn prober_cut(sim: &Sim) {

@@ -46,11 +46,11 @@ impl Sim {
     ) -> Result<T, Fail> {
         let until = self.now() + within;
         self.sleep(self.delay()).await;
-        if !self.w().linked(from, to) {
+        if !self.w().delivers(from, to) {
             self.sleep_until(until).await;
             return Err(Fail::Silent);
         }
-        if self.w().life(to).is_none() {
+        if self.w().life(to).is_none() && self.w().linked(from, to) {
             return Err(Fail::Refused);
         }
         let (answer, answered) = oneshot::channel();
@@ -93,7 +93,7 @@ impl Sim {
         work: impl FnOnce(&mut crate::world::World, u64) -> T,
     ) -> Result<T, Fail> {
         self.sleep(self.delay()).await;
-        if !self.w().linked(from, to) {
+        if !self.w().delivers(from, to) {
             self.sleep(STORE_FAILS_MS).await;
             return Err(Fail::Silent);
         }

@@ -32,6 +32,8 @@ pub(crate) struct World {
     /// The incarnation of each process, and whether it is up.
     lives: BTreeMap<Proc, (u32, bool)>,
     cuts: BTreeSet<(Proc, Proc)>,
+    /// The direction of a cut link that still delivers. Requests then take effect, but their responses are lost.
+    open_directions: BTreeSet<(Proc, Proc)>,
     pub(crate) slow_percent: u64,
     pub(crate) lost_percent: u64,
     pub(crate) twice_percent: u64,
@@ -119,15 +121,31 @@ impl World {
         self.lives.iter().filter(|(_, (_, up))| *up).map(|(proc, _)| *proc).collect()
     }
 
+    /// All server processes and stores, whether up or not.
+    pub(crate) fn servers(&self) -> Vec<Proc> {
+        let (controls, edges) = ((0..self.controls.len()).map(Proc::C), (0..self.edges.len()).map(Proc::E));
+        controls.chain(edges).chain((0..self.nodes.len()).map(Proc::N)).chain([Proc::Pg, Proc::Redis]).collect()
+    }
+
     pub(crate) fn cut(&mut self, a: Proc, b: Proc) {
         self.cuts.insert((a.min(b), a.max(b)));
     }
 
-    pub(crate) fn join(&mut self, a: Proc, b: Proc) {
-        self.cuts.remove(&(a.min(b), a.max(b)));
+    pub(crate) fn cut_one_way(&mut self, from: Proc, to: Proc) {
+        self.cut(from, to);
+        self.open_directions.insert((to, from));
     }
 
-    /// Whether bytes get from one to the other.
+    pub(crate) fn join(&mut self, a: Proc, b: Proc) {
+        self.cuts.remove(&(a.min(b), a.max(b)));
+        self.open_directions.retain(|direction| ![(a, b), (b, a)].contains(direction));
+    }
+
+    pub(crate) fn delivers(&self, from: Proc, to: Proc) -> bool {
+        self.linked(from, to) || (self.open_directions.contains(&(from, to)) && !self.is_off(from) && !self.is_off(to))
+    }
+
+    /// Whether the link delivers in both directions.
     pub(crate) fn linked(&self, a: Proc, b: Proc) -> bool {
         !self.cuts.contains(&(a.min(b), a.max(b))) && !self.is_off(a) && !self.is_off(b)
     }
@@ -167,6 +185,7 @@ impl World {
     /// Ends every cut and every wear of the channel.
     pub(crate) fn heal(&mut self) {
         self.cuts.clear();
+        self.open_directions.clear();
         self.draining.clear();
         self.overloaded.clear();
         (self.lost_percent, self.twice_percent, self.slow_percent) = (0, 0, 0);

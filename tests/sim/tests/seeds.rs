@@ -15,6 +15,9 @@ fn a_cluster_holds_whatever_breaks() {
     }
     for what in [
         "node cut off from its prober only",
+        "link cut",
+        "link cut one way",
+        "link lossy",
         "redis away",
         "postgres away",
         "both stores away",
