@@ -17,11 +17,11 @@ use cluster::{
 use futures_util::{StreamExt as _, stream};
 use kit::kv::{Cmd, Kv};
 use proto::{
-    ClientId, EdgeId, StreamId, UserId,
+    ClientId, EdgeId, SessionId, StreamId, UserId,
     fleet::StreamCache,
     internal::{EdgeSession, EndedSession, SessionsAnswer, SessionsRequest},
     keys,
-    session::{EndReason, Role, Session},
+    session::{EndReason, Protocol, Role, Session},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -50,6 +50,8 @@ impl EdgeSessions {
         let SessionsRequest { edge, opened, closed, alive } = asked;
         let mut answer = SessionsAnswer::default();
         let owners = self.owners(&opened).await;
+        let deletable: Vec<_> =
+            opened.iter().filter(|session| session.protocol == Protocol::Webrtc).map(|session| session.id).collect();
         let openings = opened.into_iter().map(|session| {
             let (id, owner) = (session.id, owners.get(&session.stream).copied());
             let edge = &edge;
@@ -63,7 +65,9 @@ impl EdgeSessions {
                 Outcome::Elsewhere => answer.elsewhere.push(id),
             }
         }
-        stream::iter(closed).for_each_concurrent(AT_ONCE, |ended| self.close(ended)).await;
+        let deleted = self.deleted(deletable).await;
+        answer.ended.extend(&deleted);
+        stream::iter(closed.into_iter().chain(deleted)).for_each_concurrent(AT_ONCE, |ended| self.close(ended)).await;
         for id in alive {
             match self.sessions.find(id).map(|known| known.session) {
                 Some(Session { closed_at: None, .. }) => self.sessions.confirm(id),
@@ -74,6 +78,17 @@ impl EdgeSessions {
             }
         }
         answer
+    }
+
+    /// A WHEP `DELETE` at another edge can overtake the report of its session. That edge marks the session before it reports the end,
+    /// so reading the marks after the sessions are open misses none. Without Redis, the session times out instead.
+    async fn deleted(&self, ids: Vec<SessionId>) -> Vec<EndedSession> {
+        if ids.is_empty() {
+            return Vec::new();
+        }
+        let marks = self.kv.run(ids.iter().map(|id| Cmd::get(&keys::session_deleted(id))).collect()).await;
+        let deleted = ids.into_iter().zip(marks.unwrap_or_default()).filter(|(_, mark)| !mark.is_nil());
+        deleted.map(|(id, _)| EndedSession { id, reason: EndReason::ClientLeft, traffic: None }).collect()
     }
 
     async fn close(&self, ended: EndedSession) {
