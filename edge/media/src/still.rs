@@ -21,7 +21,13 @@ const SLOW_PAUSE_MAX: MediaTime = ms(2_000);
 const BURST_PAUSE_MAX: MediaTime = ms(10_000);
 /// Audio that arrives within this time after video may only be a batch.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(200);
-const REPEAT_INTERVAL: MediaTime = ms(100);
+/// Repeats keep the video's frame rate within these limits, because Chromium drops frames after the rate has risen.
+const REPEAT_INTERVAL_MIN: MediaTime = ms(33);
+const REPEAT_INTERVAL_MAX: MediaTime = ms(100);
+/// Repeats stay this far behind the audio, which leaves room for the encoder's next frame.
+const REPEAT_LAG: MediaTime = ms(100);
+/// Half of the shortest interval: a repeat that is closer to the encoder's next frame would only compete with it.
+const REPEAT_GAP_MIN: MediaTime = ms(16);
 /// A longer step of the audio is an outage of both tracks.
 const AUDIO_STEP_MAX: MediaTime = ms(500);
 /// A frame that is presented this long after the last one is decoded lies beyond the pause, so its references cannot be repeated.
@@ -55,6 +61,26 @@ impl Gop {
         let [decoded, shown] = [&self.decoded, &self.shown]
             .map(|frame| config.units(frame.data(), false).filter(|unit| h264::is_slice(h264::unit_type(unit))).last());
         h264::repeat(&sps, decoded?, shown?).filter(|_| self.delay() <= REORDERING_MAX)
+    }
+
+    fn step(&self) -> MediaTime {
+        self.steps[0].min(self.steps[1])
+    }
+
+    fn repeat_interval(&self) -> MediaTime {
+        self.step().clamp(REPEAT_INTERVAL_MIN, REPEAT_INTERVAL_MAX)
+    }
+
+    /// Repeats the last frame after `last` and up to `until`, and advances `last` to the newest repeat.
+    fn fill(&self, last: &mut Option<MediaTime>, until: MediaTime, out: &mut Vec<Tag>) -> Option<()> {
+        let mut next = Some(last.unwrap_or(self.decoded.dts) + self.repeat_interval()).filter(|next| *next <= until)?;
+        let repeat = self.repeat()?;
+        while next <= until {
+            out.push(Tag::avc_frame(next, next + self.delay(), false, &repeat));
+            *last = Some(next);
+            next = next + self.repeat_interval();
+        }
+        Some(())
     }
 
     /// How much later than their decode time repeats are presented.
@@ -142,36 +168,26 @@ impl StillFiller {
     /// Repeats lag behind the audio. Without the last ones, a long frame would end the pause, and HLS parts would end inside it.
     fn fill_before(&mut self, frame: &Frame, out: &mut Vec<Tag>) -> Option<()> {
         let gop = self.gop.as_ref().filter(|gop| gop.keyframe.format() == frame.format())?;
-        let mut next = self.filled_until.filter(|until| frame.dts - *until <= PAUSE_MIN)? + REPEAT_INTERVAL;
-        while next + STEP_MIN < frame.dts.min(frame.pts - gop.delay()) {
-            out.push(Tag::avc_frame(next, next + gop.delay(), false, &gop.repeat()?));
-            self.filled_until = Some(next);
-            next = next + REPEAT_INTERVAL;
-        }
-        Some(())
+        self.filled_until.filter(|until| frame.dts - *until <= PAUSE_MIN)?;
+        let until = frame.dts.min(frame.pts - gop.delay()) - REPEAT_GAP_MIN;
+        gop.fill(&mut self.filled_until, until, out)
     }
 
     fn fill(&mut self, now: Duration, audio: MediaTime, out: &mut Vec<Tag>) -> Option<()> {
         let gop = self.gop.as_mut().filter(|gop| now.saturating_sub(gop.arrived_at) >= ARRIVAL_TIMEOUT)?;
         let pause = audio - gop.lag? - gop.decoded.dts;
-        let step = gop.steps[0].min(gop.steps[1]);
         let burst = (self.burst + self.burst + PAUSE_MIN).min(BURST_PAUSE_MAX);
-        let mut next = self.filled_until.unwrap_or(gop.decoded.dts) + REPEAT_INTERVAL;
-        let until = gop.decoded.dts + pause - REPEAT_INTERVAL;
-        if pause < burst.max((step + step).min(SLOW_PAUSE_MAX)) || next > until {
+        if pause < burst.max((gop.step() + gop.step()).min(SLOW_PAUSE_MAX)) {
             return None;
         }
-        let repeat = gop.repeat()?;
-        while next <= until {
-            if next - gop.sent_at >= REPLAY_INTERVAL {
-                let replay = gop.replay(next)?;
-                (gop.sent_at, next) = (next, next + ms(replay.len().try_into().ok()?));
-                out.extend(replay);
-            }
-            out.push(Tag::avc_frame(next, next + gop.delay(), false, &repeat));
-            self.filled_until = Some(next);
-            next = next + REPEAT_INTERVAL;
+        let until = gop.decoded.dts + pause - REPEAT_LAG;
+        if let Some(last) = self.filled_until.filter(|last| *last - gop.sent_at >= REPLAY_INTERVAL) {
+            let start = Some(last + gop.repeat_interval()).filter(|start| *start <= until)?;
+            let replay = gop.replay(start)?;
+            self.filled_until = Some(start + ms(replay.len().try_into().ok()?) - ms(1));
+            gop.sent_at = start;
+            out.extend(replay);
         }
-        Some(())
+        gop.fill(&mut self.filled_until, until, out)
     }
 }

@@ -6,7 +6,7 @@ mod sps;
 
 pub(crate) use framing::split_at_start_code;
 pub use framing::{DecoderConfig, annex_b_to_sample, annex_b_units, is_idr};
-pub(crate) use repeat::{is_repeat, repeat};
+pub(crate) use repeat::{is_repeat, is_repeat_slice, repeat};
 pub(crate) use sps::{Sps, display_width};
 
 use h264_reader::rbsp::{BitRead as _, BitReader, ByteReader};

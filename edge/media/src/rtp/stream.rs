@@ -4,7 +4,9 @@
 //! every packet from here, so no index is used for two different packets.
 
 use super::{Clock, Packet, Packets, receiver::FIRST_SEQUENCE};
-use crate::{Buffer, Frame, MediaTime, PerTrack, Share, TrackKind, time::ms, timeline::STEP_MIN};
+use crate::{
+    Buffer, Frame, MediaTime, PerTrack, Share, TrackKind, codec::h264::is_repeat_slice, time::ms, timeline::STEP_MIN,
+};
 use std::{collections::VecDeque, ops::Range};
 
 /// Packets indexed per track: 4 s of 10 Mbit/s.
@@ -12,7 +14,7 @@ const PACKETS_MAX: u64 = 4_096;
 /// A viewer starts at the newest keyframe unless more than this has followed, which would take too long to catch up with.
 pub(super) const START_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(super) const START_AGE_MAX: MediaTime = ms(2_000);
-/// Frames that are this far apart and this small show a still screen, whose next keyframe may be far off. Its viewers start at an older one.
+/// Repeats, and frames that are this far apart and this small, show a still screen. Its next keyframe may be far off, so viewers start at an older one.
 const STILL_STEP_MIN: MediaTime = ms(95);
 const STILL_FRAME_LEN_MAX: usize = 64;
 const STILL_AGE_MAX: MediaTime = ms(30_000);
@@ -131,7 +133,8 @@ impl Stream {
             let starts_gop = frame.keyframe && self.keyframes().next().is_none_or(|newest| newest.dts != frame.dts);
             self.gop_bytes = frame.payload.bytes().saturating_add(if starts_gop { 0 } else { self.gop_bytes });
             if let Some(newest) = self.buffer.newest(track).filter(|newest| frame.dts > *newest) {
-                self.is_still = frame.dts - newest >= STILL_STEP_MIN && frame.payload.bytes() <= STILL_FRAME_LEN_MAX;
+                let is_sparse = frame.dts - newest >= STILL_STEP_MIN && frame.payload.bytes() <= STILL_FRAME_LEN_MAX;
+                self.is_still = is_sparse || frame.payload.payloads().last().is_some_and(is_repeat_slice);
             }
             self.cached_gop.clear();
         }

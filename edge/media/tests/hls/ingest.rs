@@ -251,9 +251,9 @@ fn a_still_screen_keeps_its_frame_and_its_audio() {
         let expected = [&video[..33], if pause > 25 { &video[..33] } else { &[] }, &video[33..]].concat();
         let times =
             normalized.iter().filter(|(_, tag)| tag.track() == Some(TrackKind::Video)).map(|(_, tag)| tag.timestamp);
-        // Two repeat intervals and an audio frame.
-        let longest = times.clone().zip(times.skip(1)).map(|(at, next)| next - at).max();
-        assert!(longest <= Some(2 * 100 + 128), "{options}: {longest:?}");
+        // The frame rate stays, also at the end of the pause. The first tag is the sequence header.
+        let longest = times.clone().skip(1).zip(times.skip(2)).map(|(at, next)| next - at).max();
+        assert!(longest <= Some(40 + 16), "{options}: {longest:?}");
         for file in outputs(&normalized) {
             let [mut shown, heard] = decode(&file);
             assert!(shown.len() > video.len() + 9 * pause && heard == audio, "{options}");

@@ -69,7 +69,11 @@ pub(crate) fn repeat(sps: &Sps, decoded: &[u8], shown: &[u8]) -> Option<Vec<u8>>
 
 /// Whether a sample comes from [`repeat`].
 pub(crate) fn is_repeat(sample: &[u8]) -> bool {
-    matches!(length_prefixed(sample, 4).last(), Some([NON_IDR_SLICE, 0x98, 0x04, 0..8, ..]))
+    length_prefixed(sample, 4).last().is_some_and(is_repeat_slice)
+}
+
+pub(crate) const fn is_repeat_slice(unit: &[u8]) -> bool {
+    matches!(unit, [NON_IDR_SLICE, 0x98, 0x04, 0..8, ..])
 }
 
 type Writer<'a> = BitWriter<ByteWriter<&'a mut Vec<u8>>>;
