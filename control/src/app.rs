@@ -197,6 +197,7 @@ async fn ports(config: &Config) -> anyhow::Result<Ports> {
         nodes: Arc::new(Nodes::new(enrolment::bootstrap(config))),
         health: Arc::new(HealthTable::new(Controls::new(id.clone()))),
         fleet: Arc::default(),
+        lossy: Default::default(),
         secrets: Arc::new(SharedSecrets::new(pg.clone(), Sealer::of(&config.jwt), config.edge_secret.clone())),
         cache: Arc::new(Cache::new(kv.clone(), metrics.clone())),
         sessions: Arc::new(SessionTable::new(&id, kv.clone(), &metrics)),

@@ -31,7 +31,7 @@ use cluster::{
     sessions::Leases,
 };
 use futures_util::{FutureExt as _, TryFutureExt as _, future::BoxFuture};
-use kit::{clock, kv::Cmd, shutdown::Tasks};
+use kit::{clock, kv::Cmd, loss::Target, shutdown::Tasks};
 use parking_lot::Mutex;
 use proto::{
     EdgeId,
@@ -116,6 +116,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
         tasks.spawn(name, async move { stop.run_until_cancelled(run(&jobs)).map(drop).await });
     };
     on_and_on("clock", |jobs| Box::pin(keep_time(&jobs.ports)));
+    on_and_on("packet loss", |jobs| Box::pin(monitor_loss(jobs)));
     on_and_on("health", |jobs| Box::pin(jobs.monitor.run()));
     on_and_on("dialback", |jobs| Box::pin(jobs.dialback.run()));
     on_and_on("enrolments", |jobs| Box::pin(enrol(jobs)));
@@ -176,6 +177,15 @@ async fn keep_time(ports: &Ports) {
         tokio::time::sleep(clock::CHECK_INTERVAL).await;
         crate::clock::check(&ports.kv).await;
     }
+}
+
+async fn monitor_loss(Jobs { ports, config, .. }: &Jobs) {
+    let target = |node: &proto::NodeId| Target::at_url(format!("node {node}"), &ports.nodes.api(node)?);
+    let targets = || {
+        let membership = ports.fleet.membership();
+        membership.members.iter().filter_map(|member| target(&member.id)).chain(config.redis.loss_targets()).collect()
+    };
+    ports.lossy.monitor(targets).await;
 }
 
 async fn enrol(jobs: &Jobs) {

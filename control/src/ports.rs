@@ -30,6 +30,7 @@ use cluster::{
 use kit::{
     clock,
     kv::{Cmd, Kv, KvError},
+    loss::LossyLinks,
     random,
 };
 use proto::{
@@ -61,6 +62,7 @@ pub struct Ports {
     pub fleet: Arc<Fleet>,
     pub sessions: Arc<SessionTable>,
     pub secrets: Arc<SharedSecrets>,
+    pub lossy: LossyLinks,
     pub metrics: Metrics,
 }
 

@@ -239,7 +239,9 @@ impl Background {
         watch::round(&keeper, &srs).await;
         let ((drain, tasks), load) = (Default::default(), Load::new(config.limits));
         let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone())?);
-        let cluster = Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, tasks });
+        let lossy = Default::default();
+        let cluster =
+            Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, lossy, tasks });
         let transcoder =
             Transcoder::new(cluster.clone(), streams.clone(), config.ffmpeg.clone(), config.transcode.clone());
         let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, budget, Arc::new(transcoder)));
@@ -272,6 +274,7 @@ impl Background {
         feed.first().await;
         cluster.peers.refresh().await;
         tasks.spawn("peers", cluster.peers.clone().run(stop.clone()));
+        tasks.spawn("packet loss", cluster.clone().monitor_loss(config.redis.loss_targets(), stop.clone()));
         tasks.spawn("replica", feed.run(stop.clone()));
         tasks.spawn("token issuers", broker.admission.issuers.clone().run(kv.clone(), stop.clone()));
         tasks.spawn("hooks", self.courier.run(stop.clone()));

@@ -6,6 +6,7 @@ pub mod clock;
 pub mod env;
 pub mod jwks;
 pub mod kv;
+pub mod loss;
 pub mod metrics;
 pub mod net;
 pub mod otlp;

@@ -178,6 +178,9 @@ pub struct EdgeInfo {
     /// No control-api responds to it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub control_unreachable: bool,
+    /// The servers to which its network loses many packets, described for people.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lossy_links: Vec<String>,
     /// What it adds to its host's clock, if that is wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock_correction_ms: Option<i64>,

@@ -19,6 +19,12 @@ pub fn wrong_control_clock(url: &str, correction_ms: i64) -> Option<ClusterProbl
     (correction_ms != 0).then(|| ClusterProblem { code: CLOCK_WRONG.to_owned(), detail })
 }
 
+/// `service` has measured the loss on its links to `targets`.
+pub fn packet_loss(service: &str, targets: &[String]) -> impl Iterator<Item = ClusterProblem> {
+    let detail = move |target| format!("many packets are lost between {service} and {target}");
+    targets.iter().map(move |target| ClusterProblem { code: "packet_loss".to_owned(), detail: detail(target) })
+}
+
 fn wrong_clock_detail(service: &str, correction_ms: i64) -> String {
     let direction = if correction_ms < 0 { "ahead" } else { "behind" };
     format!("the clock of {service} is {} s {direction}", correction_ms.unsigned_abs().saturating_add(500) / 1_000)
@@ -41,6 +47,7 @@ pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
             if edge.control_unreachable {
                 add("control_unreachable", format!("the edge at {url} cannot reach any control-api"));
             }
+            packet_loss(&format!("the edge at {url}"), &edge.lossy_links).for_each(|lost| add(&lost.code, lost.detail));
             if let Some(correction_ms) = edge.clock_correction_ms {
                 add(CLOCK_WRONG, wrong_clock_detail(&format!("the edge at {url}"), correction_ms));
             }
@@ -96,6 +103,13 @@ mod tests {
                 "the clock of the control-api at c is 6 s ahead"
             ]
         );
+    }
+
+    #[test]
+    fn a_lossy_link_names_both_ends() {
+        let found = problems(&[EdgeInfo { lossy_links: vec!["node n".to_owned()], ..edge("e1", "a", 0) }], NOW_MS);
+        let detail = "many packets are lost between the edge at a and node n".to_owned();
+        assert_eq!(found, [ClusterProblem { code: "packet_loss".to_owned(), detail }]);
     }
 
     #[test]

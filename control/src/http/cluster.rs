@@ -3,7 +3,7 @@
 use super::{caller::Admin, nodes::entries};
 use crate::ports::Ports;
 use actix_web::web::{self, Data};
-use cluster::problems::{is_alive, problems, wrong_control_clock};
+use cluster::problems::{is_alive, packet_loss, problems, wrong_control_clock};
 use proto::{api::ClusterTotals, fleet::EdgeInfo, keys, session::Role};
 
 /// Get the cluster's totals
@@ -16,7 +16,9 @@ pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
     let (open, (live_streams, _)) = (ports.sessions.open_by(), ports.sessions.busiest(0));
     let count = |wanted| open.iter().filter(|(role, ..)| *role == wanted).map(|(.., count)| *count as u64).sum();
     let mut problems = problems(edges.as_deref().unwrap_or_default(), now_ms);
-    problems.extend(wrong_control_clock(&ports.health.controls.own_url(), kit::clock::correction_ms()));
+    let url = ports.health.controls.own_url();
+    problems.extend(wrong_control_clock(&url, kit::clock::correction_ms()));
+    problems.extend(packet_loss(&format!("the control-api at {url}"), &ports.lossy.names()));
     web::Json(ClusterTotals {
         live_streams: live_streams as u64,
         publishers: count(Role::Publish),

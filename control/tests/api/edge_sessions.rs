@@ -49,6 +49,7 @@ pub(crate) async fn sign(scene: &Scene) {
         unreachable_edges: Vec::new(),
         unreachable_nodes: Vec::new(),
         control_unreachable: false,
+        lossy_links: Vec::new(),
         clock_correction_ms: None,
         seen_at_ms: kit::clock::unix_ms(),
     };
@@ -117,6 +118,22 @@ async fn they_are_listed_counted_and_ended_like_all_others() {
     tell(&scene, json!({ "closed": [{ "id": two, "reason": "client_left" }] })).await;
     let live = control.get(&scene.path(""), None).await.is(200).body;
     assert_eq!(live["live"]["viewers"], 1);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_delete_at_another_edge_may_overtake_the_report_of_its_session() {
+    let scene = Scene::start("public").await;
+    sign(&scene).await;
+    scene.live("c1").await;
+    let (gone, stays) = (new_session(), new_session());
+    scene.control().parts.ports.kv.one(Cmd::set(&keys::session_deleted(&gone), "1", None)).await.unwrap();
+    tell(&scene, json!({ "closed": [{ "id": gone, "reason": "client_left" }] })).await;
+    let mut opened = [gone, stays].map(|id| viewer(&scene, id));
+    opened.iter_mut().for_each(|viewer| viewer["protocol"] = json!("webrtc"));
+    let response = tell(&scene, json!({ "opened": opened })).await;
+    assert_eq!(response.ended.iter().map(|ended| ended.id).collect::<Vec<_>>(), [gone]);
+    assert_eq!(scene.control().get(&scene.path(""), None).await.is(200).body["live"]["viewers"], 1);
     scene.stop().await;
 }
 

@@ -1,6 +1,6 @@
 //! Settings of Redis: `REDIS_URL`, or `REDIS_ADDR` with `REDIS_PASSWORD`.
 
-use crate::env::Env;
+use crate::{env::Env, loss::Target};
 use fred::types::config::{ClusterDiscoveryPolicy, Config, Server, ServerConfig, TlsConnector};
 use secrecy::ExposeSecret as _;
 use std::{fmt, path::PathBuf};
@@ -104,6 +104,13 @@ impl RedisConfig {
         // Redis Cluster and some proxies reject SELECT.
         client.database = client.database.filter(|database| *database != 0);
         Some(Self { topology, nodes, tls: plain == "rediss", client })
+    }
+
+    /// None with TLS, because Redis then logs a warning for each connection without a TLS handshake.
+    pub fn loss_targets(&self) -> Vec<Target> {
+        let target =
+            |node: &Server| Target { name: format!("Redis at {node}"), host: node.host.to_string(), port: node.port };
+        self.nodes.iter().filter(|_| !self.tls).map(target).collect()
     }
 
     /// Fails if TLS was asked for and could not be set up, so that no password is sent in the clear.

@@ -1,7 +1,7 @@
 //! Classifies an audio or video message by its first bytes, and decides whether a media node may get it.
 //!
 //! After a message in a format that it does not read, SRS uses the freed samples of the previous message. It refuses a sequence header with
-//! three-byte NAL lengths but keeps it, and crashes on the stream's next video frame, whoever publishes that.
+//! three-byte NAL lengths but keeps it, and crashes on the stream's next video frame, even from another publisher.
 //!
 //! Source: srs 5.0.216, `srs_kernel_codec.cpp:661-745,881-907,1351-1362`; read 2026-12-17. FLV specification E.4.2 and E.4.3; Enhanced RTMP v1 for the bit
 //! 0x80 and v2 for sound format 9.

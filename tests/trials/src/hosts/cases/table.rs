@@ -72,7 +72,7 @@ impl Fault {
         let is_node = |host| Host::NODES.contains(&host);
         let is_unused = |a: Host, b: Host| is_node(a.max(b)) && (a.min(b) == Host::Stores || is_node(a.min(b)));
         match self {
-            Self::Cut(a, b) | Self::CutOneWay(a, b) if !is_unused(a, b) => vec![a, b],
+            Self::Cut(a, b) | Self::CutOneWay(a, b) | Self::Loss(a, b) if !is_unused(a, b) => vec![a, b],
             Self::Dies(host) | Self::Freezes(host) if host != Host::Control => vec![host],
             Self::Clock(host, _) if host != Host::Stores && !is_node(host) => vec![host],
             Self::Cut(..)
