@@ -126,13 +126,23 @@ fn ping(port: u16) -> bool {
         && &answer == b"+PONG\r\n"
 }
 
-/// A loopback TCP port that nobody listened on a moment ago.
+/// Reserves a loopback TCP port for a server that binds with `SO_REUSEADDR`.
+///
+/// The port is left in TIME-WAIT for a minute, so the kernel assigns it to no other test's listener or connection.
 ///
 /// # Panics
 /// When the machine has no free port.
 pub fn free_port() -> u16 {
-    let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
-    socket.local_addr().expect("a bound socket has an address").port()
+    let reserve = || -> std::io::Result<u16> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let address = listener.local_addr()?;
+        let mut client = TcpStream::connect(address)?;
+        // The side that closes first enters TIME-WAIT.
+        drop(listener.accept()?);
+        client.read_to_end(&mut Vec::new())?;
+        Ok(address.port())
+    };
+    reserve().expect("a free port")
 }
 
 /// `TEST_DATABASE_URL`: a superuser's URL of the PostgreSQL that `make test` started; each test clones its own database there.

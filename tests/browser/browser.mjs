@@ -97,11 +97,20 @@ export async function cameraOn(page, elsewhere = false) {
   await page.getByLabel("Quality").selectOption("360p");
 }
 
+/** The viewer count in the header of a stream's page, which exists while the server lists the stream as live. */
+export const listedAsLive = (page) => page.locator('.soft > a[href$="/viewers"]');
+
+/** Starts the studio. The server lists the stream at its first media, shortly after the studio has connected. */
+export async function startBroadcast(page) {
+  await page.getByRole("button", { name: "Go live" }).click();
+  await page.locator('[data-phase="live"]').waitFor();
+  await listedAsLive(page).waitFor({ state: "attached" });
+}
+
 /** From a stream's page: camera on, then live. */
 export async function goLive(page) {
   await cameraOn(page);
-  await page.getByRole("button", { name: "Go live" }).click();
-  await page.locator('[data-phase="live"]').waitFor();
+  await startBroadcast(page);
 }
 
 /** Waits until a figure that the page shows is at least `least`. */

@@ -1,5 +1,5 @@
 /** A camera that another window took the stream from stays off until somebody clicks. */
-import { cameraOn, createStream, goLive, open, register, signIn } from "./browser.mjs";
+import { cameraOn, createStream, goLive, listedAsLive, open, register, signIn, startBroadcast } from "./browser.mjs";
 
 const CAMERA = { permissions: ["camera", "microphone"] };
 /** Longer than all tries to reconnect, in the page's own time. */
@@ -41,8 +41,8 @@ export async function takeover({ browser, base, said, step, shot }) {
 
   step("nothing begins by itself later");
   await first.clock.fastForward(LATER);
-  await second.getByRole("button", { name: "Go live" }).click();
-  await second.locator('[data-phase="live"]').waitFor();
+  await listedAsLive(second).waitFor({ state: "detached" });
+  await startBroadcast(second);
   await second.getByRole("button", { name: "Stop", exact: true }).click();
   await second.locator('[data-phase="idle"]').waitFor();
   await second.getByRole("link", { name: "History" }).click();

@@ -132,7 +132,7 @@ fn viewers_and_nodes_start_at_suitable_keyframes() {
         assert_eq!(starts.map(|start| Some(start? - FIRST)), [viewer, node], "{millis}");
     }
     for (sequence, slice, start) in [(6, [0x41, 0x9A, 0, 0], None), (7, [0x01, 0x98, 0x04, 0], Some(FIRST + 2))] {
-        rig.push(sequence.into(), (3_100 + sequence * 33) * 90, true, &slice);
+        rig.push(sequence.into(), (3_201 + (sequence - 5) * 33) * 90, true, &slice);
         assert_eq!(rig.stream.viewer_start(Video), start, "only a repeat is still at the full frame rate");
     }
     assert_eq!(rig.stream.node_start(Audio), None);
