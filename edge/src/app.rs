@@ -244,7 +244,14 @@ impl Background {
             Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, lossy, tasks });
         let transcoder =
             Transcoder::new(cluster.clone(), streams.clone(), config.ffmpeg.clone(), config.transcode.clone());
-        let upstream = Arc::new(Upstream::new(cluster.clone(), keeper, srs, budget, Arc::new(transcoder)));
+        let upstream = Arc::new(Upstream::new(
+            cluster.clone(),
+            keeper,
+            srs,
+            inboxes.activity.clone(),
+            budget,
+            Arc::new(transcoder),
+        ));
         let channels = Arc::new(Channels::new(streams.clone(), upstream.clone(), &config));
         let on_air = broadcast::Sender::new(ON_AIR_QUEUE_MAX);
         let start = start_on_air(upstream.clone(), channels.clone(), on_air.clone());
@@ -264,7 +271,7 @@ impl Background {
         let Services { config, cluster, broker, signaling, gateway, .. } = services;
         let Cluster { kv, replica, metrics, control, .. } = &**cluster;
         let Upstream { keeper, srs, prober, transcoder, .. } = &*broker.upstream;
-        let Inboxes { unknown, connected, silent } = self.inboxes;
+        let Inboxes { unknown, connected, silent, .. } = self.inboxes;
         let mut tasks = Tasks::default();
         let stop = tasks.token();
         let mut feed = Feed::new(kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());

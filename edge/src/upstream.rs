@@ -28,7 +28,7 @@ use crate::{
     buffer::LocalSource,
     cluster::{
         Cluster,
-        nodes::Keeper,
+        nodes::{Keeper, NodeActivity},
         srs::{SrsClient, SrsError},
     },
     stream::{Held, Stream},
@@ -103,10 +103,11 @@ impl Upstream {
         cluster: Arc<Cluster>,
         keeper: Keeper,
         srs: SrsClient,
+        activity: NodeActivity,
         budget: Budget,
         transcoder: Arc<Transcoder>,
     ) -> Self {
-        let prober = Arc::new(Prober::new(keeper.clone(), srs.clone()));
+        let prober = Arc::new(Prober::new(keeper.clone(), srs.clone(), activity));
         Self { cluster, keeper, srs, prober, transcoder, budget, failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX) }
     }
 

@@ -3,9 +3,11 @@
 //! They come from the membership that control-api publishes, and from `SRS_UPSTREAM`. [`table`](NodeTable) holds what is known, [`witness`] what is
 //! told of a node that misbehaves; both are pure. [`watch`] asks the nodes.
 
+mod activity;
 mod table;
 pub mod watch;
 
+pub(crate) use activity::NodeActivity;
 pub use table::{NodeAddress, NodeTable};
 
 use crate::{

@@ -246,7 +246,12 @@ impl Publishing {
                     tags.drain(..).for_each(|tag| self.send(tag));
                     result.err()
                 }
-                () = Push::exchange(self.push.as_mut()) => None,
+                () = Push::exchange(self.push.as_mut()) => {
+                    if let Some(Push { instance, opened, .. }) = &self.push {
+                        upstream.prober.activity.record(&instance.node, opened.peer.received_at);
+                    }
+                    None
+                }
                 () = &mut probe => None,
                 _ = ticks.tick() => (!blocked && encoder.idle() >= CLIENT_TIMEOUT).then_some(Ended::Slow),
             };

@@ -1,7 +1,7 @@
 //! Probes a node whose connections have fallen silent, and marks it as failed if [`Liveness`] says so. Its streams then fail over.
 
 use crate::cluster::{
-    nodes::{Keeper, NodeAddress, NodeTable},
+    nodes::{Keeper, NodeActivity, NodeAddress, NodeTable},
     srs::{SrsClient, SrsError},
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
@@ -27,6 +27,7 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) struct Prober {
     keeper: Keeper,
     srs: SrsClient,
+    pub(crate) activity: NodeActivity,
     started: Instant,
     liveness: Mutex<Liveness>,
     recent: Cache<Run, ()>,
@@ -39,9 +40,9 @@ fn sample_ticks() -> Interval {
 }
 
 impl Prober {
-    pub(super) fn new(keeper: Keeper, srs: SrsClient) -> Self {
+    pub(super) fn new(keeper: Keeper, srs: SrsClient, activity: NodeActivity) -> Self {
         let recent = Cache::builder().time_to_live(PROBE_INTERVAL).build();
-        Self { keeper, srs, started: Instant::now(), liveness: Mutex::default(), recent }
+        Self { keeper, srs, activity, started: Instant::now(), liveness: Mutex::default(), recent }
     }
 
     /// Measures the edge's own delays, and probes the nodes that WebRTC threads find `silent`.
@@ -98,7 +99,7 @@ impl Prober {
         for witness in nodes.iter().filter(|node| node.id != address.id).take(WITNESSES_MAX) {
             witnesses.push(self.srs.versions(&witness.api, Liveness::PROBE_TIMEOUT));
         }
-        let (mut ticks, mut witnessed) = (sample_ticks(), false);
+        let (mut ticks, mut witnessed, silence) = (sample_ticks(), false, self.activity.start_timer(&address.id));
         loop {
             tokio::select! {
                 biased;
@@ -121,7 +122,11 @@ impl Prober {
                 }
                 due = ticks.tick() => {
                     self.record_delay(due);
-                    match self.liveness.lock().verdict(sent.elapsed(), witnessed) {
+                    if sent.elapsed() >= Liveness::PROBE_TIMEOUT {
+                        return None;
+                    }
+                    let waited = silence.elapsed();
+                    match self.liveness.lock().verdict(waited, witnessed) {
                         Verdict::Pending => {}
                         Verdict::Failed => return Some(SrsError::Unreachable),
                         Verdict::Inconclusive => return None,

@@ -40,6 +40,7 @@ pub(crate) use socket::Sent;
 
 use crate::{
     cluster::{
+        nodes::NodeActivity,
         replica::{Replica, Secrets},
         srs::Accepted,
     },
@@ -67,7 +68,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
     thread::JoinHandle,
 };
-use thread::{Start, Thread};
+use thread::{NodeMonitor, Start, Thread};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -88,6 +89,8 @@ pub(crate) struct Inboxes {
     pub(crate) connected: mpsc::Receiver<SessionId>,
     /// Media nodes that do not respond to ICE checks.
     pub(crate) silent: mpsc::Receiver<Run>,
+    /// Gets the arrival times of nodes' packets.
+    pub(crate) activity: NodeActivity,
 }
 
 /// What an expected client will do.
@@ -132,14 +135,16 @@ impl Gateway {
         let (adopt, unknown) = mpsc::channel(WAITING_MAX);
         let (secured, connected) = mpsc::channel(WAITING_MAX);
         let (silent, silent_nodes) = mpsc::channel(WAITING_MAX);
+        let activity = NodeActivity::default();
         let registry = Arc::new(Registry::new(replica, metrics, adopt, secured));
         let (polls, wakers): (Vec<_>, Vec<_>) =
             (0..count).map(|_| Thread::poll()).collect::<io::Result<Vec<_>>>()?.into_iter().unzip();
         let inboxes = registry.open(wakers);
         let (handshakes, mut threads) = Handshakes::start(count.div_ceil(THREADS_PER_HANDSHAKE_THREAD), &registry)?;
         for (number, ((public, poll), commands)) in public.into_iter().zip(polls).zip(inboxes).enumerate() {
-            let (registry, handshakes, silent) = (registry.clone(), handshakes.clone(), silent.clone());
-            let start = Start { registry, number, public, budget: budget.clone(), handshakes, silent };
+            let (registry, handshakes) = (registry.clone(), handshakes.clone());
+            let nodes = NodeMonitor::new(silent.clone(), activity.clone());
+            let start = Start { registry, number, public, budget: budget.clone(), handshakes, nodes };
             let thread = Thread::new(start, poll, commands)?;
             threads.push(std::thread::Builder::new().name(format!("webrtc-{number}")).spawn(move || thread.run())?);
         }
@@ -152,7 +157,7 @@ impl Gateway {
             threads: Mutex::new(threads),
             hasher: RandomState::new(),
         };
-        Ok((Arc::new(gateway), Inboxes { unknown, connected, silent: silent_nodes }))
+        Ok((Arc::new(gateway), Inboxes { unknown, connected, silent: silent_nodes, activity }))
     }
 
     pub(crate) fn metrics(&self) -> &WebrtcMetrics {

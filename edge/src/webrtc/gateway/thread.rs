@@ -11,11 +11,12 @@ mod peer;
 mod streams;
 mod tcp;
 
+pub(super) use monitor::NodeMonitor;
+
 use super::{
     core::{Gate, IDLE, Mono},
     feed::Feed,
     handshake::{Handshakes, Task},
-    ice::Run,
     ids::{FeedId, Owner},
     mailbox::Receiver,
     metrics::Counts,
@@ -26,12 +27,10 @@ use super::{
 use foldhash::{HashMap, HashSet};
 use media::Budget;
 use mio::{Events, Interest, Poll, Token, Waker, unix::SourceFd};
-use monitor::NodeMonitor;
 use peer::{End, Peer};
 use proto::session::EndReason;
 use std::{collections::VecDeque, io, os::fd::AsRawFd as _, sync::Arc, time::Duration};
 use tcp::TcpConnections;
-use tokio::sync::mpsc;
 
 /// How often ended connections and feeds are removed.
 const SWEEP_INTERVAL: Duration = Duration::from_millis(250);
@@ -148,7 +147,7 @@ pub(super) struct Start {
     pub(super) public: Public,
     pub(super) budget: Budget,
     pub(super) handshakes: Handshakes,
-    pub(super) silent: mpsc::Sender<Run>,
+    pub(super) nodes: NodeMonitor,
 }
 
 impl Thread {
@@ -161,7 +160,7 @@ impl Thread {
 
     /// Registers the sockets.
     pub(super) fn new(start: Start, poll: Poll, commands: Receiver<Command>) -> io::Result<Self> {
-        let Start { registry, number, public, budget, handshakes, silent } = start;
+        let Start { registry, number, public, budget, handshakes, nodes } = start;
         let Public { udp, tcp: mut listeners } = public;
         for (at, one) in udp.iter().enumerate() {
             let fd = one.socket.as_raw_fd();
@@ -177,7 +176,7 @@ impl Thread {
             poll,
             commands,
             handshakes,
-            nodes: NodeMonitor::new(silent),
+            nodes,
             udp,
             listeners,
             gate: Gate::new(),

@@ -1,10 +1,13 @@
 //! Detects a media node that has fallen silent on all of a thread's connections.
 
 use super::peer::{End, Peer};
-use crate::webrtc::gateway::{core::Mono, ice::Run};
+use crate::{
+    cluster::nodes::NodeActivity,
+    webrtc::gateway::{core::Mono, ice::Run},
+};
 use foldhash::HashMap;
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::{sync::mpsc, time::Instant};
 
 /// A silent node gets an ICE check on one of its connections after this time, and at this interval.
 const CHECK_DELAY: Duration = Duration::from_millis(50);
@@ -20,25 +23,28 @@ struct NodeRun {
     run: Run,
     connections: usize,
     received_at: Mono,
+    /// A packet has arrived since the last tick.
+    is_active: bool,
     ask_at: Mono,
     /// The connection that got the last check.
     asked: u64,
     reported_at: Mono,
 }
 
-pub(super) struct NodeMonitor {
+pub(in crate::webrtc::gateway) struct NodeMonitor {
     runs: Vec<NodeRun>,
     silent: mpsc::Sender<Run>,
+    activity: NodeActivity,
     ticked_at: Mono,
 }
 
 impl NodeMonitor {
-    pub(super) const fn new(silent: mpsc::Sender<Run>) -> Self {
-        Self { runs: Vec::new(), silent, ticked_at: Mono::ZERO }
+    pub(in crate::webrtc::gateway) const fn new(silent: mpsc::Sender<Run>, activity: NodeActivity) -> Self {
+        Self { runs: Vec::new(), silent, activity, ticked_at: Mono::ZERO }
     }
 
     pub(super) fn received(&mut self, now: Mono, at: usize) {
-        self.runs.get_mut(at).into_iter().for_each(|run| run.received_at = now);
+        self.runs.get_mut(at).into_iter().for_each(|run| (run.received_at, run.is_active) = (now, true));
     }
 
     /// Counts a connection to an instance, and returns its index.
@@ -49,6 +55,7 @@ impl NodeMonitor {
             run: run.clone(),
             connections: 0,
             received_at: now,
+            is_active: false,
             ask_at: now,
             asked: 0,
             reported_at: Mono::ZERO,
@@ -75,6 +82,9 @@ impl NodeMonitor {
         let has_stalled = now.saturating_sub(self.ticked_at) >= STALL_MIN;
         self.ticked_at = now;
         for (at, run) in self.runs.iter_mut().enumerate().filter(|(_, run)| run.connections > 0) {
+            if std::mem::take(&mut run.is_active) {
+                self.activity.record(&run.run.0, Instant::now());
+            }
             if has_stalled {
                 run.received_at = now;
             }
