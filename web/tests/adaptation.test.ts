@@ -20,12 +20,18 @@ function feeder<T>(update: (rates: Rates) => T) {
 test("the jitter buffer grows under repeated loss, and returns to the browser's choice", () => {
   const target = new JitterTarget();
   const feed = feeder((rates) => target.update(rates));
-  expect([...feed(1, { nacks: 9 }), ...feed(9)]).toEqual(Array(10).fill(null));
-  expect(feed(3, { nacks: 2 })).toEqual([null, 540, 540]);
+  expect([...feed(1, { nacks: 9, rtt: 50 }), ...feed(9, { rtt: 50 })]).toEqual(Array(10).fill(null));
+  expect(feed(3, { nacks: 2, rtt: 50 })).toEqual([null, 240, 240]);
   expect(feed(2, { nacks: 2, rtt: 900 })).toEqual([1_000, 1_000]);
   const after = feed(70);
   expect(after[19]).toBeGreaterThanOrEqual(540);
   expect(after.at(-1)).toBeNull();
+});
+
+test("on a long round trip the first loss lengthens the jitter buffer", () => {
+  const target = new JitterTarget();
+  const feed = feeder((rates) => target.update(rates));
+  expect([...feed(2), ...feed(1, { nacks: 1 })]).toEqual([null, null, 540]);
 });
 
 test("a link is slow while video stays choppy after heavy loss", () => {

@@ -4,6 +4,8 @@ import type { Rates } from "./stats.js";
 /** Loss counts if it occurs in this many of the recent readings. */
 const LOSSY_READINGS_MIN = 2;
 const RECENT_READINGS = 5;
+/** From this round trip on, a single retransmission freezes the video visibly, so the first loss counts. */
+const LONG_RTT_MS = 100;
 /** The jitter buffer leaves time for this many retransmissions of a packet. */
 const RETRANSMISSIONS = 3;
 /** Browsers repeat a NACK this long after its round trip. */
@@ -25,7 +27,7 @@ export class JitterTarget {
   update({ at, nacks = 0, rtt = 0 }: Rates): number | null {
     this.#recent = [...this.#recent, nacks > this.#nacks].slice(-RECENT_READINGS);
     this.#nacks = nacks;
-    if (this.#recent.filter(Boolean).length >= LOSSY_READINGS_MIN) {
+    if (this.#recent.filter(Boolean).length >= (rtt < LONG_RTT_MS ? LOSSY_READINGS_MIN : 1)) {
       this.#lossAt = at;
       const needed = Math.min(TARGET_MAX_MS, RETRANSMISSIONS * (rtt + NACK_DELAY_MS));
       this.#target = Math.max(needed, this.#target * DECAY);
