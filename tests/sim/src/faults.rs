@@ -187,10 +187,10 @@ async fn link(sim: &Sim, fault: Fault) {
         (from, to, w.now + w.dice.between(2_000, 30_000))
     };
     while sim.now() < until {
-        let (name, outage_ms) = match fault {
-            Fault::LinkLossy => ("link lossy", 200 << sim.w().dice.below(4)),
-            Fault::LinkCutOneWay => ("link cut one way", until - sim.now()),
-            _ => ("link cut", until - sim.now()),
+        let (name, outage_ms) = if fault == Fault::LinkLossy {
+            ("link lossy", 200 << sim.w().dice.below(4))
+        } else {
+            (if fault == Fault::LinkCutOneWay { "link cut one way" } else { "link cut" }, until - sim.now())
         };
         sim.w().seen(name);
         if fault == Fault::LinkCutOneWay {
