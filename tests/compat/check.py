@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks this version against the fixtures of releases (README.md).
 
-check.py surface|upgrade PROGRAMS
+check.py surface|upgrade|restore PROGRAMS
 check.py rollback PROGRAMS PREVIOUS_PROGRAMS
 """
 
@@ -195,6 +195,24 @@ def check_upgrade(release: Path, programs: Path) -> None:
             assert (cluster.data / "version").read_text() == (release / "data/version").read_text(), "a rollback would refuse the data folder"
 
 
+def check_restore(release: Path, programs: Path) -> None:
+    """A backup of the release's stopped data directory, not yet migrated, works in an empty one."""
+    expected = json.loads((release / "expected.json").read_text())
+    with tempfile.TemporaryDirectory() as home:
+        cluster, backup = Cluster(programs, Path(home)), Path(home) / "backup.zip"
+        shutil.copytree(release / "data", cluster.data)
+        with cluster.up(stores_only=True):
+            cluster.sql((release / "database.sql").read_text())
+            move_to_present(cluster, expected["captured_at"], webhook_receiver()[0])
+        cluster.cli("backup", backup, "--recordings", "--data", cluster.data)
+        shutil.rmtree(cluster.data)
+        cluster.cli("restore", backup, "--data", cluster.data)
+        with cluster.up():
+            check_accounts(cluster, expected)
+            use_profile(cluster, json.loads((release / "profile.json").read_text()))
+            check_recording(cluster, expected)
+
+
 def record(cluster: Cluster) -> tuple[str, str, list[str]]:
     """Records a short broadcast. Returns the stream, the recording and its frames."""
     with cluster.recorded_broadcast(cluster.login("owner"), "Short") as (stream, recording):
@@ -252,6 +270,8 @@ def main(what: str, programs: Path, *previous_programs: Path) -> None:
         case "upgrade":
             for release in RELEASES:
                 check_upgrade(release, programs)
+        case "restore":
+            check_restore(PREVIOUS, programs)
         case "rollback":
             check_rollback(programs, *previous_programs)
         case _:

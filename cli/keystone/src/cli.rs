@@ -1,5 +1,6 @@
 //! The command line.
 
+mod backup;
 mod edges;
 mod ids;
 mod ladder;
@@ -8,6 +9,7 @@ mod streams;
 mod users;
 mod webhooks;
 
+pub use backup::{Backup, Restore};
 pub use edges::EdgesCommand;
 pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
@@ -32,6 +34,10 @@ pub struct Cli {
 pub enum Command {
     /// Run a cluster on this machine until Ctrl-C.
     Up(Up),
+    /// Save the database and secrets of `keystone up` to a file, also while streams are live.
+    Backup(Backup),
+    /// Restore a backup into a data directory for `keystone up`.
+    Restore(Restore),
     /// Sign in to a cluster. The other commands then use it.
     Login(Login),
     /// Sign out of a cluster.

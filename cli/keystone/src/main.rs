@@ -2,6 +2,7 @@
 
 use clap::Parser;
 use keystone::{
+    backup,
     cli::{Cli, Command},
     doctor, manual, operator,
 };
@@ -17,6 +18,8 @@ async fn main() -> ExitCode {
     let cli = Cli::parse();
     program::run("keystone", async |config| match cli.command {
         Command::Up(args) => up::run(args, config, WEB_UI).await,
+        Command::Backup(args) => Box::pin(backup::backup(args, config)).await,
+        Command::Restore(args) => Box::pin(backup::restore(args, config)).await,
         Command::Login(args) => operator::login(args, config).await,
         Command::Logout { api } => operator::logout(api, config).await,
         Command::Status(args) => operator::status(args, config).await,

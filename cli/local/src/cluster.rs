@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 use std::{path::PathBuf, time::Duration};
 use tokio_util::sync::CancellationToken;
 
+/// Exists once the first administrator has been created.
+pub const ADMIN_FILE: &str = "admin.json";
 /// Login name of the administrator that the first start makes.
 const ADMIN_EMAIL: &str = "admin@keystone.local";
 /// Nodes send a heartbeat every 2 s.
@@ -34,6 +36,13 @@ pub struct Admin {
 }
 
 proto::debug_fields!(Admin { api, email });
+
+impl Admin {
+    /// For a cluster that has no address yet. Nothing listens on port 0.
+    pub fn before_start(password: &str) -> Self {
+        Self { api: "http://127.0.0.1:0/api".to_owned(), email: ADMIN_EMAIL.to_owned(), password: password.to_owned() }
+    }
+}
 
 /// A running cluster. [`Cluster::stop`] ends it in order; dropping it ends the children as well, only less politely.
 #[derive(Debug)]
@@ -181,7 +190,7 @@ async fn start_stores(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cl
 }
 
 fn admin_file(plan: &Plan) -> PathBuf {
-    plan.data.join("admin.json")
+    plan.data.join(ADMIN_FILE)
 }
 
 /// Makes the administrator once; the file is written after it, and again at each start since the address may have moved.

@@ -3,7 +3,10 @@
 //! `lock` (with our pid), `version`, `secrets.json`, `admin.json`, `pg/`, `redis/`, `node-*/`, `caddy/`, `log/`. What `make setup`
 //! puts there (`venv/`, `bin/`) is not ours and is left alone.
 
-use crate::{template::TemplateError, users::our_uid};
+use crate::{
+    template::TemplateError,
+    users::{of_store, our_uid},
+};
 use std::{
     fs::{File, OpenOptions},
     io::{Read, Seek, Write},
@@ -15,6 +18,9 @@ use std::{
 const LAYOUT: &str = "1";
 /// What only a cluster makes; its presence without a `version` is a start that was cut short, or somebody else's folder.
 const CONTENT: [&str; 3] = ["pg", "redis", "secrets.json"];
+
+/// Links to the folder of PostgreSQL and Redis, if that is not the data directory.
+pub const STORES_LINK: &str = "stores";
 
 /// Why a folder cannot be used. Each text says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -78,6 +84,29 @@ impl DataDir {
 
     pub fn log(&self, child: &str) -> PathBuf {
         self.root.join("log").join(format!("{child}.log"))
+    }
+
+    /// The folder for PostgreSQL and Redis: this one, or one in `/var/tmp` if their users cannot reach it, as under `/root`.
+    pub fn stores(&self, cluster: &str) -> Result<PathBuf, DataError> {
+        if ["postgres", "redis"].iter().all(|store| of_store(store).barred_at(&self.root).is_none()) {
+            return Ok(self.root.clone());
+        }
+        let elsewhere = PathBuf::from(format!("/var/tmp/keystone-{cluster}"));
+        match std::fs::create_dir(&elsewhere) {
+            Ok(()) => {}
+            Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
+            Err(error) => return Err(at(&elsewhere)(error)),
+        }
+        let meta = elsewhere.symlink_metadata().map_err(at(&elsewhere))?;
+        if !meta.is_dir() || meta.uid() != our_uid() {
+            return Err(DataError::Foreign { path: elsewhere, owner: meta.uid(), us: our_uid() });
+        }
+        std::fs::set_permissions(&elsewhere, std::fs::Permissions::from_mode(0o755)).map_err(at(&elsewhere))?;
+        let link = self.join(STORES_LINK);
+        if link.symlink_metadata().is_err() {
+            std::os::unix::fs::symlink(&elsewhere, &link).map_err(at(&link))?;
+        }
+        Ok(elsewhere)
     }
 }
 

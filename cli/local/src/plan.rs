@@ -3,7 +3,7 @@
 use crate::{
     child::{ChildError, Env, Spec},
     config::{Config, Media},
-    data::{DataDir, DataError, at},
+    data::{DataDir, DataError},
     node::{self, Node},
     paths::{EMBEDDED_WEB_UI, EmbeddedWebUi},
     ports::{PortError, Ports, Reservation, Shape, first_taken, free_shift},
@@ -191,8 +191,7 @@ impl Plan {
         }
         check_prerequisites(config, &options)?;
         let media = choose_media(&options, config)?;
-        let (postgres_bin, redis) =
-            (tools::postgres_bin(config)?, tools::system(config, "redis-server", "redis-server")?);
+        let redis = tools::system(config, "redis-server", "redis-server")?;
         let programs = match options.scope {
             Scope::All => Some(Programs {
                 control: tools::ours(config, "control-api")?,
@@ -208,17 +207,9 @@ impl Plan {
         }
         let (ports, reservation) = choose_ports(&options)?;
         let secrets = Secrets::load(&data, (0..shape.nodes).map(node::id))?;
-        let stores = stores_dir(&data, &secrets.cluster)?;
-        let postgres = Postgres {
-            bin: postgres_bin,
-            stores: stores.clone(),
-            user: users::of_store("postgres"),
-            port: ports.postgres(),
-            password: secrets.postgres.clone(),
-            log: data.log("postgres"),
-            env: config.passed_on.clone(),
-            durable: options.durable,
-        };
+        let stores = data.stores(&secrets.cluster)?;
+        let postgres = Postgres::of_cluster(&data, stores.clone(), &secrets, ports.postgres(), config)?;
+        let postgres = Postgres { durable: options.durable, ..postgres };
         let redis = Redis {
             program: redis,
             dir: stores.join("redis"),
@@ -323,33 +314,6 @@ fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortE
             }
         }
     }
-}
-
-/// Where the stores' files go: in the cluster's folder, unless the stores' users cannot get there (a checkout below `/root`); then in
-/// a folder of `/var/tmp` named after the cluster, to which `stores` in the cluster's folder is a link.
-fn stores_dir(data: &DataDir, cluster: &str) -> Result<PathBuf, DataError> {
-    let users = [users::of_store("postgres"), users::of_store("redis")];
-    if users.iter().all(|user| user.barred_at(data.root()).is_none()) {
-        return Ok(data.root().to_path_buf());
-    }
-    let elsewhere = PathBuf::from(format!("/var/tmp/keystone-{cluster}"));
-    match std::fs::create_dir(&elsewhere) {
-        Ok(()) => {}
-        Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
-        Err(error) => return Err(at(&elsewhere)(error)),
-    }
-    let meta = elsewhere.symlink_metadata().map_err(at(&elsewhere))?;
-    let owner = std::os::unix::fs::MetadataExt::uid(&meta);
-    if !meta.is_dir() || owner != users::our_uid() {
-        return Err(DataError::Foreign { path: elsewhere, owner, us: users::our_uid() });
-    }
-    let open = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-    std::fs::set_permissions(&elsewhere, open).map_err(at(&elsewhere))?;
-    let link = data.join("stores");
-    if link.symlink_metadata().is_err() {
-        std::os::unix::fs::symlink(&elsewhere, &link).map_err(at(&link))?;
-    }
-    Ok(elsewhere)
 }
 
 /// The user of the stores, for what is printed.

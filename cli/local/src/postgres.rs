@@ -2,11 +2,13 @@
 
 use crate::{
     child::{ChildError, Env, Spec},
-    config::is_executable,
-    data::{DataError, at, remove},
+    config::{Config, is_executable},
+    data::{DataDir, DataError, at, remove},
     ready::Ready,
+    secrets::Secrets,
     supervisor::run_once,
-    users::RunAs,
+    tools::{ToolError, postgres_bin},
+    users::{RunAs, of_store},
 };
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use std::{
@@ -69,6 +71,26 @@ pub struct Postgres {
 proto::debug_fields!(Postgres { stores, port });
 
 impl Postgres {
+    /// The server of a data directory, with its files in `stores`.
+    pub fn of_cluster(
+        data: &DataDir,
+        stores: PathBuf,
+        secrets: &Secrets,
+        port: u16,
+        config: &Config,
+    ) -> Result<Self, ToolError> {
+        Ok(Self {
+            bin: postgres_bin(config)?,
+            stores,
+            user: of_store("postgres"),
+            port,
+            password: secrets.postgres.clone(),
+            log: data.log("postgres"),
+            env: config.passed_on.clone(),
+            durable: true,
+        })
+    }
+
     pub fn dir(&self) -> PathBuf {
         self.stores.join("pg")
     }

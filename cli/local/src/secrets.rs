@@ -3,8 +3,9 @@
 use crate::data::{DataDir, DataError, at, write_private};
 use data_encoding::BASE64URL_NOPAD;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::Path};
 
+pub const FILE: &str = "secrets.json";
 /// Bytes of randomness in each secret.
 const SECRET_BYTES: usize = 32;
 
@@ -32,19 +33,25 @@ impl Secrets {
     /// # Panics
     /// When the system has no randomness to give.
     pub fn load(data: &DataDir, nodes: impl Iterator<Item = String>) -> Result<Self, DataError> {
-        let path = data.join("secrets.json");
-        let mut secrets = match std::fs::read(&path) {
-            Ok(bytes) => serde_json::from_slice(&bytes)
-                .map_err(|error| DataError::Damaged { path: path.clone(), why: format!("line {}", error.line()) })?,
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Self::draw(),
-            Err(error) => return Err(at(&path)(error)),
-        };
+        let mut secrets = Self::read(data.root())?.unwrap_or_else(Self::draw);
         for id in nodes {
             secrets.nodes.entry(id).or_insert_with(random_text);
         }
         let text = serde_json::to_vec_pretty(&secrets).expect("a struct of texts has a JSON form");
-        write_private(&path, &text)?;
+        write_private(&data.join(FILE), &text)?;
         Ok(secrets)
+    }
+
+    /// The secrets in a data directory, which may be in use.
+    pub fn read(root: &Path) -> Result<Option<Self>, DataError> {
+        let path = root.join(FILE);
+        match std::fs::read(&path) {
+            Ok(bytes) => serde_json::from_slice(&bytes)
+                .map(Some)
+                .map_err(|error| DataError::Damaged { path, why: format!("line {}", error.line()) }),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(at(&path)(error)),
+        }
     }
 
     fn draw() -> Self {

@@ -21,6 +21,11 @@ fn cluster_upgrades_from_released_data() {
 }
 
 #[test]
+fn released_data_survives_backup_and_restore() {
+    check("restore", None);
+}
+
+#[test]
 fn previous_release_works_after_a_rollback() {
     let Some(folder) = std::env::var_os("KEYSTONE_PREVIOUS_BIN_DIR").filter(|folder| !folder.is_empty()) else {
         let why = "needs the previous release's programs in KEYSTONE_PREVIOUS_BIN_DIR";

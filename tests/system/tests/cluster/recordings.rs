@@ -16,14 +16,14 @@ const LOST_MAX: Duration = Duration::from_secs(3);
 const FRAME_MS: u64 = 40;
 
 /// The checksums of all video frames, none of which may be damaged.
-async fn decode(url: &str) -> Vec<String> {
+pub(crate) async fn decode(url: &str) -> Vec<String> {
     let output = play_frames(url, 100_000).await;
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");
     let text = String::from_utf8(output.stdout).unwrap();
     text.lines().filter_map(|line| line.split(',').nth(5)).map(str::to_owned).collect()
 }
 
-fn ffmpeg(arguments: &str) -> Command {
+pub(crate) fn ffmpeg(arguments: &str) -> Command {
     let mut command = Command::new("ffmpeg");
     command.args(["-v", "error", "-nostdin"]).args(arguments.split_whitespace()).kill_on_drop(true);
     command
@@ -36,7 +36,7 @@ impl Up {
     }
 
     /// A stream whose broadcasts are recorded, and its RTMP URL at the first edge.
-    async fn recorded_stream(&self) -> (Stream, String) {
+    pub(crate) async fn recorded_stream(&self) -> (Stream, String) {
         let (title, visibility) = ("Recorded".to_owned(), Visibility::Public);
         let body = CreateStream { title, visibility, record: true, ..CreateStream::default() };
         let NewStream { stream, stream_key, .. } = self.user.create_stream(&body).await.unwrap();
@@ -44,13 +44,13 @@ impl Up {
         (stream, url)
     }
 
-    async fn recording(&self, stream: &Stream) -> Option<Recording> {
+    pub(crate) async fn recording(&self, stream: &Stream) -> Option<Recording> {
         let all = self.user.value(Method::GET, &format!("/v1/streams/{}/recordings", stream.id), None).await.ok()?;
         serde_json::from_value::<Page<Recording>>(all).unwrap().items.pop()
     }
 
     /// Stops the stream's recording, and waits until it is ready.
-    async fn complete(&self, stream: &Stream) -> Recording {
+    pub(crate) async fn complete(&self, stream: &Stream) -> Recording {
         let id = eventually("it is recorded", async || self.recording(stream).await).await.id;
         self.user.value(Method::POST, &format!("/v1/streams/{}/recordings/{id}:stop", stream.id), None).await.unwrap();
         let ready = async || self.recording(stream).await.filter(|found| found.state == RecordingState::Ready);
@@ -58,7 +58,7 @@ impl Up {
     }
 
     /// Waits until a recording has so many more segments.
-    async fn grows(&self, recording: &Recording, segments: usize) {
+    pub(crate) async fn grows(&self, recording: &Recording, segments: usize) {
         let count = async || self.playlist(recording).await.matches("#EXTINF").count();
         let wanted = count().await + segments;
         eventually("the recording grows", async || (count().await >= wanted).then_some(())).await;

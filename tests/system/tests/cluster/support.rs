@@ -73,7 +73,16 @@ impl Up {
         settings: &[(&str, &str)],
         change: impl FnOnce(Options) -> Options,
     ) -> Self {
-        let dir = Scratch::new("cluster");
+        Self::launch_in(Scratch::new("cluster"), media, settings, change).await
+    }
+
+    /// Starts on the data in `dir/data`, if there is any.
+    pub(crate) async fn launch_in(
+        dir: Scratch,
+        media: Media,
+        settings: &[(&str, &str)],
+        change: impl FnOnce(Options) -> Options,
+    ) -> Self {
         let place = Place::new(&dir, settings).unwrap();
         let options = Options { media: Some(media), rate_limits: true, durable: false, ..place.options() };
         let cluster = place.start(change(options)).await.unwrap_or_else(|error| panic!("{error}"));
