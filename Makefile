@@ -31,10 +31,10 @@ HOSTILE_ARGS ?=
 TEST_ARGS ?=
 # The stages of `make test`, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
 QUICK_STAGES := runner unit deploy cluster ui
-SLOW_STAGES := check soak clients builtin browser install openapi stores sim docs audit matrix chaos hosts
+SLOW_STAGES := check soak clients builtin browser install openapi stores sim kubernetes docs audit matrix chaos hosts
 STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(SLOW_STAGES))
 # These need no debug build.
-LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim docs audit matrix chaos)
+LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim kubernetes docs audit matrix chaos hosts)
 # What the page is built from
 PAGE := $(shell find web -name node_modules -prune -o -name dist -prune -o -name tests -prune -o -type f -print)
 COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
@@ -135,7 +135,8 @@ test-all: test-prepare ## Run every stage, one after the other
 
 $(LIGHT_TARGETS): test-reset setup
 $(filter-out $(LIGHT_TARGETS),$(STAGE_TARGETS)): test-prepare
-test-matrix: web
+test-matrix test-hosts: web
+test-deploy: test-kubernetes
 $(STAGE_TARGETS):
 	@tests/run.sh $(@:test-%=%) $(TEST_ARGS)
 
@@ -156,9 +157,9 @@ matrix: build-optimised web ## Play real encoders' output on every protocol, wit
 	@tests/clients/setup matrix
 	@exec $(BUILT)/release/keystone-trials matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
 
-hosts: build web ## Run a cluster across network namespaces, with faults between its hosts (HOSTS_ARGS="--only outage")
+hosts: build-optimised web ## Run a cluster across network namespaces, with faults between its hosts (HOSTS_ARGS="--only outage")
 	@deploy/setup.sh hosts
-	@exec $(TRIALS) hosts $(HOSTS_ARGS)
+	@exec $(BUILT)/release/keystone-trials hosts $(HOSTS_ARGS)
 
 players: build ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
 	@tests/clients/setup players

@@ -8,6 +8,7 @@
 #       tools     packages of Python and Node
 #   deploy/setup.sh machete              what looks for unused dependencies (`make test-audit`)
 #   deploy/setup.sh api                  the TypeScript client generator (`make test-openapi`)
+#   deploy/setup.sh kubernetes           Helm, etcd and kube-apiserver from conda-forge (`make test-kubernetes`)
 #   deploy/setup.sh hosts                what `make hosts` builds its network with
 #   deploy/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is
 set -eu
@@ -18,6 +19,7 @@ PATH="$PATH:/usr/sbin:/sbin"
 CARGO_MIN=1.95
 NODE_MIN=24
 MACHETE=0.9.2
+KUBERNETES_PACKAGES="kubernetes-helm=4.2.0 kubernetes-server=1.34.3 etcd=3.4.16"
 KS=.keystone
 POLICY=/usr/sbin/policy-rc.d
 
@@ -156,6 +158,17 @@ install_machete() {
     fi
 }
 
+install_kubernetes() {
+    stamp=$KS/kubernetes/packages.txt
+    [ "$(cat "$stamp" 2>/dev/null)" != "$KUBERNETES_PACKAGES" ] || return 0
+    conda=$(command -v micromamba || command -v conda) || die "install micromamba or conda, to get: $KUBERNETES_PACKAGES"
+    say "$KUBERNETES_PACKAGES, for this folder alone"
+    rm -rf "$KS/kubernetes"
+    # shellcheck disable=SC2086 # a list of names
+    "$conda" create --quiet --yes --prefix "$PWD/$KS/kubernetes" --override-channels --channel conda-forge $KUBERNETES_PACKAGES >/dev/null
+    echo "$KUBERNETES_PACKAGES" >"$stamp"
+}
+
 # pip_install FILE: what a list of versions and hashes says, into one virtual environment of ours. Nothing is built from source, since the tools
 # for that would come without either.
 pip_install() {
@@ -219,6 +232,7 @@ packages) install_packages "$(list missing_required)" "$(list missing_wanted)" ;
 tools) install_tools ;;
 machete) install_machete ;;
 api) PATH="$PWD/$KS/bin:$PATH" npm --prefix tests/api ci --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null ;;
+kubernetes) install_kubernetes ;;
 hosts) install_packages "$(list missing_hosts)" "" ;;
 --check) check ;;
 *) die "there is no part $1: see the head of deploy/setup.sh" ;;

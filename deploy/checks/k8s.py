@@ -14,7 +14,7 @@ DEPLOY = Path(__file__).resolve().parent.parent
 # Kinds of the Prometheus operator, of which kubernetes-validate has no schema.
 FOREIGN = {"ServiceMonitor", "PrometheusRule"}
 WORKLOADS = {"Deployment", "StatefulSet", "Job"}
-ALIVE_OF = {"control-api": ("/healthz", "/readyz?only=secrets,sessions"), "edge-gateway": ("/healthz", "/readyz?only=edge,secrets")}
+ALIVE_OF = {"control-api": ("/healthz", "/readyz?only=secrets,sessions"), "edge-gateway": ("/healthz", "/readyz?only=serving,secrets")}
 
 
 def template(workload):
@@ -95,7 +95,7 @@ def main(file):
                 fault(f"ServiceMonitor/{name}: no service has the port {endpoint['port']}")
     rules = [rule["spec"] for rule in by_kind.get("PrometheusRule", {}).values()]
     if monitors and rules != [yaml.safe_load((DEPLOY / "prometheus/rules.yml").read_text())]:
-        fault("the PrometheusRule is missing or out of date: run deploy/prometheus/generate-rule.sh")
+        fault("the PrometheusRule is missing or out of date: run deploy/helm/generate.sh")
     maps = by_kind.get("ConfigMap", {})
     known_secrets = {s["metadata"]["name"]: s["stringData"] for s in secrets}
     for name, workload in workloads.items():
@@ -154,7 +154,7 @@ def main(file):
         fault("no UDP load balancer for SRT and WebRTC")
     for copy, original in [("Caddyfile", "Caddyfile.option-a"), ("srs.conf", "srs.conf.container")]:
         if (DEPLOY / "k8s/base" / copy).read_bytes() != (DEPLOY / original).read_bytes():
-            fault(f"deploy/k8s/base/{copy} is no copy of deploy/{original}: cp deploy/{original} deploy/k8s/base/{copy}")
+            fault(f"deploy/k8s/base/{copy} is no copy of deploy/{original}: run deploy/helm/generate.sh")
     print("\n".join(faults))
     sys.exit(1 if faults else 0)
 

@@ -1,7 +1,8 @@
 #!/bin/sh
 # Prints the Secrets that the manifests refer to, with new random values: deploy/k8s/make-secrets.sh | kubectl apply -f -
 # Run it once; a second run would sign everybody out and lose the keys sealed under JWT_SECRET. With managed stores set DATABASE_URL and
-# REDIS_URL before; else those of components/in-cluster-stores are meant. NODES is how many SRS pods get a secret (3).
+# REDIS_URL before; else those of components/in-cluster-stores are meant. NODES is how many SRS pods get a secret (3),
+# and NAMESPACE is where they go (keystone).
 set -eu
 nodes=${NODES:-3}
 random() { od -An -N32 -tx1 /dev/urandom | tr -d ' \n'; }
@@ -9,7 +10,7 @@ postgres=$(random)
 redis=$(random)
 : "${DATABASE_URL:=postgres://keystone:$postgres@postgres:5432/keystone?sslmode=disable}"
 secret() {
-    printf -- '---\napiVersion: v1\nkind: Secret\nmetadata: { name: %s, namespace: keystone }\ntype: Opaque\nstringData:\n' "$1"
+    printf -- '---\napiVersion: v1\nkind: Secret\nmetadata: { name: %s, namespace: %s }\ntype: Opaque\nstringData:\n' "$1" "${NAMESPACE:-keystone}"
 }
 entry() { printf "  %s: '%s'\n" "$1" "$(printf %s "$2" | sed "s/'/''/g")"; }
 

@@ -118,6 +118,10 @@ impl Drain {
         requested.into_iter().chain(signalled).min()
     }
 
+    pub(crate) fn is_signalled(&self) -> bool {
+        self.deadlines.lock().signalled.is_some()
+    }
+
     pub(crate) fn is_overdue(&self) -> bool {
         self.deadline_ms().is_none_or(|at| at <= kit::clock::unix_ms())
     }

@@ -102,7 +102,8 @@ fn table(config: &mut ServiceConfig) {
     config.service(node(proto::srs::REGISTER_PATH, "register").route(web::post().to(hooks::register)));
     let versions = resource([proto::srs::VERSIONS_PATH.to_owned(), format!("{}/", proto::srs::VERSIONS_PATH)]);
     let versions = versions.name("versions").route(web::get().to(health::versions));
-    config.service(versions.default_service(to(|| refuse("GET"))));
+    let versions = versions.route(web::post().to(health::versions));
+    config.service(versions.default_service(to(|| refuse("GET, POST"))));
     let track = format!("{}/{{stream}}/{{track}}", subscription::PATH);
     config.service(resource(track).name("subscription").to(peers::subscribe));
     for (path, name) in subscription::previous::ROUTES {

@@ -1,10 +1,30 @@
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: control-api
+spec:
+  minAvailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: control-api }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: control-api
+  labels: { app.kubernetes.io/name: control-api }
+spec:
+  selector: { app.kubernetes.io/name: control-api }
+  ports:
+    - { name: http, port: 8081, targetPort: http }
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: control-api
   labels: { app.kubernetes.io/name: control-api }
 spec:
-  # No `replicas`: every later apply would undo what the autoscaler below has chosen.
+  # No `replicas`, so that an upgrade does not override the autoscaler.
   selector:
     matchLabels: { app.kubernetes.io/name: control-api }
   strategy:
@@ -12,7 +32,9 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: control-api }
-      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8081" }
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "8081"
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
@@ -35,15 +57,15 @@ spec:
           env:
             - { name: CONTROL_LISTEN, value: "0.0.0.0:8081" }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
-            # Edges call each control-api by its own address, and go to the next when one does not answer.
+            # Edges call each control-api at its own address, and fail over to the next.
             - { name: CONTROL_ADVERTISE_URL, value: "http://$(POD_IP):8081" }
-          # Alive asks no dependency: a store that is away must not get every pod restarted.
+          # Liveness checks no dependency, so that an outage of a store restarts no pod.
           livenessProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
             failureThreshold: 3
           readinessProbe:
-            # Not by stores: what goes on without them must stay in the balancers.
+            # The stores are not checked, because most functions work without them.
             httpGet: { path: "/readyz?only=secrets,sessions", port: http }
             periodSeconds: 3
             timeoutSeconds: 3
@@ -53,31 +75,15 @@ spec:
             periodSeconds: 1
             failureThreshold: 60
           lifecycle:
-            # Endpoints are taken out of balancers while the process still answers.
+            # Keeps serving until load balancers have removed the endpoint.
             preStop: { exec: { command: ["sleep", "5"] } }
           resources:
-            requests: { cpu: 250m, memory: 128Mi }
-            limits: { memory: 512Mi }
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 250m
+              memory: 128Mi
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: control-api
-  labels: { app.kubernetes.io/name: control-api }
-spec:
-  selector: { app.kubernetes.io/name: control-api }
-  ports:
-    - { name: http, port: 8081, targetPort: http }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: control-api
-spec:
-  minAvailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: control-api }
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

@@ -1,10 +1,71 @@
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: edge-gateway
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: edge-gateway }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: edge-gateway
+  labels: { app.kubernetes.io/name: edge-gateway }
+spec:
+  selector: { app.kubernetes.io/name: edge-gateway }
+  ports:
+    - { name: http, port: 8082, targetPort: http }
+---
+# SRS sends its hooks to this ClusterIP, which outlives every pod. Pods see it as EDGE_HOOKS_SERVICE_HOST.
+apiVersion: v1
+kind: Service
+metadata:
+  name: edge-hooks
+  labels: { app.kubernetes.io/name: edge-hooks }
+spec:
+  selector: { app.kubernetes.io/name: edge-gateway }
+  # A node's hooks keep their order while its edge lives.
+  sessionAffinity: ClientIP
+  ports:
+    - { name: hooks, port: 8082, targetPort: http }
+---
+# An Ingress carries neither UDP nor RTMP. There are two Services because not every cloud mixes TCP and UDP in one.
+apiVersion: v1
+kind: Service
+metadata:
+  name: edge-media-udp
+  labels: { app.kubernetes.io/name: edge-media }
+spec:
+  type: LoadBalancer
+  # Keeps clients' addresses, and balancers with 5-tuple affinity keep a flow at its edge.
+  externalTrafficPolicy: Local
+  selector: { app.kubernetes.io/name: edge-gateway }
+  ports:
+    - { name: srt, port: 10080, targetPort: srt, protocol: UDP }
+    - { name: rtc, port: 8000, targetPort: rtc, protocol: UDP }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: edge-media-tcp
+  labels: { app.kubernetes.io/name: edge-media }
+spec:
+  type: LoadBalancer
+  externalTrafficPolicy: Local
+  selector: { app.kubernetes.io/name: edge-gateway }
+  ports:
+    - { name: rtmp, port: 1935, targetPort: rtmp }
+    - { name: rtc-tcp, port: 8000, targetPort: rtc-tcp }
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: edge-gateway
   labels: { app.kubernetes.io/name: edge-gateway }
 spec:
-  # No `replicas`: every later apply would undo what the autoscaler below has chosen.
+  # No `replicas`, so that an upgrade does not override the autoscaler.
   selector:
     matchLabels: { app.kubernetes.io/name: edge-gateway }
   strategy:
@@ -12,12 +73,17 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: edge-gateway }
-      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8082" }
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "8082"
     spec:
       automountServiceAccountToken: false
-      # EDGE_DRAIN_DEADLINE_SECONDS, and time to end sessions and hand in the journal.
+      # EDGE_DRAIN_DEADLINE_SECONDS, and time to close sessions and deliver the journal.
       terminationGracePeriodSeconds: 3660
-      securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -47,8 +113,9 @@ spec:
             periodSeconds: 10
             failureThreshold: 3
           readinessProbe:
-            # Not by stores: what goes on without them must stay in the balancers.
-            httpGet: { path: "/readyz?only=edge,secrets", port: http }
+            # The stores are not checked, because most functions work without them.
+            # A terminating pod stays ready, because kube-proxy would otherwise delete its UDP flows.
+            httpGet: { path: "/readyz?only=serving,secrets", port: http }
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2
@@ -59,76 +126,18 @@ spec:
           lifecycle:
             preStop: { exec: { command: ["sleep", "5"] } }
           volumeMounts:
-            # Holds the recording spool, which is lost with the pod. The component recording-spool makes it persistent.
+            # Holds the recording spool, unless that has a persistent volume.
             - { name: tmp, mountPath: /tmp }
           resources:
-            requests: { cpu: 500m, memory: 256Mi }
-            # 1 GiB for the edge, and 512 MiB for each of EDGE_TRANSCODE_CORES.
-            limits: { memory: 2Gi }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 256Mi
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
       volumes:
         - name: tmp
           emptyDir: { sizeLimit: 10Gi }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: edge-gateway
-  labels: { app.kubernetes.io/name: edge-gateway }
-spec:
-  selector: { app.kubernetes.io/name: edge-gateway }
-  ports:
-    - { name: http, port: 8082, targetPort: http }
----
-# Its ClusterIP is where SRS sends hooks: a number that outlives every pod. Pods see it as EDGE_HOOKS_SERVICE_HOST.
-apiVersion: v1
-kind: Service
-metadata:
-  name: edge-hooks
-  labels: { app.kubernetes.io/name: edge-hooks }
-spec:
-  selector: { app.kubernetes.io/name: edge-gateway }
-  # A node's hooks keep their order while its edge lives.
-  sessionAffinity: ClientIP
-  ports:
-    - { name: hooks, port: 8082, targetPort: http }
----
-# An Ingress carries no UDP and no RTMP. Two services, since not every cloud mixes TCP and UDP in one; give both the same reserved address.
-apiVersion: v1
-kind: Service
-metadata:
-  name: edge-media-udp
-  labels: { app.kubernetes.io/name: edge-media }
-spec:
-  type: LoadBalancer
-  # Keeps clients' addresses, and balancers with 5-tuple affinity keep a flow at its edge.
-  externalTrafficPolicy: Local
-  selector: { app.kubernetes.io/name: edge-gateway }
-  ports:
-    - { name: srt, port: 10080, targetPort: srt, protocol: UDP }
-    - { name: rtc, port: 8000, targetPort: rtc, protocol: UDP }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: edge-media-tcp
-  labels: { app.kubernetes.io/name: edge-media }
-spec:
-  type: LoadBalancer
-  externalTrafficPolicy: Local
-  selector: { app.kubernetes.io/name: edge-gateway }
-  ports:
-    - { name: rtmp, port: 1935, targetPort: rtmp }
-    - { name: rtc-tcp, port: 8000, targetPort: rtc-tcp }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: edge-gateway
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: edge-gateway }
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
@@ -138,10 +147,9 @@ spec:
   scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: edge-gateway }
   minReplicas: 2
   maxReplicas: 12
-  # An edge that goes ends the connections of its clients, so they go slowly.
+  # Scaling down disconnects clients, so it is slow.
   behavior:
     scaleDown: { stabilizationWindowSeconds: 1800, policies: [{ type: Pods, value: 1, periodSeconds: 600 }] }
-  # With a Prometheus adapter, also scale on keystone_edge_utilization_ratio, which includes the bandwidth limit.
   metrics:
     - type: Resource
       resource: { name: cpu, target: { type: Utilization, averageUtilization: 60 } }

@@ -1,19 +1,18 @@
-# Everything that is HTTP. Event streams and HTTP-FLV stay open for long, and HLS requests block for seconds:
-# raise your controller's timeouts, as here for ingress-nginx.
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: keystone
   annotations:
-    nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
-    nginx.ingress.kubernetes.io/proxy-buffering: "off"
     nginx.ingress.kubernetes.io/proxy-body-size: 1m
+    nginx.ingress.kubernetes.io/proxy-buffering: "off"
+    nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
 spec:
   tls:
-    - hosts: [keystone.example.com]
+    - hosts: ["keystone.example.com"]
       secretName: keystone-tls
   rules:
-    - host: keystone.example.com
+    - host: "keystone.example.com"
       http:
         paths:
           - path: /

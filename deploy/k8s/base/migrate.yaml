@@ -1,5 +1,5 @@
-# Brings the database to the present schema and makes the cluster's secrets; safe to run again, and beside a running cluster of the version
-# before. A Job cannot be changed: delete this one before the next `apply`, or wait until it goes by itself, 10 min after it was done.
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
+# Migrates the database and creates the cluster's keys. It may run again, and beside the previous version.
 apiVersion: batch/v1
 kind: Job
 metadata:

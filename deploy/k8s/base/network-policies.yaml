@@ -1,4 +1,5 @@
-# Nobody reaches anything but by one of these. SRS's API ends streams for whoever asks, so only edges and control-api come to it.
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
+# SRS's API has no authentication, so only edges and control-api may reach it.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -83,7 +84,7 @@ spec:
         - { port: srt, protocol: UDP }
     - from: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } } }]
       ports: [{ port: metrics }]
-  # It calls nobody but the edges, with its hooks; what it sends to clients are answers.
+  # SRS opens connections only for its hooks.
   egress:
     - to: [{ podSelector: { matchLabels: { app.kubernetes.io/name: edge-gateway } } }]
       ports: [{ port: 8082 }]

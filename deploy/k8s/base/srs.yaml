@@ -1,4 +1,28 @@
-# Media nodes. The name of a pod is its id in Keystone and stays when the pod moves; its address is the pod's, told by its heartbeats.
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: srs
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: srs }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: srs
+  labels: { app.kubernetes.io/name: srs }
+spec:
+  clusterIP: None
+  # A node is found by its heartbeats also before it is ready.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: srs }
+  ports:
+    - { name: api, port: 1985, targetPort: api }
+    - { name: metrics, port: 9972, targetPort: metrics }
+---
+# Media nodes. A pod's name is its node ID, and its heartbeats carry its current address.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -31,7 +55,7 @@ spec:
       containers:
         - name: srs
           image: ossrs/srs:v5.0-r3
-          # Its secret is a file that holds this pod's and no other's; SRS takes addresses of hooks from variables.
+          # Each pod mounts only its own secret. SRS reads the hook URLs from variables.
           command: ["/bin/bash", "-c"]
           args:
             - |
@@ -63,12 +87,12 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
-          # Whether it takes streams is control-api's judgement, by heartbeats and probes; this only says that the process listens.
+          # This only checks that the process listens. control-api decides whether it gets streams.
           readinessProbe:
             tcpSocket: { port: rtmp }
             periodSeconds: 5
           lifecycle:
-            # Waits while somebody publishes here. After a drain nobody does, and it returns at once.
+            # Waits for the node's publishers. After a drain there are none.
             preStop:
               exec:
                 command:
@@ -87,8 +111,11 @@ spec:
             - { name: html, mountPath: /usr/local/srs/objs/nginx/html }
             - { name: tmp, mountPath: /tmp }
           resources:
-            requests: { cpu: "1", memory: 512Mi }
-            limits: { memory: 2Gi }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 512Mi
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
       volumes:
         - name: config
@@ -100,26 +127,3 @@ spec:
           emptyDir: { medium: Memory, sizeLimit: 1Gi }
         - name: tmp
           emptyDir: { sizeLimit: 16Mi }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: srs
-  labels: { app.kubernetes.io/name: srs }
-spec:
-  clusterIP: None
-  # A node is found by its heartbeats also before it is ready.
-  publishNotReadyAddresses: true
-  selector: { app.kubernetes.io/name: srs }
-  ports:
-    - { name: api, port: 1985, targetPort: api }
-    - { name: metrics, port: 9972, targetPort: metrics }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: srs
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: srs }

@@ -1,4 +1,34 @@
-# The page, and Caddy, which knows what goes where (the same Caddyfile as option A): the Ingress needs no rewriting of its own.
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: caddy
+spec:
+  minAvailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: caddy }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: web
+  labels: { app.kubernetes.io/name: web }
+spec:
+  selector: { app.kubernetes.io/name: web }
+  ports:
+    - { name: http, port: 80, targetPort: http }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: caddy
+  labels: { app.kubernetes.io/name: caddy }
+spec:
+  selector: { app.kubernetes.io/name: caddy }
+  ports:
+    - { name: http, port: 80, targetPort: http }
+---
+# The web UI, and Caddy, which routes all HTTP, so that the Ingress needs no rewrite rules.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -34,16 +64,6 @@ spec:
       volumes:
         - name: tmp
           emptyDir: { sizeLimit: 64Mi }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: web
-  labels: { app.kubernetes.io/name: web }
-spec:
-  selector: { app.kubernetes.io/name: web }
-  ports:
-    - { name: http, port: 80, targetPort: http }
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -88,9 +108,12 @@ spec:
             - { name: config, mountPath: /etc/caddy }
             - { name: tmp, mountPath: /tmp }
           resources:
-            requests: { cpu: 100m, memory: 64Mi }
-            limits: { memory: 512Mi }
-          # The program in the image does not start without the one it keeps.
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 100m
+              memory: 64Mi
+          # Caddy's binary has this file capability, and does not start without it.
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -100,22 +123,3 @@ spec:
           configMap: { name: caddy }
         - name: tmp
           emptyDir: { sizeLimit: 16Mi }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: caddy
-  labels: { app.kubernetes.io/name: caddy }
-spec:
-  selector: { app.kubernetes.io/name: caddy }
-  ports:
-    - { name: http, port: 80, targetPort: http }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: caddy
-spec:
-  minAvailable: 1
-  selector:
-    matchLabels: { app.kubernetes.io/name: caddy }

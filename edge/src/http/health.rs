@@ -13,6 +13,8 @@ use std::time::Duration;
 
 const VERSIONS_TIMEOUT: Duration = Duration::from_secs(1);
 
+const CUT_OFF: &str = "cannot reach Redis, while another edge can";
+
 /// An entry of `/readyz`.
 #[derive(Debug, serde::Serialize)]
 struct Dependency {
@@ -101,7 +103,7 @@ fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
     let none = "none: neither control-api enrolled one nor SRS_UPSTREAM names one";
     vec![
         if peers.is_cut_off() {
-            entry("edge", false, "", "cannot reach Redis, while another edge can")
+            entry("edge", false, "", CUT_OFF)
         } else {
             entry("edge", !drain.started.is_cancelled(), "takes sessions", "is about to end")
         },
@@ -109,5 +111,11 @@ fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
         entry("secrets", replica.secrets().is_some(), "known", "neither EDGE_SECRET nor Redis gave them yet"),
         entry("control-api", controls > 0, &known, &known),
         entry("nodes", up > 0, &answer, if all > 0 { &answer } else { none }),
+        // Like `edge`, but ready after SIGTERM. Kubernetes sends a terminating pod no new flows, and deletes its UDP flows if it is not ready.
+        if peers.is_cut_off() {
+            entry("serving", false, "", CUT_OFF)
+        } else {
+            entry("serving", !drain.started.is_cancelled() || drain.is_signalled(), "serves its sessions", "is drained")
+        },
     ]
 }

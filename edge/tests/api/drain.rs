@@ -52,6 +52,8 @@ async fn an_edge_that_shuts_down_serves_its_sessions_and_takes_no_new_ones() {
     let term = Command::new("kill").args(["-TERM", &process.0.id().to_string()]).status().unwrap();
     assert!(term.success());
     until("it is not ready", || async { ready().await == 503 }).await;
+    let kubernetes = world.request(Method::GET, &at("/readyz?only=serving,secrets")).send().await.unwrap();
+    assert_eq!(kubernetes.status(), 200, "a draining pod keeps its UDP flows");
     let refusal = post().await.unwrap();
     assert_eq!((header(&refusal, "retry-after").as_str(), header(&refusal, "connection").as_str()), ("1", "close"));
     refused(refusal, 503, "edge-leaving").await;

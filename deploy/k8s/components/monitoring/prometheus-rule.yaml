@@ -1,9 +1,10 @@
-# Generated from deploy/prometheus/rules.yml by deploy/prometheus/generate-rule.sh. Do not edit.
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: keystone
-  labels: { app.kubernetes.io/name: keystone }
+  labels:
+    app.kubernetes.io/name: keystone
 spec:
   groups:
     - name: keystone-parts

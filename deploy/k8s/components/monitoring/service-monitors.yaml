@@ -1,8 +1,10 @@
+# Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: control-api
-  labels: { app.kubernetes.io/name: control-api }
+  labels:
+    app.kubernetes.io/name: control-api
 spec:
   selector: { matchLabels: { app.kubernetes.io/name: control-api } }
   endpoints:
@@ -12,7 +14,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: edge-gateway
-  labels: { app.kubernetes.io/name: edge-gateway }
+  labels:
+    app.kubernetes.io/name: edge-gateway
 spec:
   selector: { matchLabels: { app.kubernetes.io/name: edge-gateway } }
   endpoints:
@@ -22,7 +25,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: srs
-  labels: { app.kubernetes.io/name: srs }
+  labels:
+    app.kubernetes.io/name: srs
 spec:
   selector: { matchLabels: { app.kubernetes.io/name: srs } }
   endpoints:

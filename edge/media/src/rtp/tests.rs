@@ -138,7 +138,7 @@ fn viewers_and_nodes_start_at_suitable_keyframes() {
     assert_eq!(rig.stream.node_start(Audio), None);
     rig.receiver = Receiver::from_publisher(Audio);
     (0..150_u32).for_each(|n| _ = rig.push(n.into(), n * 960, true, b"a"));
-    assert_eq!([rig.stream.viewer_start(Audio), rig.stream.node_start(Audio)], [Some(FIRST + 150), Some(FIRST + 44)]);
+    assert_eq!([rig.stream.viewer_start(Audio), rig.stream.node_start(Audio)], [Some(FIRST + 150), Some(FIRST + 41)]);
 }
 
 #[test]

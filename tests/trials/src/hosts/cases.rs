@@ -18,8 +18,6 @@ const fn expected(check: &'static str, reason: &'static str) -> ExpectedFailure 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
     expected("a distant edge fetches a stream once", "times its bitrate"),
     expected("HTTP-FLV at a distant edge survives 1% loss", "of the frames arrive"),
-    expected("the watch page soon falls back to HLS", "later than by WebRTC"),
-    expected("the watch page is smooth at 150 ms with 1% loss", "of the frames are shown"),
     expected("the watch page is smooth at 150 ms with bursts", "of the frames are shown"),
 ];
 

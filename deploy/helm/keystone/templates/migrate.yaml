@@ -1,0 +1,29 @@
+# Migrates the database and creates the cluster's keys. It may run again, and beside the previous version.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: keystone-migrate{{ if not .Values.kustomize }}-{{ .Release.Revision }}{{ end }}
+  labels: { app.kubernetes.io/name: migrate }
+spec:
+  backoffLimit: 6
+  ttlSecondsAfterFinished: 600
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: migrate }
+    spec:
+      restartPolicy: OnFailure
+      automountServiceAccountToken: false
+      {{- include "keystone.scheduling" (list . .Values.control) }}
+      securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
+      containers:
+        - name: migrate
+          image: {{ include "keystone.image" (list . .Values.images.app) }}
+          command: ["control-api", "migrate"]
+          envFrom:
+            - configMapRef: { name: keystone }
+            - secretRef: { name: {{ .Values.secrets.control }} }
+            - secretRef: { name: {{ .Values.secrets.redis }} }
+          resources:
+            requests: { cpu: 100m, memory: 64Mi }
+            limits: { memory: 256Mi }
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }

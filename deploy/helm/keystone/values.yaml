@@ -1,0 +1,131 @@
+# Object names are fixed, so install one release per namespace. PostgreSQL and Redis are not included.
+
+# The host name of the web UI, the API, WHIP, WHEP and HLS. Required.
+host: ""
+
+media:
+  # The public IP address of the two media load balancers. WebRTC clients send their media there. Required.
+  address: ""
+  # The host name in RTMP and SRT URLs. The default is the address.
+  host: ""
+  # For the Services edge-media-udp and edge-media-tcp. Most clouds assign a reserved address by annotation.
+  annotations: {}
+  # Sets spec.loadBalancerIP to the address, for clouds that use this field instead.
+  requestAddress: false
+
+images:
+  # Without a tag or digest, the first two get the chart's version.
+  app: keystone-app
+  web: keystone-web
+  srs: ossrs/srs:v5.0-r3
+  caddy: caddy:2-alpine
+  pullSecrets: []
+
+# Names of existing Secrets. deploy/k8s/make-secrets.sh creates the first three.
+secrets:
+  control: keystone-control
+  redis: keystone-redis
+  nodes: keystone-nodes
+  # Optional: the credentials for RECORDINGS_URL, and EDGE_SRT_PASSPHRASE.
+  recordings: keystone-recordings
+  srt: keystone-srt
+
+# Any setting of docs/config.md that is not a secret. These take precedence over those derived from host and media.
+settings:
+  LOG_FORMAT: json
+  PUBLIC_API_PATH: /api
+  # The default would be half of the Kubernetes node's cores. Raise edge.resources.limits.memory with it.
+  EDGE_TRANSCODE_CORES: 2
+  # Longer than a load balancer takes to notice that a pod is terminating.
+  EDGE_DRAIN_SECONDS: 20
+  # How long a replaced pod waits for its sessions to end. The pod's grace period is 60 s longer.
+  EDGE_DRAIN_DEADLINE_SECONDS: 3600
+  # If pods have public addresses, add their network to both, and to NODES_CIDR and EDGE_HOOKS_FROM.
+  TRUSTED_PROXIES: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
+  CADDY_TRUSTED_PROXIES: private_ranges
+  # RECORDINGS_URL: s3://bucket/path
+  # Without a CPU limit on the pod, the default is 85% of the whole Kubernetes node.
+  # EDGE_CPU_LIMIT: 2cores
+  # Set quotas unless REGISTRATION is closed.
+  # QUOTA_STORAGE_GB: 20
+  # QUOTA_LIVE_STREAMS: 3
+  # QUOTA_INGEST_KBPS: 20000
+  # QUOTA_RESTREAMS: 5
+  # QUOTA_TRANSCODED_STREAMS: 1
+
+ingress:
+  enabled: true
+  className: ""
+  tlsSecret: keystone-tls
+  # Event streams and HTTP-FLV stay open, and HLS requests block, so the controller needs long timeouts and no buffering.
+  annotations:
+    nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
+    nginx.ingress.kubernetes.io/proxy-buffering: "off"
+    nginx.ingress.kubernetes.io/proxy-body-size: 1m
+
+# Pods of control-api and of the edges are spread over these.
+topologyKeys: [kubernetes.io/hostname]
+
+control:
+  minReplicas: 2
+  maxReplicas: 6
+  resources:
+    requests: { cpu: 250m, memory: 128Mi }
+    limits: { memory: 512Mi }
+  nodeSelector: {}
+  tolerations: []
+
+edge:
+  minReplicas: 2
+  maxReplicas: 12
+  # Also scales on keystone_edge_utilization_ratio, which includes bandwidth. Needs a custom metrics API, such as prometheus-adapter.
+  scaleOnUtilization: false
+  resources:
+    requests: { cpu: 500m, memory: 256Mi }
+    # 1 GiB for the edge, and 512 MiB for each of EDGE_TRANSCODE_CORES.
+    limits: { memory: 2Gi }
+  nodeSelector: {}
+  tolerations: []
+  # Keeps recorded segments that await upload when a pod is replaced. All edges share the volume: it needs ReadWriteMany and file locks.
+  spool:
+    enabled: false
+    storageClassName: ""
+    size: 50Gi
+
+srs:
+  # The Secret secrets.nodes needs an entry for each.
+  replicas: 3
+  # Replaces the shipped srs.conf, for example with --set-file during an upgrade.
+  config: ""
+  resources:
+    requests: { cpu: "1", memory: 512Mi }
+    limits: { memory: 2Gi }
+  nodeSelector: {}
+  tolerations: []
+
+web:
+  replicas: 2
+  nodeSelector: {}
+  tolerations: []
+
+caddy:
+  replicas: 2
+  resources:
+    requests: { cpu: 100m, memory: 64Mi }
+    limits: { memory: 512Mi }
+  nodeSelector: {}
+  tolerations: []
+
+networkPolicies:
+  enabled: true
+
+monitoring:
+  # ServiceMonitors and alert rules for the Prometheus operator, and dashboards for Grafana's sidecar.
+  enabled: false
+  # The labels by which your Prometheus selects monitors and rules.
+  labels: {}
+  # The network policies let this namespace read metrics.
+  namespace: monitoring
+
+# Only for generating deploy/k8s/base, where Kustomize restarts pods and overlays set the public URLs.
+kustomize: false
