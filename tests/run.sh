@@ -48,7 +48,7 @@ stage_install() { tests/install.sh; }
 stage_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && deploy/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
 stage_stores() { python3 tests/stores/managed.py; }
 stage_sim() { make -s sim SEEDS=10000; }
-stage_kubernetes() { deploy/setup.sh kubernetes && .keystone/venv/bin/python -B tests/kubernetes.py; }
+stage_kubernetes() { deploy/setup.sh kubernetes && .keystone/venv/bin/python -B tests/test_kubernetes.py; }
 stage_docs() { deploy/docs.sh; }
 stage_audit() {
     # cargo-deny reads the crates of all platforms, and a build fetches only this one's.
