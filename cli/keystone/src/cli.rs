@@ -309,6 +309,8 @@ mod tests {
             names,
             [
                 "up",
+                "backup",
+                "restore",
                 "login",
                 "logout",
                 "status",
