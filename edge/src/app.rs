@@ -238,7 +238,7 @@ impl Background {
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
         let ((drain, tasks), load) = (Default::default(), Load::new(config.limits));
-        let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone())?);
+        let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone(), control.clone())?);
         let lossy = Default::default();
         let cluster =
             Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, lossy, tasks });

@@ -1,6 +1,6 @@
 //! The other edges: which exist, whether they are reachable, and requests to them.
 
-use crate::cluster::{replica::Replica, srs};
+use crate::cluster::{control::Control, replica::Replica, srs};
 use data_encoding::BASE64URL_NOPAD;
 use futures_util::future::join_all;
 use kit::kv::{Cmd, Kv, KvError};
@@ -15,7 +15,10 @@ use proto::{
 use reqwest::RequestBuilder;
 use std::{
     collections::BTreeMap,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 use tokio::time::sleep;
@@ -30,7 +33,7 @@ const UNLISTED_TIMEOUT: Duration = Duration::from_secs(5);
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// So many probes in a row must fail.
 const UNREACHABLE_PROBES: u32 = 5;
-/// So many probes in a row must find a peer connected to Redis while this edge is not. By then the peer would have noticed a shared outage.
+/// So many probes in a row must find a peer that reaches what this edge has lost. By then the peer would have noticed a shared outage.
 const CUT_OFF_PROBES: u32 = 2;
 const TICKET_SECONDS: u64 = 60;
 
@@ -44,7 +47,7 @@ pub(crate) struct Peer {
     pub(crate) transcoding_jobs: Arc<[TranscodingJob]>,
     listed_at: Instant,
     failed_probes: u32,
-    /// Consecutive probes that found it connected to Redis while this edge was not.
+    /// Consecutive probes that found it connected to Redis or control-api while this edge was not.
     connected_probes: u32,
 }
 
@@ -63,13 +66,17 @@ pub(crate) struct Peers {
     edge: EdgeId,
     kv: Kv,
     replica: Replica,
+    control: Control,
+    /// As of the latest round of probes.
+    is_control_lost: AtomicBool,
     http: reqwest::Client,
     known: RwLock<BTreeMap<EdgeId, Peer>>,
 }
 
 impl Peers {
-    pub(crate) fn new(edge: EdgeId, kv: Kv, replica: Replica) -> reqwest::Result<Self> {
-        Ok(Self { edge, kv, replica, http: srs::http_client()?, known: RwLock::default() })
+    pub(crate) fn new(edge: EdgeId, kv: Kv, replica: Replica, control: Control) -> reqwest::Result<Self> {
+        let (is_control_lost, known) = Default::default();
+        Ok(Self { edge, kv, replica, control, is_control_lost, http: srs::http_client()?, known })
     }
 
     pub(crate) fn filter(&self, wanted: impl Fn(&Peer) -> bool) -> Vec<Peer> {
@@ -86,10 +93,19 @@ impl Peers {
         at.edge.as_ref().is_some_and(|edge| self.known.read().get(edge).is_some_and(|peer| !peer.is_unreachable()))
     }
 
-    /// Whether this edge has lost Redis while another one has not, and so serves new clients worse.
+    pub(crate) fn is_control_lost(&self) -> bool {
+        self.is_control_lost.load(Ordering::Relaxed)
+    }
+
+    /// The dependency that this edge cannot reach, as `/readyz` names it.
+    fn lost_dependency(&self) -> Option<&'static str> {
+        if self.kv.connected() { self.is_control_lost().then_some("control-api") } else { Some("redis") }
+    }
+
+    /// Whether this edge has lost Redis or control-api while another one has not, and so serves new clients and the nodes' hooks worse.
     pub(crate) fn is_cut_off(&self) -> bool {
         let is_better = |peer: &Peer| !peer.draining && peer.connected_probes >= CUT_OFF_PROBES;
-        !self.kv.connected() && self.known.read().values().any(is_better)
+        self.lost_dependency().is_some() && self.known.read().values().any(is_better)
     }
 
     /// A request with a ticket for its path.
@@ -122,7 +138,8 @@ impl Peers {
         let (mut known, listed_at) = (self.known.write(), Instant::now());
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
         for EdgeInfo { id, url, version, state, transcoding, transcoding_jobs, .. } in listed {
-            let (failed_probes, connected_probes) = (known.get(&id).map_or(0, |peer| peer.failed_probes), 0);
+            let (failed_probes, connected_probes) =
+                known.get(&id).map_or((0, 0), |peer| (peer.failed_probes, peer.connected_probes));
             let (draining, transcoding_jobs) = (state == EdgeState::Draining, transcoding_jobs.into());
             known.insert(
                 id.clone(),
@@ -161,8 +178,11 @@ impl Peers {
         };
         let probe = async {
             loop {
-                let peers = self.filter(|_| true);
-                tokio::join!(sleep(PROBE_INTERVAL), join_all(peers.iter().map(|peer| self.probe(peer))));
+                let round = async {
+                    self.is_control_lost.store(self.control.is_unreachable().await, Ordering::Relaxed);
+                    join_all(self.filter(|_| true).iter().map(|peer| self.probe(peer))).await
+                };
+                tokio::join!(sleep(PROBE_INTERVAL), round);
             }
         };
         tokio::select! {
@@ -173,10 +193,11 @@ impl Peers {
     }
 
     async fn probe(&self, peer: &Peer) {
-        let was_connected = self.kv.connected();
-        let response = self.get_public(peer, "/readyz?only=edge,redis").timeout(PROBE_INTERVAL).send().await;
+        let lost = self.lost_dependency();
+        let path = format!("/readyz?only=edge,{}", lost.unwrap_or("redis"));
+        let response = self.get_public(peer, &path).timeout(PROBE_INTERVAL).send().await;
         let status = response.ok().filter(|response| is_from(response, peer)).map(|response| response.status());
-        let is_better = !was_connected && status.is_some_and(|status| status.is_success());
+        let is_better = lost.is_some() && status.is_some_and(|status| status.is_success());
         let mut known = self.known.write();
         let Some(peer) = known.get_mut(&peer.id) else { return };
         peer.connected_probes = if is_better { peer.connected_probes.saturating_add(1) } else { 0 };

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 const VERSIONS_TIMEOUT: Duration = Duration::from_secs(1);
 
-const CUT_OFF: &str = "cannot reach Redis, while another edge can";
+const CUT_OFF: &str = "cannot reach Redis or control-api, while another edge can";
 
 /// An entry of `/readyz`.
 #[derive(Debug, serde::Serialize)]
@@ -109,7 +109,7 @@ fn readiness(Services { config, cluster, .. }: &Services) -> Vec<Dependency> {
         },
         entry("redis", kv.connected(), "connected", "not connected"),
         entry("secrets", replica.secrets().is_some(), "known", "neither EDGE_SECRET nor Redis gave them yet"),
-        entry("control-api", controls > 0, &known, &known),
+        entry("control-api", controls > 0 && !peers.is_control_lost(), &known, &format!("{known}, none reachable")),
         entry("nodes", up > 0, &answer, if all > 0 { &answer } else { none }),
         // Like `edge`, but ready after SIGTERM. Kubernetes sends a terminating pod no new flows, and deletes its UDP flows if it is not ready.
         if peers.is_cut_off() {
