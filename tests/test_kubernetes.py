@@ -180,6 +180,7 @@ class Chart(unittest.TestCase):
             ({"media": {"address": ""}}, "set media.address"),
             ({"media": {"address": "media.example.com"}}, "/media/address"),
             ({"edge": {"replicas": 3}}, "replicas"),
+            ({"control": {"resources": {"limit": {}}}}, "limit"),
             ({"ingres": {}}, "ingres"),
             ({"settings": {"JWT_SECRET": "x"}}, "JWT_SECRET"),
             ({"settings": {"EDGE_DRAIN_DEADLINE_SECONDS": "1h"}}, "EDGE_DRAIN_DEADLINE_SECONDS"),

@@ -8,7 +8,7 @@ pub use restore::restore;
 
 use crate::cli::Backup;
 use anyhow::{Context as _, bail, ensure};
-use archive::{FOLDERS, Manifest, Writer};
+use archive::{FOLDERS, INTERRUPTED, Manifest, Writer};
 use database::Database;
 use kit::env::read_secret_files;
 use local::{
@@ -20,6 +20,7 @@ use local::{
     say,
     secrets::{FILE as SECRETS_FILE, Secrets},
     services::DOCTOR_FILE,
+    up::cancel_on_signal,
 };
 use std::{collections::BTreeMap, io::ErrorKind, path::Path, process::ExitCode};
 
@@ -42,6 +43,8 @@ pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
     };
     let secrets = Secrets::read(&root)?.context("the secrets have disappeared")?;
     let manifest = manifest(&root, &secrets, &last_settings(&root)?, args.recordings)?;
+    // A signal must not leave a partial file with secrets behind.
+    let cancel = cancel_on_signal()?;
     let mut writer = Writer::create(&args.file, &manifest)?;
     let database = match &stopped {
         Some(data) => Database::start_existing(data, &secrets, &config).await?,
@@ -52,8 +55,9 @@ pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
     dumped?;
     // After the database, so that the backup has the files of every recording that it lists.
     for folder in FOLDERS.into_iter().filter(|_| args.recordings) {
-        writer.add_folder(&root, Path::new(folder))?;
+        writer.add_folder(&root, Path::new(folder), &|| cancel.is_cancelled())?;
     }
+    ensure!(!cancel.is_cancelled(), INTERRUPTED);
     let megabytes = writer.finish()? as f64 / 1e6;
     say::out(&format!(
         "Saved {} of {} to {} ({megabytes:.1} MB).",

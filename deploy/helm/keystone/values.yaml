@@ -33,6 +33,7 @@ secrets:
 # Any setting of docs/config.md that is not a secret. These take precedence over those derived from host and media.
 settings:
   LOG_FORMAT: json
+  # Must match the chart's Caddyfile.
   PUBLIC_API_PATH: /api
   # The default would be half of the Kubernetes node's cores. Raise edge.resources.limits.memory with it.
   EDGE_TRANSCODE_CORES: 2

@@ -18,6 +18,7 @@ const FORMAT: u64 = 1;
 const MANIFEST: &str = "manifest.json";
 const MANIFEST_BYTES_MAX: u64 = 1024 * 1024;
 const DATABASE: &str = "database.dump";
+pub(super) const INTERRUPTED: &str = "interrupted; no backup was saved";
 /// The spool is first: a segment that is uploaded during the backup is then in at least one of them.
 pub(super) const FOLDERS: [&str; 2] = ["recordings-waiting", "recordings"];
 
@@ -49,6 +50,8 @@ pub(super) struct Writer {
 
 impl Writer {
     pub(super) fn create(path: &Path, manifest: &Manifest) -> anyhow::Result<Self> {
+        let is_folder = path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/");
+        ensure!(!is_folder, "{} is a folder: name a file, such as keystone.zip", path.display());
         ensure!(!path.exists(), "{} already exists: choose another file name", path.display());
         let path = std::path::absolute(path)?;
         let folder = path.parent().unwrap_or(&path);
@@ -71,15 +74,27 @@ impl Writer {
     }
 
     /// Adds the files below `root/folder`, except those that a running cluster deletes meanwhile.
-    pub(super) fn add_folder(&mut self, root: &Path, folder: &Path) -> anyhow::Result<()> {
+    pub(super) fn add_folder(
+        &mut self,
+        root: &Path,
+        folder: &Path,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> anyhow::Result<()> {
+        let destination = self.path.parent().map(Path::canonicalize).transpose()?;
+        ensure!(
+            destination != root.join(folder).canonicalize().ok(),
+            "the backup would contain itself: save it outside {}",
+            root.join(folder).display()
+        );
         let cannot_copy = |path: &Path| format!("cannot copy {}", root.join(path).display());
         for entry in
             existing(fs::read_dir(root.join(folder))).with_context(|| cannot_copy(folder))?.into_iter().flatten()
         {
             let entry = entry.with_context(|| cannot_copy(folder))?;
             let name = folder.join(entry.file_name());
+            ensure!(!is_cancelled(), INTERRUPTED);
             if entry.path().is_dir() {
-                self.add_folder(root, &name)?;
+                self.add_folder(root, &name, is_cancelled)?;
             } else if let Some(mut file) = existing(File::open(entry.path())).with_context(|| cannot_copy(&name))? {
                 io::copy(&mut file, self.entry(&name.to_string_lossy())?).with_context(|| cannot_copy(&name))?;
             }
@@ -111,6 +126,7 @@ pub(super) struct Reader {
 
 impl Reader {
     pub(super) fn open(path: &Path) -> anyhow::Result<Self> {
+        ensure!(!path.is_dir(), "{} is a folder, not a backup", path.display());
         let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
         Self::verify(file).with_context(|| format!("{} is not a usable backup", path.display()))
     }
@@ -163,7 +179,7 @@ fn is_in_folders(name: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn backup(folder: &Path, file: &str) -> Vec<u8> {
+    fn writer(path: &Path) -> Writer {
         let manifest = Manifest {
             version: "1.0.0".to_owned(),
             created_at: OffsetDateTime::UNIX_EPOCH,
@@ -172,8 +188,12 @@ mod tests {
             admin_password: None,
             node_secrets: BTreeMap::new(),
         };
+        Writer::create(path, &manifest).unwrap()
+    }
+
+    fn backup(folder: &Path, file: &str) -> Vec<u8> {
         let path = folder.join("written.zip");
-        let mut writer = Writer::create(&path, &manifest).unwrap();
+        let mut writer = writer(&path);
         writer.database().unwrap().write_all(b"ROWS").unwrap();
         writer.entry(file).unwrap().write_all(b"FRAMES").unwrap();
         writer.finish().unwrap();
@@ -199,6 +219,18 @@ mod tests {
             changed[whole.windows(text.len()).position(|window| window == text).unwrap()] ^= 1;
             assert!(format!("{:#}", open(folder.path(), &changed).err().unwrap()).contains("damaged"));
         }
+    }
+
+    #[test]
+    fn backup_inside_its_source_or_interrupted_leaves_no_file() {
+        let root = tempfile::tempdir().unwrap();
+        let (root, folder) = (root.path(), Path::new("recordings"));
+        fs::create_dir_all(root.join("recordings/a")).unwrap();
+        let error = writer(&root.join("recordings/a/in.zip")).add_folder(root, folder, &|| false).unwrap_err();
+        assert!(error.to_string().contains("contain itself"), "{error}");
+        let error = writer(&root.join("out.zip")).add_folder(root, folder, &|| true).unwrap_err();
+        assert_eq!(error.to_string(), INTERRUPTED);
+        assert_eq!(["", "recordings/a"].map(|name| fs::read_dir(root.join(name)).unwrap().count()), [1, 0]);
     }
 
     #[test]

@@ -34,6 +34,7 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
     say::out(&format!(
         "The backup is intact. It has {contents} of {date} {hour:02}:{minute:02} UTC, from Keystone {version}."
     ));
+    ensure!(!args.data.is_file(), "{} is a file, not a data directory", args.data.display());
     let data = DataDir::open(&args.data)?;
     let own = Secrets::load(&data, std::iter::empty())?;
     let (root, stores) = (data.root(), data.stores(&own.cluster)?);
@@ -56,7 +57,7 @@ pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> 
     // From here on, signals are ignored.
     cancel_on_signal()?;
     swap(&replaced, &previous)?;
-    say::out(&format!("Restored into {0}. Start it with: keystone up --data {0}", root.display()));
+    say::out(&format!("Restored into {}. Start `keystone up` with the same --data.", root.display()));
     for kept in parents.iter().map(|parent| parent.join(&previous)) {
         if is_occupied {
             say::out(&format!("The replaced data is in {}. Delete it when you no longer need it.", kept.display()));
