@@ -2,6 +2,7 @@
 
 mod cdn;
 mod failover;
+mod front;
 mod latency;
 mod packaging;
 mod requests;
@@ -41,6 +42,8 @@ pub enum Part {
     EdgeLoss,
     /// Requests per CPU second, beside nginx.
     Requests,
+    /// CPU per part with TLS, through the shipped nginx configuration and through Caddy; and the edges that a stream reaches.
+    Front,
     /// Requests that reach the edge from 1,000 viewers behind nginx.
     Cdn,
     /// CPU and memory of unwatched streams, beside MediaMTX.
@@ -52,6 +55,7 @@ pub async fn run(part: Part) -> anyhow::Result<Report> {
         Part::Latency => Box::pin(latency::run()).await,
         Part::EdgeLoss => Box::pin(failover::edge_loss()).await,
         Part::Requests => Box::pin(requests::run()).await,
+        Part::Front => Box::pin(front::run()).await,
         Part::Cdn => Box::pin(cdn::run()).await,
         Part::Packaging => Box::pin(packaging::run()).await,
     }

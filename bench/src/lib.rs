@@ -18,6 +18,7 @@ mod random;
 pub mod replace;
 pub mod report;
 mod serve;
+pub mod sessions;
 pub mod soak;
 mod srs;
 pub mod srt;

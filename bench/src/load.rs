@@ -50,22 +50,23 @@ pub(crate) enum Until {
 }
 
 /// Where to, over how many connections, and what counts as an answer.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Target {
+#[derive(Clone, Copy)]
+pub(crate) struct Target<'a> {
     pub(crate) to: SocketAddr,
+    pub(crate) tls: Option<&'a tokio_rustls::TlsConnector>,
     pub(crate) connections: usize,
     pub(crate) wanted: Wanted,
 }
 
 /// Sends the next request on each connection as soon as the last was answered. Requests are numbered from `first`.
-pub(crate) async fn closed(target: Target, until: Until, first: u64, source: &Source) -> Run {
+pub(crate) async fn closed(target: Target<'_>, until: Until, first: u64, source: &Source) -> Run {
     let next = Arc::new(AtomicU64::new(first));
     let began = Instant::now();
     let mut workers = JoinSet::new();
     for _ in 0..target.connections {
         let (next, source) = (Arc::clone(&next), Arc::clone(source));
+        let (mut conn, wanted) = (Conn::with_tls(target.to, target.tls.cloned()), target.wanted);
         workers.spawn(async move {
-            let mut conn = Conn::new(target.to);
             let mut run = Run::default();
             loop {
                 let number = next.fetch_add(1, Ordering::Relaxed);
@@ -77,7 +78,7 @@ pub(crate) async fn closed(target: Target, until: Until, first: u64, source: &So
                     return run;
                 }
                 let request = source(number);
-                one(&mut conn, &request, target.wanted, &mut run).await;
+                one(&mut conn, &request, wanted, &mut run).await;
             }
         });
     }

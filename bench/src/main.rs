@@ -1,6 +1,6 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{backup, fanout, hls, replace, report::Report, soak, srt, startup, transcode};
+use bench::{backup, fanout, hls, replace, report::Report, sessions, soak, srt, startup, transcode};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
@@ -32,6 +32,9 @@ struct Cli {
     /// The publishers of `srt`.
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=50))]
     publishers: u16,
+    /// The last step of `sessions`, which starts at 10,000.
+    #[arg(long, value_name = "N", default_value_t = 100_000)]
+    sessions: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -52,6 +55,8 @@ enum What {
     Transcode,
     /// WHEP beside SRS and MediaMTX, at ten times the load, and at twice an edge's limit.
     Fanout,
+    /// What simulated sessions cost control-api, Redis and PostgreSQL.
+    Sessions,
     /// Mixed protocols with reconnecting encoders and viewer churn, and what is left afterwards.
     Soak,
     /// Everything but `soak`.
@@ -116,6 +121,9 @@ async fn main() -> anyhow::Result<ExitCode> {
         for part in cli.parts()? {
             tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
         }
+    }
+    if wants(What::Sessions) {
+        tell_part("Sessions", Box::pin(sessions::run(cli.sessions)).await)?;
     }
     if cli.what == What::Soak {
         tell_part("Soak", Box::pin(soak::run(cli.minutes.unwrap_or(60))).await)?;

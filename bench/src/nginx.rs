@@ -31,14 +31,31 @@ pub(crate) fn start_cache(port: u16, origin: SocketAddr, workers: usize, dir: &P
     )
 }
 
-/// Starts nginx in front of `edge` with the cache configuration that the repository `root` ships.
-pub(crate) fn start_cdn(listen: SocketAddr, edge: SocketAddr, root: &Path, dir: &Path) -> anyhow::Result<Process> {
+/// Starts nginx in front of `edges` with the configuration that the repository `root` ships. `tls` has `site.pem` and `site.key`.
+pub(crate) fn start_cdn(
+    listen: SocketAddr,
+    edges: &[SocketAddr],
+    tls: Option<&Path>,
+    root: &Path,
+    dir: &Path,
+) -> anyhow::Result<Process> {
     let mut config = fs::read_to_string(root.join(CDN_CONFIG)).context(CDN_CONFIG)?;
-    for (shipped, local) in [
-        ("server 127.0.0.1:8082;", format!("server {edge};")),
-        ("listen 8090;", format!("listen {listen};")),
+    let certificate = tls.map(|tls| format!(" {}/site", tls.display()));
+    let secure = certificate.into_iter().flat_map(|files| {
+        [
+            ("# ssl_certificate /etc/keystone/site", format!("ssl_certificate{files}")),
+            ("# ssl_certificate_key /etc/keystone/site", format!("ssl_certificate_key{files}")),
+        ]
+    });
+    let changes = [
+        (
+            "server 127.0.0.1:8082 max_fails=0;",
+            edges.iter().map(|edge| format!("server {edge} max_fails=0;")).collect::<Vec<_>>().concat(),
+        ),
+        ("listen 8090;", format!("listen {listen}{};", if tls.is_some() { " ssl" } else { "" })),
         ("/var/lib/nginx/keystone-hls", dir.join("cache").display().to_string()),
-    ] {
+    ];
+    for (shipped, local) in changes.into_iter().chain(secure) {
         ensure!(config.contains(shipped), "{CDN_CONFIG} does not contain `{shipped}`");
         config = config.replace(shipped, &local);
     }

@@ -8,19 +8,21 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
 };
+use tokio_rustls::{TlsConnector, client::TlsStream};
+use tokio_util::either::Either;
 
 /// Longest head or body that is read, in bytes.
 const LIMIT: usize = 1024 * 1024;
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const END_OF_HEAD: &[u8] = b"\r\n\r\n";
 
-#[derive(Debug)]
 pub(crate) struct Conn {
     to: SocketAddr,
-    socket: Option<TcpStream>,
+    tls: Option<TlsConnector>,
+    socket: Option<Either<TcpStream, TlsStream<TcpStream>>>,
     buffer: Vec<u8>,
 }
 
@@ -28,13 +30,18 @@ pub(crate) struct Conn {
 #[derive(Debug)]
 pub(crate) struct Answer<'a> {
     pub(crate) status: u16,
+    pub(crate) head: &'a str,
     pub(crate) body: &'a [u8],
 }
 
 impl Conn {
     /// Connects when first asked.
     pub(crate) fn new(to: SocketAddr) -> Self {
-        Self { to, socket: None, buffer: Vec::new() }
+        Self::with_tls(to, None)
+    }
+
+    pub(crate) fn with_tls(to: SocketAddr, tls: Option<TlsConnector>) -> Self {
+        Self { to, tls, socket: None, buffer: Vec::new() }
     }
 
     /// Sends one request and reads its answer. Connects again when the last answer closed the connection.
@@ -44,7 +51,10 @@ impl Conn {
             None => {
                 let socket = TcpStream::connect(self.to).await?;
                 socket.set_nodelay(true)?;
-                socket
+                match &self.tls {
+                    Some(tls) => Either::Right(Box::pin(tls.connect(self.to.ip().into(), socket)).await?),
+                    None => Either::Left(socket),
+                }
             }
         };
         socket.write_all(request).await?;
@@ -65,7 +75,7 @@ impl Conn {
             self.socket = Some(socket);
         }
         let body = self.buffer.get(head_len..).ok_or_else(|| bad("short answer"))?;
-        Ok(Answer { status, body })
+        Ok(Answer { status, head: text(&self.buffer[..head_len])?, body })
     }
 }
 
@@ -100,7 +110,7 @@ pub(crate) fn get_with(path: &str, headers: &str) -> Vec<u8> {
 }
 
 /// Reads up to the end of a head into `buffer` and gives its length. More may have been read behind it.
-pub(crate) async fn read_head(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> io::Result<usize> {
+pub(crate) async fn read_head(socket: &mut (impl AsyncRead + Unpin), buffer: &mut Vec<u8>) -> io::Result<usize> {
     loop {
         if let Some(at) = buffer.windows(END_OF_HEAD.len()).position(|window| window == END_OF_HEAD) {
             return Ok(at + END_OF_HEAD.len());
@@ -116,7 +126,7 @@ pub(crate) async fn read_head(socket: &mut TcpStream, buffer: &mut Vec<u8>) -> i
 
 /// Reads until `buffer` has `length` bytes behind its first `head_len`.
 pub(crate) async fn read_body(
-    socket: &mut TcpStream,
+    socket: &mut (impl AsyncRead + Unpin),
     buffer: &mut Vec<u8>,
     head_len: usize,
     length: usize,

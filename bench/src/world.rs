@@ -59,6 +59,15 @@ impl World {
         format!("http://{}/rtc/v1/whep/{stream}", self.edge)
     }
 
+    /// The WebRTC messages that the edge passes to the kernel.
+    pub(crate) async fn messages_per_second(&self, duration: std::time::Duration) -> anyhow::Result<f64> {
+        const METRIC: &str = "keystone_edge_webrtc_messages_total";
+        let count = async || crate::metrics::Metrics::scrape(self.edge).await?.sum(METRIC, "")?.context(METRIC);
+        let before = count().await?;
+        tokio::time::sleep(duration).await;
+        Ok((count().await? - before) / duration.as_secs_f64())
+    }
+
     async fn start(
         program: &Path,
         count: usize,

@@ -106,10 +106,10 @@ impl EventBus {
     /// Takes a message of [`proto::keys::EVENTS`]. Gives back the event and its number, if it is one.
     pub fn message(&self, payload: &[u8]) -> Option<(Arc<BusEvent>, u64)> {
         match serde_json::from_slice::<EventEnvelope>(payload) {
-            Ok(EventEnvelope { n, event }) => {
+            Ok(EventEnvelope { n, total, event }) => {
                 let event = Arc::new(rendered(event));
                 self.send(Item::Event(Arc::clone(&event)));
-                Some((event, n))
+                Some((event, n.max(total)))
             }
             Err(error) => {
                 tracing::warn!(%error, "a message on the event channel is no event");

@@ -76,9 +76,9 @@ impl cluster::claims::ports::Ports for Ports {
 impl Announcer for Ports {
     async fn stream_live(&self, claim: &Held, moved: bool) {
         let placement = claim.placement();
-        let write = cache::place(&placement);
+        let [write, list] = cache::place(&placement);
         let live = Event::StreamLive { placement, owner: claim.owner, moved };
-        self.cache.write("placement", vec![write, event(&live)]).await;
+        self.cache.write("placement", vec![write, list, event(&live)]).await;
     }
 
     async fn stream_ended(

@@ -18,7 +18,7 @@ use crate::{
         replica::{Replica, feed::Feed},
         srs::SrsClient,
     },
-    config::{AuthMode, Config, DrainSettings},
+    config::{AuthMode, Config, DrainSettings, Region},
     hls::{Channels, Hls},
     hooks::{Courier, Hooks},
     http::{
@@ -33,6 +33,7 @@ use crate::{
     rtmp::{Bound, Rtmp},
     srt,
     stream::{Lookup, Stream, Streams},
+    subscription::link,
     transcode::Transcoder,
     upstream::{OnAir, Upstream, learn_versions},
     webrtc::{
@@ -193,11 +194,20 @@ fn start_on_air(upstream: Arc<Upstream>, channels: Arc<Channels>, announce: broa
     })
 }
 
+/// Returns the region with the address that was bound.
+fn bind_region(region: Option<&Region>) -> anyhow::Result<Option<(link::Listener, Region)>> {
+    let Some(Region { name, listen }) = region.cloned() else { return Ok(None) };
+    let bound = link::Listener::bind(listen);
+    let (listener, listen) = bound.with_context(|| format!("cannot listen on UDP {listen} (EDGE_REGION_LISTEN)"))?;
+    Ok(Some((listener, Region { name, listen })))
+}
+
 /// What the background tasks need besides the parts they share with requests.
 struct Background {
     courier: Courier,
     signs: mpsc::Receiver<watch::Input>,
     inboxes: Inboxes,
+    link: Option<link::Listener>,
     /// Names each stream whose publisher goes on air at this edge.
     on_air: broadcast::Sender<StreamId>,
 }
@@ -212,11 +222,17 @@ impl Background {
             routes.split(' ').for_each(|route| metrics.add_route(route, method));
         }
         metrics.edge.ffmpeg.set(config.ffmpeg.is_installed().into());
-        let kv = Redis::connect(&config.redis).await.map_err(anyhow::Error::msg)?;
+        let (link, region) = bind_region(config.region.as_ref())?.unzip();
+        let (mut redis, margin) =
+            (config.redis.clone(), region.as_ref().map_or(Duration::ZERO, |_| Region::TIMEOUT_MARGIN));
+        redis.margin = margin;
+        let kv = Redis::connect(&redis).await.map_err(anyhow::Error::msg)?;
         let replica = Replica::new(config.secret.clone());
-        let control = Control::new(&config.controls, replica.clone(), edge.clone(), metrics.clone())?;
+        let control =
+            Control::new(&config.controls, replica.clone(), edge.clone(), metrics.clone())?.with_margin(margin)?;
         let srs = SrsClient::new(metrics.clone())?;
-        let (nodes, signs) = Nodes::new(&config.upstreams, config.zone.as_deref());
+        let (nodes, signs) =
+            Nodes::new(&config.upstreams, config.zone.as_deref(), region.as_ref().map(|region| region.name.clone()));
         let lookup = Lookup { kv: kv.clone(), replica: replica.clone(), control: control.clone() };
         let threads = std::thread::available_parallelism().map_or(1, usize::from).min(ARBITERS_MAX);
         let streams = Arc::new(Streams::new(threads, lookup, metrics.clone()));
@@ -238,7 +254,7 @@ impl Background {
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
         let ((drain, tasks), load) = (Default::default(), Load::new(config.limits));
-        let peers = Arc::new(Peers::new(edge.clone(), kv.clone(), replica.clone(), control.clone())?);
+        let peers = Arc::new(Peers::new(edge.clone(), region, kv.clone(), replica.clone(), control.clone())?);
         let lossy = Default::default();
         let cluster =
             Arc::new(Cluster { edge, kv, control, replica, nodes, peers, metrics, drain, load, lossy, tasks });
@@ -263,18 +279,18 @@ impl Background {
         let recordings = config.recordings.as_ref().map(open).transpose()?;
         let signaling = Signaling { broker: broker.clone(), webrtc };
         let services = Services { config, cluster, broker, signaling, hls, recordings, hooks, gateway };
-        Ok((web::Data::new(services), Self { courier, signs, inboxes, on_air }))
+        Ok((web::Data::new(services), Self { courier, signs, inboxes, on_air, link }))
     }
 
     /// Reads what Redis knows, and starts the tasks.
-    async fn run(self, services: &Services, address: SocketAddr) -> Tasks {
-        let Services { config, cluster, broker, signaling, gateway, .. } = services;
+    async fn run(self, services: &web::Data<Services>, address: SocketAddr) -> Tasks {
+        let Services { config, cluster, broker, signaling, gateway, .. } = &***services;
         let Cluster { kv, replica, metrics, control, .. } = &**cluster;
         let Upstream { keeper, srs, prober, transcoder, .. } = &*broker.upstream;
         let Inboxes { unknown, connected, silent, .. } = self.inboxes;
         let mut tasks = Tasks::default();
         let stop = tasks.token();
-        let mut feed = Feed::new(kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());
+        let mut feed = Feed::new(&cluster.edge, kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());
         crate::cluster::clock::check(cluster).await;
         tasks.spawn("clock", crate::cluster::clock::run(cluster.clone(), stop.clone()));
         // The replica is filled before the first request, if Redis is available.
@@ -284,6 +300,14 @@ impl Background {
         tasks.spawn("packet loss", cluster.clone().monitor_loss(config.redis.loss_targets(), stop.clone()));
         tasks.spawn("replica", feed.run(stop.clone()));
         tasks.spawn("token issuers", broker.admission.issuers.clone().run(kv.clone(), stop.clone()));
+        if let Some(link) = self.link {
+            let services = services.clone();
+            let serve = link.run(cluster.clone(), move |stream, track, relay| {
+                let services = services.clone();
+                async move { http::feed(&services, &stream, track, relay).await }
+            });
+            tasks.spawn("other regions", stop.clone().run_until_cancelled_owned(serve).map(drop));
+        }
         tasks.spawn("hooks", self.courier.run(stop.clone()));
         tasks.spawn("nodes", watch::poll(keeper.clone(), srs.clone(), stop.clone()));
         let watch = Watch::new(keeper.clone(), srs.clone(), control.clone(), self.signs);
@@ -301,7 +325,7 @@ impl Background {
                 .run_until_cancelled(measured.load.measure(&measured.replica.sessions, &measured.metrics.media))
                 .await;
         });
-        tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.clone(), stop.clone()));
+        tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.metrics().clone(), stop.clone()));
         tasks.spawn("viewers", reports::viewers(cluster.clone(), stop.clone()));
         tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, connected, stop.clone()));
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.clone(), stop.clone()));

@@ -52,11 +52,18 @@ impl Cluster {
         self.replica.secrets().ok_or(ApiError::Unavailable { dependency: "the cluster secret" })
     }
 
+    /// Whether a stream's node is in another region, and an edge can send its frames in place of that.
+    pub(crate) fn is_relayed(&self, at: &proto::fleet::Placement) -> bool {
+        self.nodes.far_region(&at.node).is_some_and(|region| {
+            self.peers.reaches_publisher(at)
+                || !self.peers.filter(|peer| peer.region.as_ref() == Some(&region)).is_empty()
+        })
+    }
+
     /// Watches the links to the other edges, the nodes, the control-apis and `redis` for packet loss.
     pub(crate) async fn monitor_loss(self: Arc<Self>, redis: Vec<Target>, stop: CancellationToken) {
         let targets = || {
-            let edges =
-                self.peers.filter(|_| true).into_iter().map(|peer| (format!("the edge at {}", peer.url), peer.url));
+            let edges = self.peers.probed().into_iter().map(|peer| (format!("the edge at {}", peer.url), peer.url));
             let nodes = self.nodes.look(nodes::NodeTable::in_use).into_iter();
             let nodes = nodes.map(|node| (format!("node {}", node.id), node.api.into()));
             let controls = self.control.origins().into_iter().map(|url| url.origin().ascii_serialization());

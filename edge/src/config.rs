@@ -5,6 +5,7 @@ mod ffmpeg;
 mod issuers;
 mod lifecycle;
 mod recordings;
+mod region;
 mod srt;
 mod transcode;
 mod turn;
@@ -14,6 +15,7 @@ pub use ffmpeg::Ffmpeg;
 pub use issuers::TokenIssuer;
 pub use lifecycle::{CpuLimit, DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
 pub use recordings::RecordingsConfig;
+pub use region::Region;
 pub use srt::SrtSettings;
 pub use transcode::TranscodeSettings;
 pub use turn::TurnSettings;
@@ -82,6 +84,7 @@ pub struct Config {
     pub upstreams: Vec<Upstream>,
     /// `EDGE_ZONE`: nodes of this zone are preferred for new streams; default: all alike.
     pub zone: Option<String>,
+    pub region: Option<Region>,
     /// `EDGE_ADVERTISE_URL`: how the cluster reaches this edge; default the listen address, or this machine's own when that is a wildcard.
     pub advertise: Option<Url>,
     pub drain: DrainSettings,
@@ -294,6 +297,7 @@ impl Config {
             controls: controls.unwrap_or_default(),
             upstreams: env_mut.read("SRS_UPSTREAM", upstream::parse_list).unwrap_or_default(),
             zone: env_mut.text("EDGE_ZONE"),
+            region: Region::read(env_mut),
             advertise: env_mut.read("EDGE_ADVERTISE_URL", |text| origin(text).map_err(str::to_owned)),
             drain: DrainSettings::read(env_mut),
             limits: LoadLimits::read(env_mut),

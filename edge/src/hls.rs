@@ -15,6 +15,7 @@ mod access;
 mod blocked;
 mod channel;
 mod channels;
+mod gzip;
 mod packager;
 mod peers;
 mod playlist;
@@ -25,8 +26,9 @@ mod viewer;
 
 pub(crate) use channel::Recorded;
 pub(crate) use channels::Channels;
-pub(crate) use peers::{PEER_PATH, serve_events};
-pub(crate) use playlist::{gzip, parse_layout, split_rendition};
+pub(crate) use gzip::gzip;
+pub(crate) use peers::{KeyframeQuery, PEER_PATH};
+pub(crate) use playlist::{parse_layout, split_rendition};
 pub(crate) use serve::{Directives, Format, Freshness};
 pub(crate) use thumbnail::{Jpeg, KEPT_FOR};
 

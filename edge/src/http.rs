@@ -3,6 +3,7 @@
 //! Handlers read a request, make one call to [`Services`], and answer. Signalling paths stand twice, with and without `/rtc`, for proxies that strip it.
 
 mod file;
+mod files;
 mod health;
 mod hls;
 mod hooks;
@@ -12,6 +13,8 @@ mod recordings;
 mod request;
 mod signalling;
 mod sites;
+
+pub(crate) use peers::feed;
 
 use crate::{
     broker::Broker,
@@ -29,6 +32,7 @@ use actix_web::{
     Error, FromRequest, Handler, HttpRequest, HttpResponse, Resource, Responder, Route,
     body::MessageBody,
     dev::{ServiceRequest, ServiceResponse},
+    guard,
     http::{
         ConnectionType, Method,
         header::{
@@ -87,8 +91,10 @@ pub(crate) fn configure(config: &mut ServiceConfig) {
 fn table(config: &mut ServiceConfig) {
     // Scopes, because a prefix is compared as text: only what is below it is matched pattern by pattern.
     for folder in FOLDERS {
+        let recordings = web::scope("").guard(guard::fn_guard(|request| is_nested(request.head().uri.path())));
+        let recordings = recordings.configure(recording_routes).default_service(to(nothing_here));
         config.service(
-            web::scope(folder).wrap(from_fn(sites::guard)).configure(media_routes).default_service(to(nothing_here)),
+            web::scope(folder).wrap(from_fn(sites::guard)).service(recordings).default_service(to(files::serve)),
         );
     }
     let probe = |path: &str, name| resource(path).name(name).default_service(to(|| refuse("GET")));
@@ -139,13 +145,13 @@ fn signalling_routes(config: &mut ServiceConfig) {
     config.service(srs("/play", "srs-play").route(post(Role::Play, signalling::srs_call)));
 }
 
-/// What is fetched: playlists, segments, endless FLV, pictures.
-fn media_routes(config: &mut ServiceConfig) {
-    let fetched = |path: &str, name| takes(resource(path).name(name), "GET, HEAD, OPTIONS", &[]);
-    config.service(read(fetched("/{playlist:[^/]+[.]m3u8}", "hls-playlist"), hls::playlist));
-    config.service(read(fetched("/{segment:[^/]+[.](?:ts|m4s|mp4)}", "hls-segment"), hls::segment));
-    config.service(read(fetched("/{flv:[^/]+[.]flv}", "http-flv"), media::flv));
-    config.service(read(fetched("/{thumbnail:[^/]+[.]jpg}", "thumbnail"), media::thumbnail));
+/// Whether a path in one of the [`FOLDERS`] has a further folder.
+fn is_nested(path: &str) -> bool {
+    path.matches('/').count() > 2
+}
+
+fn recording_routes(config: &mut ServiceConfig) {
+    let fetched = |path: &str, name| takes(resource(path).name(name), files::ALLOW, &[]);
     config.service(read(fetched("/{stream}/{recording}.m3u8", "recording-playlist"), recordings::playlist));
     config.service(read(fetched("/{stream}/{recording}/{segment}", "recording-segment"), recordings::segment));
     config.service(read(fetched("/{stream}/{recording}.jpg", "recording-picture"), recordings::picture));
@@ -204,14 +210,19 @@ async fn dress(req: ServiceRequest, next: Next<impl MessageBody>) -> Result<Serv
     let id = uuid::Uuid::now_v7().to_string();
     let method = req.method().clone();
     let origin = req.headers().get(header::ORIGIN).cloned();
-    // The flows fill in stream and session when they know them: then they stand in every line of the log, and make the trace.
-    let span = tracing::info_span!(
-        "request",
-        request.id = id.as_str(),
-        http.method = method_label(&method),
-        stream.id = tracing::field::Empty,
-        session.id = tracing::field::Empty
-    );
+    let file = files::File::at(req.path());
+    // Handlers add the stream and session, for logs and traces. Segments are too many to be traced.
+    let span = if file == Some(files::File::Segment) {
+        tracing::Span::none()
+    } else {
+        tracing::info_span!(
+            "request",
+            request.id = id.as_str(),
+            http.method = method_label(&method),
+            stream.id = tracing::field::Empty,
+            session.id = tracing::field::Empty
+        )
+    };
     let mut answer = next.call(req).instrument(span.clone()).await?;
     let headers = answer.headers_mut();
     cors(headers, &services.config.cors, origin.as_ref(), method == Method::OPTIONS);
@@ -221,7 +232,7 @@ async fn dress(req: ServiceRequest, next: Next<impl MessageBody>) -> Result<Serv
         // A client that keeps its connection would come back here.
         answer.response_mut().head_mut().set_connection_type(ConnectionType::Close);
     }
-    let route = answer.request().match_name().unwrap_or("other");
+    let route = file.map(files::File::route).or_else(|| answer.request().match_name()).unwrap_or("other");
     let status = answer.status().as_u16();
     services.cluster.metrics.http_answered(route, method_label(&method), status, started.elapsed().as_secs_f64());
     span.in_scope(|| tracing::debug!(http.route = route, http.status = status, "answered {status}"));
@@ -288,7 +299,7 @@ mod tests {
             ("/v1/sessions/secret", Some("session")),
             ("/v1/hooks/srs/n1/secret", Some("hook")),
             ("/api/v1/srs/register", Some("register")),
-            ("/hls/cam.m3u8", Some("hls-playlist")),
+            ("/hls/cam/1.m3u8", Some("recording-playlist")),
             ("/healthz", Some("healthz")),
             ("/rtc/v1/whip/cam/secret", None),
             ("/secret", None),

@@ -15,6 +15,7 @@ mod ffmpeg;
 mod hls;
 pub mod hooks;
 mod http;
+mod libsrt;
 pub mod metrics;
 mod outputs;
 mod recordings;

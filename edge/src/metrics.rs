@@ -181,6 +181,8 @@ kit::metrics! {
             "Times that a media node was lost or restarted, so that its streams were gone."),
         reports: IntCounterVec("keystone_edge_node_reports_total", ["outcome"],
             "Reports about media nodes sent to control-api, by outcome of the request to the node."),
+        region_bytes: IntCounterVec("keystone_edge_region_bytes_total", ["direction"],
+            "Bytes of media that this edge has `received` as a relay from other regions, or `sent` to them."),
         fallback_pulls: IntCounter("keystone_edge_fallback_pulls_total",
             "Pulls from a publisher's edge, because this edge could not pull from the stream's media node."),
         sessions_lost: IntCounter("keystone_edge_sessions_lost_total",

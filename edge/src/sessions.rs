@@ -97,6 +97,14 @@ impl Sessions {
         session
     }
 
+    /// A viewer without a connection, which is reported like any other until the lease is dropped. Benchmarks use it.
+    pub fn simulate_viewer(&self, record: proto::internal::EdgeSession) -> Lease {
+        let (sessions, session) = (self.clone(), Session::new(record, proto::session::Role::Play));
+        let lease = Lease::new(self, session.into(), Box::new(move |session, _| sessions.report_departure(session)));
+        self.report_start(&lease.session);
+        lease
+    }
+
     /// Removes a session, unless it has been replaced.
     pub(crate) fn remove(&self, session: &Arc<Session>) {
         let mut table = self.table.lock();

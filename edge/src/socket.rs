@@ -1,5 +1,9 @@
 //! Socket options that the media protocols share.
 
+mod sendmmsg;
+
+pub(crate) use sendmmsg::{MESSAGES_MAX, Message, send_messages};
+
 use quinn_udp::{Transmit, UdpSockRef, UdpSocketState};
 use rustix::net::sockopt::{Ipv4PathMtuDiscovery, Ipv6PathMtuDiscovery, set_ip_mtu_discover, set_ipv6_mtu_discover};
 use socket2::{Domain, Socket, Type};

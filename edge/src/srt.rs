@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `listener`, `conn`, `caller` | the port, one caller's handshake, and its relay |
 //! | `admission` | rights and passphrases |
-//! | `libsrt`, `loopback` | the library, and its listeners |
+//! | `loopback` | libsrt's listeners |
 //! | `session`, `publisher`, `viewer`, `sender` | publishers and viewers |
 //! | `feed` | publishers' original transport streams, also between edges |
 
@@ -17,7 +17,6 @@ mod callers;
 mod conn;
 mod drops;
 mod feed;
-mod libsrt;
 mod listener;
 mod loopback;
 mod publisher;
@@ -28,16 +27,13 @@ mod shard;
 mod socket;
 mod viewer;
 
+pub(crate) use crate::libsrt::{Error as LibsrtError, Socket};
 pub use drops::{DropMetrics, DropReason};
 pub(crate) use feed::serve_mpegts;
-pub(crate) use libsrt::{Error as LibsrtError, Socket};
 pub use listener::Listener;
 pub(crate) use sender::Sender;
 
-use std::time::Duration;
-
-/// libsrt's sockets are polled at the interval of its own acknowledgements, which reads packets in batches.
-pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(10);
+use crate::libsrt::{self, POLL_INTERVAL};
 
 /// Callers of one edge at most, each with a socket of its own towards libsrt.
 pub const CALLERS_MAX: usize = 8_192;

@@ -1,16 +1,19 @@
 //! The one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version=1`.
 //!
 //! The response is a sequence of chunks, each after its length as 4 bytes in network order. An empty chunk is a keepalive. The chunks form one
-//! byte stream in the [`Track`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request.
+//! byte stream in the [`Track`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request. Between regions the same
+//! chunks go by a [`link`], and enter each region through a [`relay`].
 
+pub(crate) mod link;
 pub(crate) mod previous;
+mod relay;
 mod subscriber;
 
 pub(crate) use subscriber::Subscriber;
 
 use crate::{
     buffer::BUFFER_SIZE_MAX,
-    cluster::peers::{Peer, Peers},
+    cluster::{Cluster, peers::Peer},
 };
 use bytes::{Bytes, BytesMut};
 use futures_util::{
@@ -30,6 +33,8 @@ const VERSION: u32 = 1;
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// The longest wait for the response, and for its next bytes.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a relay may need to get a window of HLS from the other region.
+pub(crate) const RELAY_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Track {
@@ -41,6 +46,8 @@ pub(crate) enum Track {
     Renditions,
     /// The original transport stream of this SRT publisher.
     Mpegts(SessionId),
+    /// One MP4 for a thumbnail, of a keyframe that was received at this Unix time in milliseconds or later.
+    Keyframe { from_ms: u64 },
 }
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -49,14 +56,18 @@ pub(crate) struct Query {
     version: u32,
     recorded: bool,
     publisher: Option<SessionId>,
+    from_ms: u64,
+    /// The edge is to fetch the track if it does not have it.
+    pub(crate) relay: bool,
 }
 
 impl Track {
     /// `None` for a track or version that this edge does not know.
     pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
-        let Query { version, recorded, publisher } = query;
-        let mut all =
-            [Self::Frames, Self::Hls { recorded }, Self::Renditions].into_iter().chain(publisher.map(Self::Mpegts));
+        let Query { version, recorded, publisher, from_ms, .. } = query;
+        let mut all = [Self::Frames, Self::Hls { recorded }, Self::Renditions, Self::Keyframe { from_ms }]
+            .into_iter()
+            .chain(publisher.map(Self::Mpegts));
         all.find(|track| version == VERSION && track.name() == name)
     }
 
@@ -66,12 +77,14 @@ impl Track {
             Self::Hls { .. } => "hls",
             Self::Renditions => "renditions",
             Self::Mpegts(_) => "mpegts",
+            Self::Keyframe { .. } => "keyframe",
         }
     }
 
     fn query(self) -> Query {
         let publisher = if let Self::Mpegts(publisher) = self { Some(publisher) } else { None };
-        Query { version: VERSION, recorded: self == Self::Hls { recorded: true }, publisher }
+        let from_ms = if let Self::Keyframe { from_ms } = self { from_ms } else { 0 };
+        Query { version: VERSION, recorded: self == Self::Hls { recorded: true }, publisher, from_ms, relay: false }
     }
 }
 
@@ -118,35 +131,58 @@ impl From<Feed> for Subscription {
 impl Subscription {
     /// Subscribes at the publisher's edge. All edges are asked if the placement names none, or if a WHIP publisher has connected to another
     /// than the one that answered its offer.
-    pub(crate) async fn find(peers: &Peers, at: &Placement, track: Track) -> io::Result<Self> {
-        let (named, others): (Vec<_>, Vec<_>) = peers
-            .filter(|peer| !peer.is_unreachable())
-            .into_iter()
-            .partition(|peer| Some(&peer.id) == at.edge.as_ref());
-        if let Some(peer) = named.first() {
-            let result = Self::open(peers, peer, &at.stream, track).await;
+    pub(crate) async fn find(cluster: &Cluster, at: &Placement, track: Track) -> io::Result<Self> {
+        let named = at.edge.as_ref().and_then(|edge| cluster.peers.by_id(edge)).filter(|peer| !peer.is_unreachable());
+        if let Some(peer) = &named {
+            let result = Self::through_relay(cluster, (peer, false), &at.stream, track).await;
             if result.is_ok() || at.protocol != Protocol::Webrtc {
                 return result;
             }
         }
+        // The frames of a stream in another region can also come from an edge that pulls them from their node there.
+        let region = cluster.nodes.far_region(&at.node).filter(|_| track == Track::Frames);
+        if let Some(peer) = region.and_then(|region| cluster.peers.relays(&region, &at.stream).into_iter().next()) {
+            return Self::through_relay(cluster, (&peer, true), &at.stream, track).await;
+        }
+        let others = cluster.peers.filter(|peer| !peer.is_unreachable() && Some(&peer.id) != at.edge.as_ref());
         if others.is_empty() {
             return Err(io::Error::other("no other edge has the stream"));
         }
-        Ok(select_ok(others.iter().map(|peer| Box::pin(Self::open(peers, peer, &at.stream, track)))).await?.0)
+        Ok(select_ok(others.iter().map(|peer| Box::pin(Self::open(cluster, (peer, false), &at.stream, track))))
+            .await?
+            .0)
     }
 
-    pub(crate) async fn open(peers: &Peers, peer: &Peer, stream: &StreamId, track: Track) -> io::Result<Self> {
-        if previous::is_run_by(peer) {
-            return previous::open(peers, peer, stream, track).await;
+    /// Subscribes at this very peer. The flag is [`Query::relay`].
+    pub(crate) async fn open(
+        cluster: &Cluster,
+        (peer, relay): (&Peer, bool),
+        stream: &StreamId,
+        track: Track,
+    ) -> io::Result<Self> {
+        let (peers, query) = (&cluster.peers, Query { relay, ..track.query() });
+        let result = if previous::is_run_by(peer) {
+            previous::open(peers, peer, stream, track).await
+        } else if peers.is_far(peer) {
+            link::open(cluster, peer, (stream, track.name(), query)).await
+        } else {
+            let request = peers.get(peer, &format!("{PATH}/{stream}/{}", track.name())).query(&query);
+            let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
+            Self::request(request, [fetching + READ_TIMEOUT, READ_TIMEOUT]).await.map(Self::unframed)
+        };
+        if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
+            peers.suspect(&peer.id);
         }
-        let request = peers.get(peer, &format!("{PATH}/{stream}/{}", track.name())).query(&track.query());
-        Ok(Self::request(request, READ_TIMEOUT).await?.unframed())
+        result
     }
 
-    /// The response body as it is.
-    async fn request(request: reqwest::RequestBuilder, read_timeout: Duration) -> io::Result<Self> {
-        let response = timeout(READ_TIMEOUT, request.send()).await?;
-        let response = response.and_then(reqwest::Response::error_for_status).map_err(io::Error::other)?;
+    /// The response body as it is. A refusal is [`io::ErrorKind::NotFound`].
+    async fn request(
+        request: reqwest::RequestBuilder,
+        [response_timeout, read_timeout]: [Duration; 2],
+    ) -> io::Result<Self> {
+        let response = timeout(response_timeout, request.send()).await?.map_err(io::Error::other)?;
+        let response = response.error_for_status().map_err(|error| io::Error::new(io::ErrorKind::NotFound, error))?;
         let backlog_len = match response.headers().get(BACKLOG_HEADER) {
             Some(len) => len.to_str().ok().and_then(|len| len.parse().ok()).ok_or(io::ErrorKind::InvalidData)?,
             None => 0,

@@ -79,6 +79,9 @@ pub(crate) trait PullTransport: Transport {
     /// Replaces the connection by a subscription to [`Self::TRACK`].
     fn subscribed(&mut self, _subscription: Subscription) {}
 
+    /// No relay and no edge in the other region has responded.
+    fn cannot_subscribe(&mut self) {}
+
     /// What a failure to connect says about the node as a whole.
     fn node_error(error: SrsError) -> SrsError {
         error

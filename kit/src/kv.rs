@@ -48,7 +48,6 @@ pub enum PubSubMessage {
 /// What Keystone asks of Redis.
 pub trait KvStore: Send + Sync + fmt::Debug {
     /// Runs the commands in order in one round trip; the first error is the answer of all.
-    /// A `SCAN` that is sent alone covers every shard of a cluster; its cursor is opaque.
     fn run(&self, commands: Vec<Cmd>) -> BoxFuture<'_, Result<Vec<Reply>, KvError>>;
     /// Adds channels to what [`KvStore::messages`] receives; kept over reconnects.
     fn subscribe(&self, channels: Vec<String>) -> BoxFuture<'_, Result<(), KvError>>;

@@ -22,6 +22,7 @@ pub mod telemetry;
 pub mod testing;
 pub mod tls;
 pub mod token;
+pub mod truncation;
 
 /// The version that programs print and report; packages and images add the commit (deploy/package.sh, Dockerfile.app).
 pub const VERSION: &str = match option_env!("KEYSTONE_VERSION") {

@@ -133,6 +133,7 @@ impl Book {
     pub fn add_process(&self, prefix: &str, version: &str) {
         let process = Box::new(prometheus::process_collector::ProcessCollector::for_self());
         self.registry.register(process).expect("a service has one process");
+        self.try_add(Ok(crate::truncation::TRUNCATIONS.clone())).expect("a service has one process");
         let info = format!("{prefix}_build_info");
         self.add::<IntGaugeVec>(&info, &["version"], "1, with the version that runs.", &[])
             .with_label_values(&[version])

@@ -22,6 +22,8 @@ pub struct Policy<'a> {
     pub bound_percent: u32,
     /// Nodes of this zone first, others only if none of it can take the stream.
     pub zone: Option<&'a Zone>,
+    /// Then nodes of this region. A zone counts only within it.
+    pub region: Option<&'a str>,
     /// Nodes that have just failed and are not to be tried again.
     pub exclude: &'a [NodeId],
     /// Nodes that cannot take what is to be published, whatever room they have.
@@ -30,7 +32,7 @@ pub struct Policy<'a> {
 
 impl Default for Policy<'_> {
     fn default() -> Self {
-        Self { bound_percent: BOUND_PERCENT, zone: None, exclude: &[], unfit: &[] }
+        Self { bound_percent: BOUND_PERCENT, zone: None, region: None, exclude: &[], unfit: &[] }
     }
 }
 
@@ -49,6 +51,7 @@ pub enum Reason {
     },
     /// It stands in another zone than the one preferred.
     OtherZone,
+    OtherRegion,
     /// One more stream would lift it above its bound.
     Bound {
         streams: u32,
@@ -64,6 +67,7 @@ impl fmt::Display for Reason {
             Self::Unfit => f.write_str("has no SRT port for this publisher: the encryption settings do not match"),
             Self::Full { resource, used, limit } => write!(f, "is full: {used} of {limit} {}", resource.as_str()),
             Self::OtherZone => f.write_str("is in another zone"),
+            Self::OtherRegion => f.write_str("is in another region"),
             Self::Bound { streams, bound } => write!(f, "is at its load bound ({streams}/{bound} streams)"),
         }
     }
@@ -148,9 +152,10 @@ struct Among {
     weights: u64,
 }
 
-/// Preferred zone, any zone, suspect nodes: each is looked at only if the one before has no open node.
-const TIERS: [fn(&Member, &Policy<'_>) -> bool; 3] = [
-    |member, policy| member.state == State::Up && in_zone(member, policy),
+/// Preferred zone, preferred region, any region, suspect nodes: each is looked at only if the one before has no open node.
+const TIERS: [fn(&Member, &Policy<'_>) -> bool; 4] = [
+    |member, policy| member.state == State::Up && in_region(member, policy) && in_zone(member, policy),
+    |member, policy| member.state == State::Up && in_region(member, policy),
     |member, _| member.state == State::Up,
     |member, _| member.state == State::Suspect,
 ];
@@ -170,7 +175,7 @@ impl<'a> View<'a> {
         let mut open = self.order.iter().filter(|member| self.is_open(tier, member)).peekable();
         open.peek()?;
         let (streams, weights) = open.fold((1_u64, 0_u64), |(streams, weights), member| {
-            let (load, weight) = (self.load(member).streams, member.weight.get());
+            let (load, weight) = (self.load(member).units(), member.weight.get());
             (streams.saturating_add(load.into()), weights.saturating_add(weight.into()))
         });
         Some(Among { tier, streams, weights })
@@ -187,21 +192,22 @@ impl<'a> View<'a> {
             return (None, Some(against(member, &load, self.policy).unwrap_or(Reason::State(member.state))));
         };
         if !(among.tier)(member, self.policy) {
-            return (None, Some(against(member, &load, self.policy).unwrap_or(Reason::OtherZone)));
+            let elsewhere = if in_region(member, self.policy) { Reason::OtherZone } else { Reason::OtherRegion };
+            return (None, Some(against(member, &load, self.policy).unwrap_or(elsewhere)));
         }
         if let Some(reason) = closed(member, &load, self.policy) {
             return (None, Some(reason));
         }
         let bound = bound(self.policy.bound_percent, among.streams, member.weight.get(), among.weights);
-        let over = u64::from(load.streams) >= bound;
-        (Some(bound), over.then_some(Reason::Bound { streams: load.streams, bound }))
+        let over = u64::from(load.units()) >= bound;
+        (Some(bound), over.then_some(Reason::Bound { streams: load.units(), bound }))
     }
 }
 
 /// Chooses the node for a stream, and says why.
 ///
 /// It is, of the nodes that are up, not excluded, not full and in the preferred zone, the first in the ring's order that stays under its
-/// bound. If there are no such nodes, then of those in other zones; then of the suspect ones.
+/// bound. If there are no such nodes, then of those in other zones of the region; then of those in other regions; then of the suspect ones.
 ///
 /// `loads` are the streams each node has been given, by claims; a node that is missing there has none.
 pub fn decide(ring: &Ring, loads: &BTreeMap<NodeId, Load>, key: &[u8], policy: &Policy<'_>) -> Decision {
@@ -245,6 +251,10 @@ pub fn explain(ring: &Ring, loads: &BTreeMap<NodeId, Load>, key: &[u8], policy: 
         Judged { node: member.id.clone(), verdict, bound }
     };
     view.order.iter().map(judge).collect()
+}
+
+fn in_region(member: &Member, policy: &Policy<'_>) -> bool {
+    policy.region.is_none_or(|region| member.region.as_deref() == Some(region))
 }
 
 fn in_zone(member: &Member, policy: &Policy<'_>) -> bool {

@@ -66,6 +66,7 @@ pub struct Member {
     pub id: NodeId,
     pub weight: Weight,
     pub zone: Option<Zone>,
+    pub region: Option<String>,
     pub state: State,
     pub limits: Limits,
 }
@@ -73,7 +74,7 @@ pub struct Member {
 impl Member {
     /// A node that is up, of weight 1, in no zone and without limits.
     pub fn new(id: NodeId) -> Self {
-        Self { id, weight: Weight::ONE, zone: None, state: State::Up, limits: Limits::default() }
+        Self { id, weight: Weight::ONE, zone: None, region: None, state: State::Up, limits: Limits::default() }
     }
 }
 
@@ -96,7 +97,16 @@ proto::labels! {
     }
 }
 
+/// Connections to a node that are no pulls, such as those to its API.
+const OTHER_CLIENTS: u32 = 16;
+
 impl Load {
+    /// What the bound counts: its streams, and the pulls beyond one for each. A pull costs a node about as much as a publisher.
+    pub const fn units(&self) -> u32 {
+        let expected = self.streams.saturating_mul(2).saturating_add(OTHER_CLIENTS);
+        self.streams.saturating_add(self.clients.saturating_sub(expected))
+    }
+
     /// What one more publisher would find full, with the amount used and the limit.
     pub fn exhausts(&self, limits: &Limits) -> Option<(Resource, u64, u64)> {
         let of = |resource, used: u64, limit: Option<u64>| {

@@ -312,3 +312,33 @@ proptest! {
         prop_assert_eq!(reasons, decision.passed_over);
     }
 }
+
+#[test]
+fn a_stream_stays_in_its_region_however_loaded_that_is_until_no_node_there_is_up() {
+    let node = |id: &str, region: &str, state| Member {
+        region: Some(region.into()),
+        state,
+        ..Member::new(id.parse().unwrap())
+    };
+    let loads: Loads = [("eu1".parse().unwrap(), Load { streams: 100, ..Load::default() })].into();
+    let chosen = |state| {
+        let ring = Ring::build(&[node("eu1", "eu", state), node("us1", "us", State::Up)]).unwrap();
+        decide(&ring, &loads, b"cam", &Policy { region: Some("eu"), ..Policy::default() }).chosen().unwrap().to_string()
+    };
+    assert_eq!([State::Up, State::Down].map(chosen), ["eu1", "us1"]);
+}
+
+#[test]
+fn a_node_whose_stream_is_pulled_by_many_edges_gets_no_new_streams() {
+    let ring = Ring::build(&["a", "b"].map(|id| Member::new(id.parse().unwrap()))).unwrap();
+    let taken_by_a = |clients| {
+        let loads: Loads = [("a", clients), ("b", 20)]
+            .map(|(id, clients)| (id.parse().unwrap(), Load { streams: 10, clients, ..Load::default() }))
+            .into();
+        (0..100_u8)
+            .filter(|key| decide(&ring, &loads, &[*key], &Policy::default()).chosen().unwrap().as_str() == "a")
+            .count()
+    };
+    assert!(taken_by_a(30) > 30);
+    assert_eq!(taken_by_a(200), 0);
+}

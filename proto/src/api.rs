@@ -52,7 +52,7 @@ pub use recordings::{
     AdoptStore, EdgeStorage, Recording, RecordingProblem, RecordingState, RecordingStorage, StorageProblem,
     UpdateRecording,
 };
-pub use route::{Route, RouteNode, RoutePlacement, RouteVerdict};
+pub use route::{Route, RouteNode, RoutePlacement, RouteRelay, RouteVerdict};
 pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};
 pub use streams::{
     Broadcast, CreateKey, CreateStream, KeyInfo, Live, NewKey, NewStream, RotateKey, RotatedKey, Sample, Stream,

@@ -13,6 +13,9 @@ pub struct EventEnvelope {
     /// Its number, given by Redis; the next message has the next one. 0 for one that was not numbered.
     #[serde(default)]
     pub n: u64,
+    /// How many events Redis has seen on all channels. It shows a Redis that has fallen back in time.
+    #[serde(default)]
+    pub total: u64,
     #[serde(flatten)]
     pub event: Event,
 }

@@ -140,6 +140,12 @@ pub struct EdgeInfo {
     pub url: String,
     /// Its version.
     pub version: String,
+    /// Its `EDGE_REGION`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+    /// The UDP port at the host of its `url` to which edges of other regions connect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region_port: Option<u16>,
     /// Its publishers and viewers together.
     pub sessions: u64,
     /// What it carries.

@@ -33,6 +33,9 @@ pub const PROPOSED_NODES_MAX: usize = 64;
 /// `POST /internal/v1/claims`: reserve a stream for a publisher before anything is opened at SRS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReserveRequest {
+    /// That of the edge, whose nodes are preferred.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
     pub stream: StreamId,
     /// The session id the edge drew.
     pub session: SessionId,

@@ -30,6 +30,10 @@ pub const EVENTS: &str = "ks:events";
 /// Redis itself gives the numbers, so all processes count alike: whoever sees one left out, or reads a number here whose message it has not received, has
 /// missed events and reads everything again.
 pub const EVENTS_NUMBER: &str = "ks:events-number";
+/// Channel of the starts and ends of viewers, which only control-apis hear.
+pub const VIEWER_EVENTS: &str = "ks:viewer-events";
+/// Counts those. It has the hash slot of [`EVENTS_NUMBER`].
+pub const VIEWER_EVENTS_NUMBER: &str = "{ks:events-number}:viewers";
 /// [`crate::node::Membership`] JSON; no expiry. Written only over the version it was made from.
 pub const MEMBERS: &str = "ks:members";
 /// Channel between control nodes: the rows of `nodes` changed, read them again. The message says nothing more.
@@ -81,8 +85,8 @@ pub fn placement(stream: &StreamId) -> String {
     format!("ks:place:{stream}")
 }
 
-/// `SCAN` pattern of all [`placement`] keys: what an edge reads whole at its start.
-pub const PLACEMENTS_PATTERN: &str = "ks:place:*";
+/// Set of the streams that have a [`placement`], or had one in the last seconds.
+pub const PLACED: &str = "ks:placed";
 
 /// [`crate::fleet::KeyCache`] JSON of a valid stream key by its SHA-256 in hexadecimal; expires with the key or after [`STREAM_TTL_SECONDS`].
 pub fn stream_key(hash: &str) -> String {
@@ -150,6 +154,11 @@ pub fn control_channel(control: &ControlId) -> String {
     format!("ks:to-control:{control}")
 }
 
+/// Channel of the events that concern only one edge.
+pub fn edge_channel(edge: &EdgeId) -> String {
+    format!("ks:to-edge:{edge}")
+}
+
 /// The deadline, in Unix milliseconds, of a drain that was requested through the API.
 pub fn edge_drain(edge: &EdgeId) -> String {
     format!("ks:edge-drain:{edge}")
@@ -160,11 +169,16 @@ pub fn session_draining(session: &SessionId) -> String {
     format!("ks:draining:{session}")
 }
 
-/// Hash of session id → [`crate::traffic::Sample`]: what one edge carried of each session that passes through it.
+/// Hash of session id → [`crate::traffic::Sample`]: what one edge carried of the viewers that it reports.
 ///
 /// Only samples that changed are written, and the hash expires [`TRAFFIC_TTL_SECONDS`] after the last.
 pub fn traffic(edge: &EdgeId) -> String {
     format!("ks:traffic:{edge}")
+}
+
+/// Hash of edge id → [`crate::traffic::Sample`], for a publisher and for the other edges that serve an HLS viewer. It expires like [`traffic`].
+pub fn session_traffic(session: &SessionId) -> String {
+    format!("ks:session-traffic:{session}")
 }
 
 /// A JSON object with the kbit/s that one edge sends to the viewers of each stream. It expires unless the edge renews it.

@@ -115,6 +115,9 @@ pub struct Member {
     /// Where it stands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// Its region.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
     /// Where processes of the cluster reach it.
     pub at: NodeAddresses,
     /// Its public addresses, as the operator gave them.

@@ -15,6 +15,8 @@ use trials::{media::SessionHandle, trial::Scratch};
 
 const VIEWERS: usize = 150;
 const ROUNDS: usize = 3;
+/// For 30 frames a second.
+const MESSAGES_MAX: f64 = 35.0;
 /// MediaMTX does not convert AAC, so its viewers would get no audio from RTMP.
 const OPUS: [&str; 6] = ["-c:a", "libopus", "-b:a", "48k", "-compression_level", "0"];
 
@@ -43,8 +45,8 @@ pub(super) async fn run(baseline: Option<&Path>) -> anyhow::Result<Report> {
         url: edge.whep(&stream),
         target: 1.0,
     }));
-    servers.push(Server { name: "SRS", process: &srs.process, url: srs.url("whep", &stream), target: 4.5 });
-    servers.push(Server { name: "MediaMTX", process: &mediamtx.process, url: mediamtx.whep_url(0), target: 7.0 });
+    servers.push(Server { name: "SRS", process: &srs.process, url: srs.url("whep", &stream), target: 4.0 });
+    servers.push(Server { name: "MediaMTX", process: &mediamtx.process, url: mediamtx.whep_url(0), target: 5.5 });
 
     let mut results = Vec::new();
     for server in &servers {
@@ -52,16 +54,21 @@ pub(super) async fn run(baseline: Option<&Path>) -> anyhow::Result<Report> {
         results.push((sample(server.process, &viewer).await?.cores, Vec::new()));
         leave(viewer).await?;
     }
+    let mut messages = Vec::new();
     for _ in 0..ROUNDS {
         for (server, (fixed, samples)) in servers.iter().zip(&mut results) {
             let viewers = crowd(std::slice::from_ref(&server.url), VIEWERS).await?;
             let all = sample(server.process, &viewers).await?;
+            if server.name == "edge" {
+                messages.push(edge.messages_per_second(super::SAMPLE_DURATION).await? / VIEWERS as f64);
+            }
             samples.push(Sample { cores: (all.cores - *fixed) / (VIEWERS - 1) as f64, ..all });
             leave(viewers).await?;
         }
     }
 
     let mut report = Report::new("150 WHEP viewers of 720p at 2 Mbit/s");
+    report.add_wanted("edge: messages per viewer", median(&messages), "1/s", MESSAGES_MAX);
     for (index, (Server { name, target, .. }, (_, samples))) in servers.iter().zip(&results).enumerate() {
         let middle = |figure: fn(&Sample) -> f64| median(&samples.iter().map(figure).collect::<Vec<_>>());
         report.add(format!("{name}: viewers per core"), middle(|sample| 1.0 / sample.cores), "");

@@ -43,7 +43,7 @@ pub(super) async fn run() -> anyhow::Result<Report> {
     with_settings(SHAPE, &[("EDGE_HLS_CDN", "true")], async |cluster, api| {
         let edge = first_edge(cluster);
         let cache = SocketAddr::new(edge.ip(), free_port());
-        let _nginx = nginx::start_cdn(cache, edge, &root()?, dir.path())?;
+        let _nginx = nginx::start_cdn(cache, &[edge], None, &root()?, dir.path())?;
         let broadcast = Broadcast::start(cluster, api, &programme).await?;
         answers(cache, &format!("/live/{}", broadcast.playlist()), &dir.path().join("nginx.log")).await?;
         sleep(WARM_UP).await;

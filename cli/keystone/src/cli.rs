@@ -201,7 +201,7 @@ pub enum NodesCommand {
         node: String,
     },
     /// Add a node and print its secret. The secret is shown only once.
-    Add(AddNode),
+    Add(Box<AddNode>),
     /// Stop placing new streams on a node. Its current streams stay.
     Cordon {
         /// The node's id.
@@ -285,6 +285,9 @@ pub struct AddNode {
     /// Zone or data centre.
     #[arg(long)]
     pub zone: Option<String>,
+    /// Region, as in the `EDGE_REGION` of the edges there.
+    #[arg(long)]
+    pub region: Option<String>,
     /// Address at which clients can reach the node directly; can be repeated.
     #[arg(long, value_name = "ADDRESS")]
     pub public: Vec<String>,

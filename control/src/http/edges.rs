@@ -17,7 +17,7 @@ use time::format_description::well_known::Rfc3339;
 /// An edge checks for a request every second, and remembers it.
 const REQUEST_TTL: Duration = Duration::from_secs(60);
 
-async fn running(kv: &Kv) -> Result<Vec<EdgeInfo>, ApiError> {
+pub(super) async fn running(kv: &Kv) -> Result<Vec<EdgeInfo>, ApiError> {
     alive(kv, keys::EDGES, |edge: &EdgeInfo| edge.seen_at_ms).await
 }
 

@@ -85,6 +85,7 @@ impl NodeList {
                 public: enrolment.public.clone(),
                 weight: enrolment.weight,
                 zone: enrolment.zone.clone(),
+                region: enrolment.region.clone(),
                 limits: enrolment.limits,
                 cordoned: enrolment.cordoned_at.is_some(),
                 draining: enrolment.drain_deadline.is_some(),
@@ -173,7 +174,7 @@ pub async fn create(
 
 /// Update a node
 ///
-/// Changes its addresses, weight, zone or limits. Omitted fields are unchanged.
+/// Changes its addresses, weight, zone, region or limits. Omitted fields are unchanged.
 #[utoipa::path(patch, path = "/v1/nodes/{node}", tag = "cluster", request_body = UpdateNode, security(("bearer" = [])),
     params(("node" = String, Path, description = "Node id")),
     responses((status = 200, body = Node), (status = 404, description = "node-not-found"), (status = 422, description = "invalid-value")))]

@@ -92,6 +92,9 @@ pub async fn list(
         named.map(|stream| vec![stream])
     } else {
         let own = streams::list(&**pg, Some(user.identity.user), None, None, STREAMS_MAX).await?;
+        if i64::try_from(own.len()) == Ok(STREAMS_MAX) {
+            kit::truncation::Limit::OwnStreams.exceeded();
+        }
         let own = own.into_iter().map(|stream| stream.0.id);
         Some(own.filter(|stream| named.as_ref().is_none_or(|named| named == stream)).collect())
     };

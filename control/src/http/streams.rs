@@ -290,6 +290,7 @@ pub async fn route(
     claims: Data<Claims<Ports>>,
     nodes: Data<Nodes>,
     fleet: Data<Fleet>,
+    kv: Data<kit::kv::Kv>,
 ) -> Result<web::Json<Route>, ApiError> {
     let stream = owner.stream.0.id;
     let explain = match query.explain {
@@ -309,7 +310,7 @@ pub async fn route(
     let ports = claims.nodes().map_err(ApiError::internal)?;
     let port = home.as_ref().filter(|_| over_srt).and_then(|home| ports.srt.as_ref()?.get(home).copied());
     let port = port.filter(|port| *port == proto::node::SrtPort::Encrypted);
-    let mut decided = claims.decide(&answer.stream, port).await?;
+    let mut decided = claims.decide(&answer.stream, port, None).await?;
     if let Some(home) = &home {
         without(&mut decided.loads, home);
     }
@@ -323,5 +324,8 @@ pub async fn route(
         now_ms: clock::unix_ms(),
     };
     explained(&mut answer, &known);
+    if let Some(region) = home.and_then(|home| decided.nodes.ring.member(&home)?.region.clone()) {
+        answer.relays = cluster::claims::explain::relays(&answer.stream, &region, &super::edges::running(&kv).await?);
+    }
     Ok(web::Json(answer))
 }

@@ -13,14 +13,16 @@ const RETRY: Duration = Duration::from_secs(1);
 pub async fn run(jobs: &Jobs) {
     let Jobs { ports, claims, reconciler, events: bus, .. } = jobs;
     let mut messages = ports.kv.messages();
-    let channels = [keys::EVENTS, keys::ENROLMENTS, keys::ACCOUNTS].map(str::to_owned).to_vec();
+    let channels = [keys::EVENTS, keys::VIEWER_EVENTS, keys::ENROLMENTS, keys::ACCOUNTS].map(str::to_owned).to_vec();
     while let Err(error) = ports.kv.subscribe(channels.clone()).await {
         tracing::debug!(%error, "cannot subscribe to events yet");
         tokio::time::sleep(RETRY).await;
     }
     loop {
         match messages.recv().await {
-            Ok(PubSubMessage::Message { channel, payload }) if channel == keys::EVENTS => {
+            Ok(PubSubMessage::Message { channel, payload })
+                if channel == keys::EVENTS || channel == keys::VIEWER_EVENTS =>
+            {
                 let event = bus.message(&payload);
                 reconciler.event_number.observe(event.as_ref().map_or(0, |(_, number)| *number));
                 match event.as_ref().map(|(event, _)| &event.event) {

@@ -166,5 +166,5 @@ impl Enrolments {
 }
 
 fn described(node: &Enrolment) -> Value {
-    json!({ "at": node.at, "public": node.public, "weight": node.weight, "zone": node.zone, "limits": node.limits })
+    json!({ "at": node.at, "public": node.public, "weight": node.weight, "zone": node.zone, "region": node.region, "limits": node.limits })
 }

@@ -49,6 +49,7 @@ impl MonitorPorts for Ports {
             evicts: enrolment.drain_deadline.is_some(),
             weight: enrolment.weight,
             zone: enrolment.zone.clone(),
+            region: enrolment.region.clone(),
             at: self.nodes.addresses(node).unwrap_or_default(),
             public: enrolment.public.clone(),
             limits: enrolment.limits,

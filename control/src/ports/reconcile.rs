@@ -14,11 +14,9 @@ use cluster::{
     recovery::ports::{Contents, ReconcilePorts},
 };
 use gossip::OnNode;
-use kit::kv::{Cmd, KvError, Reply};
+use kit::kv::{Cmd, KvError, Reply, placed};
 use proto::{ClientId, NodeId, ServiceId, SessionId, StreamId, api::Token, fleet::Placement, keys};
 use std::collections::HashMap;
-
-const PLACEMENTS_PAGE: u32 = 500;
 
 impl ReconcilePorts for Ports {
     fn sessions_on(&self, node: &NodeId) -> Vec<OnNode> {
@@ -48,22 +46,20 @@ impl ReconcilePorts for Ports {
         found.iter().map(|reply| reply.json().map_err(unavailable)).collect()
     }
 
-    async fn placements_page(&self, cursor: &str) -> Result<(String, Vec<Placement>), RedisUnavailable> {
-        let scan =
-            Cmd::new("SCAN").arg(cursor).arg("MATCH").arg(keys::PLACEMENTS_PATTERN).arg("COUNT").num(PLACEMENTS_PAGE);
-        let reply = self.kv.one(scan).await.and_then(Reply::list).map_err(unavailable)?;
-        let [next, page] = <[_; 2]>::try_from(reply).map_err(|_| unavailable(KvError::Shape))?;
-        let next = next.text().ok_or(KvError::Shape).map_err(unavailable)?.to_owned();
-        let gets: Vec<Cmd> = page.texts().map_err(unavailable)?.iter().map(|key| Cmd::get(key)).collect();
-        if gets.is_empty() {
-            return Ok((next, Vec::new()));
+    async fn all_placements(&self) -> Result<Vec<Placement>, RedisUnavailable> {
+        let all = placed::read_all(&self.kv, Vec::new()).await.map_err(unavailable)?;
+        // A stream that goes live at this moment is listed again when its placement is renewed.
+        let ended = all.iter().filter(|(_, placement)| placement.is_none());
+        let removal = ended.fold(Cmd::on("SREM", keys::PLACED), |command, (stream, _)| command.arg(stream.as_str()));
+        if removal.args.len() > 1 {
+            self.kv.one(removal).await.map_err(unavailable)?;
         }
-        let found = self.kv.run(gets).await.map_err(unavailable)?;
-        Ok((next, found.iter().filter_map(|reply| reply.json().ok().flatten()).collect()))
+        Ok(all.into_iter().filter_map(|(_, placement)| placement).collect())
     }
 
     async fn renew_placements(&self, streams: &[&StreamId]) -> Result<(), RedisUnavailable> {
-        let renewed = self.kv.run(streams.iter().map(|stream| cache::keep(stream)).collect()).await;
+        let list = (!streams.is_empty()).then(|| placed::list(streams.iter().copied()));
+        let renewed = self.kv.run(streams.iter().map(|stream| cache::keep(stream)).chain(list).collect()).await;
         renewed.map(drop).map_err(unavailable)
     }
 
@@ -93,15 +89,16 @@ impl ReconcilePorts for Ports {
 
     async fn redis_contents(&self) -> Result<(Contents, u64), RedisUnavailable> {
         self.cache.catch_up().await;
-        let replies = self.kv.run(vec![Cmd::get(keys::FILLED), Cmd::get(keys::EVENTS_NUMBER)]).await;
-        let [found, number] =
-            <[_; 2]>::try_from(replies.map_err(unavailable)?).map_err(|_| unavailable(KvError::Shape))?;
+        let replies =
+            self.kv.run([keys::FILLED, keys::EVENTS_NUMBER, keys::VIEWER_EVENTS_NUMBER].map(Cmd::get).into()).await;
+        let [found, numbers @ ..] =
+            <[_; 3]>::try_from(replies.map_err(unavailable)?).map_err(|_| unavailable(KvError::Shape))?;
         let contents = match found.text() {
             Some(WHOLE) => Contents::Whole,
             Some(BEHIND) => Contents::Behind,
             _ => Contents::Lost,
         };
-        Ok((contents, number.text().and_then(|text| text.parse().ok()).unwrap_or(0)))
+        Ok((contents, numbers.iter().filter_map(|number| number.text()?.parse::<u64>().ok()).sum()))
     }
 
     async fn mark_redis_lost(&self) -> Result<(), RedisUnavailable> {

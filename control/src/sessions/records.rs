@@ -4,13 +4,17 @@
 //! it is free. The same key tells edges that a session ended. Lists and counts never read it.
 
 use super::{table::SessionTable, traffic};
-use crate::store::{cache::event, pg::views::Viewing, queue};
+use crate::store::{
+    cache::{Audience, event_for},
+    pg::views::Viewing,
+    queue,
+};
 use kit::kv::{Cmd, Kv, KvError};
 use proto::{
     SessionId,
     event::Event,
     keys,
-    session::{Known, Role},
+    session::{EndReason, Known, Protocol, Role, Session},
     traffic::Sample,
 };
 use std::time::Duration;
@@ -34,7 +38,7 @@ if was then
   end
 end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
-return 'open'";
+return was and 'reopen' or 'open'";
 
 /// Writes a session's end unless it is written already, so that of all that hear of it one tells it.
 const END: &str = "
@@ -48,8 +52,9 @@ return 1";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Bound {
-    /// Its key was free, or closed.
     New,
+    /// Its key was closed.
+    Reopened,
     /// It was this client's already.
     Again,
     Other,
@@ -62,14 +67,30 @@ pub(super) async fn bind(kv: &Kv, known: &Known) -> Result<Bound, KvError> {
     let reply = kv.one(command.num(OPEN_TTL.as_millis()).num(session.epoch)).await?;
     Ok(match reply.text() {
         Some("open") => Bound::New,
+        Some("reopen") => Bound::Reopened,
         Some("again") => Bound::Again,
         Some(_) | None => Bound::Other,
     })
 }
 
-pub(super) async fn opened(kv: &Kv, known: &Known) -> Result<(), KvError> {
+/// The edges that must hear of an end. `is_reported`: the session's edge has told of it.
+fn audience(session: &Session, is_reported: bool) -> Audience<'_> {
+    let Some(edge) = session.edge.as_ref().filter(|_| session.role == Role::Play) else { return Audience::AllEdges };
+    match session.reason {
+        // Any edge may be serving its requests.
+        Some(reason) if reason.is_final() && session.protocol == Protocol::Hls => Audience::AllEdges,
+        _ if is_reported => Audience::NoEdge,
+        Some(EndReason::NodeLost | EndReason::Reconciled) => Audience::LostEdge(edge),
+        _ => Audience::Edge(edge),
+    }
+}
+
+/// `is_reopened`: edges may remember its end.
+pub(super) async fn opened(kv: &Kv, known: &Known, is_reopened: bool) -> Result<(), KvError> {
     let session = &known.session;
-    let mut commands = vec![event(&Event::SessionOpened { session: session.clone(), owner: known.owner })];
+    let audience = if session.role == Role::Play && !is_reopened { Audience::NoEdge } else { Audience::AllEdges };
+    let mut commands =
+        vec![event_for(audience, &Event::SessionOpened { session: session.clone(), owner: known.owner })];
     if session.role == Role::Play {
         let token = traffic::token_of(known);
         let viewer_id = traffic::issuers_viewer_ids(kv, token.as_slice()).await.into_values().next();
@@ -103,7 +124,10 @@ pub(super) async fn ended(kv: &Kv, all: &[Known], carried: Option<Sample>) -> Re
             .filter_map(|known| {
                 let session = &known.session;
                 let (id, stream, owner, reason) = (session.id, session.stream.clone(), known.owner, session.reason?);
-                Some(event(&Event::SessionClosed { id, stream, owner, reason }))
+                Some(event_for(
+                    audience(session, carried.is_some()),
+                    &Event::SessionClosed { id, stream, owner, reason },
+                ))
             })
             .collect();
         if !events.is_empty() {

@@ -138,7 +138,10 @@ impl SessionTable {
             // The table alone binds then.
             self.skipped();
         }
-        if opened == Opened::Open && bound != Ok(Bound::Again) && records::opened(&self.kv, &known).await.is_err() {
+        if opened == Opened::Open
+            && bound != Ok(Bound::Again)
+            && records::opened(&self.kv, &known, bound == Ok(Bound::Reopened)).await.is_err()
+        {
             self.skipped();
         }
         opened

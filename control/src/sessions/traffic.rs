@@ -22,9 +22,6 @@ use proto::{
 };
 use std::collections::{BTreeMap, HashMap};
 
-/// Edges that are asked at most: a session passes few of them, but which ones nobody knows.
-const EDGES_MAX: usize = 64;
-
 fn percent(permille: u32) -> f64 {
     f64::from(permille) / 10.0
 }
@@ -34,9 +31,9 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
     let viewers: Vec<&Known> = ended.iter().copied().filter(|known| known.session.role == Role::Play).collect();
     // Only HLS viewers use several edges.
     let asked = viewers.iter().filter(|known| carried.is_none() || known.session.protocol == Protocol::Hls);
-    let ids: Vec<SessionId> = asked.map(|known| known.session.id).collect();
+    let asked: Vec<&Session> = asked.map(|known| &known.session).collect();
     let tokens: Vec<TokenId> = viewers.iter().copied().filter_map(token_of).collect();
-    let (samples, issued) = join(samples(kv, &ids), issuers_viewer_ids(kv, &tokens)).await;
+    let (samples, issued) = join(samples(kv, &asked), issuers_viewer_ids(kv, &tokens)).await;
     let view = |session: &Session, token: Option<TokenId>| {
         let (counted, own) = (samples.get(&session.id).copied().unwrap_or_default(), carried.unwrap_or_default());
         let quality = own.quality.or(counted.quality);
@@ -68,10 +65,10 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
 
 /// Adds to sessions what they carry and the share link that let them in. Without Redis, or for those whose media passes no edge, nothing is carried.
 pub async fn shown(pg: &Pg, kv: &Kv, sessions: Vec<Known>) -> Vec<SessionRead> {
-    let ids: Vec<SessionId> = sessions.iter().map(|known| known.session.id).collect();
+    let asked: Vec<&Session> = sessions.iter().map(|known| &known.session).collect();
     let tokens: Vec<TokenId> = sessions.iter().filter_map(token_of).collect();
     let (samples, mut labels, issued) =
-        join3(samples(kv, &ids), labels(pg, &tokens), issuers_viewer_ids(kv, &tokens)).await;
+        join3(samples(kv, &asked), labels(pg, &tokens), issuers_viewer_ids(kv, &tokens)).await;
     labels.extend(issued.into_iter().map(|(token, id)| (token, Labels { name: None, viewer_id: Some(id) })));
     let add = |known: Known| {
         let Labels { name: link, viewer_id } =
@@ -128,27 +125,25 @@ pub(super) async fn issuers_viewer_ids(kv: &Kv, tokens: &[TokenId]) -> HashMap<T
         .collect()
 }
 
-/// The sums over all edges.
-async fn samples(kv: &Kv, ids: &[SessionId]) -> HashMap<SessionId, Sample> {
-    let mut found: HashMap<SessionId, Sample> = HashMap::new();
-    if ids.is_empty() {
-        return found;
-    }
-    let Ok(edges) = edges(kv).await else { return found };
-    let ask = |edge: &EdgeId| {
-        ids.iter().fold(Cmd::on("HMGET", &keys::traffic(edge)), |command, id| command.arg(id.to_string()))
+/// The sums over the edges that have carried each session.
+async fn samples(kv: &Kv, sessions: &[&Session]) -> HashMap<SessionId, Sample> {
+    let reads = |session: &&Session| {
+        let own = session.edge.as_ref().map(|edge| Cmd::on("HGET", &keys::traffic(edge)).arg(session.id.to_string()));
+        std::iter::once(Cmd::hgetall(&keys::session_traffic(&session.id))).chain(own)
     };
-    let Ok(replies) = kv.run(edges.iter().take(EDGES_MAX).map(ask).collect()).await else { return found };
-    let now_ms = clock::unix_ms();
-    for reply in replies {
-        for (id, value) in ids.iter().zip(reply.list().unwrap_or_default()) {
-            if let Some(sample) = value.text().and_then(Sample::decode) {
-                let sum = found.entry(*id).or_default();
-                *sum = sum.and(sample, now_ms);
-            }
+    let reads: Vec<_> = sessions.iter().flat_map(reads).collect();
+    let replies = if reads.is_empty() { Vec::new() } else { kv.run(reads).await.unwrap_or_default() };
+    let (mut replies, now_ms) = (replies.into_iter(), clock::unix_ms());
+    let sum = |session: &&Session| {
+        let mut by_edge = replies.next()?.map().unwrap_or_default();
+        if let Some(edge) = &session.edge {
+            by_edge.extend(replies.next()?.text().map(|own| (edge.to_string(), own.to_owned().into())));
         }
-    }
-    found
+        let samples = by_edge.values().filter_map(|text| Sample::decode(std::str::from_utf8(text).ok()?));
+        let sum = samples.fold(None, |sum: Option<Sample>, sample| Some(sum.unwrap_or_default().and(sample, now_ms)));
+        Some((session.id, sum?))
+    };
+    sessions.iter().filter_map(sum).collect()
 }
 
 /// What all edges together send to the viewers of each stream, in kbit/s.

@@ -7,7 +7,7 @@ use kit::{
     kv::{Cmd, Kv, KvError, placed},
 };
 use proto::{
-    StreamId, TokenId, UserId,
+    EdgeId, StreamId, TokenId, UserId,
     api::Token,
     event::Event,
     fleet::{KeyCache, Placement},
@@ -131,21 +131,48 @@ impl Cache {
     }
 }
 
-/// Numbers an event and publishes it, as [`proto::event::Told`]: its JSON is an object, so the number goes in behind the brace.
+/// Counts an event and publishes it as a [`proto::event::EventEnvelope`]. The arguments are its JSON, the channels for all and for control-apis,
+/// the channel of one edge or nothing, and what to do: tell `all`, tell `some`, or `try` that edge and tell all if it does not listen.
 const TELL: &str = "
-local n = redis.call('INCR', KEYS[1])
-redis.call('PUBLISH', ARGV[1], '{\"n\":' .. n .. ',' .. string.sub(ARGV[2], 2))
+local to_all = ARGV[5] == 'all'
+if ARGV[4] ~= '' and redis.call('PUBLISH', ARGV[4], ARGV[1]) == 0 and ARGV[5] == 'try' then to_all = true end
+local n = redis.call('INCR', KEYS[to_all and 1 or 2])
+local total = n + (redis.call('GET', KEYS[to_all and 2 or 1]) or 0)
+local head = string.format('{\"n\":%d,\"total\":%d,', to_all and n or 0, total)
+redis.call('PUBLISH', ARGV[to_all and 2 or 3], head .. string.sub(ARGV[1], 2))
 return n";
 
+/// Who hears an event besides the control-apis.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Audience<'a> {
+    AllEdges,
+    NoEdge,
+    /// All edges are told if this one does not listen, as those of 0.2 do not.
+    Edge(&'a EdgeId),
+    /// An edge that has probably failed.
+    LostEdge(&'a EdgeId),
+}
+
 pub fn event(event: &Event) -> Cmd {
-    Cmd::eval(TELL, keys::EVENTS_NUMBER).arg(keys::EVENTS).arg(json(event))
+    event_for(Audience::AllEdges, event)
+}
+
+pub fn event_for(audience: Audience<'_>, event: &Event) -> Cmd {
+    let (channel, mode) = match audience {
+        Audience::AllEdges => (String::new(), "all"),
+        Audience::NoEdge => (String::new(), "some"),
+        Audience::Edge(edge) => (keys::edge_channel(edge), "try"),
+        Audience::LostEdge(edge) => (keys::edge_channel(edge), "some"),
+    };
+    let script = Cmd::new("EVAL").arg(TELL).num(2).arg(keys::EVENTS_NUMBER).arg(keys::VIEWER_EVENTS_NUMBER);
+    script.arg(json(event)).arg(keys::EVENTS).arg(keys::VIEWER_EVENTS).arg(channel).arg(mode)
 }
 
 fn json(value: &impl serde::Serialize) -> Vec<u8> {
     serde_json::to_vec(value).expect("types of proto have text keys and finite numbers")
 }
 
-pub fn place(placement: &Placement) -> Cmd {
+pub fn place(placement: &Placement) -> [Cmd; 2] {
     placed::place(placement, PLACEMENT_TTL)
 }
 

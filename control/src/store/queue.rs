@@ -19,6 +19,9 @@ pub async fn drain<T: DeserializeOwned, F>(kv: &Kv, queue: &str, store: impl Fn(
 where
     F: Future<Output = StoreResult<()>>,
 {
+    if u64::try_from(kv.one(Cmd::on("XLEN", queue)).await?.int()?)? >= QUEUE_MAX {
+        kit::truncation::Limit::QueuedRows.exceeded();
+    }
     loop {
         let range = Cmd::on("XRANGE", queue).arg("-").arg("+").arg("COUNT").num(BATCH);
         let entries = kv.one(range).await?.list()?;

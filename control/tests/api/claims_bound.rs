@@ -92,6 +92,7 @@ fn membership(version: u64) -> Membership {
         evicts: false,
         weight: u8::try_from(*weight).unwrap(),
         zone: None,
+        region: None,
         at: NodeAddresses::default(),
         public: Vec::new(),
         limits: NodeLimits::default(),
@@ -104,6 +105,7 @@ fn ask(stream: &StreamId) -> ReserveRequest {
     let nodes = (0..WEIGHTS.len())
         .map(|number| ProposedNode { node: node(number), service: ServiceId::parse("run1").unwrap() });
     ReserveRequest {
+        region: None,
         stream: stream.clone(),
         session: new_session(),
         edge: EdgeId::parse("edge-1").unwrap(),

@@ -21,6 +21,7 @@ pub(crate) fn member(node: &Node, state: NodeState) -> Member {
         evicts: false,
         weight: 1,
         zone: None,
+        region: None,
         at: NodeAddresses::default(),
         public: Vec::new(),
         limits: NodeLimits::default(),

@@ -32,6 +32,8 @@ pub(crate) async fn tell(scene: &Scene, what: Value) -> SessionsAnswer {
 /// The edge signs as it does every 3 s.
 pub(crate) async fn sign(scene: &Scene) {
     let info = EdgeInfo {
+        region: None,
+        region_port: None,
         drain_deadline_ms: None,
         segments_waiting: 0,
         id: EdgeId::parse("edge-1").unwrap(),

@@ -375,7 +375,7 @@ async fn a_placement_that_outlived_its_claim_is_removed() {
     scene.test.database.run("UPDATE claims SET state = 'free', broadcast_id = NULL").await;
     placement.since_ms -= 60_000;
     placement.epoch += 1;
-    scene.control().parts.ports.kv.one(control::store::cache::place(&placement)).await.unwrap();
+    scene.control().parts.ports.kv.run(control::store::cache::place(&placement).into()).await.unwrap();
     until("it is gone", async || scene.placement().await.is_none().then_some(())).await;
     scene.stop().await;
 }

@@ -2,8 +2,10 @@
 //!
 //! A [`Receiver`] turns the packets of one source into frames of [`Packets`] with the stream's own sequence numbers and timestamps. A [`Bridge`]
 //! packetizes whole frames instead. A [`Stream`] buffers them and finds each packet by its number. Sequence numbers are extended to 64 bits and never
-//! wrap. A [`Sender`] gives one viewer its video, from that stream or from one of the [`Renditions`].
+//! wrap. A [`Sender`] gives one viewer its video, from that stream or from one of the [`Renditions`]. All viewers get the same
+//! [`ViewerAudio`].
 
+mod audio;
 mod bridge;
 mod clock;
 mod cold_start;
@@ -15,11 +17,12 @@ mod retimer;
 mod sender;
 mod stream;
 
+pub use audio::ViewerAudio;
 pub use bridge::Bridge;
 pub use clock::{Clock, ReportClock, ntp};
 pub use cold_start::{CachedGop, Unusable};
 pub use depacketizer::{Depacketizer, VideoCodec};
-pub use packets::{Packet, Packets};
+pub use packets::{PADDING_MAX, Packet, Packets};
 pub use receiver::{Output, Receiver};
 pub use renditions::{Packetizer, Renditions, Video};
 pub use sender::{Outgoing, Sender, SenderOptions};

@@ -45,6 +45,7 @@ impl Client<'_> {
             let needs_node = (placement.protocol, self.request.protocol) == (Protocol::Webrtc, Protocol::Webrtc);
             match cluster.nodes.home_of(&placement) {
                 Err(ApiError::NodeUnavailable) if !needs_node && cluster.peers.reaches_publisher(&placement) => {}
+                Err(ApiError::NodeUnavailable) if cluster.is_relayed(&placement) => {}
                 home => drop(home?),
             }
             cluster.load.admit_viewer()?;
@@ -82,6 +83,7 @@ impl Client<'_> {
     pub(super) async fn reserve(&self, turn: OwnedSemaphorePermit, failed: &[NodeId]) -> Placed {
         let SessionRequest { protocol, client, takeover, backup, replaces, srt, .. } = *self.request;
         let request = ReserveRequest {
+            region: None,
             stream: self.request.stream.clone(),
             session: self.session,
             edge: self.broker.cluster.edge.clone(),

@@ -91,6 +91,8 @@ impl From<ControlError> for ApiError {
 pub struct Control {
     /// Connections are kept: towards control-api, unlike towards SRS, that is safe.
     pub(crate) http: reqwest::Client,
+    /// Added to every timeout.
+    margin: Duration,
     fixed: Arc<[Url]>,
     replica: Replica,
     edge: EdgeId,
@@ -100,18 +102,21 @@ pub struct Control {
     has_failed: Arc<AtomicBool>,
 }
 
+fn http_client(margin: Duration) -> reqwest::Result<reqwest::Client> {
+    let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).no_proxy().tcp_nodelay(true);
+    client.connect_timeout(CONNECT_MAX + margin).pool_idle_timeout(POOL_IDLE_TIMEOUT).build()
+}
+
 impl Control {
+    pub(crate) fn with_margin(self, margin: Duration) -> reqwest::Result<Self> {
+        Ok(Self { http: http_client(margin)?, margin, ..self })
+    }
+
     /// `fixed` is `CONTROL_API_URL`; when empty the control-apis alive in Redis are asked.
     pub fn new(fixed: &[Url], replica: Replica, edge: EdgeId, metrics: Metrics) -> reqwest::Result<Self> {
-        let http = reqwest::Client::builder()
-            .redirect(reqwest::redirect::Policy::none())
-            .no_proxy()
-            .connect_timeout(CONNECT_MAX)
-            .pool_idle_timeout(POOL_IDLE_TIMEOUT)
-            .tcp_nodelay(true)
-            .build()?;
         Ok(Self {
-            http,
+            http: http_client(Duration::ZERO)?,
+            margin: Duration::ZERO,
             fixed: fixed.into(),
             replica,
             edge,
@@ -235,7 +240,7 @@ impl Control {
 
     async fn is_alive(&self, mut url: Url) -> bool {
         url.set_path("/healthz");
-        let answer = self.http.get(url).timeout(LOOKUP_TRY_MAX).send().await;
+        let answer = self.http.get(url).timeout(LOOKUP_TRY_MAX + self.margin).send().await;
         answer.is_ok_and(|response| !response.status().is_server_error())
     }
 
@@ -303,7 +308,7 @@ impl Control {
         B: Serialize + Sync,
         T: DeserializeOwned,
     {
-        let deadline = tokio::time::Instant::now() + within;
+        let deadline = tokio::time::Instant::now() + within + self.margin;
         let Some(secrets) = self.replica.secrets() else { return Err(ControlError::Unavailable) };
         for origin in self.origins().into_iter().take(TRIED_MAX) {
             let left = deadline.saturating_duration_since(tokio::time::Instant::now());
@@ -313,7 +318,7 @@ impl Control {
             let bearer = proto::internal::bearer(&secrets.keyring.current, &self.edge, kit::clock::unix());
             let mut url = origin.clone();
             url.set_path(path);
-            let patience = if within > LOOKUP_MAX { left } else { left.min(LOOKUP_TRY_MAX) };
+            let patience = if within > LOOKUP_MAX { left } else { left.min(LOOKUP_TRY_MAX + self.margin) };
             let mut request = self.http.request(method.clone(), url).bearer_auth(bearer).timeout(patience);
             if let Some(body) = body {
                 request = request.json(body);

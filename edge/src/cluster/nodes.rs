@@ -49,16 +49,17 @@ pub struct Nodes {
     table: Arc<RwLock<NodeTable>>,
     signs: mpsc::Sender<Input>,
     zone: Option<Zone>,
+    pub(crate) region: Option<String>,
     /// Signals a new membership, and a node that has failed or recovered.
     pub(crate) changed: Sender<()>,
 }
 
 impl Nodes {
     /// Nothing is known of them yet. `zone` is whose nodes are preferred. What is met at nodes comes out of the receiver.
-    pub fn new(upstreams: &[Upstream], zone: Option<&str>) -> (Self, mpsc::Receiver<Input>) {
+    pub fn new(upstreams: &[Upstream], zone: Option<&str>, region: Option<String>) -> (Self, mpsc::Receiver<Input>) {
         let (signs, inbox) = mpsc::channel(SIGNS_MAX);
         let table = Arc::new(RwLock::new(NodeTable::new(upstreams)));
-        (Self { table, signs, zone: zone.map(|name| Zone(name.into())), changed: Sender::new(()) }, inbox)
+        (Self { table, signs, zone: zone.map(|name| Zone(name.into())), region, changed: Sender::new(()) }, inbox)
     }
 
     /// Looks at the table.
@@ -73,6 +74,12 @@ impl Nodes {
     /// A node by its id.
     pub fn get(&self, node: &NodeId) -> Option<NodeAddress> {
         self.look(|table| table.get(node))
+    }
+
+    /// The node's region, if this edge is in another one.
+    pub(crate) fn far_region(&self, node: &NodeId) -> Option<String> {
+        let own = self.region.as_deref()?;
+        self.look(|table| table.region_of(node).filter(|region| *region != own).map(str::to_owned))
     }
 
     pub(crate) fn set_needs_priming(&self, node: &NodeId, needed: bool) {
@@ -119,7 +126,8 @@ impl Nodes {
                 let count = |id| load(u32::try_from(all.on_node(id)).unwrap_or(u32::MAX));
                 ring.members().iter().map(|member| (member.id.clone(), count(&member.id))).collect()
             });
-            let policy = Policy { zone: self.zone.as_ref(), unfit: &table.unfit(srt), ..Policy::default() };
+            let (zone, region) = (self.zone.as_ref(), self.region.as_deref());
+            let policy = Policy { zone, region, unfit: &table.unfit(srt), ..Policy::default() };
             let decision = decide(ring, &loads, stream.as_str().as_bytes(), &policy);
             if let Some(refusal) = decision.refusal {
                 return Err(refusal);

@@ -1,12 +1,15 @@
 //! The other edges: which exist, whether they are reachable, and requests to them.
 
-use crate::cluster::{control::Control, replica::Replica, srs};
+use crate::{
+    cluster::{control::Control, replica::Replica, srs},
+    config::Region,
+};
 use data_encoding::BASE64URL_NOPAD;
 use futures_util::future::join_all;
 use kit::kv::{Cmd, Kv, KvError};
 use parking_lot::RwLock;
 use proto::{
-    EdgeId,
+    EdgeId, StreamId,
     api::{TranscodingCapacity, TranscodingJob},
     fleet::{EdgeInfo, EdgeState, FLEET_ALIVE_MS, Placement},
     keys,
@@ -27,6 +30,8 @@ use tokio_util::sync::CancellationToken;
 /// The response header with the id of the edge.
 pub(crate) const EDGE_HEADER: &str = "x-keystone-edge";
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
+/// An edge probes this many others, and those that have failed it. Every edge is thus probed by as many, however large the cluster.
+const NEIGHBOURS: usize = 6;
 /// A peer is kept this long after Redis last listed it, which gives it time to register with an empty Redis.
 const UNLISTED_TIMEOUT: Duration = Duration::from_secs(5);
 /// Also the timeout of a probe.
@@ -42,6 +47,8 @@ pub(crate) struct Peer {
     pub(crate) id: EdgeId,
     pub(crate) url: String,
     pub(crate) version: String,
+    pub(crate) region: Option<String>,
+    pub(crate) region_port: Option<u16>,
     pub(crate) draining: bool,
     pub(crate) transcoding: Option<TranscodingCapacity>,
     pub(crate) transcoding_jobs: Arc<[TranscodingJob]>,
@@ -64,6 +71,8 @@ impl Peer {
 #[derive(Debug)]
 pub(crate) struct Peers {
     edge: EdgeId,
+    /// With the address that was bound.
+    pub(crate) region: Option<Region>,
     kv: Kv,
     replica: Replica,
     control: Control,
@@ -74,13 +83,52 @@ pub(crate) struct Peers {
 }
 
 impl Peers {
-    pub(crate) fn new(edge: EdgeId, kv: Kv, replica: Replica, control: Control) -> reqwest::Result<Self> {
+    pub(crate) fn new(
+        edge: EdgeId,
+        region: Option<Region>,
+        kv: Kv,
+        replica: Replica,
+        control: Control,
+    ) -> reqwest::Result<Self> {
         let (is_control_lost, known) = Default::default();
-        Ok(Self { edge, kv, replica, control, is_control_lost, http: srs::http_client()?, known })
+        Ok(Self { edge, region, kv, replica, control, is_control_lost, http: srs::http_client()?, known })
     }
 
     pub(crate) fn filter(&self, wanted: impl Fn(&Peer) -> bool) -> Vec<Peer> {
         self.known.read().values().filter(|peer| wanted(peer)).cloned().collect()
+    }
+
+    pub(crate) fn by_id(&self, edge: &EdgeId) -> Option<Peer> {
+        self.known.read().get(edge).cloned()
+    }
+
+    pub(crate) fn is_far(&self, peer: &Peer) -> bool {
+        self.region.as_ref().zip(peer.region.as_ref()).is_some_and(|(own, other)| own.name != *other)
+    }
+
+    /// The relays of a stream in a region, best first. In this edge's region, only those that come before itself.
+    pub(crate) fn relays(&self, region: &str, stream: &StreamId) -> Vec<Peer> {
+        let known = self.known.read();
+        let is_fit = |peer: &&Peer| peer.region.as_deref() == Some(region) && !peer.draining && peer.failed_probes == 0;
+        let own = self.region.as_ref().filter(|own| own.name == region).map(|_| &self.edge);
+        let relays = placement::relays(stream, known.values().filter(is_fit).map(|peer| &peer.id).chain(own));
+        relays.into_iter().map_while(|edge| known.get(edge).cloned()).collect()
+    }
+
+    /// A peer has not responded. It is probed, and no relay, until it does.
+    pub(crate) fn suspect(&self, edge: &EdgeId) {
+        self.known.write().get_mut(edge).into_iter().for_each(|peer| peer.failed_probes = peer.failed_probes.max(1));
+    }
+
+    /// The peers that follow this edge by id, those of its region first, and the suspects.
+    pub(crate) fn probed(&self) -> Vec<Peer> {
+        let mut peers = self.filter(|_| true);
+        peers.sort_by_key(|peer| (self.is_far(peer), peer.id < self.edge));
+        let others = peers.split_off(NEIGHBOURS.min(peers.len()));
+        peers
+            .into_iter()
+            .chain(others.into_iter().filter(|peer| peer.failed_probes > 0 || peer.connected_probes > 0))
+            .collect()
     }
 
     /// Whether another edge is of release 0.2, which has only the short HLS layouts.
@@ -137,7 +185,7 @@ impl Peers {
         let listed = if self.replica.events_healthy() { self.read().await.ok() } else { None };
         let (mut known, listed_at) = (self.known.write(), Instant::now());
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
-        for EdgeInfo { id, url, version, state, transcoding, transcoding_jobs, .. } in listed {
+        for EdgeInfo { id, url, version, region, region_port, state, transcoding, transcoding_jobs, .. } in listed {
             let (failed_probes, connected_probes) =
                 known.get(&id).map_or((0, 0), |peer| (peer.failed_probes, peer.connected_probes));
             let (draining, transcoding_jobs) = (state == EdgeState::Draining, transcoding_jobs.into());
@@ -147,6 +195,8 @@ impl Peers {
                     id,
                     url,
                     version,
+                    region,
+                    region_port,
                     draining,
                     transcoding,
                     transcoding_jobs,
@@ -180,7 +230,7 @@ impl Peers {
             loop {
                 let round = async {
                     self.is_control_lost.store(self.control.is_unreachable().await, Ordering::Relaxed);
-                    join_all(self.filter(|_| true).iter().map(|peer| self.probe(peer))).await
+                    join_all(self.probed().iter().map(|peer| self.probe(peer))).await
                 };
                 tokio::join!(sleep(PROBE_INTERVAL), round);
             }

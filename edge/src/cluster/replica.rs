@@ -153,6 +153,7 @@ impl Replica {
                 && let Some(first) = state.revoked.iter().min_by_key(|(_, at)| **at).map(|(jti, _)| *jti)
             {
                 state.revoked.remove(&first);
+                kit::truncation::Limit::Revocations.exceeded();
             }
             state.revoked.insert(jti, expires_at);
         });

@@ -1,4 +1,4 @@
-//! The grammar of `SRS_UPSTREAM`: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=],…`.
+//! The grammar of `SRS_UPSTREAM`: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=&region=],…`.
 
 use super::UPSTREAMS_MAX;
 use proto::NodeId;
@@ -19,6 +19,7 @@ pub struct Upstream {
     pub weight: u32,
     /// A name for where it stands.
     pub zone: Option<String>,
+    pub region: Option<String>,
     /// `srt_encrypted=1`: its SRT port has a passphrase.
     pub srt_encrypted: bool,
     /// Its other ports by name (`rtmp`, `http`, `rtc`, `srt`), `host:port` or `port`.
@@ -54,17 +55,27 @@ fn parse(text: &str) -> Result<Upstream, String> {
     }
     let query = api.clone();
     api.set_query(None);
-    let mut node = Upstream { api, id: None, weight: 1, zone: None, srt_encrypted: false, endpoints: BTreeMap::new() };
+    let mut node = Upstream {
+        api,
+        id: None,
+        weight: 1,
+        zone: None,
+        region: None,
+        srt_encrypted: false,
+        endpoints: BTreeMap::new(),
+    };
     for (name, value) in query.query_pairs() {
         match &*name {
             "id" => node.id = Some(NodeId::parse(&value).map_err(|error| error.to_string())?),
             "weight" => node.weight = weight(&value).ok_or_else(|| format!("weight must be 1 to {WEIGHT_MAX}"))?,
             "zone" => node.zone = Some(value.into_owned()),
+            "region" => node.region = Some(value.into_owned()),
             "srt_encrypted" if matches!(&*value, "0" | "1") => node.srt_encrypted = value == "1",
             name => {
                 let Some(port) = ["rtmp", "http", "rtc", "srt"].into_iter().find(|port| *port == name) else {
                     return Err(
-                        "parameters are id, rtmp, http, rtc, srt, srt_encrypted (0 or 1), weight, zone".to_owned()
+                        "parameters are id, rtmp, http, rtc, srt, srt_encrypted (0 or 1), weight, zone, region"
+                            .to_owned(),
                     );
                 };
                 node.endpoints.insert(port, value.into_owned());

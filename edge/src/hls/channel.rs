@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 /// How long a window is kept after its last use, and served after the stream has ended.
 const LINGER: Duration = Duration::from_secs(30);
 /// A follower that falls this many events behind is disconnected, and starts again with a snapshot.
-const FEED_EVENTS_MAX: usize = 256;
+pub(super) const FEED_EVENTS_MAX: usize = 256;
 
 /// What the window of a recorded stream keeps in any case. A takeover needs the lease to expire and up to two requests for work. The rest is
 /// for the segments that the failed edge had not stored, and for copying the window.
@@ -77,6 +77,8 @@ pub(super) struct State {
     /// The latest [`Window::since`] that was needed, with its time and playlists.
     restricted: Mutex<Option<Arc<(u64, Window, Playlists)>>>,
     pub(super) packaging: Option<Packaging>,
+    /// While this edge follows another: the encoded events for edges that have it as their relay.
+    pub(super) relayed: Option<broadcast::Sender<Bytes>>,
     /// The last known placement.
     pub(super) placement: Option<Placement>,
     /// The first search for the window at other edges has finished.
@@ -88,6 +90,11 @@ pub(super) struct State {
 }
 
 impl State {
+    /// The events that change the window.
+    pub(super) fn feed(&self) -> Option<&broadcast::Sender<Bytes>> {
+        self.packaging.as_ref().map(|own| &own.feed).or(self.relayed.as_ref())
+    }
+
     /// Reads the window as a viewer sees it who may not have media from before `from_ms`.
     pub(super) fn view<T>(&self, from_ms: u64, read: impl FnOnce(&Window, &Playlists) -> T) -> T {
         if from_ms == 0 || !self.window.has_media_before(from_ms) {
@@ -149,9 +156,9 @@ impl Channel {
     /// Applies events and passes them to the followers.
     pub(super) fn apply(&self, events: impl IntoIterator<Item = Event>) -> Result<(), Error> {
         self.update(|state| {
-            let feed = state.packaging.as_ref().map(|own| &own.feed).filter(|feed| feed.receiver_count() > 0);
+            let feed = state.feed().filter(|feed| feed.receiver_count() > 0).cloned();
             let result = events.into_iter().try_for_each(|event| {
-                if let Some(feed) = feed {
+                if let Some(feed) = &feed {
                     // The last follower may just have left.
                     feed.send(event.encode()).ok();
                 }

@@ -18,7 +18,7 @@ use crate::{
     error::ApiError,
     sessions::Session,
     stream::Stream,
-    subscription::{Feed, Subscription, Track},
+    subscription::{Feed, RELAY_TIMEOUT, Subscription, Track},
 };
 use anyhow::Context as _;
 use bytes::{Bytes, BytesMut};
@@ -35,6 +35,7 @@ use media::hls::{
 use proto::{EdgeId, StreamId, fleet::Placement};
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
+use tokio::sync::broadcast;
 
 pub(crate) const PEER_PATH: &str = "/internal/v1/hls";
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -56,7 +57,7 @@ pub(crate) struct StatusQuery {
 #[serde(default)]
 pub(crate) struct KeyframeQuery {
     /// The keyframe must have been received at this time or later, in Unix milliseconds.
-    from_ms: u64,
+    pub(crate) from_ms: u64,
 }
 
 /// Whether this edge has admitted the publisher on air, who may still be connecting.
@@ -64,20 +65,28 @@ pub(super) fn has_publisher(stream: &Stream) -> bool {
     !stream.sessions(Session::is_on_air).is_empty()
 }
 
-/// [`Track::Hls`]: a snapshot of the window, followed by its events for as long as this edge packages.
-pub(crate) fn serve_events(stream: &Stream, recorded: bool) -> Option<Feed> {
-    let channel = stream.find::<Channel>()?;
-    let (snapshot, events) =
-        channel.read(|state| (state.window.snapshot(), state.packaging.as_ref().map(|own| own.feed.subscribe())));
-    let live = stream::unfold(events, async |mut events| Some((events.as_mut()?.recv().await.ok()?, events)));
-    let recorded = recorded.then_some(channel);
-    let mark = move || recorded.iter().for_each(|channel| channel.mark_recorded());
-    mark();
-    Some(Feed::new(snapshot.iter().map(Event::encode).collect(), live.inspect(move |_| mark())))
-}
-
 /// The responding side.
 impl Channels {
+    /// [`Track::Hls`]: a snapshot of the window, followed by its events for as long as this edge packages, or as a `relay` follows.
+    pub(crate) async fn serve_events(self: &Arc<Self>, stream: &StreamId, recorded: bool, relay: bool) -> Option<Feed> {
+        let held = if relay { Some(self.open(stream).ok()?) } else { None };
+        if let Some(channel) = &held {
+            channel.wait_for(RELAY_TIMEOUT, |state| state.feed().map(drop)).await?;
+        }
+        let channel = self.get(stream)?;
+        let (snapshot, events) = channel.read(|state| {
+            let feed = state.feed().filter(|_| relay || state.packaging.is_some());
+            (state.window.snapshot(), feed.map(broadcast::Sender::subscribe))
+        });
+        let live = stream::unfold((events, held), async |(mut events, held)| {
+            Some((events.as_mut()?.recv().await.ok()?, (events, held)))
+        });
+        let recorded = recorded.then_some(channel);
+        let mark = move || recorded.iter().for_each(|channel| channel.mark_recorded());
+        mark();
+        Some(Feed::new(snapshot.iter().map(Event::encode).collect(), live.inspect(move |_| mark())))
+    }
+
     pub(crate) async fn status(self: &Arc<Self>, stream: &StreamId, query: StatusQuery) -> Result<Status, ApiError> {
         let has_publisher = self.streams.find(stream).is_some_and(|stream| has_publisher(&stream));
         if query.assign {
@@ -100,9 +109,9 @@ impl Channels {
         }))
     }
 
-    pub(crate) fn keyframe(&self, stream: &StreamId, query: KeyframeQuery) -> Option<Bytes> {
+    pub(crate) fn keyframe(&self, stream: &StreamId, from_ms: u64) -> Option<Bytes> {
         let keyframe = |window: &Window| if window.is_ended() { None } else { window.keyframe() };
-        self.get(stream)?.read(|state| state.view(query.from_ms, |window, _| keyframe(window)))
+        self.get(stream)?.read(|state| state.view(from_ms, |window, _| keyframe(window)))
     }
 }
 
@@ -129,6 +138,7 @@ impl Channels {
                 Err(SrsError::NotListening) => {}
                 Err(error) => {
                     tracing::debug!(stream.id = %stream, peer = %edge, ?error, "no HLS status from another edge");
+                    self.cluster.peers.suspect(&edge);
                     survey.timed_out = true;
                 }
             }
@@ -152,22 +162,33 @@ impl Channels {
     }
 
     pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId, from_ms: u64) -> anyhow::Result<Bytes> {
-        let request = self.cluster.peers.get(&self.peer(edge)?, &format!("{PEER_PATH}/{stream}/keyframe"));
+        let peer = self.peer(edge)?;
+        if self.cluster.peers.is_far(&peer) {
+            let mut keyframe =
+                Subscription::open(&self.cluster, (&peer, false), stream, Track::Keyframe { from_ms }).await?;
+            return keyframe.next().await?.context("no keyframe");
+        }
+        let request = self.cluster.peers.get(&peer, &format!("{PEER_PATH}/{stream}/keyframe"));
         let request = request.query(&KeyframeQuery { from_ms }).timeout(KEYFRAME_TIMEOUT);
         Ok(srs::read(request.send().await?.error_for_status()?, KEYFRAME_BYTES_MAX).await?)
     }
 
-    /// Replaces the channel's window by that of another edge.
-    pub(super) async fn copy_from(&self, edge: &EdgeId, channel: &Channel) -> anyhow::Result<Follower> {
-        let result = self.snapshot_of(edge, &channel.stream, Track::Hls { recorded: channel.is_recorded() }).await;
+    /// Replaces the channel's window by that of another edge. A copy that `follows` the packager comes through this region's relay.
+    pub(super) async fn copy_from(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<Follower> {
+        let result = self.snapshot_of(edge, channel, follows).await;
         self.cluster.metrics.hls.fetched("playlist", if result.is_ok() { "found" } else { "failed" });
         let (window, follower) = result?;
         channel.replace(window);
         Ok(follower)
     }
 
-    async fn snapshot_of(&self, edge: &EdgeId, stream: &StreamId, track: Track) -> anyhow::Result<(Window, Follower)> {
-        let mut subscription = Subscription::open(&self.cluster.peers, &self.peer(edge)?, stream, track).await?;
+    async fn snapshot_of(&self, edge: &EdgeId, channel: &Channel, follows: bool) -> anyhow::Result<(Window, Follower)> {
+        let (peer, track) = (self.peer(edge)?, Track::Hls { recorded: channel.is_recorded() });
+        let mut subscription = if follows {
+            Subscription::through_relay(&self.cluster, (&peer, false), &channel.stream, track).await?
+        } else {
+            Subscription::open(&self.cluster, (&peer, false), &channel.stream, track).await?
+        };
         let mut remaining = subscription.backlog_len;
         let (mut window, mut snapshot, mut input) = (Window::default(), BytesMut::new(), BytesMut::new());
         while remaining > 0 {
@@ -183,7 +204,7 @@ impl Channels {
     }
 
     fn peer(&self, edge: &EdgeId) -> anyhow::Result<Peer> {
-        self.cluster.peers.filter(|peer| peer.id == *edge).pop().context("the edge has left the cluster")
+        self.cluster.peers.by_id(edge).context("the edge has left the cluster")
     }
 }
 

@@ -1,12 +1,15 @@
 //! Media playlists, rendered and compressed once per change of the window.
 
-use super::etag;
+use super::{
+    etag,
+    gzip::{GzipTemplate, gzip},
+};
 use bytes::Bytes;
-use flate2::{Compression, write::GzEncoder};
 use media::hls::{Container, Layout, PlaylistOptions, Window};
+use parking_lot::Mutex;
 use proto::{StreamId, api::Rendition, stream::Latency, viewer};
 use std::{
-    io::Write as _,
+    collections::BTreeMap,
     sync::{Arc, OnceLock},
 };
 
@@ -61,33 +64,12 @@ fn query(value: Option<&str>) -> String {
     value.map(|value| format!("?{}={value}", viewer::PARAM)).unwrap_or_default()
 }
 
-pub(crate) fn gzip(text: &[u8]) -> Bytes {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
-    encoder.write_all(text).and_then(|()| encoder.finish()).expect("writing to memory cannot fail").into()
-}
+/// A response body and its entity tag.
+pub(crate) type Playlist = (Bytes, Arc<str>);
 
-#[derive(Debug)]
-pub(crate) struct Playlist {
-    plain: (Bytes, String),
-    compressed: OnceLock<(Bytes, String)>,
-}
-
-impl Playlist {
-    fn new(text: String) -> Arc<Self> {
-        let etag = etag(text.as_bytes());
-        Arc::new(Self { plain: (text.into(), etag), compressed: OnceLock::new() })
-    }
-
-    /// The body and its entity tag.
-    pub(crate) fn encoded(&self, compressed: bool) -> &(Bytes, String) {
-        if !compressed {
-            return &self.plain;
-        }
-        self.compressed.get_or_init(|| {
-            let body = gzip(&self.plain.0);
-            (body.clone(), etag(&body))
-        })
-    }
+fn tagged(body: Bytes) -> Playlist {
+    let tag = etag(&body).into();
+    (body, tag)
 }
 
 /// The playlists of one state of a window, by rendition, by layout and by whether they are delta updates.
@@ -100,17 +82,50 @@ type Rendered = OnceLock<Option<Arc<Template>>>;
 pub(super) struct Template {
     text: String,
     names_playlists: bool,
-    anonymous: Arc<Playlist>,
+    anonymous: Playlist,
+    anonymous_gzip: OnceLock<Playlist>,
+    /// By whether media URIs have the viewer value, and by its length, of which there are few.
+    personal: Mutex<BTreeMap<(bool, usize), Arc<Personal>>>,
+}
+
+/// The playlist for all viewer values of one length. Each has its own URL, so they can share entity tags.
+#[derive(Debug)]
+struct Personal {
+    /// The text around the values.
+    pieces: Vec<String>,
+    tag: Arc<str>,
+    gzip: OnceLock<(GzipTemplate, Arc<str>)>,
 }
 
 impl Template {
     /// The playlist for a viewer. The URIs of other playlists always have the viewer value, and those of media if `is_private`.
-    pub(super) fn fill(&self, value: Option<&str>, is_private: bool) -> Arc<Playlist> {
-        if value.is_none() || !(is_private || self.names_playlists) {
-            return self.anonymous.clone();
+    pub(super) fn fill(&self, value: Option<&str>, is_private: bool, compressed: bool) -> Playlist {
+        let Some(value) = value.filter(|_| is_private || self.names_playlists) else {
+            let compress = || tagged(gzip(&self.anonymous.0));
+            return if compressed { self.anonymous_gzip.get_or_init(compress) } else { &self.anonymous }.clone();
+        };
+        let personal = self.personal(is_private, value.len());
+        let text = personal.pieces.join(value);
+        if !compressed {
+            return (text.into(), personal.tag.clone());
         }
-        let text = self.text.replace(PLACEHOLDER, &query(value.filter(|_| is_private)));
-        Playlist::new(text.replace(PLAYLIST_PLACEHOLDER, &query(value)))
+        let (template, tag) = personal
+            .gzip
+            .get_or_init(|| (GzipTemplate::new(&personal.pieces, value.len()), etag(personal.tag.as_bytes()).into()));
+        (template.compress(text.as_bytes()), tag.clone())
+    }
+
+    fn personal(&self, is_private: bool, len: usize) -> Arc<Personal> {
+        let mut all = self.personal.lock();
+        if let Some(known) = all.get(&(is_private, len)) {
+            return known.clone();
+        }
+        let text = self.text.replace(PLACEHOLDER, if is_private { PLAYLIST_PLACEHOLDER } else { "" });
+        let text = text.replace(PLAYLIST_PLACEHOLDER, &query(Some(PLACEHOLDER)));
+        let (pieces, tag) = (text.split(PLACEHOLDER).map(str::to_owned).collect(), etag(text.as_bytes()).into());
+        let personal = Arc::new(Personal { pieces, tag, gzip: OnceLock::new() });
+        all.insert((is_private, len), personal.clone());
+        personal
     }
 }
 
@@ -128,8 +143,10 @@ impl Playlists {
             let options =
                 PlaylistOptions { prefix: &prefix(stream, rendition), suffix: PLACEHOLDER, layout, skip, uri };
             let text = window.media_playlist(rendition, &options)?;
-            let anonymous = Playlist::new(text.replace(PLACEHOLDER, "").replace(PLAYLIST_PLACEHOLDER, ""));
-            Some(Arc::new(Template { anonymous, names_playlists: text.contains(PLAYLIST_PLACEHOLDER), text }))
+            let anonymous = tagged(text.replace(PLACEHOLDER, "").replace(PLAYLIST_PLACEHOLDER, "").into());
+            let ((anonymous_gzip, personal), names_playlists) =
+                (Default::default(), text.contains(PLAYLIST_PLACEHOLDER));
+            Some(Arc::new(Template { text, names_playlists, anonymous, anonymous_gzip, personal }))
         };
         self.0[rendition as usize][index(layout)][usize::from(skip)].get_or_init(render).clone()
     }

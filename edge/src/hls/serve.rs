@@ -54,6 +54,8 @@ pub(crate) struct Directives {
     /// `_HLS_msn` and `_HLS_part`.
     pub(crate) block_until: Option<(u64, Option<u32>)>,
     pub(crate) skip: bool,
+    /// The client accepts gzip.
+    pub(crate) compressed: bool,
 }
 
 /// Whether shared caches may keep a playlist.
@@ -151,7 +153,7 @@ impl Hls {
         (rendition, layout): (Rendition, Layout),
         ask: &Ask,
         directives: Directives,
-    ) -> Result<Served<(Arc<Playlist>, Freshness)>, ApiError> {
+    ) -> Result<Served<(Playlist, Freshness)>, ApiError> {
         let (right, viewer) = self.live_viewer(stream, ask).await?;
         if viewer.is_none() && !self.cdn {
             return Err(ApiError::SessionNotFound);
@@ -175,13 +177,16 @@ impl Hls {
         let (template, has_ladder) = current?;
         let Some(viewer) = viewer else {
             let freshness = if reached && block_until.is_some() { Freshness::Versioned } else { Freshness::Latest };
-            return Ok(Served { content: (template.fill(None, false), freshness), viewer: None });
+            return Ok(Served {
+                content: (template.fill(None, false, directives.compressed), freshness),
+                viewer: None,
+            });
         };
         viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target_duration(layout) * POLL_TARGET_DURATIONS);
         if has_ladder {
             viewer.traffic.watching(rendition);
         }
-        let playlist = template.fill(ask.viewer.as_deref(), right.token.is_some());
+        let playlist = template.fill(ask.viewer.as_deref(), right.token.is_some(), directives.compressed);
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
     }
 

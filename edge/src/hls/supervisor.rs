@@ -1,7 +1,7 @@
 //! The task behind a channel. It packages the stream, follows the edge that does, or waits, as [`media::hls::election`] decides.
 
 use super::{
-    channel::{Channel, Packaging},
+    channel::{Channel, FEED_EVENTS_MAX, Packaging},
     channels::Channels,
     packager::{Input, Packager},
     peers::StatusQuery,
@@ -17,7 +17,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
-    sync::watch,
+    sync::{broadcast, watch},
     time::{sleep, sleep_until, timeout},
 };
 use tokio_util::sync::CancellationToken;
@@ -115,7 +115,7 @@ impl<'a> Supervisor<'a> {
     /// Adopts the most advanced window in the cluster, which has everything that viewers can still be given.
     async fn catch_up(&self, survey: &Survey) {
         if let Some(edge) = survey.ahead_of(self.channel.read(|state| state.window.position()))
-            && let Err(error) = self.channels.copy_from(edge, self.channel).await
+            && let Err(error) = self.channels.copy_from(edge, self.channel, false).await
         {
             tracing::warn!(stream.id = %self.channel.stream, peer = %edge, %error, "cannot copy an HLS window");
         }
@@ -124,8 +124,8 @@ impl<'a> Supervisor<'a> {
 
     async fn follow(&mut self, edge: &EdgeId, term: Term) -> anyhow::Result<()> {
         let (channel, was_recorded) = (self.channel, self.channel.is_recorded());
-        let follower = self.channels.copy_from(edge, channel).await?;
-        channel.update(|state| state.settled = true);
+        let follower = self.channels.copy_from(edge, channel, true).await?;
+        channel.update(|state| (state.settled, state.relayed) = (true, Some(broadcast::Sender::new(FEED_EVENTS_MAX))));
         self.orphaned_since = None;
         let publisher =
             || channel.read(|state| state.placement.as_ref().map(|at| at.session)).filter(|_| term.at_ingest);
@@ -136,6 +136,7 @@ impl<'a> Supervisor<'a> {
             // The packager learns of a recording from the request, so a change needs a new one.
             () = channel.recorded_changed(was_recorded) => Ok(()),
         };
+        channel.update(|state| state.relayed = None);
         // A packager stops cleanly when a publisher connects elsewhere. If it fails, it still had the current one.
         result.inspect_err(|_| self.followed = publisher())
     }

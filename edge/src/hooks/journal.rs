@@ -170,12 +170,12 @@ impl Courier {
     async fn publish(&self, event: Event) {
         let mut commands = Vec::new();
         if let Event::StreamLive { placement, .. } = &event {
-            commands.push(placed::place(placement, PLACED_FOR));
+            commands.extend(placed::place(placement, PLACED_FOR));
         } else if let Event::StreamEnded { stream, epoch, .. } = &event {
             commands.push(placed::unplace(stream, *epoch));
         }
         // Unnumbered: the numbers are those of control-api's events, none of which this stands for.
-        let Ok(json) = serde_json::to_vec(&EventEnvelope { n: 0, event }) else { return };
+        let Ok(json) = serde_json::to_vec(&EventEnvelope { n: 0, total: 0, event }) else { return };
         commands.push(Cmd::publish(keys::EVENTS, json));
         if let Err(error) = self.kv.run(commands).await {
             tracing::debug!(%error, "an event of a stream could not be published");

@@ -67,12 +67,16 @@ fn number<T: FromStr>(query: &str, name: &str) -> Result<Option<T>, ApiError> {
     parsed.map_err(|_| ApiError::BadRequest(format!("{name} must be a non-negative integer")))
 }
 
-fn directives(query: &str) -> Result<Directives, ApiError> {
+fn directives(query: &str, compressed: bool) -> Result<Directives, ApiError> {
     let block_until = match (number(query, "_HLS_msn")?, number(query, "_HLS_part")?) {
         (None, Some(_)) => return Err(ApiError::BadRequest("_HLS_part needs _HLS_msn".into())),
         (msn, part) => msn.map(|msn| (msn, part)),
     };
-    Ok(Directives { block_until, skip: matches!(request::value(query, "_HLS_skip").as_deref(), Some("YES" | "v2")) })
+    Ok(Directives {
+        block_until,
+        skip: matches!(request::value(query, "_HLS_skip").as_deref(), Some("YES" | "v2")),
+        compressed,
+    })
 }
 
 const fn cache_control(freshness: Freshness) -> &'static str {
@@ -99,11 +103,11 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
         (Rendition::Source, "m3u8") => (Rendition::Source, Layout::short(Container::Ts)),
         (rendition, file) => (rendition, parse_layout(file).ok_or(ApiError::StreamNotFound)?),
     };
-    let served =
-        services.hls.media_playlist(&stream, (rendition, layout), &ask, directives(req.query_string())?).await?;
-    let ((playlist, freshness), compressed) = (served.content, request::accepts_gzip(&req));
-    let (body, etag) = playlist.encoded(compressed);
-    let (mut response, sent) = file::answer(&req, body.clone(), etag, PLAYLIST, cache_control(freshness).into());
+    let compressed = request::accepts_gzip(&req);
+    let directives = directives(req.query_string(), compressed)?;
+    let served = services.hls.media_playlist(&stream, (rendition, layout), &ask, directives).await?;
+    let ((body, etag), freshness) = served.content;
+    let (mut response, sent) = file::answer(&req, body, &etag, PLAYLIST, cache_control(freshness).into());
     response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
     if compressed {
         response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));

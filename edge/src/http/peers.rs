@@ -3,9 +3,10 @@
 use super::{HttpResult, Services, request};
 use crate::{
     error::ApiError,
+    hls::KeyframeQuery,
     renditions::Renditions,
     rtmp, srt,
-    subscription::{BACKLOG_HEADER, Feed, Track, previous},
+    subscription::{BACKLOG_HEADER, Feed, Query, Track, previous},
 };
 use actix_web::{HttpRequest, HttpResponse, http::Method, web};
 use bytes::Bytes;
@@ -26,14 +27,19 @@ fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
     StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::RouteNotFound)
 }
 
-fn feed(services: &Services, stream: &StreamId, track: Track) -> Result<Feed, ApiError> {
-    let feed = services.broker.streams.find(stream).and_then(|stream| match track {
-        Track::Frames => rtmp::serve_frames(&services.broker.upstream, &stream),
-        Track::Hls { recorded } => crate::hls::serve_events(&stream, recorded),
+/// `relay`: this edge fetches the track if it does not have it.
+pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay: bool) -> Option<Feed> {
+    let (streams, channels) = (&services.broker.streams, &services.hls.channels);
+    let stream = if relay { streams.get(id).ok() } else { streams.find(id) }?;
+    match track {
+        Track::Frames => rtmp::serve_frames(&services.broker.upstream, &stream, relay),
+        Track::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
         Track::Renditions => Renditions::serve(&stream),
         Track::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
-    });
-    feed.ok_or(ApiError::StreamNotLive)
+        Track::Keyframe { from_ms } => {
+            Some(Feed::new(vec![channels.keyframe(id, from_ms)?], futures_util::stream::empty()))
+        }
+    }
 }
 
 fn respond(backlog_len: usize, body: impl Stream<Item = Bytes> + 'static) -> HttpResponse {
@@ -42,9 +48,10 @@ fn respond(backlog_len: usize, body: impl Stream<Item = Bytes> + 'static) -> Htt
 
 pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     authorize(&Method::GET, &req, &services)?;
-    let track = Track::parse(request::last(&req), query(&req)?);
+    let query: Query = query(&req)?;
+    let track = Track::parse(request::last(&req), query);
     let track = track.ok_or_else(|| ApiError::BadRequest("unknown track or version".into()))?;
-    let feed = feed(&services, &stream(&req)?, track)?;
+    let feed = feed(&services, &stream(&req)?, track, query.relay).await.ok_or(ApiError::StreamNotLive)?;
     Ok(respond(feed.backlog_len, feed.into_body()))
 }
 
@@ -53,7 +60,7 @@ pub(super) async fn subscribe_previous(req: HttpRequest, services: web::Data<Ser
     let (path, sessions) = (req.match_info(), &services.cluster.replica.sessions);
     let (stream, track) = previous::parse(path.query("track"), path.query("key"), query(&req)?, sessions)
         .ok_or(ApiError::StreamNotLive)?;
-    let feed = feed(&services, &stream, track)?;
+    let feed = feed(&services, &stream, track, false).await.ok_or(ApiError::StreamNotLive)?;
     Ok(respond(feed.backlog_len, previous::body(feed, track)))
 }
 
@@ -63,9 +70,8 @@ pub(super) async fn hls(req: HttpRequest, services: web::Data<Services>) -> Http
     let (stream, channels) = (stream(&req)?, &services.hls.channels);
     match request::last(&req) {
         "status" => Ok(HttpResponse::Ok().json(channels.status(&stream, query(&req)?).await?)),
-        "keyframe" => {
-            Ok(HttpResponse::Ok().body(channels.keyframe(&stream, query(&req)?).ok_or(ApiError::ThumbnailAbsent)?))
-        }
+        "keyframe" => Ok(HttpResponse::Ok()
+            .body(channels.keyframe(&stream, query::<KeyframeQuery>(&req)?.from_ms).ok_or(ApiError::ThumbnailAbsent)?)),
         _ => Err(ApiError::RouteNotFound),
     }
 }

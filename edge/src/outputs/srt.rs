@@ -1,17 +1,14 @@
 //! Restreams by SRT, as a caller.
 
 use super::{END_WITHIN, OutputError, Shared, addresses};
-use crate::srt::{POLL_INTERVAL, Sender, Socket};
+use crate::srt::{Sender, Socket};
 use proto::internal::OutputWork;
 use std::{
     pin::pin,
     sync::atomic::{AtomicU64, Ordering},
     time::Duration,
 };
-use tokio::{
-    sync::watch,
-    time::{sleep, timeout},
-};
+use tokio::{sync::watch, time::timeout};
 use url::Url;
 
 /// libsrt gives up after 3 s.
@@ -54,11 +51,9 @@ async fn connect(shared: &Shared, item: &OutputWork) -> Result<Socket, OutputErr
     let latency = item.latency_ms.map(|millis| Duration::from_millis(millis.into()));
     let socket =
         Socket::connect(at, &item.stream_key, item.passphrase.as_deref(), latency).map_err(OutputError::Srt)?;
-    let outcome = async {
-        while socket.is_connected().is_none() {
-            sleep(POLL_INTERVAL).await;
-        }
-    };
-    drop(timeout(CONNECT_TIMEOUT, outcome).await);
-    if socket.is_connected() == Some(true) { Ok(socket) } else { Err(OutputError::NotAccepted) }
+    if timeout(CONNECT_TIMEOUT, socket.connected()).await == Ok(true) {
+        Ok(socket)
+    } else {
+        Err(OutputError::NotAccepted)
+    }
 }

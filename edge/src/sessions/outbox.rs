@@ -78,6 +78,7 @@ impl Sessions {
         let ends = &mut self.table.lock().outbox.ends;
         if ends.len() >= ENDED_MAX {
             ends.pop_front();
+            kit::truncation::Limit::SessionEnds.exceeded();
         }
         ends.push_back(ended);
     }

@@ -156,6 +156,10 @@ impl Lease {
         Self { session, end_reason, sessions: sessions.clone(), on_end: Some(on_end) }
     }
 
+    pub fn count_sent(&self, bytes: u64) {
+        self.session.traffic.sent(bytes);
+    }
+
     /// Removes the session from this edge only, because its client may have connected to another.
     pub(crate) fn detach(mut self) {
         self.on_end = None;

@@ -81,8 +81,7 @@ impl FeedCopy {
             if let Some(feed) = own(stream, at.session) {
                 self.0.send_replace(Some((at.session, Some(feed))));
                 subscriber.replaced(&at).await;
-            } else if let Ok(copied) = Subscription::find(&upstream.cluster.peers, &at, Track::Mpegts(at.session)).await
-            {
+            } else if let Ok(copied) = Subscription::find(&upstream.cluster, &at, Track::Mpegts(at.session)).await {
                 subscriber.connected(&at);
                 failures = 0;
                 tokio::select! {

@@ -26,12 +26,14 @@ pub(super) fn is_run_by(peer: &Peer) -> bool {
 
 pub(super) async fn open(peers: &Peers, peer: &Peer, stream: &StreamId, track: Track) -> io::Result<Subscription> {
     let (path, read_timeout) = match track {
-        Track::Frames => return Err(io::Error::other("an edge of 0.2 serves no frames")),
+        Track::Frames | Track::Keyframe { .. } => {
+            return Err(io::Error::new(io::ErrorKind::NotFound, "an edge of 0.2 has no such track"));
+        }
         Track::Hls { .. } => (format!("/internal/v1/hls/{stream}/events"), READ_TIMEOUT),
         Track::Renditions => (format!("/internal/v1/renditions/{stream}"), READ_TIMEOUT),
         Track::Mpegts(publisher) => (format!("/internal/v1/srt/{publisher}"), MPEGTS_READ_TIMEOUT),
     };
-    Subscription::request(peers.get(peer, &path).query(&track.query()), read_timeout).await
+    Subscription::request(peers.get(peer, &path).query(&track.query()), [READ_TIMEOUT, read_timeout]).await
 }
 
 /// What a request for one of the [`ROUTES`] subscribes to.
@@ -46,6 +48,6 @@ pub(crate) fn parse(track: &str, key: &str, query: super::Query, sessions: &Sess
 pub(crate) fn body(feed: Feed, track: Track) -> BoxStream<'static, Bytes> {
     match track {
         Track::Hls { .. } => feed.with_keepalive(Bytes::from_static(Event::KEEPALIVE)).boxed(),
-        Track::Frames | Track::Renditions | Track::Mpegts(_) => feed.chunks,
+        Track::Frames | Track::Renditions | Track::Mpegts(_) | Track::Keyframe { .. } => feed.chunks,
     }
 }

@@ -185,7 +185,7 @@ impl Transcoder {
 
     fn peers_with_room(&self, cost: u32) -> Vec<Peer> {
         let room = |peer: &Peer| peer.transcoding.map(free).filter(|_| peer.is_ready());
-        let mut peers = self.cluster.peers.filter(|peer| room(peer) >= Some(cost));
+        let mut peers = self.cluster.peers.filter(|peer| room(peer) >= Some(cost) && !self.cluster.peers.is_far(peer));
         peers.sort_by_key(|peer| Reverse(room(peer)));
         peers
     }
@@ -205,11 +205,16 @@ impl Transcoder {
         if !with_room.is_empty() {
             return with_room;
         }
-        self.cluster.peers.filter(Peer::is_ready).into_iter().filter(would_displace).collect()
+        self.cluster
+            .peers
+            .filter(|peer| peer.is_ready() && !self.cluster.peers.is_far(peer))
+            .into_iter()
+            .filter(would_displace)
+            .collect()
     }
 
     pub(super) fn jobs_of_peers(&self, except: Option<&EdgeId>) -> Vec<TranscodingJob> {
-        let peers = self.cluster.peers.filter(|peer| Some(&peer.id) != except);
+        let peers = self.cluster.peers.filter(|peer| Some(&peer.id) != except && !self.cluster.peers.is_far(peer));
         peers.iter().flat_map(|peer| peer.transcoding_jobs.iter().cloned()).collect()
     }
 

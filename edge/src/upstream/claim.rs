@@ -32,6 +32,7 @@ impl Claim {
         failed: &[NodeId],
     ) -> Result<Self, ApiError> {
         let stream = request.stream.clone();
+        request.region.clone_from(&cluster.nodes.region);
         request.nodes = cluster.nodes.proposed(&stream, &cluster.replica, request.srt).map_err(|refusal| {
             tracing::warn!(stream.id = %stream, %refusal, "no media node for a new publisher: {refusal}");
             ApiError::NodeUnavailable
@@ -108,7 +109,8 @@ fn current_node(cluster: &Cluster, stream: &StreamId) -> Option<Instance> {
     let Placement { node, service, .. } = cluster
         .replica
         .placements(|all| all.get(stream).or_else(|| all.awaiting_publisher(stream, now_ms)).cloned())?;
-    cluster.nodes.look(|table| table.keeps(&node, &service)).then_some(Instance { node, service })
+    let is_near = cluster.nodes.far_region(&node).is_none();
+    (is_near && cluster.nodes.look(|table| table.keeps(&node, &service))).then_some(Instance { node, service })
 }
 
 impl Drop for Claim {

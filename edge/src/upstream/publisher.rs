@@ -193,6 +193,7 @@ impl Task {
     ) -> Result<(), ApiError> {
         let (cluster, record) = (&self.upstream.cluster, self.session.record.clone());
         let request = ReserveRequest {
+            region: None,
             stream: record.stream,
             session: record.id,
             edge: cluster.edge.clone(),

@@ -50,6 +50,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
             is_down: cluster.nodes.get(&at.node).is_some_and(|node| !node.up),
             has_refused: self.refused_by == node,
             has_edge: T::TRACK.is_some() && cluster.peers.reaches_publisher(&at),
+            is_relayed: T::TRACK.is_some() && cluster.is_relayed(&at),
             node,
         }
     }
@@ -69,6 +70,21 @@ impl<'a, T: PullTransport> Pull<'a, T> {
         result.is_ok()
     }
 
+    async fn pull_from_relay(&mut self, at: &Placement) -> bool {
+        let Some(track) = T::TRACK else { return false };
+        match Subscription::find(&self.upstream.cluster, at, track).await {
+            Ok(subscription) => {
+                self.transport.subscribed(subscription);
+                true
+            }
+            Err(error) => {
+                tracing::warn!(stream.id = %at.stream, %error, "cannot pull from another region");
+                self.transport.cannot_subscribe();
+                false
+            }
+        }
+    }
+
     async fn pull_from_edge(&mut self, at: &Placement) -> bool {
         let Some(track) = T::TRACK else { return false };
         // The node may only have been slow, so its connection is read meanwhile.
@@ -81,7 +97,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
         if !self.keeps(&Candidate::Edge(instance(at))) {
             return false;
         }
-        match Subscription::find(&self.upstream.cluster.peers, at, track).await {
+        match Subscription::find(&self.upstream.cluster, at, track).await {
             Ok(subscription) => {
                 tracing::warn!(stream.id = %at.stream, node = %at.node, "pulling from the publisher's edge in place of the media node");
                 self.upstream.cluster.metrics.nodes.fallback_pulls.inc();
@@ -113,11 +129,16 @@ impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
 
     async fn connect(&mut self, candidate: &Candidate) -> bool {
         let (mut state, live) = (self.state.clone(), self.state.borrow().live().cloned());
-        let (Some(at), Candidate::Node(node) | Candidate::Edge(node)) = (live, candidate) else { return false };
+        let Some(at) = live else { return false };
+        let node = &match candidate {
+            Candidate::Node(node) | Candidate::Edge(node) => node.clone(),
+            Candidate::Relay => instance(&at),
+        };
         let attempt = async {
             match candidate {
                 Candidate::Node(_) => self.pull_from_node(&at, node).await,
                 Candidate::Edge(_) => self.pull_from_edge(&at).await,
+                Candidate::Relay => self.pull_from_relay(&at).await,
             }
         };
         let connected = tokio::select! {

@@ -24,6 +24,7 @@ mod metrics;
 mod outbox;
 mod registry;
 mod send;
+mod send_queue;
 mod side;
 mod socket;
 mod srtp;
@@ -35,8 +36,8 @@ pub(crate) use description::Description;
 pub(crate) use ice::{NodeLink, Run};
 pub(crate) use ids::FeedId;
 pub(crate) use metrics::WebrtcMetrics;
+pub(crate) use send_queue::Sent;
 pub(crate) use side::{PublisherUpdate, RenditionUpdate, SidePacket};
-pub(crate) use socket::Sent;
 
 use crate::{
     cluster::{
@@ -210,6 +211,7 @@ impl Gateway {
             bounds: Bounds::default(),
             fingerprints: offer.fingerprints().to_vec(),
             active: answer.active,
+            repeats_last_flight: !offer.is_from_ffmpeg(),
             certificate: self.encoded.clone(),
             formats: [answer.audio.clone(), answer.video.clone()],
             sources,
@@ -229,7 +231,9 @@ impl Gateway {
         let certificate =
             if adopted { description.certificate().map(Arc::new) } else { Some(self.certificate.clone()) };
         let Some(certificate) = certificate else { return };
-        let Description { fingerprints, active, formats, sources, upload, rendition, .. } = description;
+        let Description { fingerprints, active, repeats_last_flight, formats, sources, upload, rendition, .. } =
+            description;
+        let peer = dtls::Negotiated { active, repeats_last_flight, fingerprints };
         let EdgeSession { id, node, service, .. } = &lease.session.record;
         let media = match direction {
             Direction::Publish { lost, side } => {
@@ -251,7 +255,7 @@ impl Gateway {
         };
         self.registry.metrics.adopted.inc_by(adopted.into());
         let key = IntegrityKey::new(&proto::ice::password(&secrets.keyring.current, &proto::ice::ufrag(id)));
-        self.registry.expect(Expected { lease, key, terms: Terms { certificate, active, fingerprints }, media });
+        self.registry.expect(Expected { lease, key, terms: Terms { certificate, peer }, media });
     }
 
     /// Assigns a stream's pull to a thread, until [`Self::close_feed`].

@@ -22,9 +22,10 @@ pub(super) struct WhepFeed {
     pub(super) id: FeedId,
 }
 
-/// The packets of a WHIP publisher are forwarded. Other streams are bridged from the RTMP pull, whose timestamps are the encoder's.
-fn is_forwarded(at: &Placement) -> bool {
-    at.protocol == Protocol::Webrtc
+/// The packets of a WHIP publisher are forwarded within its region. Other streams are bridged from the pull of frames, whose timestamps are the
+/// encoder's.
+fn is_forwarded(webrtc: &Webrtc, at: &Placement) -> bool {
+    at.protocol == Protocol::Webrtc && !webrtc.upstream.cluster.is_relayed(at)
 }
 
 impl Child for WhepFeed {
@@ -49,10 +50,11 @@ impl WhepFeed {
         loop {
             let live = stop.run_until_cancelled(state.wait_for(|state| state.live().is_some())).await;
             let Some(at) = live.and_then(|state| state.ok()?.live().cloned()) else { return };
-            let differs = |state: &State| state.live().is_some_and(|now| is_forwarded(now) != is_forwarded(&at));
+            let forwards = is_forwarded(webrtc, &at);
+            let differs = |state: &State| state.live().is_some_and(|now| is_forwarded(webrtc, now) != forwards);
             let switch = stop.child_token();
             let input = async {
-                if is_forwarded(&at) {
+                if forwards {
                     return Pull::run(
                         &webrtc.upstream,
                         stream,

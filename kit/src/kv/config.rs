@@ -29,6 +29,8 @@ pub struct RedisConfig {
     tls: bool,
     /// User, password, database and TLS connector. Its server is replaced for each connection.
     client: Config,
+    /// Added to the timeout of a round trip.
+    pub margin: std::time::Duration,
 }
 
 impl fmt::Debug for RedisConfig {
@@ -49,7 +51,13 @@ impl RedisConfig {
                 address(raw).ok_or_else(|| "must be host:port, with a port below 65536".to_owned())
             });
             let nodes = vec![address.unwrap_or_else(|| Server::new("127.0.0.1", DEFAULT_PORT))];
-            Self { topology: Topology::Single, nodes, tls: false, client: Config::default() }
+            Self {
+                margin: std::time::Duration::ZERO,
+                topology: Topology::Single,
+                nodes,
+                tls: false,
+                client: Config::default(),
+            }
         });
         config.client.password = config.client.password.or(secret(env, "REDIS_PASSWORD"));
         match (&mut config.topology, env.text("REDIS_SENTINEL_USERNAME"), secret(env, "REDIS_SENTINEL_PASSWORD")) {
@@ -103,7 +111,7 @@ impl RedisConfig {
         let mut client = Config::from_url_centralized(url.as_str()).ok()?;
         // Redis Cluster and some proxies reject SELECT.
         client.database = client.database.filter(|database| *database != 0);
-        Some(Self { topology, nodes, tls: plain == "rediss", client })
+        Some(Self { margin: std::time::Duration::ZERO, topology, nodes, tls: plain == "rediss", client })
     }
 
     /// None with TLS, because Redis then logs a warning for each connection without a TLS handshake.

@@ -90,39 +90,13 @@ impl Connection {
         self.0.message_rx()
     }
 
-    pub(super) async fn run(&self, mut commands: Vec<Cmd>) -> Result<Vec<Reply>, KvError> {
-        if commands.len() == 1
-            && let Some(scan) = commands.pop_if(|command| command.name == "SCAN" && self.0.is_clustered())
-        {
-            return Ok(vec![self.scan_cluster(scan).await?]);
-        }
+    pub(super) async fn run(&self, commands: Vec<Cmd>) -> Result<Vec<Reply>, KvError> {
         let pipeline = self.0.pipeline();
         for (command, args) in commands.into_iter().map(routed) {
             pipeline.custom::<Value, _>(command, args).await.map_err(|error| classify(&error))?;
         }
         let results = pipeline.try_all::<Value>().await;
         results.into_iter().map(|result| reply(result.map_err(|error| classify(&error))?)).collect()
-    }
-
-    /// One step of a SCAN over all shards in turn. A cursor is valid on one shard only, so callers get `slot:cursor`.
-    async fn scan_cluster(&self, mut scan: Cmd) -> Result<Reply, KvError> {
-        let shards = self.shards();
-        let argument = scan.args.first_mut().ok_or(KvError::Shape)?;
-        let position = String::from_utf8_lossy(argument).into_owned();
-        let (slot, cursor) = match position.split_once(':') {
-            Some((slot, cursor)) => (slot.parse().map_err(|_| KvError::Shape)?, cursor),
-            None => (*shards.first().ok_or(KvError::Unavailable)?, position.as_str()),
-        };
-        *argument = cursor.to_owned().into();
-        let command = CustomCommand::new_static(scan.name, ClusterHash::Custom(slot), false);
-        let page = reply(self.0.custom(command, scan.args).await.map_err(|error| classify(&error))?)?;
-        let [cursor, keys] = <[Reply; 2]>::try_from(page.list()?).map_err(|_| KvError::Shape)?;
-        let next = match (cursor.text().ok_or(KvError::Shape)?, shards.iter().find(|other| **other > slot)) {
-            ("0", None) => "0".to_owned(),
-            ("0", Some(following)) => format!("{following}:0"),
-            (cursor, _) => format!("{slot}:{cursor}"),
-        };
-        Ok(Reply::List(vec![Reply::Text(next.into()), keys]))
     }
 
     /// One hash slot of each primary, ascending.

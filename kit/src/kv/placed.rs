@@ -1,8 +1,11 @@
 //! Placements in Redis: one of an older epoch never replaces or removes a newer one.
 
-use super::Cmd;
+use super::{Cmd, Kv, KvError};
 use proto::{StreamId, fleet::Placement, keys};
 use std::time::Duration;
+
+/// The limit on commands per round trip.
+const PAGE_LEN: usize = 1_000;
 
 /// Writes a placement unless a newer one is there.
 const PLACE: &str = "
@@ -23,12 +26,31 @@ if was then
 end
 return redis.call('DEL', KEYS[1])";
 
-/// The command that makes a placement known for `ttl`.
-pub fn place(placement: &Placement, ttl: Duration) -> Cmd {
-    Cmd::eval(PLACE, &keys::placement(&placement.stream))
-        .arg(serde_json::to_vec(placement).unwrap_or_default())
-        .num(placement.epoch)
-        .num(ttl.as_millis())
+/// The commands that make a placement known for `ttl`.
+pub fn place(placement: &Placement, ttl: Duration) -> [Cmd; 2] {
+    let json = serde_json::to_vec(placement).unwrap_or_default();
+    let write = Cmd::eval(PLACE, &keys::placement(&placement.stream)).arg(json).num(placement.epoch);
+    [write.num(ttl.as_millis()), list([&placement.stream])]
+}
+
+/// The command that adds one or more streams to [`keys::PLACED`].
+pub fn list<'a>(streams: impl IntoIterator<Item = &'a StreamId>) -> Cmd {
+    streams.into_iter().fold(Cmd::on("SADD", keys::PLACED), |add, stream| add.arg(stream.as_str()))
+}
+
+/// Reads the placements of all listed streams, and of `others`. The cost does not depend on what else Redis holds.
+pub async fn read_all(kv: &Kv, others: Vec<StreamId>) -> Result<Vec<(StreamId, Option<Placement>)>, KvError> {
+    let listed = kv.one(Cmd::on("SMEMBERS", keys::PLACED)).await?.texts()?;
+    let mut streams: Vec<_> = listed.iter().filter_map(|name| StreamId::parse(name).ok()).chain(others).collect();
+    streams.sort_unstable();
+    streams.dedup();
+    let mut placements = Vec::with_capacity(streams.len());
+    for page in streams.chunks(PAGE_LEN) {
+        for reply in kv.run(page.iter().map(|stream| Cmd::get(&keys::placement(stream))).collect()).await? {
+            placements.push(reply.json()?);
+        }
+    }
+    Ok(streams.into_iter().zip(placements).collect())
 }
 
 /// The command that removes a placement of this epoch or an older one.

@@ -215,7 +215,9 @@ impl KvStore for Redis {
     fn run(&self, commands: Vec<Cmd>) -> BoxFuture<'_, Result<Vec<Reply>, KvError>> {
         async move {
             let connection = self.connection().ok_or(KvError::Unavailable)?;
-            let result = timeout(ROUND_TRIP_MAX, connection.run(commands)).await.unwrap_or(Err(KvError::Unavailable));
+            let result = timeout(ROUND_TRIP_MAX + self.shared.config.margin, connection.run(commands))
+                .await
+                .unwrap_or(Err(KvError::Unavailable));
             if result == Err(KvError::Unavailable) {
                 self.shared.suspect.notify_waiters();
                 // A broken connection fails at once. A caller that retries in a loop must not starve the task that replaces it.
@@ -230,7 +232,7 @@ impl KvStore for Redis {
         async move {
             self.shared.channels.lock().extend(channels.iter().cloned());
             let connection = self.shared.subscriber.borrow().clone().ok_or(KvError::Unavailable)?;
-            let subscribed = timeout(ROUND_TRIP_MAX, connection.subscribe(channels)).await;
+            let subscribed = timeout(ROUND_TRIP_MAX + self.shared.config.margin, connection.subscribe(channels)).await;
             subscribed.map_err(|_| KvError::Unavailable)?.map_err(|error| classify(&error))
         }
         .boxed()

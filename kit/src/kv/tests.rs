@@ -144,7 +144,7 @@ async fn cluster() -> Vec<Server> {
 }
 
 #[tokio::test]
-async fn cluster_routes_commands_and_scans_every_shard() {
+async fn cluster_routes_commands_to_their_shards() {
     let shards = cluster().await;
     let kv =
         Redis::connect(&config(&[("REDIS_URL", &format!("redis-cluster://{}", shards[0].address))])).await.unwrap();
@@ -153,16 +153,11 @@ async fn cluster_routes_commands_and_scans_every_shard() {
     let echoed = kv.run(keys.iter().map(|key| Cmd::eval(script, key)).collect()).await.unwrap();
     assert!(Reply::List(echoed).texts().unwrap().iter().eq(&keys));
 
-    let (mut found, mut cursor) = (BTreeSet::new(), "0".to_owned());
-    for _ in &keys {
-        let page = kv.one(Cmd::new("SCAN").arg(&cursor).arg("COUNT").num(7)).await.unwrap().list().unwrap();
-        found.extend(page[1].clone().texts().unwrap());
-        cursor = page[0].text().unwrap().to_owned();
-        if cursor == "0" {
-            break;
-        }
-    }
-    assert_eq!((cursor.as_str(), found), ("0", keys));
+    // The scripts that publish events count in both keys.
+    assert_eq!(
+        cli(&shards[0].address, &format!("CLUSTER KEYSLOT {}", proto::keys::EVENTS_NUMBER)),
+        cli(&shards[0].address, &format!("CLUSTER KEYSLOT {}", proto::keys::VIEWER_EVENTS_NUMBER))
+    );
 
     // The key `b` has slot 3300, which moves to another shard.
     let owner = cli(&shards[1].address, "CLUSTER MYID");

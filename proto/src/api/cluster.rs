@@ -76,6 +76,9 @@ pub struct Node {
     /// Where it stands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// Its region.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
     /// What it may carry.
     #[serde(default)]
     pub limits: NodeLimits,
@@ -159,6 +162,9 @@ pub struct EnrolNode {
     /// Where it stands, 1 to 64 characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// Its region, 1 to 64 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
     /// What it may carry.
     #[serde(default)]
     pub limits: NodeLimits,
@@ -184,6 +190,9 @@ pub struct UpdateNode {
     /// Where it stands; empty for nowhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// Its region; empty for none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
     /// All its limits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<NodeLimits>,

@@ -1,7 +1,7 @@
 //! Where a stream is, and why.
 
 use crate::{
-    ids::{NodeId, ServiceId, SessionId, StreamId},
+    ids::{EdgeId, NodeId, ServiceId, SessionId, StreamId},
     node::NodeLimits,
     session::Protocol,
 };
@@ -14,6 +14,9 @@ pub struct Route {
     pub stream: StreamId,
     /// Where it is; absent while nobody publishes it.
     pub placement: Option<RoutePlacement>,
+    /// The edges through which a live stream enters each other region, while it has viewers there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub relays: Vec<RouteRelay>,
     /// Where it would go if it were published now by a new publisher; absent when no node would take it. A live stream stays where it is all the same.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub choice: Option<NodeId>,
@@ -32,6 +35,15 @@ pub struct Route {
     /// Every node, in the order the ring gives for this stream.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<RouteNode>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct RouteRelay {
+    pub region: String,
+    pub edge: EdgeId,
+    /// The edge that takes over if that one fails.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deputy: Option<EdgeId>,
 }
 
 /// Where a live stream is.
@@ -88,6 +100,9 @@ pub struct RouteNode {
     /// Where it stands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
+    /// Its region.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
     /// Streams claimed on it, this one not counted.
     pub streams: u32,
     /// Clients connected to it.

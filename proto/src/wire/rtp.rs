@@ -108,13 +108,20 @@ impl Header {
         }
     }
 
+    /// The same header for a packet that ends with padding, or does not.
+    #[must_use]
+    pub const fn padded(self, padded: bool) -> Self {
+        Self { padded, ..self }
+    }
+
     /// The header as it is sent: without sources and extensions.
     pub const fn to_bytes(&self) -> [u8; HEADER_BYTES] {
         let [s0, s1] = self.sequence.to_be_bytes();
         let [t0, t1, t2, t3] = self.timestamp.to_be_bytes();
         let [r0, r1, r2, r3] = self.ssrc.to_be_bytes();
         let marker = if self.marker { 0x80 } else { 0 };
-        [VERSION << 6, marker | (self.payload_type & 0x7f), s0, s1, t0, t1, t2, t3, r0, r1, r2, r3]
+        let padded = if self.padded { 0x20 } else { 0 };
+        [VERSION << 6 | padded, marker | (self.payload_type & 0x7f), s0, s1, t0, t1, t2, t3, r0, r1, r2, r3]
     }
 
     /// The same with one extension element of two bytes. `id` is from 1 to 14.

@@ -73,7 +73,7 @@ impl Sim {
             redis.events
         });
         if let Ok(n) = numbered.await {
-            self.spread(&Message::Event(Box::new(EventEnvelope { n, event })), |proc| {
+            self.spread(&Message::Event(Box::new(EventEnvelope { n, total: n, event })), |proc| {
                 matches!(proc, Proc::C(_) | Proc::E(_))
             });
         }

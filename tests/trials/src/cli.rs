@@ -129,8 +129,8 @@ pub enum HostsCase {
     StoresCut,
     /// An edge's clock is three minutes behind.
     WrongClock,
-    /// An edge is 80 ms from the other servers, and then loses 1%.
-    DistantEdge,
+    /// Three edges and a node are in a second region, 150 ms away with 1% loss.
+    Regions,
     /// The viewer's link is slower than the stream.
     SlowLink,
     /// The viewer is 150 ms away and loses 1%, 5%, and bursts of 200 ms.

@@ -26,6 +26,7 @@ pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
         "viewers",
         "weight",
         "zone",
+        "region",
         "version",
         "last seen",
         "address",
@@ -40,6 +41,7 @@ pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
             text(node, &["/viewers"]),
             text(node, &["/weight"]),
             text(node, &["/zone"]),
+            text(node, &["/region"]),
             text(node, &["/info/version", "/version"]),
             age(node, &["/info/seen_at_ms", "/seen_at_ms"], now_ms),
             api_address(node),
@@ -145,6 +147,7 @@ fn body_of(add: &AddNode) -> Value {
         ("hooks_to", json!(add.hooks_to)),
         ("weight", json!(add.weight)),
         ("zone", json!(add.zone)),
+        ("region", json!(add.region)),
         ("public", json!(Some(&add.public).filter(|all| !all.is_empty()))),
     ]))
 }

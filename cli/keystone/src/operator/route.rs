@@ -26,6 +26,10 @@ pub(crate) fn lines(stream: &str, explained: &Value) -> Vec<String> {
         (Some(_), None, Some(refusal)) => lines.push(format!("A new broadcast would be rejected: {refusal}.")),
         _ => {}
     }
+    for relay in explained["relays"].as_array().into_iter().flatten() {
+        let [region, edge, deputy] = ["/region", "/edge", "/deputy"].map(|pointer| text(relay, &[pointer]));
+        lines.push(format!("Viewers in {region} get it through {edge} (deputy: {deputy})."));
+    }
     lines.push(String::new());
     let mut table = Table::new(&[
         "rank",

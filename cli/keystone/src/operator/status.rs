@@ -198,6 +198,7 @@ pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
         "load",
         "transcoding",
         "segments waiting",
+        "region",
     ]);
     for edge in edges {
         let cores = |field: &str| edge["transcoding"][field].as_f64().map(|millicores| millicores / 1_000.0);
@@ -213,7 +214,7 @@ pub(super) fn edge_table(edges: &[Value], now_ms: u64) -> Table {
         cells.push(
             capacity.map_or_else(|| "off".to_owned(), |(used, budget)| format!("{used:.1} of {budget:.1} cores")),
         );
-        cells.push(text(edge, &["/segments_waiting"]));
+        cells.extend([text(edge, &["/segments_waiting"]), text(edge, &["/region"])]);
         table.row(cells);
     }
     table

@@ -38,6 +38,7 @@ pub fn placed(stream: StreamId, placement: Option<Placement>, now_ms: u64) -> Ro
     Route {
         stream,
         placement,
+        relays: Vec::new(),
         choice: None,
         refusal: None,
         why: None,
@@ -69,6 +70,22 @@ pub fn explained(route: &mut Route, known: &Known<'_>) {
     route.why = Some(words(route));
 }
 
+/// The relays of a stream in each region but that of its node.
+pub fn relays(stream: &StreamId, home: &str, edges: &[proto::fleet::EdgeInfo]) -> Vec<proto::api::RouteRelay> {
+    let mut regions = BTreeMap::<_, Vec<_>>::new();
+    for edge in edges.iter().filter(|edge| edge.state == proto::fleet::EdgeState::Ready) {
+        edge.region
+            .iter()
+            .filter(|region| *region != home)
+            .for_each(|region| regions.entry(region).or_default().push(&edge.id));
+    }
+    let relay = |(region, edges): (&String, Vec<_>)| {
+        let mut relays = placement::relays(stream, edges).into_iter().cloned();
+        Some(proto::api::RouteRelay { region: region.clone(), edge: relays.next()?, deputy: relays.next() })
+    };
+    regions.into_iter().filter_map(relay).collect()
+}
+
 fn node(at: usize, judged: &Judged, home: Option<&NodeId>, known: &Known<'_>) -> Option<RouteNode> {
     let member = known.nodes.ring.member(&judged.node)?;
     let load = known.loads.get(&judged.node).copied().unwrap_or_default();
@@ -88,6 +105,7 @@ fn node(at: usize, judged: &Judged, home: Option<&NodeId>, known: &Known<'_>) ->
         heard_ms_ago: heartbeat_ms_ago,
         weight: member.weight.get(),
         zone: member.zone.as_ref().map(ToString::to_string),
+        region: member.region.clone(),
         streams: load.streams,
         clients: load.clients,
         kbps: load.bandwidth_kbps,
@@ -147,6 +165,7 @@ mod tests {
             evicts: false,
             weight: 2,
             zone: Some("east".to_owned()),
+            region: None,
             at: Default::default(),
             public: Vec::new(),
             limits: NodeLimits { clients: Some(100), ..NodeLimits::default() },

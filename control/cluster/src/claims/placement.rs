@@ -77,6 +77,7 @@ pub fn member(member: &node::Member) -> Member {
         id: member.id.clone(),
         weight: Weight::new(weight).unwrap_or_default(),
         zone: member.zone.as_deref().map(|zone| Zone(zone.into())),
+        region: member.region.clone(),
         state,
         limits: member.limits,
     }
@@ -195,6 +196,7 @@ mod tests {
             evicts: false,
             weight,
             zone: None,
+            region: None,
             at: NodeAddresses::default(),
             public: Vec::new(),
             limits: NodeLimits { streams: Some(10), ..NodeLimits::default() },

@@ -139,7 +139,12 @@ impl<P: Ports> Claims<P> {
     /// Decides where `stream` would go now. `srt` is the kind of port that an SRT caller needs.
     ///
     /// It only looks: nothing is claimed, and by the time something is, [`Self::reserve`] looks again.
-    pub async fn decide(&self, stream: &StreamId, srt: Option<SrtPort>) -> Result<Decided, ReserveError> {
+    pub async fn decide(
+        &self,
+        stream: &StreamId,
+        srt: Option<SrtPort>,
+        region: Option<&str>,
+    ) -> Result<Decided, ReserveError> {
         let nodes = self.ports.ring()?;
         let streams = self.ports.store().streams_by_node().await?;
         let load = |member: &placement::Member| {
@@ -148,7 +153,7 @@ impl<P: Ports> Claims<P> {
         };
         let loads = nodes.ring.members().iter().map(|member| (member.id.clone(), load(member))).collect();
         let unfit = nodes.unfit(srt);
-        Ok(decided(nodes, loads, stream, &Policy { unfit: &unfit, ..Policy::default() }))
+        Ok(decided(nodes, loads, stream, &Policy { region, unfit: &unfit, ..Policy::default() }))
     }
 
     /// Reserves a stream on the first node that is fit and has room: of those that the edge proposes, else of the own choice.
@@ -166,7 +171,7 @@ impl<P: Ports> Claims<P> {
 
     async fn reserve_in_store(&self, request: &ReserveRequest) -> Result<Taken, ReserveError> {
         for _ in 0..DECISIONS_MAX {
-            let decided = self.decide(&request.stream, request.srt).await?;
+            let decided = self.decide(&request.stream, request.srt, request.region.as_deref()).await?;
             let order = decided.order_for_claim(&request.nodes);
             if order.is_empty() {
                 return Err(ReserveError::NoNode { why: decided.why_none(&request.nodes) });

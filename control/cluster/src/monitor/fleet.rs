@@ -170,6 +170,7 @@ mod tests {
             evicts: false,
             weight: 1,
             zone: None,
+            region: None,
             at: NodeAddresses::default(),
             public: Vec::new(),
             limits: proto::node::NodeLimits::default(),

@@ -34,6 +34,7 @@ pub struct Enrolment {
     pub public: Vec<String>,
     pub weight: u8,
     pub zone: Option<String>,
+    pub region: Option<String>,
     pub limits: NodeLimits,
     /// What its hooks and heartbeats show.
     pub secrets: NodeSecrets,
@@ -53,6 +54,7 @@ impl Enrolment {
             public: Vec::new(),
             weight: 1,
             zone: None,
+            region: None,
             limits: NodeLimits::default(),
             secrets: NodeSecrets { current: sha256_hex(secret.as_bytes()), previous: None },
             cordoned_at: None,
@@ -69,6 +71,7 @@ impl Enrolment {
             public: asked.public.clone(),
             weight: asked.weight,
             zone,
+            region: asked.region.clone().filter(|region| !region.is_empty()),
             limits: asked.limits,
             ..Self::bare(asked.id.clone(), secret, now)
         };
@@ -86,6 +89,9 @@ impl Enrolment {
         if let Some(zone) = &asked.zone {
             self.zone = Some(zone.clone()).filter(|zone| !zone.is_empty());
         }
+        if let Some(region) = &asked.region {
+            self.region = Some(region.clone()).filter(|region| !region.is_empty());
+        }
         self.weight = asked.weight.unwrap_or(self.weight);
         self.limits = asked.limits.unwrap_or(self.limits);
         self.check().map(|()| self)
@@ -97,6 +103,9 @@ impl Enrolment {
             return broken("weight", "must be 1 to 100");
         }
         let plain = |zone: &String| zone.chars().count() <= ZONE_CHARS_MAX && !zone.chars().any(char::is_control);
+        if !self.region.as_ref().is_none_or(plain) {
+            return broken("region", "must have at most 64 characters and no control characters");
+        }
         if !self.zone.as_ref().is_none_or(plain) {
             return broken("zone", "must have at most 64 characters and no control characters");
         }

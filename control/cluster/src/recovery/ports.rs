@@ -34,11 +34,7 @@ pub trait ReconcilePorts: HookPorts {
         &self,
         streams: &[&StreamId],
     ) -> impl Future<Output = Result<Vec<Option<Placement>>, RedisUnavailable>> + Send;
-    /// A page of all placements from a cursor on, `0` at first, and the next cursor.
-    fn placements_page(
-        &self,
-        cursor: &str,
-    ) -> impl Future<Output = Result<(String, Vec<Placement>), RedisUnavailable>> + Send;
+    fn all_placements(&self) -> impl Future<Output = Result<Vec<Placement>, RedisUnavailable>> + Send;
     /// Keeps placements from running out.
     fn renew_placements(&self, streams: &[&StreamId]) -> impl Future<Output = Result<(), RedisUnavailable>> + Send;
     /// The byte counts of one run's publishers.

@@ -18,7 +18,7 @@ use crate::{
 };
 use proto::{StreamId, fleet::Placement, session::EndReason};
 use std::{
-    collections::{HashMap, HashSet},
+    collections::HashMap,
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::Duration,
 };
@@ -110,8 +110,6 @@ impl EventNumber {
 
 /// One control-api looks through the placements at a time; shorter than the period.
 const PLACEMENTS_LEASE: Duration = Duration::from_millis(4_500);
-/// Pages of one look at most: more placements than there are ever streams.
-const PAGES_MAX: usize = 10_000;
 /// A placement that is younger was perhaps written while the claims were read, in milliseconds.
 const GRACE_MS: u64 = 5_000;
 
@@ -128,19 +126,9 @@ impl<P: ReconcilePorts> Reconciler<P> {
             return Ok(());
         }
         let live: HashMap<&StreamId, u64> = live.iter().map(|held| (&held.stream, held.epoch)).collect();
-        let (mut cursor, mut seen) = ("0".to_owned(), HashSet::new());
-        for _ in 0..PAGES_MAX {
-            let (next, page) = self.ports.placements_page(&cursor).await?;
-            let stale = |it: &Placement| live.get(&it.stream).is_none_or(|epoch| *epoch > it.epoch);
-            for placement in page.into_iter().filter(stale) {
-                if seen.insert(placement.stream.clone()) {
-                    self.remove_placement(placement).await?;
-                }
-            }
-            if next == "0" {
-                break;
-            }
-            cursor = next;
+        let is_stale = |it: &Placement| live.get(&it.stream).is_none_or(|epoch| *epoch > it.epoch);
+        for placement in self.ports.all_placements().await?.into_iter().filter(is_stale) {
+            self.remove_placement(placement).await?;
         }
         Ok(())
     }

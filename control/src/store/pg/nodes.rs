@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use time::{Duration, OffsetDateTime};
 
 const COLUMNS: &str =
-    "id, api, http, rtmp, srt, rtc, srt_encrypted, public, weight, zone, streams_max AS streams, clients_max AS clients,
+    "id, api, http, rtmp, srt, rtc, srt_encrypted, public, weight, zone, region, streams_max AS streams, clients_max AS clients,
     bandwidth_kbps_max AS bandwidth_kbps, secret_hash, secret_previous_hash, secret_previous_until, cordoned_at, drain_deadline, created_at";
 
 fn enrolment(row: &Row) -> StoreResult<Enrolment> {
@@ -35,6 +35,7 @@ fn enrolment(row: &Row) -> StoreResult<Enrolment> {
             public,
             weight,
             zone,
+            region,
             cordoned_at,
             drain_deadline,
             created_at
@@ -78,8 +79,8 @@ pub async fn bootstrap(
 /// Adds one; false when the id is taken. Secrets other than the present one, cordon and time are left to the table.
 pub async fn insert(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
     let sql = "INSERT INTO nodes (id, api, http, rtmp, srt, rtc, public, weight, zone, streams_max, clients_max, bandwidth_kbps_max,
-                   srt_encrypted, secret_hash)
-               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) ON CONFLICT (id) DO NOTHING";
+                   srt_encrypted, region, secret_hash)
+               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ON CONFLICT (id) DO NOTHING";
     write(db, sql, node, Some(&node.secrets.current)).await
 }
 
@@ -87,17 +88,31 @@ pub async fn insert(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
 pub async fn update(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
     let sql =
         "UPDATE nodes SET api = $2, http = $3, rtmp = $4, srt = $5, rtc = $6, public = $7, weight = $8, zone = $9,
-                   streams_max = $10, clients_max = $11, bandwidth_kbps_max = $12, srt_encrypted = $13 WHERE id = $1";
+                   streams_max = $10, clients_max = $11, bandwidth_kbps_max = $12, srt_encrypted = $13, region = $14 WHERE id = $1";
     write(db, sql, node, None).await
 }
 
 async fn write(db: &impl Db, sql: &str, node: &Enrolment, secret: Option<&String>) -> StoreResult<bool> {
-    let Enrolment { id, at, srt_encrypted, public, weight, zone, limits, .. } = node;
+    let Enrolment { id, at, srt_encrypted, public, weight, zone, region, limits, .. } = node;
     let api = at.as_ref().map(|at| &at.api);
     let NodeAddresses { http, rtmp, srt, rtc, .. } = &at.clone().unwrap_or_default();
     let NodeLimits { streams, clients, bandwidth_kbps } = limits;
-    let mut params: Vec<&dyn Param> =
-        vec![id, &api, http, rtmp, srt, rtc, public, weight, zone, streams, clients, bandwidth_kbps, srt_encrypted];
+    let mut params: Vec<&dyn Param> = vec![
+        id,
+        &api,
+        http,
+        rtmp,
+        srt,
+        rtc,
+        public,
+        weight,
+        zone,
+        streams,
+        clients,
+        bandwidth_kbps,
+        srt_encrypted,
+        region,
+    ];
     params.extend(secret.map(|secret| secret as &dyn Param));
     Ok(db.run(sql, &params).await?.changed == 1)
 }

@@ -47,9 +47,11 @@ pub(crate) fn packetize_h264(unit: &[u8], mut payload: impl FnMut(&[u8], &[u8]))
     if body.len() <= FRAGMENT_LEN {
         return payload(&[*header], body);
     }
-    let last = (body.len() - 1) / FRAGMENT_LEN;
-    for (index, fragment) in body.chunks(FRAGMENT_LEN).enumerate() {
-        let flags = if index == 0 { FU_START } else { 0 } | if index == last { FU_END } else { 0 };
+    // Their lengths differ by at most one byte, so GSO can send them as one message.
+    let (count, mut rest) = (body.len().div_ceil(FRAGMENT_LEN), body);
+    for index in 0..count {
+        let fragment = rest.split_off(..rest.len().div_ceil(count - index)).unwrap_or_default();
+        let flags = if index == 0 { FU_START } else { 0 } | if rest.is_empty() { FU_END } else { 0 };
         payload(&[header & 0xE0 | FU_A, flags | header & 0x1F], fragment);
     }
 }

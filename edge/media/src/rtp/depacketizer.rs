@@ -49,7 +49,7 @@ impl Depacketizer {
     }
 
     pub fn push(&mut self, now: Duration, packet: &Packet<'_>) {
-        let Packet { sequence, timestamp, marker, keyframe, payload } = *packet;
+        let Packet { sequence, timestamp, marker, keyframe, payload, .. } = *packet;
         if self.next.is_none_or(|next| sequence >= next.max(self.checked)) {
             self.held.insert(sequence, Held { arrival: now, timestamp, marker, keyframe, payload: payload.to_vec() });
         }
@@ -146,8 +146,10 @@ mod tests {
         for (step, (sequence, payload)) in (0..).zip(packets) {
             let (now, keyframe) = (Duration::from_millis(step * 13), sequence.is_multiple_of(15));
             let timestamp = sequence as u32 / 3 * 3_600;
-            depacketizer
-                .push(now, &Packet { sequence, timestamp, marker: sequence % 3 == 2, keyframe, payload: &payload });
+            depacketizer.push(
+                now,
+                &Packet { sequence, timestamp, marker: sequence % 3 == 2, keyframe, payload: &payload, padding: 0 },
+            );
             frames.extend(std::iter::from_fn(|| depacketizer.pop(now)).map(|(_, frame)| frame));
         }
         assert_eq!(frames, (5..12).chain(15..30).map(|number| frame(number).0).collect::<Vec<_>>());

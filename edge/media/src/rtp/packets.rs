@@ -17,6 +17,9 @@ const PACKETS_MAX: usize = 64;
 /// How long the rest of a frame is awaited before its first part is forwarded.
 const ASSEMBLY_TIMEOUT: Duration = Duration::from_millis(10);
 
+/// A packet that is at most this much shorter than the longest of its frame is padded, because GSO needs equal lengths.
+pub const PADDING_MAX: u8 = 16;
+
 /// An RTP packet without the fields that differ between receivers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Packet<'a> {
@@ -27,6 +30,8 @@ pub struct Packet<'a> {
     pub keyframe: bool,
     /// Empty for padding.
     pub payload: &'a [u8],
+    /// Bytes of RTP padding that follow the payload towards viewers.
+    pub padding: u8,
 }
 
 /// Consecutive packets of one frame. That is the whole frame, unless it is very large or packets were lost or delayed.
@@ -51,18 +56,28 @@ struct Data {
     /// All payloads, and where each ends.
     bytes: Vec<u8>,
     ends: Vec<usize>,
+    longest: usize,
     fingerprint: OnceLock<Option<u64>>,
 }
 
 impl Data {
     const fn new(track: TrackKind) -> Self {
-        Self { track, arrival: None, marker: true, bytes: Vec::new(), ends: Vec::new(), fingerprint: OnceLock::new() }
+        Self {
+            track,
+            arrival: None,
+            marker: true,
+            bytes: Vec::new(),
+            ends: Vec::new(),
+            longest: 0,
+            fingerprint: OnceLock::new(),
+        }
     }
 
     fn push(&mut self, header: &[u8], body: &[u8]) {
         self.bytes.extend_from_slice(header);
         self.bytes.extend_from_slice(body);
         self.ends.push(self.bytes.len());
+        self.longest = self.longest.max(header.len() + body.len());
     }
 }
 
@@ -106,6 +121,13 @@ impl Packets {
         let index = usize::try_from(sequence.checked_sub(self.first)?).ok()?;
         let start = index.checked_sub(1).and_then(|previous| self.data.ends.get(previous)).map_or(0, |end| *end);
         self.data.bytes.get(start..*self.data.ends.get(index)?)
+    }
+
+    /// The padding for one of its payloads.
+    #[inline]
+    pub(super) fn padding(&self, payload: &[u8]) -> u8 {
+        let missing = u8::try_from(self.data.longest - payload.len()).ok();
+        missing.filter(|missing| *missing <= PADDING_MAX && !payload.is_empty()).unwrap_or(0)
     }
 
     #[inline]

@@ -129,7 +129,7 @@ impl Receiver {
         let (packets, first) = (Packets::from_h264(frame.units(), None), self.run.map_or(0, |run| run.highest + 1));
         for (sequence, payload) in (first..).zip(packets.payloads()) {
             let (marker, keyframe) = (sequence + 1 == first + packets.count(), frame.keyframe && sequence == first);
-            self.push(now, 0, &Packet { sequence, timestamp, marker, keyframe, payload }, stream, out);
+            self.push(now, 0, &Packet { sequence, timestamp, marker, keyframe, payload, padding: 0 }, stream, out);
         }
     }
 

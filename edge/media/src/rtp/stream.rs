@@ -209,7 +209,8 @@ impl Stream {
         let Slot { position, timestamp } = self.indexes[track].slot(sequence)?;
         let Frame { keyframe, payload: packets, .. } = self.buffer.get(position)?;
         let (marker, keyframe) = (packets.has_marker(sequence), *keyframe && sequence == packets.first);
-        Some(Packet { sequence, timestamp, marker, keyframe, payload: packets.payload(sequence)? })
+        let payload = packets.payload(sequence)?;
+        Some(Packet { sequence, timestamp, marker, keyframe, payload, padding: packets.padding(payload) })
     }
 
     /// The frame that contains a packet.

@@ -8,9 +8,11 @@ pub enum Candidate {
     Node(Instance),
     /// The publisher's edge, in place of this node.
     Edge(Instance),
+    /// The way into this edge's region, which does not depend on the node.
+    Relay,
 }
 
-/// A pull's candidates in order: the stream's node, then the publisher's edge.
+/// A pull's candidates in order: the stream's node, then the publisher's edge. In another region there is only the relay.
 #[derive(Debug, Clone, Default)]
 pub struct PullRoute {
     /// `None` without a publisher. The connection then stays, because an encoder usually returns to the same node.
@@ -21,6 +23,8 @@ pub struct PullRoute {
     pub has_refused: bool,
     /// The publisher is at another edge, which can serve this pull.
     pub has_edge: bool,
+    /// The node is in another region, and an edge can serve this pull.
+    pub is_relayed: bool,
 }
 
 impl Route<Candidate> for PullRoute {
@@ -29,6 +33,9 @@ impl Route<Candidate> for PullRoute {
     }
 
     fn candidates(&self) -> Vec<Candidate> {
+        if self.is_relayed {
+            return vec![Candidate::Relay];
+        }
         let node = self.node.clone().filter(|_| !(self.is_down && self.has_edge));
         let edge = self.node.clone().filter(|_| self.has_edge && (self.is_down || self.has_refused));
         node.map(Candidate::Node).into_iter().chain(edge.map(Candidate::Edge)).collect()
@@ -76,6 +83,18 @@ mod tests {
         assert_eq!(connect(&mut source, &down), None);
         assert_eq!(connect(&mut source, &PullRoute::default()), None);
         assert_eq!(connect(&mut source, &up), Some(Candidate::Node(instance("a"))));
+    }
+
+    #[test]
+    fn a_relayed_pull_outlasts_a_change_of_node_within_the_other_region() {
+        let (mut source, far) =
+            (Source::pull(), |node| PullRoute { node: Some(instance(node)), is_relayed: true, ..PullRoute::default() });
+        assert_eq!(connect(&mut source, &far("a")), Some(Candidate::Relay));
+        assert_eq!(connect(&mut source, &far("b")), None);
+        assert_eq!(
+            connect(&mut source, &PullRoute { is_relayed: false, ..far("c") }),
+            Some(Candidate::Node(instance("c")))
+        );
     }
 
     #[test]

@@ -178,6 +178,7 @@ fn play_by_rtp(sent: &[Sent]) -> Vec<(Sent, i64)> {
             marker: true,
             keyframe: frame.is_keyframe(),
             payload: &frame.data(),
+            padding: 0,
         };
         receivers[track].push(now, 1, &packet, &mut stream, &mut out);
         for (output, _) in

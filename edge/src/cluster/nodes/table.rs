@@ -127,6 +127,10 @@ impl NodeTable {
         })
     }
 
+    pub fn region_of(&self, id: &NodeId) -> Option<&str> {
+        self.nodes.get(id)?.region.as_deref()
+    }
+
     pub fn set_needs_priming(&mut self, id: &NodeId, needed: bool) {
         self.nodes.get_mut(id).into_iter().for_each(|node| node.needs_priming = needed);
     }
@@ -156,11 +160,12 @@ impl NodeTable {
         same && !node.fails() && !node.lost() && !node.member.as_ref().is_some_and(|member| member.evicts)
     }
 
-    /// Where a stream goes when it leaves its node: the ring's next node that is up, by the membership alone, so that all edges say the same.
+    /// Where a stream goes when it leaves its node: the ring's next node that is up, in the same region if possible, by the membership alone, so that all edges say the same.
     pub fn successor(&self, stream: &StreamId, home: &NodeId) -> Option<ProposedNode> {
         let up = |id: &NodeId| self.nodes.get(id).filter(|node| node.member_state().unwrap_or(State::Up) == State::Up);
-        let mut order = self.ring.owners(stream.as_str().as_bytes()).map(|member| &member.id).filter(|id| *id != home);
-        order.find_map(|id| Some(ProposedNode { node: id.clone(), service: up(id)?.service.clone()? }))
+        let order = self.ring.owners(stream.as_str().as_bytes()).map(|member| &member.id).filter(|id| *id != home);
+        let usable = order.filter_map(|id| Some(ProposedNode { node: id.clone(), service: up(id)?.service.clone()? }));
+        usable.min_by_key(|next| self.region_of(&next.node) != self.region_of(home))
     }
 
     /// Whether any node has a port for this kind of SRT caller.

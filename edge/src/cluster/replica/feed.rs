@@ -2,11 +2,10 @@
 
 use super::Replica;
 use crate::metrics::Metrics;
-use kit::kv::{Cmd, Kv, KvError, PubSubMessage};
+use kit::kv::{Cmd, Kv, KvError, PubSubMessage, placed};
 use proto::{
-    TokenId,
+    EdgeId, TokenId,
     event::Event,
-    fleet::Placement,
     keys,
     node::Membership,
     secret::PublishedSecrets,
@@ -29,10 +28,6 @@ const REFRESH_EVERY: Duration = Duration::from_secs(3);
 const WHOLE_EVERY: u32 = 20;
 /// How long an event may be on its way after its number was read.
 const ON_ITS_WAY: Duration = Duration::from_millis(250);
-/// Keys asked for in one step of a scan.
-const SCAN_COUNT: u32 = 500;
-/// Steps of one scan at most, so that a store that never says "done" cannot hold the feed.
-const SCAN_STEPS_MAX: u32 = 4_000;
 
 /// Who else receives the events.
 pub trait Listener: Send + Sync {
@@ -53,6 +48,8 @@ struct Numbered {
 
 pub struct Feed {
     kv: Kv,
+    /// That of all edges, and this edge's own.
+    channels: [String; 2],
     replica: Replica,
     listener: Arc<dyn Listener>,
     metrics: Metrics,
@@ -69,10 +66,21 @@ proto::debug_fields!(Feed { subscribed });
 
 impl Feed {
     /// Receives events from now on.
-    pub fn new(kv: Kv, replica: Replica, listener: Arc<dyn Listener>, metrics: Metrics) -> Self {
-        let messages = kv.messages();
+    pub fn new(edge: &EdgeId, kv: Kv, replica: Replica, listener: Arc<dyn Listener>, metrics: Metrics) -> Self {
+        let (messages, channels) = (kv.messages(), [keys::EVENTS.to_owned(), keys::edge_channel(edge)]);
         let (numbers, late_at) = (Numbers::default(), None);
-        Self { kv, replica, listener, metrics, messages, subscribed: false, is_stale: false, numbers, late_at }
+        Self {
+            kv,
+            channels,
+            replica,
+            listener,
+            metrics,
+            messages,
+            subscribed: false,
+            is_stale: false,
+            numbers,
+            late_at,
+        }
     }
 
     /// Subscribes and reads everything once; a Redis that is unavailable is tried again by [`Feed::run`].
@@ -102,7 +110,7 @@ impl Feed {
                 biased;
                 item = self.messages.recv() => match item {
                     // A channel of another reader of this Redis.
-                    Ok(PubSubMessage::Message { channel, .. }) if channel != keys::EVENTS => Verdict::Fine,
+                    Ok(PubSubMessage::Message { channel, .. }) if !self.channels.contains(&channel) => Verdict::Fine,
                     Ok(PubSubMessage::Message { payload, .. }) => self.message(&payload),
                     Ok(PubSubMessage::Reconnected) | Err(RecvError::Lagged(_)) => Verdict::Missed,
                     Err(RecvError::Closed) => return,
@@ -141,7 +149,7 @@ impl Feed {
         // What was missed while events were missed is read whole, whenever that succeeds.
         let whole = whole || !self.replica.events_healthy();
         if !self.subscribed {
-            self.subscribed = self.kv.subscribe(vec![keys::EVENTS.to_owned()]).await.is_ok();
+            self.subscribed = self.kv.subscribe(self.channels.to_vec()).await.is_ok();
         }
         let read = self.refresh(whole).await;
         self.metrics.edge.redis_up.set(i64::from(read.is_ok()));
@@ -219,7 +227,11 @@ impl Feed {
         let controls = controls.map()?;
         let controls = controls.values().filter_map(|json| serde_json::from_slice(json).ok());
         self.replica.learn_controls(controls, kit::clock::unix_ms());
-        for pair in revoked.list()?.chunks_exact(2) {
+        let revoked = revoked.list()?;
+        if revoked.len() / 2 >= super::REVOKED_MAX {
+            kit::truncation::Limit::Revocations.exceeded();
+        }
+        for pair in revoked.chunks_exact(2) {
             if let [member, score] = pair
                 && let Some(jti) = member.text().and_then(|text| TokenId::parse(text).ok())
             {
@@ -229,33 +241,12 @@ impl Feed {
         }
         self.replica.forget_revoked(now);
         if whole {
-            let all = self.placements().await?;
-            self.replica.change_placements(|held| held.replace(all.into_iter()));
+            // A control-api of 0.2 does not list the placements that it writes.
+            let known = self.replica.placements(|all| all.streams().cloned().collect());
+            let all = placed::read_all(&self.kv, known).await?;
+            self.replica.change_placements(|held| held.replace(all.into_iter().filter_map(|(_, placement)| placement)));
         }
         Ok(number)
-    }
-
-    /// Reads every placement.
-    async fn placements(&self) -> Result<Vec<Placement>, KvError> {
-        let mut all = Vec::new();
-        let mut cursor = "0".to_owned();
-        for _ in 0..SCAN_STEPS_MAX {
-            let scan =
-                Cmd::new("SCAN").arg(&cursor).arg("MATCH").arg(keys::PLACEMENTS_PATTERN).arg("COUNT").num(SCAN_COUNT);
-            let mut reply = self.kv.one(scan).await?.list()?.into_iter();
-            let (next, page) = reply.next().zip(reply.next()).ok_or(KvError::Shape)?;
-            let gets: Vec<Cmd> = page.texts()?.iter().map(|key| Cmd::get(key)).collect();
-            if !gets.is_empty() {
-                for reply in self.kv.run(gets).await? {
-                    all.extend(reply.json::<Placement>()?);
-                }
-            }
-            next.text().ok_or(KvError::Shape)?.clone_into(&mut cursor);
-            if cursor == "0" {
-                break;
-            }
-        }
-        Ok(all)
     }
 }
 

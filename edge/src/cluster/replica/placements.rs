@@ -20,6 +20,10 @@ impl Placements {
         self.by_stream.get(stream)
     }
 
+    pub fn streams(&self) -> impl Iterator<Item = &StreamId> {
+        self.by_stream.keys()
+    }
+
     /// Streams known to be on a node.
     pub fn on_node(&self, node: &NodeId) -> u64 {
         self.by_node.get(node).copied().unwrap_or(0)
@@ -50,8 +54,11 @@ impl Placements {
     /// Takes the event of a live stream.
     pub fn live(&mut self, placement: Placement) {
         let known = self.by_stream.get(&placement.stream);
-        if known.is_some_and(|old| old.epoch > placement.epoch) || (known.is_none() && self.len() >= PLACEMENTS_MAX) {
+        if known.is_some_and(|old| old.epoch > placement.epoch) {
             return;
+        }
+        if known.is_none() && self.len() >= PLACEMENTS_MAX {
+            return kit::truncation::Limit::Placements.exceeded();
         }
         drop(self.remove(&placement.stream));
         *self.by_node.entry(placement.node.clone()).or_default() += 1;

@@ -11,7 +11,7 @@ use crate::{
     upstream::{Pull, PullTransport, Target, Transport, Upstream},
 };
 use bytes::BytesMut;
-use futures_util::{StreamExt as _, stream};
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use media::{
     format::flv::{Packet, Tag},
     source::Instance,
@@ -24,10 +24,15 @@ use proto::{
     },
 };
 use std::{sync::Arc, time::Duration};
-use tokio::time::timeout;
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout},
+};
 use tokio_util::sync::CancellationToken;
 
 const SPLICE_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// A relay then sends its subscribers to its deputy. A publisher that has only just connected must not cause that.
+const RELAY_FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
 const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The buffer with a stream's frames from this origin. It is filled for as long as the demand lasts.
@@ -44,25 +49,33 @@ pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) 
     }
 }
 
-/// [`Track::Frames`], for as long as the publisher is at this edge.
-pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream) -> Option<Feed> {
+/// [`Track::Frames`], for as long as the publisher is at this edge. A `relay` serves its pull instead, for as long as that works.
+pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: bool) -> Option<Feed> {
     let mut state = stream.state();
-    let origin = state.borrow().ingest?;
-    let (buffer, demand) = source(upstream, stream, origin);
+    let ingest = state.borrow().ingest;
+    let (buffer, over) = if let Some(origin) = ingest {
+        let (buffer, demand) = source(upstream, stream, origin);
+        let left = async move {
+            let _demand = demand;
+            state.wait_for(|state| state.ingest != Some(origin)).await.is_ok()
+        };
+        (buffer, left.boxed())
+    } else {
+        let pull = relay.then(|| stream.child::<RtmpPull>(upstream)).filter(|pull| !*pull.is_cut_off.borrow())?;
+        (pull.buffer.clone(), async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed())
+    };
     let tags = stream::unfold(Reader::new(buffer, &upstream.cluster.metrics), async |mut reader| {
         reader.ready().await;
         Some((reader.flv().unwrap_or_default(), reader))
     });
-    let left = async move {
-        let _demand = demand;
-        state.wait_for(|state| state.ingest != Some(origin)).await.is_ok()
-    };
-    Some(Feed::new(Vec::new(), tags.take_until(left)))
+    Some(Feed::new(Vec::new(), tags.take_until(over)))
 }
 
 #[derive(Debug)]
 struct RtmpPull {
     buffer: Arc<SharedBuffer>,
+    /// It has got nothing from another region for [`RELAY_FAILURE_TIMEOUT`].
+    is_cut_off: watch::Sender<bool>,
 }
 
 impl Child for RtmpPull {
@@ -70,13 +83,21 @@ impl Child for RtmpPull {
     const LINGER: Duration = LINGER;
 
     fn new(upstream: &Arc<Upstream>, _: &Stream) -> Self {
-        Self { buffer: Arc::new(SharedBuffer::new(&upstream.budget)) }
+        Self { buffer: Arc::new(SharedBuffer::new(&upstream.budget)), is_cut_off: watch::Sender::default() }
     }
 
     async fn run(&self, upstream: Arc<Upstream>, stream: Stream, stop: CancellationToken) {
         let (metrics, mut state) = (upstream.cluster.metrics.media.clone(), stream.state());
         let intake = Intake::new(self.buffer.clone(), metrics.clone());
-        let receiver = Receiver { upstream: &upstream, stream: &stream, intake, metrics, input: None };
+        let receiver = Receiver {
+            upstream: &upstream,
+            stream: &stream,
+            intake,
+            metrics,
+            input: None,
+            is_cut_off: &self.is_cut_off,
+            failing_since: None,
+        };
         let follow = state.wait_for(|state| {
             state.live().into_iter().for_each(|at| self.buffer.follow((&**at).into()));
             false
@@ -136,14 +157,24 @@ struct Receiver<'a> {
     intake: Intake,
     metrics: MediaMetrics,
     input: Option<Input>,
+    is_cut_off: &'a watch::Sender<bool>,
+    failing_since: Option<Instant>,
+}
+
+impl Receiver<'_> {
+    fn switch(&mut self, input: Input) {
+        self.intake.switch_source(matches!(input, Input::Node(..)));
+        (self.input, self.failing_since) = (Some(input), None);
+        self.is_cut_off.send_replace(false);
+    }
 }
 
 impl Transport for Receiver<'_> {
     const PROTOCOL: Protocol = Protocol::Rtmp;
 
     async fn connect(&mut self, target: Target) -> Result<(), SrsError> {
-        self.input = Some(Input::Node(target.play_rtmp().await?, target.instance));
-        self.intake.switch_source(true);
+        let opened = target.play_rtmp().await?;
+        self.switch(Input::Node(opened, target.instance));
         // SRS caches no GOP of a WHIP publisher until its first RTMP player.
         self.stream.sessions(Session::is_on_air).iter().for_each(|publisher| publisher.pull_opened.notify_one());
         Ok(())
@@ -179,8 +210,12 @@ impl PullTransport for Receiver<'_> {
     const TRACK: Option<Track> = Some(Track::Frames);
 
     fn subscribed(&mut self, subscription: Subscription) {
-        self.input = Some(Input::Edge(subscription, BytesMut::new()));
-        self.intake.switch_source(false);
+        self.switch(Input::Edge(subscription, BytesMut::new()));
+    }
+
+    fn cannot_subscribe(&mut self) {
+        let since = self.failing_since.get_or_insert_with(Instant::now);
+        self.is_cut_off.send_replace(since.elapsed() >= RELAY_FAILURE_TIMEOUT);
     }
 
     /// A closed RTMP port must not take the node away from WebRTC. It only prompts a check.

@@ -35,6 +35,8 @@ pub(crate) struct Description {
     pub(super) fingerprints: Vec<String>,
     /// The edge is the DTLS client.
     pub(super) active: bool,
+    #[serde(default)]
+    pub(super) repeats_last_flight: bool,
     /// The edge's certificate and key, which the client knows by their fingerprint.
     pub(super) certificate: (String, String),
     /// The payload formats of audio and video.

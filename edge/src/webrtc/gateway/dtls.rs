@@ -204,6 +204,7 @@ pub(super) struct Connection {
     numbers: RecordNumbers,
     stream: SslStream<Datagrams>,
     active: bool,
+    repeats_last_flight: bool,
     fingerprints: Vec<String>,
     done: bool,
 }
@@ -211,8 +212,8 @@ pub(super) struct Connection {
 proto::debug_fields!(Connection { active, done });
 
 impl Connection {
-    /// `active`: this side is the DTLS client. `fingerprints` are the peer's.
-    pub(super) fn new(certificate: &Certificate, active: bool, fingerprints: Vec<String>) -> Result<Self, ErrorStack> {
+    pub(super) fn new(certificate: &Certificate, peer: Negotiated) -> Result<Self, ErrorStack> {
+        let Negotiated { active, repeats_last_flight, fingerprints } = peer;
         let mut ssl = Ssl::new(&certificate.context)?;
         ssl.set_mtu(MTU)?;
         if active {
@@ -223,6 +224,7 @@ impl Connection {
         Ok(Self {
             stream: SslStream::new(ssl, Datagrams::default())?,
             active,
+            repeats_last_flight,
             fingerprints,
             flight: Flight::default(),
             numbers: RecordNumbers::default(),
@@ -250,8 +252,7 @@ impl Connection {
         } else {
             // Only a response from the peer restarts the backoff; OpenSSL's timer does not.
             let retransmissions = match datagram {
-                // FFmpeg stops sending if a copy of the client's last flight arrives after its handshake, so that flight is left to OpenSSL's timer.
-                Some(_) if self.active => RETRANSMIT_BACKOFF_MS.len(),
+                Some(_) if self.active && !self.repeats_last_flight => RETRANSMIT_BACKOFF_MS.len(),
                 Some(_) => 0,
                 None => self.flight.retransmissions,
             };
@@ -318,8 +319,16 @@ fn waits(code: ErrorCode) -> bool {
 #[derive(Debug, Clone)]
 pub(super) struct Terms {
     pub(super) certificate: Arc<Certificate>,
+    pub(super) peer: Negotiated,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Negotiated {
     /// This side is the DTLS client.
     pub(super) active: bool,
+    /// As a client, it retransmits its last flight early too. FFmpeg stops sending if a copy of that arrives after its handshake.
+    pub(super) repeats_last_flight: bool,
+    /// The peer's.
     pub(super) fingerprints: Vec<String>,
 }
 
@@ -351,10 +360,11 @@ mod tests {
     }
 
     fn pair(client: &Certificate, server: &Certificate, announced: &str) -> (Connection, Connection) {
-        (
-            Connection::new(client, true, vec![server.fingerprint.clone()]).unwrap(),
-            Connection::new(server, false, vec![announced.to_owned()]).unwrap(),
-        )
+        let connection = |own, active, fingerprint: &str| {
+            let peer = Negotiated { active, repeats_last_flight: false, fingerprints: vec![fingerprint.to_owned()] };
+            Connection::new(own, peer).unwrap()
+        };
+        (connection(client, true, &server.fingerprint), connection(server, false, announced))
     }
 
     #[test]
@@ -416,9 +426,14 @@ mod tests {
     }
 
     #[test]
-    fn last_client_flight_is_not_retransmitted_early() {
+    fn last_client_flight_is_retransmitted_early_unless_that_harms_the_peer() {
+        assert_eq!([false, true].map(repeats_early), [false, true]);
+    }
+
+    fn repeats_early(repeats_last_flight: bool) -> bool {
         let (one, other) = (Certificate::generate().unwrap(), Certificate::generate().unwrap());
         let (mut client, mut server) = pair(&one, &other, &one.fingerprint);
+        client.repeats_last_flight = repeats_last_flight;
         let (start, mut hello, mut response, mut sent) = (Mono::from_millis(0), Vec::new(), Vec::new(), 0);
         client.advance(start, None, |bytes| hello.push(bytes.to_vec()));
         for datagram in &hello {
@@ -428,7 +443,9 @@ mod tests {
             client.advance(start, Some(datagram), |_| sent += 1);
         }
         assert!(sent > 0);
-        client.flight.retransmit(Mono::from_millis(900), |_| panic!("FFmpeg would hang"));
+        let mut repeated = 0;
+        client.flight.retransmit(Mono::from_millis(900), |_| repeated += 1);
+        repeated == sent
     }
 
     #[test]

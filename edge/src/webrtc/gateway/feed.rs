@@ -6,7 +6,7 @@ use super::{
 };
 use media::{
     Frame, Share, TrackKind,
-    rtp::{Packets, Pushed, Renditions, Stream, Video},
+    rtp::{Packets, Pushed, Renditions, Stream, Video, ViewerAudio},
 };
 use std::{ops::Range, time::Duration};
 
@@ -16,7 +16,8 @@ const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_secs(1);
 const URGENT_REQUEST_INTERVAL: Duration = Duration::from_millis(320);
 const IDLE_PASS_INTERVAL: Duration = Duration::from_millis(50);
 const RATE_WINDOW: Duration = Duration::from_secs(1);
-/// Most of the cost of a pass over the members does not depend on what it sends. From this many, audio waits for the next video frame.
+/// Most of the cost of a pass over the members does not depend on what it sends. From this many, audio waits for the next video frame,
+/// and what has waited is joined.
 const CROWD_MIN: usize = 20;
 /// A little more than the frame interval at 30 fps.
 const AUDIO_HOLD: Duration = Duration::from_millis(35);
@@ -24,6 +25,7 @@ const AUDIO_HOLD: Duration = Duration::from_millis(35);
 pub(super) struct Feed {
     pub(super) id: FeedId,
     pub(super) stream: Stream,
+    pub(super) audio: ViewerAudio,
     pub(super) renditions: Renditions,
     /// This thread's connections that receive the stream.
     pub(super) members: Vec<u64>,
@@ -60,6 +62,7 @@ impl Feed {
         Self {
             id,
             stream: Stream::new(share),
+            audio: ViewerAudio::default(),
             renditions: Renditions::default(),
             members: Vec::new(),
             others: Vec::new(),
@@ -115,6 +118,7 @@ impl Feed {
         let due = self.fresh || now >= self.again_at.unwrap_or(self.pumped_at + IDLE_PASS_INTERVAL);
         if due {
             (self.fresh, self.again_at, self.pumped_at) = (false, None, now);
+            self.audio.update(&self.stream, self.members.len() >= CROWD_MIN);
         }
         due
     }
@@ -151,7 +155,8 @@ mod tests {
     }
 
     fn receive(feed: &mut Feed, now: Mono, track: TrackKind) {
-        let packet = Packet { sequence: 1, timestamp: 0, marker: true, keyframe: false, payload: &[0x41, 0x80] };
+        let packet =
+            Packet { sequence: 1, timestamp: 0, marker: true, keyframe: false, payload: &[0x41, 0x80], padding: 0 };
         let mut output = Output::default();
         Receiver::from_publisher(track).push(now, 1, &packet, &mut feed.stream, &mut output);
         let (frame, pushed) = output.frames.pop().unwrap();

@@ -78,20 +78,17 @@ fn run(registry: &Registry, tasks: &Receiver<(Owner, Task)>) {
     loop {
         let wait = if all.is_empty() { HANDSHAKE_TIMEOUT } else { again_at.saturating_duration_since(Instant::now()) };
         match tasks.recv_timeout(wait) {
-            Ok((owner, Task::Begin(terms, destination))) => {
-                let Terms { certificate, active, fingerprints } = terms;
-                match Connection::new(&certificate, active, fingerprints) {
-                    Ok(connection) => {
-                        let until = Instant::now() + HANDSHAKE_TIMEOUT;
-                        all.insert(owner, Pending { connection, destination, until, done: false });
-                        advance(registry, &mut all, owner, None);
-                    }
-                    Err(error) => {
-                        tracing::error!(%error, "a handshake cannot begin: {error}");
-                        registry.tell(owner.thread, Command::Closed(owner.number));
-                    }
+            Ok((owner, Task::Begin(terms, destination))) => match Connection::new(&terms.certificate, terms.peer) {
+                Ok(connection) => {
+                    let until = Instant::now() + HANDSHAKE_TIMEOUT;
+                    all.insert(owner, Pending { connection, destination, until, done: false });
+                    advance(registry, &mut all, owner, None);
                 }
-            }
+                Err(error) => {
+                    tracing::error!(%error, "a handshake cannot begin: {error}");
+                    registry.tell(owner.thread, Command::Closed(owner.number));
+                }
+            },
             Ok((owner, Task::Datagram(destination, bytes))) => {
                 if let Some(pending) = all.get_mut(&owner) {
                     pending.destination = destination;

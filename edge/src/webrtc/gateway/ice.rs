@@ -65,11 +65,9 @@ impl Node {
     /// Opens a socket.
     pub(crate) fn new(now: Mono, link: &NodeLink, run: usize) -> io::Result<Self> {
         let socket = Arc::new(Udp::node(link.to.at)?);
-        let terms = Terms {
-            certificate: link.certificate.clone(),
-            active: true,
-            fingerprints: link.to.answer.fingerprints.clone(),
-        };
+        let fingerprints = link.to.answer.fingerprints.clone();
+        let peer = super::dtls::Negotiated { active: true, repeats_last_flight: false, fingerprints };
+        let terms = Terms { certificate: link.certificate.clone(), peer };
         Ok(Self {
             destination: Destination::Udp { socket: socket.clone(), to: link.to.at, from: None },
             socket,

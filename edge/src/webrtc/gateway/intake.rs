@@ -130,7 +130,14 @@ impl Intake {
             Content::default()
         });
         let (timestamp, marker) = (header.timestamp, header.marker);
-        let packet = Packet { sequence: index, timestamp, marker, keyframe: content.keyframe, payload: &content.bytes };
+        let packet = Packet {
+            sequence: index,
+            timestamp,
+            marker,
+            keyframe: content.keyframe,
+            payload: &content.bytes,
+            padding: 0,
+        };
         let mut output = Output::default();
         if replayed {
             if !self.receivers[track].is_restart(now, &packet, &feed.stream) {

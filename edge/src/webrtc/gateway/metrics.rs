@@ -19,7 +19,6 @@ pub(crate) struct Counts {
     received: (u64, u64),
     sent: Sent,
     dropped: DropCounts,
-    resent: u64,
     moved: u64,
     /// Whether there is anything to flush.
     any: bool,
@@ -28,8 +27,8 @@ pub(crate) struct Counts {
 impl Counts {
     pub(crate) fn new(WebrtcMetrics { packets, bytes, .. }: &WebrtcMetrics) -> Self {
         let totals = DIRECTIONS.map(|label| (packets.with_label_values(&[label]), bytes.with_label_values(&[label])));
-        let (received, sent, dropped, resent, moved, any) = Default::default();
-        Self { totals, received, sent, dropped, resent, moved, any }
+        let (received, sent, dropped, moved, any) = Default::default();
+        Self { totals, received, sent, dropped, moved, any }
     }
 
     pub(crate) fn drop(&mut self, why: Drop, count: u64) {
@@ -46,14 +45,10 @@ impl Counts {
 
     pub(crate) const fn sent(&mut self, sent: Sent) {
         self.sent.packets += sent.packets;
+        self.sent.messages += sent.messages;
         self.sent.bytes += sent.bytes;
+        self.sent.resent += sent.resent;
         self.sent.lost += sent.lost;
-        self.any = true;
-    }
-
-    /// Counts retransmitted packets.
-    pub(crate) const fn resent(&mut self, count: u64) {
-        self.resent += count;
         self.any = true;
     }
 
@@ -69,6 +64,8 @@ kit::metrics! {
         packets: IntCounterVec("keystone_edge_webrtc_packets_total", ["direction"],
             "RTP packets received from publishers and media nodes, and sent to viewers and media nodes."),
         bytes: IntCounterVec("keystone_edge_webrtc_bytes_total", ["direction"], "Bytes of these packets."),
+        messages: IntCounter("keystone_edge_webrtc_messages_total",
+            "Messages that were passed to the kernel. Each has one or more packets for one receiver."),
         dropped: IntCounterVec("keystone_edge_webrtc_dropped_total", ["reason"],
             "Packets of clients and media nodes that were not forwarded, by reason."),
         lost: IntCounter("keystone_edge_webrtc_send_errors_total",
@@ -124,8 +121,9 @@ impl WebrtcMetrics {
         for (reason, count) in counts.dropped.take() {
             self.dropped.with_label_values(&[reason.as_str()]).inc_by(count);
         }
+        self.messages.inc_by(sent.messages);
         self.lost.inc_by(sent.lost);
-        self.resent.inc_by(std::mem::take(&mut counts.resent));
+        self.resent.inc_by(sent.resent);
         self.moved.inc_by(std::mem::take(&mut counts.moved));
     }
 

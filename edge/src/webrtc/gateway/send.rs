@@ -13,7 +13,8 @@ pub(super) use viewer::ViewerSender;
 use super::{
     core::{Mono, SeqNo},
     feed::Feed,
-    socket::{DatagramBatch, Destination},
+    send_queue::SendQueue,
+    socket::Destination,
     srtp::Encryptor,
 };
 use media::TrackKind;
@@ -28,12 +29,13 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(230);
 pub(super) struct Link<'a> {
     pub(super) srtp: &'a Encryptor,
     pub(super) to: &'a Destination,
-    pub(super) batch: &'a mut DatagramBatch,
+    pub(super) batch: &'a mut SendQueue,
 }
 
 impl Link<'_> {
     fn flush(&mut self) {
-        self.batch.flush(self.to);
+        self.batch.end_message(self.to);
+        self.batch.flush();
     }
 }
 
@@ -68,7 +70,7 @@ pub(super) enum Sender {
 }
 
 impl Sender {
-    /// Sends new packets as far as pacing allows. Returns whether some are left.
+    /// Sends new packets as far as pacing allows. Returns whether some are left. A viewer's stay in the queue until that is flushed.
     #[inline]
     pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
         match self {
@@ -88,14 +90,12 @@ impl Sender {
         link.flush();
     }
 
-    /// Returns the number of packets sent.
-    pub(super) fn retransmit(&mut self, now: Mono, feed: &Feed, nack: &Nack<'_>, link: &mut Link<'_>) -> u64 {
-        let count = match self {
+    pub(super) fn retransmit(&mut self, now: Mono, feed: &Feed, nack: &Nack<'_>, link: &mut Link<'_>) {
+        match self {
             Self::Viewer(viewer) => viewer.retransmit(now, feed, nack, link),
-            Self::Node(node) => node.retransmit(now, feed, nack, link),
-        };
+            Self::Node(node) => link.batch.sent.resent += node.retransmit(now, feed, nack, link),
+        }
         link.flush();
-        count
     }
 
     /// Appends the sender reports that are due. `unix` is the wall clock.

@@ -20,8 +20,12 @@ impl SidePacket {
     pub(crate) const QUEUE_MAX: usize = 1_024;
 
     pub(super) fn new(ssrc: u32, packet: &Packet<'_>) -> Self {
-        let Packet { sequence, timestamp, marker, keyframe, payload } = *packet;
-        Self { ssrc, header: Packet { sequence, timestamp, marker, keyframe, payload: &[] }, payload: payload.to_vec() }
+        let Packet { sequence, timestamp, marker, keyframe, payload, .. } = *packet;
+        Self {
+            ssrc,
+            header: Packet { sequence, timestamp, marker, keyframe, payload: &[], padding: 0 },
+            payload: payload.to_vec(),
+        }
     }
 
     pub(crate) fn packet(&self) -> Packet<'_> {

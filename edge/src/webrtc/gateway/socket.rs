@@ -1,6 +1,6 @@
 //! Socket binding, and batched sending and receiving.
 
-use super::{core::DropCounts, outbox::Outbox};
+use super::outbox::Outbox;
 use crate::{
     cluster::nodes,
     socket::{allow_fragments, send_batch},
@@ -18,8 +18,6 @@ use std::{
 
 /// The buffer size for one receive. GRO coalesces up to 64 datagrams of one flow.
 pub(super) const CHUNK_BYTES: usize = 64 * 1024;
-/// The limit on bytes per send call. It is below the payload of one IP packet, which is also the kernel's limit for GSO.
-pub(super) const SEND_BYTES_MAX: usize = 65_507 - 1_500;
 /// The buffer size of the public sockets: 100 ms at 300 Mbit/s. It is forced if the process has the privilege, and otherwise capped by the system.
 const PUBLIC_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 /// The buffer size of one stream's socket to a media node.
@@ -215,61 +213,11 @@ impl Destination {
         }
     }
 
-    /// The limit on datagrams per send call.
-    fn most(&self) -> usize {
+    /// The limit on datagrams per message.
+    pub(super) fn segments_max(&self) -> usize {
         match self {
             Self::Udp { socket, .. } => socket.state.max_gso_segments(),
             Self::Tcp(_) => usize::MAX,
         }
-    }
-}
-
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Sent {
-    pub(crate) packets: u64,
-    pub(crate) bytes: u64,
-    /// Packets dropped by the kernel, or by a slow TCP connection's send queue.
-    pub(crate) lost: u64,
-}
-
-/// Datagrams of one size for one receiver, which GSO sends in one call. The last may be shorter.
-#[derive(Debug, Default)]
-pub(super) struct DatagramBatch {
-    room: Vec<u8>,
-    size: usize,
-    count: usize,
-    pub(super) sent: Sent,
-    /// Packets that were skipped instead of being added.
-    pub(super) dropped: DropCounts,
-}
-
-impl DatagramBatch {
-    /// Adds a datagram of `len` bytes, which `write` appends. The batch is flushed first if it does not fit.
-    pub(super) fn add(&mut self, destination: &Destination, len: usize, write: impl FnOnce(&mut Vec<u8>)) {
-        let ragged = self.room.len() != self.size * self.count;
-        if self.count > 0
-            && (ragged || len > self.size || self.count >= destination.most() || self.room.len() + len > SEND_BYTES_MAX)
-        {
-            self.flush(destination);
-        }
-        if self.count == 0 {
-            self.size = len;
-        }
-        write(&mut self.room);
-        self.count += 1;
-    }
-
-    pub(super) fn flush(&mut self, destination: &Destination) {
-        if self.count == 0 {
-            return;
-        }
-        if destination.send(&self.room, self.size) {
-            self.sent.packets += self.count as u64;
-            self.sent.bytes += self.room.len() as u64;
-        } else {
-            self.sent.lost += self.count as u64;
-        }
-        self.room.clear();
-        self.count = 0;
     }
 }

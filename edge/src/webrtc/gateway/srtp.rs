@@ -200,13 +200,13 @@ impl Encryptor {
         HEADER_BYTES + payload + self.keys.rtp.tag()
     }
 
-    /// Appends an encrypted packet to `out`. `head` is its RTP header.
+    /// Appends an encrypted packet to `out`. `head` is its RTP header, and `padding` follows the payload.
     pub(super) fn rtp_with_head(
         &self,
         head: &[u8],
         Ssrc(ssrc): Ssrc,
         SeqNo(index): SeqNo,
-        payload: &[u8],
+        [payload, padding]: [&[u8]; 2],
         out: &mut Vec<u8>,
     ) {
         let start = out.len();
@@ -214,13 +214,14 @@ impl Encryptor {
         let text = out.len();
         let sealed = match &self.keys.rtp {
             Cipher::Gcm { key, salt } => {
-                out.resize(text + payload.len() + GCM_TAG, 0);
+                out.resize(text + payload.len() + padding.len() + GCM_TAG, 0);
                 let (text, tag) = out.get_mut(text..).unwrap_or_default().split_at_mut(payload.len());
                 let nonce = nonce(salt, ssrc, index);
-                key.seal_out_of_place_scatter(nonce, Aad::from(head), payload, text, &[], tag)
+                key.seal_out_of_place_scatter(nonce, Aad::from(head), payload, text, padding, tag)
             }
             Cipher::Counter { key, salt, mac } => {
                 out.extend_from_slice(payload);
+                out.extend_from_slice(padding);
                 let sealed = key.less_safe_encrypt(out.get_mut(text..).unwrap_or_default(), counter(salt, ssrc, index));
                 let tag = sign(mac, [out.get(start..).unwrap_or_default(), &rounds(index)]);
                 out.extend_from_slice(&tag);
@@ -341,7 +342,7 @@ impl Decryptor {
 #[cfg(test)]
 impl Encryptor {
     pub(super) fn rtp(&self, header: &Header, index: u64, payload: &[u8], out: &mut Vec<u8>) {
-        self.rtp_with_head(&header.to_bytes(), Ssrc(header.ssrc), SeqNo(index), payload, out);
+        self.rtp_with_head(&header.to_bytes(), Ssrc(header.ssrc), SeqNo(index), [payload, &[]], out);
     }
 }
 

@@ -21,7 +21,8 @@ use super::{
     mailbox::Receiver,
     metrics::Counts,
     registry::{Command, Registry},
-    socket::{Batch, DatagramBatch, Destination, Public, Udp},
+    send_queue::SendQueue,
+    socket::{Batch, Destination, Public, Udp},
     srtp::Encryptor,
 };
 use foldhash::{HashMap, HashSet};
@@ -101,7 +102,7 @@ impl ReadyQueue {
 /// Reused buffers.
 #[derive(Default)]
 struct Scratch {
-    batch: DatagramBatch,
+    batch: SendQueue,
     stun: Vec<u8>,
     reports: Vec<u8>,
     sealed: Vec<u8>,
@@ -112,7 +113,7 @@ impl Scratch {
     fn send_reports(&mut self, seal: &mut Encryptor, destination: &Destination) {
         if !self.reports.is_empty() {
             seal.rtcp(&self.reports, &mut self.sealed);
-            destination.send(&self.sealed, self.sealed.len());
+            self.batch.sent.messages += u64::from(destination.send(&self.sealed, self.sealed.len()));
             self.reports.clear();
         }
     }

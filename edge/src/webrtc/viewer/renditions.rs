@@ -22,7 +22,7 @@ pub(super) async fn follow(Webrtc { upstream, gateway }: &Webrtc, stream: &Strea
         let at = subscriber.next_attempt().await;
         let subscription = match Renditions::serve(stream) {
             Some(own) => Ok(own.into()),
-            None => Subscription::find(&upstream.cluster.peers, &at, Track::Renditions).await,
+            None => Subscription::find(&upstream.cluster, &at, Track::Renditions).await,
         };
         let Ok(mut subscription) = subscription else { continue };
         subscriber.connected(&at);

@@ -94,6 +94,7 @@ impl World {
             evicts: false,
             weight: 1,
             zone: None,
+            region: None,
             at: NodeAddresses {
                 api: node.address.to_string(),
                 rtc: Some(node.rtc.local_addr().unwrap().to_string()),

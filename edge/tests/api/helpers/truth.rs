@@ -444,6 +444,7 @@ impl Truth {
             edge,
         };
         self.redis(&["SET", &keys::placement(stream), &serde_json::to_string(&placement).unwrap()]);
+        self.redis(&["SADD", keys::PLACED, stream.as_str()]);
         self.tell(&Event::StreamLive { placement, owner: None, moved: false });
     }
 

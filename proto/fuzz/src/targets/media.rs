@@ -52,7 +52,7 @@ pub(crate) fn splice(mut data: &[u8]) {
         any((gaps.fill(&tag), gop.push(tag.clone()), stream.offer_cached_gop(gop.frames().to_vec())));
         if let (Some(track), [_, jitter, _, _, _, _, _, _, _, payload @ ..]) = (tag.track(), body) {
             let (sequence, marker) = (index + u64::from(*jitter), jitter & 1 != 0);
-            let packet = rtp::Packet { sequence, timestamp, marker, keyframe: tag.is_keyframe(), payload };
+            let packet = rtp::Packet { sequence, timestamp, marker, keyframe: tag.is_keyframe(), payload, padding: 0 };
             by_rtp[track].push(now, 1, &packet, &mut stream, &mut rtp::Output::default());
         }
         by_flv.push(now, tag, &mut buffer);
@@ -154,7 +154,7 @@ pub(crate) fn transcode(data: &[u8]) {
         }
         let (sequence, marker, keyframe) = (step + u64::from(tag_type >> 6), tag_type & 1 != 0, tag_type & 8 != 0);
         for depacketizer in &mut depacketizers {
-            depacketizer.push(now, &rtp::Packet { sequence, timestamp, marker, keyframe, payload: body });
+            depacketizer.push(now, &rtp::Packet { sequence, timestamp, marker, keyframe, payload: body, padding: 0 });
             std::iter::from_fn(|| depacketizer.pop(now)).for_each(any);
         }
     }

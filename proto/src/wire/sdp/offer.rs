@@ -81,6 +81,11 @@ impl Offer {
         &self.fingerprints
     }
 
+    /// Whether FFmpeg's WHIP muxer wrote it.
+    pub fn is_from_ffmpeg(&self) -> bool {
+        self.text.session.lines.iter().any(|line| line.starts_with("o=FFmpeg "))
+    }
+
     /// The DTLS role the client asks for. With [`Setup::Passive`] the edge opens the handshake.
     pub const fn setup(&self) -> Setup {
         self.setup

@@ -22,6 +22,7 @@ pub(super) async fn publish(sim: &Sim, like: &Publisher, takeover: bool) -> Opti
     };
     sim.w().life(Proc::E(e))?;
     let request = ReserveRequest {
+        region: None,
         stream: like.stream.clone(),
         session,
         edge: EdgeId::parse(&format!("e{e}")).ok()?,

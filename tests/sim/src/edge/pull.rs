@@ -55,7 +55,7 @@ pub(super) async fn run(sim: Sim, e: usize) {
                     pull.refused_by = input.is_none().then(|| instance.clone());
                     input
                 }
-                Candidate::Edge(_) => subscribe(&sim, e, at).await,
+                Candidate::Edge(_) | Candidate::Relay => subscribe(&sim, e, at).await,
             };
             if let Some(input) = input {
                 sim.w().edges[e].pulls.insert(stream.clone(), input);
@@ -91,6 +91,7 @@ fn poll(sim: &Sim, e: usize, stream: &StreamId, pull: &mut Pull) -> Option<(Cand
     let at = w.edges[e].placements.get(stream);
     let node = at.map(|at| Instance { node: at.node.clone(), service: at.service.clone() });
     let route = PullRoute {
+        is_relayed: false,
         is_down: at.is_some_and(|at| w.edges[e].failed.contains(&at.service)),
         has_refused: node.is_some() && pull.refused_by == node,
         has_edge: at.and_then(|at| publishers_edge(&w, at)).is_some_and(|other| other != e),

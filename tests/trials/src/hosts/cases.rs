@@ -4,6 +4,7 @@
 //! an error, which no expected failure excuses.
 
 mod access;
+mod regions;
 mod servers;
 pub(super) mod table;
 
@@ -11,15 +12,7 @@ use super::clients::Lab;
 use crate::{cli::HostsCase, expected::ExpectedFailure};
 use serde::{Deserialize, Serialize};
 
-const fn expected(check: &'static str, reason: &'static str) -> ExpectedFailure {
-    ExpectedFailure { check, reason }
-}
-
-pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[
-    expected("a distant edge fetches a stream once", "times its bitrate"),
-    expected("HTTP-FLV at a distant edge survives 1% loss", "of the frames arrive"),
-    expected("the watch page is smooth at 150 ms with bursts", "of the frames are shown"),
-];
+pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Check {
@@ -46,7 +39,7 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
         HostsCase::NodeCut => Box::pin(servers::node_cut(lab)).await,
         HostsCase::StoresCut => Box::pin(servers::stores_cut(lab)).await,
         HostsCase::WrongClock => Box::pin(servers::wrong_clock(lab)).await,
-        HostsCase::DistantEdge => Box::pin(servers::distant_edge(lab)).await,
+        HostsCase::Regions => Box::pin(regions::play(lab)).await,
         HostsCase::SlowLink => Box::pin(access::slow_link(lab)).await,
         HostsCase::LossyLink => Box::pin(access::lossy_link(lab)).await,
         HostsCase::Outage => Box::pin(access::outage(lab)).await,

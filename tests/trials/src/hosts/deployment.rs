@@ -77,6 +77,7 @@ pub(super) struct Deployment {
     pub(super) api: Api,
     pub(super) password: String,
     token: String,
+    redis_url: String,
     supervisor: Supervisor,
     services: Vec<(Host, Spec)>,
     programs: Programs,
@@ -97,6 +98,7 @@ impl Deployment {
             api: Api::new(&control_url()),
             password: random_text(),
             token: String::new(),
+            redis_url: String::new(),
             supervisor: Supervisor::default(),
             services: Vec::new(),
             programs,
@@ -106,7 +108,10 @@ impl Deployment {
         };
         let (database_url, redis_url) = deployment.start_stores().await?;
         deployment.start_control(&database_url, &redis_url).await?;
-        deployment.start_edges(&redis_url).await?;
+        deployment.redis_url = redis_url;
+        for edge in Host::EDGES {
+            deployment.start_edge(edge, "").await?;
+        }
         for node in Host::NODES {
             deployment.start_hook_proxy(node).await?;
             deployment.start_node(node).await?;
@@ -171,16 +176,14 @@ impl Deployment {
         Ok(())
     }
 
-    async fn start_edges(&mut self, redis_url: &str) -> anyhow::Result<()> {
-        for edge in Host::EDGES {
-            let (name, [private, public]) = (edge.name(), [edge.private(), edge.public()].map(|ip| ip.to_string()));
-            let addresses = [(SHIPPED_ADDRESSES[0], private.as_str()), (SHIPPED_ADDRESSES[1], public.as_str())];
-            let settings = self.shipped("edge.env.example", &addresses)?
-                + &format!("REDIS_URL={redis_url}\nRECORDINGS_SPOOL=/run/{name}-spool\n");
-            let ready = Ready::Http { url: readiness_url(edge) };
-            self.run(edge, Spec { ready, ..self.spec(name, &self.programs.edge, "", &settings) }).await?;
-        }
-        Ok(())
+    /// `more` are lines for its environment file.
+    pub(super) async fn start_edge(&mut self, edge: Host, more: &str) -> anyhow::Result<()> {
+        let (name, [private, public]) = (edge.name(), [edge.private(), edge.public()].map(|ip| ip.to_string()));
+        let addresses = [(SHIPPED_ADDRESSES[0], private.as_str()), (SHIPPED_ADDRESSES[1], public.as_str())];
+        let settings = self.shipped("edge.env.example", &addresses)?
+            + &format!("REDIS_URL={}\nRECORDINGS_SPOOL=/run/{name}-spool\n{more}\n", self.redis_url);
+        let ready = Ready::Http { url: readiness_url(edge) };
+        self.run(edge, Spec { ready, ..self.spec(name, &self.programs.edge, "", &settings) }).await
     }
 
     async fn start_node(&mut self, node: Host) -> anyhow::Result<()> {

@@ -43,6 +43,9 @@ pub(super) enum Host {
     Balancer = 9,
     Turn = 10,
     Client = 11,
+    /// These two exist only once they are added.
+    EdgeC = 12,
+    EdgeD = 13,
 }
 
 impl Host {
@@ -57,6 +60,8 @@ impl Host {
             Self::Control => "control",
             Self::EdgeA => "edge-a",
             Self::EdgeB => "edge-b",
+            Self::EdgeC => "edge-c",
+            Self::EdgeD => "edge-d",
             Self::NodeA => "srs-a",
             Self::NodeB => "srs-b",
             Self::Balancer => "balancer",
@@ -82,7 +87,7 @@ impl Host {
         match self {
             Self::Router | Self::Client => vec![HOME_PUBLIC.into(), Self::Client.ipv6().into()],
             Self::Stores | Self::Control | Self::NodeA | Self::NodeB => vec![self.private().into()],
-            Self::EdgeA | Self::EdgeB | Self::Balancer | Self::Turn => {
+            Self::EdgeA | Self::EdgeB | Self::EdgeC | Self::EdgeD | Self::Balancer | Self::Turn => {
                 vec![self.private().into(), self.public().into(), self.ipv6().into()]
             }
         }
@@ -138,6 +143,10 @@ impl Network {
                    add rule ip nat out oifname eth0 masquerade";
         shell(Some(Host::Router), &format!("{FORWARD}; nft '{nat}'")).await?;
         Ok(Self { wan: Wan::start()?, links: BTreeMap::new() })
+    }
+
+    pub(super) async fn add(&self, host: Host) -> anyhow::Result<()> {
+        shell(None, &server(host)).await
     }
 
     /// Sets the conditions between two hosts. The link's `Up` direction is from `a` to `b`.

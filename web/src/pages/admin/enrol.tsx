@@ -23,6 +23,7 @@ export function enrolment(form: FormData): EnrolNode {
     id: text("id"),
     weight: Number(text("weight") || "1"),
     ...optional("zone"),
+    ...optional("region"),
     ...optional("hooks_to"),
     ...(text("api") === "" ? {} : { at: { api: text("api"), ...addresses } }),
     limits: { ...number("streams"), ...number("clients"), ...number("bandwidth_kbps") },
@@ -115,6 +116,10 @@ function Form({ onMade }: { onMade: (made: NewNode) => void }): JSX.Element {
           <label>
             {admin.node.zone}
             <input name="zone" maxLength={64} />
+          </label>
+          <label>
+            {admin.node.region}
+            <input name="region" maxLength={64} />
           </label>
           <label>
             {text.hooks} <span class="hint">{text.hooksHint}</span>

@@ -181,6 +181,7 @@ function Facts({ node }: { node: Node }): JSX.Element {
     [text.probedBy, node.prober ?? "–"],
     [text.weight, String(node.weight ?? 1)],
     [text.zone, node.zone ?? "–"],
+    [text.region, node.region ?? "–"],
     ["API", at?.api ?? text.fromHeartbeat],
     ["RTMP · HTTP", [at?.rtmp, at?.http].filter(Boolean).join(" · ") || "–"],
     ["WebRTC · SRT", [at?.rtc, at?.srt].filter(Boolean).join(" · ") || "–"],

@@ -90,7 +90,7 @@ function Card({ node }: { node: Node }): JSX.Element {
       </span>
       <span class="soft">
         {node.info ? text.version(node.info.version ?? "–", span(node.info.uptime_s ?? 0)) : text.noHeartbeat}
-        {node.zone ? ` · ${node.zone}` : ""}
+        {[node.region, node.zone].map((place) => (place ? ` · ${place}` : ""))}
       </span>
       <span class="node-figures">
         <span>{admin.streams(node.streams)}</span>

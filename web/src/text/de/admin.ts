@@ -89,6 +89,7 @@ export const admin: typeof english = {
     probedBy: "Geprüft von",
     weight: "Gewicht",
     zone: "Zone",
+    region: "Region",
     fromHeartbeat: "aus seinem Heartbeat",
     limits: "Limits",
     none: "keine",

@@ -93,6 +93,7 @@ export const admin = {
     probedBy: "Probed by",
     weight: "Weight",
     zone: "Zone",
+    region: "Region",
     fromHeartbeat: "from heartbeat",
     limits: "Limits",
     none: "none",

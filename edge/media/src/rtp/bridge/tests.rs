@@ -96,7 +96,8 @@ fn sender_reports_follow_the_timestamps_when_a_track_arrives_late() {
 fn the_bridge_continues_a_stream_from_a_whip_publisher() {
     let (mut edge, mut out) = (Edge::new(), Output::default());
     let mut receivers = TrackKind::ALL.map(Receiver::from_publisher);
-    let packet = |sequence, timestamp| Packet { sequence, timestamp, marker: true, keyframe: true, payload: IDR };
+    let packet =
+        |sequence, timestamp| Packet { sequence, timestamp, marker: true, keyframe: true, payload: IDR, padding: 0 };
     for (receiver, timestamp) in receivers.iter_mut().zip([48_000 * 70, 90_000 * 9]) {
         receiver.push(at(1_000), 1, &packet(5, timestamp), &mut edge.stream, &mut out);
     }

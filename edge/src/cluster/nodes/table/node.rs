@@ -26,6 +26,7 @@ pub(super) struct Node {
     pub(super) at: NodeAddresses,
     weight: Weight,
     zone: Option<Zone>,
+    pub(super) region: Option<String>,
     limits: Limits,
     pub(super) service: Option<ServiceId>,
     /// What the membership said last; `None`: only `SRS_UPSTREAM` names it.
@@ -45,6 +46,7 @@ impl Node {
             at: addresses(upstream),
             weight: Weight::new(upstream.weight.into()).unwrap_or(Weight::ONE),
             zone: upstream.zone.as_deref().map(|name| Zone(name.into())),
+            region: upstream.region.clone(),
             fixed: true,
             ..Self::default()
         }
@@ -98,6 +100,7 @@ impl Node {
             self.at = member.at.clone();
             self.weight = Weight::new(member.weight.into()).unwrap_or(Weight::ONE);
             self.zone = member.zone.as_deref().map(|name| Zone(name.into()));
+            self.region.clone_from(&member.region);
         }
         let was = before.as_ref().map(|before| before.state);
         // Only what the membership changed counts: this edge may have seen a newer instance itself.
@@ -126,6 +129,7 @@ impl Node {
         Member {
             weight: self.weight,
             zone: self.zone.clone(),
+            region: self.region.clone(),
             limits: self.limits,
             state: self.state(),
             ..Member::new(id.clone())

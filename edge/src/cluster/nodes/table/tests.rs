@@ -15,6 +15,7 @@ fn upstream(port: u16, id: Option<&str>) -> Upstream {
         id: id.map(node),
         weight: 1,
         zone: None,
+        region: None,
         srt_encrypted: false,
         endpoints: BTreeMap::new(),
     }
@@ -37,6 +38,7 @@ fn member(id: &str, service: &str, state: NodeState) -> Member {
         evicts: false,
         weight: 1,
         zone: None,
+        region: None,
         at: NodeAddresses { api: "10.0.0.1:1985".into(), ..NodeAddresses::default() },
         public: Vec::new(),
         limits: NodeLimits::default(),

@@ -6,6 +6,7 @@ use kit::{
     kv::{Redis, RedisConfig},
     testing::TestRedis,
 };
+use proto::fleet::Placement;
 use proto::{
     ControlId, NodeId, ServiceId, SessionId, StreamId,
     fleet::ControlInfo,
@@ -69,7 +70,7 @@ async fn fill(kv: &Kv) {
     ];
     for n in 0..1_200 {
         let one = placement(&format!("s{n}"));
-        commands.push(Cmd::set(&keys::placement(&one.stream), json(&one), None));
+        commands.extend(placed::place(&one, Duration::from_secs(600)));
     }
     kv.run(commands).await.unwrap();
 }
@@ -94,7 +95,8 @@ async fn everything_is_read_at_start_kept_fresh_by_events_and_read_again_after_a
     let kv = Redis::connect(&RedisConfig::read(&mut env)).await.unwrap();
     fill(&kv).await;
     let (replica, recorder) = (Replica::new(None), Arc::new(Recorder::default()));
-    let mut feed = Feed::new(kv.clone(), replica.clone(), recorder.clone(), Metrics::default());
+    let mut feed =
+        Feed::new(&EdgeId::parse("edge").unwrap(), kv.clone(), replica.clone(), recorder.clone(), Metrics::default());
     feed.first().await;
     assert!(replica.secrets().is_some() && replica.events_healthy());
     assert_eq!(replica.controls().len(), 1);

@@ -5,7 +5,8 @@ use crate::webrtc::gateway::{
     core::Ssrc,
     ids::FeedId,
     send::{Link, NodeSender, Sender, ViewerSender},
-    socket::{DatagramBatch, Destination, Udp},
+    send_queue::SendQueue,
+    socket::{Destination, Udp},
     srtp::{Encryptor, Profile, keys},
 };
 use media::Budget;
@@ -32,7 +33,7 @@ struct Relay {
     intake: Intake,
     feed: Feed,
     sender: Sender,
-    batch: DatagramBatch,
+    batch: SendQueue,
     destination: Destination,
     receiver: UdpSocket,
     received: Vec<(Header, Vec<u8>)>,
@@ -64,7 +65,7 @@ impl Relay {
                 let tracks = [format(AUDIO, None).zip(Some(Ssrc(1))), format(VIDEO, None).zip(Some(Ssrc(2)))];
                 Sender::Viewer(ViewerSender::new(tracks.into(), None, None))
             },
-            batch: DatagramBatch::default(),
+            batch: SendQueue::default(),
             destination: Destination::Udp { socket: Arc::new(Udp::node(to).unwrap()), to, from: None },
             receiver,
             received: Vec::new(),

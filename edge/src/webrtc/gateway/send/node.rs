@@ -158,7 +158,8 @@ mod tests {
     use super::*;
     use crate::webrtc::gateway::{
         ids::FeedId,
-        socket::{DatagramBatch, Destination, Udp},
+        send_queue::SendQueue,
+        socket::{Destination, Udp},
         srtp::{Profile, keys},
     };
     use media::{
@@ -178,9 +179,10 @@ mod tests {
         let mut sender = NodeSender::new([Some((111, Ssrc(1))), Some((96, Ssrc(2)))].into());
         for (ms, track, ssrc) in [(1_000, TrackKind::Audio, 1), (1_100, TrackKind::Video, 2)] {
             let (now, mut reports, keyframe) = (Duration::from_millis(ms), Vec::new(), track == TrackKind::Video);
-            let packet = Packet { sequence: 1, timestamp: 0, marker: true, keyframe, payload: &[0x65, 0x80] };
+            let packet =
+                Packet { sequence: 1, timestamp: 0, marker: true, keyframe, payload: &[0x65, 0x80], padding: 0 };
             Receiver::from_publisher(track).push(now, ssrc, &packet, &mut feed.stream, &mut Output::default());
-            let mut link = Link { srtp: &seal, to: &destination, batch: &mut DatagramBatch::default() };
+            let mut link = Link { srtp: &seal, to: &destination, batch: &mut SendQueue::default() };
             let has_sent = |sender: &NodeSender| sender.tracks[track].as_ref().unwrap().rtp.has_sent();
             assert!(sender.send_new(now, &feed, &mut link) && !has_sent(&sender));
             sender.report(now, now, &feed, &mut reports);

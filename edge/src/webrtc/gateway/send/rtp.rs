@@ -2,7 +2,7 @@
 
 use super::Link;
 use crate::webrtc::gateway::core::{Meter, Mono, SeqNo, Ssrc};
-use media::rtp::{Outgoing, Packet};
+use media::rtp::{Outgoing, PADDING_MAX, Packet};
 use proto::wire::{
     rtcp,
     rtp::{HEADER_BYTES, Header},
@@ -34,28 +34,32 @@ impl RtpSender {
     /// Sends a packet of the stream under the receiver's sequence number for it.
     #[inline]
     pub(super) fn send_as(&mut self, now: Mono, link: &mut Link<'_>, sequence: SeqNo, packet: Packet<'_>) {
-        let packet = Packet { sequence: sequence.0, ..packet };
+        let packet = Packet { sequence: sequence.0, padding: 0, ..packet };
         self.send(now, link, &Outgoing { packet, rtx_index: None, transport_wide: None });
     }
 
     #[inline]
     pub(super) fn send(&mut self, now: Mono, link: &mut Link<'_>, outgoing: &Outgoing<'_>) {
         let (Outgoing { packet, rtx_index, transport_wide }, Link { srtp, to, batch }) = (outgoing, link);
-        let mut add = |payload_type, ssrc: Ssrc, sequence: SeqNo, payload: &[u8]| {
+        let mut add = |payload_type, ssrc: Ssrc, sequence: SeqNo, payload: &[u8], padding: u8| {
             let header = Header::new(payload_type, packet.marker, sequence.wire(), packet.timestamp, ssrc.0);
+            let header = header.padded(padding > 0);
             let (plain, extended) = (header.to_bytes(), self.twcc_id.zip(*transport_wide));
             let extended = extended.map(|(id, number)| header.with_extension(id, number.to_be_bytes()));
             let head = extended.as_ref().map_or(&plain[..], |extended| extended);
-            let len = srtp.packet_len(payload.len()) + head.len() - HEADER_BYTES;
-            batch.add(to, len, |out| srtp.rtp_with_head(head, ssrc, sequence, payload, out));
+            // The last byte of padding is its length (RFC 3550, section 5.1).
+            let filler = [padding; PADDING_MAX as usize];
+            let padding = filler.get(..padding.into()).unwrap_or_default();
+            let len = srtp.packet_len(payload.len() + padding.len()) + head.len() - HEADER_BYTES;
+            batch.add(to, len, |out| srtp.rtp_with_head(head, ssrc, sequence, [payload, padding], out));
         };
         let sequence = SeqNo(packet.sequence);
         if let Some((index, payload_type)) = rtx_index.zip(self.rtx_payload_type) {
             // The original sequence number precedes the payload (RFC 4588, section 4).
             let payload = [&sequence.wire().to_be_bytes(), packet.payload].concat();
-            add(payload_type, Ssrc(rtx_source(self.ssrc.0)), SeqNo(index), &payload);
+            add(payload_type, Ssrc(rtx_source(self.ssrc.0)), SeqNo(index), &payload, 0);
         } else {
-            add(self.payload_type, self.ssrc, sequence, packet.payload);
+            add(self.payload_type, self.ssrc, sequence, packet.payload, packet.padding);
             self.packets = self.packets.wrapping_add(1);
             self.octets = self.octets.wrapping_add(u32::try_from(packet.payload.len()).unwrap_or_default());
         }

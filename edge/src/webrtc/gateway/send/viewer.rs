@@ -18,24 +18,27 @@ use proto::{
         sdp::Format,
     },
 };
-use std::time::Duration;
+use std::{collections::VecDeque, ops::Range, time::Duration};
 
-/// Audio has one source, so its sequence numbers are the stream's less a constant.
+/// The limit on queued retransmissions. The viewer asks again for others.
+const REQUESTED_MAX: usize = 256;
+
+/// Audio has one source, so its sequence numbers are those of [`Feed::audio`] less a constant.
 #[derive(Debug)]
 struct AudioTrack {
     rtp: RtpSender,
     first: SeqNo,
-    /// The stream's number of the next packet; `None` before the start.
+    /// The feed's number of the next packet; `None` before the start.
     next: Option<u64>,
     offset: u64,
 }
 
 impl AudioTrack {
-    /// Sends the packet with this number in the stream, if the viewer has passed it. Returns its size.
+    /// Sends the packet with this number in the feed, if the viewer has passed it. Returns its size.
     #[inline]
     fn send(&mut self, now: Mono, feed: &Feed, number: u64, link: &mut Link<'_>) -> Option<usize> {
         let sequence = number.checked_sub(self.offset).map(SeqNo).filter(|sequence| *sequence >= self.first)?;
-        let packet = feed.stream.packet(Audio, number).filter(|_| Some(number) < self.next)?;
+        let packet = feed.audio.packet(&feed.stream, number).filter(|_| Some(number) < self.next)?;
         self.rtp.send_as(now, link, sequence, packet);
         Some(packet.payload.len())
     }
@@ -51,6 +54,8 @@ struct VideoTrack {
 pub(in crate::webrtc::gateway) struct ViewerSender {
     audio: Option<AudioTrack>,
     video: Option<VideoTrack>,
+    /// Requested packets that wait for the pace. A NACK after a burst of loss asks for more than one pass may send.
+    requested: VecDeque<(Ssrc, u16)>,
     pace: Pace,
     report_clock: ReportClock,
     reports: ReportTimer,
@@ -77,46 +82,48 @@ impl ViewerSender {
         Self {
             audio,
             video,
+            requested: VecDeque::new(),
             pace: Pace::viewer(),
             report_clock: ReportClock::default(),
             reports: ReportTimer::default(),
         }
     }
 
+    /// Audio has the first claim on the pace, but is sent last: its packet can then end the message of a video frame.
     pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
         self.pace.refill(now, feed.top_rate());
-        let is_audio_behind = self.send_audio(now, feed, link);
-        self.send_video(now, feed, link) || is_audio_behind
+        let due = self.take_audio(feed, link).unwrap_or_default();
+        self.send_requested(now, feed, link);
+        self.send_video(now, feed, link);
+        if let Some(audio) = &mut self.audio {
+            due.filter_map(|number| audio.send(now, feed, number, link)).for_each(|_| self.reports.sent_at = now);
+        }
+        link.batch.end_message(link.to);
+        !self.pace.is_open()
     }
 
-    fn send_audio(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
-        let Some(audio) = &mut self.audio else { return false };
-        let buffered = feed.stream.sequences(Audio);
-        let Some(mut next) = audio.next.or_else(|| feed.stream.viewer_start(Audio)) else { return false };
+    /// The numbers of the audio packets to send now.
+    fn take_audio(&mut self, feed: &Feed, link: &mut Link<'_>) -> Option<Range<u64>> {
+        let (audio, buffered) = (self.audio.as_mut()?, feed.audio.sequences());
+        let mut start = audio.next.or_else(|| (!buffered.is_empty()).then_some(buffered.end))?;
         if audio.next.is_none() {
-            audio.offset = next.saturating_sub(audio.first.0);
+            audio.offset = start.saturating_sub(audio.first.0);
         }
         // A lagging viewer skips to where a new one would start.
-        if next < buffered.start {
-            let resumed = feed.stream.viewer_start(Audio).unwrap_or(buffered.end);
-            link.batch.dropped.add(Drop::SlowReceiver, resumed - next);
-            next = resumed;
+        if start < buffered.start {
+            link.batch.dropped.add(Drop::SlowReceiver, buffered.end - std::mem::replace(&mut start, buffered.end));
         }
-        audio.next = Some(next);
-        while next < buffered.end && self.pace.is_open() {
-            audio.next = Some(next + 1);
-            if let Some(len) = audio.send(now, feed, next, link) {
-                self.reports.sent_at = now;
-                self.pace.spend(len);
-            }
-            next += 1;
+        let mut end = start;
+        while end < buffered.end && self.pace.is_open() {
+            self.pace.spend(feed.audio.packet(&feed.stream, end).map_or(0, |packet| packet.payload.len()));
+            end += 1;
         }
-        link.flush();
-        next < buffered.end
+        audio.next = Some(end);
+        Some(start..end)
     }
 
-    fn send_video(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
-        let Some(video) = &mut self.video else { return false };
+    fn send_video(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) {
+        let Some(video) = &mut self.video else { return };
         while self.pace.is_open()
             && let Some(outgoing) = video.selector.poll(now, feed.video())
         {
@@ -124,14 +131,12 @@ impl ViewerSender {
             self.reports.sent_at = now;
             self.pace.spend(outgoing.packet.payload.len());
         }
-        link.flush();
         link.batch.dropped.add(Drop::SlowReceiver, video.selector.take_skipped());
-        !self.pace.is_open()
     }
 
     pub(super) fn send_late(&mut self, now: Mono, feed: &Feed, (kind, number): (TrackKind, u64), link: &mut Link<'_>) {
         if let (Audio, Some(audio)) = (kind, &mut self.audio) {
-            audio.send(now, feed, number, link);
+            feed.audio.sequence_of(number).and_then(|number| audio.send(now, feed, number, link));
         } else if let (Video, Some(video)) = (kind, &mut self.video)
             && let Some(outgoing) = video.selector.late(now, number, feed.video())
         {
@@ -139,25 +144,38 @@ impl ViewerSender {
         }
     }
 
-    pub(super) fn retransmit(&mut self, now: Mono, feed: &Feed, nack: &Nack<'_>, link: &mut Link<'_>) -> u64 {
-        let mut resend = |wire: u16| {
-            if let Some(video) = self.video.as_mut().filter(|video| video.rtp.ssrc == Ssrc(nack.ssrc)) {
-                let outgoing = video.selector.retransmit(now, wire, feed.video())?;
-                video.rtp.send(now, link, &outgoing);
-                return Some(outgoing.packet.payload.len());
+    pub(super) fn retransmit(&mut self, now: Mono, feed: &Feed, nack: &Nack<'_>, link: &mut Link<'_>) {
+        for request in nack.numbers().map(|wire| (Ssrc(nack.ssrc), wire)).take(REQUESTED_MAX) {
+            if self.requested.len() < REQUESTED_MAX && !self.requested.contains(&request) {
+                self.requested.push_back(request);
             }
-            let audio = self.audio.as_mut().filter(|audio| audio.rtp.ssrc == Ssrc(nack.ssrc))?;
-            let sequence = SeqNo(audio.next? - audio.offset).latest_before(wire)?;
-            audio.send(now, feed, sequence.0 + audio.offset, link)
-        };
-        let (mut numbers, mut count) = (nack.numbers(), 0);
-        while self.pace.is_open()
-            && let Some(len) = numbers.find_map(&mut resend)
-        {
-            self.pace.spend(len);
-            count += 1;
         }
-        count
+        self.pace.refill(now, feed.top_rate());
+        self.send_requested(now, feed, link);
+    }
+
+    #[inline]
+    fn send_requested(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) {
+        while self.pace.is_open()
+            && let Some(request) = self.requested.pop_front()
+        {
+            if let Some(len) = self.resend(now, feed, request, link) {
+                self.pace.spend(len);
+                link.batch.sent.resent += 1;
+            }
+        }
+    }
+
+    /// Returns the packet's size.
+    fn resend(&mut self, now: Mono, feed: &Feed, (ssrc, wire): (Ssrc, u16), link: &mut Link<'_>) -> Option<usize> {
+        if let Some(video) = self.video.as_mut().filter(|video| video.rtp.ssrc == ssrc) {
+            let outgoing = video.selector.retransmit(now, wire, feed.video())?;
+            video.rtp.send(now, link, &outgoing);
+            return Some(outgoing.packet.payload.len());
+        }
+        let audio = self.audio.as_mut().filter(|audio| audio.rtp.ssrc == ssrc)?;
+        let sequence = SeqNo(audio.next? - audio.offset).latest_before(wire)?;
+        audio.send(now, feed, sequence.0 + audio.offset, link)
     }
 
     #[inline]

@@ -231,7 +231,7 @@ impl Thread {
                     match (message, &mut *sender, &peer.end) {
                         (Message::Nack(nack), sender, _) => {
                             let mut link = Link { srtp: seal, to, batch: &mut self.scratch.batch };
-                            self.counts.resent(sender.retransmit(now, feed, &nack, &mut link));
+                            sender.retransmit(now, feed, &nack, &mut link);
                         }
                         (Message::KeyframeRequest, ..) => feed.wants_keyframe = true,
                         (Message::TransportFeedback(feedback), Sender::Viewer(viewer), _) => {

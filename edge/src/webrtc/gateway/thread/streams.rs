@@ -139,20 +139,21 @@ impl Thread {
                     continue;
                 };
                 let mut link = Link { srtp: &keys.0, to: destination, batch: &mut self.scratch.batch };
+                link.batch.added = 0;
                 if !late.is_empty() {
                     sender.send_late(now, feed, &late, &mut link);
                 }
                 behind |= sender.send_new(now, feed, &mut link);
                 waits |= sender.awaits_keyframe();
                 feed.needs_renditions |= matches!(sender, Sender::Viewer(viewer) if viewer.needs_renditions(feed));
-                let sent = std::mem::take(&mut link.batch.sent);
                 sender.report(now, unix, feed, &mut self.scratch.reports);
                 self.scratch.send_reports(&mut keys.0, destination);
                 if let Some(lease) = peer.lease() {
-                    lease.session.traffic.sent(sent.bytes);
+                    lease.session.traffic.sent(self.scratch.batch.added);
                 }
-                self.counts.sent(sent);
             }
+            self.scratch.batch.flush();
+            self.counts.sent(std::mem::take(&mut self.scratch.batch.sent));
             feed.again_at = behind.then(|| now + PACING_INTERVAL);
             if waits {
                 feed.wants_keyframe = true;

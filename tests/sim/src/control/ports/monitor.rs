@@ -34,6 +34,7 @@ impl MonitorPorts for Ports {
             evicts: w.draining.contains(node),
             weight: *w.weights.get(node)?,
             zone: None,
+            region: None,
             at: NodeAddresses::default(),
             public: Vec::new(),
             limits: NodeLimits::default(),

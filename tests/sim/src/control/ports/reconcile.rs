@@ -43,9 +43,8 @@ impl ReconcilePorts for Ports {
         self.redis(|redis, _| streams.iter().map(|stream| redis.placements.get(*stream).cloned()).collect()).await
     }
 
-    async fn placements_page(&self, _: &str) -> Result<(String, Vec<Placement>), RedisUnavailable> {
-        let all = self.redis(|redis, _| redis.placements.values().cloned().collect());
-        Ok(("0".to_owned(), all.await?))
+    async fn all_placements(&self) -> Result<Vec<Placement>, RedisUnavailable> {
+        self.redis(|redis, _| redis.placements.values().cloned().collect()).await
     }
 
     /// They do not run out here.

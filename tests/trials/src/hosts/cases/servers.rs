@@ -3,11 +3,11 @@
 use super::{Check, check};
 use crate::{
     hosts::{
-        clients::{Broadcast, FRAME_RATE, HEALTHY_TIMEOUT, LIGHT_VIDEO, Lab, Player, STREAMS_TO_FILL_A_NODE, VIDEO},
+        clients::{Broadcast, HEALTHY_TIMEOUT, LIGHT_VIDEO, Lab, Player, STREAMS_TO_FILL_A_NODE, VIDEO},
         deployment::{SITE, edge_url, readiness_url},
         network::Host,
     },
-    link::{Conditions, Direction},
+    link::Conditions,
     matrix::poll,
 };
 use anyhow::{Context as _, ensure};
@@ -205,43 +205,4 @@ async fn second_of_day(http: &Client, edge: Host) -> Option<i32> {
     let response = http.get(format!("{}/healthz", edge_url(edge))).send().await.ok()?;
     let time = response.headers().get("date")?.to_str().ok()?.split(' ').nth(4)?;
     time.split(':').try_fold(0, |seconds, part| Some(seconds * 60 + part.parse::<i32>().ok()?))
-}
-
-pub(super) async fn distant_edge(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
-    const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=20:c0f=t -c:v libx264 -preset ultrafast -g 60 \
-                         -b:v 4000k -maxrate 4000k -bufsize 4000k";
-    /// With the audio.
-    const BYTES_PER_SECOND: u64 = 4_130_000 / 8;
-    const SECONDS: u64 = 12;
-    const DISTANT: Conditions =
-        Conditions { round_trip: Duration::from_millis(80), queue_bytes: 1 << 20, ..Conditions::PERFECT };
-    let mut links = Vec::new();
-    for host in [Host::EdgeA, Host::NodeA, Host::NodeB, Host::Stores, Host::Control] {
-        links.push(lab.network.set(Host::EdgeB, host, DISTANT).await?);
-    }
-    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
-    let _whep = Player::whep(Host::EdgeB, &broadcast.id).await?.playing("WHEP").await?;
-    let flv = flv(lab, Host::EdgeB, &broadcast.id)?.playing("HTTP-FLV").await?;
-    let _hls =
-        lab.player(None, &format!("{}/live/{}.m3u8", edge_url(Host::EdgeB), broadcast.id))?.playing("HLS").await?;
-    let received = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
-    let percent_of_frames = async || {
-        let before = flv.progress().frames;
-        sleep(Duration::from_secs(SECONDS)).await;
-        (flv.progress().frames - before) * 100 / (SECONDS * u64::from(FRAME_RATE))
-    };
-
-    let (before, clean) = (received(), percent_of_frames().await);
-    let copies = (received() - before) as f64 / (SECONDS * BYTES_PER_SECOND) as f64;
-    ensure!(clean >= 90 && copies > 0.9, "without loss, {clean}% of the frames arrive in {copies:.1} copies");
-    links.iter().for_each(|link| link.set(Conditions { loss_percent: 1, ..DISTANT }));
-    let lossy = percent_of_frames().await;
-    Ok(vec![
-        check(
-            "a distant edge fetches a stream once",
-            copies < 1.5,
-            &format!("it receives {copies:.1} times its bitrate"),
-        ),
-        check("HTTP-FLV at a distant edge survives 1% loss", lossy >= 90, &format!("{lossy}% of the frames arrive")),
-    ])
 }

@@ -13,7 +13,7 @@ fn ms(millis: u64) -> Mono {
 }
 
 fn packet(time: u32, marker: bool, key: bool) -> Packet<'static> {
-    Packet { sequence: 0, timestamp: time, marker, keyframe: key, payload: &[] }
+    Packet { sequence: 0, timestamp: time, marker, keyframe: key, payload: &[], padding: 0 }
 }
 
 /// A report block that refers to the sender report at [`NTP`], with a delay (DLSR) of `held`.

@@ -1,10 +1,13 @@
-//! The system's libsrt 1.5, loaded at run time. This is the only module with `unsafe`.
+//! The system's libsrt 1.5, loaded at run time.
 //!
 //! libsrt's sockets are integer handles, and all its functions are thread-safe. A handle that has been closed gives an error, not undefined behaviour.
 #![expect(unsafe_code, reason = "calls a C library")]
 
+mod stats;
+
 use libloading::Library;
 use socket2::SockAddr;
+use stats::RawStats;
 use std::{
     ffi::{CStr, c_char, c_int, c_void},
     net::{Ipv4Addr, SocketAddr},
@@ -13,6 +16,8 @@ use std::{
     time::Duration,
 };
 
+/// Sockets are polled at the interval of libsrt's own acknowledgements, which reads packets in batches.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The default of every sender: seven MPEG-TS packets.
 pub(crate) const PAYLOAD_LEN: usize = 1_316;
 /// More than any message, which fits one datagram.
@@ -35,12 +40,16 @@ const STATE_CONNECTED: c_int = 5;
 enum Flag {
     SendBlocks = 1,
     ReceiveBlocks = 2,
+    BytesPerSecondMax = 16,
     Events = 18,
     UnacknowledgedPackets = 19,
+    DeliversOnTime = 22,
     Passphrase = 26,
+    DropsLatePackets = 31,
     ReceiveLatency = 43,
     PeerLatency = 44,
     StreamId = 46,
+    Ipv6Only = 54,
     PeerIdleTimeout = 55,
 }
 
@@ -137,47 +146,16 @@ fn len(bytes: &[u8]) -> c_int {
     bytes.len().try_into().unwrap_or(c_int::MAX)
 }
 
-/// `SRT_TRACEBSTATS`, to which new versions only append.
-#[repr(C)]
-struct RawStats {
-    _totals: [u64; 17],
-    _sent: i64,
-    received: i64,
-    _send_lost: c_int,
-    lost: c_int,
-    _send_retransmitted: c_int,
-    retransmitted: c_int,
-    _acknowledgements: [c_int; 4],
-    _rates_and_reordering: [u64; 6],
-    _send_dropped: c_int,
-    dropped: c_int,
-    _undecrypted: c_int,
-    _bytes_and_send_period: [u64; 8],
-    _windows: [c_int; 3],
-    rtt_ms: f64,
-    _rest: [u64; 128],
-}
-
-/// What a receiver has counted since the previous call.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Stats {
-    pub(super) received: u64,
-    pub(super) lost: u64,
-    pub(super) retransmitted: u64,
-    pub(super) dropped: u64,
-    pub(super) rtt_ms: f64,
-}
-
 /// What a caller is accepted with.
 #[derive(Clone)]
-pub(super) struct Terms {
-    pub(super) passphrase: Option<String>,
+pub(crate) struct Terms {
+    pub(crate) passphrase: Option<String>,
     /// The least latency of what it sends. The caller may ask for more.
-    pub(super) latency: Duration,
+    pub(crate) latency: Duration,
 }
 
 /// Decides on a caller by its stream id, on one of libsrt's threads. `Some` accepts it.
-pub(super) type Admit = fn(&str) -> Option<Terms>;
+pub(crate) type Admit = fn(&str) -> Option<Terms>;
 
 fn millis(time: Duration) -> [u8; size_of::<c_int>()] {
     c_int::try_from(time.as_millis()).unwrap_or(c_int::MAX).to_ne_bytes()
@@ -219,25 +197,44 @@ impl Socket {
     }
 
     /// Listens on a free loopback port.
-    pub(super) fn listen(admit: Admit, idle_timeout: Duration) -> Result<(Self, SocketAddr), Error> {
-        let (socket, any_port) =
-            (Self::new()?.non_blocking()?, SockAddr::from(SocketAddr::from((Ipv4Addr::LOCALHOST, 0))));
+    pub(crate) fn listen(admit: Admit, idle_timeout: Duration) -> Result<(Self, SocketAddr), Error> {
+        let socket = Self::new()?.non_blocking()?;
         let (api, id) = (socket.api, socket.id);
         api.set(id, Flag::PeerIdleTimeout, &millis(idle_timeout))?;
-        // A `sockaddr_in`, whose second field is the port.
-        let (mut bound, mut bound_len) = ([0_u16; 8], 16);
-        // SAFETY: both addresses are valid for the lengths given, and `on_caller` converts its first argument back.
+        let bound = socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+        // SAFETY: `on_caller` converts its first argument back.
+        api.check(unsafe { (api.srt_listen_callback)(id, on_caller, admit as *mut c_void) })?;
+        Ok((socket.start_listening()?, bound))
+    }
+
+    /// A socket that delivers every message, in order and as soon as it can. All that are bound to one address share its port and threads.
+    pub(crate) fn reliable(at: SocketAddr, bytes_per_second: i64) -> Result<(Self, SocketAddr), Error> {
+        let socket = Self::new()?.non_blocking()?;
+        let (api, id) = (socket.api, socket.id);
+        [Flag::DeliversOnTime, Flag::DropsLatePackets].into_iter().try_for_each(|flag| api.set(id, flag, &[0]))?;
+        api.set(id, Flag::BytesPerSecondMax, &bytes_per_second.to_ne_bytes())?;
+        at.is_ipv6().then(|| api.set(id, Flag::Ipv6Only, &1_i32.to_ne_bytes())).transpose()?;
+        socket.bind(at).map(|bound| (socket, bound))
+    }
+
+    fn bind(&self, at: SocketAddr) -> Result<SocketAddr, Error> {
+        // A `sockaddr_in` or `sockaddr_in6`, whose second field is the port.
+        let (address, mut bound, mut bound_len) = (SockAddr::from(at), [0_u16; 14], 28);
+        // SAFETY: both addresses are valid for the lengths given.
         unsafe {
-            api.check((api.srt_bind)(id, any_port.as_ptr().cast(), any_port.len().cast_signed()))?;
-            api.check((api.srt_getsockname)(id, bound.as_mut_ptr().cast(), &raw mut bound_len))?;
-            api.check((api.srt_listen_callback)(id, on_caller, admit as *mut c_void))?;
-            api.check((api.srt_listen)(id, BACKLOG))?;
+            self.api.check((self.api.srt_bind)(self.id, address.as_ptr().cast(), address.len().cast_signed()))?;
+            self.api.check((self.api.srt_getsockname)(self.id, bound.as_mut_ptr().cast(), &raw mut bound_len))?;
         }
-        Ok((socket, SocketAddr::from((Ipv4Addr::LOCALHOST, u16::from_be(bound[1])))))
+        Ok(SocketAddr::new(at.ip(), u16::from_be(bound[1])))
+    }
+
+    pub(crate) fn start_listening(self) -> Result<Self, Error> {
+        // SAFETY: it takes no pointer.
+        self.api.check(unsafe { (self.api.srt_listen)(self.id, BACKLOG) }).map(|_| self)
     }
 
     /// Fails if no caller is queued.
-    pub(super) fn accept(&self) -> Result<Self, Error> {
+    pub(crate) fn accept(&self) -> Result<Self, Error> {
         // SAFETY: the address is optional.
         let id = self.api.check(unsafe { (self.api.srt_accept)(self.id, ptr::null_mut(), ptr::null_mut()) })?;
         Self { api: self.api, id }.non_blocking()
@@ -250,14 +247,27 @@ impl Socket {
         passphrase: Option<&str>,
         latency: Option<Duration>,
     ) -> Result<Self, Error> {
-        let (socket, to) = (Self::new()?.non_blocking()?, SockAddr::from(to));
+        let socket = Self::new()?.non_blocking()?;
         let (api, id) = (socket.api, socket.id);
-        api.set(id, Flag::StreamId, stream_id.as_bytes())?;
         api.set(id, Flag::Passphrase, passphrase.unwrap_or_default().as_bytes())?;
         latency.map(|latency| api.set(id, Flag::PeerLatency, &millis(latency))).transpose()?;
+        socket.call(to, stream_id)
+    }
+
+    pub(crate) fn call(self, to: SocketAddr, stream_id: &str) -> Result<Self, Error> {
+        let to = SockAddr::from(to);
+        self.api.set(self.id, Flag::StreamId, stream_id.as_bytes())?;
         // SAFETY: the address is valid for its length.
-        api.check(unsafe { (api.srt_connect)(id, to.as_ptr().cast(), to.len().cast_signed()) })?;
-        Ok(socket)
+        self.api.check(unsafe { (self.api.srt_connect)(self.id, to.as_ptr().cast(), to.len().cast_signed()) })?;
+        Ok(self)
+    }
+
+    /// Waits for the outcome of a call, which libsrt gives up after 3 s.
+    pub(crate) async fn connected(&self) -> bool {
+        while self.is_connected().is_none() {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        self.is_connected() == Some(true)
     }
 
     fn non_blocking(self) -> Result<Self, Error> {
@@ -273,7 +283,7 @@ impl Socket {
     }
 
     /// Appends the next message that is due. Returns false if there is none.
-    pub(super) fn receive(&self, out: &mut Vec<u8>) -> Result<bool, Error> {
+    pub(crate) fn receive(&self, out: &mut Vec<u8>) -> Result<bool, Error> {
         // libsrt throws a C++ exception internally for a read that would block, which costs far more than asking first.
         if self.number(Flag::Events)? & READABLE == 0 {
             return Ok(false);
@@ -287,9 +297,9 @@ impl Socket {
     }
 
     /// Queues a message of at most [`PAYLOAD_LEN`] bytes. Returns false if the send buffer is full.
-    pub(super) fn send(&self, message: &[u8]) -> Result<bool, Error> {
+    pub(crate) fn send(&self, message: &[u8]) -> Result<bool, Error> {
         // SAFETY: libsrt copies the message, which is valid for its length.
-        let result = unsafe { (self.api.srt_sendmsg)(self.id, message.as_ptr(), len(message), -1, 0) };
+        let result = unsafe { (self.api.srt_sendmsg)(self.id, message.as_ptr(), len(message), -1, 1) };
         Ok(self.api.check_transfer(result)?.is_some())
     }
 
@@ -302,16 +312,16 @@ impl Socket {
         Ok(value.try_into().unwrap_or(0))
     }
 
-    pub(super) fn unacknowledged_packets(&self) -> Result<u32, Error> {
+    pub(crate) fn unacknowledged_packets(&self) -> Result<u32, Error> {
         self.number(Flag::UnacknowledgedPackets)
     }
 
     /// The negotiated time for which received packets are held.
-    pub(super) fn latency_ms(&self) -> Result<u32, Error> {
+    pub(crate) fn latency_ms(&self) -> Result<u32, Error> {
         self.number(Flag::ReceiveLatency)
     }
 
-    pub(super) fn stream_id(&self) -> Result<String, Error> {
+    pub(crate) fn stream_id(&self) -> Result<String, Error> {
         let mut text = [0_u8; STREAM_ID_LEN_MAX + 1];
         let mut size = len(&text);
         // SAFETY: the buffer holds the longest stream id and its NUL.
@@ -320,19 +330,6 @@ impl Socket {
         };
         self.api.check(result)?;
         Ok(CStr::from_bytes_until_nul(&text).unwrap_or_default().to_string_lossy().into_owned())
-    }
-
-    pub(super) fn take_stats(&self) -> Result<Stats, Error> {
-        // SAFETY: all fields are numbers, and the structure is larger than libsrt's.
-        let raw = unsafe {
-            let mut raw: RawStats = std::mem::zeroed();
-            self.api.check((self.api.srt_bstats)(self.id, &raw mut raw, 1))?;
-            raw
-        };
-        let [received, lost, retransmitted, dropped] =
-            [raw.received, raw.lost.into(), raw.retransmitted.into(), raw.dropped.into()]
-                .map(|count| u64::try_from(count).unwrap_or(0));
-        Ok(Stats { received, lost, retransmitted, dropped, rtt_ms: raw.rtt_ms })
     }
 }
 

@@ -1,0 +1,246 @@
+//! What sessions cost control-api, Redis and PostgreSQL, at each tenfold step.
+//!
+//! The edges run in this process, with all their reporting code. Their viewers are simulated: they carry no media, and skip admission.
+
+use crate::{
+    cluster::{pid, with_cluster},
+    process,
+    report::Report,
+};
+use anyhow::{Context as _, ensure};
+use edge::{
+    app::App,
+    config::Config,
+    sessions::{Lease, Sessions},
+};
+use kit::{
+    env::Env,
+    kv::{Cmd, Kv, Redis, RedisConfig},
+};
+use local::{api::Api, cluster::Cluster, ports::Shape};
+use proto::{
+    SessionId, StreamId,
+    internal::{Credential, EdgeSession},
+    session::Protocol,
+};
+use std::{collections::VecDeque, net::Ipv4Addr, time::Duration};
+use tokio::{
+    sync::oneshot,
+    time::{Instant, interval, sleep},
+};
+use tokio_util::sync::CancellationToken;
+
+const SHAPE: Shape = Shape { controls: 2, edges: 1, nodes: 1 };
+const SESSIONS_MIN: usize = 10_000;
+const SESSIONS_PER_EDGE: usize = 5_000;
+const SESSIONS_PER_STREAM: usize = 100;
+const VISIT: Duration = Duration::from_secs(600);
+/// Viewers join as fast as control-api lists them, with at most this many on their way.
+const JOINING_MAX: usize = 10_000;
+const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// A multiple of the intervals of all reports.
+const SAMPLE_DURATION: Duration = Duration::from_secs(30);
+const CHURN_INTERVAL: Duration = Duration::from_millis(100);
+/// 2 Mbit/s.
+const BYTES_PER_SECOND: u64 = 250_000;
+const GROWTH_MAX: f64 = 1.2;
+const SERVICES: [&str; 3] = ["control-api", "Redis", "PostgreSQL"];
+
+/// Goes up to `most` sessions.
+pub async fn run(most: usize) -> anyhow::Result<Report> {
+    trials::hostile::raise_files()?;
+    with_cluster(SHAPE, async |cluster, api| {
+        let settings = edge_settings(cluster);
+        let kv =
+            Redis::connect(&RedisConfig::read(&mut Env::new(settings.clone()))).await.map_err(anyhow::Error::msg)?;
+        let (mut fleet, mut report, mut previous) =
+            (Fleet::default(), Report::new("Simulated sessions"), None::<[f64; 3]>);
+        let _stop = fleet.stop.clone().drop_guard();
+        for sessions in
+            std::iter::successors(Some(SESSIONS_MIN), |count| Some(count * 10)).take_while(|count| *count <= most)
+        {
+            fleet.grow(sessions, cluster, api, &settings).await?;
+            let (before, traffic) = (usage(cluster)?, redis_bytes(&kv).await?);
+            fleet.churn().await;
+            let (after, traffic) = (usage(cluster)?, redis_bytes(&kv).await? - traffic);
+            let listed = viewers(api).await?;
+            ensure!(listed.abs_diff(sessions) * 100 <= sessions, "control-api lists {listed} of {sessions} viewers");
+            let cores = [0, 1, 2].map(|index| (after[index].0 - before[index].0) / SAMPLE_DURATION.as_secs_f64());
+            for (index, service) in SERVICES.into_iter().enumerate() {
+                report.add(format!("{sessions}: CPU of {service}"), 100.0 * cores[index], "% of a core");
+                report.add(
+                    format!("{sessions}: memory of {service}"),
+                    after[index].1 as f64 / f64::from(1 << 20),
+                    "MiB",
+                );
+                if let Some(previous) = previous {
+                    report.add_wanted(
+                        format!("{sessions}: growth of that CPU per session"),
+                        cores[index] / previous[index] / 10.0,
+                        "×",
+                        GROWTH_MAX,
+                    );
+                }
+            }
+            report.add(
+                format!("{sessions}: traffic of Redis"),
+                traffic * 8e-6 / SAMPLE_DURATION.as_secs_f64(),
+                "Mbit/s",
+            );
+            local::say::note(&format!("{sessions} sessions: cores of {SERVICES:?}: {cores:.3?}"));
+            previous = Some(cores);
+        }
+        Ok(report)
+    })
+    .await
+}
+
+fn edge_settings(cluster: &Cluster) -> Vec<(String, String)> {
+    let redis = &cluster.plan().redis;
+    let url = format!("redis://:{}@127.0.0.1:{}", redis.password, redis.port);
+    let off = ["EDGE_RTMP_LISTEN", "EDGE_SRT_LISTEN", "EDGE_FFMPEG", "EDGE_CPU_LIMIT"].map(|name| (name, "off"));
+    let others = [
+        ("REDIS_URL", &*url),
+        ("EDGE_LISTEN", "127.0.0.1:0"),
+        ("EDGE_RTC_LISTEN", "127.0.0.1:0"),
+        ("EDGE_DRAIN_SECONDS", "0"),
+    ];
+    others.into_iter().chain(off).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+}
+
+#[derive(Default)]
+struct Fleet {
+    edges: Vec<Sessions>,
+    streams: Vec<StreamId>,
+    /// Oldest first, each with its edge and stream.
+    viewers: VecDeque<(Lease, usize, usize)>,
+    node: Option<(proto::NodeId, proto::ServiceId)>,
+    stop: CancellationToken,
+}
+
+impl Fleet {
+    async fn grow(
+        &mut self,
+        sessions: usize,
+        cluster: &Cluster,
+        api: &Api,
+        settings: &[(String, String)],
+    ) -> anyhow::Result<()> {
+        self.node = api.nodes().await?.items.pop().and_then(|node| node.info.map(|info| (info.id, info.service)));
+        ensure!(self.node.is_some(), "the media node has sent no heartbeat");
+        self.streams = (0..sessions / SESSIONS_PER_STREAM)
+            .map(|number| StreamId::parse(&format!("s{number}")))
+            .collect::<Result<_, _>>()?;
+        create_streams(cluster, self.streams.len()).await?;
+        while self.edges.len() < sessions / SESSIONS_PER_EDGE {
+            self.edges.push(start_edge(Config::read(Env::new(settings.to_vec()))?, self.stop.clone()).await?);
+        }
+        let (mut listed, mut advanced_at) = (0, Instant::now());
+        while listed < sessions {
+            for number in self.viewers.len()..sessions.min(listed + JOINING_MAX) {
+                self.join(number / SESSIONS_PER_EDGE, number / SESSIONS_PER_STREAM);
+            }
+            sleep(3 * CHURN_INTERVAL).await;
+            if std::mem::replace(&mut listed, viewers(api).await?) < listed {
+                advanced_at = Instant::now();
+            }
+            ensure!(advanced_at.elapsed() < JOIN_TIMEOUT, "control-api lists only {listed} of {sessions} viewers");
+        }
+        // Viewers leave at all edges, and not in the order of their joining.
+        self.viewers.make_contiguous().sort_by_key(|(lease, ..)| lease.session.id());
+        // The history of the joins is stored meanwhile.
+        sleep(SAMPLE_DURATION / 3).await;
+        Ok(())
+    }
+
+    fn join(&mut self, edge: usize, stream: usize) {
+        let Some((node, service)) = self.node.clone() else { return };
+        let record = EdgeSession {
+            id: SessionId::from_bytes(kit::random::bytes()),
+            stream: self.streams[stream].clone(),
+            protocol: Protocol::Webrtc,
+            node,
+            service,
+            epoch: 1,
+            client: Ipv4Addr::from(kit::random::bytes::<4>()).into(),
+            credential: Credential::Open,
+            opened_ms: kit::clock::unix_ms(),
+        };
+        self.viewers.push_back((self.edges[edge].simulate_viewer(record), edge, stream));
+    }
+
+    /// Replaces viewers at the rate of their visits, and counts their bytes.
+    async fn churn(&mut self) {
+        let (mut ticks, started, mut replaced, mut second) = (interval(CHURN_INTERVAL), Instant::now(), 0, 0);
+        while started.elapsed() < SAMPLE_DURATION {
+            ticks.tick().await;
+            while replaced * VISIT.as_millis() < self.viewers.len() as u128 * started.elapsed().as_millis() {
+                let Some((_, edge, stream)) = self.viewers.pop_front() else { return };
+                self.join(edge, stream);
+                replaced += 1;
+            }
+            if started.elapsed().as_secs() >= second {
+                self.viewers.iter().for_each(|(lease, ..)| lease.count_sent(3 * BYTES_PER_SECOND));
+                second += 3;
+            }
+        }
+    }
+}
+
+/// The API's rate limit would make this take an hour.
+async fn create_streams(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
+    let sql = format!(
+        "INSERT INTO streams (id, owner_id, title, visibility)
+         SELECT 's' || n, (SELECT id FROM users LIMIT 1), 'Benchmark', 'public' FROM generate_series(0, {count} - 1) n ON CONFLICT DO NOTHING"
+    );
+    let postgres = &cluster.plan().postgres;
+    let output = tokio::process::Command::new(postgres.bin.join("psql"))
+        .args([&postgres.url("keystone"), "-c", &sql])
+        .output()
+        .await?;
+    ensure!(output.status.success(), "psql: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
+}
+
+async fn start_edge(config: Config, stop: CancellationToken) -> anyhow::Result<Sessions> {
+    let (built, sessions) = oneshot::channel();
+    std::thread::spawn(move || {
+        actix_web::rt::System::new().block_on(async {
+            let app = Box::pin(App::build(config)).await?;
+            built.send(app.broker.cluster.replica.sessions.clone()).ok();
+            app.run(stop).await
+        })
+    });
+    sessions.await.context("an edge did not start")
+}
+
+async fn viewers(api: &Api) -> anyhow::Result<usize> {
+    let totals = api.value("GET".parse()?, "/v1/cluster", None).await?;
+    Ok(totals["viewers"].as_u64().context("the cluster has no count of viewers")?.try_into()?)
+}
+
+/// The CPU seconds and resident bytes of the [`SERVICES`].
+fn usage(cluster: &mut Cluster) -> anyhow::Result<[(f64, u64); 3]> {
+    let postgres = pid(cluster, "postgres")?;
+    let groups = [
+        vec![pid(cluster, "control-0")?, pid(cluster, "control-1")?],
+        vec![pid(cluster, "redis")?],
+        process::children(postgres),
+    ];
+    // A backend of PostgreSQL may end at any time.
+    let usage = |pid: &u32| process::cpu_seconds(*pid).ok().zip(process::resident(*pid).ok());
+    Ok(groups.map(|pids| pids.iter().filter_map(usage).fold((0.0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))))
+}
+
+/// In both directions, since its start.
+async fn redis_bytes(kv: &Kv) -> anyhow::Result<f64> {
+    let info = kv.one(Cmd::on("INFO", "stats")).await?;
+    let value = |line: &str| {
+        line.split_once(':')
+            .filter(|(name, _)| ["total_net_input_bytes", "total_net_output_bytes"].contains(name))?
+            .1
+            .parse::<f64>()
+            .ok()
+    };
+    Ok(info.text().context("Redis has no statistics")?.lines().filter_map(value).sum())
+}

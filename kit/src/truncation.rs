@@ -1,0 +1,42 @@
+//! Counts what a limit has made a process leave out, so that no limit is silent.
+
+use prometheus::{IntCounterVec, Opts};
+use std::sync::LazyLock;
+
+proto::labels! {
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub enum Limit {
+        /// The live streams that an edge keeps in memory.
+        Placements = "placements",
+        /// The revoked tokens that an edge keeps in memory.
+        Revocations = "revocations",
+        /// The ends of sessions that wait at an edge for control-api.
+        SessionEnds = "session_ends",
+        /// The rows that wait in Redis for PostgreSQL.
+        QueuedRows = "queued_rows",
+        /// The streams of an account whose sessions it can list.
+        OwnStreams = "own_streams",
+    }
+}
+
+pub(crate) static TRUNCATIONS: LazyLock<IntCounterVec> = LazyLock::new(|| {
+    let opts = Opts::new("keystone_truncations_total", "Times that a limit made the process leave entries out.");
+    let counters = IntCounterVec::new(opts, &["limit"]).expect("the names are well formed");
+    Limit::ALL.iter().for_each(|limit| counters.with_label_values(&[limit.as_str()]).reset());
+    counters
+});
+
+impl Limit {
+    /// Logs the first time, and then ever more rarely.
+    pub fn exceeded(self) {
+        let counter = TRUNCATIONS.with_label_values(&[self.as_str()]);
+        counter.inc();
+        if counter.get().is_power_of_two() {
+            tracing::warn!(
+                limit = self.as_str(),
+                times = counter.get(),
+                "a limit was exceeded, and entries were left out"
+            );
+        }
+    }
+}
