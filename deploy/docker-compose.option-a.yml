@@ -4,8 +4,10 @@
 #   docker compose -f deploy/docker-compose.option-a.yml --profile migrate run --rm migrate
 #   docker compose -f deploy/docker-compose.option-a.yml up -d
 #
-# Public are Caddy's ports and the edge's; SRS, the stores and control-api publish none. Addresses on the network are fixed where somebody
-# needs them as numbers: SRS's hooks, and whose X-Forwarded-For is believed. Needs Docker 27 and Docker Compose 2.24 or later.
+# KEYSTONE_IMAGE and KEYSTONE_WEB_IMAGE name a release's images. Without them, or with `up --build`, both are built from this checkout.
+#
+# Only Caddy and the edge publish ports. Addresses are fixed where they are needed as numbers: for SRS's hooks and for trusted proxies.
+# Needs Docker 27 and Docker Compose 2.24 or later.
 name: keystone
 
 x-common: &common
@@ -55,6 +57,7 @@ x-control: &control
   NODES_BOOTSTRAP: srs-0:${SRS_NODE_SECRET:?set it in deploy/.env}
   ALLOW_UNKNOWN_SRS: ${ALLOW_UNKNOWN_SRS:-}
   WEBHOOK_NETWORKS: ${WEBHOOK_NETWORKS:-}
+  SOURCES_FOR_USERS: ${SOURCES_FOR_USERS:-}
   RECONNECT_WINDOW_SECONDS: ${RECONNECT_WINDOW_SECONDS:-}
   RECORDING_DAYS: ${RECORDING_DAYS:-}
   VIEW_DAYS: ${VIEW_DAYS:-}
@@ -172,6 +175,8 @@ services:
       SRS_UPSTREAM: ${SRS_UPSTREAM:-http://172.28.64.30:1985?id=srs-0}
       CONTROL_API_URL: ${CONTROL_API_URL:-}
       EDGE_ZONE: ${EDGE_ZONE:-}
+      EDGE_REGION: ${EDGE_REGION:-}
+      EDGE_REGION_LISTEN: ${EDGE_REGION_LISTEN:-}
       EDGE_LISTEN: "[::]:8082"
       EDGE_ADVERTISE_URL: http://172.28.64.10:8082
       EDGE_RTMP_LISTEN: ${EDGE_RTMP_LISTEN:-[::]:1935}
@@ -193,6 +198,7 @@ services:
       EDGE_TRANSCODE_CORES: ${EDGE_TRANSCODE_CORES:-}
       EDGE_TRANSCODE_ENCODER: ${EDGE_TRANSCODE_ENCODER:-}
       OUTPUT_NETWORKS: ${OUTPUT_NETWORKS:-}
+      SOURCE_NETWORKS: ${SOURCE_NETWORKS:-}
       RECORDINGS_SPOOL: ${RECORDINGS_SPOOL:-/recordings/waiting}
       AWS_ACCESS_KEY_ID: ${AWS_ACCESS_KEY_ID:-}
       AWS_SECRET_ACCESS_KEY: ${AWS_SECRET_ACCESS_KEY:-}

@@ -35,7 +35,9 @@ install -D -m 644 deploy/systemd/sysusers.conf "$tree/usr/lib/sysusers.d/keyston
 install -D -m 644 -t "$doc" docs/*.md CHANGELOG.md web/openapi.json
 install -D -m 644 -t "$doc/runbooks" docs/runbooks/*.md
 install -D -m 644 -t "$doc/examples" deploy/systemd/*.env.example deploy/systemd/srs.service deploy/srs.conf.container deploy/nginx/hls-cache.conf \
-    deploy/systemd/haproxy.cfg deploy/turnserver.conf
+    deploy/systemd/haproxy.cfg deploy/turnserver.conf deploy/systemd/keystone.service
+install -D -m 644 -t "$doc/examples/prometheus" deploy/prometheus/rules.yml deploy/prometheus/prometheus.yml
+install -D -m 644 -t "$doc/examples/grafana" deploy/grafana/*.json
 deploy/systemd/caddyfile.sh >"$doc/examples/Caddyfile"
 deploy/systemd/caddyfile.sh hooks >"$doc/examples/Caddyfile.hooks"
 chmod 644 "$doc"/examples/Caddyfile*
