@@ -19,44 +19,57 @@ validation:
     not_found: info
     unrecognized_links: info
 nav:
-  - Getting started: index.md
-  - Installation: install.md
-  - Go live from a phone: phone.md
-  - The web player: player.md
-  - Stream health: health.md
-  - Reconnects and backup encoders: reconnect.md
-  - Run a cluster:
-      - Hosting: hosting.md
-      - Settings: config.md
-      - Operations: operations.md
-      - HLS through a CDN: cdn.md
-      - How the cluster works: cluster.md
+  - Start:
+      - Getting started: index.md
+      - Installation: install.md
+      - The web UI: webui.md
+  - Publish:
+      - OBS: obs.md
+      - FFmpeg and GStreamer: ffmpeg.md
+      - Browser: browser.md
+      - Phone: phone.md
+      - Camera: camera.md
+      - Stream health: health.md
+      - Reconnects and backup encoders: reconnect.md
+      - Transcoding: transcoding.md
+      - Restreaming: restreaming.md
+  - Play and embed:
+      - The web player: player.md
+      - A private stream in your app: quickstart.md
+      - Recordings: recordings.md
+      - Viewer analytics: views.md
+  - Host:
+      - One server: server.md
+      - Containers, VMs, Kubernetes and regions: hosting.md
+      - Large audiences and CDNs: cdn.md
+      - Performance and sizing: performance.md
+      - SSO: company-login.md
       - Security: security.md
+  - Operate:
+      - Operations: operations.md
+      - How the cluster works: cluster.md
+  - Troubleshoot:
+      - By symptom: troubleshooting.md
+      - By alert: runbooks/README.md
+  - Reference:
+      - Settings: config.md
+      - API: api.md
+      - Webhooks: webhooks.md
+      - Rights and routes: rights.md
       - Metrics: metrics.md
-      - Runbooks: runbooks/README.md
+      - Errors: errors.md
+      - Glossary: glossary.md
   - Protocols:
-      - WebRTC, WHIP and WHEP: webrtc.md
-      - Encoders: encoders.md
+      - WebRTC: webrtc.md
       - RTMP: rtmp.md
       - SRT: srt.md
-      - Transcoding: transcoding.md
-      - HLS, HTTP-FLV and thumbnails: hls.md
+      - HLS and HTTP-FLV: hls.md
+      - What encoders may send: encoders.md
+  - Test results:
       - Playback matrix: matrix.md
-  - API:
-      - Quickstart: quickstart.md
-      - Use the API: api.md
-      - Rights and routes: rights.md
-      - Errors: errors.md
-      - SSO: company-login.md
-      - Restreaming: restreaming.md
-      - Recordings: recordings.md
-      - Webhooks: webhooks.md
-      - Viewer analytics: views.md
-  - Measurements:
-      - Performance: performance.md
-      - Failure tests: chaos.md
-      - Flood and malformed input tests: hostile.md
-  - Development:
+      - WHIP and WHEP conformance: conformance.md
+      - Failures: chaos.md
+      - Floods and malformed input: hostile.md
+  - Develop:
       - Development: development.md
       - SRS: srs.md
-  - Glossary: glossary.md
