@@ -16,7 +16,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && install -D -t /out target/release/control-api target/release/edge-gateway target/release/keystone \
     && strip --strip-debug /out/*
 
-# The edge runs ffmpeg for transcoding, thumbnails and MP4s of MPEG-TS recordings. A minimal build from Debian's source takes a few MB instead
+# The edge runs ffmpeg for transcoding, slates, thumbnails and MP4s of MPEG-TS recordings. A minimal build from Debian's source takes a few MB instead
 # of 500, and exposes far less code to a hostile stream. It links x264, which makes this program GPL-2.0-or-later (docs/install.md).
 FROM debian:bookworm-slim AS ffmpeg
 # No versions are pinned: Debian stable moves only by security fixes, and those are wanted.
@@ -28,12 +28,13 @@ RUN sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.s
     && cd ffmpeg-*/ \
     && ./configure --disable-everything --disable-autodetect --disable-doc --disable-debug --disable-network --disable-ffplay --disable-ffprobe \
     --enable-gpl --enable-libx264 --enable-libdav1d --enable-zlib --enable-protocol=pipe \
-    --enable-demuxer=flv,matroska,mov,mpegts --enable-muxer=flv,image2pipe,mp4,mpegts --enable-encoder=aac,libx264,mjpeg \
-    --enable-decoder=flashsv,flv,h263,h264,hevc,libdav1d,mpeg2video,mpeg4,vp6f,vp8,vp9 \
-    --enable-decoder=aac,aac_latm,ac3,adpcm_swf,dca,eac3,flac,mp2,mp3,nellymoser,opus,pcm_alaw,pcm_mulaw,pcm_s16le,pcm_u8,speex \
-    --enable-parser=aac,aac_latm,ac3,av1,dca,flac,h263,h264,hevc,mpeg4video,mpegaudio,mpegvideo,opus,vp8,vp9 \
+    --enable-demuxer=flv,image_jpeg_pipe,image_pgm_pipe,image_png_pipe,image_webp_pipe,matroska,mov,mpegts \
+    --enable-muxer=flv,image2pipe,mp4,mpegts --enable-encoder=aac,libx264,mjpeg \
+    --enable-decoder=flashsv,flv,h263,h264,hevc,libdav1d,mjpeg,mpeg2video,mpeg4,pgm,png,vp6f,vp8,vp9,webp \
+    --enable-decoder=aac,aac_latm,ac3,adpcm_swf,dca,eac3,flac,mp2,mp3,nellymoser,opus,pcm_alaw,pcm_mulaw,pcm_s16le,pcm_u8,s302m,speex \
+    --enable-parser=aac,aac_latm,ac3,av1,dca,flac,h263,h264,hevc,mjpeg,mpeg4video,mpegaudio,mpegvideo,opus,png,pnm,vp8,vp9,webp \
     --enable-bsf=aac_adtstoasc,extract_extradata,vp9_superframe_split \
-    --enable-filter=aformat,anull,aresample,format,null,scale,setsar,split,trim,yadif \
+    --enable-filter=aformat,anull,aresample,format,loop,null,pad,scale,setpts,setsar,settb,split,trim,yadif \
     && make -j"$(nproc)" ffmpeg \
     && strip ffmpeg \
     && install -D -t /out/bin ffmpeg \

@@ -1,6 +1,6 @@
 #!/bin/sh
 # `make bench`: prints tables on the terminal and writes JSON lines to .keystone/bench.jsonl.
-#   bench/run.sh [hls|hls-soak|replace|srt|startup|backup|transcode|fanout|sessions|soak|all] [--baseline FILE]
+#   bench/run.sh [hls|hls-soak|replace|srt|startup|backup|sources|transcode|fanout|sessions|soak|all] [--baseline FILE]
 #                [--only PART,…] [--minutes N] [--runs N] [--publishers N] [--sessions N] [--strict]
 # Builds in release mode, unless KEYSTONE_BIN_DIR names a folder with bench, control-api and edge-gateway.
 set -eu

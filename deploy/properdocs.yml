@@ -53,6 +53,7 @@ nav:
       - By alert: runbooks/README.md
   - Reference:
       - Settings: config.md
+      - CLI: cli.md
       - API: api.md
       - Webhooks: webhooks.md
       - Rights and routes: rights.md

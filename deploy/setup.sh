@@ -9,6 +9,7 @@
 #   deploy/setup.sh machete              what looks for unused dependencies (`make test-audit`)
 #   deploy/setup.sh api                  the TypeScript client generator (`make test-openapi`)
 #   deploy/setup.sh kubernetes           Helm, etcd and kube-apiserver from conda-forge (`make test-kubernetes`)
+#   deploy/setup.sh mediamtx             MediaMTX from conda-forge (`make matrix`, `make bench`)
 #   deploy/setup.sh hosts                what `make hosts` builds its network with
 #   deploy/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is
 set -eu
@@ -19,6 +20,7 @@ PATH="$PATH:/usr/sbin:/sbin"
 CARGO_MIN=1.95
 NODE_MIN=24
 MACHETE=0.9.2
+MEDIAMTX_VERSION=1.17.1
 KUBERNETES_PACKAGES="kubernetes-helm=4.2.0 kubernetes-server=1.34.3 etcd=3.4.16"
 KS=.keystone
 POLICY=/usr/sbin/policy-rc.d
@@ -158,15 +160,16 @@ install_machete() {
     fi
 }
 
-install_kubernetes() {
-    stamp=$KS/kubernetes/packages.txt
-    [ "$(cat "$stamp" 2>/dev/null)" != "$KUBERNETES_PACKAGES" ] || return 0
-    conda=$(command -v micromamba || command -v conda) || die "install micromamba or conda, to get: $KUBERNETES_PACKAGES"
-    say "$KUBERNETES_PACKAGES, for this folder alone"
-    rm -rf "$KS/kubernetes"
+# conda_install FOLDER PACKAGES
+conda_install() {
+    stamp=$KS/$1/packages.txt
+    [ "$(cat "$stamp" 2>/dev/null)" != "$2" ] || return 0
+    conda=$(command -v micromamba || command -v conda) || die "install micromamba or conda, to get: $2"
+    say "$2, for this folder alone"
+    rm -rf "${KS:?}/$1"
     # shellcheck disable=SC2086 # a list of names
-    "$conda" create --quiet --yes --prefix "$PWD/$KS/kubernetes" --override-channels --channel conda-forge $KUBERNETES_PACKAGES >/dev/null
-    echo "$KUBERNETES_PACKAGES" >"$stamp"
+    "$conda" create --quiet --yes --prefix "$PWD/$KS/$1" --override-channels --channel conda-forge $2 >/dev/null
+    echo "$2" >"$stamp"
 }
 
 # pip_install FILE: what a list of versions and hashes says, into one virtual environment of ours. Nothing is built from source, since the tools
@@ -232,7 +235,8 @@ packages) install_packages "$(list missing_required)" "$(list missing_wanted)" ;
 tools) install_tools ;;
 machete) install_machete ;;
 api) PATH="$PWD/$KS/bin:$PATH" npm --prefix tests/api ci --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null ;;
-kubernetes) install_kubernetes ;;
+kubernetes) conda_install kubernetes "$KUBERNETES_PACKAGES" ;;
+mediamtx) conda_install "mediamtx-$MEDIAMTX_VERSION" "mediamtx=$MEDIAMTX_VERSION" ;;
 hosts) install_packages "$(list missing_hosts)" "" ;;
 --check) check ;;
 *) die "there is no part $1: see the head of deploy/setup.sh" ;;

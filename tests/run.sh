@@ -61,7 +61,7 @@ stage_audit() {
         echo "skipped advisories: their database cannot be fetched"
     fi
 }
-stage_matrix() { tests/clients/setup matrix && trial matrix; }
+stage_matrix() { tests/clients/setup matrix && deploy/setup.sh mediamtx && trial matrix; }
 stage_chaos() { trial chaos; }
 stage_hosts() { deploy/setup.sh hosts && trial hosts; }
 

@@ -29,3 +29,14 @@ jobs:
       - run: make "test-$STAGE"
         env:
           STAGE: ${{ matrix.stage }}
+
+  # The runner has Docker, kind, Helm and kubectl.
+  kind:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends ffmpeg
+      - run: deploy/checks/kind.sh

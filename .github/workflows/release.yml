@@ -114,7 +114,7 @@ jobs:
         run: |
           IMAGES=${IMAGES,,}
           for name in app web all; do
-            docker buildx imagetools create -t "$IMAGES/$name:$TAG" "$IMAGES/$name:$TAG-amd64" "$IMAGES/$name:$TAG-arm64"
+            docker buildx imagetools create -t "$IMAGES/$name:$TAG" -t "$IMAGES/$name:${TAG#v}" "$IMAGES/$name:$TAG-amd64" "$IMAGES/$name:$TAG-arm64"
             digest=$(docker buildx imagetools inspect --format '{{json .Manifest}}' "$IMAGES/$name:$TAG" | jq -er .digest)
             cosign sign --yes "$IMAGES/$name@$digest"
             echo "$name@$digest" >>"$GITHUB_STEP_SUMMARY"

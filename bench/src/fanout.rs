@@ -1,4 +1,4 @@
-//! What WHEP viewers cost an edge and get from it. `docs/performance.md` describes each method.
+//! What WHEP viewers cost an edge and get from it. `bench/README.md` describes each method.
 
 mod latency;
 mod limit;

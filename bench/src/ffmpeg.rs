@@ -2,7 +2,11 @@
 
 use crate::random;
 use anyhow::{Context as _, ensure};
-use std::{path::PathBuf, process::Stdio, time::Duration};
+use std::{
+    path::PathBuf,
+    process::Stdio,
+    time::{Duration, Instant},
+};
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, BufReader},
     process::{Child, ChildStdout, Command},
@@ -81,7 +85,7 @@ impl Clip {
         let (file, mut tails) = (tokio::fs::read(&self.0).await?, Vec::new());
         let mut tags = file.get(FLV_HEADER_BYTES..).unwrap_or_default();
         while !tags.is_empty() {
-            tails.extend(read_tag(&mut tags).await?);
+            tails.extend(keyframe_tail(&read_video(&mut tags).await?));
         }
         Ok(tails)
     }
@@ -106,17 +110,32 @@ impl RtmpViewer {
 
     /// Reads until one of these keyframes has arrived completely.
     pub(crate) async fn until(&mut self, keyframes: &[KeyframeTail]) -> std::io::Result<()> {
-        while !read_tag(&mut self.tags).await?.is_some_and(|tail| keyframes.contains(&tail)) {}
+        while !keyframe_tail(&read_video(&mut self.tags).await?).is_some_and(|tail| keyframes.contains(&tail)) {}
         Ok(())
+    }
+
+    /// The longest time between two video frames, until the first frame after `duration`.
+    pub(crate) async fn longest_gap(&mut self, duration: Duration) -> std::io::Result<Duration> {
+        let (started, mut longest) = (Instant::now(), Duration::ZERO);
+        while started.elapsed() < duration {
+            let last = Instant::now();
+            while read_video(&mut self.tags).await?.get(1) != Some(&AVC_KEYFRAME[1]) {}
+            longest = longest.max(last.elapsed());
+        }
+        Ok(longest)
     }
 }
 
-/// Reads one FLV tag and the size that follows it. Returns `None` unless it is a keyframe.
-async fn read_tag(tags: &mut (impl AsyncRead + Unpin)) -> std::io::Result<Option<KeyframeTail>> {
+fn keyframe_tail(video: &[u8]) -> Option<KeyframeTail> {
+    video.last_chunk().copied().filter(|_| video.starts_with(&AVC_KEYFRAME))
+}
+
+/// Reads one FLV tag and the size that follows it. The body of any tag but video is empty.
+async fn read_video(tags: &mut (impl AsyncRead + Unpin)) -> std::io::Result<Vec<u8>> {
     let mut header = [0; 11];
     tags.read_exact(&mut header).await?;
     let mut body = vec![0; u32::from_be_bytes([0, header[1], header[2], header[3]]) as usize];
     tags.read_exact(&mut body).await?;
     tags.read_u32().await?;
-    Ok(body.last_chunk().copied().filter(|_| header[0] == VIDEO_TAG && body.starts_with(&AVC_KEYFRAME)))
+    Ok(if header[0] == VIDEO_TAG { body } else { Vec::new() })
 }

@@ -1,4 +1,4 @@
-//! LL-HLS beside MediaMTX and nginx. `docs/performance.md` describes each method.
+//! LL-HLS beside MediaMTX and nginx. `bench/README.md` describes each method.
 
 mod cdn;
 mod failover;

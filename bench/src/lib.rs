@@ -20,6 +20,7 @@ pub mod report;
 mod serve;
 pub mod sessions;
 pub mod soak;
+pub mod sources;
 mod srs;
 pub mod srt;
 pub mod startup;

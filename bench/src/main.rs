@@ -1,6 +1,6 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{backup, fanout, hls, replace, report::Report, sessions, soak, srt, startup, transcode};
+use bench::{backup, fanout, hls, replace, report::Report, sessions, soak, sources, srt, startup, transcode};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
@@ -51,6 +51,8 @@ enum What {
     Startup,
     /// Time from a failure of the primary encoder to the backup's video.
     Backup,
+    /// RTSP sources: failover, start on demand beside MediaMTX, and cost.
+    Sources,
     /// Conversion and adaptive bitrate in Chromium.
     Transcode,
     /// WHEP beside SRS and MediaMTX, at ten times the load, and at twice an edge's limit.
@@ -102,6 +104,9 @@ async fn main() -> anyhow::Result<ExitCode> {
     }
     if wants(What::Backup) {
         tell(Box::pin(backup::run()).await?)?;
+    }
+    if wants(What::Sources) {
+        tell(Box::pin(sources::run()).await?)?;
     }
     let mut complete = true;
     // A missing peer must not keep the other parts from running.

@@ -13,8 +13,6 @@ use std::{
 use tokio::net::TcpStream;
 use trials::trial::Scratch;
 
-const VERSION: &str = "1.17.1";
-
 pub(crate) struct MediaMtx {
     pub(crate) process: Process,
     pub(crate) hls: SocketAddr,
@@ -28,34 +26,39 @@ pub(crate) struct MediaMtx {
 impl MediaMtx {
     /// Packages HLS whether or not anybody watches, as an edge does.
     pub(crate) async fn start(root: &Path) -> anyhow::Result<Self> {
-        Self::with(root, "webrtc: false\nhlsAlwaysRemux: true").await
+        Self::with(root, "rtsp: false\nwebrtc: false\nhlsAlwaysRemux: true", "").await
     }
 
     pub(crate) async fn for_whep(root: &Path) -> anyhow::Result<Self> {
         let udp = free_udp_address()?;
         let settings = format!(
-            "webrtcLocalUDPAddress: {udp}\nwebrtcIPsFromInterfaces: false\nwebrtcAdditionalHosts: [{}]",
+            "rtsp: false\nwebrtcLocalUDPAddress: {udp}\nwebrtcIPsFromInterfaces: false\nwebrtcAdditionalHosts: [{}]",
             udp.ip()
         );
-        Self::with(root, &settings).await
+        Self::with(root, &settings, "").await
     }
 
-    async fn with(root: &Path, settings: &str) -> anyhow::Result<Self> {
-        let prefix = root.join(format!(".keystone/mediamtx-{VERSION}"));
-        let program = prefix.join("bin/mediamtx");
-        ensure!(
-            program.exists(),
-            "MediaMTX is missing: run `micromamba create -y -p {} -c conda-forge mediamtx={VERSION}`",
-            prefix.display()
-        );
+    /// Serves what is published to it by RTSP over TCP.
+    pub(crate) async fn as_camera(root: &Path, rtsp: SocketAddr) -> anyhow::Result<Self> {
+        Self::with(root, &format!("webrtc: false\nrtspTransports: [tcp]\nrtspAddress: {rtsp}"), "").await
+    }
+
+    /// Every path pulls `url` for its first viewer.
+    pub(crate) async fn on_demand(root: &Path, url: &str) -> anyhow::Result<Self> {
+        let path = format!("{{source: '{url}', sourceOnDemand: true, rtspTransport: tcp}}");
+        Self::with(root, "rtsp: false\nwebrtc: false", &path).await
+    }
+
+    async fn with(root: &Path, settings: &str, path: &str) -> anyhow::Result<Self> {
+        let program = trials::trial::mediamtx(root)?;
         let dir = Scratch::new("mediamtx");
         let [rtmp, hls, whep] =
             [free_port(), free_port(), free_port()].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let srt = free_udp_address()?;
         let (config, log) = (dir.path().join("mediamtx.yml"), dir.path().join("mediamtx.log"));
         let settings = format!(
-            "logLevel: error\nrtsp: false\nsrtAddress: {srt}\nrtmpAddress: {rtmp}\nhlsAddress: {hls}\n\
-             webrtcAddress: {whep}\n{settings}\npaths:\n  all_others:\n"
+            "logLevel: error\nsrtAddress: {srt}\nrtmpAddress: {rtmp}\nhlsAddress: {hls}\n\
+             webrtcAddress: {whep}\n{settings}\npaths:\n  all_others: {path}\n"
         );
         std::fs::write(&config, settings)?;
         let process = Process::start(&program, &[&config.display().to_string()], &[], &log)?;

@@ -3,7 +3,7 @@
 //! The edges run in this process, with all their reporting code. Their viewers are simulated: they carry no media, and skip admission.
 
 use crate::{
-    cluster::{pid, with_cluster},
+    cluster::{pid, until, with_cluster},
     process,
     report::Report,
 };
@@ -126,8 +126,11 @@ impl Fleet {
         api: &Api,
         settings: &[(String, String)],
     ) -> anyhow::Result<()> {
+        until("the media node has sent a heartbeat", async || {
+            Ok(api.nodes().await?.items.iter().all(|node| node.info.is_some()))
+        })
+        .await?;
         self.node = api.nodes().await?.items.pop().and_then(|node| node.info.map(|info| (info.id, info.service)));
-        ensure!(self.node.is_some(), "the media node has sent no heartbeat");
         self.streams = (0..sessions / SESSIONS_PER_STREAM)
             .map(|number| StreamId::parse(&format!("s{number}")))
             .collect::<Result<_, _>>()?;

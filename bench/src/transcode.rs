@@ -1,4 +1,4 @@
-//! Conversion and adaptive bitrate, as Chromium plays them. `docs/performance.md` describes each method.
+//! Conversion and adaptive bitrate, as Chromium plays them. `bench/README.md` describes each method.
 
 mod adapt;
 mod cpu;

@@ -24,6 +24,7 @@ use crate::{
     routes,
     secrets::{SecretsError, SharedSecrets, seal::Sealer},
     sessions::{SessionTable, sync},
+    sources::Sources,
     srs::Srs,
     store::{cache::Cache, pg::Pg},
     streams::{Directory, Streams},
@@ -70,6 +71,7 @@ pub struct Parts {
     tokens: Data<Tokens>,
     webhooks: Data<Webhooks>,
     outputs: Data<Outputs>,
+    sources: Data<Sources>,
     heartbeats: Data<Heartbeats>,
     nodes: Data<NodeList>,
     edge_sessions: Data<EdgeSessions>,
@@ -104,6 +106,7 @@ impl Parts {
             .app_data(self.tokens.clone())
             .app_data(self.webhooks.clone())
             .app_data(self.outputs.clone())
+            .app_data(self.sources.clone())
             .app_data(self.heartbeats.clone())
             .app_data(self.nodes.clone())
             .app_data(self.edge_sessions.clone())
@@ -306,6 +309,7 @@ fn parts(jobs: Jobs, company: Option<Oidc>, config: Arc<Config>) -> Parts {
         }),
         webhooks: Data::from(Arc::clone(&jobs.webhooks)),
         outputs: Data::from(Arc::clone(&jobs.outputs)),
+        sources: Data::new(Sources { ports: jobs.ports.clone(), claims: Arc::clone(claims) }),
         idempotency: Data::new(Idempotency { kv: kv.clone(), cache: Arc::clone(cache), secrets: Arc::clone(secrets) }),
         heartbeats: Data::new(Heartbeats {
             ports: ports.clone(),

@@ -85,6 +85,8 @@ pub struct Config {
     pub recording_days: Option<NonZeroU32>,
     /// For how many days it is kept who watched. `VIEW_DAYS`, default 30; `0` keeps nothing.
     pub view_days: u32,
+    /// `SOURCES_FOR_USERS`: every owner of a stream may set its source; default false.
+    pub sources_for_users: bool,
     /// Retention of audit log entries. `AUDIT_DAYS`, default unlimited.
     pub audit_days: Option<u32>,
     /// Retention of ended broadcasts. `BROADCAST_DAYS`, default unlimited.
@@ -150,6 +152,7 @@ impl Config {
                 .read("RECONNECT_WINDOW_SECONDS", reconnect_window)
                 .unwrap_or(RECONNECT_WINDOW_DEFAULT),
             recording_days: env.read("RECORDING_DAYS", days),
+            sources_for_users: env.or("SOURCES_FOR_USERS", false),
             view_days: env.read("VIEW_DAYS", count).unwrap_or(30).min(DAYS_MAX.get()),
             audit_days: env.read("AUDIT_DAYS", days).map(NonZeroU32::get),
             broadcast_days: env.read("BROADCAST_DAYS", days).map(NonZeroU32::get),

@@ -8,6 +8,7 @@ pub mod output;
 pub mod picture;
 pub mod preview;
 pub mod quota;
+pub mod source;
 pub mod sso;
 pub mod stream;
 pub mod text;

@@ -136,6 +136,10 @@ kit::problems! {
         PictureNotFound = NOT_FOUND "picture-not-found" "Picture not found",
         #[error("this stream has no such output")]
         OutputNotFound = NOT_FOUND "output-not-found" "Output not found",
+        #[error("the stream has no source")]
+        SourceNotFound = NOT_FOUND "source-not-found" "Source not found",
+        #[error("only an administrator can set a source, unless SOURCES_FOR_USERS is set")]
+        SourcesRestricted = FORBIDDEN "sources-restricted" "Sources are restricted",
         #[error("a stream may have {limit} outputs; delete some")]
         TooManyOutputs { limit: i64 } = CONFLICT "too-many-outputs" "Too many outputs",
         #[error("there is no such recording")]

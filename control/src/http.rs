@@ -33,6 +33,7 @@ pub mod recordings_internal;
 pub mod sessions;
 pub mod site;
 pub mod sites;
+pub mod sources;
 pub mod srt;
 pub mod stream_health;
 pub mod streamers;

@@ -27,6 +27,7 @@ pub mod quotas;
 pub mod routes;
 pub mod secrets;
 pub mod sessions;
+pub mod sources;
 pub mod srs;
 pub mod store;
 pub mod streams;

@@ -88,6 +88,9 @@ impl Streams {
         if ladder.is_some() {
             store::set_ladder(&transaction, &id, ladder.as_deref()).await?;
         }
+        if body.slate {
+            store::set_slate(&transaction, &id, true).await?;
+        }
         if body.latency.is_some() {
             store::set_latency(&transaction, &id, body.latency).await?;
         }
@@ -155,6 +158,9 @@ impl Streams {
         }
         if let Some(ladder) = ladder {
             store::set_ladder(&transaction, id, ladder.as_deref()).await?;
+        }
+        if let Some(slate) = body.slate {
+            store::set_slate(&transaction, id, slate).await?;
         }
         if let Some(latency) = body.latency {
             store::set_latency(&transaction, id, latency).await?;

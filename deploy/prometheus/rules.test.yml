@@ -161,6 +161,17 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "critical"}
             exp_annotations: {"summary": "Journal entries were lost.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneJournalLost.html"}
+  - name: KeystoneTruncated
+    interval: 15s
+    input_series:
+      - series: 'keystone_truncations_total{limit="placements"}'
+        values: '0+3x20'
+    alert_rule_test:
+      - alertname: KeystoneTruncated
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "limit": "placements"}
+            exp_annotations: {"summary": "A limit has made a process omit entries.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneTruncated.html"}
   - name: KeystoneJobStuck
     interval: 15s
     input_series:
@@ -443,6 +454,7 @@ tests:
       - { alertname: KeystoneRedisUnavailable, eval_time: 70m }
       - { alertname: KeystonePostgresUnavailable, eval_time: 70m }
       - { alertname: KeystoneJournalLost, eval_time: 70m }
+      - { alertname: KeystoneTruncated, eval_time: 70m }
       - { alertname: KeystoneJobStuck, eval_time: 70m }
       - { alertname: KeystoneErrors, eval_time: 70m }
       - { alertname: KeystoneSlow, eval_time: 70m }

@@ -108,6 +108,12 @@ groups:
         annotations:
           summary: "Journal entries were lost."
           runbook_url: https://keystone.example.com/docs/runbooks/KeystoneJournalLost.html
+      - alert: KeystoneTruncated
+        expr: sum by (limit) (increase(keystone_truncations_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A limit has made a process omit entries."
+          runbook_url: https://keystone.example.com/docs/runbooks/KeystoneTruncated.html
       # prune has its turn once an hour: two and a half are a turn that failed and the next.
       - alert: KeystoneJobStuck
         expr: >-

@@ -31,6 +31,7 @@ use crate::{
     reports,
     reports::health,
     rtmp::{Bound, Rtmp},
+    sources::Sources,
     srt,
     stream::{Lookup, Stream, Streams},
     subscription::link,
@@ -76,7 +77,7 @@ pub struct App {
     on_air: broadcast::Sender<StreamId>,
     /// Started with the server, because it stops at a point of its own.
     recordings: Option<Arc<Recordings>>,
-    /// The RTMP listener, which stops before the other tasks.
+    /// The RTMP listener and the sources, which stop before the other tasks.
     ingest: Tasks,
     tasks: Tasks,
 }
@@ -115,6 +116,8 @@ impl App {
         let tasks = background.run(&services, address).await;
         let mut ingest = Tasks::default();
         ingest.spawn("rtmp", listener.run(broker.clone(), config.clone(), ingest.token()));
+        ingest
+            .spawn("sources", Sources::new(config, broker.clone(), services.recordings.clone(), ingest.token())?.run());
         Ok(Self {
             server: server.run(),
             address,

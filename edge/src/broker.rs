@@ -92,6 +92,12 @@ impl Broker {
         self.run(request.role, Grant::new(self.clone(), request)).await
     }
 
+    /// Admits a source. A draining edge does too, until another one has taken it over.
+    pub(crate) async fn grant_source(self: &Arc<Self>, request: SessionRequest) -> Result<Grant, ApiError> {
+        let permit = Permit::for_source(self.clone(), request);
+        self.cluster.tasks.spawn(permit.place()).await.unwrap_or(Err(ApiError::Internal))
+    }
+
     /// The first half of [`Self::grant`], for a client that has yet to prove something.
     pub(crate) async fn permit(self: &Arc<Self>, request: SessionRequest) -> Result<Permit, ApiError> {
         self.run(request.role, Permit::new(self.clone(), request)).await

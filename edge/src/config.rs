@@ -106,6 +106,8 @@ pub struct Config {
     pub recordings: Option<RecordingsConfig>,
     /// `OUTPUT_NETWORKS`: private networks that streams may be sent to as to other platforms; default none.
     pub output_networks: Networks,
+    /// `SOURCE_NETWORKS`: private networks that sources may be pulled from; default none.
+    pub source_networks: Networks,
     /// `LOG_FORMAT`: `json` (default) or `text`.
     pub log_format: LogFormat,
     /// `RUST_LOG`.
@@ -314,6 +316,7 @@ impl Config {
                 .unwrap_or(512 << 20),
             recordings: recordings::read(env_mut),
             output_networks: env_mut.or("OUTPUT_NETWORKS", Networks::default()),
+            source_networks: env_mut.or("SOURCE_NETWORKS", Networks::default()),
             ffmpeg: Ffmpeg::read(env_mut),
             transcode: TranscodeSettings::read(env_mut),
             log_format: env_mut.or("LOG_FORMAT", LogFormat::Json),

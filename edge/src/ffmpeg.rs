@@ -3,10 +3,16 @@
 mod seccomp;
 
 use crate::config::Ffmpeg;
+use bytes::Bytes;
 use command_fds::{CommandFdExt as _, FdMapping};
 use rustix::process::{Pid, Resource, Rlimit, getpriority_process, getrlimit, prlimit, setpriority_process};
 use std::{ffi::OsStr, io, process::Stdio};
-use tokio::{net::unix::pipe, process::Child, runtime::Handle};
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::unix::pipe,
+    process::Child,
+    runtime::Handle,
+};
 
 /// The file descriptor of the first of [`Command::output_pipes`].
 pub(crate) const FIRST_OUTPUT_FD: u8 = 3;
@@ -66,6 +72,22 @@ impl Command {
         }
         self.inner.stdout(Stdio::null()).fd_mappings(mappings).map_err(io::Error::other)?;
         Ok(pipes)
+    }
+
+    /// Runs it on `input`, and returns its standard output.
+    pub(crate) async fn output(&mut self, input: &[u8], len_max: u64) -> io::Result<Bytes> {
+        let mut child = self.spawn()?;
+        let no_frame = || io::Error::other(format!("ffmpeg decoded no frame, or wrote more than {len_max} bytes"));
+        let (Some(mut stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else { return Err(no_frame()) };
+        // ffmpeg may close its input once it has a frame.
+        let write = async move { stdin.write_all(input).await.ok() };
+        let read = async {
+            let mut out = Vec::new();
+            stdout.take(len_max + 1).read_to_end(&mut out).await.map(|_| out)
+        };
+        let (out, _) = tokio::join!(read, write);
+        let (out, status) = (out?, child.wait().await?);
+        (status.success() && (1..=len_max).contains(&(out.len() as u64))).then(|| out.into()).ok_or_else(no_frame)
     }
 
     /// A child inherits the seccomp filter and priority of the thread that starts it, so each gets a thread of its own.

@@ -250,7 +250,9 @@ impl Socket {
         let socket = Self::new()?.non_blocking()?;
         let (api, id) = (socket.api, socket.id);
         api.set(id, Flag::Passphrase, passphrase.unwrap_or_default().as_bytes())?;
-        latency.map(|latency| api.set(id, Flag::PeerLatency, &millis(latency))).transpose()?;
+        for flag in [Flag::PeerLatency, Flag::ReceiveLatency] {
+            latency.map(|latency| api.set(id, flag, &millis(latency))).transpose()?;
+        }
         socket.call(to, stream_id)
     }
 

@@ -238,6 +238,9 @@ kit::metrics! {
 
 kit::metrics! {
     pub struct OutputMetrics {
+        sources: IntGauge("keystone_edge_sources", "Sources that this edge pulls or tries to."),
+        source_failures: IntCounter("keystone_edge_source_failures_total", "Attempts to pull a source that ended with an error."),
+        slate_failures: IntCounter("keystone_edge_slate_failures_total", "Slates that could not be encoded."),
         running: IntGauge("keystone_edge_outputs", "Outputs that this edge sends to other platforms, or tries to."),
         bytes: IntCounter("keystone_edge_output_bytes_total", "Bytes of media sent to other platforms."),
         failures: IntCounter("keystone_edge_output_failures_total",

@@ -5,9 +5,15 @@ mod rtmp;
 mod srt;
 
 use crate::{
-    broker::Broker, cluster::Cluster, config::Config, metrics::gauge, rtmp::Watched, stream::Origin, workers::Workers,
+    broker::Broker,
+    cluster::Cluster,
+    config::Config,
+    metrics::gauge,
+    outbound::{self, Outbound},
+    rtmp::Watched,
+    stream::Origin,
+    workers::Workers,
 };
-use kit::net::Networks;
 use progress::Progress;
 use proto::{
     api::OutputState,
@@ -15,8 +21,6 @@ use proto::{
 };
 use std::{
     collections::HashMap,
-    io,
-    net::SocketAddr,
     sync::{
         Arc, Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
@@ -24,7 +28,6 @@ use std::{
     time::Duration,
 };
 use tokio::{sync::watch, time::Instant};
-use tokio_rustls::rustls::ClientConfig;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -47,12 +50,8 @@ const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 enum OutputError {
     #[error("the address is not valid")]
     Address,
-    #[error("{host} cannot be found")]
-    Name { host: String },
-    #[error("{host} is in a private network; OUTPUT_NETWORKS can allow it")]
-    Private { host: String },
-    #[error("cannot connect to {host}: {cause}")]
-    Connect { host: String, cause: io::Error },
+    #[error(transparent)]
+    Outbound(#[from] outbound::Error),
     #[error("the server refused the stream ({code}); check the stream key")]
     Refused { code: String },
     #[error("the server did not accept the connection; check the address, the stream ID and the passphrase")]
@@ -75,10 +74,9 @@ enum OutputError {
 
 /// What all outputs share.
 struct Shared {
-    config: Arc<Config>,
     cluster: Arc<Cluster>,
     broker: Arc<Broker>,
-    tls: Arc<ClientConfig>,
+    outbound: Outbound,
     reports: Mutex<HashMap<Uuid, OutputReport>>,
 }
 
@@ -126,7 +124,8 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, broker: Arc<
             return;
         }
     };
-    let shared = Arc::new(Shared { config, cluster, broker, tls, reports: Mutex::default() });
+    let outbound = Outbound { allowed: config.output_networks.clone(), setting: "OUTPUT_NETWORKS", tls };
+    let shared = Arc::new(Shared { cluster, broker, outbound, reports: Mutex::default() });
     let mut workers = Workers::default();
     let forever = async {
         let mut ticks = tokio::time::interval(Duration::from_secs(WORK_EVERY_SECONDS));
@@ -212,27 +211,5 @@ async fn send(shared: &Shared, item: &OutputWork, work: &mut watch::Receiver<Out
         srt::send(shared, item, work).await
     } else {
         rtmp::send(shared, item, work).await
-    }
-}
-
-/// The addresses of a server, but none in a private network that is not `allowed`.
-async fn addresses(host: &str, port: u16, allowed: &Networks) -> Result<Vec<SocketAddr>, OutputError> {
-    let found = tokio::net::lookup_host((host, port)).await;
-    let found = found.map_err(|_| OutputError::Name { host: host.to_owned() })?;
-    let special = Networks::special();
-    let good: Vec<_> = found.filter(|at| !special.contains(at.ip()) || allowed.contains(at.ip())).collect();
-    if good.is_empty() { Err(OutputError::Private { host: host.to_owned() }) } else { Ok(good) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn private_networks_are_refused_unless_allowed() {
-        let refused = addresses("localhost", 9, &Networks::default()).await.unwrap_err();
-        assert!(matches!(refused, OutputError::Private { .. }), "{refused}");
-        let allowed = addresses("127.0.0.1", 9, &"127.0.0.0/8".parse().unwrap()).await.unwrap();
-        assert_eq!(allowed, [SocketAddr::from(([127, 0, 0, 1], 9))]);
     }
 }

@@ -88,6 +88,8 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         drain_deadline_ms: cluster.drain.deadline_ms(),
         segments_waiting: cluster.drain.segments_waiting.load(std::sync::atomic::Ordering::Relaxed),
         packages_hls: true,
+        pulls_sources: true,
+        zone: config.zone.clone(),
         has_srt_passphrase: config.srt.passphrase.is_some(),
         transcoding: transcoder.capacity(),
         transcoding_jobs: transcoder.jobs(),

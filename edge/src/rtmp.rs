@@ -6,8 +6,10 @@
 //! | `publisher`, `viewer` | an RTMP client in each role |
 //! | `ingest`, `publishing` | validate and push the frames of an RTMP or SRT publisher |
 //! | `node` | pushes to and pulls from media nodes |
+//! | `client` | opens a stream at a server that a user has named |
 //! | `peer`, `outgoing` | any connection after its handshake |
 
+pub(crate) mod client;
 mod conn;
 mod ingest;
 mod listener;

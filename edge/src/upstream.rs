@@ -6,10 +6,12 @@
 //! | [`push`], [`pull`] | choose the node, and make the ticket for it |
 //! | [`publisher`] | a publisher from standby to its end |
 //! | [`claim`] | reserves a stream for a publisher |
+//! | [`demand`] | starts an on-demand source for a viewer |
 //! | [`liveness`] | probes nodes whose connections fall silent |
 //! | [`priming`] | finds the nodes at which a player must precede each publisher |
 
 mod claim;
+mod demand;
 mod failover;
 mod liveness;
 mod priming;
@@ -25,7 +27,7 @@ pub(crate) use pull::Pull;
 pub(crate) use target::Target;
 
 use crate::{
-    buffer::LocalSource,
+    buffer::{LocalSource, Slates},
     cluster::{
         Cluster,
         nodes::{Keeper, NodeActivity},
@@ -98,6 +100,8 @@ pub(crate) struct Upstream {
     pub(crate) transcoder: Arc<Transcoder>,
     /// The memory of all push and pull buffers.
     pub(crate) budget: Budget,
+    pub(crate) slates: Arc<Slates>,
+    pub(crate) demands: demand::Demands,
     failovers: Semaphore,
 }
 
@@ -111,11 +115,21 @@ impl Upstream {
         transcoder: Arc<Transcoder>,
     ) -> Self {
         let prober = Arc::new(Prober::new(keeper.clone(), srs.clone(), activity));
-        Self { cluster, keeper, srs, prober, transcoder, budget, failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX) }
+        Self {
+            slates: Arc::new(Slates::new(cluster.clone(), transcoder.ffmpeg.clone(), transcoder.encoder.clone())),
+            cluster,
+            keeper,
+            srs,
+            prober,
+            transcoder,
+            budget,
+            demands: demand::Demands::default(),
+            failovers: Semaphore::new(CONCURRENT_FAILOVERS_MAX),
+        }
     }
 
     /// Where the stream's RTMP and SRT publishers at this edge write their frames.
     pub(crate) fn local_source(&self, stream: &Stream) -> Held<LocalSource> {
-        stream.child(&(self.budget.clone(), self.cluster.metrics.media.clone()))
+        stream.child(&(self.budget.clone(), self.cluster.metrics.media.clone(), self.slates.clone()))
     }
 }

@@ -22,6 +22,7 @@ mod patch;
 mod quotas;
 mod recordings;
 mod route;
+mod sources;
 mod srt;
 mod streams;
 pub mod timestamp;
@@ -53,6 +54,7 @@ pub use recordings::{
     UpdateRecording,
 };
 pub use route::{Route, RouteNode, RoutePlacement, RouteRelay, RouteVerdict};
+pub use sources::{PutSource, Source, SourceMode, SourceState};
 pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};
 pub use streams::{
     Broadcast, CreateKey, CreateStream, KeyInfo, Live, NewKey, NewStream, RotateKey, RotatedKey, Sample, Stream,

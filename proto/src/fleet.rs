@@ -140,6 +140,12 @@ pub struct EdgeInfo {
     pub url: String,
     /// Its version.
     pub version: String,
+    /// Its `EDGE_ZONE`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+    /// Whether it pulls sources. Edges of 0.2 do not.
+    #[serde(default)]
+    pub pulls_sources: bool,
     /// Its `EDGE_REGION`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,

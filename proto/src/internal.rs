@@ -2,11 +2,16 @@
 
 mod publishers;
 mod recordings;
+mod sources;
 mod transcoding;
 
 pub use crate::session::Credential;
 pub use publishers::*;
 pub use recordings::*;
+pub use sources::{
+    Cover, SOURCES_INTERVAL, SOURCES_MAX, Schedule, SourceAddress, SourceInput, SourceReport, SourceWork,
+    SourcesRequest, source_credential, source_hash,
+};
 pub use transcoding::*;
 
 use crate::{

@@ -13,7 +13,7 @@ pub use backup::{Backup, Restore};
 pub use edges::EdgesCommand;
 pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
-pub use streams::StreamsCommand;
+pub use streams::{SourceArgs, StreamsCommand};
 pub use users::{Limit, QuotaArgs, UsersCommand};
 pub use webhooks::WebhooksCommand;
 

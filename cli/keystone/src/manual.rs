@@ -17,3 +17,42 @@ pub fn write(dir: &Path) -> anyhow::Result<ExitCode> {
     }
     Ok(ExitCode::SUCCESS)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Command;
+
+    const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/cli.md");
+
+    /// The command's own arguments, and then its subcommands.
+    fn section(command: &Command, path: &str) -> String {
+        let text = |styled: Option<&clap::builder::StyledStr>| styled.map(ToString::to_string).unwrap_or_default();
+        let is_shared = |arg: &clap::Arg| arg.is_global_set() && path != "keystone nodes";
+        let item = |arg: &clap::Arg| {
+            let name = arg.get_long().map_or_else(|| arg.get_id().as_str().to_uppercase(), |long| format!("--{long}"));
+            let defaults = arg.get_default_values().iter().map(|value| format!(" (default: `{}`)", value.display()));
+            format!("- `{name}`: {}{}\n", text(arg.get_help()), defaults.collect::<String>())
+        };
+        let arguments: String =
+            command.get_arguments().filter(|arg| !arg.is_hide_set() && !is_shared(arg)).map(item).collect();
+        let children = command.get_subcommands().filter(|child| !child.is_hide_set());
+        let children: String = children.map(|child| section(child, &format!("{path} {}", child.get_name()))).collect();
+        let (level, gap) = ("#".repeat(path.split(' ').count()), if arguments.is_empty() { "" } else { "\n" });
+        format!("{level} {path}\n\n{}.\n\n{arguments}{gap}{children}", text(command.get_about()))
+    }
+
+    #[test]
+    fn the_reference_page_is_generated_from_the_command_line() {
+        let note =
+            "\n\nEvery command that calls the API takes the options of [`keystone nodes`](#keystone-nodes).\n\n## ";
+        let page = section(&Cli::command(), "keystone").replacen("\n\n## ", note, 1).trim_end().to_owned() + "\n";
+        if std::env::var_os("UPDATE_DOCS").is_some() {
+            std::fs::write(PAGE, &page).unwrap();
+        }
+        assert!(
+            std::fs::read_to_string(PAGE).unwrap() == page,
+            "docs/cli.md is outdated: run this test with UPDATE_DOCS=1"
+        );
+    }
+}

@@ -126,6 +126,8 @@ pub async fn streams(api: ApiArgs, command: StreamsCommand, config: Config) -> a
             streams::create(&mut client, &title, &visibility, record).await?
         }
         StreamsCommand::Show { stream } => streams::show(&mut client, &stream).await?,
+        StreamsCommand::Source(source) => streams::source(&mut client, source).await?,
+        StreamsCommand::Slate { stream, state } => streams::slate(&mut client, &stream, &state).await?,
         StreamsCommand::End { stream } => streams::end(&mut client, &stream).await?,
     };
     shown.print(api.json);

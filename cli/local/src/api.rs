@@ -97,6 +97,11 @@ impl Api {
         Self { bearer: Some(token.to_owned()), ..self.clone() }
     }
 
+    /// The access token, for a request whose body is not JSON.
+    pub fn bearer(&self) -> Option<&str> {
+        self.bearer.as_deref()
+    }
+
     /// Any call, its answer as JSON; `null` where there is no body.
     pub async fn value(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, ApiError> {
         let response = self.call(method, path, body).await?;

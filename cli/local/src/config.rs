@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
-pub(crate) const INHERITED: [&str; 29] = [
+pub(crate) const INHERITED: [&str; 31] = [
     "PATH",
     "LD_LIBRARY_PATH",
     "CUDA_VISIBLE_DEVICES",
@@ -39,6 +39,8 @@ pub(crate) const INHERITED: [&str; 29] = [
     "EDGE_TRANSCODE_ENCODER",
     "DEFAULT_LADDER",
     "DEFAULT_LATENCY",
+    "SOURCE_NETWORKS",
+    "SOURCES_FOR_USERS",
 ];
 
 /// What `keystone doctor` compares a cluster with (docs/config.md).

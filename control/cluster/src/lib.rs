@@ -8,6 +8,7 @@ pub mod nodes;
 pub mod problems;
 pub mod recovery;
 pub mod sessions;
+pub mod sources;
 
 /// Why a periodic job did not end well: a store is unavailable. It is tried again at its next turn.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;

@@ -119,6 +119,8 @@ mod tests {
             record: false,
             ladder: None,
             latency: None,
+            slate: false,
+            on_demand: false,
             description: None,
             metadata: None,
             allowed_sites: None,

@@ -243,6 +243,7 @@ impl Guard for Admin {
 #[derive(Debug)]
 pub struct Owner {
     pub by: Actor,
+    pub is_admin: bool,
     pub stream: StreamRow,
 }
 
@@ -252,7 +253,7 @@ impl Guard for Owner {
         let User { by, identity } = User::check(req).await?;
         let stream = stream_in_path(req).await?;
         match access(&stream.facts(), Some(identity.who())) {
-            Access::Full => Ok(Self { by, stream }),
+            Access::Full => Ok(Self { by, is_admin: identity.is_admin(), stream }),
             Access::See => Err(ApiError::Forbidden),
             Access::Nothing => Err(ApiError::StreamNotFound),
         }

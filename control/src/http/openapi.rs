@@ -55,6 +55,7 @@ pub struct ProblemBody {
         http::api_keys::list, http::api_keys::create, http::api_keys::revoke,
         http::recordings::list, http::recordings::start, http::recordings::stop, http::recordings::get, http::recordings::update,
         http::recordings::list_own, http::recordings::download, http::recordings::delete, http::recordings::storage, http::recordings::adopt_store,
+        http::sources::get, http::sources::put, http::sources::delete,
         http::outputs::list, http::outputs::create, http::outputs::update, http::outputs::delete,
         http::pictures::get, http::pictures::put, http::pictures::delete, http::pictures::put_own, http::pictures::delete_own,
         http::srt::set_passphrase, http::srt::remove_passphrase,

@@ -25,6 +25,10 @@ pub fn page_origin(req: &HttpRequest, config: &Config) -> String {
     format!("{scheme}://{}", &request_origin(req, config)[Position::BeforeHost..Position::AfterPort])
 }
 
+fn is_loopback(url: &Url) -> bool {
+    matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"))
+}
+
 fn text(url: &Url) -> String {
     url.as_str().trim_end_matches('/').to_owned()
 }
@@ -81,7 +85,12 @@ pub fn bases(req: &HttpRequest, config: &Config) -> Bases {
         rtmp: config.urls.rtmp.as_ref().map_or_else(|| format!("rtmp://{host}:{RTMP_PORT}"), text),
         srt: config.urls.srt.as_ref().map_or_else(|| format!("srt://{host}:{SRT_PORT}"), text),
         edge: text(edge),
-        page: page_origin(req, config),
+        // A request over loopback comes from an operator on the server, whose links are for others.
+        page: if is_loopback(&origin) && !is_loopback(edge) {
+            edge.origin().ascii_serialization()
+        } else {
+            page_origin(req, config)
+        },
     }
 }
 

@@ -139,7 +139,8 @@ impl HookPorts for Ports {
 
     async fn is_revoked(&self, credential: &Credential) -> StoreResult<bool> {
         match credential {
-            Credential::StreamKey { hash } => stream_keys::find(&self.pg, hash).await.map(|key| key.is_none()),
+            Credential::StreamKey { hash } => Ok(stream_keys::find(&self.pg, hash).await?.is_none()
+                && !crate::store::pg::sources::has_credential(&self.pg, hash).await?),
             Credential::Token { jti } => tokens::is_revoked(&self.pg, *jti).await,
             Credential::Open => Ok(false),
         }

@@ -46,6 +46,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V39__allowed_sites", include_str!("../../migrations/0039_allowed_sites.sql")),
     ("V40__latency", include_str!("../../migrations/0040_latency.sql")),
     ("V41__node_regions", include_str!("../../migrations/0041_node_regions.sql")),
+    ("V42__sources", include_str!("../../migrations/0042_sources.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -33,6 +33,7 @@ pub mod retention;
 pub mod samples;
 pub mod sealed;
 pub mod secrets;
+pub mod sources;
 pub mod srt_passphrases;
 pub mod stream_health;
 pub mod stream_keys;

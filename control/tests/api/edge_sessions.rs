@@ -34,6 +34,8 @@ pub(crate) async fn sign(scene: &Scene) {
     let info = EdgeInfo {
         region: None,
         region_port: None,
+        zone: None,
+        pulls_sources: true,
         drain_deadline_ms: None,
         segments_waiting: 0,
         id: EdgeId::parse("edge-1").unwrap(),

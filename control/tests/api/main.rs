@@ -54,6 +54,7 @@ mod secrets;
 mod sessions;
 mod sign_ins;
 mod site;
+mod sources;
 mod srt;
 mod stores_down;
 mod stream_health;

@@ -22,7 +22,7 @@ pub enum Codec {
 impl Codec {
     pub(crate) const UNKNOWN: Self = Self::Unsupported("an unknown codec");
     /// HLS carries it if the media node does, but WebRTC does not.
-    pub(crate) const HEVC: Self = Self::Unsupported("HEVC");
+    pub const HEVC: Self = Self::Unsupported("HEVC");
 
     /// The name shown to users.
     pub const fn name(self) -> &'static str {

@@ -20,5 +20,6 @@ pub use budget::make_room;
 pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Revision};
 pub use feed::{Message, VideoFrame};
 pub use input::Input;
+pub(crate) use job::encode;
 pub use job::{Container, Job, Output, VideoProfile, ladder};
 pub use progress::Progress;

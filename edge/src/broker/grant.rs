@@ -79,6 +79,14 @@ impl Permit {
         Ok(Self { broker, request, session, admitted, token, opened_ms, deadline })
     }
 
+    /// For a source, which control-api has given to this edge.
+    pub(super) fn for_source(broker: Arc<Broker>, request: SessionRequest) -> Self {
+        let credential = proto::internal::source_credential(&request.stream);
+        let admitted = Admitted { credential, taken: None, placement: None, bounds: Bounds::default() };
+        let (token, deadline) = (TokenUse { broker: broker.clone(), taken: None }, Instant::now() + OPEN_TIMEOUT);
+        Self { broker, request, session: new_session_id(), admitted, token, opened_ms: kit::clock::unix_ms(), deadline }
+    }
+
     /// Locates the stream for a viewer, or reserves it for a publisher, which can evict the current one.
     pub(super) async fn place(self) -> Result<Grant, ApiError> {
         let Self { broker, request, session, admitted, mut token, opened_ms, deadline } = self;

@@ -40,7 +40,13 @@ impl Client<'_> {
     /// `known` is a placement that admission has read along with the credential.
     pub(super) async fn place_viewer(&self, actor: &Stream, known: Option<Placement>) -> Placed {
         let (cluster, stream) = (&self.broker.cluster, &self.request.stream);
-        if let Some(placement) = actor.locate(known).await? {
+        let placement = match actor.locate(known).await {
+            Err(offline @ ApiError::StreamNotLive) => {
+                Some(self.broker.upstream.demands.start_source(&cluster.control, actor).await.ok_or(offline)?)
+            }
+            located => located?,
+        };
+        if let Some(placement) = placement {
             // The publisher's edge can stand in for the node, except for a WebRTC pull.
             let needs_node = (placement.protocol, self.request.protocol) == (Protocol::Webrtc, Protocol::Webrtc);
             match cluster.nodes.home_of(&placement) {

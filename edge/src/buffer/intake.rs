@@ -3,7 +3,7 @@
 use super::SharedBuffer;
 use crate::metrics::{DropReason, MediaMetrics};
 use media::{
-    Buffer,
+    Buffer, Frame,
     format::flv::{Dropped, Receiver, Tag},
 };
 use proto::SessionId;
@@ -14,17 +14,20 @@ use std::{
 
 #[derive(Debug)]
 pub(crate) struct Intake {
-    buffer: Arc<SharedBuffer>,
+    pub(super) buffer: Arc<SharedBuffer>,
     receiver: Receiver,
     /// The publisher when the current pull was opened, if that is from a node.
     publisher: Option<SessionId>,
     started: Instant,
+    /// When the source last sent a frame.
+    pub(super) received_at: Instant,
     metrics: MediaMetrics,
 }
 
 impl Intake {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: MediaMetrics) -> Self {
-        Self { buffer, receiver: Receiver::default(), publisher: None, started: Instant::now(), metrics }
+        let now = Instant::now();
+        Self { buffer, receiver: Receiver::default(), publisher: None, started: now, received_at: now, metrics }
     }
 
     /// The following tags come from a new pull. A media node keeps the publisher's timestamps; another edge does not.
@@ -54,7 +57,14 @@ impl Intake {
     }
 
     pub(crate) fn push_tag(&mut self, tag: Tag) {
+        if !tag.is_header() {
+            self.received_at = Instant::now();
+        }
         self.write(|receiver, now, buffer| receiver.push(now, tag, buffer));
+    }
+
+    pub(super) fn push_slate(&mut self, frame: Frame) {
+        self.write(|receiver, now, buffer| receiver.insert(now, frame, buffer));
     }
 
     fn write(&mut self, step: impl FnOnce(&mut Receiver, Duration, &mut Buffer)) {

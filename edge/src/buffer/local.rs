@@ -1,6 +1,6 @@
 //! The frames of this edge's own RTMP and SRT publishers of a stream. HLS and recordings are made from them, so a node's failure costs those nothing.
 
-use super::{EVICT_INTERVAL, Intake, Publish, SharedBuffer};
+use super::{EVICT_INTERVAL, Intake, Publish, SharedBuffer, Slates};
 use crate::{
     metrics::MediaMetrics,
     stream::{Child, LINGER, Stream},
@@ -8,7 +8,7 @@ use crate::{
 use media::{Budget, format::flv::Tag};
 use parking_lot::Mutex;
 use proto::SessionId;
-use std::{sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::time::interval;
 use tokio_util::sync::CancellationToken;
 
@@ -20,21 +20,23 @@ pub(crate) struct LocalSource {
 }
 
 impl Child for LocalSource {
-    type Context = (Budget, MediaMetrics);
+    type Context = (Budget, MediaMetrics, Arc<Slates>);
     const LINGER: Duration = LINGER;
 
-    fn new((budget, metrics): &Self::Context, _: &Stream) -> Self {
+    fn new((budget, metrics, _): &Self::Context, _: &Stream) -> Self {
         Self::empty(budget, metrics.clone())
     }
 
-    async fn run(&self, _: Self::Context, stream: Stream, stop: CancellationToken) {
+    async fn run(&self, (.., slates): Self::Context, stream: Stream, stop: CancellationToken) {
         let (mut state, mut ticks) = (stream.state(), interval(EVICT_INTERVAL));
+        let mut slate = pin!(slates.cover_outages(&stream, &self.intake));
         loop {
             let live = state.borrow_and_update().live().map(|at| Publish::from(&**at));
             live.into_iter().for_each(|publish| self.confirm(publish));
             tokio::select! {
                 _ = state.changed() => {}
                 _ = ticks.tick() => self.buffer.evict(),
+                () = &mut slate => {}
                 () = stop.cancelled() => return,
             }
         }

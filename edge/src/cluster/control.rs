@@ -50,7 +50,7 @@ const SESSIONS_MAX: Duration = Duration::from_secs(5);
 /// Assigning recordings takes several statements.
 const RECORDINGS_TIMEOUT: Duration = Duration::from_secs(2);
 /// Largest answer that is read, in bytes.
-const ANSWER_BYTES_MAX: usize = 256 * 1024;
+const ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Most control-apis that are tried for one call.
 const TRIED_MAX: usize = 4;
 
@@ -213,6 +213,23 @@ impl Control {
     pub async fn recording_inventory(&self, after: Option<RecordingId>) -> Result<Vec<InventoryEntry>, ControlError> {
         let request = InventoryRequest { after };
         self.post("/internal/v1/recordings:list", &request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
+    }
+
+    pub(crate) async fn sources(
+        &self,
+        request: &proto::internal::SourcesRequest,
+    ) -> Result<Vec<proto::internal::SourceWork>, ControlError> {
+        self.post("/internal/v1/sources", request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
+    }
+
+    /// Whether the stream has an on-demand source, which is now wanted.
+    pub(crate) async fn demand(&self, stream: &StreamId) -> Result<bool, ControlError> {
+        found(self.post("/internal/v1/sources:demand", stream, LOOKUP_MAX).await).map(Option::unwrap_or_default)
+    }
+
+    /// `None` unless the stream has a slate and waits for its encoder.
+    pub(crate) async fn slate(&self, stream: &StreamId) -> Result<Option<proto::internal::Cover>, ControlError> {
+        found(self.post("/internal/v1/slate", stream, RECORDINGS_TIMEOUT).await).map(Option::flatten)
     }
 
     /// Tells how outputs do, and asks where to send streams.

@@ -119,7 +119,13 @@ impl Hls {
     /// The channel of a stream that is live or in its reconnect window.
     async fn live_channel(&self, stream: &StreamId) -> Result<Held<Channel>, ApiError> {
         if self.cluster.replica.placements(|all| all.awaiting_publisher(stream, kit::clock::unix_ms()).is_none()) {
-            self.placement(stream).await?;
+            match self.placement(stream).await {
+                Err(offline @ ApiError::StreamNotLive) => {
+                    let (actor, demands) = (self.channels.streams.get(stream)?, &self.channels.upstream.demands);
+                    demands.start_source(&self.cluster.control, &actor).await.ok_or(offline)?;
+                }
+                placed => drop(placed?),
+            }
         }
         self.channels.open(stream)
     }

@@ -9,11 +9,7 @@ use bytes::Bytes;
 use media::hls::{Container, Layout, Window};
 use proto::StreamId;
 use std::{io, sync::Arc, time::Duration};
-use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    process::Child,
-    sync::Semaphore,
-};
+use tokio::sync::Semaphore;
 
 /// How long a picture is shown, and a stream without one is not tried again.
 pub(crate) const KEPT_FOR: Duration = Duration::from_secs(10);
@@ -54,15 +50,15 @@ impl Thumbnails {
         let busy = |_| io::Error::other("too many are being cut");
         let _room =
             tokio::time::timeout(TURN_WITHIN, self.room.acquire()).await.map_err(busy)?.map_err(io::Error::other)?;
-        let mut child = spawn(&self.ffmpeg, container)?;
+        let (mut command, input) = (command(&self.ffmpeg, container)?, &input[..input.len().min(INPUT_MAX)]);
         // Dropped before its end it is killed.
         let slow = |_| io::Error::other("ffmpeg took too long and was killed");
-        let body = tokio::time::timeout(CUT_WITHIN, feed(&mut child, input)).await.map_err(slow)??;
+        let body = tokio::time::timeout(CUT_WITHIN, command.output(input, OUTPUT_MAX)).await.map_err(slow)??;
         Ok(Jpeg { etag: etag(&body), body })
     }
 }
 
-fn spawn(ffmpeg: &Ffmpeg, container: Container) -> io::Result<Child> {
+fn command(ffmpeg: &Ffmpeg, container: Container) -> io::Result<crate::ffmpeg::Command> {
     let demuxer = match container {
         Container::Ts => "mpegts",
         Container::Fmp4 => "mp4",
@@ -77,25 +73,8 @@ fn spawn(ffmpeg: &Ffmpeg, container: Container) -> io::Result<Child> {
         "-vf",
         "scale='round(min(640,iw*sar)/2)*2':'round(ow/dar/2)*2',setsar=1",
     ]);
-    command.args(["-c:v", "mjpeg", "-q:v", "5", "-f", "image2pipe", "pipe:1"]).spawn()
-}
-
-async fn feed(child: &mut Child, input: &[u8]) -> io::Result<Bytes> {
-    let no_frame = || io::Error::other(format!("ffmpeg found no frame, or made more than {OUTPUT_MAX} bytes of it"));
-    let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
-    let (Some(mut stdin), Some(stdout)) = (stdin, stdout) else { return Err(no_frame()) };
-    let write = async move {
-        // ffmpeg closes its input once it has a frame.
-        stdin.write_all(&input[..input.len().min(INPUT_MAX)]).await.ok();
-    };
-    let read = async {
-        let mut out = Vec::new();
-        stdout.take(OUTPUT_MAX + 1).read_to_end(&mut out).await.map(|_| out)
-    };
-    let (out, ()) = tokio::join!(read, write);
-    let (out, status) = (out?, child.wait().await?);
-    let whole = status.success() && u64::try_from(out.len()).is_ok_and(|size| (1..=OUTPUT_MAX).contains(&size));
-    if whole { Ok(out.into()) } else { Err(no_frame()) }
+    command.args(["-c:v", "mjpeg", "-q:v", "5", "-f", "image2pipe", "pipe:1"]);
+    Ok(command)
 }
 
 impl Hls {

@@ -29,7 +29,7 @@ kit::metrics! {
             "Times that a publisher's media stopped for more than a second and then resumed."),
         utilization: GaugeVec("keystone_edge_utilization_ratio", ["resource"],
             "CPU and bandwidth as shares of their limits. Near 1, new viewers are turned away; 0 without a limit."),
-        tasks: IntGauge("keystone_edge_tasks", "Tasks on the main runtime, such as those of recordings, restreams and HLS."),
+        tasks: IntGauge("keystone_edge_tasks", "Tasks on the main runtime, such as those of recordings and restreams."),
         buffer_bytes: IntGauge("keystone_edge_buffer_bytes", "Memory in the media buffers of all streams."),
         buffer_limit: IntGauge("keystone_edge_buffer_limit_bytes",
             "The memory budget of the media buffers. When it is reached, the largest buffers lose their oldest frames."),

@@ -1,8 +1,13 @@
 //! Publishing to another platform's server by RTMP, with TLS or without.
 
-use super::{END_WITHIN, OutputError, Shared, addresses};
-use crate::rtmp::{COMMANDS_READ_LEN, Event, Peer, noise};
-use kit::net::Networks;
+use super::{END_WITHIN, OutputError, Shared};
+use crate::{
+    outbound::{Outbound, Socket},
+    rtmp::{
+        Event, Peer,
+        client::{self, Refusal, shown},
+    },
+};
 use media::format::flv::Tag;
 use proto::{
     internal::OutputWork,
@@ -12,48 +17,30 @@ use proto::{
         message::{
             Command, kind, {self},
         },
-        session::{CHUNK_SIZE, Client, ClientProgress, Connect, Plan},
+        session::{CHUNK_SIZE, Client, Connect, Plan},
     },
 };
 use std::{
     borrow::Cow,
-    io,
     pin::pin,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::atomic::{AtomicU64, Ordering},
     time::Duration,
 };
-use tokio::{
-    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
-    net::TcpStream,
-    sync::watch,
-};
-use tokio_rustls::{
-    TlsConnector,
-    rustls::{ClientConfig, pki_types::ServerName},
-};
+use tokio::sync::watch;
 use url::Url;
 
 const RTMP_PORT: u16 = 1935;
 const RTMPS_PORT: u16 = 443;
 /// What platforms know encoders by.
 const ENCODER: &str = "FMLE/3.0 (compatible; Keystone)";
-/// How long one address may take to accept, and the server to take the stream.
-const CONNECT_WITHIN: Duration = Duration::from_secs(5);
+/// How long the server may take to accept the stream.
 const ACCEPT_WITHIN: Duration = Duration::from_secs(10);
 /// Chunk streams of video, and of audio and metadata.
 const VIDEO_CSID: u32 = 6;
 const AUDIO_CSID: u32 = 4;
-/// Characters of a server's status code that are shown.
-const CODE_LEN_MAX: usize = 80;
 
 /// A connection on which the server has accepted the stream, and the message stream it assigned.
 type Accepted = (Peer<Box<dyn Socket>>, u32);
-
-trait Socket: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> Socket for S {}
 
 /// A server, and the application on it.
 #[derive(Debug, PartialEq, Eq)]
@@ -80,20 +67,6 @@ impl Target {
         let app = format!("{}{query}", url.path().trim_matches('/'));
         Some(Self { host, port, tls, app, tc_url: text.trim_end_matches('/').to_owned() })
     }
-
-    /// Connects, but to no private network that is not `allowed`.
-    async fn connect(&self, allowed: &Networks) -> Result<TcpStream, OutputError> {
-        let host = || self.host.clone();
-        let mut last = OutputError::Name { host: host() };
-        for at in addresses(&self.host, self.port, allowed).await? {
-            let connecting = tokio::time::timeout(CONNECT_WITHIN, TcpStream::connect(at)).await;
-            match connecting.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
-                Ok(socket) => return Ok(socket),
-                Err(cause) => last = OutputError::Connect { host: host(), cause },
-            }
-        }
-        Err(last)
-    }
 }
 
 /// Sends a stream until its output changes; false when there is none any more.
@@ -103,7 +76,7 @@ pub(super) async fn send(
     work: &mut watch::Receiver<OutputWork>,
 ) -> Result<bool, OutputError> {
     let (mut peer, stream) = tokio::select! {
-        opened = open(&item.url, &item.stream_key, &shared.config.output_networks, &shared.tls) => opened?,
+        opened = open(&item.url, &item.stream_key, &shared.outbound) => opened?,
         changed = work.changed() => return Ok(changed.is_ok()),
     };
     tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
@@ -166,65 +139,26 @@ fn check_status(message: &Message, key: &str) -> Result<(), OutputError> {
     }
 }
 
-/// A server's status code as it is logged and shown: bounded, printable, and without the stream key.
-fn shown(code: &str, key: &str) -> String {
-    let code = if key.is_empty() { code.to_owned() } else { code.replace(key, "***") };
-    code.chars().filter(|c| !c.is_control()).take(CODE_LEN_MAX).collect()
-}
-
 /// Has a server take a stream under this key.
-async fn open(url: &str, key: &str, allowed: &Networks, tls: &Arc<ClientConfig>) -> Result<Accepted, OutputError> {
-    let target = Target::parse(url).ok_or(OutputError::Address)?;
-    let socket = target.connect(allowed).await?;
-    let work = async {
-        let socket: Box<dyn Socket> = if target.tls {
-            let name = ServerName::try_from(target.host.clone()).map_err(|_| OutputError::Address)?;
-            let connected = TlsConnector::from(tls.clone()).connect(name, socket).await;
-            Box::new(connected.map_err(|cause| OutputError::Connect { host: target.host.clone(), cause })?)
-        } else {
-            Box::new(socket)
-        };
-        let connect =
-            Connect { flash_ver: ENCODER.to_owned(), app: target.app, tc_url: target.tc_url, ..Connect::default() };
-        publish(socket, Plan { role: Role::Publish, name: key.to_owned(), connect }).await
-    };
-    tokio::time::timeout(ACCEPT_WITHIN, work).await.map_err(|_| OutputError::Late)?
-}
-
-async fn publish(mut socket: Box<dyn Socket>, plan: Plan) -> Result<Accepted, OutputError> {
-    let (mut out, mut read) = (Vec::new(), Vec::new());
-    let key = plan.name.clone();
-    let mut client = Client::new(plan, &noise(), &mut out);
-    loop {
-        socket.write_all(&out).await.map_err(|_| OutputError::Closed)?;
-        socket.flush().await.map_err(|_| OutputError::Closed)?;
-        out.clear();
-        if !matches!(socket.read_buf(&mut read).await, Ok(count) if count > 0) {
-            return Err(OutputError::Closed);
-        }
-        let (used, progress) = client.receive(&read, &mut out).map_err(|error| {
-            tracing::info!(%error, "another platform's RTMP cannot be followed: {error}");
-            OutputError::Protocol
-        })?;
-        read.drain(..used);
-        match progress {
-            ClientProgress::More => {}
-            ClientProgress::Refused { code, .. } => return Err(OutputError::Refused { code: shown(&code, &key) }),
-            ClientProgress::Accepted(_) => {
-                let stream = client.stream();
-                let state = client.lend().map_err(|_| OutputError::Protocol)?;
-                let mut peer = Peer::new(socket, state, read, COMMANDS_READ_LEN);
-                message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, &mut out);
-                peer.add(|all| all.append(&mut out));
-                return Ok((peer, stream));
-            }
-        }
+async fn open(url: &str, key: &str, outbound: &Outbound) -> Result<Accepted, OutputError> {
+    let Target { host, port, tls, app, tc_url } = Target::parse(url).ok_or(OutputError::Address)?;
+    let socket = outbound.connect(&host, port, tls).await?;
+    let connect = Connect { flash_ver: ENCODER.to_owned(), app, tc_url, ..Connect::default() };
+    let opening = client::open(socket, Plan { role: Role::Publish, name: key.to_owned(), connect });
+    match tokio::time::timeout(ACCEPT_WITHIN, opening).await.map_err(|_| OutputError::Late)? {
+        Ok(client::Opened { peer, stream, .. }) => Ok((peer, stream)),
+        Err(Refusal::Closed) => Err(OutputError::Closed),
+        Err(Refusal::Protocol) => Err(OutputError::Protocol),
+        Err(Refusal::Status(code)) => Err(OutputError::Refused { code }),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::sync::Arc;
+    use tokio::io::AsyncReadExt as _;
+    use tokio_rustls::rustls::ClientConfig;
 
     #[test]
     fn servers_are_read_as_platforms_write_them() {
@@ -254,7 +188,12 @@ mod tests {
             let (socket, _) = listener.accept().await.unwrap();
             tokio_rustls::TlsAcceptor::from(server).accept(socket).await.ok()?.read_u8().await.ok()
         });
-        let opened = open(&url, "secret", &"127.0.0.0/8".parse().unwrap(), &Arc::new(client)).await;
+        let opened = open(
+            &url,
+            "secret",
+            &Outbound { allowed: "127.0.0.0/8".parse().unwrap(), setting: "", tls: Arc::new(client) },
+        )
+        .await;
         (served.await.unwrap(), opened.err().expect("the server hangs up"))
     }
 
@@ -264,6 +203,9 @@ mod tests {
         let (first, error) = first_byte(kit::tls::client_config(Some(authority.as_ref())).unwrap()).await;
         assert!(first == Some(3) && matches!(error, OutputError::Closed), "{first:?}, {error}");
         let (first, error) = first_byte(kit::tls::client_config(None).unwrap()).await;
-        assert!(first.is_none() && matches!(error, OutputError::Connect { .. }), "{first:?}, {error}");
+        assert!(
+            first.is_none() && matches!(error, OutputError::Outbound(crate::outbound::Error::Connect { .. })),
+            "{first:?}, {error}"
+        );
     }
 }

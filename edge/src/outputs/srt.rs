@@ -1,6 +1,6 @@
 //! Restreams by SRT, as a caller.
 
-use super::{END_WITHIN, OutputError, Shared, addresses};
+use super::{END_WITHIN, OutputError, Shared};
 use crate::srt::{Sender, Socket};
 use proto::internal::OutputWork;
 use std::{
@@ -46,7 +46,7 @@ pub(super) async fn send(
 async fn connect(shared: &Shared, item: &OutputWork) -> Result<Socket, OutputError> {
     let url = Url::parse(&item.url).map_err(|_| OutputError::Address)?;
     let (Some(host), Some(port)) = (url.host_str(), url.port()) else { return Err(OutputError::Address) };
-    let found = addresses(host.trim_matches(['[', ']']), port, &shared.config.output_networks).await?;
+    let found = shared.outbound.addresses(host, port).await?;
     let at = *found.first().ok_or(OutputError::Address)?;
     let latency = item.latency_ms.map(|millis| Duration::from_millis(millis.into()));
     let socket =

@@ -7,7 +7,7 @@ kit::metrics! {
         free_bytes: IntGauge("keystone_edge_recording_free_bytes",
             "Free space on the disk of the spool or of a folder store, whichever has less."),
         lost: IntCounter("keystone_edge_recording_segments_lost_total",
-            "Segments that vanished from a media node or the spool before this edge could save them."),
+            "Segments that vanished from the HLS window or the spool before this edge could save them."),
         downloads: IntCounterVec("keystone_edge_recording_downloads_total", ["outcome"],
             "MP4 downloads, by outcome: `complete`, `aborted` by the client, or `failed`."),
     }

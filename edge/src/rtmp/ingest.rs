@@ -17,6 +17,7 @@ use media::{
         aac::{ChannelGuard, Core, Verdict},
     },
     format::flv::{Content, GapFiller, Packet, Tag},
+    format::mpegts::Demuxed,
     format::normalize::{Normalized, Normalizer},
     transcode::Encoded,
 };
@@ -135,10 +136,13 @@ impl Ingest {
     }
 
     pub(crate) fn message(&mut self, message: Message) -> Result<(), ChunkError> {
-        let Message { header, payload } = message;
-        self.session.traffic.received(header.len.into());
-        let whole = Tag::new(header.kind, header.timestamp, payload);
-        if header.kind != kind::AGGREGATE {
+        self.raw(Tag::new(message.header.kind, message.header.timestamp, message.payload))
+    }
+
+    /// Takes a tag as an encoder has sent it.
+    pub(crate) fn raw(&mut self, whole: Tag) -> Result<(), ChunkError> {
+        self.session.traffic.received(whole.body.len() as u64);
+        if whole.tag_type != kind::AGGREGATE {
             return self.normalize(whole);
         }
         // The first part has the timestamp of the aggregate message (RTMP specification, 7.1.6).
@@ -165,7 +169,18 @@ impl Ingest {
         Ok(())
     }
 
-    pub(crate) fn unusable(&self, tag: &Tag) {
+    /// Takes what a transport stream has.
+    pub(crate) fn demuxed(&mut self, item: Demuxed) -> Result<(), ChunkError> {
+        match item {
+            Demuxed::Tag(tag) => return self.tag(tag),
+            Demuxed::Unsupported(frame) => self.unsupported(frame),
+            Demuxed::Unusable(tag) => self.unusable(&tag),
+            Demuxed::Loss => self.fault(Fault::PacketLoss),
+        }
+        Ok(())
+    }
+
+    fn unusable(&self, tag: &Tag) {
         self.session.activity.media_received();
         self.metrics.dropped(DropReason::Malformed, 1);
         if let Some(packet) = tag.packet() {
@@ -174,7 +189,7 @@ impl Ingest {
     }
 
     /// Takes a frame that has no FLV form.
-    pub(crate) fn unsupported(&mut self, mut frame: Encoded) {
+    fn unsupported(&mut self, mut frame: Encoded) {
         let Encoded { track, codec, dts, pts, .. } = frame;
         self.session.activity.media_received();
         self.session.probe.with(|inspector, now| inspector.unsupported(now, track, codec, dts, frame.data.len()));
@@ -221,7 +236,7 @@ impl Ingest {
     }
 
     /// Takes a normalized tag.
-    pub(crate) fn tag(&mut self, tag: Tag) -> Result<(), ChunkError> {
+    fn tag(&mut self, tag: Tag) -> Result<(), ChunkError> {
         let accepted = match tag.tag_type {
             kind::AUDIO | kind::VIDEO => {
                 if let Some(packet) = tag.packet() {

@@ -104,18 +104,10 @@ impl SrtEncoder {
 
     fn accept(&mut self, demuxed: Vec<Demuxed>) -> Result<(), Ended> {
         let ingest = &mut self.ingest;
-        for item in demuxed {
-            match item {
-                Demuxed::Tag(tag) => ingest.tag(tag).map_err(|error| {
-                    tracing::info!(session.id = %ingest.session.id(), %error, "an SRT stream cannot be forwarded: {error}");
-                    Ended::Protocol
-                })?,
-                Demuxed::Unsupported(frame) => ingest.unsupported(frame),
-                Demuxed::Unusable(tag) => ingest.unusable(&tag),
-                Demuxed::Loss => ingest.fault(Fault::PacketLoss),
-            }
-        }
-        Ok(())
+        demuxed.into_iter().try_for_each(|item| ingest.demuxed(item)).map_err(|error| {
+            tracing::info!(session.id = %ingest.session.id(), %error, "an SRT stream cannot be forwarded: {error}");
+            Ended::Protocol
+        })
     }
 
     fn check_disconnect(&mut self) -> Result<(), Ended> {

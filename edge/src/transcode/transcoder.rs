@@ -95,8 +95,8 @@ impl Run {
 #[derive(Debug)]
 pub(crate) struct Transcoder {
     pub(crate) cluster: Arc<Cluster>,
-    pub(super) ffmpeg: Ffmpeg,
-    pub(super) encoder: String,
+    pub(crate) ffmpeg: Ffmpeg,
+    pub(crate) encoder: String,
     pub(super) streams: Arc<Streams>,
     pub(super) policy_due: Notify,
     /// Why this edge runs no jobs at all.

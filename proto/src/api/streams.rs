@@ -42,6 +42,9 @@ pub struct CreateStream {
     /// The latency of HLS. Absent or null for the installation's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency: Option<Latency>,
+    /// Viewers and restreams get its cover and silence during the reconnect window.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub slate: bool,
 }
 
 /// `PATCH /v1/streams/{id}`: what is absent stays.
@@ -79,6 +82,9 @@ pub struct UpdateStream {
     #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Latency>)]
     pub latency: Option<Option<Latency>>,
+    /// Whether viewers and restreams get its cover and silence during the reconnect window.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slate: Option<bool>,
 }
 
 /// A stream.
@@ -129,6 +135,12 @@ pub struct Stream {
     /// Its own HLS latency. Absent if it uses `default_latency` of `GET /v1/site`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency: Option<Latency>,
+    /// Viewers and restreams get its cover and silence during the reconnect window.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub slate: bool,
+    /// It has a source that starts when a viewer asks to play it, so it can be played while it is not live.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub on_demand: bool,
     /// Present while somebody publishes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Live>,

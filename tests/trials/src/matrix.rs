@@ -26,6 +26,7 @@ mod publish;
 mod round;
 mod screen;
 pub(crate) mod signal;
+mod sources;
 mod viewers;
 
 pub use browser::Browser;
@@ -67,8 +68,9 @@ const START_INTERVAL: Duration = Duration::from_secs(3);
 const STRIDE: usize = 13;
 
 /// Runs the command. The exit code is 1 if a cell failed.
-pub async fn command(args: cli::Matrix, config: Config) -> anyhow::Result<ExitCode> {
+pub async fn command(args: cli::Matrix, mut config: Config) -> anyhow::Result<ExitCode> {
     local::tools::media(&config, Media::Srs)?;
+    config.passed_on.push(("SOURCE_NETWORKS".into(), "127.0.0.1/32".into()));
     trial::command("matrix", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
         say::out(&format!("{}\n{}\n{}", outcome.remarks(), outcome.summary(), outcome.counts()));

@@ -74,6 +74,15 @@ pub struct Place {
     pub cancel: CancellationToken,
 }
 
+const MEDIAMTX_VERSION: &str = "1.17.1";
+
+/// The program that `deploy/setup.sh mediamtx` installs in the repository `root`.
+pub fn mediamtx(root: &Path) -> anyhow::Result<PathBuf> {
+    let program = root.join(format!(".keystone/mediamtx-{MEDIAMTX_VERSION}/bin/mediamtx"));
+    anyhow::ensure!(program.exists(), "MediaMTX is missing: run `deploy/setup.sh mediamtx`");
+    Ok(program)
+}
+
 impl Place {
     /// With the data in `dir`, and further environment variables for the services.
     pub fn new(dir: &Scratch, settings: &[(&str, &str)]) -> anyhow::Result<Self> {

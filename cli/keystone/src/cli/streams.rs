@@ -1,7 +1,7 @@
 //! `keystone streams`.
 
 use super::ids;
-use clap::Subcommand;
+use clap::{ArgGroup, Args, Subcommand};
 
 /// What can be done with streams.
 #[derive(Debug, Subcommand)]
@@ -29,6 +29,17 @@ pub enum StreamsCommand {
         #[arg(value_parser = ids::stream)]
         stream: String,
     },
+    /// Show, set or remove what an edge pulls and publishes as a stream: a camera, another server, or recordings.
+    Source(SourceArgs),
+    /// Show the stream's cover to viewers and restreams while its encoder is away.
+    Slate {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// `on` or `off`.
+        #[arg(value_parser = ["on", "off"])]
+        state: String,
+    },
     /// End a stream's broadcast and disconnect its encoders. The stream and its keys stay.
     End {
         /// The stream's id or watch URL.
@@ -36,3 +47,37 @@ pub enum StreamsCommand {
         stream: String,
     },
 }
+
+/// `keystone streams source`.
+#[derive(Args)]
+#[command(group = ArgGroup::new("input").args(["url", "recordings"]))]
+pub struct SourceArgs {
+    /// The stream's id or watch URL.
+    #[arg(value_parser = ids::stream)]
+    pub stream: String,
+    /// An RTSP, SRT, RTMP(S) or HLS address. `-` reads it from standard input, which keeps its password out of the shell's history.
+    pub url: Option<String>,
+    /// Play these recordings instead, in this order.
+    #[arg(long, value_name = "IDS", value_delimiter = ',')]
+    pub recordings: Vec<String>,
+    /// When the first recording starts, in RFC 3339. Default: now.
+    #[arg(long, value_name = "TIME", requires = "recordings")]
+    pub start_at: Option<String>,
+    /// Start again after the last recording.
+    #[arg(long = "loop", requires = "recordings")]
+    pub repeats: bool,
+    /// Pull only while somebody watches.
+    #[arg(long, requires = "input")]
+    pub on_demand: bool,
+    /// Stand by for the stream's encoder.
+    #[arg(long, requires = "input")]
+    pub backup: bool,
+    /// Pull only from edges with this zone.
+    #[arg(long, requires = "input")]
+    pub zone: Option<String>,
+    /// Remove the source, and end its broadcast.
+    #[arg(long, conflicts_with = "input")]
+    pub remove: bool,
+}
+
+proto::debug_fields!(SourceArgs { stream, recordings });

@@ -1,4 +1,4 @@
-//! The settings that the services have: from `--env-file`, else from the folder of `keystone up`, over the environment.
+//! The settings that the services have: `--env-file` over those in the folder of `keystone up`, or else over the environment.
 
 use crate::cli::Doctor;
 use kit::env::read_secret_files;
@@ -8,11 +8,13 @@ use std::{collections::BTreeMap, path::Path};
 /// Settings by name. `folder` is the data directory, if the cluster may be one of `keystone up`.
 pub(super) fn read(args: &Doctor, config: &Config, folder: Option<&Path>) -> anyhow::Result<BTreeMap<String, String>> {
     let mut settings = config.services.clone();
+    // The shell's environment does not apply to a cluster that has its own settings.
+    let is_meant = args.env_file.is_none() || args.api.data.is_some();
+    if let Some(own) = folder.filter(|_| is_meant).and_then(|folder| variables(&folder.join(DOCTOR_FILE)).ok()) {
+        settings = own;
+    }
     if let Some(file) = &args.env_file {
         settings.extend(variables(file)?);
-    } else if let Some(own) = folder.and_then(|folder| variables(&folder.join(DOCTOR_FILE)).ok()) {
-        // The shell's environment does not apply to a cluster that has its own settings.
-        settings = own;
     }
     let mistakes = read_secret_files(&mut settings);
     anyhow::ensure!(mistakes.is_empty(), "{}", mistakes.join("\n"));

@@ -89,31 +89,47 @@ pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
 
 pub(crate) async fn show(client: &mut ApiClient, node: &str) -> Result<Shown, ClientError> {
     let answer = client.get(&format!("/v1/nodes/{node}")).await?;
-    Ok(Shown::lines(details(&answer), answer))
+    Ok(Shown::lines(details(&answer, kit::clock::unix_ms()), answer))
 }
 
-/// Every field of a node on its own line, `a.b` for what is nested.
-fn details(node: &Value) -> Vec<String> {
-    let mut fields = Vec::new();
-    flatten("", node, &mut fields);
-    let width = fields.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
-    fields.into_iter().map(|(name, value)| format!("{name:width$}  {value}")).collect()
+/// What an operator asks about a node. `--json` has every field.
+fn details(node: &Value, now_ms: u64) -> Vec<String> {
+    let of = |pointer| node.pointer(pointer).filter(|value| !value.is_null()).map(|value| text(value, &[""]));
+    let list = |name| node[name].as_array().into_iter().flatten();
+    let left = Left::of(node);
+    let facts = [
+        ("node", of("/id")),
+        ("state", Some(state(node))),
+        ("last seen", of("/info/seen_at_ms").map(|_| age(node, &["/info/seen_at_ms"], now_ms))),
+        ("version", of("/info/version")),
+        (
+            "load",
+            Some(format!(
+                "{}, {}",
+                count(left.streams, "stream"),
+                count(number(node, &["/viewers"]).unwrap_or(0), "viewer")
+            )),
+        ),
+        ("drain", of("/drain").map(|_| left.line(now_ms))),
+        ("weight", of("/weight")),
+        ("zone", of("/zone")),
+        ("region", of("/region")),
+        ("api", Some(api_address(node))),
+        ("rtmp", of("/at/rtmp").or_else(|| of("/info/endpoints/rtmp"))),
+        ("srt", of("/at/srt").or_else(|| of("/info/endpoints/srt"))),
+    ];
+    let checks = list("checks").map(|check| {
+        let result =
+            if check["ok"] == true { "passed".to_owned() } else { format!("FAILED: {}", text(check, &["/why"])) };
+        ("check", Some(format!("{} {result}", text(check, &["/check"]))))
+    });
+    let warnings = list("warnings").map(|warning| ("warning", Some(text(warning, &[""]))));
+    let rows = facts.into_iter().chain(checks).chain(warnings);
+    rows.filter_map(|(label, value)| Some(format!("{label:<9}  {}", value?))).collect()
 }
 
-fn flatten(name: &str, value: &Value, fields: &mut Vec<(String, String)>) {
-    match value {
-        Value::Object(map) => {
-            let under = |key: &str| if name.is_empty() { key.to_owned() } else { format!("{name}.{key}") };
-            map.iter().for_each(|(key, value)| flatten(&under(key), value, fields));
-        }
-        Value::Null => {}
-        Value::Array(items) if items.iter().all(Value::is_object) => {
-            items.iter().enumerate().for_each(|(at, item)| flatten(&format!("{name}.{at}"), item, fields));
-        }
-        Value::Array(_) | Value::Bool(_) | Value::Number(_) | Value::String(_) => {
-            fields.push((name.to_owned(), text(value, &[""])));
-        }
-    }
+fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
 pub(crate) async fn add(client: &mut ApiClient, add: &AddNode) -> Result<Shown, ClientError> {
@@ -257,7 +273,12 @@ impl Left {
         let by = if by.is_empty() { String::new() } else { format!(" ({by})") };
         let until =
             self.deadline_ms.map(|at| format!("; the rest is disconnected in {}", span(at.saturating_sub(now_ms))));
-        format!("{} streams, {} sessions left{by}{}", self.streams, self.sessions, until.unwrap_or_default())
+        format!(
+            "{}, {} left{by}{}",
+            count(self.streams, "stream"),
+            count(self.sessions, "session"),
+            until.unwrap_or_default()
+        )
     }
 }
 
@@ -297,7 +318,16 @@ mod tests {
             json!({"checks": [{"check": "api", "ok": true}, {"check": "rtmp", "ok": false, "why": "refused"}]});
         assert_eq!(failed_checks(&checks), "rtmp: refused");
         assert_eq!(state(&json!({"state": "up", "draining": true})), "up, draining");
-        let lines = details(&json!({"id": "n", "info": {"cpu": 0.5}, "warnings": []}));
-        assert_eq!(lines, ["id        n", "info.cpu  0.5"]);
+        let node = json!({"id": "n", "state": "up", "streams": 1, "at": {"api": "n:1985"}, "checks": checks["checks"]});
+        let expected = [
+            "node n",
+            "state up",
+            "load 1 stream, 0 viewers",
+            "api n:1985",
+            "check api passed",
+            "check rtmp FAILED: refused",
+        ];
+        let words = |line: String| line.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert_eq!(details(&node, 0).into_iter().map(words).collect::<Vec<_>>(), expected);
     }
 }

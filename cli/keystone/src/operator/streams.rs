@@ -6,6 +6,7 @@ use super::{
     shown::Shown,
     table::Table,
 };
+use crate::cli::SourceArgs;
 use serde_json::{Value, json};
 
 /// Streams read at most.
@@ -64,6 +65,38 @@ pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<Shown, Clie
     let playback = client.get(&format!("/v1/streams/{id}/playback")).await?;
     let report = json!({ "stream": stream, "ingest": ingest, "playback": playback });
     Ok(Shown::lines(details(&report), report))
+}
+
+pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::Result<Shown> {
+    let SourceArgs { stream, url, recordings, start_at, repeats, on_demand, backup, zone, remove } = args;
+    let path = format!("/v1/streams/{stream}/source");
+    if remove {
+        client.delete(&path).await?;
+        return Ok(Shown::line(format!("{stream} has no source."), json!({})));
+    }
+    let url = if url.as_deref() == Some("-") { Some(std::io::read_to_string(std::io::stdin())?) } else { url };
+    if url.is_none() && recordings.is_empty() {
+        let source = client.get(&path).await?;
+        return Ok(Shown::lines(source_details(&source), source));
+    }
+    let body = json!({
+        "url": url, "recordings": Some(recordings).filter(|ids| !ids.is_empty()), "start_at": start_at, "loop": repeats, "zone": zone,
+        "mode": if on_demand { "on_demand" } else { "always" }, "role": if backup { "backup" } else { "primary" },
+    });
+    let source = client.put(&path, &body).await?;
+    let note = format!("The source is set. To see its state: keystone streams source {stream}");
+    Ok(Shown::lines(source_details(&source), source).noting(note))
+}
+
+fn source_details(source: &Value) -> Vec<String> {
+    let fields = ["server", "recordings", "start_at", "mode", "role", "zone", "edge", "state", "error"];
+    let present = fields.into_iter().filter(|field| !source[field].is_null());
+    present.map(|field| format!("{field:<10}  {}", text(&source[field], &[""]))).collect()
+}
+
+pub(crate) async fn slate(client: &mut ApiClient, id: &str, state: &str) -> Result<Shown, ClientError> {
+    let stream = client.patch(&format!("/v1/streams/{id}"), &json!({ "slate": state == "on" })).await?;
+    Ok(Shown::line(format!("The slate of {id} is {state}."), stream))
 }
 
 pub(crate) async fn end(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {

@@ -1,7 +1,7 @@
 //! Pictures of accounts and streams.
 
 use super::{Db, StoreResult, column};
-use proto::{StreamId, UserId};
+use proto::{StreamId, UserId, internal::Cover};
 use uuid::Uuid;
 
 /// Whose a picture is.
@@ -39,4 +39,12 @@ pub async fn get(db: &impl Db, id: Uuid) -> StoreResult<Option<(String, Vec<u8>)
                JOIN users u ON u.id = coalesce(p.user_id, s.owner_id) WHERE p.id = $1 AND u.disabled_at IS NULL";
     let answer = db.run(sql, &[&id]).await?;
     answer.first(|row| Ok((column(row, "type")?, column(row, "bytes")?)))
+}
+
+/// `None` unless the stream has a slate and its broadcast waits for an encoder.
+pub async fn slate(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Cover>> {
+    let sql = "SELECT p.type, coalesce(p.bytes, '') AS bytes FROM streams s LEFT JOIN pictures p ON p.stream_id = s.id
+               WHERE s.id = $1 AND s.slate AND EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = s.id AND interrupted)";
+    let answer = db.run(sql, &[stream]).await?;
+    answer.first(|row| Ok(Cover { content_type: column(row, "type")?, image: column(row, "bytes")? }))
 }

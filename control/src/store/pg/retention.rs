@@ -61,7 +61,7 @@ pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
         return Ok(());
     }
     let ids = ids.as_slice();
-    for table in ["outputs", "broadcasts", "samples", "views"] {
+    for table in ["outputs", "sources", "broadcasts", "samples", "views"] {
         delete_in_batches(pg, table, "stream_id = ANY ($1)", &[&ids]).await?;
     }
     for sql in [

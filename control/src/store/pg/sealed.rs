@@ -16,8 +16,9 @@ pub const TOTP: SealedColumn = SealedColumn { table: "users", column: "totp", la
 pub const OUTPUT: SealedColumn = SealedColumn { table: "outputs", column: "stream_key", label: "output" };
 pub const WEBHOOK: SealedColumn = SealedColumn { table: "webhooks", column: "secret", label: "webhook" };
 pub const SRT_PASSPHRASE: SealedColumn = SealedColumn { table: "srt_passphrases", column: "passphrase", label: "srt" };
-pub const ALL: [SealedColumn; 5] =
-    [TOTP, OUTPUT, WEBHOOK, SRT_PASSPHRASE, SealedColumn { column: "previous_secret", ..WEBHOOK }];
+pub const SOURCE: SealedColumn = SealedColumn { table: "sources", column: "address", label: "source" };
+pub const ALL: [SealedColumn; 6] =
+    [TOTP, OUTPUT, SOURCE, WEBHOOK, SRT_PASSPHRASE, SealedColumn { column: "previous_secret", ..WEBHOOK }];
 
 impl SealedColumn {
     /// The associated data that binds a sealed value to its row.

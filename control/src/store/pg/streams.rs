@@ -40,6 +40,7 @@ impl StreamRow {
 
 pub(super) const SELECT: &str =
     "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
+        s.slate, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
         s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
         u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
         coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
@@ -84,7 +85,9 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             picture,
             record,
             ladder,
-            latency
+            latency,
+            slate,
+            on_demand
         }
     );
     Ok(StreamRow(stream?, column(row, "private_media_ms")?))
@@ -192,6 +195,10 @@ pub async fn set_ladder(db: &impl Db, id: &StreamId, ladder: Option<&[Rendition]
 }
 
 /// `None` selects the installation's default.
+pub async fn set_slate(db: &impl Db, id: &StreamId, slate: bool) -> StoreResult<()> {
+    db.run("UPDATE streams SET slate = $2 WHERE id = $1", &[id, &slate]).await.map(drop)
+}
+
 pub async fn set_latency(db: &impl Db, id: &StreamId, latency: Option<Latency>) -> StoreResult<()> {
     db.run("UPDATE streams SET latency = $2 WHERE id = $1", &[id, &latency]).await.map(drop)
 }

@@ -124,6 +124,7 @@ columns! {
     Vec<u8>: Vec<u8>, |bytes| Some(bytes);
     Vec<String>: Vec<String>, |all| Some(all);
     Vec<String>: Vec<Rendition>, |names| names.iter().map(|name| Rendition::parse(name)).collect();
+    Vec<Uuid>: Vec<RecordingId>, |ids| Some(ids.into_iter().map(RecordingId::from_uuid).collect());
     i64: i64, |number| Some(number);
     f64: f64, |number| Some(number);
     bool: bool, |is| Some(is);
@@ -147,6 +148,7 @@ macro_rules! texts {
 }
 texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
+texts!(proto::api::SourceMode proto::api::SourceState);
 
 impl<T: Column> Column for Option<T> {
     type Raw<'a> = Option<T::Raw<'a>>;

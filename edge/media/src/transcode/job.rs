@@ -200,7 +200,7 @@ const fn deinterlacer(wanted: bool) -> &'static str {
 }
 
 /// H.264 without B-frames or lookahead, with the input's timestamps. Zero threads lets the encoder choose.
-fn encode(encoder: &str, kbps: u32, frame_rate: u32, threads: u32) -> String {
+pub(crate) fn encode(encoder: &str, kbps: u32, frame_rate: u32, threads: u32) -> String {
     let tuning = match encoder {
         "libx264" => {
             format!("-preset veryfast -tune zerolatency -crf 22 -forced-idr 1 -x264-params scenecut=0:fps={frame_rate}")

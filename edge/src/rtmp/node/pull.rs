@@ -16,6 +16,7 @@ use media::{
     format::flv::{Packet, Tag},
     source::Instance,
 };
+use parking_lot::Mutex;
 use proto::{
     session::Protocol,
     wire::rtmp::{
@@ -88,7 +89,7 @@ impl Child for RtmpPull {
 
     async fn run(&self, upstream: Arc<Upstream>, stream: Stream, stop: CancellationToken) {
         let (metrics, mut state) = (upstream.cluster.metrics.media.clone(), stream.state());
-        let intake = Intake::new(self.buffer.clone(), metrics.clone());
+        let intake = &Mutex::new(Intake::new(self.buffer.clone(), metrics.clone()));
         let receiver = Receiver {
             upstream: &upstream,
             stream: &stream,
@@ -107,6 +108,7 @@ impl Child for RtmpPull {
             biased;
             _ = follow => {}
             () = Pull::run(&upstream, &stream, receiver, stop) => {}
+            () = upstream.slates.cover_outages(&stream, intake) => {}
         }
     }
 }
@@ -154,7 +156,7 @@ fn to_tag(Message { header, payload }: Message, metrics: &MediaMetrics) -> Optio
 struct Receiver<'a> {
     upstream: &'a Upstream,
     stream: &'a Stream,
-    intake: Intake,
+    intake: &'a Mutex<Intake>,
     metrics: MediaMetrics,
     input: Option<Input>,
     is_cut_off: &'a watch::Sender<bool>,
@@ -163,7 +165,7 @@ struct Receiver<'a> {
 
 impl Receiver<'_> {
     fn switch(&mut self, input: Input) {
-        self.intake.switch_source(matches!(input, Input::Node(..)));
+        self.intake.lock().switch_source(matches!(input, Input::Node(..)));
         (self.input, self.failing_since) = (Some(input), None);
         self.is_cut_off.send_replace(false);
     }
@@ -183,10 +185,10 @@ impl Transport for Receiver<'_> {
     async fn lost(&mut self) {
         let Some(input) = &mut self.input else { return std::future::pending().await };
         loop {
-            let splicing = self.intake.is_splicing();
+            let splicing = self.intake.lock().is_splicing();
             let wait = if splicing { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL };
             match timeout(wait, input.next_tag(&self.metrics)).await {
-                Ok(Some(tag)) => self.intake.push_tag(tag),
+                Ok(Some(tag)) => self.intake.lock().push_tag(tag),
                 Ok(None) => break,
                 Err(_) => {
                     match input {
@@ -198,7 +200,7 @@ impl Transport for Receiver<'_> {
                         }
                         Input::Node(..) | Input::Edge(..) => {}
                     }
-                    self.intake.poll();
+                    self.intake.lock().poll();
                 }
             }
         }

@@ -19,8 +19,8 @@ const RATE_WINDOW: Duration = Duration::from_secs(1);
 /// Most of the cost of a pass over the members does not depend on what it sends. From this many, audio waits for the next video frame,
 /// and what has waited is joined.
 const CROWD_MIN: usize = 20;
-/// A little more than the frame interval at 30 fps.
-const AUDIO_HOLD: Duration = Duration::from_millis(35);
+/// The frame interval at 30 fps, and an encoder's usual jitter.
+const AUDIO_HOLD: Duration = Duration::from_millis(45);
 
 pub(super) struct Feed {
     pub(super) id: FeedId,
@@ -180,7 +180,7 @@ mod tests {
         let frames = [(0, TrackKind::Audio), (20, TrackKind::Audio), (33, TrackKind::Video)];
         assert_eq!(passes(19, &frames), [0, 20, 33]);
         assert_eq!(passes(20, &frames), [33]);
-        assert_eq!(passes(20, &frames[..2]), [35]);
+        assert_eq!(passes(20, &frames[..2]), [45]);
     }
 
     #[test]

@@ -34,6 +34,7 @@ mod reconnect;
 mod recordings;
 mod rtmp;
 mod settings;
+mod sources;
 mod srt;
 mod support;
 mod two_faced;

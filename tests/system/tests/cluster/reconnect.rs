@@ -62,12 +62,12 @@ async fn viewers_stay_through_a_reconnect_and_a_backup_takeover() {
     up.stop().await;
 }
 
-fn encoder(url: &str, level: u8) -> Child {
+pub(crate) fn encoder(url: &str, level: u8) -> Child {
     publish_filtered(url, &format!("drawbox=w=32:h=32:t=fill:c=0x{level:02x}{level:02x}{level:02x}"))
 }
 
 /// An ffmpeg that does not reconnect, and writes one byte per decoded frame: the grey level of its corner.
-fn player(url: &str) -> Child {
+pub(crate) fn player(url: &str) -> Child {
     let args = format!(
         "-v error -nostdin -analyzeduration 500000 -i {url} -map 0:v -vf crop=16:16:0:0,scale=1:1 -pix_fmt gray \
          -fps_mode passthrough -flush_packets 1 -f rawvideo -"
@@ -75,7 +75,7 @@ fn player(url: &str) -> Child {
     Command::new("ffmpeg").args(args.split(' ')).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap()
 }
 
-async fn expect_frames(players: &mut [Child], level: u8) {
+pub(crate) async fn expect_frames(players: &mut [Child], level: u8) {
     for (index, player) in players.iter_mut().enumerate() {
         let decode = async {
             let mut matching = 0;

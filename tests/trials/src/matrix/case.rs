@@ -46,6 +46,8 @@ pub(crate) enum Publisher {
     Documented(String),
     /// A file without the test signal, in a loop.
     File(Arc<MediaFile>),
+    /// An edge pulls the clip from another server.
+    Pulled(super::sources::Server),
 }
 
 /// The form in which the stream key is given.

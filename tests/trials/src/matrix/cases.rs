@@ -44,6 +44,7 @@ pub(crate) fn all(commands: &[Command]) -> Vec<Case> {
     [
         publishers(),
         documented,
+        super::sources::cases(),
         video(),
         renditions(),
         audio(),

@@ -10,6 +10,7 @@ use super::{
     flv::{self, Edit, Tag},
     lab::Stream,
     signal::{HEIGHT, SAMPLE_RATE, WIDTH},
+    sources::{self, Server},
 };
 use crate::{
     link::{Conditions, Link, Relay},
@@ -49,7 +50,8 @@ const LOG: &str = "publisher.log";
 pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let (clip, container) = (case.clip, if case.protocol == Protocol::Srt { "ts" } else { "flv" });
     let wanted = match &case.publisher {
-        Publisher::Edited(_) => vec![(clip, "flv")],
+        Publisher::Pulled(Server::GstreamerCamera) => vec![(clip, "mov")],
+        Publisher::Edited(_) | Publisher::Pulled(_) => vec![(clip, "flv")],
         Publisher::Ffmpeg(_)
         | Publisher::Lossy
         | Publisher::Unpaced
@@ -122,6 +124,7 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
             tokio::spawn(stop.clone().run_until_cancelled_owned(send));
             supervise(stream, child, stop).await
         }
+        Publisher::Pulled(server) => sources::serve(stream, *server, &files[0], stop).await,
         Publisher::Gstreamer => run(gstreamer(stream, &files[0])).await,
         Publisher::SrtLiveTransmit => srt_live_transmit(stream, &files[0], stop).await,
         Publisher::Documented(line) => run(documented_command(stream, line, &files[0]).await?).await,

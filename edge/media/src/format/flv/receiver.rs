@@ -35,6 +35,8 @@ pub struct Receiver {
     replay_until: Option<u32>,
     first_frame_at: Option<Duration>,
     written_at: Option<Duration>,
+    /// A slate has been written since the last frame of the source.
+    is_interrupted: bool,
     dropped: Dropped,
 }
 
@@ -61,6 +63,9 @@ impl Receiver {
     }
 
     pub fn push(&mut self, now: Duration, tag: Tag, buffer: &mut Buffer) {
+        if !tag.is_header() && std::mem::take(&mut self.is_interrupted) {
+            self.append_source();
+        }
         let timestamp = tag.timestamp;
         let Some(frame) = self.demuxer.push(tag.rebase(now, &mut self.timeline)) else { return };
         self.first_frame_at.get_or_insert(now);
@@ -76,6 +81,12 @@ impl Receiver {
             }
         }
         self.poll(now, buffer);
+    }
+
+    /// Writes a frame of a slate. The source then continues after it, from its next keyframe.
+    pub fn insert(&mut self, now: Duration, frame: Frame, buffer: &mut Buffer) {
+        (self.is_interrupted, self.written_at) = (true, Some(now));
+        buffer.push(frame);
     }
 
     /// Whether frames are held back, so that [`Self::poll`] must be called every few tens of milliseconds.

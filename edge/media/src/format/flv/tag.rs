@@ -54,6 +54,32 @@ impl Tag {
         Self::video_frame(Syntax::H264, dts, pts, keyframe, sample)
     }
 
+    /// The sequence header of H.264, HEVC or AAC.
+    pub fn config(codec: Codec, dts: MediaTime, config: &[u8]) -> Option<Self> {
+        match codec {
+            Codec::Aac => Some(Self::aac_config(dts, config)),
+            Codec::H264 | Codec::Mp3 | Codec::Opus | Codec::Unsupported(_) => {
+                syntax(codec).map(|syntax| Self::video_config(syntax, dts, config))
+            }
+        }
+    }
+
+    /// A frame of one of those or of MP3, in the form that MP4 stores.
+    pub fn frame(codec: Codec, (dts, pts): (MediaTime, MediaTime), keyframe: bool, data: &[u8]) -> Option<Self> {
+        match codec {
+            Codec::Aac => Some(Self::aac_frame(dts, data)),
+            Codec::Mp3 => Some(Self::mp3_frame(dts, data)),
+            Codec::H264 | Codec::Opus | Codec::Unsupported(_) => {
+                syntax(codec).map(|syntax| Self::video_frame(syntax, dts, pts, keyframe, data))
+            }
+        }
+    }
+
+    /// G.711 at 8 kHz in mono.
+    pub fn g711(is_a_law: bool, dts: MediaTime, samples: &[u8]) -> Self {
+        Self::from_parts(kind::AUDIO, dts, &[if is_a_law { 0x72 } else { 0x82 }], samples)
+    }
+
     pub(crate) fn video_config(syntax: Syntax, dts: MediaTime, record: &[u8]) -> Self {
         Self::from_parts(kind::VIDEO, dts, &[0x10 | codec_id(syntax), 0, 0, 0, 0], record)
     }
@@ -133,6 +159,13 @@ impl Tag {
 }
 
 /// HEVC gets the ID that SRS uses for it.
+fn syntax(codec: Codec) -> Option<Syntax> {
+    [(Codec::H264, Syntax::H264), (Codec::HEVC, Syntax::H265)]
+        .into_iter()
+        .find(|(known, _)| known.name() == codec.name() || (*known == Codec::HEVC && codec == Codec::HEVC))
+        .map(|(_, syntax)| syntax)
+}
+
 const fn codec_id(syntax: Syntax) -> u8 {
     match syntax {
         Syntax::H264 => 7,

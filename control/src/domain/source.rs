@@ -1,0 +1,143 @@
+//! Reads the address of a camera or server as people paste it. Its password is rarely percent-encoded.
+
+use cluster::Invalid;
+use percent_encoding::percent_decode_str;
+use proto::internal::SourceAddress;
+use url::Url;
+
+const URL_LEN_MAX: usize = 2_000;
+
+const fn invalid(rule: &'static str) -> Invalid {
+    Invalid { field: "url", rule }
+}
+
+/// Returns the address, and the part of it that may be shown and logged.
+pub fn address(text: &str) -> Result<(SourceAddress, String), Invalid> {
+    let malformed = invalid("must be an address like rtsp://user:password@192.0.2.10:554/stream1");
+    let text = text.trim().trim_matches(['"', '\'', '<', '>']);
+    if text.len() > URL_LEN_MAX || text.chars().any(char::is_control) {
+        return Err(invalid("must be one line of at most 2000 bytes"));
+    }
+    let (scheme, rest) = text.split_once("://").ok_or(malformed)?;
+    let scheme = scheme.to_ascii_lowercase();
+    let (login, rest) = if scheme == "srt" { (None, rest) } else { split_login(rest) };
+    // No protocol has a use for a fragment, and SRT's stream ids start with `#`.
+    let url = Url::parse(&format!("{scheme}://{}", rest.replace('#', "%23"))).map_err(|_| malformed)?;
+    let host = url.host_str().filter(|host| !host.is_empty() && url.username().is_empty()).ok_or(malformed)?;
+    let has_mode =
+        |(name, value): (std::borrow::Cow<'_, str>, std::borrow::Cow<'_, str>)| name == "mode" && value != "caller";
+    match scheme.as_str() {
+        "rtsp" | "http" | "https" => {}
+        "rtmp" | "rtmps" if login.is_some() => {
+            return Err(invalid("cannot have a user and password for RTMP; servers take those in the query"));
+        }
+        "rtmp" | "rtmps" if !url.path().trim_matches('/').is_empty() => {}
+        "rtmp" | "rtmps" => return Err(invalid("must name a stream, as in rtmp://server/live/name")),
+        "srt" if url.query_pairs().any(has_mode) => {
+            return Err(invalid("must be an SRT listener, which Keystone calls; remove `mode`"));
+        }
+        "srt" if url.port().is_some() => {}
+        "srt" => return Err(invalid("must have a port, as in srt://server:9000?streamid=name")),
+        "rtsps" => return Err(invalid("cannot be rtsps://; use the camera's rtsp:// address")),
+        _ => return Err(invalid("must start with rtsp://, srt://, rtmp://, rtmps://, http:// or https://")),
+    }
+    let server = format!("{scheme}://{host}{}", url.port().map(|port| format!(":{port}")).unwrap_or_default());
+    Ok((SourceAddress { logins: login.map(logins).unwrap_or_default(), url: url.into() }, server))
+}
+
+/// The host and port at the start of `text`, if those are well formed, and whether they are unlikely to be part of a password.
+fn server(text: &str) -> Option<bool> {
+    let authority = text.split(['/', '?']).next().filter(|it| !it.contains(['@', '#']))?;
+    let url = Url::parse(&format!("http://{authority}")).ok()?;
+    Some(url.host_str().is_some_and(|host| host == "localhost" || host.starts_with('[')) || authority.contains('.'))
+}
+
+/// Splits `user:password@` off. Both the password and the path may contain `@`, `/`, `?` and `#`.
+fn split_login(text: &str) -> (Option<&str>, &str) {
+    let has_colon = text.split(['/', '?']).next().is_some_and(|authority| authority.contains(':'));
+    if server(text).is_some_and(|is_clear| is_clear || !has_colon) {
+        return (None, text);
+    }
+    let splits = || text.match_indices('@').filter_map(|(at, _)| Some((text.get(..at)?, text.get(at + 1..)?)));
+    let clear = splits().find(|(_, rest)| server(rest) == Some(true));
+    let split = clear.or_else(|| splits().find(|(_, rest)| server(rest).is_some()));
+    split.map_or((None, text), |(login, rest)| (Some(login), rest))
+}
+
+/// Decoded first, as a URL prescribes, and then as it was typed.
+fn logins(login: &str) -> Vec<(String, String)> {
+    let (user, password) = login.split_once(':').unwrap_or((login, ""));
+    let decode = |text| percent_decode_str(text).decode_utf8().ok().map(String::from);
+    let mut logins: Vec<_> =
+        decode(user).zip(decode(password)).into_iter().chain([(user.to_owned(), password.to_owned())]).collect();
+    logins.dedup();
+    logins
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_password_can_be_pasted() {
+        for password in ["p@ss", "a#b", "100%", "%zz", "a/b?c", "123/x", "@@", "p@ss/w", "a:b", "two words", "pä§", ""]
+        {
+            for (host, path) in
+                [("192.0.2.10:554", "/cam/1?channel=1&subtype=0"), ("camera", "/h264"), ("[2001:db8::1]", "/live@1")]
+            {
+                if (password, host) == ("p@ss/w", "camera") {
+                    continue;
+                }
+                let (address, server) = address(&format!(" rtsp://admin:{password}@{host}{path}\n")).unwrap();
+                assert_eq!(
+                    (address.url, server),
+                    (format!("rtsp://{host}{path}"), format!("rtsp://{host}")),
+                    "{password}"
+                );
+                assert_eq!(address.logins, [("admin".to_owned(), password.to_owned())]);
+            }
+        }
+    }
+
+    #[test]
+    fn a_password_that_may_be_encoded_is_tried_both_ways() {
+        let logins = address("RTSP://me%40x:p%40ss@cam.example/1").unwrap().0.logins;
+        assert_eq!(
+            logins,
+            [("me@x", "p@ss"), ("me%40x", "p%40ss")].map(|(user, password)| (user.to_owned(), password.to_owned()))
+        );
+    }
+
+    #[test]
+    fn paths_and_queries_stay_secret_and_whole() {
+        for (text, url, server) in [
+            ("rtmp://a.example:1935/live/me@b.example", None, "rtmp://a.example:1935"),
+            ("https://a.example/x.m3u8?token=a@b.c", None, "https://a.example"),
+            (
+                "srt://a.example:9000?streamid=#!::r=x,u=a@b",
+                Some("srt://a.example:9000?streamid=%23!::r=x,u=a@b"),
+                "srt://a.example:9000",
+            ),
+        ] {
+            let (address, shown) = address(text).unwrap();
+            assert_eq!((address.url.as_str(), shown.as_str(), address.logins.len()), (url.unwrap_or(text), server, 0));
+        }
+    }
+
+    #[test]
+    fn other_addresses_are_refused() {
+        for text in [
+            "",
+            "192.0.2.10",
+            "file:///etc/passwd",
+            "rtsp://",
+            "rtsps://a.example/1",
+            "srt://a.example",
+            "srt://a.example:9?mode=listener",
+            "rtmp://a.example/",
+            "rtmp://u:p@a.example/l/s",
+        ] {
+            assert!(address(text).is_err(), "{text}");
+        }
+    }
+}

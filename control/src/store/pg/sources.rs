@@ -1,0 +1,171 @@
+//! The sources of streams, and their leases.
+
+use super::{Db, Row, StoreResult, column};
+use cluster::sources::{HANDOVER_MS, LEASE_MS, Lease};
+use proto::{
+    EdgeId, RecordingId, SessionId, StreamId, UserId,
+    api::{EncoderRole, Source, SourceMode, SourceState},
+    internal::SourceReport,
+};
+use std::collections::HashMap;
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+/// How long an on-demand source outlasts its last viewer.
+const DEMAND_SECONDS: i64 = 30;
+/// The limit on unleased sources that one request considers.
+const FREE_MAX: i64 = 1_000;
+
+/// Whether the source `s` is to be pulled now.
+const IS_WANTED: &str = "(s.mode = 'always' OR coalesce(s.wanted_until > now(), false))
+    AND (s.start_at IS NULL OR (s.start_at <= now() AND (s.repeats OR now() < s.start_at + interval '1 millisecond' *
+        (SELECT coalesce(sum(r.duration_ms), 0) FROM unnest(s.recordings) listed JOIN recordings r ON r.id = listed AND r.deleted_at IS NULL))))
+    AND EXISTS (SELECT 1 FROM streams t JOIN users u ON u.id = t.owner_id
+        WHERE t.id = s.stream_id AND t.deleted_at IS NULL AND u.disabled_at IS NULL)";
+
+/// A source as it is stored.
+#[derive(Debug)]
+pub struct Settings {
+    pub id: Uuid,
+    pub server: Option<String>,
+    /// Sealed.
+    pub address: Option<Vec<u8>>,
+    pub recordings: Vec<RecordingId>,
+    pub start_at: Option<OffsetDateTime>,
+    pub repeats: bool,
+    pub mode: SourceMode,
+    pub backup: bool,
+    pub zone: Option<String>,
+}
+
+fn settings(row: &Row) -> StoreResult<Settings> {
+    read!(row, Settings { id, server, address, recordings, start_at, repeats, mode, backup, zone })
+}
+
+pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Source>> {
+    let sql =
+        format!("SELECT s.*, {IS_WANTED} AS wanted, lease_until > now() AS leased FROM sources s WHERE stream_id = $1");
+    db.run(&sql, &[stream]).await?.first(|row| {
+        let Settings { server, recordings, start_at, repeats, mode, backup, zone, .. } = settings(row)?;
+        let (state, error, edge) = match (column(row, "wanted")?, column(row, "leased")?) {
+            (true, true) => (column(row, "state")?, column(row, "error")?, column(row, "edge")?),
+            (true, false) => (SourceState::Waiting, None, None),
+            (false, _) => (SourceState::Idle, column(row, "error")?, None),
+        };
+        let role = if backup { EncoderRole::Backup } else { EncoderRole::Primary };
+        Ok(Source { server, recordings, start_at, repeats, mode, role, zone, state, error, edge })
+    })
+}
+
+/// Locks the stream's source, or the stream if it has none, until the transaction ends.
+pub async fn lock(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Settings>> {
+    db.run("SELECT 1 FROM streams WHERE id = $1 FOR NO KEY UPDATE", &[stream]).await?;
+    db.run("SELECT * FROM sources WHERE stream_id = $1 FOR UPDATE", &[stream]).await?.first(settings)
+}
+
+/// Its edge keeps it, unless the zone changes.
+pub async fn put(db: &impl Db, stream: &StreamId, credential: &str, source: &Settings) -> StoreResult<()> {
+    let sql = "INSERT INTO sources (id, stream_id, credential, server, address, recordings, start_at, repeats, mode, backup, zone)
+               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
+               ON CONFLICT (stream_id) DO UPDATE SET server = $4, address = $5, recordings = $6, start_at = $7, repeats = $8, mode = $9,
+                   backup = $10, zone = $11, state = 'connecting', error = NULL,
+                   edge = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.edge END,
+                   lease_until = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.lease_until ELSE now() END";
+    let Settings { id, server, address, recordings, start_at, repeats, mode, backup, zone } = source;
+    let (recordings, mode) = (recordings.as_slice(), mode.as_str());
+    db.run(sql, &[id, stream, &credential, server, address, &recordings, start_at, repeats, &mode, backup, zone])
+        .await
+        .map(drop)
+}
+
+pub async fn delete(db: &impl Db, stream: &StreamId) -> StoreResult<bool> {
+    Ok(db.run("DELETE FROM sources WHERE stream_id = $1", &[stream]).await?.changed > 0)
+}
+
+pub async fn has_credential(db: &impl Db, credential: &str) -> StoreResult<bool> {
+    Ok(db.run("SELECT 1 FROM sources WHERE credential = $1", &[&credential]).await?.changed > 0)
+}
+
+/// The streams of those recordings that are finished and belong to `owner`.
+pub async fn recordings_of(
+    db: &impl Db,
+    owner: UserId,
+    ids: &[RecordingId],
+) -> StoreResult<HashMap<RecordingId, StreamId>> {
+    let sql = "SELECT r.id, r.stream_id FROM recordings r JOIN streams t ON t.id = r.stream_id
+               WHERE r.id = ANY ($2) AND t.owner_id = $1 AND r.finished_at IS NOT NULL AND r.deleted_at IS NULL";
+    let found = db.run(sql, &[&owner, &ids]).await?.all(|row| Ok((column(row, "id")?, column(row, "stream_id")?)))?;
+    Ok(found.into_iter().collect())
+}
+
+/// Viewers need these streams. Returns how many have an on-demand source.
+pub async fn demand(db: &impl Db, streams: &[StreamId]) -> StoreResult<u64> {
+    let sql = "UPDATE sources SET wanted_until = now() + $2 * interval '1 second',
+                   lease_until = CASE WHEN edge IS NULL AND coalesce(wanted_until <= now(), true) THEN now() ELSE lease_until END
+               WHERE stream_id = ANY ($1) AND mode = 'on_demand'";
+    Ok(db.run(sql, &[&streams, &DEMAND_SECONDS]).await?.changed)
+}
+
+pub async fn report(db: &impl Db, edge: &EdgeId, report: &SourceReport) -> StoreResult<()> {
+    let sql = "UPDATE sources SET state = $3, error = $4 WHERE stream_id = $1 AND edge = $2";
+    db.run(sql, &[&report.stream, edge, &report.state.as_str(), &report.error]).await.map(drop)
+}
+
+/// Renews an edge's leases on the sources that are still wanted. Returns those, and the sources that have no valid lease.
+pub async fn renew(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<Lease>> {
+    let age = |since: &str| format!("(extract(epoch FROM now() - least({since}, now())) * 1000)::int8 AS age_ms");
+    let sql = format!(
+        "WITH own AS (
+             UPDATE sources s SET edge = CASE WHEN {IS_WANTED} THEN edge END,
+                 lease_until = now() + CASE WHEN {IS_WANTED} THEN $2 ELSE 0 END * interval '1 millisecond'
+             WHERE edge = $1 RETURNING *
+         )
+         SELECT stream_id AS stream, zone, edge, previous_edge AS previous, {} FROM own WHERE edge IS NOT NULL
+         UNION ALL (SELECT stream_id, zone, edge, CASE WHEN released_at >= lease_until THEN previous_edge END, {} FROM sources s
+                    WHERE edge IS DISTINCT FROM $1 AND lease_until <= now() AND {IS_WANTED} ORDER BY lease_until DESC LIMIT $3)",
+        age("taken_at"),
+        age("lease_until")
+    );
+    db.run(&sql, &[edge, &LEASE_MS, &FREE_MAX])
+        .await?
+        .all(|row| read!(row, Lease { stream, zone, edge, previous, age_ms }))
+}
+
+pub async fn held_by_edge(db: &impl Db) -> StoreResult<HashMap<EdgeId, u64>> {
+    let sql = "SELECT edge, count(*) AS held FROM sources WHERE edge IS NOT NULL GROUP BY edge";
+    Ok(db.run(sql, &[]).await?.all(|row| Ok((column(row, "edge")?, column(row, "held")?)))?.into_iter().collect())
+}
+
+/// Takes those that another edge has not taken or renewed meanwhile.
+pub async fn take(db: &impl Db, edge: &EdgeId, streams: &[StreamId]) -> StoreResult<()> {
+    let sql = "UPDATE sources SET edge = $1, taken_at = now(), lease_until = now() + $3 * interval '1 millisecond', state = 'connecting'
+               WHERE id IN (SELECT id FROM sources WHERE stream_id = ANY ($2) AND lease_until <= now() FOR UPDATE SKIP LOCKED)";
+    db.run(sql, &[edge, &streams, &LEASE_MS]).await.map(drop)
+}
+
+pub async fn give_up(db: &impl Db, edge: &EdgeId, streams: &[StreamId]) -> StoreResult<()> {
+    let sql = "UPDATE sources SET edge = NULL, lease_until = now(), previous_edge = $1, released_at = now()
+               WHERE stream_id = ANY ($2) AND edge = $1";
+    db.run(sql, &[edge, &streams]).await.map(drop)
+}
+
+/// A source that an edge pulls.
+#[derive(Debug)]
+pub struct Leased {
+    pub stream: StreamId,
+    pub owner: UserId,
+    pub settings: Settings,
+    pub leaving: bool,
+    /// The session in which another edge publishes it.
+    pub replaces: Option<SessionId>,
+}
+
+pub async fn of_edge(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<Leased>> {
+    let sql = "SELECT s.*, s.stream_id AS stream, t.owner_id AS owner, s.edge IS DISTINCT FROM $1 AS leaving,
+                   CASE WHEN c.state = 'live' AND c.credential = s.credential AND c.edge <> $1 THEN c.session_id END AS replaces
+               FROM sources s JOIN streams t ON t.id = s.stream_id LEFT JOIN claims c ON c.stream_id = s.stream_id
+               WHERE s.edge = $1 OR (previous_edge = $1 AND released_at > now() - $2 * interval '1 millisecond')";
+    db.run(sql, &[edge, &HANDOVER_MS])
+        .await?
+        .all(|row| read!(row, Leased { settings: settings(row)?, stream, owner, leaving, replaces }))
+}

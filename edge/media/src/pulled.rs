@@ -1,0 +1,140 @@
+//! The timing of sources that lack what an encoder's connection gives: decode timestamps, or the pace of real time.
+
+use crate::{MediaTime, PerTrack, TrackKind, time::ms};
+use std::{cmp::Reverse, collections::BinaryHeap, time::Duration};
+
+/// H.264 and HEVC reorder no more frames than this.
+const REORDER_DEPTH_MAX: usize = 16;
+/// Tracks are interleaved within this, so a larger step back is a discontinuity.
+const STEP_BACK_MAX: MediaTime = ms(2_000);
+const STEP_FORWARD_MAX: MediaTime = ms(5_000);
+/// Frames that are later than this are not rushed, because the source has stalled.
+const LATENESS_MAX: MediaTime = ms(500);
+
+/// Smaller offsets between the tracks are left alone: at first, and later, when reports may only jitter.
+const SYNC_TOLERANCE: (MediaTime, MediaTime) = (ms(15), ms(80));
+/// Sender reports that put the tracks further apart come from different clocks.
+const SYNC_OFFSET_MAX: MediaTime = ms(3_000);
+
+/// Aligns audio to video by RTCP sender reports, because `RTP-Info` is often inexact or missing, and a camera's two clocks drift apart.
+#[derive(Debug, Default)]
+pub struct LipSync {
+    /// The sender's wall clock at each track's timestamp zero.
+    origins: PerTrack<Option<MediaTime>>,
+    offset: Option<MediaTime>,
+    /// The newest audio timestamp that was returned, and whether the offset has been reduced since.
+    newest: Option<(MediaTime, bool)>,
+}
+
+impl LipSync {
+    /// `ntp` is in the format of RFC 3550.
+    pub fn report(&mut self, track: TrackKind, timestamp: MediaTime, ntp: u64) {
+        let wall_ms = (ntp >> 32) * 1_000 + (((ntp & 0xffff_ffff) * 1_000) >> 32);
+        self.origins[track] = Some(ms(wall_ms.cast_signed()) - timestamp);
+        let Some((audio, video)) = self.origins.audio.zip(self.origins.video) else { return };
+        let (wanted, current) = (audio - video, self.offset.unwrap_or_default());
+        let tolerance = if self.offset.is_none() { SYNC_TOLERANCE.0 } else { SYNC_TOLERANCE.1 };
+        let offset =
+            if wanted.abs() <= SYNC_OFFSET_MAX && (wanted - current).abs() > tolerance { wanted } else { current };
+        self.newest.iter_mut().for_each(|(_, is_reduced)| *is_reduced |= offset < current);
+        self.offset = Some(offset);
+    }
+
+    /// An audio frame's timestamp. `None` if a correction has made it overlap earlier frames.
+    pub fn audio(&mut self, timestamp: MediaTime) -> Option<MediaTime> {
+        let aligned = timestamp + self.offset.unwrap_or_default();
+        if self.newest.is_some_and(|(newest, is_reduced)| is_reduced && aligned <= newest) {
+            return None;
+        }
+        self.newest = Some((aligned, false));
+        Some(aligned)
+    }
+}
+
+/// Derives decode timestamps from presentation timestamps, which are all that RTP has.
+#[derive(Debug, Default)]
+pub struct DecodeTimes {
+    /// The presentation timestamps that are no decode timestamp yet. It grows to the depth of the reordering.
+    pending: BinaryHeap<Reverse<MediaTime>>,
+    previous: Option<MediaTime>,
+}
+
+impl DecodeTimes {
+    /// Returns the next frame's decode and presentation timestamps.
+    pub fn next(&mut self, pts: MediaTime) -> (MediaTime, MediaTime) {
+        if self.previous.is_some_and(|previous| previous - pts > STEP_BACK_MAX) {
+            *self = Self::default();
+        }
+        // Keeping a timestamp back delays all later ones by a frame.
+        let deepens = self.previous.filter(|previous| pts < *previous && self.pending.len() < REORDER_DEPTH_MAX);
+        self.pending.push(Reverse(pts));
+        let smallest = if deepens.is_some() { None } else { self.pending.pop().map(|Reverse(smallest)| smallest) };
+        let dts = smallest.max(self.previous.map(|previous| previous + ms(1))).unwrap_or(pts);
+        self.previous = Some(dts);
+        (dts, pts.max(dts))
+    }
+}
+
+/// Spreads frames that arrive a segment at a time over their duration.
+#[derive(Debug, Default)]
+pub struct Playout {
+    /// The newest timestamp, and when it is due.
+    newest: Option<(MediaTime, MediaTime)>,
+}
+
+impl Playout {
+    /// How long a frame has to wait.
+    pub fn delay(&mut self, now: Duration, time: MediaTime) -> Duration {
+        let now = MediaTime::from(now);
+        let (newest, newest_due) = self.newest.unwrap_or((time, now));
+        let step = time - newest;
+        if step < MediaTime::ZERO && newest - time <= STEP_BACK_MAX {
+            return Duration::ZERO;
+        }
+        let due = if step < MediaTime::ZERO || step > STEP_FORWARD_MAX { newest_due } else { newest_due + step };
+        let due = if now - due > LATENESS_MAX { now } else { due };
+        self.newest = Some((time, due));
+        Duration::from_millis((due - now).millis().max(0).cast_unsigned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decode_timestamps_increase_and_presentation_order_is_kept_once_the_depth_is_known() {
+        for gop in [&[0, 1, 2, 3][..], &[3, 1, 2, 6, 4, 5], &[4, 2, 1, 3, 8, 6, 5, 7]] {
+            let (mut times, len) = (DecodeTimes::default(), i64::try_from(gop.len()).unwrap());
+            let input: Vec<_> =
+                (0..5).flat_map(|round| gop.iter().map(move |frame| ms(40 * (round * len + frame)))).collect();
+            let output: Vec<_> = input.iter().map(|pts| times.next(*pts)).collect();
+            assert!(output.windows(2).all(|pair| pair[0].0 < pair[1].0), "{gop:?}");
+            let settled = || output.iter().zip(&input).skip(2 * gop.len());
+            assert!(settled().all(|((dts, pts), original)| pts == original && dts <= pts), "{gop:?}");
+            assert!(output[2 * gop.len()..].windows(2).all(|pair| pair[1].0 - pair[0].0 == ms(40)), "{gop:?}");
+        }
+    }
+
+    #[test]
+    fn sender_reports_align_audio_unless_they_jitter_or_are_implausible() {
+        let (mut sync, ntp) = (LipSync::default(), 3_900_000_000 << 32);
+        sync.report(TrackKind::Video, ms(1_000), ntp);
+        assert_eq!(sync.audio(ms(1_020)), Some(ms(1_020)));
+        sync.report(TrackKind::Audio, ms(1_040), ntp);
+        assert_eq!([1_040, 1_060, 1_080].map(|at| sync.audio(ms(at))), [None, None, Some(ms(1_040))]);
+        for (reported, offset) in [(1_000, -40), (9_000, -40), (900, 100)] {
+            sync.report(TrackKind::Audio, ms(reported), ntp);
+            assert_eq!(sync.audio(ms(2_000)), Some(ms(2_000 + offset)));
+        }
+    }
+
+    #[test]
+    fn playout_keeps_real_time_across_jumps_and_stalls() {
+        let mut playout = Playout::default();
+        let mut delay = |now, time| playout.delay(Duration::from_millis(now), ms(time)).as_millis();
+        assert_eq!([delay(0, 9_000), delay(0, 9_040), delay(40, 8_800), delay(45, 9_080)], [0, 40, 0, 35]);
+        assert_eq!([delay(80, 0), delay(80, 40), delay(120, 60_000), delay(120, 60_040)], [0, 40, 0, 40]);
+        assert_eq!([delay(3_000, 60_080), delay(3_000, 60_120)], [0, 40]);
+    }
+}

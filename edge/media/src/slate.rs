@@ -1,0 +1,158 @@
+//! A still image and silence in a stream's last format, for the time that its encoder is away.
+
+use crate::{
+    Buffer, Frame, MediaTime, PerTrack, TrackKind,
+    codec::{Codec, audio::AudioConfig, h264::DecoderConfig},
+    format::flv::{Demuxer, Tag},
+    time::ms,
+    transcode::encode,
+};
+use bytes::Bytes;
+
+const FRAME_RATE_MIN: u32 = 5;
+const FRAME_RATE_MAX: u32 = 60;
+const VIDEO_KBPS_MAX: u32 = 2_000;
+const BASELINE_PROFILE: u8 = 66;
+const AAC_FRAME_SAMPLES: i64 = 1_024;
+/// AAC-LC at 48 kHz in stereo, for audio formats that have no known silent frame.
+const PLAIN_AAC: [u8; 2] = [0x11, 0x90];
+const FLV_HEADER_LEN: usize = 13;
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct VideoFormat {
+    width: u32,
+    height: u32,
+    pixel_aspect: (u16, u16),
+    frame_rate: u32,
+    is_baseline: bool,
+}
+
+impl VideoFormat {
+    fn of(buffer: &Buffer) -> Option<Self> {
+        let video = || buffer.frames_from(buffer.positions().start).filter(|frame| frame.track == TrackKind::Video);
+        let last = video().next_back()?;
+        let record = &last.format().filter(|format| format.codec == Codec::H264)?.config;
+        let sps = DecoderConfig::parse(record)?.video()?;
+        let (steps, span_ms) = (video().count() as u64 - 1, (last.dts - video().next()?.dts).millis().unsigned_abs());
+        let frame_rate = (steps * 1_000 + span_ms / 2).checked_div(span_ms).and_then(|rate| u32::try_from(rate).ok());
+        Some(Self {
+            width: sps.width,
+            height: sps.height,
+            pixel_aspect: sps.pixel_aspect.filter(|(x, y)| *x > 0 && *y > 0).unwrap_or((1, 1)),
+            frame_rate: frame_rate.unwrap_or(FRAME_RATE_MIN).clamp(FRAME_RATE_MIN, FRAME_RATE_MAX),
+            is_baseline: record.get(1) == Some(&BASELINE_PROFILE),
+        })
+    }
+
+    /// ffmpeg's output options that turn an image into one GOP of one second, as FLV.
+    pub fn arguments(&self, encoder: &str) -> Vec<String> {
+        let Self { width, height, pixel_aspect: (x, y), frame_rate, is_baseline } = *self;
+        let shown = (u64::from(width) * u64::from(x) / u64::from(y)).max(2);
+        let filter = format!(
+            "format=rgb24,scale={shown}:{height}:force_original_aspect_ratio=decrease,format=rgb24,pad={shown}:{height}:-1:-1,\
+             scale={width}:{height},setsar={x}/{y},format=yuv420p,loop=-1:1,settb=1/1000,setpts=N*1000/{frame_rate}"
+        );
+        let (codec, profile) =
+            (encode(encoder, VIDEO_KBPS_MAX, frame_rate, 1), if is_baseline { "-profile:v baseline" } else { "" });
+        let all = format!("-vf {filter} -frames:v {frame_rate} {codec} {profile} -g {frame_rate} -f flv pipe:1");
+        all.split_whitespace().map(str::to_owned).collect()
+    }
+}
+
+/// What a stream's newest frames look like.
+#[derive(Debug, Clone)]
+pub struct Format {
+    pub video: Option<VideoFormat>,
+    /// An `AudioSpecificConfig`, or the configuration of another codec.
+    audio: Option<Bytes>,
+}
+
+impl Format {
+    pub fn of(buffer: &Buffer) -> Self {
+        let audio = buffer.frames_from(buffer.positions().start).rfind(|frame| frame.track == TrackKind::Audio);
+        let config = |frame: &Frame| frame.format().filter(|it| it.codec == Codec::Aac).map(|it| it.config.clone());
+        Self { video: VideoFormat::of(buffer), audio: audio.map(|frame| config(frame).unwrap_or_default()) }
+    }
+}
+
+/// Frames that repeat, each lasting `ticks` at `rate`.
+#[derive(Debug)]
+struct Loop {
+    frames: Vec<Frame>,
+    ticks: i64,
+    rate: u32,
+    played: usize,
+}
+
+impl Loop {
+    fn next_at(&self) -> MediaTime {
+        MediaTime::from_ticks(i64::try_from(self.played).unwrap_or(0) * self.ticks, self.rate)
+    }
+}
+
+#[derive(Debug)]
+pub struct Slate {
+    tracks: PerTrack<Option<Loop>>,
+}
+
+impl Slate {
+    /// `flv` is what ffmpeg made with [`VideoFormat::arguments`]. `None` if the format has video and that has none.
+    pub fn new(format: &Format, flv: &[u8]) -> Option<Self> {
+        let (mut demuxer, mut rest) = (Demuxer::default(), flv.get(FLV_HEADER_LEN..).unwrap_or_default());
+        let tags = std::iter::from_fn(|| Tag::take(&mut rest)).map(|tag| Tag::new(tag.tag_type, 0, tag.body.to_vec()));
+        let (headers, video): (Vec<_>, Vec<_>) = tags.filter(|tag| tag.track().is_some()).partition(Tag::is_header);
+        let silence = format.audio.iter().flat_map(|own| [&own[..], &PLAIN_AAC]).find_map(|config| {
+            let parsed = AudioConfig::from_aac(config)?;
+            Some((
+                Tag::aac_config(ms(0), config),
+                Tag::aac_frame(ms(0), &parsed.silent_aac_frame()?),
+                parsed.sample_rate,
+            ))
+        });
+        for header in headers.into_iter().chain(silence.iter().map(|(header, ..)| header.clone())) {
+            demuxer.push(header);
+        }
+        let mut repeat = |tags: Vec<Tag>, ticks, rate| {
+            let frames: Vec<_> = tags.into_iter().filter_map(|tag| demuxer.push(tag)).collect();
+            frames.first().is_some_and(Frame::is_independent).then_some(Loop { frames, ticks, rate, played: 0 })
+        };
+        let video = match &format.video {
+            Some(format) => Some(repeat(video, 1, format.frame_rate)?),
+            None => None,
+        };
+        let audio = silence.and_then(|(_, frame, rate)| repeat(vec![frame], AAC_FRAME_SAMPLES, rate));
+        Some(Self { tracks: PerTrack { audio, video } })
+    }
+
+    /// The next frame, if it starts before `until`. Its timestamp counts from the slate's start.
+    pub fn next_before(&mut self, until: MediaTime) -> Option<Frame> {
+        let PerTrack { audio, video } = &mut self.tracks;
+        let track = [video, audio].into_iter().flatten().min_by_key(|track| track.next_at())?;
+        let at = Some(track.next_at()).filter(|at| *at < until)?;
+        let frame = track.frames.get(track.played % track.frames.len())?.clone().at(at);
+        track.played += 1;
+        Some(frame)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::flv::file_header;
+
+    #[test]
+    fn a_gop_and_silence_repeat_in_the_order_of_their_timestamps() {
+        let video = VideoFormat { width: 16, height: 16, pixel_aspect: (1, 1), frame_rate: 5, is_baseline: false };
+        let format = Format { video: Some(video), audio: Some(Bytes::from_static(&[0x12, 0x08])) };
+        let mut flv = file_header(false, true).to_vec();
+        assert!(Slate::new(&format, &flv).is_none());
+        (0..5).for_each(|index| Tag::avc_frame(ms(0), ms(0), index == 0, &[index]).write(&mut flv));
+        let mut slate = Slate::new(&format, &flv).unwrap();
+        let frames: Vec<_> = std::iter::from_fn(|| slate.next_before(ms(2_000))).collect();
+        assert!(frames.is_sorted_by_key(|frame| frame.dts));
+        let (video, audio): (Vec<_>, Vec<_>) = frames.iter().partition(|frame| frame.track == TrackKind::Video);
+        let keyframes: Vec<_> = video.iter().filter(|frame| frame.keyframe).map(|frame| frame.dts.millis()).collect();
+        assert_eq!((video.len(), keyframes, audio.len()), (10, vec![0, 1_000], 87));
+        assert_eq!(audio[0].format().unwrap().config[..], [0x12, 0x08]);
+    }
+}

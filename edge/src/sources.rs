@@ -1,0 +1,93 @@
+//! Sources: cameras, other servers and recordings that this edge pulls and publishes (docs/camera.md).
+//!
+//! | Module | Job |
+//! |---|---|
+//! | [`worker`] | one source: its attempts, its session and its state |
+//! | [`sink`] | carries its media to the ingest that every publisher passes |
+//! | [`rtsp`], [`rtmp`], [`srt`], [`hls`], [`schedule`] | read one kind |
+//! | [`segments`] | demuxes segments, and plays them in real time |
+
+mod error;
+mod hls;
+mod rtmp;
+mod rtsp;
+mod schedule;
+mod segments;
+mod sink;
+mod srt;
+mod worker;
+
+use crate::{
+    broker::Broker, config::Config, metrics::gauge, outbound::Outbound, recordings::Recordings, workers::Workers,
+};
+use parking_lot::Mutex;
+use proto::{
+    StreamId,
+    internal::{SOURCES_INTERVAL, SOURCES_MAX, SourceReport, SourceWork, SourcesRequest},
+};
+use std::{collections::HashMap, sync::Arc};
+use tokio::time::{MissedTickBehavior, interval};
+use tokio_util::sync::CancellationToken;
+
+/// What all sources share.
+pub(crate) struct Sources {
+    broker: Arc<Broker>,
+    recordings: Option<Arc<Recordings>>,
+    outbound: Outbound,
+    http: reqwest::Client,
+    zone: Option<String>,
+    /// The state of each, as of its last change or the last request.
+    reports: Mutex<HashMap<StreamId, SourceReport>>,
+    stop: CancellationToken,
+}
+
+impl Sources {
+    pub(crate) fn new(
+        config: &Config,
+        broker: Arc<Broker>,
+        recordings: Option<Arc<Recordings>>,
+        stop: CancellationToken,
+    ) -> anyhow::Result<Arc<Self>> {
+        let tls = Arc::new(kit::tls::client_config(None).map_err(anyhow::Error::msg)?);
+        let outbound = Outbound { allowed: config.source_networks.clone(), setting: "SOURCE_NETWORKS", tls };
+        let (http, zone) = (hls::client(&outbound)?, config.zone.clone());
+        Ok(Arc::new(Self { broker, recordings, outbound, http, zone, reports: Mutex::default(), stop }))
+    }
+
+    /// Pulls this edge's sources until it stops. While control-api is away, they continue as they are.
+    pub(crate) async fn run(self: Arc<Self>) {
+        let (mut workers, mut ticks) = (Workers::default(), interval(SOURCES_INTERVAL));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (drain, mut is_draining) = (&self.broker.cluster.drain.started, false);
+        let forever = async {
+            loop {
+                tokio::select! {
+                    _ = ticks.tick() => {}
+                    () = self.broker.upstream.demands.changed.notified() => {}
+                    () = drain.cancelled(), if !is_draining => is_draining = true,
+                    _ = workers.next() => continue,
+                }
+                self.exchange(&mut workers).await;
+            }
+        };
+        self.stop.run_until_cancelled(forever).await;
+        workers.join().await;
+    }
+
+    async fn exchange(self: &Arc<Self>, workers: &mut Workers<StreamId, SourceWork, ()>) {
+        let cluster = &self.broker.cluster;
+        let request = SourcesRequest {
+            zone: self.zone.clone(),
+            draining: cluster.drain.started.is_cancelled(),
+            awaited: std::mem::take(&mut self.broker.upstream.demands.awaited.lock()),
+            reports: self.reports.lock().drain().map(|(_, report)| report).take(SOURCES_MAX).collect(),
+        };
+        match cluster.control.sources(&request).await {
+            Ok(work) => workers.adopt(work.into_iter().map(|item| (item.stream.clone(), item)), |_, work| {
+                worker::run(self.clone(), work)
+            }),
+            Err(error) => tracing::debug!(%error, "no control-api says which sources to pull; continuing"),
+        }
+        cluster.metrics.outputs.sources.set(gauge(workers.len()));
+    }
+}

@@ -1,0 +1,143 @@
+//! Demuxes transport streams and fragmented MP4, and plays segments in real time.
+
+use super::{
+    error::Error,
+    sink::{Item, Sink},
+};
+use bytes::Bytes;
+use media::{
+    MediaTime, PerTrack,
+    codec::Codec,
+    format::{
+        cmaf::{self, Init},
+        flv::Tag,
+        mpegts::{self, Aligner, Demuxed, Demuxer},
+    },
+    pulled::Playout,
+};
+use proto::wire::srt::TrackSelection;
+use std::collections::VecDeque;
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep},
+};
+
+/// Segments that wait for their turn, besides the one being played and the one being read.
+pub(super) const PREFETCHED: usize = 1;
+
+pub(super) struct TransportStream {
+    aligner: Aligner,
+    demuxer: Demuxer,
+    tracks: PerTrack<bool>,
+    has_other_tracks: bool,
+    started: Instant,
+}
+
+impl Default for TransportStream {
+    fn default() -> Self {
+        let (aligner, tracks, has_other_tracks) = Default::default();
+        Self {
+            aligner,
+            demuxer: Demuxer::new(TrackSelection::default()),
+            tracks,
+            has_other_tracks,
+            started: Instant::now(),
+        }
+    }
+}
+
+impl TransportStream {
+    pub(super) fn push(&mut self, data: &[u8]) -> Result<Vec<Item>, Error> {
+        let packets = self
+            .aligner
+            .push(data)
+            .map_err(|_| Error::Unsupported("media that is neither MPEG-TS nor fragmented MP4"))?;
+        let mut demuxed = Vec::new();
+        self.demuxer.push(self.started.elapsed(), &packets, &mut demuxed);
+        let (tracks, has_others) = (self.demuxer.tracks(), self.demuxer.has_other_tracks());
+        let expect = (std::mem::replace(&mut self.tracks, tracks) != tracks).then_some(Item::Expect(tracks));
+        let notice =
+            (has_others && !std::mem::replace(&mut self.has_other_tracks, has_others)).then_some(Item::OtherTrack);
+        Ok(expect.into_iter().chain(notice).chain(demuxed.into_iter().map(Item::Demuxed)).collect())
+    }
+
+    /// The frames that were waiting for their end. What follows is another stream.
+    pub(super) fn finish(&mut self) -> Vec<Item> {
+        let mut demuxed = Vec::new();
+        std::mem::take(self).demuxer.finish(&mut demuxed);
+        demuxed.into_iter().map(Item::Demuxed).collect()
+    }
+
+    /// Takes a whole segment.
+    pub(super) fn segment(&mut self, data: &[u8], is_discontinuous: bool) -> Result<Vec<Item>, Error> {
+        let mut items = if is_discontinuous { self.finish() } else { Vec::new() };
+        items.extend(self.push(data)?);
+        Ok(items)
+    }
+}
+
+/// The frames of a segment in decoding order, after their configurations if `is_first`.
+pub(super) fn fmp4(init: &Init, data: &Bytes, is_first: bool) -> Result<Vec<Item>, Error> {
+    let samples = cmaf::samples(init, data).map_err(|_| Error::Unsupported("this kind of fragmented MP4"))?;
+    let mut tags = Vec::new();
+    for track in init.iter() {
+        let mut config = is_first.then_some(&track.format.config);
+        let codec = match track.format.codec {
+            mpegts::Codec::H264 => Codec::H264,
+            mpegts::Codec::H265 => Codec::HEVC,
+            mpegts::Codec::Aac => Codec::Aac,
+            mpegts::Codec::Mp3 => Codec::Mp3,
+        };
+        let time = |ticks: u64, offset: i32| {
+            MediaTime::from_ticks(ticks.cast_signed().saturating_add(offset.into()), track.timescale)
+        };
+        for sample in samples.iter().filter(|sample| sample.track == track.format.kind()) {
+            let (dts, pts) = (time(sample.dts, 0), time(sample.dts, sample.composition_offset));
+            let frame =
+                Tag::frame(codec, (dts, pts), sample.keyframe, data.get(sample.range.clone()).unwrap_or_default());
+            tags.extend(
+                config
+                    .take()
+                    .and_then(|config| Tag::config(codec, dts, config))
+                    .into_iter()
+                    .chain(frame)
+                    .map(|tag| (dts, tag)),
+            );
+        }
+    }
+    tags.sort_by_key(|(dts, _)| *dts);
+    Ok(tags.into_iter().map(|(_, tag)| Item::Raw(tag)).collect())
+}
+
+/// Milliseconds, as in FLV.
+fn timestamp(item: &Item) -> Option<u32> {
+    match item {
+        Item::Raw(tag) | Item::Demuxed(Demuxed::Tag(tag) | Demuxed::Unusable(tag)) => Some(tag.timestamp),
+        Item::Demuxed(Demuxed::Unsupported(frame)) => Some(frame.dts.wrapping_ticks(1_000)),
+        Item::Demuxed(Demuxed::Loss) | Item::Expect(_) | Item::OtherTrack => None,
+    }
+}
+
+/// Merges the segments of one or two playlists by their timestamps. Returns when all have ended.
+pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut Sink) -> Result<(), Error> {
+    let mut playlists: Vec<_> = playlists.into_iter().map(|segments| (segments, VecDeque::new())).collect();
+    let (mut playout, started) = (Playout::default(), Instant::now());
+    loop {
+        for (segments, items) in &mut playlists {
+            while items.is_empty()
+                && let Some(next) = segments.recv().await
+            {
+                *items = next.into();
+            }
+        }
+        let waiting = playlists.iter_mut().map(|(_, items)| items).filter(|items| !items.is_empty());
+        let Some(item) = waiting.min_by_key(|items| items.front().and_then(timestamp)).and_then(VecDeque::pop_front)
+        else {
+            return Ok(());
+        };
+        if let Some(time) = timestamp(&item) {
+            sleep(playout.delay(started.elapsed(), MediaTime::from_millis(time.into()))).await;
+        }
+        sink.send(item).await?;
+    }
+}

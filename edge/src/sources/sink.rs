@@ -1,0 +1,144 @@
+//! Carries a source's media from its reader to its [`Publishing`](crate::rtmp::Publishing).
+
+use super::error::Error;
+use crate::{
+    metrics::Ended,
+    rtmp::{Encoder, Ingest},
+};
+use media::{
+    Fault, PerTrack,
+    format::{flv::Tag, mpegts::Demuxed},
+};
+use std::time::Duration;
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep, timeout},
+};
+
+pub(super) const MEDIA_TIMEOUT: Duration = Duration::from_secs(10);
+/// 100 Mbit/s, over [`RATE_WINDOW`].
+pub(super) const BYTES_PER_SECOND_MAX: u64 = 12_500_000;
+const RATE_WINDOW: Duration = Duration::from_secs(5);
+/// It holds what arrives while the stream is claimed. After that, the reader waits.
+const QUEUE_MAX: usize = 64;
+/// How often converted and paced tags are taken while the source sends nothing.
+const PACING_INTERVAL: Duration = Duration::from_millis(5);
+
+pub(super) enum Item {
+    /// A tag as an encoder would send it.
+    Raw(Tag),
+    Demuxed(Demuxed),
+    /// The first frames are to wait for these tracks.
+    Expect(PerTrack<bool>),
+    /// The source has a track that is left out.
+    OtherTrack,
+}
+
+impl Item {
+    pub(super) fn len(&self) -> usize {
+        match self {
+            Self::Raw(tag) | Self::Demuxed(Demuxed::Tag(tag) | Demuxed::Unusable(tag)) => tag.body.len(),
+            Self::Demuxed(Demuxed::Unsupported(frame)) => frame.data.len(),
+            Self::Demuxed(Demuxed::Loss) | Self::Expect(_) | Self::OtherTrack => 0,
+        }
+    }
+
+    pub(super) fn is_frame(&self) -> bool {
+        match self {
+            Self::Raw(tag) | Self::Demuxed(Demuxed::Tag(tag)) => !tag.is_header(),
+            Self::Demuxed(_) | Self::Expect(_) | Self::OtherTrack => self.len() > 0,
+        }
+    }
+}
+
+pub(super) struct Sink {
+    items: mpsc::Sender<Item>,
+    window: (Instant, u64),
+}
+
+impl Sink {
+    pub(super) fn new() -> (Self, mpsc::Receiver<Item>) {
+        let (items, receiver) = mpsc::channel(QUEUE_MAX);
+        (Self { items, window: (Instant::now(), 0) }, receiver)
+    }
+
+    pub(super) async fn send(&mut self, item: Item) -> Result<(), Error> {
+        if self.window.0.elapsed() >= RATE_WINDOW {
+            self.window = (Instant::now(), 0);
+        }
+        self.window.1 += item.len() as u64;
+        if self.window.1 > BYTES_PER_SECOND_MAX * RATE_WINDOW.as_secs() {
+            return Err(Error::TooFast);
+        }
+        self.items.send(item).await.map_err(|_| Error::Interrupted)
+    }
+}
+
+pub(super) struct SourceEncoder<'a> {
+    /// What arrived up to the first frame.
+    early: std::vec::IntoIter<Item>,
+    items: mpsc::Receiver<Item>,
+    ingest: Ingest,
+    /// How the session ends once the reader has.
+    outcome: &'a std::cell::Cell<Ended>,
+    ended: Option<Ended>,
+    received_at: Instant,
+}
+
+impl<'a> SourceEncoder<'a> {
+    pub(super) fn new(
+        early: Vec<Item>,
+        items: mpsc::Receiver<Item>,
+        ingest: Ingest,
+        outcome: &'a std::cell::Cell<Ended>,
+    ) -> Self {
+        Self { early: early.into_iter(), items, ingest, outcome, ended: None, received_at: Instant::now() }
+    }
+
+    /// Cancel safe.
+    async fn read(&mut self) -> Result<(), Ended> {
+        let delay = self.ingest.delay();
+        if !delay.is_zero() {
+            sleep(delay).await;
+        }
+        let item = match self.early.next() {
+            Some(item) => item,
+            None => self.items.recv().await.ok_or_else(|| self.outcome.get())?,
+        };
+        if item.len() > 0 {
+            self.received_at = Instant::now();
+        }
+        let len = item.len() as u64;
+        match item {
+            Item::Raw(tag) => self.ingest.raw(tag).map_err(|_| Ended::Protocol)?,
+            Item::Demuxed(item) => {
+                self.ingest.session.traffic.received(len);
+                self.ingest.demuxed(item).map_err(|_| Ended::Protocol)?;
+            }
+            Item::Expect(tracks) => self.ingest.expect(tracks),
+            Item::OtherTrack => self.ingest.fault(Fault::OtherTracks),
+        }
+        Ok(())
+    }
+}
+
+impl Encoder for SourceEncoder<'_> {
+    async fn receive(&mut self, tags: &mut Vec<Tag>) -> Result<(), Ended> {
+        if self.ended.is_some() {
+            sleep(PACING_INTERVAL).await;
+        } else {
+            let result = if self.ingest.is_paced() {
+                timeout(PACING_INTERVAL, self.read()).await.unwrap_or(Ok(()))
+            } else {
+                self.read().await
+            };
+            self.ended = result.err().inspect(|_| self.ingest.finish());
+        }
+        self.ingest.take(tags);
+        self.ended.filter(|_| self.ingest.is_drained()).map_or(Ok(()), Err)
+    }
+
+    fn idle(&self) -> Duration {
+        self.received_at.elapsed()
+    }
+}

@@ -1,0 +1,212 @@
+//! One source, from when control-api gives it to this edge until it takes it away.
+
+use super::{
+    Sources,
+    error::Error,
+    hls, rtmp, rtsp, schedule,
+    sink::{Item, MEDIA_TIMEOUT, Sink, SourceEncoder},
+    srt,
+};
+use crate::{broker::SessionRequest, metrics::Ended, rtmp::Publishing};
+use proto::{
+    StreamId,
+    api::SourceState,
+    internal::{SOURCES_INTERVAL, SourceInput, SourceReport, SourceWork},
+    session::{Protocol, Role},
+    wire::rtmp::session::Connect,
+};
+use std::{
+    cell::Cell,
+    net::{IpAddr, Ipv4Addr},
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
+use tokio::{
+    sync::{mpsc, oneshot, watch},
+    time::{Instant, sleep, timeout},
+};
+use url::Url;
+
+/// A camera that restarts is back on air within seconds, so attempts stay frequent for [`QUICK_DURATION`]. Then their interval grows.
+const RETRY_INTERVAL_MIN: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(30);
+const QUICK_DURATION: Duration = Duration::from_secs(180);
+/// Cameras lock an account after a few wrong passwords.
+const LOGIN_RETRY_INTERVAL: Duration = Duration::from_secs(300);
+/// Connecting, and waiting for the first frame.
+const START_TIMEOUT: Duration = MEDIA_TIMEOUT.saturating_mul(2);
+/// The limit on headers and metadata before it.
+const EARLY_MAX: usize = 64;
+
+pub(super) async fn run(sources: Arc<Sources>, work: watch::Receiver<SourceWork>) {
+    let id = work.borrow().stream.clone();
+    let Ok(stream) = sources.broker.streams.get(&id) else { return };
+    // A publisher's connection to its node needs a local task.
+    let (done, finished) = oneshot::channel::<()>();
+    let login = Cell::new(0);
+    stream.clone().spawn(async move || {
+        Worker { sources, id, work, login }.run().await;
+        drop((done, stream));
+    });
+    finished.await.ok();
+}
+
+struct Worker {
+    sources: Arc<Sources>,
+    id: StreamId,
+    work: watch::Receiver<SourceWork>,
+    /// Which of the address's logins is used.
+    login: Cell<usize>,
+}
+
+impl Worker {
+    async fn run(self) {
+        let mut worked_at = Instant::now();
+        while self.work.has_changed().is_ok() && !self.sources.stop.is_cancelled() {
+            let (item, started) = (self.work.borrow().clone(), Instant::now());
+            if item.leaving {
+                let mut work = self.work.clone();
+                self.sources
+                    .stop
+                    .run_until_cancelled(async { work.wait_for(|item| !item.leaving).await.is_ok() })
+                    .await;
+                continue;
+            }
+            let Err(error) = Box::pin(self.attempt(&item)).await else {
+                self.login.set(0);
+                worked_at = Instant::now();
+                continue;
+            };
+            // The next edge has taken over.
+            if self.work.borrow().leaving {
+                continue;
+            }
+            tracing::info!(stream.id = %self.id, "a source has failed: {error}");
+            self.sources.broker.cluster.metrics.outputs.source_failures.inc();
+            if started.elapsed() > START_TIMEOUT + MEDIA_TIMEOUT {
+                worked_at = Instant::now();
+            }
+            let logins = if let SourceInput::Address(address) = &item.input { address.logins.len().max(1) } else { 1 };
+            let interval = if matches!(error, Error::Password(_)) {
+                self.login.set((self.login.get() + 1) % logins);
+                if self.login.get() > 0 {
+                    continue;
+                }
+                LOGIN_RETRY_INTERVAL
+            } else {
+                (worked_at.elapsed().saturating_sub(QUICK_DURATION) / 10).clamp(RETRY_INTERVAL_MIN, RETRY_INTERVAL_MAX)
+            };
+            tokio::select! {
+                () = sleep(interval) => {}
+                _ = self.until_changed(&item) => worked_at = Instant::now(),
+                () = self.keep_reporting(|| (SourceState::Failed, Some(error.to_string()))) => {}
+            }
+        }
+    }
+
+    /// Repeats the state, because a change of the settings resets it and a report can be lost. Never returns.
+    async fn keep_reporting(&self, state: impl Fn() -> (SourceState, Option<String>)) {
+        loop {
+            let (state, error) = state();
+            self.sources.reports.lock().insert(self.id.clone(), SourceReport { stream: self.id.clone(), state, error });
+            sleep(3 * SOURCES_INTERVAL).await;
+        }
+    }
+
+    /// Returns how the session should end, once the source is another or no longer this edge's.
+    async fn until_changed(&self, item: &SourceWork) -> Ended {
+        let mut work = self.work.clone();
+        let changed =
+            async { work.wait_for(|now| (&now.input, now.backup) != (&item.input, item.backup)).await.is_ok() };
+        match self.sources.stop.run_until_cancelled(changed).await {
+            Some(false) if !self.work.borrow().leaving => Ended::Unpublished,
+            // The broadcast continues with the new settings, or at the next edge.
+            _ => Ended::Stopping,
+        }
+    }
+
+    /// `Ok` if the work has changed.
+    async fn attempt(&self, item: &SourceWork) -> Result<(), Error> {
+        let ((sink, items), outcome) = (Sink::new(), Cell::new(Ended::Client));
+        let mut result = None;
+        let read = async {
+            tokio::select! {
+                error = self.read(&item.input, sink) => {
+                    outcome.set(if matches!(error, Error::Ended) { Ended::Unpublished } else { Ended::Client });
+                    result = Some(Err(error));
+                }
+                how = self.until_changed(item) => {
+                    outcome.set(how);
+                    result = Some(Ok(()));
+                }
+            }
+            std::future::pending().await
+        };
+        let error = tokio::select! {
+            biased;
+            never = read => never,
+            error = self.publish(item, items, &outcome) => error,
+        };
+        result.unwrap_or(Err(error))
+    }
+
+    /// Ends only with an error.
+    async fn read(&self, input: &SourceInput, mut sink: Sink) -> Error {
+        let (sources, sink) = (&*self.sources, &mut sink);
+        let result = match input {
+            SourceInput::Recordings(schedule) => {
+                Box::pin(schedule::play(sources.recordings.as_deref(), schedule, sink)).await
+            }
+            SourceInput::Address(address) => {
+                let Ok(url) = Url::parse(&address.url) else { return Error::Address };
+                let login = address.logins.get(self.login.get()).or(address.logins.first());
+                match url.scheme() {
+                    "rtsp" => Box::pin(rtsp::pull(&sources.outbound, url, login, sink)).await,
+                    "rtmp" | "rtmps" => Box::pin(rtmp::pull(&sources.outbound, &url, sink)).await,
+                    "srt" => Box::pin(srt::pull(&sources.outbound, &url, sink)).await,
+                    "http" | "https" => Box::pin(hls::pull(sources, url, login, sink)).await,
+                    _ => Err(Error::Address),
+                }
+            }
+        };
+        result.err().unwrap_or(Error::Ended)
+    }
+
+    /// Claims the stream with the first frame, so that a source that sends nothing is never listed as live.
+    async fn publish(&self, item: &SourceWork, mut items: mpsc::Receiver<Item>, outcome: &Cell<Ended>) -> Error {
+        let mut early = Vec::<Item>::new();
+        let start = async {
+            while !early.last().is_some_and(Item::is_frame) && early.len() < EARLY_MAX {
+                early.push(items.recv().await?);
+            }
+            Some(())
+        };
+        if timeout(START_TIMEOUT, start).await.ok().flatten().is_none() {
+            return Error::Silent;
+        }
+        let (broker, unknown) = (&self.sources.broker, IpAddr::from(Ipv4Addr::UNSPECIFIED));
+        let request = SessionRequest::new(Role::Publish, Protocol::Rtmp, self.id.clone(), None, unknown);
+        let request = SessionRequest { backup: item.backup, replaces: self.work.borrow().replaces, ..request };
+        let open =
+            async { Publishing::open(&broker.upstream, broker.grant_source(request).await?, Connect::default()).await };
+        let publishing = match Box::pin(open).await {
+            Ok(publishing) => publishing,
+            Err(error) => return error.into(),
+        };
+        let ingest = publishing.ingest(&broker.upstream);
+        let (session, mut encoder) = (ingest.session.clone(), SourceEncoder::new(early, items, ingest, outcome));
+        let state =
+            || (if session.standby.load(Ordering::Relaxed) { SourceState::Standby } else { SourceState::Live }, None);
+        let how = tokio::select! {
+            how = publishing.run(&broker.upstream, &mut encoder, &self.sources.stop) => how,
+            () = self.keep_reporting(state) => Ended::Stopping,
+        };
+        match how {
+            Ended::Slow => Error::Silent,
+            Ended::Protocol | Ended::InvalidMedia => Error::Unsupported("its media is not valid"),
+            Ended::Client | Ended::Unpublished | Ended::Node | Ended::Cluster | Ended::Refused | Ended::Stopping => {
+                Error::Interrupted
+            }
+        }
+    }
+}

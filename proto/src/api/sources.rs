@@ -1,0 +1,86 @@
+//! Cameras, other servers and recordings that an edge pulls and publishes as a stream.
+
+use super::EncoderRole;
+use crate::ids::{EdgeId, RecordingId};
+use serde::{Deserialize, Serialize};
+use time::OffsetDateTime;
+
+crate::labels! {
+    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum SourceMode {
+        #[default]
+        Always = "always",
+        /// From the first viewer until 30 s after the last.
+        OnDemand = "on_demand",
+    }
+}
+
+crate::labels! {
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum SourceState {
+        /// It waits for a viewer or for its start time, or its recordings have been played.
+        Idle = "idle",
+        /// No edge has taken it yet.
+        Waiting = "waiting",
+        Connecting = "connecting",
+        Live = "live",
+        /// It is received, while another encoder is on air.
+        Standby = "standby",
+        /// It is tried again; `error` says what is wrong.
+        Failed = "failed",
+    }
+}
+
+/// `PUT /v1/streams/{stream}/source`, with `url` or `recordings`. Without either, the stored ones stay.
+#[derive(Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PutSource {
+    /// `rtsp://`, `srt://`, `rtmp://`, `rtmps://`, or the `http://` or `https://` address of an HLS playlist. It may contain credentials.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    /// Up to 100 finished recordings of the stream's owner, in the order to play them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recordings: Option<Vec<RecordingId>>,
+    /// When the first recording starts. Default: now.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub start_at: Option<OffsetDateTime>,
+    /// The recordings start again after the last.
+    #[serde(default, rename = "loop")]
+    pub repeats: bool,
+    #[serde(default)]
+    pub mode: SourceMode,
+    /// Default: `primary`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<EncoderRole>,
+    /// Only edges with this `EDGE_ZONE` pull it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+}
+
+crate::debug_fields!(PutSource { mode, role });
+
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct Source {
+    /// Its scheme, host and port. The rest is never returned, because any of it can be a credential.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recordings: Vec<RecordingId>,
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub start_at: Option<OffsetDateTime>,
+    #[serde(default, rename = "loop")]
+    pub repeats: bool,
+    pub mode: SourceMode,
+    pub role: EncoderRole,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+    pub state: SourceState,
+    /// Why it has failed or waits, in plain words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// The edge that pulls it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edge: Option<EdgeId>,
+}
