@@ -1,3 +1,4 @@
+// @vitest-environment node
 import { expect, test } from "vitest";
 import quickstart from "../../docs/quickstart.md?raw";
 import html from "../../examples/private-stream/index.html?raw";
