@@ -80,9 +80,17 @@ export async function createStream(page, title, visibility = "Public", record = 
   return new URL(page.url()).pathname.split("/")[2];
 }
 
+/** Unmasks the stream keys that the page or a part of it shows. */
+export async function revealKeys(scope) {
+  const buttons = scope.locator(".copy").getByRole("button", { name: /^Show / });
+  await buttons.first().waitFor();
+  while ((await buttons.count()) > 0) await buttons.first().click();
+}
+
 /** The stream key of a new stream, from its page, where it ends again. */
 export async function newKey(page) {
   await page.getByRole("link", { name: "Use an encoder" }).first().click();
+  await revealKeys(page);
   const key = await page.locator("code", { hasText: "sk_" }).first().textContent();
   await page.getByRole("link", { name: "Overview" }).click();
   return key.trim();

@@ -7,12 +7,15 @@ import { fileURLToPath } from "node:url";
 const READY_MS = 90_000;
 const STOP_MS = 30_000;
 
-/** @param {string[]} flags further ones for `keystone up` */
-export async function startCluster(flags = []) {
+/**
+ * @param {string[]} flags further ones for `keystone up`
+ * @param {Record<string, string>} settings further environment variables
+ */
+export async function startCluster(flags = [], settings = {}) {
   const program = process.env.KEYSTONE_BIN ?? fileURLToPath(new URL("../../target/debug/keystone", import.meta.url));
   const data = mkdtempSync(`${tmpdir()}/ks-web-`);
   const args = ["up", "--data", data, "--port-base", process.env.KEYSTONE_PORT_BASE ?? "free", ...flags];
-  const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...settings } });
   const ended = new Promise((done) => child.once("close", done));
   const said = [];
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => said.push(String(bytes)));

@@ -1,7 +1,7 @@
 /** Encoders that drop out, return and fail over, as viewers and the owner see it. Needs ffmpeg. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { createStream, goLive, open, plays, register } from "./browser.mjs";
+import { createStream, goLive, open, plays, register, revealKeys } from "./browser.mjs";
 import { look } from "./pictures.mjs";
 
 const INPUT = "-v error -nostdin -re -f lavfi -i testsrc2=s=320x180:r=15 -f lavfi -i sine -t 600";
@@ -30,6 +30,7 @@ async function prepare({ browser, base, said }) {
   await owner.getByRole("link", { name: "Use an encoder" }).first().click();
   await owner.getByText("Phone app").click();
   await owner.getByText("Backup URL (RTMP)").waitFor();
+  await revealKeys(owner);
   const [primary, backup] = await owner.locator("code.secret", { hasText: "rtmp://" }).allTextContents();
   return {
     owner,

@@ -1,6 +1,6 @@
 /** An encoder with x264's defaults: a waiting viewer gets it by WebRTC, and the owner runs the broadcast from the control room. Needs ffmpeg. */
 import { spawn } from "node:child_process";
-import { createStream, open, plays, register } from "./browser.mjs";
+import { createStream, open, plays, register, revealKeys } from "./browser.mjs";
 
 const INPUT = "-v error -nostdin -re -f lavfi -i testsrc2=s=320x180:r=25 -f lavfi -i sine -t 300";
 const OUTPUT = "-c:v libx264 -preset veryfast -c:a aac -f flv";
@@ -22,6 +22,7 @@ export async function encoder({ browser, base, said, step, shot }) {
   await owner.getByRole("link", { name: "Use an encoder" }).first().click();
   await owner.getByText("OBS (RTMP)").click();
   const server = await owner.locator("code", { hasText: "rtmp://" }).first().textContent();
+  await revealKeys(owner);
   const key = await owner.locator("code.secret").textContent();
   await owner.getByRole("link", { name: "Overview" }).click();
   const viewer = await open(browser, said);

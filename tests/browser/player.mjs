@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createStream, open, plays, register } from "./browser.mjs";
+import { createStream, open, plays, register, revealKeys } from "./browser.mjs";
 import { onScreen, pattern } from "./pattern.mjs";
 import { violations } from "./pictures.mjs";
 
@@ -26,6 +26,7 @@ async function prepare({ browser, base, said }) {
   const id = await createStream(owner, "Evening show", "Public", true);
   await owner.getByRole("link", { name: "Use an encoder" }).first().click();
   await owner.getByText("Phone app").click();
+  await revealKeys(owner);
   const url = await owner.locator("code.secret", { hasText: "rtmp://" }).first().textContent();
   await owner.goto("about:blank");
   return {

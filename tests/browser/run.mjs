@@ -29,6 +29,7 @@ import { recording } from "./recording.mjs";
 import { rtc } from "./rtc.mjs";
 import { away, devices, hls, live, looks, nodes, share } from "./scenarios.mjs";
 import { sites } from "./sites.mjs";
+import { source } from "./source.mjs";
 import { states } from "./states.mjs";
 import { takeover } from "./takeover.mjs";
 import { upgrade } from "./upgrade.mjs";
@@ -60,6 +61,7 @@ const SCENARIOS = new Map(
     dropout,
     backup,
     resume,
+    source,
     rtc,
     looks,
     states,
@@ -68,7 +70,7 @@ const SCENARIOS = new Map(
 const SHORT = ["live", "share", "takeover"];
 const ALL = [...SCENARIOS.keys()];
 /** Needs a cluster of our own: its processes are killed, its administrator is known. */
-const OWN = ["accounts", "nodes", "upgrade", "crash", "looks"];
+const OWN = ["accounts", "nodes", "upgrade", "crash", "source", "looks"];
 /** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
 const NO_UDP = [
   "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",
@@ -85,7 +87,7 @@ let failed = 0;
 await mkdir(folder, { recursive: true });
 const cluster = process.env.KEYSTONE_URL
   ? { base: process.env.KEYSTONE_URL.replace(/\/+$/, ""), stop: async () => undefined }
-  : await startCluster();
+  : await startCluster([], names.includes("source") ? { SOURCE_NETWORKS: "127.0.0.1/32" } : {});
 try {
   for (const name of names) await one(name);
 } finally {

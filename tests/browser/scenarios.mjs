@@ -1,6 +1,6 @@
 /** What is done in real browsers, each a function of one running cluster. `step` names where it stands, for whoever reads a failure. */
 import { readFileSync } from "node:fs";
-import { createStream, figures, goLive, newKey, open, PASSWORD, plays, register, rises, signIn } from "./browser.mjs";
+import { createStream, figures, goLive, newKey, open, PASSWORD, plays, register, rises, signIn, revealKeys } from "./browser.mjs";
 import { open_pages, operator_pages, own_pages, pictures, violations } from "./pictures.mjs";
 
 /** Fewest frames a second that count as a picture that moves: a loaded two-core machine decodes 30 in good times. */
@@ -88,6 +88,7 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   await owner.goto(`${base}/streams/${id}/settings`);
   await owner.getByRole("button", { name: "Replace" }).click();
   await owner.getByRole("dialog").getByRole("button", { name: "Create new main key" }).click();
+  await revealKeys(owner.getByTestId("new-key"));
   const next = await owner.getByTestId("new-key").locator("code").first().textContent();
   if (!next?.startsWith("sk_") || next === shown) throw new Error(`the new key is ${next}`);
   await owner.getByText("Replaced main key").waitFor();
@@ -97,6 +98,7 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   const dialog = owner.getByRole("dialog");
   await dialog.getByLabel("Name").fill("Office encoder");
   await dialog.getByRole("button", { name: "Create" }).click();
+  await revealKeys(dialog);
   await dialog.locator("code.secret", { hasText: "sk_" }).waitFor();
   await owner.keyboard.press("Escape");
   await dialog.getByText("Copy your stream key now.").waitFor();

@@ -1,4 +1,4 @@
-import { act, cleanup, fireEvent, render, screen, waitFor } from "@testing-library/preact";
+import { act, cleanup, fireEvent, render, renderHook, screen, waitFor } from "@testing-library/preact";
 import { useRef } from "preact/hooks";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { PlayerState, PlayOptions } from "../rtc/src/player";
@@ -9,10 +9,11 @@ import type { StreamStatus } from "../src/play/status";
 import { type Choice, usePlayer, type Way } from "../src/play/use-player";
 
 let sessions: ({ way: Way; stopped: boolean; url?: string } & PlayOptions)[];
+const wake = vi.fn();
 function session(way: Way, options: PlayOptions & { url?: string }) {
   const opened = { way, stopped: false, ...options };
   sessions.push(opened);
-  return { stop: () => Object.assign(opened, { stopped: true }), wake: vi.fn() };
+  return { stop: () => Object.assign(opened, { stopped: true }), wake };
 }
 vi.mock("../rtc/src/player", () => ({
   play: (_: unknown, url: string, options: PlayOptions) => session("webrtc", { ...options, url }),
@@ -332,4 +333,54 @@ test("the player takes the video's shape, and keeps it between sessions", async 
     await fire("resize", { videoWidth, videoHeight });
     expect(video.parentElement?.style.getPropertyValue("--shape")).toBe("0.5625");
   }
+});
+
+test.each([{}, ended("client_left")])("an on-demand stream with the status %j is shown as starting", async (status) => {
+  const { rerender } = render(<Player stream={{ ...status, on_demand: true }} />);
+  await uses("webrtc");
+  screen.getByText("Starting the stream…");
+  await become(NOT_LIVE);
+  screen.getByText(/taking longer than usual/);
+  rerender(<Player stream={{ ...live({}), on_demand: true }} />);
+  await receive(7);
+  expect(document.querySelector(".curtain")).toBeNull();
+  expect(sessions).toHaveLength(1);
+});
+
+test("a waiting player tries at once when the stream gets an on-demand source", async () => {
+  const { rerender } = render(<Player stream={{}} />);
+  await become(NOT_LIVE);
+  wake.mockClear();
+  rerender(<Player stream={{ on_demand: true }} />);
+  expect(wake).toHaveBeenCalledOnce();
+});
+
+test("a slate plays uncovered while the encoder reconnects", async () => {
+  const { rerender } = render(<Player stream={live({})} />);
+  await receive(7);
+  await act(() => sessions[0]?.onStall?.(true));
+  rerender(<Player stream={{ reconnecting: { since: "", until: "" } }} />);
+  await act(() => sessions[0]?.onStall?.(false));
+  await receive(14);
+  expect(document.querySelector(".curtain, .banner")).toBeNull();
+  expect(sessions).toMatchObject([{ stopped: false }]);
+});
+
+test("the notice about a blocking network ends when playback is refused", async () => {
+  const wanted = {
+    id: "cam1",
+    choice: "auto",
+    ready: true,
+    turn: 0,
+    token: vi.fn(),
+    stream: live({}),
+    refresh,
+  } as const;
+  const video = { current: document.createElement("video") };
+  const { result } = renderHook(() => usePlayer(video, wanted));
+  await become({ state: "blocked" });
+  await uses("hls");
+  expect(result.current.blocked).toBe(true);
+  await become({ state: "refused", problem: new Problem(403, "link-invalid", "") });
+  expect(result.current.blocked).toBe(false);
 });

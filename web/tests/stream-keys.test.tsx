@@ -29,7 +29,7 @@ beforeEach(async () => {
   );
   fireEvent.click(await screen.findByRole("button", { name: "Create key" }));
   fireEvent.submit((await screen.findByLabelText("Name")).closest("form") as HTMLFormElement);
-  await screen.findByText("sk_new");
+  await screen.findByRole("button", { name: "Show Stream key" });
 });
 afterEach(() => {
   cleanup();
@@ -37,7 +37,7 @@ afterEach(() => {
 });
 
 const warning = "Copy your stream key now. You won't be able to see it again.";
-const isOpen = () => screen.queryByText("sk_new") !== null;
+const isOpen = () => screen.queryByRole("button", { name: "Copy Stream key" }) !== null;
 
 test("a new key that was not copied takes a second press to close", async () => {
   fireEvent.click(screen.getByRole("button", { name: "Done" }));
@@ -60,4 +60,18 @@ test("once it was copied, it closes at once", async () => {
   expect(copied).toEqual(["sk_new"]);
   fireEvent.click(screen.getByRole("button", { name: "Done" }));
   await waitFor(() => expect(isOpen()).toBe(false));
+});
+
+test("a key is masked until it is revealed", () => {
+  expect(document.body.innerHTML).not.toContain("sk_new");
+  fireEvent.click(screen.getByRole("button", { name: "Show Stream key" }));
+  screen.getByText("sk_new");
+  fireEvent.click(screen.getByRole("button", { name: "Hide Stream key" }));
+  expect(document.body.innerHTML).not.toContain("sk_new");
+});
+
+test("a key that cannot be copied is revealed, so that it can be selected", async () => {
+  vi.spyOn(navigator.clipboard, "writeText").mockRejectedValue(new Error("denied"));
+  fireEvent.click(screen.getByRole("button", { name: "Copy Stream key" }));
+  await screen.findByText("sk_new");
 });

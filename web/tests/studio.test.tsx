@@ -305,3 +305,95 @@ test("the event list includes earlier broadcasts, without duplicates", () => {
   for (const news of [[], [received]])
     expect(withHistory(news, broadcasts).map(({ name }) => name)).toEqual(["stream_ended", "stream_live"]);
 });
+
+const SOURCE = "/v1/streams/cam1/source";
+const CAMERA = { server: "rtsp://camera:554", mode: "always", role: "primary", state: "live", loop: false };
+const problem = (status: number, code: string) => Response.json({ code }, { status });
+const choose = (field: HTMLElement, value: string) => fireEvent.change(field, { target: { value } });
+
+test("a source's address is sent as typed, and a backup always runs", async () => {
+  responses[`GET ${SOURCE}`] = problem(404, "source-not-found");
+  responses[`PUT ${SOURCE}`] = problem(403, "sources-restricted");
+  await visit("/streams/cam1/settings");
+  const dialog = await openDialog("Add source");
+  const url = "rtsp://admin:p@ss#%@camera/1";
+  fill(dialog.getByLabelText(/^Address/), ` ${url} `);
+  choose(dialog.getByLabelText(/^When to run/), "on_demand");
+  choose(dialog.getByLabelText(/^Role/), "backup");
+  submit();
+  await sent(`PUT ${SOURCE}`, { url, mode: "always", role: "backup" });
+  expect((await dialog.findByRole("alert")).textContent).toBe(
+    "Only administrators can set a source on this site. Ask one to set it for you.",
+  );
+});
+
+test("a failed source says why, and editing keeps its address", async () => {
+  const error = "The camera rejected the password.";
+  responses[`GET ${SOURCE}`] = { ...CAMERA, state: "failed", error, zone: "hall", edge: "edge-2" };
+  await visit("/streams/cam1/settings");
+  await screen.findByText(error);
+  screen.getByText("Always · Primary · Zone hall · Assigned to edge-2");
+  const dialog = await openDialog("Edit source");
+  choose(dialog.getByLabelText(/^When to run/), "on_demand");
+  submit();
+  await sent(`PUT ${SOURCE}`, { mode: "on_demand", role: "primary", zone: "hall" });
+});
+
+test("recordings play in the order of selection, from an unchanged start", async () => {
+  const start_at = "2026-01-01T10:00:42Z";
+  responses[`GET ${SOURCE}`] = { ...CAMERA, server: undefined, recordings: ["gone"], start_at };
+  responses["GET /v1/recordings"] = {
+    items: [
+      { ...RECORDING, title: "Monday" },
+      { ...RECORDING, id: "r2", title: "Tuesday" },
+      { ...RECORDING, id: "r3", title: "Today", state: "recording" },
+    ],
+  };
+  await visit("/streams/cam1/settings");
+  const dialog = await openDialog("Edit source");
+  fireEvent.click(await dialog.findByLabelText(/isn't listed here/));
+  submit();
+  await dialog.findByText("Select at least one recording.");
+  expect(dialog.queryByLabelText(/Today/)).toBeNull();
+  for (const name of [/Tuesday/, /Monday/, /Loop/]) fireEvent.click(dialog.getByLabelText(name));
+  submit();
+  await sent(`PUT ${SOURCE}`, { recordings: ["r2", "r1"], start_at, loop: true, mode: "always", role: "primary" });
+});
+
+test("the control room plays an on-demand stream only on request", async () => {
+  responses["GET /v1/streams/cam1"] = { ...fixtures["GET /v1/streams/cam1"], on_demand: true };
+  await visit("/streams/cam1");
+  const button = await screen.findByRole("button", { name: "Show preview" });
+  expect(document.querySelector("video")).toBeNull();
+  fireEvent.click(button);
+  await sent("POST /v1/streams/cam1/tokens", expect.objectContaining({ preview: true }));
+});
+
+test("the slate is saved with the settings", async () => {
+  await visit("/streams/cam1/settings");
+  const slate = await screen.findByLabelText(/^Show a slate/);
+  fireEvent.click(slate);
+  fireEvent.submit(slate.closest("form") as HTMLFormElement);
+  await sent("PATCH /v1/streams/cam1", expect.objectContaining({ slate: true }));
+});
+
+test("edges show their regions once one has a region", async () => {
+  const [edge] = fixtures["GET /v1/edges"].items;
+  responses["GET /v1/edges"] = { items: [edge, { ...edge, id: "edge-9", region: "eu" }] };
+  await visit("/admin/fleet");
+  await screen.findByText("Region eu");
+  screen.getByText("No region");
+});
+
+test("a stream's route lists its relays", async () => {
+  const relays = [{ region: "us", edge: "edge-7", deputy: "edge-8" }];
+  responses["GET /v1/streams/cam1/route"] = { ...fixtures["GET /v1/streams/cam1/route"], relays };
+  await visit("/admin/streams/cam1");
+  expect((await screen.findByText("Region us")).closest("li")?.textContent).toContain("edge-7 edge-8 takes over");
+});
+
+test("events name streams by title", async () => {
+  responses["GET /v1/broadcasts"] = { items: [{ ...BROADCASTS.items[0], stream: "cam1", title: "Morning show" }] };
+  await visit("/admin/events");
+  await waitFor(() => expect(document.querySelector(".events a")?.textContent).toBe("Morning show"));
+});

@@ -37,7 +37,7 @@ client.subscribe(() => {
 });
 
 /** A list that comes in pages; `read` asks for the one at a cursor. */
-const paged = <Page extends { next_cursor?: string | null | undefined }>(
+export const paged = <Page extends { next_cursor?: string | null | undefined }>(
   queryKey: string[],
   read: (cursor: string | undefined, signal: AbortSignal) => Promise<Page>,
   refetchInterval: number | false = false,

@@ -6,6 +6,7 @@ import { useWho } from "../api/keystone";
 import { directory, type Sort } from "../api/queries";
 import { setQueryString, useQueryString, useTitle } from "../router";
 import { common } from "../text/common";
+import { directoryTexts } from "../text/directory";
 import { Cards } from "../ui/card";
 import { Icon } from "../ui/icons";
 import { Refusal } from "../ui/notice";
@@ -15,7 +16,7 @@ import { Empty, Head, Waiting } from "../ui/parts";
 const TYPED_MS = 300;
 
 export function Directory(): JSX.Element {
-  useTitle(common.directory.title);
+  useTitle(directoryTexts.title);
   const who = useWho();
   const own = who.phase === "in" ? "/streams" : "/register";
   const asked = new URLSearchParams(useQueryString());
@@ -26,10 +27,7 @@ export function Directory(): JSX.Element {
   const ask = (q: string, order: Sort) => setQueryString({ q, sort: order === "newest" ? order : "" });
   return (
     <section>
-      <Head
-        title={common.directory.title}
-        lead={streams.length > 0 ? common.directory.streams(streams.length) : undefined}
-      >
+      <Head title={directoryTexts.title} lead={streams.length > 0 ? directoryTexts.streams(streams.length) : undefined}>
         {streams.length > 0 && (
           <a class="button" href={own}>
             {common.goLive}
@@ -40,17 +38,17 @@ export function Directory(): JSX.Element {
         <search class="finder">
           <SearchField value={search} onSearch={(q) => ask(q, sort)} />
           <select
-            aria-label={common.directory.sort}
+            aria-label={directoryTexts.sort}
             value={sort}
             onChange={({ currentTarget }) => ask(search, currentTarget.value as Sort)}
           >
-            <option value="viewers">{common.directory.byViewers}</option>
-            <option value="newest">{common.directory.byNewest}</option>
+            <option value="viewers">{directoryTexts.byViewers}</option>
+            <option value="newest">{directoryTexts.byNewest}</option>
           </select>
         </search>
       )}
       {data === undefined && <Refusal problem={error} again={() => void refetch()} />}
-      {data === undefined && error === null && <Waiting rows={6} what={common.directory.looking} />}
+      {data === undefined && error === null && <Waiting rows={6} what={directoryTexts.looking} />}
       {data && !older && streams.length === 0 && (search === "" ? <Nobody own={own} /> : <NoMatch search={search} />)}
       <Cards streams={streams} />
     </section>
@@ -84,15 +82,15 @@ function SearchField({ value, onSearch }: { value: string; onSearch: (text: stri
         type="search"
         enterkeyhint="search"
         maxLength={80}
-        aria-label={common.directory.search}
-        placeholder={common.directory.search}
+        aria-label={directoryTexts.search}
+        placeholder={directoryTexts.search}
         value={typed}
         onInput={({ currentTarget }) => setTyped(currentTarget.value)}
       />
       {typed !== "" && (
         <button
           type="button"
-          aria-label={common.directory.clear}
+          aria-label={directoryTexts.clear}
           onClick={() => {
             setTyped("");
             onSearch("");
@@ -108,16 +106,16 @@ function SearchField({ value, onSearch }: { value: string; onSearch: (text: stri
 
 function NoMatch({ search }: { search: string }): JSX.Element {
   return (
-    <Empty icon="search" title={common.directory.noMatch(search)}>
-      <p>{common.directory.noMatchNext}</p>
+    <Empty icon="search" title={directoryTexts.noMatch(search)}>
+      <p>{directoryTexts.noMatchNext}</p>
     </Empty>
   );
 }
 
 function Nobody({ own }: { own: string }): JSX.Element {
   return (
-    <Empty icon="live" title={common.directory.none}>
-      <p>{common.directory.noneYet}</p>
+    <Empty icon="live" title={directoryTexts.none}>
+      <p>{directoryTexts.noneYet}</p>
       <a class="button primary" href={own}>
         {common.goLive}
       </a>

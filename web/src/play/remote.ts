@@ -24,7 +24,7 @@ export interface Target {
 }
 
 export interface RemoteState {
-  state: Phase | "idle" | "playing" | "paused" | "error";
+  state: Exclude<Phase, "starting"> | "idle" | "playing" | "paused" | "error";
   error: string | null;
   protocol: Playing["way"];
   /** Seconds into the recording, or `null` while live. */
@@ -76,7 +76,8 @@ export function execute(target: Target, command: string, value: unknown): Comman
 export function stateOf({ video, playing }: Pick<Target, "video" | "playing">, startsMuted: boolean): RemoteState {
   const { state, flowing, frozen, phase, way, seeking } = playing;
   const error = state.state === "refused" ? state.problem.code : state.state === "blocked" ? "media-blocked" : null;
-  const started = video && (isPaused(video) ? "paused" : flowing && !frozen ? "playing" : phase);
+  const waiting = phase === "starting" ? "loading" : phase;
+  const started = video && (isPaused(video) ? "paused" : flowing && !frozen ? "playing" : waiting);
   return {
     state: error ? "error" : (started ?? "idle"),
     error,

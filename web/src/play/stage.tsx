@@ -8,7 +8,7 @@ import { adviceFor, words } from "../ui/notice";
 import { Countdown } from "../ui/parts";
 import { day } from "../ui/time";
 import { useControls } from "./controls";
-import { negotiationFailed } from "./status";
+import { negotiationFailed, type Phase } from "./status";
 import type { Timeline } from "./timeline";
 import type { Choice, Playing } from "./use-player";
 
@@ -166,10 +166,19 @@ function Curtain({ playing: { state, phase }, onRefused, startsAt, again, onChoo
       </div>
     );
   }
+  if (phase === "starting") {
+    return (
+      <div class="curtain" role="status">
+        <span class="spinner" />
+        <p>{player.starting}</p>
+        {state.state === "waiting" && <p>{player.startingSlowly}</p>}
+      </div>
+    );
+  }
   return <Idle phase={phase} startsAt={startsAt} />;
 }
 
-function Idle({ phase, startsAt }: Pick<Playing, "phase"> & Pick<Props, "startsAt">): JSX.Element {
+function Idle({ phase, startsAt }: { phase: Exclude<Phase, "starting"> } & Pick<Props, "startsAt">): JSX.Element {
   const { player } = common;
   if (phase === "unplayable") {
     return (

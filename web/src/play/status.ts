@@ -2,10 +2,10 @@
 import type { PlayerState } from "../../rtc/src/player";
 import type { EndReason, Live, Stream } from "../api/schema";
 
-export type StreamStatus = Pick<Stream, "live" | "reconnecting" | "ended">;
+export type StreamStatus = Pick<Stream, "live" | "reconnecting" | "ended" | "on_demand">;
 
-/** Why nothing is playing. `reconnecting` is about the viewer's connection, `interrupted` about the encoder's. */
-export type Phase = "loading" | "reconnecting" | "interrupted" | "offline" | "ended" | "unplayable";
+/** Why nothing is playing. `reconnecting` is about the viewer's connection, `interrupted` about the encoder's. `starting`: an on-demand source. */
+export type Phase = "loading" | "starting" | "reconnecting" | "interrupted" | "offline" | "ended" | "unplayable";
 
 /** What is missing from a stream that is playing. */
 export type Limitation =
@@ -46,6 +46,8 @@ export function phaseOf(
   if (stream?.reconnecting || stream?.live?.stalled) return "interrupted";
   const pending = played ? "reconnecting" : "loading";
   if (stream?.live) return isUnplayable(stream.live.media) ? "unplayable" : pending;
+  // The request to play starts the source, however its last broadcast ended.
+  if (stream?.on_demand) return "starting";
   if (stream?.ended && (dropout || FINAL_ENDS.includes(stream.ended.reason))) return "ended";
   if (state.state !== "waiting" || state.problem.code !== "stream-not-live") return pending;
   if (!played) return "offline";

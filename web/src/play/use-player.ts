@@ -214,7 +214,7 @@ function usePlayback(
     limitation: flowing
       ? limitationOf(replay ? { video: false } : media, rates.frames + rates.width > 0, way === "webrtc", rates.slow)
       : undefined,
-    blocked: choice === "auto" && failure === "network" && !replay,
+    blocked: choice === "auto" && failure === "network" && !replay && state.state !== "refused",
     quality: { renditions, pinned: available(pinned, renditions), pin },
     seek,
   };
@@ -301,8 +301,8 @@ function useSession(
     };
   }, [id, ready, way, audioOnly, turn, ends, replay, rendition]);
   useEffect(() => {
-    if (stream?.live && !stream.live.stalled) current.current?.player.wake();
-  }, [stream?.live?.epoch, stream?.live?.stalled]);
+    if (stream?.live ? !stream.live.stalled : stream?.on_demand) current.current?.player.wake();
+  }, [stream?.live?.epoch, stream?.live?.stalled, stream?.on_demand]);
   const seek = (position: number): void => {
     if (replay) replay.position = position;
     current.current?.player.seek?.();

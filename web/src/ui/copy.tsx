@@ -1,7 +1,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { common } from "../text/common";
+import { copyTexts } from "../text/copy";
 import { Icon } from "./icons";
+
+/** Its length is fixed, so it reveals nothing about the secret. */
+const MASK = "•".repeat(16);
 
 /** A text to take along, with a button that takes it. */
 export function Copy({
@@ -9,6 +12,7 @@ export function Copy({
   value,
   secret = false,
   block = false,
+  mask,
   onCopied,
 }: {
   label: string;
@@ -16,9 +20,15 @@ export function Copy({
   secret?: boolean;
   /** Several lines. */
   block?: boolean;
+  /** A part of `value` that is hidden until the user asks to see it. Copying includes it. */
+  mask?: string | undefined;
   onCopied?: () => void;
 }): JSX.Element {
   const [taken, setTaken] = useState<"" | "taken" | "failed">("");
+  // Holds the value, so that the next one starts masked.
+  const [revealed, setRevealed] = useState<string>();
+  const isRevealed = revealed === value;
+  const masked = mask ? value.replaceAll(mask, MASK) : value;
   const take = async () => {
     setTaken(
       await put(value).then(
@@ -26,12 +36,16 @@ export function Copy({
           onCopied?.();
           return "taken" as const;
         },
-        () => "failed" as const,
+        () => {
+          // The user has to select it by hand.
+          setRevealed(value);
+          return "failed" as const;
+        },
       ),
     );
     setTimeout(() => setTaken(""), 2000);
   };
-  const code = <code class={secret ? "secret" : undefined}>{value}</code>;
+  const code = <code class={secret ? "secret" : undefined}>{isRevealed ? value : masked}</code>;
   return (
     <div class={block ? "copy block" : "copy"}>
       <span class="label">{label}</span>
@@ -43,10 +57,20 @@ export function Copy({
         ) : (
           code
         )}
-        <button type="button" class="small quiet" onClick={() => void take()} aria-label={common.copy.what(label)}>
+        {masked !== value && (
+          <button
+            type="button"
+            class="small quiet"
+            aria-label={isRevealed ? copyTexts.hideWhat(label) : copyTexts.showWhat(label)}
+            onClick={() => setRevealed(isRevealed ? undefined : value)}
+          >
+            {isRevealed ? copyTexts.hide : copyTexts.show}
+          </button>
+        )}
+        <button type="button" class="small quiet" onClick={() => void take()} aria-label={copyTexts.what(label)}>
           <Icon name={taken === "taken" ? "check" : "copy"} />
           <span aria-live="polite">
-            {taken === "taken" ? common.copy.copied : taken === "failed" ? common.copy.failed : common.copy.copy}
+            {taken === "taken" ? copyTexts.copied : taken === "failed" ? copyTexts.failed : copyTexts.copy}
           </span>
         </button>
       </div>

@@ -70,6 +70,7 @@ const SAYS_ALL: readonly string[] = [
   "reset-invalid",
   "link-invalid",
   "registration-closed",
+  "sources-restricted",
   "wrong-code",
 ];
 

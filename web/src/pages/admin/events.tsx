@@ -1,8 +1,9 @@
 /** What happens in the cluster, as it happens, and the broadcasts before. */
-import { useInfiniteQuery } from "@tanstack/preact-query";
+import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
+import { useWho } from "../../api/keystone";
 import { type News, useHearing, useNews } from "../../api/news";
-import { allBroadcasts } from "../../api/queries";
+import { allBroadcasts, stream as streamQuery } from "../../api/queries";
 import type { Broadcast } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { number } from "../../text/language";
@@ -49,7 +50,8 @@ export function withHistory(received: readonly News[], broadcasts: readonly Broa
 
 export function Events(): JSX.Element {
   const broadcasts = useInfiniteQuery(allBroadcasts);
-  const news = withHistory(useNews(), broadcasts.data?.pages[0]?.items ?? []);
+  const recent = broadcasts.data?.pages[0]?.items ?? [];
+  const news = withHistory(useNews(), recent);
   const hearing = useHearing();
   return (
     <div class="stack">
@@ -65,7 +67,7 @@ export function Events(): JSX.Element {
               <time class="soft">{moment(new Date(piece.at).toISOString())}</time>
               <State is={nameOf(piece.name)} tone={TONES[piece.name] ?? "plain"} />
               <span class="grow">
-                <What piece={piece} />
+                <What piece={piece} title={recent.find(({ stream }) => stream === piece.stream)?.title} />
               </span>
             </li>
           ))}
@@ -83,10 +85,17 @@ export function Events(): JSX.Element {
   );
 }
 
-function What({ piece: { stream, node, says } }: { piece: News }): JSX.Element {
+/** Events carry only the ID, which is all that is left of a deleted stream. */
+function StreamTitle({ id }: { id: string }): JSX.Element {
+  const who = useWho();
+  const { data } = useQuery({ ...streamQuery(id, who.phase === "in" ? who.user.id : ""), refetchInterval: false });
+  return <>{data?.title ?? id}</>;
+}
+
+function What({ piece: { stream, node, says }, title }: { piece: News; title: string | undefined }): JSX.Element {
   return (
     <>
-      {stream && <a href={`/admin/streams/${stream}`}>{stream}</a>}
+      {stream && <a href={`/admin/streams/${stream}`}>{title ?? <StreamTitle id={stream} />}</a>}
       {stream && node && ` ${admin.events.on} `}
       {node && <a href={`/admin/nodes/${node}`}>{node}</a>}
       {says && <span class="soft"> {says.split(" · ").map(nameOf).join(" · ")}</span>}

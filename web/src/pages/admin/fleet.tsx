@@ -15,7 +15,13 @@ import { ConfirmDrain } from "./drain";
 
 const cores = (millicores: number): string => number(millicores / 1000, 1);
 
-function Edge({ edge, refresh }: { edge: EdgeInfo; refresh: () => Promise<unknown> }): JSX.Element {
+interface EdgeProps {
+  edge: EdgeInfo;
+  showRegion: boolean;
+  refresh: () => Promise<unknown>;
+}
+
+function Edge({ edge, showRegion, refresh }: EdgeProps): JSX.Element {
   const { id, url, listen, version, sessions, load, transcoding, segments_waiting = 0, seen_at_ms } = edge;
   const text = admin.fleet;
   const [asking, setAsking] = useState(false);
@@ -26,7 +32,8 @@ function Edge({ edge, refresh }: { edge: EdgeInfo; refresh: () => Promise<unknow
   return (
     <li class="line wrap">
       <span class="name">
-        <strong>{id}</strong> <span class="soft">{url || listen}</span>
+        <strong>{id}</strong> <span class="soft">{url || listen}</span>{" "}
+        {showRegion && <State is={text.region(edge.region)} tone="plain" />}
       </span>
       <span class="soft grow">
         {text.publishers(load?.publishers ?? 0)} · {common.viewers(load?.viewers ?? 0)} ·{" "}
@@ -71,6 +78,7 @@ function Edge({ edge, refresh }: { edge: EdgeInfo; refresh: () => Promise<unknow
 export function Fleet(): JSX.Element {
   const text = admin.fleet;
   const edges = useQuery(edgesQuery);
+  const hasRegions = Boolean(edges.data?.items.some(({ region }) => region));
   const controls = useQuery(controlsQuery);
   return (
     <div class="stack">
@@ -82,7 +90,7 @@ export function Fleet(): JSX.Element {
         {edges.data?.items.length === 0 && <p>{text.noEdge}</p>}
         <ul class="plain">
           {edges.data?.items.map((edge) => (
-            <Edge key={edge.id} edge={edge} refresh={edges.refetch} />
+            <Edge key={edge.id} edge={edge} showRegion={hasRegions} refresh={edges.refetch} />
           ))}
         </ul>
       </div>

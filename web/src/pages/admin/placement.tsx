@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useWho } from "../../api/keystone";
 import { route as routeQuery, stream as streamQuery, viewers } from "../../api/queries";
-import type { RouteNode } from "../../api/schema";
+import type { RouteNode, RouteRelay } from "../../api/schema";
 import { useTitle } from "../../router";
 import { admin } from "../../text/admin";
 import { studio } from "../../text/studio";
@@ -55,6 +55,7 @@ export function Placement({ id }: { id: string }): JSX.Element {
             </dl>
             <Nodes nodes={route.nodes ?? []} />
           </div>
+          {route.relays && route.relays.length > 0 && <Relays relays={route.relays} />}
           {sessions && sessions.items.length > 0 && (
             <>
               <Timeline sessions={sessions.items} />
@@ -67,6 +68,26 @@ export function Placement({ id }: { id: string }): JSX.Element {
         </div>
       )}
     </section>
+  );
+}
+
+function Relays({ relays }: { relays: RouteRelay[] }): JSX.Element {
+  const text = admin.placement;
+  return (
+    <div class="panel">
+      <h2>{text.relays}</h2>
+      <p class="soft">{text.relaysMean}</p>
+      <ul class="plain">
+        {relays.map(({ region, edge, deputy }) => (
+          <li key={region} class="line wrap">
+            <span class="grow">
+              <strong>{edge}</strong> {deputy && <span class="soft">{text.deputy(deputy)}</span>}
+            </span>
+            <State is={admin.fleet.region(region)} tone="plain" />
+          </li>
+        ))}
+      </ul>
+    </div>
   );
 }
 

@@ -9,6 +9,7 @@ import type { Live, Reconnecting, Stream } from "../../api/schema";
 import { Stage } from "../../play/stage";
 import { type Choice, usePlayer } from "../../play/use-player";
 import { number } from "../../text/language";
+import { sourceTexts } from "../../text/source";
 import { studio } from "../../text/studio";
 import { History } from "../../ui/charts";
 import { Confirm } from "../../ui/dialog";
@@ -42,7 +43,7 @@ export function ControlRoom({ stream }: { stream: Stream }): JSX.Element {
       {reconnecting && <Dropout {...reconnecting} />}
       <div class="control-room">
         <div class="stack">
-          <Preview stream={stream} />
+          {stream.on_demand ? <PreviewOnRequest stream={stream} /> : <Preview stream={stream} />}
           <div class="head-row">
             <dl class="figures grow">
               <Figure label={studio.viewers} id="viewers" value={stream.live ? number(stream.live.viewers) : "–"} />
@@ -76,6 +77,22 @@ function Dropout({ since, until }: Reconnecting): JSX.Element {
         </span>
       </p>
     </Note>
+  );
+}
+
+/** A player keeps an on-demand source running and restarts it, so an open page must not have one by itself. */
+function PreviewOnRequest({ stream }: { stream: Stream }): JSX.Element {
+  const [requested, setRequested] = useState(false);
+  if (requested) return <Preview stream={stream} />;
+  return (
+    <div class="stage">
+      <div class="curtain">
+        <button type="button" class="primary" onClick={() => setRequested(true)}>
+          {sourceTexts.preview}
+        </button>
+        <p>{sourceTexts.previewMeans}</p>
+      </div>
+    </div>
   );
 }
 

@@ -58,7 +58,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
             ))}
           </ol>
           {recipe.fields.map((field) => (
-            <Copy key={`${recipe.id} ${field.label}`} {...field} />
+            <Copy key={`${recipe.id} ${field.label}`} {...field} mask={key} />
           ))}
         </div>
         {recipe.codes &&
@@ -77,7 +77,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
           <h2>{studio.health.encoders.backup}</h2>
           <p class="soft">{studio.encoder.backupMeans}</p>
           {recipe.backup.map((field) => (
-            <Copy key={`${recipe.id} ${field.label}`} {...field} />
+            <Copy key={`${recipe.id} ${field.label}`} {...field} mask={key} />
           ))}
         </section>
       )}
@@ -85,9 +85,10 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-/** One code at a time, so that a camera cannot pick the wrong one. */
+/** One code at a time, so that a camera cannot pick the wrong one. It contains the stream key, so it starts hidden. */
 function Codes({ codes }: { codes: AppLink[] }): JSX.Element | null {
   const [chosen, setChosen] = useState<string>();
+  const [revealed, setRevealed] = useState(false);
   const code = codes.find(({ label }) => label === chosen) ?? codes[0];
   if (!code) return null;
   return (
@@ -100,7 +101,10 @@ function Codes({ codes }: { codes: AppLink[] }): JSX.Element | null {
           ))}
         </select>
       </label>
-      <Qr text={code.url} label={studio.encoder.codeFor(code.label)} />
+      {revealed && <Qr text={code.url} label={studio.encoder.codeFor(code.label)} />}
+      <button type="button" onClick={() => setRevealed(!revealed)}>
+        {revealed ? studio.encoder.hideCode : studio.encoder.showCode}
+      </button>
       <a class="button" href={code.url}>
         {studio.encoder.openApp}
       </a>

@@ -1,6 +1,8 @@
 /** What is going on with a stream now: whether it is on, how it does, and how people get to it. */
+import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import type { Stream } from "../../api/schema";
+import { source } from "../../api/sources";
 import { common } from "../../text/common";
 import { studio } from "../../text/studio";
 import { Icon } from "../../ui/icons";
@@ -8,13 +10,16 @@ import { QuotaExceeded } from "../quota";
 import { ControlRoom } from "./control-room";
 import { Last } from "./history";
 import { WatchLink } from "./share";
+import { SourceCard } from "./source";
 
 export function Overview({ stream }: { stream: Stream }): JSX.Element {
   const broadcasting = stream.live || stream.reconnecting;
+  const hasSource = Boolean(useQuery(source(stream.id)).data);
   return (
     <div class="stack">
       <QuotaExceeded owner={stream.owner} />
       {broadcasting ? <ControlRoom stream={stream} /> : <Start stream={stream} />}
+      {hasSource && <SourceCard stream={stream} />}
       <div class="panel">
         <h2>{common.share}</h2>
         <WatchLink stream={stream} />

@@ -15,6 +15,8 @@ import { fieldsOf, StreamFields } from "./fields";
 import { LadderField, ladderOf } from "./ladder";
 import { LatencyField, latencyOf } from "./latency";
 import { Outputs } from "./outputs";
+import { SlateField, slateOf } from "./slate";
+import { SourceCard } from "./source";
 import { StreamKeys } from "./stream-keys";
 
 const COVER = { width: 960, height: 540 };
@@ -24,6 +26,7 @@ export function Settings({ stream }: { stream: Stream }): JSX.Element {
     <div class="stack">
       <Form stream={stream} />
       <StreamKeys stream={stream} />
+      <SourceCard stream={stream} />
       <Outputs stream={stream} />
       <Remove stream={stream} />
     </div>
@@ -41,7 +44,13 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const body = { ...fieldsOf(event), ...ladderOf(form), ...latencyOf(form), ...detailsOf(form, stream) };
+    const body = {
+      ...fieldsOf(event),
+      ...ladderOf(form),
+      ...latencyOf(form),
+      ...detailsOf(form, stream),
+      ...slateOf(form, stream),
+    };
     setState("busy");
     setProblem(undefined);
     try {
@@ -67,6 +76,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
       </PictureField>
       <StreamFields {...stream} />
       <DetailFields {...stream} />
+      <SlateField {...stream} />
       <LatencyField {...stream} />
       <LadderField {...stream} />
       <Refusal problem={problem} />

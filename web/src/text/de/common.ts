@@ -54,12 +54,6 @@ export const common: typeof english = {
   },
   search: "Suchen",
   noMatch: "Nichts gefunden.",
-  copy: {
-    copy: "Kopieren",
-    what: (label) => `${label} kopieren`,
-    copied: "Kopiert",
-    failed: "Bitte markieren und kopieren",
-  },
   visibility: {
     public: { label: "Öffentlich", means: "Alle können zuschauen. Steht auf der Startseite, solange er live ist." },
     unlisted: { label: "Nicht gelistet", means: "Alle mit dem Link können zuschauen. Steht in keiner Liste." },
@@ -67,20 +61,6 @@ export const common: typeof english = {
       label: "Privat",
       means: "Nur Leute mit einem Freigabelink können zuschauen. Du kannst ihn jederzeit widerrufen.",
     },
-  },
-  directory: {
-    title: "Jetzt live",
-    streams: counted("Livestream", "Livestreams"),
-    looking: "Livestreams werden geladen …",
-    none: "Gerade ist niemand live",
-    noneYet: "Neue Streams erscheinen hier automatisch. Oder mach den Anfang: Eine Kamera genügt.",
-    search: "Streams suchen",
-    clear: "Suche löschen",
-    sort: "Sortieren nach",
-    byViewers: "Meiste Zuschauer",
-    byNewest: "Neueste zuerst",
-    noMatch: (search) => `Keine Livestreams für „${search}“`,
-    noMatchNext: "Prüfe die Schreibweise, oder suche nach dem Namen eines Streamers.",
   },
   recordings: {
     title: "Aufzeichnungen",
@@ -136,6 +116,8 @@ export const common: typeof english = {
     ended: "Der Stream ist zu Ende",
     endedNext: "Wenn er wieder startet, läuft er hier weiter.",
     scheduled: (time) => `${time}. Die Wiedergabe startet hier automatisch.`,
+    starting: "Der Stream wird gestartet …",
+    startingSlowly: "Das dauert länger als sonst. Wir versuchen es weiter.",
     notStarted: "Der Stream hat noch nicht begonnen",
     notStartedNext: "Er startet hier automatisch.",
     noHls:

@@ -12,6 +12,8 @@ export const encoder: typeof english = {
   ],
   withKey:
     "Diese Einstellungen enthalten deinen Streamschlüssel. Kopiere sie jetzt: Er wird nur dieses eine Mal angezeigt. Mit ihm kann jeder hier streamen.",
+  showCode: "QR-Code anzeigen",
+  hideCode: "QR-Code verbergen",
   noCode: "Erstelle in den Einstellungen einen neuen Schlüssel, dann steht hier ein QR-Code.",
   server: "Server",
   token: "Bearer-Token",

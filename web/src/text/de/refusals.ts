@@ -30,6 +30,9 @@ export const refusals: typeof english = {
   "sso-account-conflict":
     "Diese E-Mail-Adresse ist mit einem anderen Firmenkonto verknüpft. Ein Administrator kann das ändern.",
   "sso-groups-overage": "Dein Firmenkonto ist in zu vielen Gruppen, um den Zugang zu prüfen. Frag einen Administrator.",
+  "source-not-found": "Diese Quelle wurde schon entfernt.",
+  "sources-restricted":
+    "Auf dieser Website können nur Administratoren eine Quelle festlegen. Wende dich an einen Administrator.",
   "output-not-found": "Diese Plattform wurde schon entfernt.",
   "too-many-outputs": "Dieser Stream hat zu viele Plattformen. Entferne zuerst welche.",
   "code-needed": "Gib den Code aus deiner Authenticator-App ein.",

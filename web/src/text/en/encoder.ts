@@ -13,6 +13,8 @@ export const encoder = {
   ],
   withKey:
     "These settings contain your stream key. Copy them now: the key is shown only this once. Anyone who has it can stream here.",
+  showCode: "Show QR code",
+  hideCode: "Hide QR code",
   noCode: "Create a new key in Settings to get a QR code here.",
   server: "Server",
   token: "Bearer token",

@@ -27,6 +27,8 @@ export const refusals = {
   "sso-not-allowed": "Your company account has no access to this site. Contact an administrator.",
   "sso-account-conflict": "This email is linked to another company account. An administrator can unlink it.",
   "sso-groups-overage": "Your company account is in too many groups to check its access. Contact an administrator.",
+  "source-not-found": "This source has already been removed.",
+  "sources-restricted": "Only administrators can set a source on this site. Ask one to set it for you.",
   "output-not-found": "This platform has already been removed.",
   "too-many-outputs": "This stream has too many platforms. Remove some first.",
   "code-needed": "Enter the code from your authenticator app.",

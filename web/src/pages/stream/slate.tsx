@@ -1,0 +1,22 @@
+/** Whether viewers get the stream's cover while its encoder is away. */
+import type { JSX } from "preact";
+import type { Stream, UpdateStream } from "../../api/schema";
+import { sourceTexts } from "../../text/source";
+
+export function SlateField({ slate }: Pick<Stream, "slate">): JSX.Element {
+  return (
+    <label class="choice">
+      <input type="checkbox" name="slate" defaultChecked={slate} />
+      <span>
+        <strong>{sourceTexts.slate}</strong>
+        <span class="soft">{sourceTexts.slateMeans}</span>
+      </span>
+    </label>
+  );
+}
+
+/** Only if it changed, because an older control-api refuses the field. */
+export function slateOf(form: HTMLFormElement, saved: Pick<Stream, "slate">): Pick<UpdateStream, "slate"> {
+  const slate = new FormData(form).has("slate");
+  return slate === Boolean(saved.slate) ? {} : { slate };
+}

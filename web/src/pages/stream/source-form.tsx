@@ -1,0 +1,193 @@
+/** Sets a stream's source: an address, or recordings. */
+import { useInfiniteQuery } from "@tanstack/preact-query";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { Problem } from "../../../rtc/src/problem";
+import { call, useWho } from "../../api/keystone";
+import { recordings as recordingsOf } from "../../api/queries";
+import type { PutSource, Source, Stream } from "../../api/schema";
+import { ownRecordings } from "../../api/sources";
+import { common } from "../../text/common";
+import { sourceTexts as text } from "../../text/source";
+import { studio } from "../../text/studio";
+import { Dialog, FormEnd } from "../../ui/dialog";
+import { Refusal } from "../../ui/notice";
+import { More, Waiting } from "../../ui/parts";
+import { useSite } from "../../ui/site";
+import { day, local, position } from "../../ui/time";
+import { useWork } from "../../ui/work";
+
+/** The limits of control-api. */
+const RECORDINGS_MAX = 100;
+const ZONE_LENGTH_MAX = 64;
+
+const KINDS = ["address", "recordings"] as const;
+
+interface Props {
+  stream: Stream;
+  saved: Source | undefined;
+  onClose: () => void;
+}
+
+export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
+  const work = useWork();
+  const site = useSite();
+  const [selected, setSelected] = useState(saved?.recordings ?? []);
+  const [kind, setKind] = useState<(typeof KINDS)[number]>(selected.length > 0 ? "recordings" : "address");
+  const submit = async (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget as HTMLFormElement);
+    const body = bodyOf(form, kind === "recordings" ? selected : undefined, saved);
+    const save = async () => {
+      if (body.recordings?.length === 0) throw new Problem(0, "no-recordings", text.selectOne);
+      await call("PUT /v1/streams/{stream}/source", { path: { stream: stream.id }, body });
+    };
+    if (await work.run(save)) onClose();
+  };
+  return (
+    <Dialog title={saved ? text.edit : text.add} onClose={onClose}>
+      <form onSubmit={(event) => void submit(event)}>
+        {(site.recordings || kind === "recordings") && (
+          <fieldset class="segments">
+            <legend class="sr">{text.kind}</legend>
+            {KINDS.map((each) => (
+              <label key={each}>
+                <input type="radio" name="kind" checked={each === kind} onChange={() => setKind(each)} />
+                <span>{text.kinds[each]}</span>
+              </label>
+            ))}
+          </fieldset>
+        )}
+        {kind === "address" ? (
+          <label>
+            {text.address} <span class="hint">{saved?.server ? text.keepHint(saved.server) : text.addressHint}</span>
+            <input name="url" type="password" required={!saved?.server} autocomplete="new-password" />
+          </label>
+        ) : (
+          <>
+            <RecordingPicker stream={stream} selected={selected} onChange={setSelected} />
+            <label>
+              {text.start} <span class="hint">{text.startHint}</span>
+              <input name="start" type="datetime-local" defaultValue={startField(saved)} />
+            </label>
+            <label class="check">
+              <input name="loop" type="checkbox" defaultChecked={saved?.loop} /> {text.loop}
+            </label>
+          </>
+        )}
+        <Options saved={saved} />
+        <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />
+      </form>
+    </Dialog>
+  );
+}
+
+const startField = (saved: Source | undefined): string => (saved?.start_at ? local(Date.parse(saved.start_at)) : "");
+
+/** `recordings` is `undefined` for an address. An empty address keeps the stored one. */
+function bodyOf(form: FormData, recordings: string[] | undefined, saved: Source | undefined): PutSource {
+  const field = (name: string) => String(form.get(name) ?? "").trim();
+  const [url, start, zone] = [field("url"), field("start"), field("zone")];
+  const options: PutSource = {
+    mode: field("mode") === "on_demand" ? "on_demand" : "always",
+    role: field("role") === "backup" ? "backup" : "primary",
+    ...(zone && { zone }),
+  };
+  if (!recordings) return { ...options, ...(url && { url }) };
+  // The field has no seconds, and rounding an unchanged start would make playback jump.
+  const start_at = start === startField(saved) ? saved?.start_at : start && new Date(start).toISOString();
+  return { ...options, recordings, loop: form.has("loop"), ...(start_at && { start_at }) };
+}
+
+function Options({ saved }: Pick<Props, "saved">): JSX.Element {
+  const [mode, setMode] = useState<string>(saved?.mode ?? "always");
+  const [role, setRole] = useState<string>(saved?.role ?? "primary");
+  const isBackup = role === "backup";
+  return (
+    <>
+      <label>
+        {text.mode} <span class="hint">{text.modeHint}</span>
+        <select
+          name="mode"
+          value={isBackup ? "always" : mode}
+          disabled={isBackup}
+          onChange={({ currentTarget }) => setMode(currentTarget.value)}
+        >
+          <option value="always">{text.modes.always}</option>
+          <option value="on_demand">{text.modes.on_demand}</option>
+        </select>
+      </label>
+      <label>
+        {text.role} <span class="hint">{text.roleHint}</span>
+        <select name="role" value={role} onChange={({ currentTarget }) => setRole(currentTarget.value)}>
+          <option value="primary">{text.roles.primary}</option>
+          <option value="backup">{text.roles.backup}</option>
+        </select>
+      </label>
+      <label>
+        {text.zone} <span class="hint">{text.zoneHint}</span>
+        <input name="zone" maxLength={ZONE_LENGTH_MAX} autocomplete="off" defaultValue={saved?.zone ?? ""} />
+      </label>
+    </>
+  );
+}
+
+interface PickerProps {
+  stream: Stream;
+  selected: string[];
+  onChange: (selected: string[]) => void;
+}
+
+function RecordingPicker({ stream, selected, onChange }: PickerProps): JSX.Element {
+  const who = useWho();
+  const me = who.phase === "in" ? who.user.id : "";
+  // The API lists another account's recordings only by stream, so an administrator is offered this stream's.
+  const query = useInfiniteQuery(stream.owner === me ? ownRecordings : recordingsOf(stream.id, me));
+  const [saved] = useState(selected);
+  const ready = query.data?.pages.flatMap(({ items }) => items).filter(({ state }) => state === "ready") ?? [];
+  const rows = [
+    ...ready.map(({ id, title, started_at, duration_ms }) => ({
+      id,
+      title,
+      detail: `${day(started_at)} · ${position(duration_ms / 1000)}`,
+    })),
+    // Deleted, or on a later page. They need a row so that they can be deselected.
+    ...[...new Set(saved)]
+      .filter((id) => query.data && !ready.some((each) => each.id === id))
+      .map((id) => ({ id, title: text.unlisted, detail: id })),
+  ];
+  const toggle = (id: string) =>
+    onChange(selected.includes(id) ? selected.filter((each) => each !== id) : [...selected, id]);
+  return (
+    <fieldset>
+      <legend>{text.order}</legend>
+      {!query.data &&
+        (query.error ? (
+          <Refusal problem={query.error} again={() => void query.refetch()} />
+        ) : (
+          <Waiting rows={2} what={common.recordings.loading} />
+        ))}
+      {query.data && rows.length === 0 && <p class="soft">{text.noRecordings}</p>}
+      <div class="picker">
+        {rows.map(({ id, title, detail }) => {
+          const place = selected.indexOf(id) + 1;
+          return (
+            <label key={id} class="choice">
+              <input
+                type="checkbox"
+                checked={place > 0}
+                disabled={place === 0 && selected.length >= RECORDINGS_MAX}
+                onChange={() => toggle(id)}
+              />
+              <span>
+                <strong>{place > 0 ? `${place}. ${title}` : title}</strong>
+                <span class="soft">{detail}</span>
+              </span>
+            </label>
+          );
+        })}
+        <More query={query} />
+      </div>
+    </fieldset>
+  );
+}

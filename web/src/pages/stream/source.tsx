@@ -1,0 +1,91 @@
+/** The camera, server or recordings that an edge pulls and publishes as the stream. */
+import { useQuery } from "@tanstack/preact-query";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../../api/keystone";
+import { queries } from "../../api/queries";
+import type { Source, SourceState, Stream } from "../../api/schema";
+import { source as sourceQuery } from "../../api/sources";
+import { sourceTexts as text } from "../../text/source";
+import { Confirm } from "../../ui/dialog";
+import { Refusal, words } from "../../ui/notice";
+import { State, Waiting } from "../../ui/parts";
+import { day } from "../../ui/time";
+import { SourceForm } from "./source-form";
+
+const TONES: Record<SourceState, "good" | "warn" | "bad" | "plain"> = {
+  idle: "plain",
+  waiting: "warn",
+  connecting: "warn",
+  live: "good",
+  standby: "good",
+  failed: "bad",
+};
+
+export function SourceCard({ stream }: { stream: Stream }): JSX.Element {
+  const { data: source, error, refetch } = useQuery(sourceQuery(stream.id));
+  const [dialog, setDialog] = useState<"set" | "remove">();
+  const close = () => {
+    setDialog(undefined);
+    // Covers the source and the stream's `on_demand`.
+    void queries.invalidateQueries({ queryKey: ["stream", stream.id] });
+  };
+  return (
+    <div class="panel" data-testid="source">
+      <h2>{text.title}</h2>
+      {source === undefined &&
+        (error ? <Refusal problem={error} again={() => void refetch()} /> : <Waiting rows={1} />)}
+      {source === null && <p class="soft">{text.means}</p>}
+      {source && <Status source={source} />}
+      {source !== undefined && (
+        <div class="actions">
+          <button type="button" onClick={() => setDialog("set")}>
+            {source ? text.edit : text.add}
+          </button>
+          {source && (
+            <button type="button" onClick={() => setDialog("remove")}>
+              {text.remove}
+            </button>
+          )}
+        </div>
+      )}
+      {dialog === "set" && <SourceForm stream={stream} saved={source ?? undefined} onClose={close} />}
+      {dialog === "remove" && (
+        <Confirm
+          title={text.removeAsk}
+          verb={text.remove}
+          act={() => call("DELETE /v1/streams/{stream}/source", { path: { stream: stream.id } })}
+          onClose={close}
+        >
+          <p>{text.removeMeans}</p>
+        </Confirm>
+      )}
+    </div>
+  );
+}
+
+function Status({ source }: { source: Source }): JSX.Element {
+  const { server, recordings = [], state, error, mode, role, loop, zone, edge } = source;
+  const facts = [
+    text.modes[mode],
+    text.roles[role],
+    loop && text.loop,
+    zone && text.inZone(zone),
+    edge && text.assignedTo(edge),
+  ];
+  return (
+    <div>
+      <p class="meta">
+        <strong>{server ?? text.count(recordings.length)}</strong>
+        <State is={text.states[state]} tone={TONES[state]} />
+      </p>
+      <p class="soft">{facts.filter(Boolean).join(" · ")}</p>
+      {error ? <p class="bad-text">{words(error)}</p> : state === "idle" && <p>{whyIdle(source)}</p>}
+    </div>
+  );
+}
+
+function whyIdle({ start_at, mode }: Source): string {
+  if (start_at && Date.parse(start_at) > Date.now()) return text.startsAt(day(start_at));
+  return mode === "on_demand" ? text.awaitsViewer : text.finished;
+}
