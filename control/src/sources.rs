@@ -117,7 +117,7 @@ impl Sources {
         }
         audit::commit(transaction, by, "stream.delete_source", ("stream", stream), json!({})).await?;
         let publishers = SessionSelector::Credential(stream.clone(), source_credential(stream));
-        self.claims.end_sessions(&publishers, EndReason::Revoked).await?;
+        self.claims.end_sessions(&publishers, EndReason::Kicked).await?;
         Ok(())
     }
 

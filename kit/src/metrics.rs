@@ -159,8 +159,9 @@ impl Book {
     /// Compares with what `page` (docs/metrics.md) says of the metrics whose names begin with `prefix`. Fails with the lines to take out and to put in.
     pub fn compare(&self, page: &str, prefix: &str) -> Result<(), String> {
         let start = format!("| `{prefix}");
-        let documented: Vec<&str> = page.lines().filter(|line| line.starts_with(&start)).collect();
         let lines: Vec<String> = self.rows().iter().map(Row::line).collect();
+        let is_own = |line: &&str| line.starts_with(&start) || lines.iter().any(|known| known == line);
+        let documented: Vec<&str> = page.lines().filter(is_own).collect();
         let mut difference = String::new();
         for line in documented.iter().filter(|line| !lines.iter().any(|known| known == *line)) {
             writeln!(difference, "- {line}").map_err(|error| error.to_string())?;
@@ -199,8 +200,12 @@ mod tests {
         let two = Two::new(&book);
         book.add_process("x", "1.2.3");
         let lines: Vec<String> = book.rows().iter().map(Row::line).collect();
+        let truncations = "| `keystone_truncations_total` | counter | `limit` | Times that a limit made the process leave entries out. |";
         let info = "| `x_build_info` | gauge | `version` | 1, with the version that runs. |";
-        assert_eq!(lines, ["| `a_seconds` | histogram | – | As. |", "| `b_total` | counter | `kind` | Bs. |", info]);
+        assert_eq!(
+            lines,
+            ["| `a_seconds` | histogram | – | As. |", "| `b_total` | counter | `kind` | Bs. |", truncations, info]
+        );
         let text = book.text();
         assert!(text.contains("x_build_info{version=\"1.2.3\"} 1") && text.contains("process_open_fds"), "{text}");
         let page = format!("words\n{}\n| `a_old` | gauge | – | Gone. |\n", lines[0]);

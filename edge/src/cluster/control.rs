@@ -3,6 +3,8 @@
 //! Any control-api will do. One that refuses the connection, is too slow or says 503 is passed over for the next; the one that answered
 //! last is asked first.
 
+mod sources;
+
 use crate::{
     cluster::{replica::Replica, srs},
     error::{ApiError, BUSY_RETRY_SECONDS},
@@ -213,23 +215,6 @@ impl Control {
     pub async fn recording_inventory(&self, after: Option<RecordingId>) -> Result<Vec<InventoryEntry>, ControlError> {
         let request = InventoryRequest { after };
         self.post("/internal/v1/recordings:list", &request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
-    }
-
-    pub(crate) async fn sources(
-        &self,
-        request: &proto::internal::SourcesRequest,
-    ) -> Result<Vec<proto::internal::SourceWork>, ControlError> {
-        self.post("/internal/v1/sources", request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
-    }
-
-    /// Whether the stream has an on-demand source, which is now wanted.
-    pub(crate) async fn demand(&self, stream: &StreamId) -> Result<bool, ControlError> {
-        found(self.post("/internal/v1/sources:demand", stream, LOOKUP_MAX).await).map(Option::unwrap_or_default)
-    }
-
-    /// `None` unless the stream has a slate and waits for its encoder.
-    pub(crate) async fn slate(&self, stream: &StreamId) -> Result<Option<proto::internal::Cover>, ControlError> {
-        found(self.post("/internal/v1/slate", stream, RECORDINGS_TIMEOUT).await).map(Option::flatten)
     }
 
     /// Tells how outputs do, and asks where to send streams.

@@ -79,6 +79,12 @@ mod tests {
         assert_eq!(progress(0, 9, 5_000), "sessions left: 0; segments waiting: 9; deadline in 5 s");
         assert!(exited("e1", 9).contains("Keep its spool"));
         let lines = edge_table(&[json!({ "id": "e1", "segments_waiting": 917 })], 0).lines();
-        assert!(lines[0].ends_with("segments waiting") && lines[1].ends_with("917"), "{lines:?}");
+        assert!(
+            lines[0]
+                .find("segments waiting")
+                .zip(lines[1].find("917"))
+                .is_some_and(|(at, cell)| (at..at + 16).contains(&cell)),
+            "{lines:?}"
+        );
     }
 }

@@ -31,6 +31,8 @@ const SAME_PORT_TRIES: usize = 16;
 pub(super) struct Udp {
     pub(super) socket: UdpSocket,
     state: UdpSocketState,
+    /// As the kernel allows. `state` gives up GSO for all receivers once a message to any one is refused.
+    segments_max: usize,
     pub(super) is_v4: bool,
 }
 
@@ -46,7 +48,7 @@ impl Udp {
         if set_socket_send_buffer_size_force(&socket, buffer).is_err() {
             plain.set_send_buffer_size(buffer)?;
         }
-        Ok(Self { socket, state, is_v4 })
+        Ok(Self { socket, segments_max: state.max_gso_segments(), state, is_v4 })
     }
 
     /// Opens a socket that is connected to one media node.
@@ -216,7 +218,7 @@ impl Destination {
     /// The limit on datagrams per message.
     pub(super) fn segments_max(&self) -> usize {
         match self {
-            Self::Udp { socket, .. } => socket.state.max_gso_segments(),
+            Self::Udp { socket, .. } => socket.segments_max,
             Self::Tcp(_) => usize::MAX,
         }
     }

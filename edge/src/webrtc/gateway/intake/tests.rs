@@ -102,6 +102,7 @@ impl Relay {
     }
 
     fn receive(&mut self) {
+        self.batch.flush();
         for _ in 0..std::mem::take(&mut self.batch.sent).packets {
             let mut bytes = [0; 1_500];
             let len = self.receiver.recv(&mut bytes).unwrap();
