@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
-pub(crate) const INHERITED: [&str; 31] = [
+pub(crate) const INHERITED: [&str; 33] = [
     "PATH",
     "LD_LIBRARY_PATH",
     "CUDA_VISIBLE_DEVICES",
@@ -19,6 +19,8 @@ pub(crate) const INHERITED: [&str; 31] = [
     "LC_ALL",
     "TZ",
     "TMPDIR",
+    "SSL_CERT_FILE",
+    "SSL_CERT_DIR",
     "RUST_LOG",
     "RUST_BACKTRACE",
     "LOG_FORMAT",

@@ -95,6 +95,9 @@ impl Fetcher<'_> {
             if !response.status().is_success() {
                 return Err(Error::status("server", response.status().as_u16(), login.is_some()));
             }
+            if range.is_some() && response.status() != reqwest::StatusCode::PARTIAL_CONTENT {
+                return Err(Error::Unsupported("a playlist with byte ranges from a server that ignores `Range`"));
+            }
             let mut body = BytesMut::new();
             while let Some(chunk) = response.chunk().await.map_err(|_| Error::Closed)? {
                 if body.len() + chunk.len() > mib_max << 20 {

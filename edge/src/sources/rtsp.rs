@@ -20,12 +20,14 @@ use retina::{
     codec::{CodecItem, FrameFormat, ParametersRef},
 };
 use std::{io, time::Duration};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use url::Url;
 
 const PORT: u16 = 554;
 /// For each of the server's addresses.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A broadcast starts with a keyframe, unless the camera sends none for this long.
+const KEYFRAME_TIMEOUT: Duration = Duration::from_secs(10);
 /// A track's first frames can precede the start that the camera has announced.
 const START: MediaTime = MediaTime::from_millis(60_000);
 
@@ -97,6 +99,20 @@ async fn describe(
     Err(last)
 }
 
+/// The indices of the video and the audio to pull.
+async fn choose_tracks(streams: &[Stream], sink: &mut Sink) -> Result<(Option<usize>, Option<usize>), Error> {
+    let count = |kind| streams.iter().filter(|stream| stream.media() == kind).count();
+    let first = |kind| streams.iter().position(|stream| stream.media() == kind && format(stream).is_some());
+    let (video, audio) = (first("video"), first("audio"));
+    if video.is_none() && (count("video") > 0 || audio.is_none()) {
+        return Err(Error::Unsupported("its video is neither H.264 nor H.265; change that in the camera's settings"));
+    }
+    if count("video") + count("audio") > video.iter().chain(&audio).count() {
+        sink.send(Item::OtherTrack).await?;
+    }
+    Ok((video, audio))
+}
+
 pub(super) async fn pull(
     outbound: &Outbound,
     url: Url,
@@ -105,24 +121,15 @@ pub(super) async fn pull(
 ) -> Result<(), Error> {
     let explain = |error| explain(&error, login.is_some());
     let mut session = describe(outbound, url, login).await?;
-    let (formats, count) = (session.streams().iter().map(format).collect::<Vec<_>>(), |kind| {
-        session.streams().iter().filter(|stream| stream.media() == kind).count()
-    });
-    let first = |kind| session.streams().iter().position(|stream| stream.media() == kind && format(stream).is_some());
-    let (video, audio) = (first("video"), first("audio"));
-    if video.is_none() && (count("video") > 0 || audio.is_none()) {
-        return Err(Error::Unsupported("its video is neither H.264 nor H.265; change that in the camera's settings"));
-    }
-    if count("video") + count("audio") > video.iter().chain(&audio).count() {
-        sink.send(Item::OtherTrack).await?;
-    }
+    let formats: Vec<_> = session.streams().iter().map(format).collect();
+    let (video, audio) = choose_tracks(session.streams(), sink).await?;
     for index in video.into_iter().chain(audio) {
         session.setup(index, SetupOptions::default().frame_format(FrameFormat::MP4)).await.map_err(explain)?;
     }
     let options = PlayOptions::default().initial_timestamp(InitialTimestampPolicy::Permissive);
     let mut items = session.play(options).await.and_then(Session::demuxed).map_err(explain)?;
     let (mut decode_times, mut configs) = (DecodeTimes::default(), vec![Vec::new(); formats.len()]);
-    let mut sync = LipSync::default();
+    let (mut sync, mut skip_until) = (LipSync::default(), video.map(|_| Instant::now() + KEYFRAME_TIMEOUT));
     while let Some(item) = items.next().await.transpose().map_err(explain)? {
         let (index, timestamp, is_keyframe, loss, data) = match &item {
             CodecItem::VideoFrame(frame) => {
@@ -143,6 +150,10 @@ pub(super) async fn pull(
         } else {
             continue;
         };
+        skip_until.take_if(|until| (Some(index) == video && is_keyframe) || Instant::now() >= *until);
+        if skip_until.is_some() {
+            continue;
+        }
         let tags = match formats.get(index).copied().flatten() {
             Some(Format::Framed(codec)) => {
                 let config = match items.streams().get(index).and_then(Stream::parameters) {
