@@ -51,8 +51,17 @@ pub(crate) fn pid(cluster: &mut Cluster, name: &str) -> anyhow::Result<u32> {
     Ok(running.iter().find(|(child, _)| *child == name).with_context(|| format!("{name} is not running"))?.1)
 }
 
+/// Waits while the account's rate limit refuses another.
 pub(crate) async fn public_stream(api: &Api) -> anyhow::Result<NewStream> {
-    Ok(trial::stream(api, "Benchmark").await?)
+    let deadline = Instant::now() + POLL_TIMEOUT;
+    loop {
+        match trial::stream(api, "Benchmark").await {
+            Err(error) if error.is("rate-limited") && Instant::now() < deadline => {
+                tokio::time::sleep(POLL_INTERVAL).await
+            }
+            result => return Ok(result?),
+        }
+    }
 }
 
 pub(crate) async fn until(what: &str, holds: impl AsyncFn() -> anyhow::Result<bool>) -> anyhow::Result<()> {
