@@ -1,7 +1,14 @@
 //! A whole cluster with SRS, for benchmarks in which control-api and the hooks take part.
 
 use anyhow::{Context as _, ensure};
-use local::{api::Api, cluster::Cluster, config::Media, paths::repository, plan::Options, ports::Shape};
+use local::{
+    api::{Api, ApiError},
+    cluster::Cluster,
+    config::Media,
+    paths::repository,
+    plan::Options,
+    ports::Shape,
+};
 use proto::{StreamId, api::NewStream};
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -51,17 +58,21 @@ pub(crate) fn pid(cluster: &mut Cluster, name: &str) -> anyhow::Result<u32> {
     Ok(running.iter().find(|(child, _)| *child == name).with_context(|| format!("{name} is not running"))?.1)
 }
 
-/// Waits while the account's rate limit refuses another.
-pub(crate) async fn public_stream(api: &Api) -> anyhow::Result<NewStream> {
+/// Waits while the account's rate limit refuses a request.
+pub(crate) async fn paced<T>(request: impl AsyncFn() -> Result<T, ApiError>) -> anyhow::Result<T> {
     let deadline = Instant::now() + POLL_TIMEOUT;
     loop {
-        match trial::stream(api, "Benchmark").await {
+        match request().await {
             Err(error) if error.is("rate-limited") && Instant::now() < deadline => {
                 tokio::time::sleep(POLL_INTERVAL).await
             }
             result => return Ok(result?),
         }
     }
+}
+
+pub(crate) async fn public_stream(api: &Api) -> anyhow::Result<NewStream> {
+    paced(async || trial::stream(api, "Benchmark").await).await
 }
 
 pub(crate) async fn until(what: &str, holds: impl AsyncFn() -> anyhow::Result<bool>) -> anyhow::Result<()> {

@@ -1,7 +1,7 @@
 //! RTSP sources: their failover, their start on demand beside MediaMTX, and their cost beside RTMP publishers.
 
 use crate::{
-    cluster::{pid, public_stream, root, until, until_live, with_settings},
+    cluster::{paced, pid, public_stream, root, until, until_live, with_settings},
     ffmpeg::{Clip, KEYFRAME_INTERVAL, KeyframeTail, RtmpViewer, random_phase},
     mediamtx::MediaMtx,
     process::cpu_seconds,
@@ -57,7 +57,8 @@ impl Camera {
 }
 
 async fn source(api: &Api, method: &str, id: &StreamId, body: Option<&Value>) -> anyhow::Result<Value> {
-    Ok(api.value(method.parse()?, &format!("/v1/streams/{id}/source"), body).await?)
+    let (method, path) = (method.parse::<reqwest::Method>()?, format!("/v1/streams/{id}/source"));
+    paced(async || api.value(method.clone(), &path, body).await).await
 }
 
 /// The index of the edge that pulls it.

@@ -182,6 +182,11 @@ impl App {
             }
         };
         tasks.stop(DRAIN).await;
+        let (ports, listed) = (&self.parts.ports, Duration::from_millis(cluster::problems::LOST_LISTED_MS));
+        let sign_off = kit::kv::Cmd::set(&proto::keys::control_stopped(&ports.id), "true", Some(listed));
+        if let Err(error) = ports.kv.one(sign_off).await {
+            tracing::warn!(%error, "cannot sign off; this control-api will be listed as lost");
+        }
         ended
     }
 }

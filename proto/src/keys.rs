@@ -154,6 +154,11 @@ pub fn control_channel(control: &ControlId) -> String {
     format!("ks:to-control:{control}")
 }
 
+/// Present for a while after a control-api has stopped in good order.
+pub fn control_stopped(control: &crate::ControlId) -> String {
+    format!("ks:control-stopped:{control}")
+}
+
 /// Channel of the events that concern only one edge.
 pub fn edge_channel(edge: &EdgeId) -> String {
     format!("ks:to-edge:{edge}")

@@ -1,12 +1,12 @@
-//! The faults that the edges' entries show.
+//! The faults that the entries of edges and control-apis show.
 
 use proto::{
     api::ClusterProblem,
-    fleet::{EdgeInfo, FLEET_ALIVE_MS},
+    fleet::{ControlInfo, EdgeInfo, FLEET_ALIVE_MS},
 };
 
-/// An edge that stopped reporting without signing off is listed for this long, unless another one takes its address.
-const LOST_LISTED_MS: u64 = 600_000;
+/// A process that stopped reporting without signing off is listed for this long, unless another one takes its address.
+pub const LOST_LISTED_MS: u64 = 600_000;
 const CLOCK_WRONG: &str = "clock_wrong";
 
 pub const fn is_alive(edge: &EdgeInfo, now_ms: u64) -> bool {
@@ -17,6 +17,21 @@ pub const fn is_alive(edge: &EdgeInfo, now_ms: u64) -> bool {
 pub fn wrong_control_clock(url: &str, correction_ms: i64) -> Option<ClusterProblem> {
     let detail = wrong_clock_detail(&format!("the control-api at {url}"), correction_ms);
     (correction_ms != 0).then(|| ClusterProblem { code: CLOCK_WRONG.to_owned(), detail })
+}
+
+/// The control-apis that have recently stopped reporting and were not replaced. Each is lost, unless it has signed off.
+pub fn silent_controls(controls: &[ControlInfo], now_ms: u64) -> Vec<(&ControlInfo, ClusterProblem)> {
+    let is_replaced =
+        |old: &ControlInfo| controls.iter().any(|next| next.url == old.url && next.seen_at_ms > old.seen_at_ms);
+    let silent = controls.iter().filter_map(|control| {
+        let (url, age_ms) = (&control.url, now_ms.saturating_sub(control.seen_at_ms));
+        let seconds = age_ms / 1_000;
+        let detail =
+            format!("the control-api at {url} has not reported for {seconds} s: it has failed, or cannot reach Redis");
+        let is_listed = (FLEET_ALIVE_MS..LOST_LISTED_MS).contains(&age_ms) && !is_replaced(control);
+        is_listed.then(|| (control, ClusterProblem { code: "control_lost".to_owned(), detail }))
+    });
+    silent.collect()
 }
 
 /// `service` has measured the loss on its links to `targets`.
@@ -87,6 +102,17 @@ mod tests {
         assert_eq!(codes(&[edge("e1", "a", 10_000), edge("e2", "b", 0)]), ["edge_lost"]);
         assert!(codes(&[edge("e1", "a", 10_000), edge("e2", "a", 0)]).is_empty());
         assert!(codes(&[edge("e1", "a", 9_999), edge("e2", "b", 600_000)]).is_empty());
+    }
+
+    #[test]
+    fn a_silent_control_api_is_listed_until_it_is_replaced_or_long_gone() {
+        let control = |(url, age_ms): (&str, u64)| -> ControlInfo {
+            serde_json::from_value(json!({ "id": "c-1", "url": url, "version": "", "seen_at_ms": NOW_MS - age_ms }))
+                .unwrap()
+        };
+        let controls = [("a", 10_000), ("b", 10_000), ("b", 0), ("c", 9_999), ("d", 600_000)].map(control);
+        let urls: Vec<_> = silent_controls(&controls, NOW_MS).into_iter().map(|(control, _)| &control.url).collect();
+        assert_eq!(urls, ["a"]);
     }
 
     #[test]

@@ -3,8 +3,14 @@
 use super::{caller::Admin, nodes::entries};
 use crate::ports::Ports;
 use actix_web::web::{self, Data};
-use cluster::problems::{is_alive, packet_loss, problems, wrong_control_clock};
-use proto::{api::ClusterTotals, fleet::EdgeInfo, keys, session::Role};
+use cluster::problems::{is_alive, packet_loss, problems, silent_controls, wrong_control_clock};
+use kit::kv::Cmd;
+use proto::{
+    api::ClusterTotals,
+    fleet::{ControlInfo, EdgeInfo},
+    keys,
+    session::Role,
+};
 
 /// Get the cluster's totals
 ///
@@ -16,6 +22,12 @@ pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
     let (open, (live_streams, _)) = (ports.sessions.open_by(), ports.sessions.busiest(0));
     let count = |wanted| open.iter().filter(|(role, ..)| *role == wanted).map(|(.., count)| *count as u64).sum();
     let mut problems = problems(edges.as_deref().unwrap_or_default(), now_ms);
+    let controls = entries::<ControlInfo>(&ports.kv, keys::CONTROLS).await.unwrap_or_default();
+    for (control, problem) in silent_controls(&controls, now_ms) {
+        let stopped =
+            ports.kv.one(Cmd::get(&keys::control_stopped(&control.id))).await.and_then(|reply| reply.json::<bool>());
+        problems.extend(matches!(stopped, Ok(None)).then_some(problem));
+    }
     let url = ports.health.controls.own_url();
     problems.extend(wrong_control_clock(&url, kit::clock::correction_ms()));
     problems.extend(packet_loss(&format!("the control-api at {url}"), &ports.lossy.names()));
