@@ -1,7 +1,7 @@
 -- What an edge pulls and publishes as a stream: an address, or recordings.
 CREATE TABLE sources (
     id            uuid PRIMARY KEY,
-    stream_id     text NOT NULL UNIQUE REFERENCES streams (id),
+    stream_id     text NOT NULL UNIQUE REFERENCES streams (id) ON DELETE CASCADE,
     -- What its claims name as their credential.
     credential    text NOT NULL,
     -- The scheme, host and port, and the whole address, sealed.

@@ -113,9 +113,11 @@ impl Cache {
 
 /// A single process, so that killing it leaves no workers.
 fn start_nginx(program: &Path, dir: &Path, address: &str, up: &Up) -> Child {
-    let edges = [0, 1].map(|edge| format!("server 127.0.0.1:{};", up.cluster.plan().ports.edge_http(edge))).concat();
+    let edges = [0, 1]
+        .map(|edge| format!("server 127.0.0.1:{} max_fails=0;", up.cluster.plan().ports.edge_http(edge)))
+        .concat();
     let site = SITE
-        .replace("server 127.0.0.1:8082;", &edges)
+        .replace("server 127.0.0.1:8082 max_fails=0;", &edges)
         .replace("listen 8090;", &format!("listen {address};"))
         .replace("/var/lib/nginx/keystone-hls", "cache");
     let paths =

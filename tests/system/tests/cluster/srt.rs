@@ -91,10 +91,11 @@ async fn plays_rtmp_publisher(up: &Up) {
 pub(crate) async fn broadcast_feed(up: &Up) {
     let (id, key) = fresh(up, Visibility::Public).await;
     let options = "-map 0 -map 1 -map 1 -ac:a:0 2 -ac:a:1 1 -muxrate 900k -f mpegts";
-    let _publisher = publish_as(options, &url(edge(up, 0), "latency=200000&", &format!("{key}?audio=2")));
+    // Above 1 s, the round trip of the handshake cannot raise the latency.
+    let _publisher = publish_as(options, &url(edge(up, 0), "latency=1100000&", &format!("{key}?audio=2")));
     let health = health(up, &id).await;
     assert_eq!((&health["status"], &health["audio"]["channels"]), (&json!("good"), &json!(1)), "{health}");
-    assert_eq!((&health["srt"]["latency_ms"], &health["srt"]["encrypted"]), (&json!(200), &json!(false)), "{health}");
+    assert_eq!((&health["srt"]["latency_ms"], &health["srt"]["encrypted"]), (&json!(1_100), &json!(false)), "{health}");
     assert!(
         health["srt"]["packets_received"].as_u64() > Some(10) && health["srt"]["rtt_ms"].as_f64() > Some(0.0),
         "{health}"
