@@ -115,6 +115,12 @@ spec:
           annotations:
             summary: "Journal entries were lost."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneJournalLost.html
+        - alert: KeystoneTruncated
+          expr: sum by (limit) (increase(keystone_truncations_total[10m])) > 0
+          labels: { severity: warning }
+          annotations:
+            summary: "A limit has made a process omit entries."
+            runbook_url: https://keystone.example.com/docs/runbooks/KeystoneTruncated.html
         - alert: KeystoneJobStuck
           expr: >-
             time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job!="prune"}) > 300 or time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job="prune"}) > 9000

@@ -92,6 +92,7 @@ impl Relay {
     }
 
     fn pump(&mut self) {
+        self.feed.audio.update(&self.feed.stream, false);
         let mut link = Link { srtp: &self.outbound.0, to: &self.destination, batch: &mut self.batch };
         // A node's packets wait for the first sender report.
         if self.sender.send_new(self.now, &self.feed, &mut link) {
@@ -108,7 +109,7 @@ impl Relay {
             let len = self.receiver.recv(&mut bytes).unwrap();
             let header = Header::parse(&bytes).unwrap();
             let plain = self.outbound.1.rtp(&mut bytes[..len], &header).unwrap().plain;
-            self.received.push((header, plain[header.len..].to_vec()));
+            self.received.push((header, header.payload(plain).unwrap().to_vec()));
         }
     }
 
