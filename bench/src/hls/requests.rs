@@ -21,7 +21,9 @@ pub(super) const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0
 const TURN: Duration = Duration::from_secs(2);
 pub(super) const ROUNDS: usize = 3;
 const CONNECTIONS: usize = 64;
-const RATIO_MAX: f64 = 1.4;
+const PARTS_RATIO_MAX: f64 = 1.4;
+/// With playlists, the edge should serve at least 0.9 times as many requests.
+const RATIO_MAX: f64 = 1.11;
 
 /// Requests for one file, which alternate with those for the media playlist if `playlists`.
 struct Workload {
@@ -63,7 +65,8 @@ pub(super) async fn run() -> anyhow::Result<Report> {
             report.add(format!("{name}: size of the media"), median(&sizes), "KiB");
             report.add(format!("{name}: edge"), median(&ours), "");
             report.add(format!("{name}: nginx"), median(&theirs), "");
-            report.add_wanted(format!("{name}: nginx / edge"), median(&theirs) / median(&ours), "×", RATIO_MAX);
+            let most = if workload.playlists { RATIO_MAX } else { PARTS_RATIO_MAX };
+            report.add_wanted(format!("{name}: nginx / edge"), median(&theirs) / median(&ours), "×", most);
         }
         Ok(report)
     })
