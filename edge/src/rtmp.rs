@@ -15,6 +15,7 @@ mod ingest;
 mod listener;
 mod node;
 mod outgoing;
+mod paced;
 mod peer;
 mod publisher;
 mod publishing;
@@ -26,6 +27,7 @@ pub use listener::{Bound, Rtmp};
 
 pub(crate) use ingest::Ingest;
 pub(crate) use node::{Opened, inspect, noise, serve_frames, source};
+pub(crate) use paced::{MediaInput, PacedEncoder};
 pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
 pub(crate) use publishing::{Encoder, Publishing};
 pub(crate) use viewer::{Watched, open_viewer};

@@ -73,7 +73,7 @@ pub(super) async fn bind(kv: &Kv, known: &Known) -> Result<Bound, KvError> {
     })
 }
 
-/// The edges that must hear of an end. `is_reported`: the session's edge has told of it.
+/// The edges to notify of a session's end. `is_reported` means that its own edge reported the end.
 fn audience(session: &Session, is_reported: bool) -> Audience<'_> {
     let Some(edge) = session.edge.as_ref().filter(|_| session.role == Role::Play) else { return Audience::AllEdges };
     match session.reason {

@@ -147,7 +147,7 @@ return n";
 pub enum Audience<'a> {
     AllEdges,
     NoEdge,
-    /// All edges are told if this one does not listen, as those of 0.2 do not.
+    /// Falls back to all edges if this one has not subscribed to its channel, as in 0.2.
     Edge(&'a EdgeId),
     /// An edge that has probably failed.
     LostEdge(&'a EdgeId),

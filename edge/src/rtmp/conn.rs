@@ -4,7 +4,7 @@ mod pending;
 
 use super::{
     HANDSHAKE_TIMEOUT,
-    publisher::RtmpEncoder,
+    paced::PacedEncoder,
     refusal,
     socket::{
         Socket, close, {self},
@@ -179,7 +179,7 @@ async fn carry(
     let open = metrics.stream(role);
     let how = match stream {
         Stream::Publish(publishing) => {
-            let mut encoder = Box::new(RtmpEncoder::new(&mut client, publishing.ingest(&broker.upstream)));
+            let mut encoder = Box::new(PacedEncoder::new(&mut client, publishing.ingest(&broker.upstream)));
             Box::pin(publishing.run(&broker.upstream, &mut *encoder, stop)).await
         }
         Stream::Play(lease, mut watched) => play(&mut client, &lease, &mut watched, stop).await,

@@ -3,17 +3,14 @@
 use super::error::Error;
 use crate::{
     metrics::Ended,
-    rtmp::{Encoder, Ingest},
+    rtmp::{Ingest, MediaInput},
 };
 use media::{
     Fault, PerTrack,
     format::{flv::Tag, mpegts::Demuxed},
 };
 use std::time::Duration;
-use tokio::{
-    sync::mpsc,
-    time::{Instant, sleep, timeout},
-};
+use tokio::{sync::mpsc, time::Instant};
 
 pub(super) const MEDIA_TIMEOUT: Duration = Duration::from_secs(10);
 /// 100 Mbit/s, over [`RATE_WINDOW`].
@@ -21,8 +18,6 @@ pub(super) const BYTES_PER_SECOND_MAX: u64 = 12_500_000;
 const RATE_WINDOW: Duration = Duration::from_secs(5);
 /// It holds what arrives while the stream is claimed. After that, the reader waits.
 const QUEUE_MAX: usize = 64;
-/// How often converted and paced tags are taken while the source sends nothing.
-const PACING_INTERVAL: Duration = Duration::from_millis(5);
 
 pub(super) enum Item {
     /// A tag as an encoder would send it.
@@ -74,33 +69,23 @@ impl Sink {
     }
 }
 
-pub(super) struct SourceEncoder<'a> {
+pub(super) struct SourceMedia<'a> {
     /// What arrived up to the first frame.
     early: std::vec::IntoIter<Item>,
     items: mpsc::Receiver<Item>,
-    ingest: Ingest,
     /// How the session ends once the reader has.
     outcome: &'a std::cell::Cell<Ended>,
-    ended: Option<Ended>,
     received_at: Instant,
 }
 
-impl<'a> SourceEncoder<'a> {
-    pub(super) fn new(
-        early: Vec<Item>,
-        items: mpsc::Receiver<Item>,
-        ingest: Ingest,
-        outcome: &'a std::cell::Cell<Ended>,
-    ) -> Self {
-        Self { early: early.into_iter(), items, ingest, outcome, ended: None, received_at: Instant::now() }
+impl<'a> SourceMedia<'a> {
+    pub(super) fn new(early: Vec<Item>, items: mpsc::Receiver<Item>, outcome: &'a std::cell::Cell<Ended>) -> Self {
+        Self { early: early.into_iter(), items, outcome, received_at: Instant::now() }
     }
+}
 
-    /// Cancel safe.
-    async fn read(&mut self) -> Result<(), Ended> {
-        let delay = self.ingest.delay();
-        if !delay.is_zero() {
-            sleep(delay).await;
-        }
+impl MediaInput for SourceMedia<'_> {
+    async fn read(&mut self, ingest: &mut Ingest) -> Result<(), Ended> {
         let item = match self.early.next() {
             Some(item) => item,
             None => self.items.recv().await.ok_or_else(|| self.outcome.get())?,
@@ -110,32 +95,15 @@ impl<'a> SourceEncoder<'a> {
         }
         let len = item.len() as u64;
         match item {
-            Item::Raw(tag) => self.ingest.raw(tag).map_err(|_| Ended::Protocol)?,
+            Item::Raw(tag) => ingest.raw(tag).map_err(|_| Ended::Protocol)?,
             Item::Demuxed(item) => {
-                self.ingest.session.traffic.received(len);
-                self.ingest.demuxed(item).map_err(|_| Ended::Protocol)?;
+                ingest.session.traffic.received(len);
+                ingest.demuxed(item).map_err(|_| Ended::Protocol)?;
             }
-            Item::Expect(tracks) => self.ingest.expect(tracks),
-            Item::OtherTrack => self.ingest.fault(Fault::OtherTracks),
+            Item::Expect(tracks) => ingest.expect(tracks),
+            Item::OtherTrack => ingest.fault(Fault::OtherTracks),
         }
         Ok(())
-    }
-}
-
-impl Encoder for SourceEncoder<'_> {
-    async fn receive(&mut self, tags: &mut Vec<Tag>) -> Result<(), Ended> {
-        if self.ended.is_some() {
-            sleep(PACING_INTERVAL).await;
-        } else {
-            let result = if self.ingest.is_paced() {
-                timeout(PACING_INTERVAL, self.read()).await.unwrap_or(Ok(()))
-            } else {
-                self.read().await
-            };
-            self.ended = result.err().inspect(|_| self.ingest.finish());
-        }
-        self.ingest.take(tags);
-        self.ended.filter(|_| self.ingest.is_drained()).map_or(Ok(()), Err)
     }
 
     fn idle(&self) -> Duration {

@@ -4,10 +4,14 @@ use super::{
     Sources,
     error::Error,
     hls, rtmp, rtsp, schedule,
-    sink::{Item, MEDIA_TIMEOUT, Sink, SourceEncoder},
+    sink::{Item, MEDIA_TIMEOUT, Sink, SourceMedia},
     srt,
 };
-use crate::{broker::SessionRequest, metrics::Ended, rtmp::Publishing};
+use crate::{
+    broker::SessionRequest,
+    metrics::Ended,
+    rtmp::{PacedEncoder, Publishing},
+};
 use proto::{
     StreamId,
     api::SourceState,
@@ -194,7 +198,8 @@ impl Worker {
             Err(error) => return error.into(),
         };
         let ingest = publishing.ingest(&broker.upstream);
-        let (session, mut encoder) = (ingest.session.clone(), SourceEncoder::new(early, items, ingest, outcome));
+        let (session, mut encoder) =
+            (ingest.session.clone(), PacedEncoder::new(SourceMedia::new(early, items, outcome), ingest));
         let state =
             || (if session.standby.load(Ordering::Relaxed) { SourceState::Standby } else { SourceState::Live }, None);
         let how = tokio::select! {
