@@ -318,6 +318,15 @@ mod tests {
         [("DATABASE_URL", "postgres://u@h/d"), ("JWT_SECRET", "0123456789abcdef0123456789abcdef")];
 
     #[test]
+    fn documented_defaults_are_the_defaults() {
+        use kit::settings::{Reader, defaults};
+        let unset = format!("{:?}", read(&GOOD).unwrap());
+        for default in defaults(&[Reader::Control, Reader::Both]) {
+            assert_eq!(format!("{:?}", read(&[&GOOD[..], &[default]].concat()).unwrap()), unset, "{default:?}");
+        }
+    }
+
+    #[test]
     fn two_settings_are_enough() {
         let config = read(&GOOD).unwrap();
         assert_eq!(config.listen.to_string(), "0.0.0.0:8081");

@@ -209,7 +209,7 @@ def check(files):
 
 def variables():
     names, faults = set(example()), []
-    page = (DEPLOY.parent / "docs/config.md").read_text().split("\n## keystone")[0]
+    page = (DEPLOY.parent / "docs/config.md").read_text().split("\n## Command line")[0]
     documented = {name for row in page.splitlines() if row.startswith("| `") for name in re.findall(r"`([A-Z][A-Z0-9_]+)`", row.split("|")[1])}
     used = set()
     for file in DEPLOY.glob("docker-compose.*.yml"):

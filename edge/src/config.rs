@@ -396,6 +396,15 @@ mod tests {
     }
 
     #[test]
+    fn documented_defaults_are_the_defaults() {
+        use kit::settings::{Reader, defaults};
+        let unset = format!("{:?}", read(&[]).unwrap());
+        for default in defaults(&[Reader::Edge, Reader::Both]) {
+            assert_eq!(format!("{:?}", read(&[default]).unwrap()), unset, "{default:?}");
+        }
+    }
+
+    #[test]
     fn the_guides_two_settings_are_enough() {
         let config = read(&[("SRS_UPSTREAM", "http://127.0.0.1:1985"), ("REDIS_ADDR", "127.0.0.1:6379")]).unwrap();
         assert_eq!(config.listen, "0.0.0.0:8082".parse().unwrap());

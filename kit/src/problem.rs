@@ -60,7 +60,7 @@ struct Body<'a> {
     status: u16,
     code: &'a str,
     detail: &'a str,
-    /// `MediaMTX`'s page reads this member of a 400 (docs/webrtc.md, W3).
+    /// `MediaMTX`'s page reads this member of a 400.
     error: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     field: Option<&'a str>,

@@ -1,16 +1,15 @@
 //! Which of the operator's settings `keystone up` passes to the services, and what it reports about the others.
 //!
-//! The names come from docs/config.md, so a documented setting is passed on unless a rule here says otherwise.
+//! The names come from [`kit::settings`], so a documented setting is passed on unless a rule here says otherwise.
 
 use crate::{
     config::{Config, ConfigError, INHERITED},
     env_file::Entry,
 };
+use kit::settings::{Reader, names};
 use std::{collections::BTreeMap, net::SocketAddr};
 
-const MANUAL: &str = include_str!("../../../docs/config.md");
-/// The heading that ends the services' tables.
-const CLI_SECTION: &str = "\n## keystone";
+const SERVICES: [Reader; 3] = [Reader::Control, Reader::Edge, Reader::Both];
 
 /// Caddy and the media nodes of a local cluster connect from here.
 pub(crate) const LOOPBACK: &str = "127.0.0.0/8,::1/128";
@@ -73,20 +72,13 @@ pub struct Selection {
 
 proto::debug_fields!(Selection { notices });
 
-/// The quoted names in the first column of the tables in `manual`.
-fn table_names(manual: &str) -> impl Iterator<Item = &str> {
-    let cells = manual.lines().filter_map(|row| row.strip_prefix('|')?.split('|').next());
-    cells.flat_map(|cell| cell.split('`').skip(1).step_by(2))
-}
-
 /// `JWT_SECRET` for `JWT_SECRET_FILE`, and any other name unchanged.
 pub(crate) fn without_file_suffix(name: &str) -> &str {
     name.strip_suffix("_FILE").filter(|secret| kit::env::SECRETS.contains(secret)).unwrap_or(name)
 }
 
 fn is_service_setting(name: &str) -> bool {
-    let services = MANUAL.split_once(CLI_SECTION).map_or(MANUAL, |(services, _)| services);
-    table_names(services).any(|documented| documented == without_file_suffix(name))
+    names(&SERVICES).any(|documented| documented == without_file_suffix(name))
 }
 
 fn is_bucket_credential(name: &str) -> bool {
@@ -96,7 +88,8 @@ fn is_bucket_credential(name: &str) -> bool {
 fn is_known(name: &str) -> bool {
     is_bucket_credential(name)
         || INHERITED.contains(&name)
-        || table_names(MANUAL).any(|documented| documented == without_file_suffix(name))
+        || is_service_setting(name)
+        || names(&[Reader::Cli]).any(|documented| documented == name)
 }
 
 /// The known variables among the entries of the file `origin`, and a notice for each other entry.
@@ -214,17 +207,14 @@ mod tests {
         select(&[("the environment", vars(pairs))], target)
     }
 
-    /// Every name that the manual's service sections quote anywhere, and the file form of each secret.
+    /// Every setting of the services, and the file form of each secret.
     fn documented() -> Vec<String> {
-        let is_name = |term: &&str| term.len() > 7 && term.bytes().all(|b| b.is_ascii_uppercase() || b == b'_');
-        let (services, _) = MANUAL.split_once(CLI_SECTION).unwrap();
-        let quoted = services.split('`').filter(is_name).filter(|name| !name.starts_with('_')).map(str::to_owned);
-        quoted.chain(kit::env::SECRETS.map(|name| format!("{name}_FILE"))).collect()
+        names(&SERVICES).map(str::to_owned).chain(kit::env::SECRETS.map(|name| format!("{name}_FILE"))).collect()
     }
 
     #[test]
     fn every_documented_setting_is_passed_on_or_documented_as_overridden() {
-        let (_, exceptions) = MANUAL.split_once("\n## keystone up").unwrap();
+        let (_, exceptions) = include_str!("../../../docs/config.md").split_once("\n## keystone up").unwrap();
         let is_exception = |name: &str| {
             let row = |row: &&str| row.starts_with("| ignored |");
             let mut terms = exceptions.lines().filter(row).flat_map(|row| row.split('`').skip(1).step_by(2));
