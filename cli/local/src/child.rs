@@ -1,12 +1,12 @@
 //! One child process: what it is, how it starts, and the task that owns it until it is reaped.
 
-use crate::{ready::Ready, users::RunAs};
+use crate::{ready::Ready, redact, users::RunAs};
 use rustix::process::{Pid, Signal, kill_process};
 use std::{
     ffi::OsString,
     fmt,
     fs::File,
-    os::fd::AsFd,
+    os::fd::{AsFd, OwnedFd},
     path::{Path, PathBuf},
     process::{ExitStatus, Stdio},
     time::Duration,
@@ -38,6 +38,8 @@ pub struct Spec {
     pub user: RunAs,
     /// Standard output and error, begun anew at each start; the run before is kept as `.old`.
     pub log: PathBuf,
+    /// Removed from its output if that goes to [`STDOUT`]. Log files are as private as the secrets beside them.
+    pub secret: Option<String>,
     /// When it counts as started.
     pub ready: Ready,
     /// How long that may take.
@@ -61,6 +63,7 @@ impl Default for Spec {
             dir: PathBuf::new(),
             user: RunAs::Us,
             log: PathBuf::new(),
+            secret: None,
             ready: Ready::Running,
             ready_within: Duration::from_secs(30),
             stop: Signal::TERM,
@@ -148,7 +151,10 @@ impl Spec {
         // Where every Linux has it; a PATH that lacks it would be blamed on the child.
         let setpriv =
             ["/usr/bin/setpriv", "/bin/setpriv"].into_iter().find(|path| Path::new(path).exists()).unwrap_or("setpriv");
-        let log = fresh_log(&self.log)?;
+        let log: OwnedFd = match (&self.secret, fresh_log(&self.log)?) {
+            (Some(secret), log) if self.log == Path::new(STDOUT) => redact::pipe(secret.clone(), log)?.into(),
+            (_, log) => log.into(),
+        };
         let mut command = Command::new(setpriv);
         command.args(["--pdeathsig", "KILL"]).env_clear();
         if let RunAs::Other { uid, gid, .. } = &self.user {

@@ -21,6 +21,7 @@ pub mod postgres;
 pub mod program;
 pub mod public;
 pub mod ready;
+mod redact;
 pub mod redis;
 pub mod report;
 pub mod say;

@@ -149,7 +149,8 @@ impl Node {
             program: program.clone(),
             args: args.split(' ').map(Into::into).collect(),
             ready: Ready::Srs { url: format!("{}/api/v1/versions", self.api_url()) },
-            // SRS says nothing to anybody when it ends; nothing is lost by being brief.
+            secret: Some(self.secret.clone()),
+            // SRS has nothing to save when it stops.
             stop_within: Duration::from_secs(5),
             ..base
         }

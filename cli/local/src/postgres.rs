@@ -260,6 +260,7 @@ impl Postgres {
             dir: self.stores.clone(),
             user: self.user.clone(),
             log: self.log.clone(),
+            secret: None,
             ready: Ready::Postgres { url: self.url("postgres") },
             ready_within: READY_WITHIN,
             stop_within: Duration::from_secs(20),

@@ -25,6 +25,7 @@ impl Dir {
             dir: self.0.clone(),
             user: RunAs::Us,
             log: self.0.join(format!("{name}.log")),
+            secret: None,
             ready: Ready::Redis { address, password: String::new() },
             ready_within: Duration::from_secs(20),
             stop: rustix::process::Signal::TERM,
