@@ -72,7 +72,7 @@ async fn who_answers_for_another_node_or_run_does_not_join() {
     node.beat(control).await;
     let page = joined(control, &admin).await;
     assert_eq!((&page["state"], of(&page, "version")), (&json!("up"), (true, "5.0.216")));
-    assert!(page["warnings"].to_string().contains("#4656"), "{page}");
+    assert!(page["warnings"].to_string().contains("#4727"), "{page}");
     assert_eq!(control.metric("keystone_control_node_versions{verdict=\"warn\"}").await, 1.0);
     assert!(control.metric("keystone_control_dialbacks_total{check=\"api\",ok=\"no\"}").await >= 2.0);
     test.stop().await;

@@ -86,8 +86,9 @@ pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> 
 pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let (clip, is_head) = (clip(&req)?, req.method() == Method::HEAD);
     let Admitted { recordings, stream, id, .. } = admit(&req, &services).await?;
+    let name = format!("{stream}-{id}{}.mp4", name_suffix(clip));
     let download = recordings.download(&stream, id, clip, request::client(&req, &services)?).await?;
-    let disposition = (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-{id}.mp4\""));
+    let disposition = (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\""));
     let no_ranges = (header::ACCEPT_RANGES, "none");
     let Some(len) = download.len() else {
         let body = if is_head { stream::empty().boxed() } else { download.send(None).await? };
@@ -106,6 +107,15 @@ pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> Http
     let size = range.len() as u64;
     let body = if is_head { stream::empty().boxed() } else { download.send(Some(range)).await? };
     Ok(response.insert_header(disposition).body(SizedStream::new(size, body)))
+}
+
+/// The range of a clip, such as `-1m30s-2m00s`, so that the clips of one recording get different file names.
+fn name_suffix(clip: Clip) -> String {
+    let position = |ms: u64| format!("{}m{:02}s", ms / 60_000, ms / 1000 % 60);
+    match (clip.from_ms, clip.to_ms) {
+        (0, None) => String::new(),
+        (from_ms, to_ms) => format!("-{}-{}", position(from_ms), to_ms.map_or_else(|| "end".to_owned(), position)),
+    }
 }
 
 fn clip(req: &HttpRequest) -> Result<Clip, ApiError> {

@@ -25,7 +25,7 @@ hide!(SetSrtPassphrase, SrtPassphrase);
 pub struct SrtConnection {
     /// The smoothed round-trip time.
     pub rtt_ms: f64,
-    /// How long the edge waits for retransmissions: the encoder's setting, but at least 120.
+    /// How long the edge waits for retransmissions: the encoder's setting, or eight round trips (120 to 1000) if more.
     pub latency_ms: u32,
     pub encrypted: bool,
     pub packets_received: u64,

@@ -50,6 +50,7 @@ export function Clip({ mp4, length, playhead }: Props): JSX.Element {
       ) : (
         <p role="status">{clip.invalid}</p>
       )}
+      <p class="hint">{clip.keyframes}</p>
     </section>
   );
 }

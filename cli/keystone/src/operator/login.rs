@@ -62,12 +62,13 @@ fn answer(question: &str, echo: bool) -> Result<String, ClientError> {
     let failed = |why: String| ClientError::UnexpectedResponse(format!("the terminal can't be read: {why}"));
     let before = tcgetattr(&stdin).ok();
     if let Some(before) = &before {
-        say::ask(question);
         if !echo {
             let mut quiet = before.clone();
             quiet.local_modes.remove(LocalModes::ECHO);
             tcsetattr(&stdin, OptionalActions::Flush, &quiet).map_err(|error| failed(error.to_string()))?;
         }
+        // Only now, because turning the echo off discards what has been typed.
+        say::ask(question);
     }
     let mut line = String::new();
     let read = stdin.lock().read_line(&mut line);

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, VecDeque};
 pub const REPORT_MS: u64 = 5_000;
 /// A hook, a heartbeat or another witness's answer of this age stands against a verdict.
 pub const VETO_MS: u64 = 3_000;
-/// The prober alone judges after this long without a report of anybody: three heartbeats of 5 s.
+/// After this long without any report, only the probes decide.
 pub const ALONE_MS: u64 = 15_000;
 /// While the prober's own answer is this young, another's report only makes it probe again: an edge that is cut off makes nobody suspect.
 pub const FRESH_MS: u64 = 1_500;

@@ -46,25 +46,45 @@ proto::labels! {
     }
 }
 
-/// A fault of SRS: the majors and revisions that mend it, and its line for the operator. Older majors have it, later ones do not; without a mend
-/// all have it. Source: peers.md 5, srs-facts.md 0.
-struct Fault(&'static [(u32, u32)], &'static str);
+/// A known fault of SRS.
+struct Fault {
+    /// The first major version that has it.
+    since: u32,
+    /// The first revision without it, by major version. Later major versions have the fix too.
+    fixed: &'static [(u32, u32)],
+    /// What it does, and what the operator should do.
+    advice: &'static str,
+}
 
 const FAULTS: [Fault; 4] = [
-    Fault(&[], "SRS can accept a rejected WHIP publisher; Keystone disconnects it, so no action is needed"),
-    Fault(&[(7, 121)], "WHIP and WHEP failures close the connection without an answer (#4502, fixed in 7.0.121)"),
-    Fault(
-        &[(7, 127), (8, 5)],
-        "a publisher and its viewers may land on different sources, so viewers see nothing (#4656, fixed in 7.0.127)",
-    ),
-    Fault(&[(8, 29)], "with SRT on: the bundled libsrt has two stack overflows (#4727, fixed in 8.0.29)"),
+    Fault {
+        since: 0,
+        fixed: &[],
+        advice: "SRS can accept a rejected WHIP publisher; Keystone disconnects it, so no action is needed",
+    },
+    Fault {
+        since: 0,
+        fixed: &[(7, 121)],
+        advice: "SRS sends no response to a failed WHIP or WHEP request (#4502); the edge responds, so no action is needed",
+    },
+    // A race with the removal of idle sources, which SRS 5 never removes.
+    Fault {
+        since: 6,
+        fixed: &[(7, 151), (8, 5)],
+        advice: "viewers of a new publisher sometimes get no media (#4656); reconnect the encoder, or upgrade to 7.0.151",
+    },
+    Fault {
+        since: 0,
+        fixed: &[(6, 192), (7, 160), (8, 29)],
+        advice: "SRS's libsrt is vulnerable (#4727); keep the node's SRT port closed to everything but edges and control-api",
+    },
 ];
 
 impl Fault {
     fn touches(&self, major: u32, revision: u32) -> bool {
-        match self.0.iter().find(|(mended, _)| *mended == major) {
-            Some((_, mended)) => revision < *mended,
-            None => self.0.iter().max().is_none_or(|(latest, _)| major < *latest),
+        match self.fixed.iter().find(|(fixed, _)| *fixed == major) {
+            Some((_, fixed)) => revision < *fixed,
+            None => major >= self.since && self.fixed.iter().max().is_none_or(|(latest, _)| major < *latest),
         }
     }
 }
@@ -83,7 +103,7 @@ pub fn version(text: &str, allow_unknown: bool) -> (VersionVerdict, Vec<String>)
         return (VersionVerdict::Warn, vec!["version unknown: set `summaries on` in SRS's heartbeat".to_owned()]);
     };
     let mut lines: Vec<String> =
-        FAULTS.iter().filter(|fault| fault.touches(major, revision)).map(|Fault(_, line)| (*line).to_owned()).collect();
+        FAULTS.iter().filter(|fault| fault.touches(major, revision)).map(|fault| fault.advice.to_owned()).collect();
     match (major, revision) {
         (5, revision) if revision < OLDEST_5 => {
             return (VersionVerdict::Refuse, vec![format!("SRS {text} is older than 5.0.200; upgrade it")]);
@@ -163,7 +183,8 @@ mod tests {
             (VersionVerdict::Refuse, VersionVerdict::Warn)
         );
         let faults = |text| version(text, true).1.len();
-        assert_eq!(["5.0.216", "7.0.120", "7.0.121", "7.0.127"].map(faults), [4, 4, 3, 2]);
+        assert_eq!(["5.0.216", "6.0.191", "6.0.192"].map(faults), [3, 4, 3]);
+        assert_eq!(["7.0.120", "7.0.121", "7.0.151", "7.0.160"].map(faults), [4, 3, 2, 1]);
         assert_eq!(["8.0.4", "8.0.29"].map(faults), [4, 2], "its own faults, and that it is not known");
     }
 }

@@ -44,6 +44,12 @@ async fn clips_and_thumbnails_start_at_the_preceding_keyframe() {
         assert!(clip.audio().len().abs_diff(frames.len() * 4_800 / 1_024) <= 3, "{query}: {}", clip.audio().len());
         assert_eq!(clip.video(), source[frames], "{query}");
     }
+    for (query, suffix) in
+        [("", ""), ("from=6&to=7.95", "-0m06s-0m07s"), ("from=7&to=99", "-0m07s-1m39s"), ("from=7", "-0m07s-end")]
+    {
+        let response = world.http.head(world.url(&format!("/live/cam/{ID}.mp4?{query}"))).send().await.unwrap();
+        assert_eq!(header(&response, "content-disposition"), format!("attachment; filename=\"cam-{ID}{suffix}.mp4\""));
+    }
     for query in ["from=-1", "from=soon", "to=NaN", "to=inf", "to=1e30", "to=0", "from=5&to=5", "from=13"] {
         refused(world.get(0, &format!("/live/cam/{ID}.mp4?{query}")).await, 400, "bad-request").await;
     }

@@ -94,18 +94,27 @@ fn cors(facts: &Facts) -> Finding {
     let edge = facts.setting("EDGE_BASE_URL").and_then(|value| Url::parse(value).ok());
     let Some(edge) = edge else { return ok("cors", format!("allowed origins: {}", listed.join(", "))) };
     let own = edge.origin().ascii_serialization();
-    let plain = listed.iter().find(|origin| {
-        Url::parse(origin).is_ok_and(|url| url.scheme() == "http" && !url.host_str().is_some_and(is_here))
-    });
-    match (plain, listed.contains(&own.as_str())) {
-        (Some(plain), _) => fail("cors", format!("{plain} is not https"), "list https origins only"),
-        (None, false) if !edge.host_str().is_some_and(is_here) => fail(
+    let remote: Vec<Url> = listed
+        .iter()
+        .filter_map(|origin| Url::parse(origin).ok())
+        .filter(|url| !url.host_str().is_some_and(is_here))
+        .collect();
+    if let Some(plain) = remote.iter().find(|url| url.scheme() == "http") {
+        return fail(
+            "cors",
+            format!("{} is not https", plain.origin().ascii_serialization()),
+            "list https origins only",
+        );
+    }
+    // A list of development servers on loopback does not concern the web UI, which calls the API from its own origin.
+    if !remote.is_empty() && !listed.contains(&own.as_str()) && !edge.host_str().is_some_and(is_here) {
+        return fail(
             "cors",
             format!("CONTROL_API_CORS_ORIGINS does not include {own}, the origin of EDGE_BASE_URL"),
             "add it, or correct EDGE_BASE_URL",
-        ),
-        (None, _) => ok("cors", format!("allowed origins: {}", listed.join(", "))),
+        );
     }
+    ok("cors", format!("allowed origins: {}", listed.join(", ")))
 }
 
 fn paths(facts: &Facts) -> Vec<Finding> {

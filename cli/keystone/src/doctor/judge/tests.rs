@@ -215,6 +215,14 @@ fn what_could_not_be_asked_is_never_well() {
 }
 
 #[test]
+fn cors_passes_for_a_local_cluster_that_serves_other_machines() {
+    let mut facts = well();
+    set(&mut facts, "EDGE_BASE_URL", "http://192.168.1.5:8880");
+    set(&mut facts, "CONTROL_API_CORS_ORIGINS", "http://localhost:5173,http://127.0.0.1:5173");
+    assert_eq!(finding_of(&facts, "cors").verdict, Verdict::Ok);
+}
+
+#[test]
 fn login_alone_checks_reported_settings_and_skips_the_rest() {
     let mut facts =
         Facts { diagnostics: Some(Ok(Diagnostics::default())), services: well().services, ..Facts::default() };
