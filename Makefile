@@ -31,7 +31,7 @@ HOSTILE_ARGS ?=
 TEST_ARGS ?=
 # The stages of `make test`, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
 QUICK_STAGES := runner unit deploy cluster ui
-SLOW_STAGES := check soak clients builtin browser install openapi stores sim kubernetes docs audit matrix chaos hosts
+SLOW_STAGES := check soak clients builtin browser install manual openapi stores sim kubernetes docs audit matrix chaos hosts
 STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(SLOW_STAGES))
 # These need no debug build.
 LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim kubernetes docs audit matrix chaos hosts)

@@ -4,7 +4,7 @@
 #   docker compose -f deploy/docker-compose.option-a.yml --profile migrate run --rm migrate
 #   docker compose -f deploy/docker-compose.option-a.yml up -d
 #
-# KEYSTONE_IMAGE and KEYSTONE_WEB_IMAGE name a release's images. Without them, or with `up --build`, both are built from this checkout.
+# A release's copy of this file pulls its images, and a checkout's builds them. KEYSTONE_IMAGE and KEYSTONE_WEB_IMAGE name others.
 #
 # Only Caddy and the edge publish ports. Addresses are fixed where they are needed as numbers: for SRS's hooks and for trusted proxies.
 # Needs Docker 27 and Docker Compose 2.24 or later.

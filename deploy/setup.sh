@@ -11,6 +11,7 @@
 #   deploy/setup.sh kubernetes           Helm, etcd and kube-apiserver from conda-forge (`make test-kubernetes`)
 #   deploy/setup.sh mediamtx             MediaMTX from conda-forge (`make matrix`, `make bench`)
 #   deploy/setup.sh hosts                what `make hosts` builds its network with
+#   deploy/setup.sh manual               what `make test-manual` builds its servers with
 #   deploy/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is
 set -eu
 cd "$(dirname "$0")/.."
@@ -83,6 +84,11 @@ missing_hosts() {
     have openssl || echo openssl
     have_chromium || echo chromium
     ls /usr/lib/*/faketime/libfaketimeMT.so.1 >/dev/null 2>&1 || echo libfaketime
+}
+missing_manual() {
+    have debootstrap || echo debootstrap debian-archive-keyring
+    have systemd-nspawn || echo systemd-container
+    have curl || echo curl
 }
 
 as_root() {
@@ -238,6 +244,7 @@ api) PATH="$PWD/$KS/bin:$PATH" npm --prefix tests/api ci --ignore-scripts --no-a
 kubernetes) conda_install kubernetes "$KUBERNETES_PACKAGES" ;;
 mediamtx) conda_install "mediamtx-$MEDIAMTX_VERSION" "mediamtx=$MEDIAMTX_VERSION" ;;
 hosts) install_packages "$(list missing_hosts)" "" ;;
+manual) install_packages "$(list missing_manual)" "" ;;
 --check) check ;;
 *) die "there is no part $1: see the head of deploy/setup.sh" ;;
 esac

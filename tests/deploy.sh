@@ -36,6 +36,14 @@ check "Compose, option A with Prometheus and Grafana" check-jsonschema compose d
 check "Compose, a cluster" check-jsonschema compose deploy/docker-compose.cluster.yml
 check "Compose, development" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.dev.yml
 check "Compose, TURN" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.turn.yml
+bundle() {
+    deploy/bundle.sh example.com/acme "$work" && tar -C "$work" -xzf "$work"/keystone-deploy_*.tar.gz || return
+    for file in option-a cluster; do
+        compose "$work/keystone/deploy/docker-compose.$file.yml" && ! grep -E '"build"|keystone-(app|web)' "$work/compose.json" &&
+            grep 'example.com/acme/app:[0-9]' "$work/compose.json" && grep 'example.com/acme/web:[0-9]' "$work/compose.json" || return
+    done
+}
+check "Compose, with a release's images" check-jsonschema bundle
 check ".env.example" check-jsonschema python deploy/checks/compose.py variables
 
 # --- what stands in front, and media nodes

@@ -45,6 +45,12 @@ stage_builtin() {
 }
 stage_browser() { KEYSTONE_BIN="$(realpath "$built")/debug/keystone" node tests/browser/run.mjs all; }
 stage_install() { tests/install.sh; }
+stage_manual() {
+    command -v "${SRS_BIN:-srs}" >/dev/null || { echo "skipped the hosting pages: there is no SRS" && return; }
+    [ "$(id -u)" = 0 ] && sudo='' || sudo="sudo --preserve-env=SRS_BIN env PATH=$PATH"
+    rm -rf .keystone/packages-debug && deploy/setup.sh manual && PROFILE=debug deploy/package.sh .keystone/packages-debug &&
+        $sudo python3 -B tests/manual/test_hosting.py .keystone/packages-debug
+}
 stage_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && deploy/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
 stage_stores() { python3 tests/stores/managed.py; }
 stage_sim() { make -s sim SEEDS=10000; }

@@ -15,6 +15,7 @@ import unittest
 from pathlib import Path
 
 import yaml
+from manual.pages import blocks, section
 
 REPOSITORY = Path(__file__).resolve().parent.parent
 DEPLOY = REPOSITORY / "deploy"
@@ -190,6 +191,18 @@ class Chart(unittest.TestCase):
                 self.assertNotEqual(result.returncode, 0)
                 self.assertIn(named, result.stderr)
         self.assertEqual(self.generations(), {})
+
+
+class Hosting(unittest.TestCase):
+    def test_hosting_page_installs_the_images_of_the_release(self):
+        work, page = Path(self.enterContext(tempfile.TemporaryDirectory())), section("hosting.md", "Option C: Kubernetes")
+        run(DEPLOY / "bundle.sh", "example.com/acme", work)
+        (work / "values.yaml").write_text(*blocks(page, "yaml"))
+        self.addCleanup(run, "helm", "-n", "keystone", "uninstall", "keystone", "--ignore-not-found")
+        run("sh", "-ec", "\n".join([f"cd {work}", blocks(section("hosting.md", "Images"))[0], "cp ../values.yaml .", *blocks(page)]))
+        images = run("kubectl", "-n", "keystone", "get", "deployments", "-o", "jsonpath={..image}").split()
+        version = json.loads((REPOSITORY / "web/package.json").read_text())["version"]
+        self.assertEqual({image for image in images if "caddy" not in image}, {f"example.com/acme/{name}:{version}" for name in ["app", "web"]})
 
 
 class Kustomize(unittest.TestCase):

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [runner, unit, deploy, cluster, ui, check, soak, clients, builtin, browser, install, openapi, stores, sim, kubernetes, docs, audit, matrix, chaos, hosts]
+        stage: [runner, unit, deploy, cluster, ui, check, soak, clients, builtin, browser, install, manual, openapi, stores, sim, kubernetes, docs, audit, matrix, chaos, hosts]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:

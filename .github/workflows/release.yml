@@ -119,6 +119,16 @@ jobs:
             cosign sign --yes "$IMAGES/$name@$digest"
             echo "$name@$digest" >>"$GITHUB_STEP_SUMMARY"
           done
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - name: the Compose files and the Helm chart, with these images
+        run: |
+          deploy/bundle.sh "${IMAGES,,}" packages
+          for file in packages/*; do cosign sign-blob --yes --bundle "$file.sigstore.json" "$file"; done
+          gh release upload "$TAG" packages/*
+        env:
+          GH_TOKEN: ${{ github.token }}
       - run: gh release edit "$TAG" --draft=false
         env:
           GH_TOKEN: ${{ github.token }}
