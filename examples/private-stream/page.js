@@ -5,21 +5,27 @@ const button = document.querySelector("button");
 const status = document.querySelector("output");
 if (!player || !button || !status) throw new Error("index.html lacks an element");
 
-/** @type {(action: "publish" | "play") => Promise<string>} */
-const fetchToken = async (action) => {
-  const response = await fetch(`/token/${action}`, { method: "POST" });
-  if (!response.ok) throw new Error(`no ${action} token: status ${response.status}`);
+/** @type {() => Promise<string>} */
+const publishToken = async () => {
+  const response = await fetch("/token/publish", { method: "POST" });
+  if (!response.ok) throw new Error(`no publish token: status ${response.status}`);
   return response.text();
 };
 
-player.token = () => fetchToken("play");
+player.token = async () => {
+  const response = await fetch("/token/play", { method: "POST" });
+  // `null` ends playback with an error; an exception is retried.
+  if (response.status === 401 || response.status === 403) return null;
+  if (!response.ok) throw new Error(`no play token: status ${response.status}`);
+  return response.text();
+};
 
 button.onclick = async () => {
   button.disabled = true;
   try {
     const camera = await navigator.mediaDevices.getUserMedia({ audio: true, video: true });
     publish(camera, button.value, {
-      token: () => fetchToken("publish"),
+      token: publishToken,
       onState: (now) => {
         status.value = now.state === "failed" ? String(now.problem) : now.state;
       },

@@ -233,6 +233,18 @@ async function changes({ step, api, page, first, publicId, privateId }) {
     () => viewers(publicId),
     ({ length }) => length === 0,
   );
+
+  step("a removed viewer gets an error");
+  const grant = await api("POST", `streams/${privateId}/tokens`, { action: "play" });
+  await first.evaluate((player, token) => {
+    player.token = () => (player.isRemoved ? null : token);
+    player.load();
+    return player.play();
+  }, grant.token);
+  await decodes(first);
+  await assign(first, { isRemoved: true });
+  await api("DELETE", `streams/${privateId}/tokens/${grant.id}`);
+  await has(first, { state: "error", error: "token-missing" });
   await first.evaluate((player) => player.remove());
 }
 

@@ -55,8 +55,10 @@ test("a callback that fails or hangs is reported, and called again", async () =>
   const tokens = new Tokens(callback);
   await expect(tokens.get()).rejects.toMatchObject({ status: 0 });
   await Promise.all([expect(tokens.get()).rejects.toMatchObject({ status: 0 }), vi.advanceTimersByTimeAsync(10_000)]);
+  expect(await tokens.forPolling()).toBeUndefined();
   expect(reportError).toHaveBeenCalledTimes(2);
   expect(await tokens.get()).toBe("token");
+  expect(await tokens.forPolling()).toBe("token");
 });
 
 test.each([["<html>"], [{ token: "a" }], ["a".repeat(8_193)]])(

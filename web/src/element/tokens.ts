@@ -32,6 +32,11 @@ export class Tokens {
     }
   }
 
+  /** For status polls. They do not call a failing callback, which would defeat the player's backoff. */
+  async forPolling(): Promise<string | undefined> {
+    return this.#kept?.until === 0 ? undefined : this.get();
+  }
+
   /** The server has refused the token. */
   discard(): void {
     this.#kept = undefined;

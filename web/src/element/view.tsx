@@ -67,7 +67,8 @@ function Started({ load, source, tokens, poster, bare, muted, volume, onChange }
   latest.current = tokens;
   const token = () => latest.current.get();
   const start = recording ? { id: recording, position } : undefined;
-  const player = useEmbedded(video, { id, server, ready: true, token, statusToken: token, start });
+  const statusToken = () => latest.current.forPolling();
+  const player = useEmbedded(video, { id, server, ready: true, token, statusToken, start });
   const playing = useRenewal(player, tokens);
   useLayoutEffect(() => {
     if (video.current) video.current.volume = volume;

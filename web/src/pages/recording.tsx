@@ -102,7 +102,11 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
           ))}
         </div>
       )}
-      <Details recording={recording} mp4={recordingAt(recording, "mp4", token.value)} playhead={playhead} />
+      <Details
+        recording={recording}
+        mp4={token.ready ? recordingAt(recording, "mp4", token.value) : undefined}
+        playhead={playhead}
+      />
     </article>
   );
 }
@@ -113,7 +117,8 @@ function Details({
   playhead,
 }: {
   recording: Recording;
-  mp4: string;
+  /** `undefined` until a private recording has its token. */
+  mp4: string | undefined;
   playhead: () => number;
 }): JSX.Element {
   const [clipping, setClipping] = useState(false);
@@ -131,15 +136,17 @@ function Details({
           <a class="button" href={`/watch/${recording.stream}${behind()}`}>
             {common.recordings.toStream}
           </a>
-          <a class="button" href={mp4} download>
-            {common.recordings.download}
-          </a>
+          {mp4 && (
+            <a class="button" href={mp4} download>
+              {common.recordings.download}
+            </a>
+          )}
           <button type="button" aria-expanded={clipping} onClick={() => setClipping(!clipping)}>
             {common.recordings.clip}
           </button>
         </div>
       </header>
-      {clipping && <Clip mp4={mp4} length={length} playhead={playhead} />}
+      {clipping && mp4 && <Clip mp4={mp4} length={length} playhead={playhead} />}
     </>
   );
 }

@@ -110,7 +110,7 @@ export const common: typeof english = {
     },
     switch: "Zur flüssigen Wiedergabe wechseln",
     private: "Dieser Stream ist privat",
-    privateWhy: "Bitte den Streamer um einen Freigabelink. Ist es dein Stream? Dann melde dich an.",
+    privateWhy: "Bitte den Streamer um Zugriff.",
     gone: "Diesen Stream gibt es nicht",
     interrupted: "Stream unterbrochen. Warten auf den Streamer …",
     ended: "Der Stream ist zu Ende",

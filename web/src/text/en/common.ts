@@ -106,7 +106,7 @@ export const common = {
     },
     switch: "Switch to smooth playback",
     private: "This stream is private",
-    privateWhy: "Ask the owner for a share link, or sign in if it's yours.",
+    privateWhy: "Ask its owner for access.",
     gone: "This stream doesn't exist",
     interrupted: "Stream interrupted. Waiting for the streamer…",
     ended: "The stream has ended",
