@@ -179,7 +179,8 @@ pub(crate) fn receive_event(sim: &Sim, e: usize, envelope: &EventEnvelope) {
         if envelope.n > edge.last_number + 1 && !raw {
             edge.missed = true;
         }
-        edge.last_number = edge.last_number.max(envelope.n);
+        // As in the edge, a late event lowers the number, so that the next refresh notices if its successors are missing.
+        edge.last_number = envelope.n;
         match &envelope.event {
             Event::StreamLive { placement, .. } => edge.placements.live(placement.clone()),
             Event::StreamEnded { stream, epoch, .. } => edge.placements.ended(stream, *epoch),

@@ -50,6 +50,11 @@ fn a_cluster_holds_whatever_breaks() {
 }
 
 #[test]
+fn a_late_event_does_not_revive_an_ended_stream() {
+    assert_eq!(run_many(3475, 1, Broken::Nothing, false).0, []);
+}
+
+#[test]
 fn the_same_seed_is_the_same_run() {
     for seed in [3, 8] {
         let (one, other) = (run(seed, Broken::Nothing, false), run(seed, Broken::Nothing, true));

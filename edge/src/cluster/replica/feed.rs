@@ -298,6 +298,9 @@ impl Numbers {
         if self.read.is_none() {
             return Verdict::Fine;
         }
+        if self.read > Some(number) {
+            return Verdict::Missed;
+        }
         match number.cmp(&self.last()) {
             Ordering::Less => Verdict::Missed,
             Ordering::Equal => Verdict::Fine,
@@ -316,8 +319,9 @@ impl Numbers {
         }
     }
 
+    /// An event from before the snapshot takes the replica back to its number, until the following ones arrive.
     fn last(&self) -> u64 {
-        self.last_message.unwrap_or(0).max(self.read.unwrap_or(0))
+        self.last_message.or(self.read).unwrap_or(0)
     }
 }
 
@@ -360,6 +364,14 @@ mod numbers_tests {
             (Wait, Fine, Fine, Fine)
         );
         assert_eq!((numbers.asked(13), numbers.late()), (Wait, Missed));
+    }
+
+    #[test]
+    fn an_event_older_than_the_snapshot_needs_its_successors() {
+        let mut numbers = at(10);
+        assert_eq!((numbers.message(9), numbers.asked(10), numbers.late()), (Fine, Wait, Missed));
+        assert_eq!(numbers.asked(9), Missed, "Redis has gone back");
+        assert_eq!((numbers.message(10), numbers.asked(10)), (Fine, Fine));
     }
 
     #[test]
