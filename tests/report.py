@@ -45,7 +45,7 @@ def counts_in(line: str) -> list[tuple[str, str]]:
     return [(tap[2], tap[1])] if tap else []
 
 
-def count(log: list[str], skipped_passes: int, succeeded: bool) -> Counter[str]:
+def count(log: list[str], skips: list[str], succeeded: bool) -> Counter[str]:
     """A Rust test that lacks its tool passes and reports a skip. A stage that prints no counts is one test."""
     counts: Counter[str] = Counter()
     for line in log:
@@ -54,6 +54,8 @@ def count(log: list[str], skipped_passes: int, succeeded: bool) -> Counter[str]:
     skip_lines = sum(line.startswith("skipped ") for line in log)
     if succeeded and not counts and not skip_lines:
         counts["passed"] = 1
+    # One test may report several skips.
+    skipped_passes = len({line.partition(": ")[0] for line in skips})
     counts["passed"] = max(0, counts["passed"] - skipped_passes)
     counts["skipped"] = max(counts["skipped"], skip_lines) + skipped_passes
     if not succeeded:
@@ -67,7 +69,7 @@ def lines_of(path: Path) -> list[str]:
 
 def read_stage(folder: Path, name: str, seconds: int, succeeded: bool) -> Stage:
     log, skips = lines_of(folder / f"{name}.log"), lines_of(folder / f"{name}.skips")
-    counts = count(log, len(skips), succeeded)
+    counts = count(log, skips, succeeded)
     return Stage(name, seconds, counts, log, skips + [line for line in log if line.startswith("skipped ")])
 
 

@@ -54,6 +54,7 @@ class Runner(unittest.TestCase):
     def test_a_pass_that_checked_nothing_is_a_skip(self) -> None:
         commands = """echo 'skipped a: no SRS' >>"$KEYSTONE_TEST_SKIPS"; echo '# pass 2'"""
         self.assert_ends(commands, 0, "1 passed, 0 failed, 1 skipped")
+        self.assert_ends(f"""echo 'skipped a: no Caddy' >>"$KEYSTONE_TEST_SKIPS"; {commands}""", 0, "1 passed, 0 failed, 1 skipped")
         status, lines = run(strict="1", install=commands)
         self.assertEqual(status, 1)
         self.assertIn("skipped a: no SRS", lines)
