@@ -101,9 +101,13 @@ impl Lab {
         let mut child = ffmpeg::spawn(command.stdout(Stdio::piped()), &self.logs.join("players.log"))?;
         let mut pipe = child.stdout.take().context("no pipe from FFmpeg")?;
         let progress = Notes::<Progress>::start(async move |progress| {
-            let mut pixels = [0; FRAME_BYTES];
+            let (mut pixels, mut previous) = ([0; FRAME_BYTES], None);
             while pipe.read_exact(&mut pixels).await.is_ok() {
-                locked(&progress).frames += u64::from(signal::frame_number(&pixels).is_some());
+                let Some(number) = signal::frame_number(&pixels) else { continue };
+                let mut progress = locked(&progress);
+                progress.frames += 1;
+                progress.missed +=
+                    previous.replace(number).map_or(0, |before| Programme::frames_between(before, number));
             }
             locked(&progress).ended = true;
         });
@@ -129,6 +133,8 @@ impl Lab {
 pub(super) struct Progress {
     /// Intact video frames.
     pub(super) frames: u64,
+    /// Frames that FFmpeg lacked or got damaged, by their numbers.
+    pub(super) missed: u32,
     pub(super) ended: bool,
 }
 
@@ -151,7 +157,7 @@ impl Player {
         match self {
             Self::Ffmpeg { progress, .. } => *progress.read(),
             Self::Whep(session) => {
-                Progress { frames: session.stats().frames_video, ended: session.stats().state.ended() }
+                Progress { frames: session.stats().frames_video, missed: 0, ended: session.stats().state.ended() }
             }
         }
     }

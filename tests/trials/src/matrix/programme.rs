@@ -92,6 +92,12 @@ impl Programme {
         Ok(())
     }
 
+    /// How many frames lie between two frame numbers, also across the end of the loop.
+    pub(crate) fn frames_between(before: u32, after: u32) -> u32 {
+        let length = clip::SECONDS * FRAME_RATE;
+        (after % length + length - before % length - 1) % length
+    }
+
     /// How long before `unix_ms` the frame with this number was last sent.
     pub(crate) fn age_ms(&self, number: u32, unix_ms: f64) -> f64 {
         let sent = self.first_video_unix_ms + f64::from(number) * 1_000.0 / f64::from(FRAME_RATE);

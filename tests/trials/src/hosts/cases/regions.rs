@@ -28,6 +28,9 @@ const BETWEEN: Conditions =
 const SAMPLE_DURATION: Duration = Duration::from_secs(20);
 /// Longer than a segment of HLS, whose frames arrive together.
 const LEAD_DURATION: Duration = Duration::from_secs(5);
+/// By protocol, the frames by which a player may fall behind without missing any. FFmpeg polls an HLS playlist, and the phase of its polls
+/// drifts through a whole segment.
+const DRIFT_FRAMES_MAX: [f64; 3] = [0.0, 0.0, 60.0];
 const FREEZE_MAX: Duration = Duration::from_millis(1_500);
 /// After this, a stream that has ended or lost its viewers is no longer fetched.
 const LINGER: Duration = Duration::from_secs(3);
@@ -131,14 +134,17 @@ async fn sample(links: &[Link], audiences: &[Audience]) -> (f64, [f64; 3]) {
         links.iter().flat_map(|link| [Direction::Up, Direction::Down].map(|way| link.offered_bytes(way))).sum::<u64>()
     };
     let started = Instant::now();
-    let leads =
-        async || join_all(audiences.iter().flat_map(|it| &it.players).map(|player| lead(player, started))).await;
-    let (first, before, since) = (leads().await, crossed(), Instant::now());
+    let players = || audiences.iter().flat_map(|it| &it.players);
+    let leads = async || join_all(players().map(|player| lead(player, started))).await;
+    let missed = || players().map(|player| player.progress().missed).collect::<Vec<_>>();
+    let (first, missed_before, before, since) = (leads().await, missed(), crossed(), Instant::now());
     sleep(SAMPLE_DURATION.saturating_sub(LEAD_DURATION)).await;
     let (last, mut least) = (leads().await, [100.0_f64; 3]);
     let frames = since.elapsed().as_secs_f64() * f64::from(FRAME_RATE);
-    for (index, (first, last)) in first.into_iter().zip(last).enumerate() {
-        least[index % 3] = least[index % 3].min(100.0 * (1.0 - (first - last) / frames));
+    for (index, missed) in missed().into_iter().enumerate() {
+        let behind = first[index] - last[index] - DRIFT_FRAMES_MAX[index % 3];
+        let lacking = behind.max(f64::from(missed - missed_before[index]));
+        least[index % 3] = least[index % 3].min(100.0 * (1.0 - lacking / frames));
     }
     ((crossed() - before) as f64 / (since.elapsed().as_secs_f64() * BYTES_PER_SECOND), least)
 }
