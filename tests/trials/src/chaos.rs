@@ -45,11 +45,7 @@ const FRAME_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest wait until the whole audience has media for the first time.
 const SEATED_WITHIN: Duration = Duration::from_secs(60);
 /// Promises that are known to break. A check is named by the title of its fault.
-const EXPECTED_FAILURES: &[ExpectedFailure] = &[
-    // The reconnects of 260 clients saturate two cores, and no single process dominates.
-    ExpectedFailure { check: "upgrade", reason: "the clients themselves stood still" },
-    ExpectedFailure { check: "upgrade", reason: "without a good POST of a new publisher" },
-];
+const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
 /// What came of a run.
 #[derive(Debug)]
