@@ -6,6 +6,7 @@ mod ids;
 mod ladder;
 mod recordings;
 mod streams;
+mod tokens;
 mod users;
 mod webhooks;
 
@@ -14,6 +15,7 @@ pub use edges::EdgesCommand;
 pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
 pub use streams::{SourceArgs, StreamsCommand};
+pub use tokens::{CreateToken, TokensCommand};
 pub use users::{Limit, QuotaArgs, UsersCommand};
 pub use webhooks::WebhooksCommand;
 
@@ -74,6 +76,13 @@ pub enum Command {
         api: ApiArgs,
         #[command(subcommand)]
         command: StreamsCommand,
+    },
+    /// List, create and revoke tokens for playing or publishing a stream.
+    Tokens {
+        #[command(flatten)]
+        api: ApiArgs,
+        #[command(subcommand)]
+        command: TokensCommand,
     },
     /// List, start, stop, download and delete recordings of a stream.
     Recordings {
@@ -321,6 +330,7 @@ mod tests {
                 "edges",
                 "users",
                 "streams",
+                "tokens",
                 "recordings",
                 "webhooks",
                 "health",

@@ -19,12 +19,13 @@ mod shown;
 mod status;
 mod streams;
 mod table;
+mod tokens;
 mod users;
 mod webhooks;
 
 use crate::cli::{
-    ApiArgs, EdgesCommand, Ladder, Login, NodesCommand, RecordingsCommand, Status, StreamsCommand, UsersCommand,
-    WebhooksCommand,
+    ApiArgs, EdgesCommand, Ladder, Login, NodesCommand, RecordingsCommand, Status, StreamsCommand, TokensCommand,
+    UsersCommand, WebhooksCommand,
 };
 use client::ApiClient;
 pub use client::ClientError;
@@ -129,6 +130,18 @@ pub async fn streams(api: ApiArgs, command: StreamsCommand, config: Config) -> a
         StreamsCommand::Source(source) => streams::source(&mut client, source).await?,
         StreamsCommand::Slate { stream, state } => streams::slate(&mut client, &stream, &state).await?,
         StreamsCommand::End { stream } => streams::end(&mut client, &stream).await?,
+    };
+    shown.print(api.json);
+    Ok(ExitCode::SUCCESS)
+}
+
+/// `keystone tokens …`.
+pub async fn tokens(api: ApiArgs, command: TokensCommand, config: Config) -> anyhow::Result<ExitCode> {
+    let mut client = ApiClient::open(&api, &config).await?;
+    let shown = match command {
+        TokensCommand::List { stream } => tokens::list(&mut client, &stream).await?,
+        TokensCommand::Create(args) => tokens::create(&mut client, args).await?,
+        TokensCommand::Revoke { stream, id } => tokens::revoke(&mut client, &stream, &id).await?,
     };
     shown.print(api.json);
     Ok(ExitCode::SUCCESS)

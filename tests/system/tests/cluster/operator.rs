@@ -1,13 +1,14 @@
 //! The operator's commands against a cluster that runs: what they print is what is there.
 use crate::{
-    path::viewers,
+    path::{viewers, watch},
     support::{Scratch, Up, eventually, program},
 };
 use proto::ids::StreamId;
-use serde_json::Value;
+use reqwest::Method;
+use serde_json::{Value, json};
 use std::process::Stdio;
 use tokio::{io::AsyncWriteExt as _, process::Command};
-use trials::media::SessionHandle;
+use trials::media::{MediaError, SessionHandle};
 
 /// Runs `keystone` with these words against the cluster; its exit code and what it printed.
 pub(crate) async fn keystone(up: &Up, args: &[&str]) -> (i32, String, String) {
@@ -121,4 +122,29 @@ pub(crate) async fn commands(up: &Up, stream: &StreamId, viewer: SessionHandle) 
     // Asked of the API, since a command signs in each time, which has a limit.
     eventually("the kicked viewer is gone", async || (viewers(up, stream).await == Some(0)).then_some(())).await;
     viewer.abandon();
+}
+
+/// A token from the command line plays a live stream until it is revoked.
+pub(crate) async fn tokens(up: &Up, stream: &StreamId) {
+    let body = json!({ "name": "cli", "scopes": ["tokens:read", "tokens:write"] });
+    let key = up.user.value(Method::POST, "/v1/auth/api-keys", Some(&body)).await.unwrap();
+    let run = async |verb: &str, args: &[&str]| {
+        let mut command = Command::new(program("keystone"));
+        command.args(["tokens", verb, stream.as_str()]).args(args);
+        command.env("KEYSTONE_API", format!("{}/api", up.cluster.origin()));
+        let output = command.env("KEYSTONE_TOKEN", key["key"].as_str().unwrap()).output().await.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let token = run("create", &["--ttl", "2h", "--viewer-id", "customer-7"]).await;
+    watch(up, &up.whep(stream), token.trim()).await.unwrap().stop().await.unwrap();
+
+    let listed = run("list", &[]).await;
+    let row = listed.lines().find(|row| row.contains("customer-7")).unwrap();
+    run("revoke", &[row.split(' ').next().unwrap()]).await;
+    let refused = watch(up, &up.whep(stream), token.trim()).await;
+    assert!(matches!(refused, Err(MediaError::Refused { status: 401, .. })), "{refused:?}");
+
+    let created: Value = serde_json::from_str(&run("create", &["--publish", "--single-use", "--json"]).await).unwrap();
+    assert_eq!((&created["action"], &created["single_use"]), (&json!("publish"), &json!(true)));
 }

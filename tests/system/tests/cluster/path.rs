@@ -63,6 +63,7 @@ async fn whole_path(up: &Up) {
     operator::commands(up, &stream, viewer).await;
 
     revoked_at_once_everywhere(up, &stream).await;
+    operator::tokens(up, &stream).await;
 
     publisher.stop().await.unwrap();
     eventually("the stream has ended", async || viewers(up, &stream).await.is_none().then_some(())).await;
@@ -120,7 +121,7 @@ async fn revoked_at_once_everywhere(up: &Up, stream: &StreamId) {
     }
 }
 
-async fn watch(up: &Up, url: &str, token: &str) -> Result<SessionHandle, MediaError> {
+pub(crate) async fn watch(up: &Up, url: &str, token: &str) -> Result<SessionHandle, MediaError> {
     let local_ip = Some(up.cluster.plan().options.host);
     media::play(PlayOptions { url: url.to_owned(), token: Some(token.to_owned()), local_ip, ..Default::default() })
         .await
