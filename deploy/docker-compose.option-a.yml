@@ -250,7 +250,15 @@ services:
     <<: *common
     image: ${SRS_IMAGE:-ossrs/srs:v5.0-r3}
     user: "10003:10003"
-    command: ["./objs/srs", "-c", "conf/keystone.conf"]
+    command:
+      - bash
+      - -c
+      - |
+        # SRS logs the URL of a failed hook, which ends with the node's secret. The shell stays, so that SRS's last lines are written too.
+        set -o pipefail
+        ./objs/srs -c conf/keystone.conf 2>&1 | sed -uE 's|(/v1/hooks/[a-z]+/[^/]+/)[^ ,]+|\1REDACTED|g' &
+        trap 'kill $$(jobs -p); wait $$!; exit' TERM
+        wait $$!
     environment:
       SRS_SERVER_ID: srs-0
       SRS_HEARTBEAT_DEVICE_ID: srs-0@172.28.64.30

@@ -65,6 +65,7 @@ srs=${SRS_BIN:-srs}
 # An SRS built with the address sanitizer reports leaks at exit and then looks as if it had failed.
 srs_conf() { mkdir -p "$work/objs" && ASAN_OPTIONS=detect_leaks=0 "$srs" -t -c "$PWD/$1"; }
 check "srs.conf.container" "$srs" srs_conf deploy/srs.conf.container
+check "the command of SRS's containers" check-jsonschema python -B tests/test_srs_command.py
 
 # --- Kubernetes
 manifests() {

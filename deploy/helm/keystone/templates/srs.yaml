@@ -46,7 +46,11 @@ spec:
               if [ -f /run/keystone/candidate ]; then CANDIDATE=$(cat /run/keystone/candidate); export CANDIDATE; fi
               if [ -n "${RTC_PORT_BASE:-}" ]; then export SRS_RTC_SERVER_LISTEN="$((RTC_PORT_BASE + ${SRS_SERVER_ID##*-}))"; fi
               export SRS_HEARTBEAT_DEVICE_ID="$SRS_SERVER_ID@$SRS_DEVICE_IP,rtc=${SRS_RTC_SERVER_LISTEN:-8000}"
-              exec ./objs/srs -c conf/keystone/srs.conf
+              # SRS logs the URL of a failed hook, which ends with the node's secret. The shell stays, so that SRS's last lines are written too.
+              set -o pipefail
+              ./objs/srs -c conf/keystone/srs.conf 2>&1 | sed -uE 's|(/v1/hooks/[a-z]+/[^/]+/)[^ ,]+|\1REDACTED|g' &
+              trap 'kill $(jobs -p); wait $!; exit' TERM
+              wait $!
           ports:
             - { name: rtmp, containerPort: 1935 }
             - { name: api, containerPort: 1985 }
