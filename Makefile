@@ -154,7 +154,7 @@ chaos: build-optimised ## Inject failures into a loaded cluster and write docs/c
 	@exec $(BUILT)/release/keystone-trials chaos $(if $(CHAOS_ARGS),$(CHAOS_ARGS),--write docs/chaos.md)
 
 matrix: build-optimised web ## Play real encoders' output on every protocol, with SRS, and write docs/matrix.md (MATRIX_ARGS="--only srt")
-	@tests/clients/setup matrix
+	@tests/clients/setup matrix && deploy/setup.sh mediamtx
 	@exec $(BUILT)/release/keystone-trials matrix $(if $(MATRIX_ARGS),$(MATRIX_ARGS),--write docs/matrix.md)
 
 hosts: build-optimised web ## Run a cluster across network namespaces, with faults between its hosts (HOSTS_ARGS="--only outage")
