@@ -147,6 +147,8 @@ export async function player(run) {
   assert.deepEqual(await violations(phone), []);
   await phone.close();
 
+  await unsavedClip(run, id);
+
   step("a rewound viewer watches to the end of the broadcast");
   await end();
   await page.getByText("Watch from the start").waitFor({ state: "detached" });
@@ -155,6 +157,25 @@ export async function player(run) {
   await press(page, "End");
   await page.getByText("The stream has ended").waitFor();
   await finished(run, await page.locator(".card a").getAttribute("href"), first);
+}
+
+/**
+ * @param {Run} run
+ * @param {string} id A stream that is being recorded.
+ * @returns {Promise<void>}
+ */
+async function unsavedClip({ browser, base, said, step, shot }, id) {
+  step("a clip that is not saved yet is refused with the reason");
+  const { items } = await (await fetch(`${base}/api/v1/streams/${id}/recordings`)).json();
+  const page = await open(browser, said);
+  await page.goto(`${base}/watch/${id}/${items[0].id}`);
+  await page.getByRole("button", { name: "Clip" }).click();
+  await page.getByLabel("Start", { exact: true }).fill("10:00");
+  await page.getByLabel("End", { exact: true }).fill("10:30");
+  await page.getByRole("link", { name: "Download clip" }).click();
+  await page.getByText(/^Only the first [\d.]+ s of the recording are saved so far/).waitFor();
+  await shot(page, "player-clip-refused");
+  await page.close();
 }
 
 /**

@@ -49,7 +49,11 @@ impl Selection {
         let duration = Duration::from_millis(listing.segments.duration_ms());
         if Duration::from_millis(clip.from_ms) >= duration {
             let seconds = duration.as_secs_f64();
-            return Err(ApiError::BadRequest(format!("`from` must be before the recording's end at {seconds:.3} s")));
+            return Err(ApiError::BadRequest(if listing.is_complete() {
+                format!("`from` must be before the recording's end at {seconds:.3} s")
+            } else {
+                format!("only the first {seconds:.1} s of the recording are saved so far")
+            }));
         }
         let keyframe =
             if clip.from_ms > 0 { reader.preceding_keyframe(&listing.segments, clip.from_ms).await? } else { None };

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { clip } from "../text/clip";
 import { common } from "../text/common";
+import { Download } from "../ui/download";
 import { position } from "../ui/time";
 
 const DEFAULT_LENGTH_S = 30;
@@ -44,9 +45,9 @@ export function Clip({ mp4, length, playhead }: Props): JSX.Element {
         </div>
       ))}
       {from < to && from < length ? (
-        <a class="button primary" href={url.href} download>
+        <Download key={url.href} class="button primary" href={url.href}>
           {clip.download}
-        </a>
+        </Download>
       ) : (
         <p role="status">{clip.invalid}</p>
       )}

@@ -12,6 +12,7 @@ import { recordingAt } from "../play/urls";
 import { type Choice, usePlayer } from "../play/use-player";
 import { useTitle } from "../router";
 import { common } from "../text/common";
+import { Download } from "../ui/download";
 import { Note, Refusal } from "../ui/notice";
 import { Waiting } from "../ui/parts";
 import { Length, usePlayToken } from "../ui/recordings";
@@ -137,9 +138,9 @@ function Details({
             {common.recordings.toStream}
           </a>
           {mp4 && (
-            <a class="button" href={mp4} download>
+            <Download class="button" href={mp4}>
               {common.recordings.download}
-            </a>
+            </Download>
           )}
           <button type="button" aria-expanded={clipping} onClick={() => setClipping(!clipping)}>
             {common.recordings.clip}

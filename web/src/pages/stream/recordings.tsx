@@ -9,6 +9,7 @@ import { recordingAt } from "../../play/urls";
 import { common } from "../../text/common";
 import { studio } from "../../text/studio";
 import { Confirm, Dialog, FormEnd } from "../../ui/dialog";
+import { Download } from "../../ui/download";
 import { Refusal } from "../../ui/notice";
 import { Empty, More, State, VisibilityTag, Waiting } from "../../ui/parts";
 import { Length, RecordingPicture, usePlayToken } from "../../ui/recordings";
@@ -116,9 +117,9 @@ function Row({ recording, token, onAsk }: RowProps): JSX.Element {
       <div class="inline">
         {playable && (
           <>
-            <a class="button small" href={recordingAt(recording, "mp4", token)} download>
+            <Download class="button small" href={recordingAt(recording, "mp4", token)}>
               {common.recordings.download}
-            </a>
+            </Download>
             <button type="button" class="small" onClick={() => onAsk("visibility")}>
               {recording.private ? text.publish : text.makePrivate}
             </button>
