@@ -25,7 +25,7 @@ pub enum RecordingsCommand {
         #[arg(value_parser = ids::stream)]
         stream: String,
     },
-    /// Download a recording as MP4. If it is still running, the file ends at the present moment.
+    /// Download a recording as MP4. If it is still running, the file ends at the present moment. If it is being saved, this waits for up to a minute.
     Download {
         #[command(flatten)]
         recording: RecordingArgs,

@@ -8,14 +8,19 @@ use super::{
     table::Table,
 };
 use crate::cli::{ClipArgs, RecordingArgs};
+use local::say;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
+use tokio::time::Instant;
 
 /// Recordings read at most.
 const RECORDINGS_MAX: usize = 10_000;
 /// How long the token of a download can be used to begin it.
 const TOKEN_SECONDS: u64 = 60;
+/// How long a download waits for the last segments of a stopped recording.
+const SAVING_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 fn path(RecordingArgs { stream, recording }: &RecordingArgs) -> String {
     format!("/v1/streams/{stream}/recordings/{recording}")
@@ -111,14 +116,43 @@ pub(crate) async fn download(
 ) -> Result<Shown, ClientError> {
     let RecordingArgs { stream, recording: id } = recording;
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{stream}-{id}.mp4")));
-    let found = client.get(&path(recording)).await?;
-    // Edges know no accounts: who may play a private stream has a token for it.
+    let found = wait_until_saved(client, recording).await?;
+    // Edges accept only play tokens, not accounts.
     let asked = json!({ "action": "play", "ttl_seconds": TOKEN_SECONDS });
     let issued = client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?;
-    let bytes =
-        download::save(&clip_url(text(&found, &["/mp4"]), clip), &text(&issued, &["/token"]), &file, quiet).await?;
+    let saved =
+        download::save(&clip_url(text(&found, &["/mp4"]), clip), &text(&issued, &["/token"]), &file, quiet).await;
+    let bytes = match saved {
+        Err(ClientError::Refused { code, status, .. })
+            if code == "recording-not-found" && found["state"] == "recording" =>
+        {
+            let detail = "the recording has no saved segment yet; try again in a few seconds".to_owned();
+            return Err(ClientError::Refused { code, detail, status });
+        }
+        saved => saved?,
+    };
+    let complete = found["state"] == "ready";
     let line = format!("{} is saved: {}", file.display(), size(bytes));
-    Ok(Shown::line(line, json!({ "file": file, "bytes": bytes })))
+    let shown = Shown::line(line, json!({ "file": file, "bytes": bytes, "recording_complete": complete }));
+    Ok(if complete {
+        shown
+    } else {
+        shown.noting("The recording is not complete yet. The file has only what is saved so far.")
+    })
+}
+
+/// Reads a recording, once it is no longer `saving` or after [`SAVING_TIMEOUT`].
+async fn wait_until_saved(client: &mut ApiClient, recording: &RecordingArgs) -> Result<Value, ClientError> {
+    let deadline = Instant::now() + SAVING_TIMEOUT;
+    let mut found = client.get(&path(recording)).await?;
+    if found["state"] == "saving" {
+        say::note("Waiting for the recording's last segments.");
+    }
+    while found["state"] == "saving" && Instant::now() < deadline {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        found = client.get(&path(recording)).await?;
+    }
+    Ok(found)
 }
 
 fn clip_url(mut url: String, clip: &ClipArgs) -> String {

@@ -1,5 +1,6 @@
 //! Recordings while edges and media nodes stop, and what they report as missing.
 use crate::{
+    operator::keystone,
     rtmp::{play_frames, publish},
     support::{Scratch, Up, eventually},
 };
@@ -125,6 +126,27 @@ async fn a_file_that_is_sent_at_once_is_recorded_whole() {
     let ready = up.complete(&stream).await;
     assert_eq!((ready.gaps, ready.problem), (0, None));
     assert_eq!(decode(&ready.mp4).await, decode(&source).await);
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_download_right_after_the_stop_has_the_whole_recording() {
+    let folder = Scratch::new("recording");
+    let file = folder.path().join("show.mp4").display().to_string();
+    let up = Up::start_default(&[]).await;
+    let (stream, url) = up.recorded_stream().await;
+    let _publisher = publish(&url);
+    let recording = eventually("it is recorded", async || up.recording(&stream).await).await;
+    up.grows(&recording, 1).await;
+    let download = ["recordings", "download", stream.id.as_str(), &recording.id.to_string(), &file];
+    let (code, _, notes) = keystone(&up, &download).await;
+    assert!(code == 0 && notes.contains("not complete yet"), "{notes}");
+
+    assert_eq!(keystone(&up, &["recordings", "stop", stream.id.as_str()]).await.0, 0);
+    let (code, _, notes) = keystone(&up, &download).await;
+    assert!(code == 0 && !notes.contains("not complete yet"), "{notes}");
+    assert_eq!(up.recording(&stream).await.unwrap().state, RecordingState::Ready);
+    assert_eq!(decode(&file).await, decode(&recording.hls).await);
     up.stop().await;
 }
 
