@@ -245,6 +245,19 @@ async function changes({ step, api, page, first, publicId, privateId }) {
   await assign(first, { isRemoved: true });
   await api("DELETE", `streams/${privateId}/tokens/${grant.id}`);
   await has(first, { state: "error", error: "token-missing" });
+
+  step("the removed viewer's player stops polling");
+  const polls = [];
+  page.on("request", (request) => polls.push(new URL(request.url())));
+  const isStatus = ({ pathname }) => pathname.endsWith(`/streams/${privateId}`);
+  const count = (withToken) => polls.filter((url) => isStatus(url) && url.searchParams.has("token") === withToken);
+  // The other player has valid tokens, so its polls measure the time.
+  await until(
+    "three polls",
+    () => count(true),
+    ({ length }) => length >= 3,
+  );
+  assert.ok(count(false).length <= 1, `${count(false).length} polls without a token`);
   await first.evaluate((player) => player.remove());
 }
 

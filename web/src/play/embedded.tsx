@@ -1,7 +1,7 @@
 /** What the iframe and `<keystone-player>` share: a player without an account, which polls the stream's status itself. */
 import type { JSX, RefObject } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { problemOf } from "../../rtc/src/problem";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { Problem, problemOf } from "../../rtc/src/problem";
 import type { Recording } from "../api/schema";
 import { API_BASE, onServer } from "../config";
 import { common } from "../text/common";
@@ -32,11 +32,21 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
   const [turn, setTurn] = useState(0);
   const [stream, setStream] = useState<StreamStatus>();
   const [running, setRunning] = useState<string>();
-  // The player reports refusals itself, and keeps playing while control-api is down.
-  const read = async <T,>(path: string, use: (body: T) => void) =>
-    getStream<T>(path, await statusToken().catch(() => undefined), server).then(use, () => undefined);
-  const refresh = () => read<StreamStatus>(id, setStream);
-  useEffect(() => poll(refresh), []);
+  // By path, the token that got 404. It has expired or was revoked, so polling waits for another.
+  const refused = useRef(new Map<string, string | undefined>()).current;
+  const read = async <T,>(path: string, use: (body: T) => void) => {
+    const token = await statusToken().catch(() => undefined);
+    if (refused.has(path) && refused.get(path) === token) return;
+    // The player reports refusals itself, and keeps playing while control-api is down.
+    await getStream<T>(path, token, server).then(use, (problem) => {
+      if (problem instanceof Problem && problem.status === 404) refused.set(path, token);
+    });
+  };
+  const refresh = () => {
+    refused.clear();
+    return read<StreamStatus>(id, setStream);
+  };
+  useEffect(() => poll(() => read<StreamStatus>(id, setStream)), []);
   const onAir = Boolean(stream?.live || stream?.reconnecting);
   useEffect(() => {
     if (!onAir) return setRunning(undefined);
@@ -46,7 +56,11 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
     );
   }, [onAir]);
   const playing = usePlayer(video, { ...options, choice, turn, stream, refresh, running });
-  return { playing, choice, onChoose, again: () => setTurn(turn + 1), refresh };
+  const again = () => {
+    refused.clear();
+    setTurn(turn + 1);
+  };
+  return { playing, choice, onChoose, again, refresh };
 }
 
 /** Shown until playback is started. `bare` hides the button. */
