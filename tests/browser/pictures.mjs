@@ -220,6 +220,7 @@ export const operator_pages = (live) => [
     act: async (page) => {
       await page.getByLabel("URL").fill("https://127.0.0.1:9/events?code=7");
       await page.getByRole("button", { name: "Create webhook" }).click();
+      await page.waitForFunction(() => document.querySelector("code.secret")?.getBoundingClientRect().bottom < innerHeight);
       await page.getByRole("button", { name: "Send test event" }).first().click();
       await page.locator("details[open] table").first().waitFor();
     },

@@ -141,7 +141,10 @@ test.each([
   await dialog.findByRole("button", { name: typed ? "Save" : "Generate" });
   submit();
   await sent(`PUT ${PASSPHRASE}`, body);
-  await screen.findByText(passphrase);
+  await screen.findByRole("button", { name: "Show Passphrase" });
+  expect(document.body.textContent).not.toContain(passphrase);
+  for (const button of screen.getAllByRole("button", { name: /^Show / })) fireEvent.click(button);
+  screen.getByText(passphrase);
   screen.getByText(`srt://live.example:10080?streamid=YOUR_STREAM_KEY&passphrase=${passphrase}`);
 });
 

@@ -71,7 +71,7 @@ export function ApiKeys({ user }: { user: User }): JSX.Element {
       {made && (
         <Note tone="good">
           <p>{text.keep}</p>
-          <Copy label={made.name} value={made.key} mask={made.key} secret />
+          <Copy label={made.name} value={made.key} mask={[made.key]} secret once />
         </Note>
       )}
       {creating ? (

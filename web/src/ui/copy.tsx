@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { copyTexts } from "../text/copy";
 import { Icon } from "./icons";
 
@@ -12,7 +12,8 @@ export function Copy({
   value,
   secret = false,
   block = false,
-  mask,
+  mask = [],
+  once = false,
   onCopied,
 }: {
   label: string;
@@ -20,15 +21,21 @@ export function Copy({
   secret?: boolean;
   /** Several lines. */
   block?: boolean;
-  /** A part of `value` that is hidden until the user asks to see it. Copying includes it. */
-  mask?: string | undefined;
+  /** Parts of `value` that are hidden until the user asks to see them. Copying includes them. */
+  mask?: (string | undefined)[];
+  /** The value cannot be shown again, so it is scrolled into view. */
+  once?: boolean;
   onCopied?: () => void;
 }): JSX.Element {
   const [taken, setTaken] = useState<"" | "taken" | "failed">("");
   // Holds the value, so that the next one starts masked.
   const [revealed, setRevealed] = useState<string>();
   const isRevealed = revealed === value;
-  const masked = mask ? value.replaceAll(mask, MASK) : value;
+  const masked = mask.reduce<string>((text, part) => (part ? text.replaceAll(part, MASK) : text), value);
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    if (once) box.current?.scrollIntoView({ block: "center" });
+  }, [once, value]);
   const take = async () => {
     setTaken(
       await put(value).then(
@@ -47,7 +54,7 @@ export function Copy({
   };
   const code = <code class={secret ? "secret" : undefined}>{isRevealed ? value : masked}</code>;
   return (
-    <div class={block ? "copy block" : "copy"}>
+    <div ref={box} class={block ? "copy block" : "copy"}>
       <span class="label">{label}</span>
       <div class="copy-row">
         {/* A long line scrolls, which a keyboard must be able to do too. */}

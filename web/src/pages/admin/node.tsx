@@ -129,7 +129,7 @@ function Actions({ node }: { node: Node }): JSX.Element {
       {conf !== undefined && (
         <>
           <Note tone="good">{text.replace}</Note>
-          <Copy label="srs.conf" value={conf} secret block />
+          <Copy label="srs.conf" value={conf} secret block once />
         </>
       )}
       {asking === "drain" && (

@@ -42,7 +42,7 @@ export function Webhooks(): JSX.Element {
       {secret && (
         <Note tone="good">
           <p>{text.keep}</p>
-          <Copy label={text.secret} value={secret} mask={secret} secret />
+          <Copy label={text.secret} value={secret} mask={[secret]} secret once />
         </Note>
       )}
       {data ? (

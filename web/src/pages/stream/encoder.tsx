@@ -58,7 +58,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
             ))}
           </ol>
           {recipe.fields.map((field) => (
-            <Copy key={`${recipe.id} ${field.label}`} {...field} mask={key} />
+            <Copy key={`${recipe.id} ${field.label}`} {...field} mask={[key, passphrase]} />
           ))}
         </div>
         {recipe.codes &&
@@ -77,7 +77,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
           <h2>{studio.health.encoders.backup}</h2>
           <p class="soft">{studio.encoder.backupMeans}</p>
           {recipe.backup.map((field) => (
-            <Copy key={`${recipe.id} ${field.label}`} {...field} mask={key} />
+            <Copy key={`${recipe.id} ${field.label}`} {...field} mask={[key, passphrase]} />
           ))}
         </section>
       )}

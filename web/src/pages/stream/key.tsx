@@ -17,7 +17,7 @@ export function NewKey({ stream }: { stream: Stream }): JSX.Element | null {
       <p>
         {studio.key.copyNow} {studio.key.anyone}
       </p>
-      <Copy label={studio.streamKey} value={key} mask={key} secret />
+      <Copy label={studio.streamKey} value={key} mask={[key]} secret />
       <p>
         <a href={`/streams/${stream.id}/encoder`}>{studio.key.programs}</a>
       </p>

@@ -35,7 +35,7 @@ export function SrtPassphrase({ stream, isSet, passphrase, onChange }: Props): J
       {passphrase !== undefined && (
         <>
           <p>{text.copyNow}</p>
-          <Copy label={studio.outputs.passphrase} value={passphrase} mask={passphrase} secret />
+          <Copy label={studio.outputs.passphrase} value={passphrase} mask={[passphrase]} secret once />
         </>
       )}
       <div class="actions">

@@ -130,7 +130,7 @@ function Create({ stream, onClose }: { stream: Stream; onClose: () => void }): J
         <>
           <div class="stack" onCopy={() => setCopied(true)}>
             <p>{text.anyone}</p>
-            <Copy label={studio.streamKey} value={key} mask={key} secret onCopied={() => setCopied(true)} />
+            <Copy label={studio.streamKey} value={key} mask={[key]} secret onCopied={() => setCopied(true)} />
             {warned && !copied && <Note tone="warn">{text.copyNow}</Note>}
           </div>
           <div class="actions end">
