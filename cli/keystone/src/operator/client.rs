@@ -19,7 +19,9 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// Nobody said where and who.
-    #[error("no cluster configured: sign in to one with `keystone login URL`, or start one with `keystone up`")]
+    #[error(
+        "no cluster configured: sign in to one with `keystone login URL`, set KEYSTONE_API and KEYSTONE_TOKEN, or start one with `keystone up` and use the same --data"
+    )]
     NoCluster,
     /// Nothing says which of two is meant.
     #[error(
