@@ -24,8 +24,9 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_millis(200);
 /// Repeats keep the video's frame rate within these limits, because Chromium drops frames after the rate has risen.
 const REPEAT_INTERVAL_MIN: MediaTime = ms(33);
 const REPEAT_INTERVAL_MAX: MediaTime = ms(100);
-/// Repeats stay this far behind the audio, which leaves room for the encoder's next frame.
-const REPEAT_LAG: MediaTime = ms(100);
+/// Repeats stay this far behind the audio, which leaves room for the encoder's next frame. If they are over 73 ms later than real frames,
+/// libwebrtc takes that for a change in network delay, and skips frames 5 s after the pause to undo it.
+const REPEAT_LAG: MediaTime = ms(40);
 /// Half of the shortest interval: a repeat that is closer to the encoder's next frame would only compete with it.
 const REPEAT_GAP_MIN: MediaTime = ms(16);
 /// A longer step of the audio is an outage of both tracks.

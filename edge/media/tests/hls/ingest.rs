@@ -263,6 +263,17 @@ fn a_still_screen_keeps_its_frame_and_its_audio() {
     }
 }
 
+/// libwebrtc resynchronizes, and drops frames, when the delay of video changes by more than 6,600 ticks.
+#[test]
+fn repeats_are_not_late_enough_to_disturb_a_webrtc_receiver() {
+    let flv = encode("-t 6 -vf select=not(between(t\\,1\\,5)) -vsync passthrough -c:v libx264 -bf 0 -c:a aac");
+    let repeats = normalize(tags(&flv, 0))
+        .into_iter()
+        .filter(|(_, tag)| tag.track() == Some(TrackKind::Video) && (1_500..4_900).contains(&tag.timestamp));
+    let longest_delay = repeats.map(|(at, tag)| at - i64::from(tag.timestamp)).max().unwrap();
+    assert!(longest_delay < 6_600 / 90, "{longest_delay} ms");
+}
+
 #[test]
 fn slow_or_late_video_is_no_still_screen() {
     let flv = encode("-c:v libx264 -bf 0 -c:a aac");
