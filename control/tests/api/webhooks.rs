@@ -230,7 +230,7 @@ async fn private_networks_and_bad_input_are_refused() {
     let test = Test::start().await;
     let control = &test.control;
     let (admin, user) = (control.admin("admin").await, control.user("user").await);
-    let body = json!({ "url": "https://example.com/hook/abc" });
+    let body = json!({ "url": "https://example.com/hook/private-part" });
     for (url, events) in [
         ("http://10.0.0.1/", json!(["stream.live"])),
         ("http://169.254.169.254/latest", json!(["stream.live"])),
@@ -256,7 +256,7 @@ async fn private_networks_and_bad_input_are_refused() {
     // Neither the secret nor the rest of the address, which may be one, is in the audit log.
     let log = control.get("/v1/audit", Some(&admin)).await.is(200).body.to_string();
     assert!(log.contains("webhook.create") && log.contains("example.com"), "{log}");
-    assert!(!log.contains("abc") && !log.contains(&made.secret), "{log}");
+    assert!(!log.contains("private-part") && !log.contains(&made.secret), "{log}");
     for _ in 1..20 {
         create(control, &admin, body.clone()).await;
     }
