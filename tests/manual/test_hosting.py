@@ -216,4 +216,5 @@ if __name__ == "__main__":
         sys.exit(isolate())
     WORK, RELEASE = Path(os.environ[ISOLATED]), Path(sys.argv.pop(1)).resolve()
     ROOT_CERTIFICATE = WORK / ".local/share/caddy/pki/authorities/local/root.crt"
-    unittest.main()
+    # Output appears only after a failure: the runner would count doctor's "skipped" rows as skipped tests.
+    unittest.main(buffer=True)
