@@ -2,50 +2,50 @@
 
 use std::cmp::Ordering;
 
-/// What the shell must do.
+/// The action that the feed must take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
     Fine,
-    /// An event was published that may be on its way: call [`Numbers::late`] a moment later.
+    /// A published event may still be in flight: call [`Numbers::late`] after a delay.
     Wait,
-    /// Events were missed: read everything again, then call [`Numbers::restart`].
+    /// Events were missed: load a new snapshot, then call [`Numbers::restart`].
     Missed,
 }
 
-/// What was heard and read so far.
+/// The sequence numbers of the snapshot and of the received events.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(super) struct Numbers {
-    /// The number everything was last read at; `None` before the first.
+    /// The sequence number of the last snapshot; `None` before the first.
     read: Option<u64>,
     /// The number of the last message since then.
     last_message: Option<u64>,
-    /// A number that was read and must have been heard by the next call of [`Numbers::late`].
+    /// A polled sequence number whose event must arrive before the next call of [`Numbers::late`].
     awaited: Option<u64>,
 }
 
 impl Numbers {
-    /// Everything is being read, and this was the number before it was.
+    /// Starts from a snapshot. `number` was read before it.
     pub(super) fn restart(&mut self, number: u64) {
         *self = Self { read: Some(number), last_message: None, awaited: None };
     }
 
-    /// A message came; 0 is one that was not numbered.
+    /// Handles a received event. 0 means that it has no sequence number.
     pub(super) fn message(&mut self, number: u64) -> Verdict {
         let Some(read) = self.read else { return Verdict::Fine };
         if number == 0 {
             return Verdict::Fine;
         }
         let fits = match self.last_message {
-            // Redis keeps the order: one that is not the next shows a gap, or a Redis that counts anew.
+            // Redis delivers in order, so any other number means a gap or a counter reset.
             Some(last) => number == last.saturating_add(1),
-            // Those up to `read` may still have been on their way.
+            // Events up to the snapshot may still have been in flight.
             None => number <= read.saturating_add(1),
         };
         self.last_message = Some(number);
         if fits { Verdict::Fine } else { Verdict::Missed }
     }
 
-    /// The number was read, after all messages heard so far: a lower one is of a Redis that counts anew.
+    /// Handles a sequence number that was polled after all received events. A lower one means that the counter was reset.
     pub(super) fn asked(&mut self, number: u64) -> Verdict {
         if self.read.is_none() {
             return Verdict::Fine;
@@ -63,7 +63,7 @@ impl Numbers {
         }
     }
 
-    /// A moment has passed since [`Verdict::Wait`].
+    /// Checks for the awaited event, after the delay that follows [`Verdict::Wait`].
     pub(super) fn late(&mut self) -> Verdict {
         match self.awaited.take() {
             Some(awaited) if self.last() < awaited => Verdict::Missed,
