@@ -11,6 +11,6 @@ extract() {
 }
 
 extract "$(sed -n 's/^ARG SRS_IMAGE=//p' Dockerfile.all)" /usr/local/srs/objs/srs
-extract rclone/rclone:1.68.2 /usr/local/bin/rclone
+extract rclone/rclone:1.73.3 /usr/local/bin/rclone
 ASAN_OPTIONS=detect_leaks=0 srs -v
 rclone version

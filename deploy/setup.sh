@@ -5,7 +5,7 @@
 #   deploy/setup.sh [demo|test] [PART]   for `make demo`, or for every other command; all parts in turn, or one:
 #       base      what the other parts start with: C compiler, CMake, OpenSSL, Git, Python
 #       packages  the other Debian packages
-#       tools     packages of Python and Node
+#       tools     packages of Python and Node, and rclone from conda-forge
 #   deploy/setup.sh machete              what looks for unused dependencies (`make test-audit`)
 #   deploy/setup.sh api                  the TypeScript client generator (`make test-openapi`)
 #   deploy/setup.sh kubernetes           Helm, etcd and kube-apiserver from conda-forge (`make test-kubernetes`)
@@ -22,6 +22,7 @@ CARGO_MIN=1.95
 NODE_MIN=24
 MACHETE=0.9.2
 MEDIAMTX_VERSION=1.17.1
+RCLONE_VERSION=1.73.3
 KUBERNETES_PACKAGES="kubernetes-helm=4.2.0 kubernetes-server=1.34.3 etcd=3.4.16"
 KS=.keystone
 POLICY=/usr/sbin/policy-rc.d
@@ -41,6 +42,7 @@ have_libsrt() { ldconfig -p 2>/dev/null | grep -Eq 'libsrt(-gnutls)?\.so\.1\.5 '
 have_chromium() { have chromium || have chromium-browser || have google-chrome; }
 node_version() { have node && node -p process.versions.node 2>/dev/null || echo 0; }
 have_node() { [ -x "$KS/bin/node" ] || { at_least "$NODE_MIN" "$(node_version)" && have npm; }; }
+have_rclone() { PATH="$PWD/$KS/bin:$PATH" rclone serve s3 --help 2>/dev/null | grep -q -e --auth-key; }
 has_certificates() { [ -s /etc/ssl/certs/ca-certificates.crt ] || [ -d /etc/pki/tls ]; }
 
 # Debian packages that are missing.
@@ -213,8 +215,23 @@ install_node() {
     ln -sf "$wheel/bin/node" "$KS/bin/node"
 }
 
+# The S3 server of the bucket tests. Debian's and Ubuntu's rclone is older than `serve s3`.
+install_rclone() {
+    if [ ! -d "$KS/rclone" ] && have_rclone; then return 0; fi
+    if ! have micromamba && ! have conda; then
+        have_rclone || say "the bucket tests will be skipped: install rclone 1.65 or later, or micromamba to fetch it"
+        return 0
+    fi
+    conda_install rclone "rclone=$RCLONE_VERSION"
+    mkdir -p "$KS/bin"
+    ln -sf ../rclone/bin/rclone "$KS/bin/rclone"
+}
+
 install_tools() {
-    [ "$goal" = demo ] || install_python
+    if [ "$goal" != demo ]; then
+        install_python
+        install_rclone
+    fi
     install_node
     stamp=web/node_modules/.package-lock-installed
     if ! cmp -s web/package-lock.json "$stamp"; then
@@ -229,6 +246,7 @@ check() {
     wanted=$(list missing_wanted)
     have_node || required="${required}node>=$NODE_MIN "
     [ "$goal" = demo ] || has_command nextest || required="${required}cargo-nextest "
+    [ "$goal" = demo ] || have_rclone || wanted="${wanted}rclone>=1.65 "
     [ -z "$wanted" ] || say "missing for some tests and measurements: $wanted"
     [ -z "$required" ] || die "missing: $required"
     say "nothing is missing"
