@@ -223,6 +223,7 @@ services:
       EDGE_DRAIN_DEADLINE_SECONDS: ${EDGE_DRAIN_DEADLINE_SECONDS:-}
       EDGE_CPU_LIMIT: ${EDGE_CPU_LIMIT:-}
       EDGE_BANDWIDTH_LIMIT: ${EDGE_BANDWIDTH_LIMIT:-}
+      EDGE_SOCKET_BUFFER: ${EDGE_SOCKET_BUFFER:-}
       EDGE_HOOKS_FROM: 172.28.64.30
       # Prometheus' container, and not the gateway, by which strangers may come.
       EDGE_METRICS_FROM: ${EDGE_METRICS_FROM:-172.28.64.128/25}

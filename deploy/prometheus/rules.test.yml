@@ -355,6 +355,30 @@ tests:
         exp_alerts:
           - exp_labels: {"job": "edge-gateway", "instance": "e0", "severity": "warning"}
             exp_annotations: {"summary": "A process is about to run out of file descriptors.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneDescriptors.html"}
+  - name: KeystoneLinkFull
+    interval: 15s
+    input_series:
+      - series: 'keystone_edge_link_full{instance="e0"}'
+        values: '0 1x20'
+    alert_rule_test:
+      - alertname: KeystoneLinkFull
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {"instance": "e0", "severity": "warning"}
+            exp_annotations: {"summary": "An edge's network link is full, so it refuses new viewers.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneLinkFull.html"}
+  - name: KeystoneSendErrors
+    interval: 15s
+    input_series:
+      - series: 'keystone_edge_webrtc_send_errors_total{instance="e0"}'
+        values: '0+50x20'
+      - series: 'keystone_edge_webrtc_packets_total{instance="e0",direction="sent"}'
+        values: '0+1000x20'
+    alert_rule_test:
+      - alertname: KeystoneSendErrors
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {"instance": "e0", "severity": "warning"}
+            exp_annotations: {"summary": "An edge fails to send over 1% of its WebRTC packets.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneSendErrors.html"}
   - name: all is well
     interval: 15s
     input_series:
@@ -467,6 +491,8 @@ tests:
       - { alertname: KeystoneKicksGivenUp, eval_time: 70m }
       - { alertname: KeystoneGossipLag, eval_time: 70m }
       - { alertname: KeystoneGossipDiverged, eval_time: 70m }
+      - { alertname: KeystoneLinkFull, eval_time: 70m }
+      - { alertname: KeystoneSendErrors, eval_time: 70m }
       - { alertname: KeystoneDescriptors, eval_time: 70m }
   - name: KeystoneRecordingStorage
     interval: 15s

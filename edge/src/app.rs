@@ -247,16 +247,16 @@ impl Background {
             metrics: metrics.clone(),
         };
         let (hooks, courier) = Hooks::new(control.clone(), keeper.clone(), kv.clone());
-        let budget = Budget::new(config.buffer_memory_bytes);
+        let (budget, load) = (Budget::new(config.buffer_memory_bytes), Load::new(config.limits)?);
         let webrtc_metrics = WebrtcMetrics::start(&metrics.book);
-        let (gateway, inboxes) =
-            Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget).with_context(|| {
+        let (gateway, inboxes) = Gateway::start(&config.media, replica.clone(), webrtc_metrics, &budget, &load.link)
+            .with_context(|| {
                 let at = config.media.webrtc;
                 format!("cannot take WebRTC packets on {at}: end what listens there, or move EDGE_RTC_LISTEN")
             })?;
         tracing::info!(addresses = ?gateway.addresses, candidates = ?gateway.hosts, "WebRTC ends at this edge");
         watch::round(&keeper, &srs).await;
-        let ((drain, tasks), load) = (Default::default(), Load::new(config.limits));
+        let (drain, tasks) = Default::default();
         let peers = Arc::new(Peers::new(edge.clone(), region, kv.clone(), replica.clone(), control.clone())?);
         let lossy = Default::default();
         let cluster =

@@ -433,6 +433,7 @@ mod tests {
             ("EDGE_DRAIN_DEADLINE_SECONDS", "604801"),
             ("EDGE_CPU_LIMIT", "101"),
             ("EDGE_BANDWIDTH_LIMIT", "1.5G"),
+            ("EDGE_SOCKET_BUFFER", "208k"),
             ("EDGE_HLS_CACHE", "1"),
             ("EDGE_BUFFER_MEMORY", "1"),
         ])

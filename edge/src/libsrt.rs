@@ -5,6 +5,7 @@
 
 mod stats;
 
+use crate::socket::buffers;
 use libloading::Library;
 use socket2::SockAddr;
 use stats::RawStats;
@@ -26,6 +27,8 @@ const MESSAGE_LEN_MAX: usize = 1_500;
 const NAMES: [&str; 2] = ["libsrt.so.1.5", "libsrt-gnutls.so.1.5"];
 const STREAM_ID_LEN_MAX: usize = 512;
 const BACKLOG: c_int = 1_024;
+/// libsrt's default. Its UDP send buffer does not matter, because its sending thread blocks while that is full.
+const UDP_RECEIVE_BYTES: usize = 8_192 * 1_500;
 /// libsrt writes to stderr, and reports every wrong passphrase as an error.
 const LOG_CRITICAL: c_int = 2;
 /// `SRT_EASYNCSND` and `SRT_EASYNCRCV`.
@@ -40,6 +43,7 @@ const STATE_CONNECTED: c_int = 5;
 enum Flag {
     SendBlocks = 1,
     ReceiveBlocks = 2,
+    UdpReceiveBuffer = 9,
     BytesPerSecondMax = 16,
     Events = 18,
     UnacknowledgedPackets = 19,
@@ -193,7 +197,9 @@ impl Socket {
     fn new() -> Result<Self, Error> {
         let api = api()?;
         // SAFETY: it takes no arguments.
-        Ok(Self { api, id: api.check(unsafe { (api.srt_create_socket)() })? })
+        let socket = Self { api, id: api.check(unsafe { (api.srt_create_socket)() })? };
+        let bytes = c_int::try_from(buffers::limited(UDP_RECEIVE_BYTES)).unwrap_or(c_int::MAX);
+        api.set(socket.id, Flag::UdpReceiveBuffer, &bytes.to_ne_bytes()).map(|()| socket)
     }
 
     /// Listens on a free loopback port.

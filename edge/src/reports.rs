@@ -74,6 +74,8 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         viewers: sessions.saturating_sub(publishers),
         kbps_out: Some(egress.values().sum()),
         utilization_percent: cluster.load.utilization_percent(),
+        link_full: cluster.load.is_link_full(),
+        receive_buffer_bytes: Some(cluster.load.receive_buffer_bytes as u64),
     };
     let info = EdgeInfo {
         id: cluster.edge.clone(),

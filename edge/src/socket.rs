@@ -1,16 +1,19 @@
-//! Socket options that the media protocols share.
+//! Socket options and UDP output that the media protocols share.
 
+pub(crate) mod buffers;
+mod link;
 mod sendmmsg;
+mod writer;
 
-pub(crate) use sendmmsg::{MESSAGES_MAX, Message, send_messages};
+pub(crate) use link::{LinkMeter, WaitTime};
+pub(crate) use sendmmsg::{MESSAGES_MAX, Message};
+pub(crate) use writer::{Loss, Writer};
 
-use quinn_udp::{Transmit, UdpSockRef, UdpSocketState};
 use rustix::net::sockopt::{Ipv4PathMtuDiscovery, Ipv6PathMtuDiscovery, set_ip_mtu_discover, set_ipv6_mtu_discover};
 use socket2::{Domain, Socket, Type};
 use std::{
     io,
     net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
-    os::fd::AsFd,
 };
 
 /// An unbound socket, and the address to bind it to. `0.0.0.0` becomes both address families, if the host has IPv6.
@@ -38,20 +41,6 @@ pub(crate) fn allow_fragments(socket: &UdpSocket) -> io::Result<()> {
     }
     // On an IPv6 socket, this applies to IPv4 peers.
     Ok(set_ip_mtu_discover(socket, Ipv4PathMtuDiscovery::DONT)?)
-}
-
-/// Sends a batch by GSO, or datagram by datagram if GSO is unavailable or the size exceeds the path's MTU.
-pub(crate) fn send_batch(state: &UdpSocketState, socket: &impl AsFd, batch: &Transmit<'_>) -> io::Result<()> {
-    let send = |transmit: &Transmit<'_>| state.try_send(UdpSockRef::from(socket), transmit);
-    let Some(size) = batch.segment_size else { return send(batch) };
-    if state.max_gso_segments() > 1 {
-        match send(batch) {
-            Err(error) if !matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::ConnectionRefused) => {}
-            result => return result,
-        }
-    }
-    let singly = batch.contents.chunks(size).map(|contents| send(&Transmit { contents, segment_size: None, ..*batch }));
-    singly.fold(Ok(()), Result::and)
 }
 
 #[cfg(test)]

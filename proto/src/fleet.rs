@@ -88,9 +88,15 @@ pub struct EdgeLoad {
     /// What it sends to viewers of live streams, in kbit/s over the last 10 s. Edges of version 0.2 do not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kbps_out: Option<u64>,
-    /// Its CPU or bandwidth as a share of the limit, whichever is higher. Near 100, new viewers are turned away.
+    /// Its CPU, bandwidth or network link as a share of the limit, whichever is highest. Near 100, new viewers are turned away.
     #[serde(default)]
     pub utilization_percent: u32,
+    /// Its network link has no room for another viewer, so it refuses new ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub link_full: bool,
+    /// The receive buffer size of its public UDP sockets. Edges before 0.4 do not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub receive_buffer_bytes: Option<u64>,
 }
 
 /// An edge's transcoding budget, in thousandths of a core.

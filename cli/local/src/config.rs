@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
-pub(crate) const INHERITED: [&str; 33] = [
+pub(crate) const INHERITED: [&str; 34] = [
     "PATH",
     "LD_LIBRARY_PATH",
     "CUDA_VISIBLE_DEVICES",
@@ -33,6 +33,7 @@ pub(crate) const INHERITED: [&str; 33] = [
     "RECONNECT_WINDOW_SECONDS",
     "EDGE_BANDWIDTH_LIMIT",
     "EDGE_CPU_LIMIT",
+    "EDGE_SOCKET_BUFFER",
     "EDGE_HLS_CACHE",
     "EDGE_HLS_CDN",
     "EDGE_SRT_PASSPHRASE",

@@ -59,6 +59,9 @@ pub fn problems(edges: &[EdgeInfo], now_ms: u64) -> Vec<ClusterProblem> {
             for node in &edge.unreachable_nodes {
                 add("node_unreachable", format!("the edge at {url} cannot reach node {node}"));
             }
+            if edge.load.link_full {
+                add("link_full", format!("the network link of the edge at {url} is full, so it refuses new viewers"));
+            }
             if edge.control_unreachable {
                 add("control_unreachable", format!("the edge at {url} cannot reach any control-api"));
             }
@@ -129,6 +132,13 @@ mod tests {
                 "the clock of the control-api at c is 6 s ahead"
             ]
         );
+    }
+
+    #[test]
+    fn a_full_link_is_a_problem() {
+        let mut full = edge("e1", "a", 0);
+        full.load.link_full = true;
+        assert_eq!(codes(&[full, edge("e2", "b", 0)]), ["link_full"]);
     }
 
     #[test]

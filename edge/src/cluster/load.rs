@@ -1,4 +1,4 @@
-//! Measures the edge's CPU and bandwidth, and turns new viewers away before existing ones suffer.
+//! Measures the edge's CPU, bandwidth and network link, and turns new viewers away before existing ones suffer.
 
 mod egress;
 mod estimate;
@@ -8,12 +8,13 @@ use crate::{
     error::ApiError,
     metrics::MediaMetrics,
     sessions::Sessions,
+    socket::{LinkMeter, buffers},
 };
 use egress::Egress;
-use estimate::{Estimate, Usage};
+use estimate::{Estimate, LINK_LIMIT, Usage};
 use parking_lot::Mutex;
 use proto::StreamId;
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, io, time::Duration};
 use tokio::{
     runtime::Handle,
     time::{Instant, sleep},
@@ -27,18 +28,24 @@ pub(crate) struct Load {
     limit: Usage,
     estimate: Mutex<Estimate>,
     egress: Mutex<Egress>,
+    pub(crate) link: LinkMeter,
+    /// What the kernel grants the public UDP sockets.
+    pub(crate) receive_buffer_bytes: usize,
 }
 
 impl Load {
-    pub(crate) fn new(limits: LoadLimits) -> Self {
+    /// Must precede the opening of media sockets, whose buffers it limits.
+    pub(crate) fn new(limits: LoadLimits) -> io::Result<Self> {
         let cpu = Cpu::detect();
         let cores = match limits.cpu {
             Some(CpuLimit::Percent(percent)) => cpu.cores * f64::from(percent) / 100.0,
             Some(CpuLimit::Millicores(millicores)) => cpu.cores.min(f64::from(millicores) / 1_000.0),
             None => f64::INFINITY,
         };
-        let limit = Usage { cores, mbps: limits.bandwidth_mbps.map_or(f64::INFINITY, f64::from) };
-        Self { cpu, limit, estimate: Mutex::default(), egress: Mutex::default() }
+        let limit = Usage { cores, mbps: limits.bandwidth_mbps.map_or(f64::INFINITY, f64::from), link: LINK_LIMIT };
+        let receive_buffer_bytes = buffers::configure(limits.socket_buffer_bytes.map(|bytes| bytes as usize))?;
+        let (estimate, egress, link) = Default::default();
+        Ok(Self { cpu, limit, estimate, egress, link, receive_buffer_bytes })
     }
 
     /// What the viewers of each stream have received from this edge lately, in kbit/s.
@@ -50,17 +57,20 @@ impl Load {
         self.estimate.lock().admit(self.limit).then_some(()).ok_or(ApiError::EdgeFull)
     }
 
-    /// CPU and bandwidth as shares of their limits; 0 without a limit.
-    fn utilization(&self) -> [f64; 2] {
-        let measured = self.estimate.lock().measured();
-        [measured.cores / self.limit.cores, measured.mbps / self.limit.mbps]
+    pub(crate) fn is_link_full(&self) -> bool {
+        self.estimate.lock().is_link_full()
     }
 
-    /// The higher of the two shares.
+    /// CPU, bandwidth and the link as shares of their limits; 0 without a limit.
+    fn utilization(&self) -> [f64; 3] {
+        let measured = self.estimate.lock().measured();
+        [measured.cores / self.limit.cores, measured.mbps / self.limit.mbps, measured.link / self.limit.link]
+    }
+
+    /// The highest of those shares.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
     pub(crate) fn utilization_percent(&self) -> u32 {
-        let [cpu, bandwidth] = self.utilization();
-        (cpu.max(bandwidth) * 100.0).round() as u32
+        (self.utilization().into_iter().fold(0.0, f64::max) * 100.0).round() as u32
     }
 
     /// Never returns.
@@ -73,9 +83,14 @@ impl Load {
             let (elapsed, (sent, viewers)) = (previous.0 - at, sessions.take_egress());
             let used = previous.1.zip(cpu).map(|(now, before)| now.saturating_sub(before)).unwrap_or_default();
             let mbps = sent.values().sum::<u64>() as f64 * 8e-6 / elapsed.as_secs_f64();
-            self.estimate.lock().sample(Usage { cores: used.div_duration_f64(elapsed), mbps }, viewers);
+            let (link, was_full) = (self.link.take().div_duration_f64(elapsed).min(1.0), self.is_link_full());
+            self.estimate.lock().sample(Usage { cores: used.div_duration_f64(elapsed), mbps, link }, viewers);
+            metrics.link_full.set(self.is_link_full().into());
+            if self.is_link_full() && !was_full {
+                tracing::warn!(mbps = mbps.round(), viewers, "the network link is full: refusing new viewers");
+            }
             self.egress.lock().sample(elapsed, sent);
-            for (resource, share) in ["cpu", "bandwidth"].into_iter().zip(self.utilization()) {
+            for (resource, share) in ["cpu", "bandwidth", "link"].into_iter().zip(self.utilization()) {
                 metrics.utilization.with_label_values(&[resource]).set(share);
             }
             metrics.tasks.set(Handle::current().metrics().num_alive_tasks().try_into().unwrap_or(i64::MAX));

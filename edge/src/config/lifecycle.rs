@@ -10,6 +10,7 @@ const DRAIN_SECONDS_DEFAULT: u64 = 5;
 const DEADLINE_SECONDS_MAX: u64 = 7 * 24 * 3_600;
 const CPU_PERCENT_DEFAULT: u32 = 85;
 const BANDWIDTH_MBPS_MAX: u32 = 1_000_000;
+const SOCKET_BUFFER_BYTES: RangeInclusive<u32> = 65_536..=16_777_216;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DrainSettings {
@@ -43,13 +44,20 @@ pub struct LoadLimits {
     pub cpu: Option<CpuLimit>,
     /// `EDGE_BANDWIDTH_LIMIT`: Mbit/s to viewers, or `off` (default).
     pub bandwidth_mbps: Option<u32>,
+    /// `EDGE_SOCKET_BUFFER`: the limit on each buffer of a UDP socket in bytes, or `off` (default).
+    pub socket_buffer_bytes: Option<u32>,
 }
 
 impl LoadLimits {
     pub(super) fn read(env: &mut Env) -> Self {
         let cpu = env.read("EDGE_CPU_LIMIT", cpu_limit);
         let bandwidth = env.read("EDGE_BANDWIDTH_LIMIT", |text| limit(text, 1..=BANDWIDTH_MBPS_MAX, "Mbit/s"));
-        Self { cpu: cpu.unwrap_or(Some(CpuLimit::Percent(CPU_PERCENT_DEFAULT))), bandwidth_mbps: bandwidth.flatten() }
+        let socket_buffer = env.read("EDGE_SOCKET_BUFFER", |text| limit(text, SOCKET_BUFFER_BYTES, "bytes"));
+        Self {
+            cpu: cpu.unwrap_or(Some(CpuLimit::Percent(CPU_PERCENT_DEFAULT))),
+            bandwidth_mbps: bandwidth.flatten(),
+            socket_buffer_bytes: socket_buffer.flatten(),
+        }
     }
 }
 

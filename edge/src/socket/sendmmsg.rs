@@ -3,10 +3,11 @@
 
 use socket2::SockAddr;
 use std::{
+    io,
     mem::zeroed,
-    net::{IpAddr, SocketAddr, UdpSocket},
+    net::{IpAddr, SocketAddr},
     ops::Range,
-    os::fd::AsRawFd as _,
+    os::fd::{AsRawFd as _, BorrowedFd},
 };
 
 /// The limit on messages per call.
@@ -21,6 +22,12 @@ pub(crate) struct Message {
     pub(crate) range: Range<usize>,
     /// The length of each but the last.
     pub(crate) segment_len: usize,
+}
+
+impl Message {
+    pub(crate) fn packets(&self) -> usize {
+        self.range.len().div_ceil(self.segment_len.max(1))
+    }
 }
 
 /// A control message. The header's alignment pads it as `CMSG_SPACE` does.
@@ -66,8 +73,8 @@ impl Controls {
     }
 }
 
-/// Sends the leading messages until one fails or the limit is reached. Returns how many the kernel has taken.
-pub(crate) fn send_messages(socket: &UdpSocket, buffer: &[u8], messages: &[Message]) -> usize {
+/// Sends the leading messages until one fails or the limit is reached. Returns how many the kernel has taken, or the error of the first.
+pub(super) fn send_messages(socket: BorrowedFd<'_>, buffer: &[u8], messages: &[Message]) -> io::Result<usize> {
     let mut parts: [_; MESSAGES_MAX] = std::array::from_fn(|index| {
         let message = messages.get(index)?;
         let bytes = buffer.get(message.range.clone())?;
@@ -85,5 +92,9 @@ pub(crate) fn send_messages(socket: &UdpSocket, buffer: &[u8], messages: &[Messa
     }
     // SAFETY: the first `count` headers point into `parts` and `buffer`, which outlive the call and which the kernel only reads.
     let result = unsafe { libc::sendmmsg(socket.as_raw_fd(), headers.as_mut_ptr(), count, 0) };
-    usize::try_from(result).unwrap_or(0)
+    match usize::try_from(result) {
+        Ok(0) => Err(io::ErrorKind::InvalidInput.into()),
+        Ok(count) => Ok(count),
+        Err(_) => Err(io::Error::last_os_error()),
+    }
 }

@@ -152,8 +152,8 @@ impl Caller {
                 }
             }
             Side::Node => {
-                let sent = shard.socket.send(self.from, self.local, bytes, stride);
-                shard.metrics.to_caller.passed(count, sent.lost);
+                let loss = shard.socket.send(self.from, self.local, bytes, stride);
+                shard.metrics.to_caller.passed(count, loss.packets);
                 if let Some(lease) = &*lease {
                     lease.session.traffic.sent(length);
                 }
@@ -163,9 +163,9 @@ impl Caller {
 
     fn to_node(&self, shard: &Shard, bytes: &[u8], stride: usize, count: usize) {
         let Some(upstream) = self.upstream() else { return shard.metrics.to_node.passed(count, count) };
-        let sent = upstream.socket.send(upstream.node, None, bytes, stride);
-        shard.metrics.to_node.passed(count, sent.lost);
-        if sent.refused {
+        let loss = upstream.socket.send(upstream.node, None, bytes, stride);
+        shard.metrics.to_node.passed(count, loss.packets);
+        if loss.refused {
             self.gone.set(true);
             self.wake.notify_one();
         }
@@ -180,8 +180,8 @@ impl Caller {
             // Sent by `pass`; nothing else makes one.
             Output::Forward => {}
             Output::ToCaller(bytes) => {
-                let sent = shard.socket.send(self.from, self.local, &bytes, bytes.len().max(1));
-                shard.metrics.to_caller.passed(1, sent.lost);
+                let loss = shard.socket.send(self.from, self.local, &bytes, bytes.len().max(1));
+                shard.metrics.to_caller.passed(1, loss.packets);
             }
             Output::ToNode(bytes) => self.send_to_node(shard, &bytes),
             Output::Opened

@@ -136,9 +136,23 @@ impl Dispatcher {
     /// Receives until told to stop; returns when the callers' tasks have ended too.
     async fn run(self: Rc<Self>) {
         let tasks = LocalSet::new();
-        let receive = self.clone();
-        tasks.run_until(async move { receive.receive().await }).await;
+        let serve = async {
+            tokio::select! {
+                () = self.clone().receive() => {}
+                () = self.flush() => {}
+            }
+        };
+        tasks.run_until(serve).await;
         tasks.await;
+    }
+
+    /// Sends what waits for the public socket. Never returns.
+    async fn flush(&self) {
+        let link_wait = self.shard.shared.broker.cluster.load.link.register();
+        loop {
+            let lost = self.shard.socket.flush(&link_wait).await.packets;
+            self.shard.metrics.to_caller.passed(lost, lost);
+        }
     }
 
     async fn receive(self: Rc<Self>) {
@@ -247,8 +261,8 @@ impl Dispatcher {
     }
 
     fn reply(&self, train: Train<'_>, bytes: &[u8]) {
-        let sent = self.shard.socket.send(train.from, train.local, bytes, bytes.len());
-        self.shard.metrics.to_caller.passed(1, sent.lost);
+        let loss = self.shard.socket.send(train.from, train.local, bytes, bytes.len());
+        self.shard.metrics.to_caller.passed(1, loss.packets);
     }
 
     /// The keys of cookies; derived anew when the cluster's secret is another one.

@@ -1,14 +1,19 @@
 //! UDP in bursts: many datagrams a system call, in and out.
 
-use crate::socket::{allow_fragments, send_batch};
-use quinn_udp::{RecvMeta, Transmit, UdpSocketState};
+use crate::socket::{Loss, Message, WaitTime, Writer, allow_fragments, buffers};
+use quinn_udp::{RecvMeta, UdpSocketState};
 use std::{
     io::{
         ErrorKind, IoSliceMut, {self},
     },
     net::{IpAddr, SocketAddr, UdpSocket},
+    time::Duration,
 };
-use tokio::io::Interest;
+use tokio::{
+    io::Interest,
+    sync::Notify,
+    time::{Instant, timeout},
+};
 
 /// Buffers a call fills at most; each holds one datagram or a train of them.
 const BATCH: usize = 16;
@@ -16,8 +21,10 @@ const BATCH: usize = 16;
 const BUFFER_BYTES: usize = 64 * 1024;
 /// Longest train that is sent at once: what IPv4 can carry.
 const TRAIN_BYTES_MAX: usize = 65_507;
-/// What is asked of the kernel for a socket's queue; it gives what `net.core.rmem_max` allows.
-const QUEUE_BYTES: usize = 4 * 1024 * 1024;
+/// How long packets may wait for a full socket. Receivers with the default latency of 120 ms would discard much later ones.
+const SEND_DELAY_MAX: Duration = Duration::from_millis(250);
+/// Linux reports writability only once half of the buffer is free, which takes long on a slow link.
+const FLUSH_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Datagrams of one sender, all of `stride` bytes but the last.
 #[derive(Debug, Clone, Copy)]
@@ -27,15 +34,6 @@ pub(super) struct Train<'a> {
     pub(super) local: Option<IpAddr>,
     pub(super) bytes: &'a [u8],
     pub(super) stride: usize,
-}
-
-/// What became of datagrams that were sent.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Sent {
-    /// Datagrams that were lost here.
-    pub(super) lost: usize,
-    /// The other machine has said that nothing listens there; of a connected socket only.
-    pub(super) refused: bool,
 }
 
 /// What wakes a receiver: on a connected socket the other machine's refusal is an error and nothing to read.
@@ -66,6 +64,8 @@ impl Room {
 pub(super) struct Socket {
     io: tokio::net::UdpSocket,
     state: UdpSocketState,
+    writer: Writer,
+    blocked: Notify,
 }
 
 impl Socket {
@@ -73,16 +73,13 @@ impl Socket {
     pub(super) fn new(socket: UdpSocket) -> io::Result<Self> {
         let state = UdpSocketState::new((&socket).into())?;
         allow_fragments(&socket)?;
-        // A smaller queue loses bursts, which SRT repairs: no reason not to start.
-        for failed in [
-            state.set_recv_buffer_size((&socket).into(), QUEUE_BYTES),
-            state.set_send_buffer_size((&socket).into(), QUEUE_BYTES),
-        ] {
-            if let Err(error) = failed {
-                tracing::debug!(%error, "a socket keeps the system's queue length");
-            }
-        }
-        Ok(Self { io: tokio::net::UdpSocket::from_std(socket)?, state })
+        buffers::resize(&socket, buffers::RECEIVE_BYTES)?;
+        Ok(Self {
+            io: tokio::net::UdpSocket::from_std(socket)?,
+            state,
+            writer: Writer::new(SEND_DELAY_MAX),
+            blocked: Notify::new(),
+        })
     }
 
     /// Resolves when there may be something to receive, an error included.
@@ -115,18 +112,36 @@ impl Socket {
         }
     }
 
-    /// Sends datagrams of `stride` bytes, the last may be shorter. What a full queue or a barred way loses, SRT repeats.
-    pub(super) fn send(&self, to: SocketAddr, local: Option<IpAddr>, bytes: &[u8], stride: usize) -> Sent {
+    /// Sends datagrams of `stride` bytes; the last may be shorter. Those that do not fit wait for the next call, or for [`Self::flush`].
+    pub(super) fn send(&self, to: SocketAddr, from: Option<IpAddr>, bytes: &[u8], stride: usize) -> Loss {
         let segments = self.state.max_gso_segments().min(TRAIN_BYTES_MAX / stride.max(1)).max(1);
-        let mut sent = Sent::default();
+        let mut total = Loss::default();
         for part in bytes.chunks(stride.saturating_mul(segments)) {
-            let segment_size = (part.len() > stride).then_some(stride);
-            let transmit = Transmit { destination: to, ecn: None, contents: part, segment_size, src_ip: local };
-            if let Err(error) = send_batch(&self.state, &self.io, &transmit) {
-                sent.lost += part.len().div_ceil(stride);
-                sent.refused |= error.kind() == ErrorKind::ConnectionRefused;
-            }
+            let loss = self.writer.send(
+                &self.io,
+                part,
+                &mut [Message { to, from, range: 0..part.len(), segment_len: stride }],
+            );
+            total.packets += loss.packets;
+            total.refused |= loss.refused;
         }
-        sent
+        if self.writer.is_blocked() {
+            self.blocked.notify_one();
+        }
+        total
+    }
+
+    /// Waits until there is a backlog and room in the socket, and sends what fits.
+    pub(super) async fn flush(&self, link_wait: &WaitTime) -> Loss {
+        while !self.writer.is_blocked() {
+            self.blocked.notified().await;
+        }
+        let since = Instant::now();
+        // Writes bypass the runtime, so its readiness must be cleared here.
+        self.io.try_io(Interest::WRITABLE, || Err::<(), _>(ErrorKind::WouldBlock.into())).ok();
+        timeout(FLUSH_INTERVAL, self.io.writable()).await.ok();
+        let loss = self.writer.flush(&self.io);
+        link_wait.add(since.elapsed());
+        loss
     }
 }

@@ -47,6 +47,7 @@ use crate::{
     },
     config::MediaSettings,
     sessions::{Bounds, Lease, Session},
+    socket::LinkMeter,
 };
 use dtls::{Certificate, Terms};
 use handshake::Handshakes;
@@ -125,6 +126,7 @@ impl Gateway {
         replica: Replica,
         metrics: WebrtcMetrics,
         budget: &Budget,
+        link: &LinkMeter,
     ) -> io::Result<(Arc<Self>, Inboxes)> {
         raise_files();
         let count = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
@@ -145,7 +147,15 @@ impl Gateway {
         for (number, ((public, poll), commands)) in public.into_iter().zip(polls).zip(inboxes).enumerate() {
             let (registry, handshakes) = (registry.clone(), handshakes.clone());
             let nodes = NodeMonitor::new(silent.clone(), activity.clone());
-            let start = Start { registry, number, public, budget: budget.clone(), handshakes, nodes };
+            let start = Start {
+                registry,
+                number,
+                public,
+                budget: budget.clone(),
+                handshakes,
+                nodes,
+                link_wait: link.register(),
+            };
             let thread = Thread::new(start, poll, commands)?;
             threads.push(std::thread::Builder::new().name(format!("webrtc-{number}")).spawn(move || thread.run())?);
         }

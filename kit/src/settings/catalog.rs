@@ -152,6 +152,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_DRAIN_DEADLINE_SECONDS"], Value("0"), "how long after SIGTERM an edge may wait for its sessions to leave, while another edge is ready; at most 604800"),
             Setting(&["EDGE_CPU_LIMIT"], Value("85"), "percent of the edge's cores or CPU quota at which it [turns new viewers away](operations.md#edge-capacity); a number of cores, such as `1.5cores`; or `off`"),
             Setting(&["EDGE_BANDWIDTH_LIMIT"], Value("off"), "Mbit/s to viewers at which it turns new ones away"),
+            Setting(&["EDGE_SOCKET_BUFFER"], Value("off"), "Limit on each buffer of a UDP media socket, 65536 to 16777216 bytes. `212992` reproduces the kernel defaults of Debian 12"),
             Setting(&["EDGE_BUFFER_MEMORY"], Value("512"), "MiB of memory for the media buffers of all streams, 16 to 65536 ([buffer memory](rtmp.md#buffer-memory))"),
         ] },
         Topic { title: "Logs and traces", reader: Reader::Both, settings: &[

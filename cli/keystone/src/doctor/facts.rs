@@ -130,6 +130,8 @@ pub struct Service {
     pub answers: Vec<(&'static str, Answer<u16>)>,
     /// False for an edge that serves the HLS of SRS. `None` if control-api is too old to report it.
     pub packages_hls: Option<bool>,
+    /// Of an edge's UDP sockets.
+    pub receive_buffer_bytes: Option<u64>,
     /// IDs of the edges that this edge cannot reach.
     pub unreachable_edges: Vec<String>,
     /// Whether an edge has found ffmpeg, if its metrics were read and say so.

@@ -137,6 +137,7 @@ fn service(kind: &'static str, item: &Value) -> Service {
         version: text(&item["version"]),
         answers: Vec::new(),
         packages_hls: item["packages_hls"].as_bool(),
+        receive_buffer_bytes: item["load"]["receive_buffer_bytes"].as_u64(),
         unreachable_edges: item["unreachable_edges"].as_array().into_iter().flatten().map(text).collect(),
         has_ffmpeg: None,
         has_srt_passphrase: item["has_srt_passphrase"].as_bool(),

@@ -226,6 +226,22 @@ spec:
           annotations:
             summary: "A process is about to run out of file descriptors."
             runbook_url: https://keystone.example.com/docs/runbooks/KeystoneDescriptors.html
+        - alert: KeystoneLinkFull
+          expr: >-
+            avg_over_time(keystone_edge_link_full[2m]) > 0.25
+          for: 1m
+          labels: { severity: warning }
+          annotations:
+            summary: "An edge's network link is full, so it refuses new viewers."
+            runbook_url: https://keystone.example.com/docs/runbooks/KeystoneLinkFull.html
+        - alert: KeystoneSendErrors
+          expr: >-
+            rate(keystone_edge_webrtc_send_errors_total[5m]) / ignoring (direction) rate(keystone_edge_webrtc_packets_total{direction="sent"}[5m]) > 0.01
+          for: 1m
+          labels: { severity: warning }
+          annotations:
+            summary: "An edge fails to send over 1% of its WebRTC packets."
+            runbook_url: https://keystone.example.com/docs/runbooks/KeystoneSendErrors.html
     - name: keystone-delivery
       rules:
         - alert: KeystoneRecordingStorage

@@ -29,6 +29,8 @@ const RETRANSMISSION_PERCENT: usize = 50;
 const RETRANSMISSION_BYTES_MAX: usize = 192 * 1024;
 /// A throttled viewer skips to the next keyframe once it is this far behind.
 const LAG_MAX: MediaTime = ms(400);
+/// The same when the edge's own link delays it. A keyframe for a large audience can occupy that link for half as long.
+const BACKLOG_MAX: MediaTime = ms(800);
 
 /// What a viewer has negotiated and asked for.
 #[derive(Debug, Clone, Copy, Default)]
@@ -180,6 +182,19 @@ impl Sender {
             }
         }
         self.pad(now, span, video)
+    }
+
+    /// Call this while the edge's link is full. A viewer that is far behind skips to a newer keyframe, and steps down if it can.
+    pub fn shed_backlog(&mut self, now: Duration, video: Video<'_>) {
+        // The viewer's own reports cannot show packets that were never sent.
+        const HALF_LOST: Report = Report { received: 128, lost: 128, timing: None };
+        let keyframe = || video.stream(self.span?.rendition)?.viewer_start(TrackKind::Video);
+        if !self.skipping && self.lag(video) > Some(BACKLOG_MAX) && keyframe() > Some(self.next) {
+            self.skipping = true;
+            if self.controller.floor(video.renditions.choices()).is_none() {
+                self.observe(now, HALF_LOST, video);
+            }
+        }
     }
 
     /// How far the next frame is behind the newest one.

@@ -1,14 +1,20 @@
 //! Estimates an edge's load, including viewers that are too new to show in its measurements.
 
 /// Assumed for a new viewer while there are none to measure.
-const VIEWER_DEFAULT: Usage = Usage { cores: 0.001, mbps: 2.5 };
+const VIEWER_DEFAULT: Usage = Usage { cores: 0.001, mbps: 2.5, link: 0.0 };
 /// The process's CPU time also includes publishers, so the share of few viewers would be far too high.
 const VIEWER_CORES_MAX: f64 = 0.004;
+/// The share of the time for which packets may wait for the link.
+pub(super) const LINK_LIMIT: f64 = 0.95;
+/// The link counts as full for this many samples, because viewers that skip video relieve it for a moment.
+const LINK_FULL_SAMPLES: u32 = 5;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(crate) struct Usage {
     pub(crate) cores: f64,
     pub(crate) mbps: f64,
+    /// The share of the time for which packets wait for the link. With a large audience, that is about the link's utilization.
+    pub(crate) link: f64,
 }
 
 #[derive(Debug, Default)]
@@ -19,17 +25,31 @@ pub(super) struct Estimate {
     viewers: u32,
     /// Viewers admitted since the newest sample, during it, and during the one before.
     admitted: [u32; 3],
+    /// For how many more samples the link counts as full.
+    link_full_for: u32,
 }
 
 impl Estimate {
-    pub(super) const fn sample(&mut self, usage: Usage, viewers: u32) {
+    pub(super) fn sample(&mut self, usage: Usage, viewers: u32) {
         self.samples = [usage, self.samples[0]];
         (self.viewers, self.admitted) = (viewers, [0, self.admitted[0], self.admitted[1]]);
+        let link = self.measured().link;
+        let is_full = link + link / f64::from(viewers.max(1)) > LINK_LIMIT;
+        self.link_full_for = if is_full { LINK_FULL_SAMPLES } else { self.link_full_for.saturating_sub(1) };
+    }
+
+    /// Whether the link has lately had no room for another viewer.
+    pub(super) const fn is_link_full(&self) -> bool {
+        self.link_full_for > 0
     }
 
     pub(super) fn measured(&self) -> Usage {
         let [newest, previous] = self.samples;
-        Usage { cores: newest.cores.midpoint(previous.cores), mbps: newest.mbps.midpoint(previous.mbps) }
+        Usage {
+            cores: newest.cores.midpoint(previous.cores),
+            mbps: newest.mbps.midpoint(previous.mbps),
+            link: newest.link.midpoint(previous.link),
+        }
     }
 
     /// Counts a new viewer if it fits within `limit`. A viewer always fits on an edge that has none.
@@ -42,10 +62,13 @@ impl Estimate {
             Usage {
                 cores: (newest.cores / viewers).min(VIEWER_CORES_MAX),
                 mbps: newest.mbps.max(measured.mbps) / viewers,
+                link: measured.link / viewers,
             }
         };
         let unmeasured = f64::from(recent + 1);
         let fits = measured.cores + unmeasured * each.cores <= limit.cores
+            && measured.link + unmeasured * each.link <= limit.link
+            && !self.is_link_full()
             && (measured.mbps + unmeasured * each.mbps <= limit.mbps || self.viewers + recent == 0);
         self.admitted[0] += u32::from(fits);
         fits
@@ -61,7 +84,10 @@ mod tests {
         let (mut estimate, mut viewers) = (Estimate::default(), 0);
         for _ in 0..60 {
             let count = f64::from(viewers);
-            estimate.sample(Usage { cores: base_cores + count * each.cores, mbps: count * each.mbps }, viewers);
+            estimate.sample(
+                Usage { cores: base_cores + count * each.cores, mbps: count * each.mbps, link: count * each.link },
+                viewers,
+            );
             viewers += (0..arrivals).map(|_| u32::from(estimate.admit(limit))).sum::<u32>();
         }
         viewers
@@ -69,31 +95,61 @@ mod tests {
 
     #[test]
     fn crowd_fills_the_bandwidth_without_exceeding_it() {
-        let limit = Usage { cores: f64::INFINITY, mbps: 100.0 };
+        let limit = Usage { cores: f64::INFINITY, mbps: 100.0, link: 0.0 };
         for arrivals in [5, 30, 5_000] {
-            assert_eq!(crowd(limit, 0.0, Usage { cores: 0.0, mbps: 2.0 }, arrivals), 50, "{arrivals} a second");
-            assert_eq!(crowd(limit, 0.0, Usage { cores: 0.0, mbps: 0.5 }, arrivals), 200, "{arrivals} a second");
+            assert_eq!(
+                crowd(limit, 0.0, Usage { cores: 0.0, mbps: 2.0, link: 0.0 }, arrivals),
+                50,
+                "{arrivals} a second"
+            );
+            assert_eq!(
+                crowd(limit, 0.0, Usage { cores: 0.0, mbps: 0.5, link: 0.0 }, arrivals),
+                200,
+                "{arrivals} a second"
+            );
         }
     }
 
     #[test]
     fn crowd_fills_the_cores_that_publishers_leave() {
-        let (limit, each) = (Usage { cores: 1.7, mbps: f64::INFINITY }, Usage { cores: 0.001, mbps: 2.0 });
+        let (limit, each) =
+            (Usage { cores: 1.7, mbps: f64::INFINITY, link: 0.0 }, Usage { cores: 0.001, mbps: 2.0, link: 0.0 });
         assert!((1_190..=1_200).contains(&crowd(limit, 0.5, each, 100)));
         assert_eq!(crowd(limit, 3.6, each, 100), 0);
     }
 
     #[test]
     fn first_viewer_fits_a_limit_below_the_assumed_bitrate() {
-        let each = Usage { cores: 0.0, mbps: 0.25 };
-        assert_eq!(crowd(Usage { cores: f64::INFINITY, mbps: 1.0 }, 0.0, each, 10), 4);
+        let each = Usage { cores: 0.0, mbps: 0.25, link: 0.0 };
+        assert_eq!(crowd(Usage { cores: f64::INFINITY, mbps: 1.0, link: 0.0 }, 0.0, each, 10), 4);
+    }
+
+    const UNLIMITED: Usage = Usage { cores: f64::INFINITY, mbps: f64::INFINITY, link: LINK_LIMIT };
+
+    #[test]
+    fn crowd_fills_a_link_of_unknown_capacity() {
+        for arrivals in [5, 50, 100] {
+            let viewers = crowd(UNLIMITED, 0.0, Usage { cores: 0.0, mbps: 2.0, link: 0.004 }, arrivals);
+            assert_eq!(viewers, 237, "{arrivals} a second");
+        }
+    }
+
+    #[test]
+    fn a_full_link_refuses_viewers_until_it_has_had_room_for_seconds() {
+        let mut estimate = Estimate::default();
+        let refusals = [0.1, 1.0, 0.1, 1.0, 1.0, 0.1, 0.1, 0.1, 0.1, 0.1].map(|link| {
+            estimate.sample(Usage { link, ..Usage::default() }, 100);
+            assert_ne!(estimate.admit(UNLIMITED), estimate.is_link_full());
+            u8::from(estimate.is_link_full())
+        });
+        assert_eq!(refusals, [0, 0, 0, 0, 1, 1, 1, 1, 1, 0]);
     }
 
     #[test]
     fn room_returns_when_viewers_leave() {
-        let (mut estimate, limit) = (Estimate::default(), Usage { cores: 1.0, mbps: 10.0 });
+        let (mut estimate, limit) = (Estimate::default(), Usage { cores: 1.0, mbps: 10.0, link: 0.0 });
         let mut admits_at = |mbps, viewers| {
-            (0..2).for_each(|_| estimate.sample(Usage { cores: 0.0, mbps }, viewers));
+            (0..2).for_each(|_| estimate.sample(Usage { cores: 0.0, mbps, link: 0.0 }, viewers));
             estimate.admit(limit)
         };
         assert_eq!([admits_at(10.0, 5), admits_at(8.0, 4)], [false, true]);

@@ -5,12 +5,14 @@
 //! | [`gate`] | a datagram's protocol and session, and which of a client's paths carries its media |
 //! | [`reception`] | NACKs, reception statistics, the simulcast layer to forward, and pacing |
 //! | [`replay`] | which SRTP indexes were seen |
+//! | [`round`] | how viewers share the link |
 //! | [`upload`] | the order and sequence numbers in which a media node gets a publisher's packets |
 
 mod gate;
 mod numbers;
 mod reception;
 mod replay;
+mod round;
 mod upload;
 
 pub use gate::Drop;
@@ -19,6 +21,7 @@ pub(super) use gate::{Check, Datagram, DropCounts, Gate, Path, Paths, Peer, read
 pub(super) use numbers::{SeqNo, Ssrc};
 pub(super) use reception::{Layers, Meter, Pace, Reception};
 pub(super) use replay::ReplayWindow;
+pub(super) use round::{Round, Share};
 pub(super) use upload::{SequenceMap, awaits_retransmission};
 
 use std::time::Duration;

@@ -37,6 +37,10 @@ pub(super) struct Feed {
     pub(super) dropped: DropCounts,
     /// Packets that arrived after later ones, and have not been sent.
     pub(super) late: Vec<(TrackKind, Range<u64>)>,
+    /// Those that the current pass sends.
+    pub(super) late_due: Vec<(TrackKind, Range<u64>)>,
+    /// Its member is a media node, which has a socket of its own.
+    pub(super) is_upload: bool,
     /// There are new packets or members.
     pub(super) fresh: bool,
     /// A member gets or awaits a rendition. Otherwise their frames cause no pass over the members.
@@ -69,6 +73,8 @@ impl Feed {
             sources: Vec::new(),
             dropped: DropCounts::default(),
             late: Vec::new(),
+            late_due: Vec::new(),
+            is_upload: false,
             fresh: false,
             needs_renditions: false,
             again_at: None,
@@ -118,6 +124,7 @@ impl Feed {
         let due = self.fresh || now >= self.again_at.unwrap_or(self.pumped_at + IDLE_PASS_INTERVAL);
         if due {
             (self.fresh, self.again_at, self.pumped_at) = (false, None, now);
+            (self.late_due, self.needs_renditions) = (std::mem::take(&mut self.late), false);
             self.audio.update(&self.stream, self.members.len() >= CROWD_MIN);
         }
         due

@@ -49,7 +49,7 @@ impl Counts {
         self.sent.bytes += sent.bytes;
         self.sent.resent += sent.resent;
         self.sent.lost += sent.lost;
-        self.any = true;
+        self.any |= sent.messages + sent.lost > 0;
     }
 
     /// Counts a client's path change if `moved` is true.

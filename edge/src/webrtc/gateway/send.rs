@@ -11,7 +11,7 @@ pub(super) use node::NodeSender;
 pub(super) use viewer::ViewerSender;
 
 use super::{
-    core::{Mono, SeqNo},
+    core::{Mono, SeqNo, Share},
     feed::Feed,
     send_queue::SendQueue,
     socket::Destination,
@@ -72,9 +72,9 @@ pub(super) enum Sender {
 impl Sender {
     /// Sends new packets as far as pacing allows. Returns whether some are left. A viewer's stay in the queue until that is flushed.
     #[inline]
-    pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
+    pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, share: Share, link: &mut Link<'_>) -> bool {
         match self {
-            Self::Viewer(viewer) => viewer.send_new(now, feed, link),
+            Self::Viewer(viewer) => viewer.send_new(now, feed, share, link),
             Self::Node(node) => node.send_new(now, feed, link),
         }
     }

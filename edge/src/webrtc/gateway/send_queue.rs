@@ -4,7 +4,7 @@ use super::{
     core::DropCounts,
     socket::{Destination, Udp},
 };
-use crate::socket::{MESSAGES_MAX, Message, send_messages};
+use crate::socket::{Loss, MESSAGES_MAX, Message};
 use std::sync::Arc;
 
 /// Below the payload of one IP packet, which is also the kernel's limit for GSO.
@@ -23,6 +23,14 @@ pub(crate) struct Sent {
 }
 
 impl Sent {
+    /// Counts packets as lost that were counted as sent.
+    pub(super) const fn lose(&mut self, loss: Loss) {
+        self.packets = self.packets.saturating_sub(loss.packets as u64);
+        self.bytes = self.bytes.saturating_sub(loss.bytes as u64);
+        self.messages = self.messages.saturating_sub(loss.messages as u64);
+        self.lost += loss.packets as u64;
+    }
+
     const fn count(&mut self, len: usize, segment_len: usize, is_sent: bool) {
         let packets = len.div_ceil(segment_len) as u64;
         if is_sent {
@@ -97,17 +105,8 @@ impl SendQueue {
 
     pub(super) fn flush(&mut self) {
         let Some(udp) = self.socket.take() else { return };
-        let mut rest = self.messages.as_slice();
-        while !rest.is_empty() {
-            let (accepted, others) = rest.split_at(send_messages(&udp.socket, &self.bytes, rest));
-            accepted.iter().for_each(|message| self.sent.count(message.range.len(), message.segment_len, true));
-            rest = others;
-            // Alone, it falls back to single datagrams if GSO is the problem.
-            if let Some(Message { to, from, range, segment_len }) = rest.split_off_first() {
-                let result = udp.send(self.bytes.get(range.clone()).unwrap_or_default(), *segment_len, *to, *from);
-                self.sent.count(range.len(), *segment_len, result.is_ok());
-            }
-        }
+        self.messages.iter().for_each(|message| self.sent.count(message.range.len(), message.segment_len, true));
+        self.sent.lose(udp.send(&self.bytes, &mut self.messages));
         self.messages.clear();
         self.bytes.clear();
         self.start = 0;

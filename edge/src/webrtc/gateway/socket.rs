@@ -3,10 +3,9 @@
 use super::outbox::Outbox;
 use crate::{
     cluster::nodes,
-    socket::{allow_fragments, send_batch},
+    socket::{Loss, Message, Writer, allow_fragments, buffers},
 };
-use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSockRef, UdpSocketState};
-use rustix::net::sockopt::{set_socket_recv_buffer_size_force, set_socket_send_buffer_size_force};
+use quinn_udp::{BATCH_SIZE, RecvMeta, UdpSockRef, UdpSocketState};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 use std::{
     io::{
@@ -14,13 +13,14 @@ use std::{
     },
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, UdpSocket},
     sync::Arc,
+    time::Duration,
 };
 
 /// The buffer size for one receive. GRO coalesces up to 64 datagrams of one flow.
 pub(super) const CHUNK_BYTES: usize = 64 * 1024;
-/// The buffer size of the public sockets: 100 ms at 300 Mbit/s. It is forced if the process has the privilege, and otherwise capped by the system.
-const PUBLIC_BUFFER_BYTES: usize = 4 * 1024 * 1024;
-/// The buffer size of one stream's socket to a media node.
+/// How long encrypted packets may wait for a socket. Viewers get no new ones meanwhile, so only a stalled link reaches this.
+const SEND_DELAY_MAX: Duration = Duration::from_secs(2);
+/// The receive buffer size of one stream's socket to a media node.
 const NODE_BUFFER_BYTES: usize = 1024 * 1024;
 /// The limit on TCP connections waiting to be accepted.
 const BACKLOG: i32 = 512;
@@ -31,7 +31,7 @@ const SAME_PORT_TRIES: usize = 16;
 pub(super) struct Udp {
     pub(super) socket: UdpSocket,
     state: UdpSocketState,
-    /// As the kernel allows. `state` gives up GSO for all receivers once a message to any one is refused.
+    pub(super) writer: Writer,
     segments_max: usize,
     pub(super) is_v4: bool,
 }
@@ -41,14 +41,8 @@ impl Udp {
         let state = UdpSocketState::new(UdpSockRef::from(&socket))?;
         allow_fragments(&socket)?;
         let is_v4 = socket.local_addr()?.is_ipv4();
-        let plain = socket2::SockRef::from(&socket);
-        if set_socket_recv_buffer_size_force(&socket, buffer).is_err() {
-            plain.set_recv_buffer_size(buffer)?;
-        }
-        if set_socket_send_buffer_size_force(&socket, buffer).is_err() {
-            plain.set_send_buffer_size(buffer)?;
-        }
-        Ok(Self { socket, segments_max: state.max_gso_segments(), state, is_v4 })
+        buffers::resize(&socket, buffer)?;
+        Ok(Self { socket, segments_max: state.max_gso_segments(), state, writer: Writer::new(SEND_DELAY_MAX), is_v4 })
     }
 
     /// Opens a socket that is connected to one media node.
@@ -71,15 +65,9 @@ impl Udp {
         }
     }
 
-    /// Sends datagrams of `size` bytes each (the last may be shorter) to one address.
-    /// Datagrams that the kernel does not accept are lost, as on any network.
-    pub(super) fn send(&self, bytes: &[u8], size: usize, to: SocketAddr, from: Option<IpAddr>) -> io::Result<()> {
-        let segment_size = (bytes.len() > size).then_some(size);
-        send_batch(
-            &self.state,
-            &self.socket,
-            &Transmit { destination: to, ecn: None, contents: bytes, segment_size, src_ip: from },
-        )
+    /// See [`Writer::send`].
+    pub(super) fn send(&self, buffer: &[u8], messages: &mut [Message]) -> Loss {
+        self.writer.send(&self.socket, buffer, messages)
     }
 }
 
@@ -123,7 +111,7 @@ pub(super) fn bind(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<
 
 fn bind_once(listen: SocketAddr, tcp: bool, threads: usize) -> io::Result<(Vec<Public>, Vec<SocketAddr>)> {
     let addresses = free_addresses(listen, Type::DGRAM)?;
-    let bind_udp = |at: &SocketAddr| Ok(Arc::new(Udp::new(shared(*at, Type::DGRAM)?.into(), PUBLIC_BUFFER_BYTES)?));
+    let bind_udp = |at: &SocketAddr| Ok(Arc::new(Udp::new(shared(*at, Type::DGRAM)?.into(), buffers::RECEIVE_BYTES)?));
     let one = |_| Ok(Public { udp: addresses.iter().map(bind_udp).collect::<io::Result<_>>()?, tcp: Vec::new() });
     let mut public = (0..threads).map(one).collect::<io::Result<Vec<_>>>()?;
     if let Some(first) = addresses.first().filter(|_| tcp) {
@@ -206,13 +194,21 @@ impl Destination {
     /// Sends datagrams of `size` bytes each, the last of which may be shorter. Returns false if any were dropped.
     pub(super) fn send(&self, bytes: &[u8], size: usize) -> bool {
         match self {
-            Self::Udp { socket, to, from } => socket.send(bytes, size, *to, *from).is_ok(),
+            Self::Udp { socket, to, from } => {
+                let message = Message { to: *to, from: *from, range: 0..bytes.len(), segment_len: size };
+                socket.send(bytes, &mut [message]).packets == 0
+            }
             Self::Tcp(outbox) => {
                 let mut all = true;
                 bytes.chunks(size.max(1)).for_each(|one| all &= outbox.write(one));
                 all
             }
         }
+    }
+
+    /// Whether its UDP socket is full.
+    pub(super) fn is_blocked(&self) -> bool {
+        matches!(self, Self::Udp { socket, .. } if socket.writer.is_blocked())
     }
 
     /// The limit on datagrams per message.

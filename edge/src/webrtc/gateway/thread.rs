@@ -5,6 +5,7 @@
 //! allocation and no lock.
 
 mod clients;
+mod fanout;
 mod monitor;
 mod nodes;
 mod peer;
@@ -14,7 +15,7 @@ mod tcp;
 pub(super) use monitor::NodeMonitor;
 
 use super::{
-    core::{Gate, IDLE, Mono},
+    core::{Gate, IDLE, Mono, Round},
     feed::Feed,
     handshake::{Handshakes, Task},
     ids::{FeedId, Owner},
@@ -25,6 +26,7 @@ use super::{
     socket::{Batch, Destination, Public, Udp},
     srtp::Encryptor,
 };
+use crate::socket::WaitTime;
 use foldhash::{HashMap, HashSet};
 use media::Budget;
 use mio::{Events, Interest, Poll, Token, Waker, unix::SourceFd};
@@ -137,6 +139,10 @@ pub(super) struct Thread {
     batch: Option<Batch>,
     scratch: Scratch,
     counts: Counts,
+    round: Round,
+    /// A public socket is full.
+    awaits_writable: bool,
+    link_wait: WaitTime,
     ready: ReadyQueue,
     sweep_at: Mono,
     tick_at: Mono,
@@ -149,6 +155,7 @@ pub(super) struct Start {
     pub(super) budget: Budget,
     pub(super) handshakes: Handshakes,
     pub(super) nodes: NodeMonitor,
+    pub(super) link_wait: WaitTime,
 }
 
 impl Thread {
@@ -161,7 +168,7 @@ impl Thread {
 
     /// Registers the sockets.
     pub(super) fn new(start: Start, poll: Poll, commands: Receiver<Command>) -> io::Result<Self> {
-        let Start { registry, number, public, budget, handshakes, nodes } = start;
+        let Start { registry, number, public, budget, handshakes, nodes, link_wait } = start;
         let Public { udp, tcp: mut listeners } = public;
         for (at, one) in udp.iter().enumerate() {
             let fd = one.socket.as_raw_fd();
@@ -187,6 +194,9 @@ impl Thread {
             tcp: TcpConnections::default(),
             batch: Some(Batch::new()),
             scratch: Scratch::default(),
+            round: Round::new(),
+            awaits_writable: false,
+            link_wait,
             ready: ReadyQueue::default(),
             sweep_at: Mono::ZERO,
             tick_at: Mono::ZERO,
@@ -225,8 +235,15 @@ impl Thread {
         if !self.ready.order.is_empty() {
             return Duration::ZERO;
         }
+        if self.awaits_writable {
+            // Linux reports writability only once half of the buffer is free, which takes long on a slow link.
+            return PACING_INTERVAL;
+        }
+        if self.round.started_at().is_some() {
+            return Duration::ZERO;
+        }
         let now = self.registry.now();
-        let again = self.feeds.values().filter_map(|feed| feed.again_at).min();
+        let again = self.feeds.values().filter_map(|feed| feed.fresh.then_some(now).or(feed.again_at)).min();
         let tick = (!self.feeds.is_empty() || !self.peers.is_empty()).then_some(self.tick_at);
         [again, tick].into_iter().flatten().fold(self.sweep_at, Mono::min).saturating_sub(now)
     }

@@ -6,16 +6,19 @@ use std::collections::BTreeSet;
 
 /// Above this share of the transcoding budget, another stream is unlikely to fit.
 const TRANSCODING_WARN_PERCENT: u64 = 80;
+/// What edges request for their public UDP sockets.
+const RECEIVE_BUFFER_BYTES: u64 = 4 * 1024 * 1024;
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let edges: Vec<_> = facts.services.iter().flatten().flatten().filter(|service| service.kind == "edge").collect();
     if edges.is_empty() {
-        return ["hls", "whep", "ffmpeg", "encoder", "transcoding", "srt"]
+        return ["hls", "whep", "ffmpeg", "encoder", "transcoding", "srt", "buffers"]
             .map(|check| skipped(check, "needs the edge list"))
             .into();
     }
     let mut findings = hls(&edges);
     findings.extend([whep(&edges), ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(facts, &edges)]);
+    findings.push(buffers(&edges));
     findings
 }
 
@@ -57,6 +60,25 @@ fn whep(edges: &[&Service]) -> Finding {
             "keep `rtmp_to_rtc on` in SRS until those edges are upgraded (docs/operations.md)",
         ),
         None => ok("whep", "all edges packetize RTMP and SRT streams, so SRS needs no `rtmp_to_rtc`"),
+    }
+}
+
+fn buffers(edges: &[&Service]) -> Finding {
+    if let Some(small) = ids(edges, |edge| edge.receive_buffer_bytes.is_some_and(|bytes| bytes < RECEIVE_BUFFER_BYTES))
+    {
+        warn(
+            "buffers",
+            format!(
+                "small UDP receive buffers on {small}: bursts from WHIP and SRT publishers may need retransmission"
+            ),
+            format!(
+                "set net.core.rmem_max={RECEIVE_BUFFER_BYTES} on the host, leave EDGE_SOCKET_BUFFER unset, and restart the edge"
+            ),
+        )
+    } else if edges.iter().all(|edge| edge.receive_buffer_bytes.is_some()) {
+        ok("buffers", "all edges have the UDP receive buffers that they request")
+    } else {
+        skipped("buffers", "needs edges of 0.4 or later")
     }
 }
 

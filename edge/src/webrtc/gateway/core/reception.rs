@@ -306,6 +306,11 @@ impl Pace {
         self.at = now;
     }
 
+    /// Lowers the budget to at most `bytes`.
+    pub(in crate::webrtc::gateway) fn cap(&mut self, bytes: u64) {
+        self.left = self.left.min(bytes);
+    }
+
     /// Whether any budget is left.
     pub(in crate::webrtc::gateway) const fn is_open(&self) -> bool {
         self.left > 0

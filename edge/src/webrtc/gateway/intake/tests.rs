@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::webrtc::gateway::{
-    core::Ssrc,
+    core::{Round, Ssrc},
     ids::FeedId,
     send::{Link, NodeSender, Sender, ViewerSender},
     send_queue::SendQueue,
@@ -95,9 +95,9 @@ impl Relay {
         self.feed.audio.update(&self.feed.stream, false);
         let mut link = Link { srtp: &self.outbound.0, to: &self.destination, batch: &mut self.batch };
         // A node's packets wait for the first sender report.
-        if self.sender.send_new(self.now, &self.feed, &mut link) {
+        if self.sender.send_new(self.now, &self.feed, Round::new().share(), &mut link) {
             self.sender.report(self.now, self.now, &self.feed, &mut Vec::new());
-            self.sender.send_new(self.now, &self.feed, &mut link);
+            self.sender.send_new(self.now, &self.feed, Round::new().share(), &mut link);
         }
         self.receive();
     }

@@ -2,7 +2,7 @@
 
 use super::{Link, ReportTimer, first_sequence, rtp::RtpSender};
 use crate::webrtc::gateway::{
-    core::{Drop, Mono, Pace, SeqNo, Ssrc},
+    core::{Drop, Mono, Pace, SeqNo, Share, Ssrc},
     feed::Feed,
 };
 use media::{
@@ -89,10 +89,14 @@ impl ViewerSender {
         }
     }
 
-    /// Audio has the first claim on the pace, but is sent last: its packet can then end the message of a video frame.
-    pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, link: &mut Link<'_>) -> bool {
+    /// Audio has the first claim on the pace, and is exempt from the quantum. It is written last, so that it can end the video frame's message.
+    pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, share: Share, link: &mut Link<'_>) -> bool {
         self.pace.refill(now, feed.top_rate());
         let due = self.take_audio(feed, link).unwrap_or_default();
+        self.pace.cap(share.quantum);
+        if let Some(video) = self.video.as_mut().filter(|_| share.is_congested) {
+            video.selector.shed_backlog(now, feed.video());
+        }
         self.send_requested(now, feed, link);
         self.send_video(now, feed, link);
         if let Some(audio) = &mut self.audio {
@@ -150,8 +154,11 @@ impl ViewerSender {
                 self.requested.push_back(request);
             }
         }
-        self.pace.refill(now, feed.top_rate());
-        self.send_requested(now, feed, link);
+        // With a full socket, retransmissions wait for the viewer's turn.
+        if !link.to.is_blocked() {
+            self.pace.refill(now, feed.top_rate());
+            self.send_requested(now, feed, link);
+        }
     }
 
     #[inline]

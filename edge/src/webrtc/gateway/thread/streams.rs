@@ -1,12 +1,11 @@
 //! Feeds: from the connection that receives a stream to those that send it.
 
-use super::{PACING_INTERVAL, Thread, peer::Flow};
+use super::{Thread, peer::Flow};
 use crate::webrtc::gateway::{
     core::Mono,
     feed::Feed,
     ids::FeedId,
     registry::Command,
-    send::{Link, Sender},
     side::{PublisherUpdate, RenditionUpdate},
 };
 use media::{
@@ -30,9 +29,10 @@ impl Thread {
     pub(super) fn watch(&mut self, now: Mono, id: FeedId, number: u64) {
         let here = self.number;
         let known = self.feeds.contains_key(&id);
+        let is_upload = self.peers.get(&number).is_some_and(|peer| peer.lease().is_none());
         let feed = self.feed(now, id);
         feed.members.push(number);
-        (feed.unwatched, feed.fresh) = (None, true);
+        (feed.unwatched, feed.fresh, feed.is_upload) = (None, true, is_upload);
         if id.thread != here && !known {
             self.registry.tell(id.thread, Command::Subscribe(id, here));
         }
@@ -62,6 +62,7 @@ impl Thread {
             RenditionUpdate::Frame(name, frame) => {
                 let share = if id.thread == self.number { Budget::share } else { Budget::replica_share };
                 feed.renditions.push(now, name, frame, || share(&self.budget, Stream::SIZE_MAX));
+                // During a round, `needs_renditions` covers only the viewers that have had their turn. The others get this frame in theirs.
                 feed.fresh |= feed.needs_renditions;
             }
         }
@@ -120,48 +121,6 @@ impl Thread {
     pub(super) fn count_drops(&mut self) {
         let of_feeds = self.feeds.values_mut().flat_map(|feed| feed.dropped.take());
         of_feeds.chain(self.scratch.batch.dropped.take()).for_each(|(reason, count)| self.counts.drop(reason, count));
-    }
-
-    /// Sends each feed to its members.
-    pub(super) fn pump(&mut self, now: Mono) {
-        let unix = kit::clock::since_epoch();
-        for feed in self.feeds.values_mut() {
-            if !feed.take_turn(now) {
-                continue;
-            }
-            feed.needs_renditions = false;
-            let (late, mut behind, mut waits) = (std::mem::take(&mut feed.late), false, false);
-            for number in &feed.members {
-                let Some(peer) = self.peers.get_mut(number).filter(|peer| now < peer.consent_ends) else { continue };
-                let (Flow::Out(sender), Some(keys), Some(destination)) =
-                    (&mut peer.flow, &mut peer.keys, &peer.destination)
-                else {
-                    continue;
-                };
-                let mut link = Link { srtp: &keys.0, to: destination, batch: &mut self.scratch.batch };
-                link.batch.added = 0;
-                if !late.is_empty() {
-                    sender.send_late(now, feed, &late, &mut link);
-                }
-                behind |= sender.send_new(now, feed, &mut link);
-                waits |= sender.awaits_keyframe();
-                feed.needs_renditions |= matches!(sender, Sender::Viewer(viewer) if viewer.needs_renditions(feed));
-                sender.report(now, unix, feed, &mut self.scratch.reports);
-                self.scratch.send_reports(&mut keys.0, destination);
-                if let Some(lease) = peer.lease() {
-                    lease.session.traffic.sent(self.scratch.batch.added);
-                }
-            }
-            self.scratch.batch.flush();
-            self.counts.sent(std::mem::take(&mut self.scratch.batch.sent));
-            feed.again_at = behind.then(|| now + PACING_INTERVAL);
-            if waits {
-                feed.wants_keyframe = true;
-            }
-            if feed.id.thread != self.number && feed.asks_keyframe(now) {
-                self.registry.tell(feed.id.thread, Command::Keyframe(feed.id));
-            }
-        }
     }
 
     /// Removes a feed, and closes its pulls.
