@@ -22,6 +22,8 @@ const SAMPLE_DURATION: Duration = KEYFRAME_INTERVAL.saturating_mul(2);
 pub enum Part {
     /// Viewers per core, beside SRS and MediaMTX.
     Peers,
+    /// The same with eight slices per frame, as x264's `zerolatency` makes on eight cores.
+    Slices,
     /// CPU and memory at ten times the viewers and streams.
     Scale,
     /// Twice as many viewers as an edge admits.
@@ -30,10 +32,11 @@ pub enum Part {
     Latency,
 }
 
-/// `baseline` is another edge-gateway for [`Part::Peers`].
+/// `baseline` is another edge-gateway for [`Part::Peers`] and [`Part::Slices`].
 pub async fn run(part: Part, baseline: Option<&Path>) -> anyhow::Result<Report> {
     match part {
-        Part::Peers => Box::pin(peers::run(baseline)).await,
+        Part::Peers => Box::pin(peers::run(&peers::ONE_SLICE, baseline)).await,
+        Part::Slices => Box::pin(peers::run(&peers::EIGHT_SLICES, baseline)).await,
         Part::Scale => Box::pin(scale::run()).await,
         Part::Limit => Box::pin(limit::run()).await,
         Part::Latency => Box::pin(latency::run()).await,

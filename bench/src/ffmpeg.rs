@@ -47,11 +47,22 @@ impl Clip {
     }
 
     pub(crate) async fn encode_as(dir: &Scratch, seed: u8, size: &str, rate: &str) -> anyhow::Result<Self> {
+        Self::encode_with(dir, seed, size, rate, "").await
+    }
+
+    /// The same with more options for x264.
+    pub(crate) async fn encode_with(
+        dir: &Scratch,
+        seed: u8,
+        size: &str,
+        rate: &str,
+        options: &str,
+    ) -> anyhow::Result<Self> {
         let (file, gop) = (dir.path().join(format!("{seed}-{size}.flv")), FRAME_RATE * KEYFRAME_INTERVAL.as_secs());
         let mut command = ffmpeg(&format!(
             "-f lavfi -i testsrc2=s={size}:r={FRAME_RATE},noise=alls=30:all_seed={seed} -f lavfi -i anoisesrc=c=pink:seed={seed} \
              -t {CLIP_SECONDS} -c:v libx264 -preset ultrafast -profile:v baseline -g {gop} -b:v {rate} -maxrate {rate} -bufsize {rate} \
-             -c:a aac -aac_coder fast -ac 2"
+             {options} -c:a aac -aac_coder fast -ac 2"
         ));
         ensure!(command.arg(&file).status().await?.success(), "FFmpeg with libx264 is required");
         Ok(Self(file))

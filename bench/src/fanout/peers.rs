@@ -1,8 +1,9 @@
 //! Viewers per core at an edge, SRS and MediaMTX, which take turns serving the same clip.
 
-use super::{Sample, clip_720p, sample};
+use super::{Sample, sample};
 use crate::{
     cluster::{root, until},
+    ffmpeg::Clip,
     mediamtx::MediaMtx,
     process::{Process, beside},
     report::{Report, median},
@@ -15,10 +16,26 @@ use trials::{media::SessionHandle, trial::Scratch};
 
 const VIEWERS: usize = 150;
 const ROUNDS: usize = 3;
-/// For 30 frames a second.
-const MESSAGES_MAX: f64 = 35.0;
 /// MediaMTX does not convert AAC, so its viewers would get no audio from RTMP.
 const OPUS: [&str; 6] = ["-c:a", "libopus", "-b:a", "48k", "-compression_level", "0"];
+
+pub(super) struct Input {
+    title: &'static str,
+    x264: &'static str,
+    /// Per viewer and second, at 30 fps.
+    messages_max: f64,
+    /// The edge should serve this many times the viewers of SRS, and of MediaMTX.
+    targets: [f64; 2],
+}
+
+pub(super) const ONE_SLICE: Input =
+    Input { title: "150 WHEP viewers of 720p at 2 Mbit/s", x264: "", messages_max: 35.0, targets: [4.5, 5.5] };
+pub(super) const EIGHT_SLICES: Input = Input {
+    title: "150 WHEP viewers of 720p at 2 Mbit/s in eight slices",
+    x264: "-tune zerolatency -threads 8",
+    messages_max: 120.0,
+    targets: [3.5, 3.5],
+};
 
 struct Server<'a> {
     name: &'static str,
@@ -28,10 +45,10 @@ struct Server<'a> {
     target: f64,
 }
 
-pub(super) async fn run(baseline: Option<&Path>) -> anyhow::Result<Report> {
+pub(super) async fn run(input: &Input, baseline: Option<&Path>) -> anyhow::Result<Report> {
     let dir = Scratch::new("fanout");
-    let (clip, srs, mediamtx) =
-        (clip_720p(&dir).await?, Srs::start(dir.path()).await?, MediaMtx::for_whep(&root()?).await?);
+    let clip = Clip::encode_with(&dir, 1, "1280x720", "2M", input.x264).await?;
+    let (srs, mediamtx) = (Srs::start(dir.path()).await?, MediaMtx::for_whep(&root()?).await?);
     let (edge, stream) = World::with_program(&beside("edge-gateway")?, &srs, &[]).await?;
     let baseline = match baseline {
         Some(program) => Some(World::with_program(&program.canonicalize()?, &srs, &[]).await?.0),
@@ -45,8 +62,18 @@ pub(super) async fn run(baseline: Option<&Path>) -> anyhow::Result<Report> {
         url: edge.whep(&stream),
         target: 1.0,
     }));
-    servers.push(Server { name: "SRS", process: &srs.process, url: srs.url("whep", &stream), target: 4.0 });
-    servers.push(Server { name: "MediaMTX", process: &mediamtx.process, url: mediamtx.whep_url(0), target: 5.5 });
+    servers.push(Server {
+        name: "SRS",
+        process: &srs.process,
+        url: srs.url("whep", &stream),
+        target: input.targets[0],
+    });
+    servers.push(Server {
+        name: "MediaMTX",
+        process: &mediamtx.process,
+        url: mediamtx.whep_url(0),
+        target: input.targets[1],
+    });
 
     let mut results = Vec::new();
     for server in &servers {
@@ -67,8 +94,8 @@ pub(super) async fn run(baseline: Option<&Path>) -> anyhow::Result<Report> {
         }
     }
 
-    let mut report = Report::new("150 WHEP viewers of 720p at 2 Mbit/s");
-    report.add_wanted("edge: messages per viewer", median(&messages), "1/s", MESSAGES_MAX);
+    let mut report = Report::new(input.title);
+    report.add_wanted("edge: messages per viewer", median(&messages), "1/s", input.messages_max);
     for (index, (Server { name, target, .. }, (_, samples))) in servers.iter().zip(&results).enumerate() {
         let middle = |figure: fn(&Sample) -> f64| median(&samples.iter().map(figure).collect::<Vec<_>>());
         report.add(format!("{name}: viewers per core"), middle(|sample| 1.0 / sample.cores), "");

@@ -140,7 +140,7 @@ async fn open(
         source,
         tx,
         started,
-    )?;
+    );
     let task = tokio::spawn(session.run(cancel.clone()));
     let ice_username = format!("{}:{}", ufrag(&answer.sdp), ufrag(&offer));
     Ok(SessionHandle { endpoint, session: answer.session, edge: answer.edge, ice_username, stats, cancel, task })

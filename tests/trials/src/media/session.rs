@@ -7,10 +7,8 @@ use super::{
     source::{Frame, Running, Source},
     stats::{State, Stats},
 };
-use quinn_udp::{RecvMeta, UdpSocketState};
 use std::{
     collections::HashMap,
-    io::IoSliceMut,
     net::SocketAddr,
     pin::pin,
     time::{Duration, Instant},
@@ -21,19 +19,18 @@ use str0m::{
     media::{Frequency, KeyframeRequestKind, MediaData, MediaTime, Mid, Pt},
     net::{Protocol, Receive},
 };
-use tokio::{io::Interest, net::UdpSocket, sync::watch};
+use tokio::{net::UdpSocket, sync::watch};
 use tokio_util::sync::CancellationToken;
 
-/// Bytes taken at once: the kernel joins datagrams that arrive together.
-const ARRIVAL_BYTES_MAX: usize = 64 * 1_024;
+const DATAGRAM_BYTES_MAX: usize = 2_048;
 const TICKS_PER_MS: i32 = 90;
 /// A viewer that lost packets asks for a keyframe at most this often.
 const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) struct Session {
     rtc: Rtc,
+    /// Without `UDP_GRO`, like a browser's. On loopback, that would spare the sender the segmentation.
     socket: UdpSocket,
-    arrivals: UdpSocketState,
     local: SocketAddr,
     source: Option<Source>,
     running: Option<Running>,
@@ -82,17 +79,9 @@ fn is_rtp(packet: &[u8]) -> bool {
 /// What woke the loop.
 enum Wake {
     Stop,
-    Packets(RecvMeta),
+    Packet(usize, SocketAddr),
     Frame(Option<Frame>),
     Timer,
-}
-
-/// Waits for datagrams; all of them are from one address and, but for the last, of one length.
-async fn receive(socket: &UdpSocket, state: &UdpSocketState, buffer: &mut [u8]) -> std::io::Result<RecvMeta> {
-    let mut meta = [RecvMeta::default()];
-    let mut take = || state.recv(socket.into(), &mut [IoSliceMut::new(buffer)], &mut meta);
-    socket.async_io(Interest::READABLE, &mut take).await?;
-    Ok(meta[0])
 }
 
 impl Session {
@@ -104,9 +93,8 @@ impl Session {
         source: Option<Source>,
         stats: watch::Sender<Stats>,
         started: Instant,
-    ) -> std::io::Result<Self> {
-        let arrivals = UdpSocketState::new((&socket).into())?;
-        Ok(Self { rtc, socket, arrivals, local, source, running: None, media, stats, started })
+    ) -> Self {
+        Self { rtc, socket, local, source, running: None, media, stats, started }
     }
 
     /// Runs to the end; says why it ended unless it was stopped.
@@ -122,7 +110,7 @@ impl Session {
     }
 
     async fn run_inner(&mut self, cancel: &CancellationToken) -> String {
-        let mut buffer = vec![0; ARRIVAL_BYTES_MAX];
+        let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
         loop {
             let deadline = match self.drain() {
                 Ok(Some(deadline)) => deadline,
@@ -138,9 +126,8 @@ impl Session {
                     self.close();
                     return "stopped".into();
                 }
-                Wake::Packets(RecvMeta { addr, len, stride, .. }) => {
-                    let mut packets = buffer.get(..len).unwrap_or_default().chunks(stride.max(1));
-                    packets.try_for_each(|packet| self.packet(packet, addr)).map_err(|error| error.to_string())
+                Wake::Packet(len, from) => {
+                    self.packet(buffer.get(..len).unwrap_or_default(), from).map_err(|error| error.to_string())
                 }
                 Wake::Frame(Some(Frame::End(why))) => return why,
                 Wake::Frame(None) => return "the source ended".into(),
@@ -167,8 +154,8 @@ impl Session {
                 // Stop first; then the network, so that feedback is seen before more is sent; media next.
                 biased;
                 () = &mut stopped => Wake::Stop,
-                received = receive(&self.socket, &self.arrivals, buffer) => match received {
-                    Ok(meta) => Wake::Packets(meta),
+                received = self.socket.recv_from(buffer) => match received {
+                    Ok((len, from)) => Wake::Packet(len, from),
                     // An ICMP "port unreachable" of an earlier send shows up here; ICE decides whether it matters.
                     Err(_) => Wake::Timer,
                 },
@@ -176,27 +163,20 @@ impl Session {
                 () = &mut timer => Wake::Timer,
             };
             match woken {
-                Wake::Packets(meta) if self.counts(buffer.get(..meta.len).unwrap_or_default(), meta.stride) => {}
-                woken @ (Wake::Stop | Wake::Packets(_) | Wake::Frame(_) | Wake::Timer) => return woken,
+                Wake::Packet(len, _) if self.counts(buffer.get(..len).unwrap_or_default()) => {}
+                woken @ (Wake::Stop | Wake::Packet(..) | Wake::Frame(_) | Wake::Timer) => return woken,
             }
         }
     }
 
-    /// Counts packets of somebody who does nothing else with them. False: there is something else among them, and none was counted.
-    fn counts(&mut self, packets: &[u8], stride: usize) -> bool {
-        let connected = self.rtc.is_connected();
-        let Some(numbers) = self.media.numbers.as_mut().filter(|_| connected) else { return false };
-        if !packets.chunks(stride.max(1)).all(is_rtp) {
-            return false;
-        }
-        let (mut datagrams, mut missing, mut ticks) = (0, 0, 0);
-        for packet in packets.chunks(stride.max(1)) {
-            let Some(taken) = numbers.take(packet) else { continue };
-            (datagrams, missing, ticks) = (datagrams + 1, missing + taken.0, taken.1);
-        }
+    /// Counts a light viewer's RTP packet. Returns false for any other datagram.
+    fn counts(&mut self, packet: &[u8]) -> bool {
+        let is_media = self.rtc.is_connected() && is_rtp(packet);
+        let Some(numbers) = self.media.numbers.as_mut().filter(|_| is_media) else { return false };
+        let Some((missing, ticks)) = numbers.take(packet) else { return true };
         let now = i32::try_from(self.started.elapsed().as_millis()).unwrap_or(i32::MAX);
         self.stats.send_modify(|stats| {
-            stats.datagrams += datagrams;
+            stats.datagrams += 1;
             stats.late_ms[1] = now - ticks / TICKS_PER_MS;
             stats.gaps = stats.gaps.saturating_add_signed(missing);
         });
@@ -215,9 +195,6 @@ impl Session {
     }
 
     fn packet(&mut self, data: &[u8], source: SocketAddr) -> Result<(), RtcError> {
-        if self.counts(data, data.len()) {
-            return Ok(());
-        }
         self.stats.send_modify(|stats| stats.datagrams += 1);
         let Ok(contents) = data.try_into() else { return Ok(()) };
         let receive = Receive { proto: Protocol::Udp, source, destination: self.local, contents };
