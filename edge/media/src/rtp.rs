@@ -22,7 +22,7 @@ pub use bridge::Bridge;
 pub use clock::{Clock, ReportClock, ntp};
 pub use cold_start::{CachedGop, Unusable};
 pub use depacketizer::{Depacketizer, VideoCodec};
-pub use packets::{PADDING_MAX, Packet, Packets};
+pub use packets::{Packet, Packets};
 pub use receiver::{Output, Receiver};
 pub use renditions::{Packetizer, Renditions, Video};
 pub use sender::{Outgoing, Sender, SenderOptions};

@@ -1,13 +1,15 @@
 //! The RTP payload formats of H.264 (RFC 6184) and VP8 (RFC 7741).
 
+mod packetizer;
+
+pub(crate) use packetizer::packetize_h264;
+
 use crate::codec::h264::{Nal, is_slice, length_prefixed, unit_type};
 
 const STAP_A: u8 = 24;
 const FU_A: u8 = 28;
 const FU_START: u8 = 0x80;
 const FU_END: u8 = 0x40;
-/// The same as in SRS. With all headers a packet fits the minimum MTU of IPv6.
-const FRAGMENT_LEN: usize = 1_200;
 
 /// The NAL units that start in a payload.
 pub(crate) fn h264_units(payload: &[u8]) -> impl Iterator<Item = Nal> {
@@ -41,18 +43,11 @@ pub(crate) fn h264_slice_data(payload: &[u8]) -> impl Iterator<Item = (bool, &[u
     single.into_iter().chain(length_prefixed(aggregated, 2).filter_map(whole))
 }
 
-/// Calls `payload` with the header and body of each packet of a NAL unit. Units whose type has another meaning in RTP are left out.
-pub(crate) fn packetize_h264(unit: &[u8], mut payload: impl FnMut(&[u8], &[u8])) {
-    let Some((header, body)) = unit.split_first().filter(|_| (1..STAP_A).contains(&unit_type(unit))) else { return };
-    if body.len() <= FRAGMENT_LEN {
-        return payload(&[*header], body);
-    }
-    // Their lengths differ by at most one byte, so GSO can send them as one message.
-    let (count, mut rest) = (body.len().div_ceil(FRAGMENT_LEN), body);
-    for index in 0..count {
-        let fragment = rest.split_off(..rest.len().div_ceil(count - index)).unwrap_or_default();
-        let flags = if index == 0 { FU_START } else { 0 } | if rest.is_empty() { FU_END } else { 0 };
-        payload(&[header & 0xE0 | FU_A, flags | header & 0x1F], fragment);
+/// Whether a payload is a whole slice, or the last fragment of one.
+pub(crate) fn ends_h264_slice(payload: &[u8]) -> bool {
+    match payload {
+        [header, fu, ..] if header & 0x1F == FU_A => fu & FU_END != 0 && is_slice(fu & 0x1F),
+        _ => is_slice(unit_type(payload)),
     }
 }
 

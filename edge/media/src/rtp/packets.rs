@@ -3,7 +3,7 @@
 use crate::{
     Frame, MediaTime, Payload, TrackKind,
     codec::h264::is_first_slice,
-    format::rtp::{h264_slice_data, packetize_h264},
+    format::rtp::{ends_h264_slice, h264_slice_data, packetize_h264},
     frame::{FINGERPRINT_LEN, fingerprint},
 };
 use std::{
@@ -17,8 +17,8 @@ const PACKETS_MAX: usize = 64;
 /// How long the rest of a frame is awaited before its first part is forwarded.
 const ASSEMBLY_TIMEOUT: Duration = Duration::from_millis(10);
 
-/// A packet that is at most this much shorter than the longest of its frame is padded, because GSO needs equal lengths.
-pub const PADDING_MAX: u8 = 16;
+/// A forwarded packet that ends a slice is padded by up to this much to the longest of its frame, because GSO needs equal lengths.
+const FORWARDED_PADDING_MAX: u8 = 16;
 
 /// An RTP packet without the fields that differ between receivers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,7 +56,8 @@ struct Data {
     /// All payloads, and where each ends.
     bytes: Vec<u8>,
     ends: Vec<usize>,
-    longest: usize,
+    /// The RTP padding of each payload. Empty if none has any.
+    paddings: Vec<u8>,
     fingerprint: OnceLock<Option<u64>>,
 }
 
@@ -68,7 +69,7 @@ impl Data {
             marker: true,
             bytes: Vec::new(),
             ends: Vec::new(),
-            longest: 0,
+            paddings: Vec::new(),
             fingerprint: OnceLock::new(),
         }
     }
@@ -77,7 +78,16 @@ impl Data {
         self.bytes.extend_from_slice(header);
         self.bytes.extend_from_slice(body);
         self.ends.push(self.bytes.len());
-        self.longest = self.longest.max(header.len() + body.len());
+    }
+
+    fn pad_slice_ends(&mut self) {
+        let ranges = || std::iter::once(&0).chain(&self.ends).zip(&self.ends).map(|(start, end)| *start..*end);
+        let longest = ranges().map(|range| range.len()).max().unwrap_or(0);
+        let padding = |range: Range<usize>| {
+            let missing = u8::try_from(longest - range.len()).ok().filter(|missing| *missing <= FORWARDED_PADDING_MAX);
+            missing.filter(|_| self.bytes.get(range).is_some_and(ends_h264_slice)).unwrap_or(0)
+        };
+        self.paddings = ranges().map(padding).collect();
     }
 }
 
@@ -85,7 +95,10 @@ impl Packets {
     /// Packetizes the NAL units of an H.264 frame.
     pub(super) fn from_h264<'a>(units: impl Iterator<Item = &'a [u8]>, arrival: Option<Duration>) -> Self {
         let mut data = Data { arrival, ..Data::new(TrackKind::Video) };
-        units.for_each(|unit| packetize_h264(unit, |header, body| data.push(header, body)));
+        packetize_h264(units, |header, body, padding| {
+            data.push(header, body);
+            data.paddings.push(padding);
+        });
         Self::new(0, data)
     }
 
@@ -125,9 +138,9 @@ impl Packets {
 
     /// The padding for one of its payloads.
     #[inline]
-    pub(super) fn padding(&self, payload: &[u8]) -> u8 {
-        let missing = u8::try_from(self.data.longest - payload.len()).ok();
-        missing.filter(|missing| *missing <= PADDING_MAX && !payload.is_empty()).unwrap_or(0)
+    pub(super) fn padding(&self, sequence: u64) -> u8 {
+        let index = usize::try_from(sequence.wrapping_sub(self.first)).unwrap_or(usize::MAX);
+        self.data.paddings.get(index).copied().unwrap_or(0)
     }
 
     #[inline]
@@ -149,7 +162,10 @@ impl Packets {
 
 impl Payload for Packets {
     fn size(&self) -> usize {
-        size_of::<Data>() + self.data.bytes.capacity() + self.data.ends.capacity() * size_of::<usize>()
+        size_of::<Data>()
+            + self.data.bytes.capacity()
+            + self.data.paddings.capacity()
+            + self.data.ends.capacity() * size_of::<usize>()
     }
 
     /// Covers only slice data, so it does not depend on the packetizer.
@@ -205,7 +221,10 @@ impl Assembly {
     }
 
     pub(super) fn finish(self) -> Frame<Packets> {
-        let Self { first, time, keyframe, data, .. } = self;
+        let Self { first, time, keyframe, mut data, .. } = self;
+        if data.track == TrackKind::Video {
+            data.pad_slice_ends();
+        }
         Frame { track: data.track, dts: time, pts: time, keyframe, payload: Packets::new(first, data) }
     }
 }

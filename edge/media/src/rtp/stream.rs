@@ -210,7 +210,7 @@ impl Stream {
         let Frame { keyframe, payload: packets, .. } = self.buffer.get(position)?;
         let (marker, keyframe) = (packets.has_marker(sequence), *keyframe && sequence == packets.first);
         let payload = packets.payload(sequence)?;
-        Some(Packet { sequence, timestamp, marker, keyframe, payload, padding: packets.padding(payload) })
+        Some(Packet { sequence, timestamp, marker, keyframe, payload, padding: packets.padding(sequence) })
     }
 
     /// The frame that contains a packet.

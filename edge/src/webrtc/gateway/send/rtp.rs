@@ -2,7 +2,7 @@
 
 use super::Link;
 use crate::webrtc::gateway::core::{Meter, Mono, SeqNo, Ssrc};
-use media::rtp::{Outgoing, PADDING_MAX, Packet};
+use media::rtp::{Outgoing, Packet};
 use proto::wire::{
     rtcp,
     rtp::{HEADER_BYTES, Header},
@@ -47,9 +47,15 @@ impl RtpSender {
             let (plain, extended) = (header.to_bytes(), self.twcc_id.zip(*transport_wide));
             let extended = extended.map(|(id, number)| header.with_extension(id, number.to_be_bytes()));
             let head = extended.as_ref().map_or(&plain[..], |extended| extended);
-            // The last byte of padding is its length (RFC 3550, section 5.1).
-            let filler = [padding; PADDING_MAX as usize];
-            let padding = filler.get(..padding.into()).unwrap_or_default();
+            let mut filler;
+            let padding = if padding == 0 {
+                &[]
+            } else {
+                // The last byte is the length (RFC 3550, section 5.1). Zeros end the NAL unit at receivers that do not strip padding.
+                filler = [0; 256];
+                filler[255] = padding;
+                filler.get(256 - usize::from(padding)..).unwrap_or_default()
+            };
             let len = srtp.packet_len(payload.len() + padding.len()) + head.len() - HEADER_BYTES;
             batch.add(to, len, |out| srtp.rtp_with_head(head, ssrc, sequence, [payload, padding], out));
         };
