@@ -46,7 +46,8 @@ struct Task {
 
 impl Task {
     fn suits(&self, source: &VideoProfile, outputs: &[Output]) -> bool {
-        self.source.is_like(source) && self.outputs.iter().map(|one| one.info).eq(outputs.iter().map(|one| one.info))
+        let shape = |output: &Output| (output.info, output.preset);
+        self.source.is_like(source) && self.outputs.iter().map(shape).eq(outputs.iter().map(shape))
     }
 }
 
@@ -55,6 +56,8 @@ impl Task {
 struct Slot {
     task: Option<Task>,
     backoff: Backoff,
+    /// The cost of the last job that could not keep up. The next one is cheaper, if there is a choice.
+    too_slow_cost: Option<u32>,
 }
 
 /// What both jobs of a stream need.
@@ -66,35 +69,55 @@ struct Context {
     policy: Policy,
 }
 
+fn job(source: VideoProfile, outputs: &[Output]) -> Job {
+    Job::Renditions { source, outputs: outputs.to_vec(), start_ms: 0 }
+}
+
 impl Slot {
-    /// Makes `outputs` while they are `wanted`.
+    fn choose(&self, context: &Context, source: VideoProfile, choices: &[Vec<Output>]) -> Result<Vec<Output>, Problem> {
+        let check = |outputs: &Vec<Output>| {
+            context.transcoder.check(&context.policy, &job(source, outputs), 0).map(|()| outputs.clone())
+        };
+        let (cheapest, better) = choices.split_last().ok_or(Problem::Failed)?;
+        let keeps_up =
+            |outputs: &&Vec<Output>| self.too_slow_cost.is_none_or(|cost| job(source, outputs).cost() < cost);
+        better.iter().filter(keeps_up).find_map(|outputs| check(outputs).ok()).map_or_else(|| check(cheapest), Ok)
+    }
+
+    /// While it is `wanted`, runs a job with the first of `choices` that fits the budget.
     fn update(
         &mut self,
         context: &Context,
-        (source, outputs): (VideoProfile, Vec<Output>),
+        (source, choices): (VideoProfile, &[Vec<Output>]),
         wanted: bool,
         packager: Option<&ToPackager>,
     ) -> Conversion {
         if let Some(task) = self.task.take_if(|task| task.handle.is_finished()) {
-            self.backoff.failed(task.handle.now_or_never().and_then(Result::ok).unwrap_or(Problem::Failed));
+            let problem = task.handle.now_or_never().and_then(Result::ok).unwrap_or(Problem::Failed);
+            if problem == Problem::TooSlow {
+                self.too_slow_cost = Some(job(task.source, &task.outputs).cost());
+            }
+            self.backoff.failed(problem);
         }
         let allowed = context.policy.borrow().allowed;
         let may_run = wanted && allowed;
-        let stopped = self.task.take_if(|task| !(may_run && task.suits(&source, &outputs))).is_some();
+        let stopped = self
+            .task
+            .take_if(|task| !(may_run && choices.iter().any(|outputs| task.suits(&source, outputs))))
+            .is_some();
         // The replacement starts at the next update, when the old job has returned its part of the budget.
-        let is_replaced = stopped && may_run && !outputs.is_empty();
+        let is_replaced = stopped && may_run && !choices.is_empty();
         if self.task.is_some() || is_replaced {
             return Conversion::Running;
         }
-        if outputs.is_empty() {
+        if choices.is_empty() {
             return Conversion::Unneeded;
         }
-        let job = Job::Renditions { source, outputs: outputs.clone(), start_ms: 0 };
         let permitted = if allowed { self.backoff.check() } else { Err(Problem::Quota) };
-        match permitted.and_then(|()| context.transcoder.check(&context.policy, &job, 0)) {
+        match permitted.and_then(|()| self.choose(context, source, choices)) {
             Err(problem) => Conversion::Impossible(problem),
-            Ok(()) if !wanted => Conversion::Available,
-            Ok(()) => {
+            Ok(_) if !wanted => Conversion::Available,
+            Ok(outputs) => {
                 let encoding = Encoding {
                     transcoder: context.transcoder.clone(),
                     buffer: context.buffer.clone(),
@@ -253,10 +276,12 @@ impl Renditions {
         packager: &ToPackager,
         (publisher, source): (SessionId, VideoProfile),
     ) {
-        let copy = if source.webrtc_safe { Vec::new() } else { vec![source.webrtc_copy()] };
-        let webrtc = webrtc_copy.update(context, (source, copy), context.hub.is_watched(), None);
+        let copies = if source.webrtc_safe { Vec::new() } else { source.webrtc_copies() };
+        let copies: Vec<_> = copies.into_iter().map(|copy| vec![copy]).collect();
+        let webrtc = webrtc_copy.update(context, (source, &copies), context.hub.is_watched(), None);
         let wanted = context.policy.borrow().ladder.clone();
-        let state = ladder.update(context, (source, transcode::ladder(&source, &wanted)), true, Some(packager));
+        let rungs = Some(transcode::ladder(&source, &wanted)).filter(|rungs| !rungs.is_empty());
+        let state = ladder.update(context, (source, rungs.as_slice()), true, Some(packager));
         context.hub.set_converting(webrtc.is_offered());
         context.hub.has_ladder.store(state == Conversion::Running, Relaxed);
         let running: Vec<_> = ladder.task.iter().flat_map(|task| &task.outputs).map(|output| output.info).collect();

@@ -52,8 +52,10 @@ impl VideoFormat {
             "format=rgb24,scale={shown}:{height}:force_original_aspect_ratio=decrease,format=rgb24,pad={shown}:{height}:-1:-1,\
              scale={width}:{height},setsar={x}/{y},format=yuv420p,loop=-1:1,settb=1/1000,setpts=N*1000/{frame_rate}"
         );
-        let (codec, profile) =
-            (encode(encoder, VIDEO_KBPS_MAX, frame_rate, 1), if is_baseline { "-profile:v baseline" } else { "" });
+        let (codec, profile) = (
+            encode(encoder, crate::transcode::Preset::default(), VIDEO_KBPS_MAX, frame_rate, 1),
+            if is_baseline { "-profile:v baseline" } else { "" },
+        );
         let all = format!("-vf {filter} -frames:v {frame_rate} {codec} {profile} -g {frame_rate} -f flv pipe:1");
         all.split_whitespace().map(str::to_owned).collect()
     }

@@ -17,7 +17,7 @@ mod progress;
 
 pub use crate::encoded::Encoded;
 pub use budget::make_room;
-pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Revision};
+pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Preset, Revision, break_even_viewers};
 pub use feed::{Message, VideoFrame};
 pub use input::Input;
 pub(crate) use job::encode;

@@ -83,6 +83,19 @@ async fn audio_plays_on_and_health_says_why_when_video_cannot_be_converted() {
 }
 
 #[actix_web::test]
+async fn a_faster_copy_is_made_when_the_best_exceeds_the_budget() {
+    // At 10 fps, the three presets cost 0.05, 0.034 and 0.03 cores.
+    let (world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", "0.04")]).await;
+    let (mut publisher, tags) = (world.publish_rtmp().await, clip(5, "-s 640x360 -aspect 16:9"));
+    let (first, rest) = split(&tags, 2_500);
+    send(&mut publisher, first).await;
+    assert!(transcoding_until(&world, |found| !found.active).await.media.webrtc);
+    assert_eq!(world.watch("cam").await.status(), 201);
+    send(&mut publisher, rest).await;
+    transcoding_until(&world, |found| found.active && found.problem.is_none()).await;
+}
+
+#[actix_web::test]
 async fn b_frames_are_converted_only_for_webrtc_viewers() {
     for (cores, webrtc) in [("1", true), ("off", false)] {
         let (world, _nodes) = World::with_media(1, &[("EDGE_TRANSCODE_CORES", cores)]).await;

@@ -4,24 +4,63 @@ use crate::{
     codec::h264::DecoderConfig,
     format::flv::{Content, Tag},
 };
+use serde::{Deserialize, Serialize};
 
 /// Assumed at ingest, where conversion starts before anything can be measured.
 pub const FRAME_RATE_DEFAULT: u32 = 30;
 pub(super) const FRAME_RATE_MAX: u32 = 120;
 /// The cost of a process, and of any audio.
 pub(super) const COST_MIN: u32 = 30;
-/// The cost of 720p30, measured with x264's `veryfast` preset.
+/// The cost of 720p30.
 const DECODE_COST: u64 = 160;
-const ENCODE_COST: u64 = 440;
 const PIXEL_RATE_720P30: u64 = 1_280 * 720 * 30;
 /// The frame rate is measured over this much video.
 const RATE_INTERVAL_MS: u32 = 2_000;
+/// What a Low-Latency HLS viewer costs more than a WHEP viewer, with the proxy (docs/performance.md).
+const HLS_EXTRA_MICROCORES: u32 = 5_400;
+/// A copy also takes a process, its memory, and a part of the owner's quota.
+const BREAK_EVEN_VIEWERS_MIN: u32 = 10;
 
 pub(super) type Size = (u32, u32);
 
-pub(super) fn cost(input: Size, outputs: impl IntoIterator<Item = Size>, frame_rate: u32) -> u32 {
+/// A preset of x264. Other encoders ignore it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Preset {
+    #[default]
+    Veryfast,
+    Superfast,
+    Ultrafast,
+}
+
+impl Preset {
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::Veryfast => "veryfast",
+            Self::Superfast => "superfast",
+            Self::Ultrafast => "ultrafast",
+        }
+    }
+
+    /// The cost of encoding 720p30 camera footage.
+    const fn cost(self) -> u64 {
+        match self {
+            Self::Veryfast => 440,
+            Self::Superfast => 250,
+            Self::Ultrafast => 110,
+        }
+    }
+}
+
+/// The audience from which a copy for WebRTC costs less than serving everybody by Low-Latency HLS.
+pub fn break_even_viewers(copy_cost: u32) -> u32 {
+    (copy_cost.saturating_mul(1_000) / HLS_EXTRA_MICROCORES).max(BREAK_EVEN_VIEWERS_MIN)
+}
+
+pub(super) fn cost(input: Size, outputs: impl IntoIterator<Item = (Size, Preset)>, frame_rate: u32) -> u32 {
     let pixels = |(width, height): Size| u64::from(width.saturating_mul(height));
-    let per_frame = pixels(input) * DECODE_COST + outputs.into_iter().map(pixels).sum::<u64>() * ENCODE_COST;
+    let per_frame = pixels(input) * DECODE_COST
+        + outputs.into_iter().map(|(size, preset)| pixels(size) * preset.cost()).sum::<u64>();
     let cost = per_frame * u64::from(frame_rate.min(FRAME_RATE_MAX)) / PIXEL_RATE_720P30;
     u32::try_from(cost).unwrap_or(u32::MAX).max(COST_MIN)
 }
@@ -85,7 +124,11 @@ impl CostMeter {
 
     fn cost(&self) -> Option<u32> {
         let output = self.output?;
-        Some(cost(self.input.unwrap_or(output), [output], self.frame_rate.unwrap_or(FRAME_RATE_DEFAULT)))
+        Some(cost(
+            self.input.unwrap_or(output),
+            [(output, Preset::default())],
+            self.frame_rate.unwrap_or(FRAME_RATE_DEFAULT),
+        ))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The work of one ffmpeg. A job consists of numbers and enums, so no text of a user can reach the command line.
 
-use super::cost::{COST_MIN, CostMeter, FRAME_RATE_DEFAULT, FRAME_RATE_MAX, Size, cost};
+use super::cost::{COST_MIN, CostMeter, FRAME_RATE_DEFAULT, FRAME_RATE_MAX, Preset, Size, cost};
 use proto::api::{Rendition, RenditionInfo};
 use serde::{Deserialize, Serialize};
 use std::fmt::Write as _;
@@ -13,6 +13,15 @@ const KBPS_720P30: f64 = 2_500.0;
 /// Video that is not part of a ladder may use this many times the bitrate, because nobody asked to reduce it.
 const CONVERSION_HEADROOM: u32 = 2;
 const INGEST_KBPS_MAX: u32 = 12_000;
+/// The shorter sides and presets of the copy for WebRTC, best first. Speed is raised before the size is reduced, which keeps slides legible.
+const COPIES: [(u32, Preset); 6] = [
+    (SHORT_SIDE_MAX, Preset::Veryfast),
+    (SHORT_SIDE_MAX, Preset::Superfast),
+    (720, Preset::Superfast),
+    (720, Preset::Ultrafast),
+    (480, Preset::Ultrafast),
+    (360, Preset::Ultrafast),
+];
 
 /// H.264 as an encoder sends it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,12 +48,19 @@ impl VideoProfile {
             * (f64::from(self.frame_rate.max(15)) / 30.0).sqrt();
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
         let kbps = (KBPS_720P30 * share) as u32;
-        Output { info: RenditionInfo { name, width, height }, kbps: kbps.max(64).saturating_mul(headroom) }
+        Output {
+            info: RenditionInfo { name, width, height },
+            kbps: kbps.max(64).saturating_mul(headroom),
+            preset: Preset::default(),
+        }
     }
 
-    /// The copy for WebRTC viewers.
-    pub fn webrtc_copy(&self) -> Output {
-        self.scaled(Rendition::Source, SHORT_SIDE_MAX, CONVERSION_HEADROOM)
+    /// The possible copies for WebRTC viewers, each cheaper than the one before.
+    pub fn webrtc_copies(&self) -> Vec<Output> {
+        let copy = |(side, preset)| Output { preset, ..self.scaled(Rendition::Source, side, CONVERSION_HEADROOM) };
+        let mut copies = Vec::from(COPIES.map(copy));
+        copies.dedup();
+        copies
     }
 }
 
@@ -53,6 +69,8 @@ pub struct Output {
     pub info: RenditionInfo,
     /// The upper limit. Simple content takes less.
     pub kbps: u32,
+    #[serde(default)]
+    pub preset: Preset,
 }
 
 /// The wanted renditions that are smaller than the source, largest first.
@@ -122,9 +140,11 @@ impl Job {
     pub fn cost(&self) -> u32 {
         match self {
             Self::Audio { .. } | Self::Video { size: None, .. } => COST_MIN,
-            Self::Video { size: Some(size), .. } => cost(*size, [fit(*size, SHORT_SIDE_MAX)], FRAME_RATE_DEFAULT),
+            Self::Video { size: Some(size), .. } => {
+                cost(*size, [(fit(*size, SHORT_SIDE_MAX), Preset::default())], FRAME_RATE_DEFAULT)
+            }
             Self::Renditions { source, outputs, .. } => {
-                let sizes = outputs.iter().map(|one| (one.info.width, one.info.height));
+                let sizes = outputs.iter().map(|one| ((one.info.width, one.info.height), one.preset));
                 cost((source.width, source.height), sizes, source.frame_rate)
             }
         }
@@ -162,7 +182,7 @@ impl Job {
                 let scale = format!("scale='round(iw*sar*{factor}/2)*2':'round(ih*{factor}/2)*2',setsar=1");
                 // SRS starts to bridge a WebRTC publisher at its second keyframe, and HLS waits only so long for video.
                 let keyframes = "-force_key_frames expr:if(isnan(prev_forced_t),1,gte(t,prev_forced_t+0.98)) -g 600";
-                let video = encode(encoder, INGEST_KBPS_MAX, FRAME_RATE_DEFAULT, 0);
+                let video = encode(encoder, Preset::default(), INGEST_KBPS_MAX, FRAME_RATE_DEFAULT, 0);
                 add(&format!("-map 0:v:0 -vf {}{scale} {keyframes} {video}", deinterlacer(*deinterlace)), 0);
             }
             Self::Renditions { source, outputs, start_ms } => {
@@ -176,9 +196,9 @@ impl Job {
                 graph.extend(outputs.iter().enumerate().map(|(index, Output { info, .. })| {
                     format!(";[in{index}]scale={}:{}:flags=bilinear,setsar=1[out{index}]", info.width, info.height)
                 }));
-                for (index, Output { info, kbps }) in outputs.iter().enumerate() {
-                    let threads = cost((0, 0), [(info.width, info.height)], rate).div_ceil(600);
-                    let (graph, video) = (std::mem::take(&mut graph), encode(encoder, *kbps, rate, threads));
+                for (index, Output { info, kbps, preset }) in outputs.iter().enumerate() {
+                    let threads = cost((0, 0), [((info.width, info.height), *preset)], rate).div_ceil(600);
+                    let (graph, video) = (std::mem::take(&mut graph), encode(encoder, *preset, *kbps, rate, threads));
                     add(&format!("{graph} -map [out{index}] -force_key_frames source -g {rate} {video}"), index);
                 }
             }
@@ -200,10 +220,11 @@ const fn deinterlacer(wanted: bool) -> &'static str {
 }
 
 /// H.264 without B-frames or lookahead, with the input's timestamps. Zero threads lets the encoder choose.
-pub(crate) fn encode(encoder: &str, kbps: u32, frame_rate: u32, threads: u32) -> String {
+pub(crate) fn encode(encoder: &str, preset: Preset, kbps: u32, frame_rate: u32, threads: u32) -> String {
     let tuning = match encoder {
         "libx264" => {
-            format!("-preset veryfast -tune zerolatency -crf 22 -forced-idr 1 -x264-params scenecut=0:fps={frame_rate}")
+            let preset = preset.name();
+            format!("-preset {preset} -tune zerolatency -crf 22 -forced-idr 1 -x264-params scenecut=0:fps={frame_rate}")
         }
         "h264_nvenc" => format!("-zerolatency 1 -delay 0 -forced-idr 1 -b:v {kbps}k"),
         _ => format!("-b:v {kbps}k"),
@@ -242,10 +263,21 @@ mod tests {
     #[test]
     fn webrtc_copy_is_at_most_1080p_and_costs_by_its_pixels() {
         let size = |output: Output| (output.info.width, output.info.height);
-        assert_eq!(size(profile(3840, 2160).webrtc_copy()), (1920, 1080));
+        assert_eq!(size(profile(3840, 2160).webrtc_copies()[0]), (1920, 1080));
         let source = profile(1280, 720);
-        assert_eq!(size(source.webrtc_copy()), (1280, 720));
-        assert_eq!(Job::Renditions { source, outputs: vec![source.webrtc_copy()], start_ms: 0 }.cost(), 600);
+        assert_eq!(size(source.webrtc_copies()[0]), (1280, 720));
+        assert_eq!(Job::Renditions { source, outputs: vec![source.webrtc_copies()[0]], start_ms: 0 }.cost(), 600);
+    }
+
+    #[test]
+    fn cheaper_copies_are_faster_and_then_smaller() {
+        let source = profile(1920, 1080);
+        let job = |copy: Output| Job::Renditions { source, outputs: vec![copy], start_ms: 0 };
+        let costs: Vec<_> =
+            source.webrtc_copies().into_iter().map(|copy| (copy.info.height, job(copy).cost())).collect();
+        assert_eq!(costs, [(1080, 1_350), (1080, 922), (720, 610), (720, 470), (480, 408), (360, 387)]);
+        assert!(job(source.webrtc_copies()[1]).output_arguments("libx264", 3).join(" ").contains("-preset superfast"));
+        assert_eq!(profile(320, 180).webrtc_copies().len(), 3);
     }
 
     #[test]
