@@ -1,7 +1,7 @@
 //! Benchmarks, each beside a peer in the same run or as a cost per unit of work, because bare times say more about the machine than about
 //! the program. `bench/README.md` has the commands.
 //!
-//! Everything is on loopback, and every run is bounded in requests and time.
+//! Everything is on loopback or in network namespaces of its own, and every run is bounded in requests and time.
 
 pub mod backup;
 mod browser;
@@ -9,6 +9,7 @@ mod cluster;
 pub mod fanout;
 mod ffmpeg;
 pub mod hls;
+pub mod installed;
 mod load;
 mod mediamtx;
 mod metrics;

@@ -1,6 +1,8 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
-use bench::{backup, fanout, hls, replace, report::Report, sessions, soak, sources, srt, startup, transcode};
+use bench::{
+    backup, fanout, hls, installed, replace, report::Report, sessions, soak, sources, srt, startup, transcode,
+};
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
     config::{Config, Media},
@@ -20,7 +22,7 @@ struct Cli {
     /// Another edge-gateway for the part `peers` of `fanout` to measure.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
-    /// Only these parts of `fanout`, `hls` or `transcode`.
+    /// Only these parts of `fanout`, `hls`, `installed` or `transcode`.
     #[arg(long, value_name = "PART", value_delimiter = ',', value_parser = part_names())]
     only: Vec<String>,
     /// The length of `soak` (default 60), of `hls-soak` (default 10) and of the part `adapt` of `transcode` (default 5).
@@ -35,6 +37,14 @@ struct Cli {
     /// The last step of `sessions`, which starts at 10,000.
     #[arg(long, value_name = "N", default_value_t = 100_000)]
     sessions: usize,
+    /// The audience of the parts `link` (default 200 and 350) and `pages` (default 1,000) of `installed`.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(20..=2_000))]
+    viewers: Option<u32>,
+    #[command(flatten)]
+    build: trials::cli::Build,
+    /// How the program calls itself inside the namespaces of `installed`.
+    #[arg(long, hide = true)]
+    inside: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -57,6 +67,8 @@ enum What {
     Transcode,
     /// WHEP beside SRS and MediaMTX, at ten times the load, and at twice an edge's limit.
     Fanout,
+    /// The whole installation with its defaults, unprivileged and behind a shaped link.
+    Installed,
     /// What simulated sessions cost control-api, Redis and PostgreSQL.
     Sessions,
     /// Mixed protocols with reconnecting encoders and viewer churn, and what is left afterwards.
@@ -69,8 +81,11 @@ fn part_names() -> PossibleValuesParser {
     fn names<P: ValueEnum + 'static>() -> impl Iterator<Item = String> {
         P::value_variants().iter().filter_map(|part| Some(part.to_possible_value()?.get_name().to_owned()))
     }
-    let all: BTreeSet<_> =
-        names::<hls::Part>().chain(names::<transcode::Part>()).chain(names::<fanout::Part>()).collect();
+    let all: BTreeSet<_> = names::<hls::Part>()
+        .chain(names::<transcode::Part>())
+        .chain(names::<fanout::Part>())
+        .chain(names::<installed::Part>())
+        .collect();
     PossibleValuesParser::new(all.into_iter().map(|name| &*name.leak()))
 }
 
@@ -90,6 +105,17 @@ impl Cli {
 async fn main() -> anyhow::Result<ExitCode> {
     let cli = Cli::parse();
     tools::media(&Config::from_process()?, Media::Srs)?;
+    let passed = if let Some(logs) = &cli.inside {
+        let report = Box::pin(installed::measure(logs, &cli.build, cli.viewers)).await?;
+        report.print()?;
+        report.is_within_bounds() || !cli.strict
+    } else {
+        Box::pin(run(&cli)).await?
+    };
+    Ok(if passed { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+async fn run(cli: &Cli) -> anyhow::Result<bool> {
     let wants = |what| cli.what == what || cli.what == What::All;
     let mut within_bounds = true;
     let mut tell = |report: Report| {
@@ -127,6 +153,13 @@ async fn main() -> anyhow::Result<ExitCode> {
             tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
         }
     }
+    if wants(What::Installed) {
+        for part in cli.parts()? {
+            if let Err(error) = installed::run(part).await {
+                tell_part(&format!("Installed, {part:?}"), Err(error))?;
+            }
+        }
+    }
     if wants(What::Sessions) {
         tell_part("Sessions", Box::pin(sessions::run(cli.sessions)).await)?;
     }
@@ -146,5 +179,5 @@ async fn main() -> anyhow::Result<ExitCode> {
     if wants(What::HlsSoak) {
         tell(Box::pin(hls::soak(cli.minutes.unwrap_or(10))).await?)?;
     }
-    Ok(if complete && (within_bounds || !cli.strict) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(complete && (within_bounds || !cli.strict))
 }

@@ -4,7 +4,7 @@ use crate::wire::{Conn, get, text};
 use anyhow::Context as _;
 use std::net::SocketAddr;
 
-pub(crate) struct Metrics(String);
+pub(crate) struct Metrics(pub(crate) String);
 
 impl Metrics {
     pub(crate) async fn scrape(edge: SocketAddr) -> anyhow::Result<Self> {

@@ -20,8 +20,9 @@ const FLAGS = [
   // The rules also apply to the addresses of ICE-TCP and TURN. A site is in a network namespace with these.
   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1".concat(site ? `, EXCLUDE ${site}, EXCLUDE 203.0.113.*` : ""),
   // The cadence algorithm drops some WebRTC frames that arrived in time, depending on the phase of the simulated display.
-  // It stays on for a site, whose viewers lose late frames to it.
-  site ? "--ignore-certificate-errors" : "--disable-rtc-smoothness-algorithm",
+  // It stays on for a site, whose viewers lose late frames to it, unless RTC_SMOOTHING is `off`.
+  ...(site && process.env.RTC_SMOOTHING !== "off" ? [] : ["--disable-rtc-smoothness-algorithm"]),
+  ...(site ? ["--ignore-certificate-errors"] : []),
 ];
 const HLS_LIBRARY = "../../../web/node_modules/hls.js/dist/hls.min.js";
 /** With these, Chromium offers its addresses instead of announcing mDNS names. */
@@ -95,6 +96,17 @@ async function clearCache(tab) {
   await session.detach();
 }
 
+/** @type {[string, string][][]} The method and URL of each request to the site, by tab. */
+const requests = [];
+
+/** @type {(id: number) => void} */
+function recordRequests(id) {
+  /** @type {(request: import("playwright-core").Request) => unknown} */
+  const record = (request) => request.url().startsWith(`https://${site}/`) && requests[id].push([request.method(), request.url()]);
+  if (!requests[id]) tabs[id].on("request", record);
+  requests[id] = [];
+}
+
 /**
  * @param {import("playwright-core").Page} tab
  * @param {string} url the page of a stream
@@ -135,13 +147,15 @@ const commands = {
     return JSON.parse(await (await viewersPage).evaluate(run, call));
   },
   /**
-   * @param {{role: "page" | "whep" | "hls" | "whip" | "studio", url: string, token?: string, account?: string[], signal?: object, tuned?: boolean}} request
+   * @param {{role: "page" | "whep" | "hls" | "whip" | "studio", url: string, token?: string, account?: string[], signal?: object, tuned?: boolean, fresh?: boolean}} request
+   *   A `fresh` page has an empty cache, and its requests are recorded.
    * @returns {Promise<number>} the tab's id
    */
-  async open({ role, url, token, account, signal, tuned }) {
+  async open({ role, url, token, account, signal, tuned, fresh }) {
     const id = idle.pop() ?? (await createTab());
     try {
-      if (role === "hls") await clearCache(tabs[id]);
+      if (fresh) recordRequests(id);
+      if (role === "hls" || fresh) await clearCache(tabs[id]);
       if (role === "hls") await tabs[id].addScriptTag({ path: here(HLS_LIBRARY) });
       if (role !== "page" && role !== "studio") await inject(tabs[id], "matrix-clients.mjs", "clients");
       if (role === "page") await tabs[id].goto(url, { waitUntil: "commit" });
@@ -156,6 +170,20 @@ const commands = {
   },
   /** @type {(request: {id: number}) => Promise<object>} */
   take: async ({ id }) => JSON.parse(await tabs[id].evaluate(() => window.takeSamples())),
+  /** @type {(request: {id: number}) => [string, string][]} */
+  requests: ({ id }) => requests[id],
+  /** @type {(request: {id: number}) => Promise<null>} */
+  async loaded({ id }) {
+    await tabs[id].locator(".stage").waitFor();
+    await tabs[id].waitForLoadState("networkidle");
+    return null;
+  },
+  /** @type {(request: {id: number}) => Promise<null>} */
+  async rewind({ id }) {
+    await tabs[id].locator(".stage").press("Home");
+    await tabs[id].locator(".stage[data-way=recording]").waitFor();
+    return null;
+  },
   /** @type {(request: {id: number}) => Promise<null>} */
   async close({ id }) {
     await tabs[id].evaluate(() => window.clients?.stop()).finally(() => tabs[id].goto(origin));

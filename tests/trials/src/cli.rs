@@ -23,6 +23,8 @@ pub enum Command {
     Matrix(Matrix),
     /// Run a cluster across network namespaces, with faults between its hosts (`make hosts`).
     Hosts(Hosts),
+    /// Run whole jobs on an installation with the shipped defaults (`make scenarios`).
+    Scenarios(Scenarios),
     /// Play a stream live and recorded in third-party HLS players (tests/clients/README.md).
     Players(Players),
     /// Attack an edge beside live streams and measure what their viewers notice (`make hostile`).
@@ -150,6 +152,42 @@ pub enum HostsCase {
     Ipv6,
     /// The client's path has an MTU of 1,280 bytes.
     SmallMtu,
+}
+
+/// `keystone-trials scenarios`.
+#[derive(Debug, Clone, Args)]
+pub struct Scenarios {
+    /// Only these scenarios.
+    #[arg(long, value_name = "SCENARIO", value_delimiter = ',')]
+    pub only: Vec<Scenario>,
+    /// The audience of `town-hall`.
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u16).range(1..=2_000))]
+    pub viewers: u16,
+    #[command(flatten)]
+    pub build: Build,
+    /// Keep the logs and the data directory of each scenario here.
+    #[arg(long, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+    /// How the program calls itself inside the namespaces of a scenario.
+    #[arg(long, hide = true)]
+    pub inside: Option<PathBuf>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Scenario {
+    /// A company behind one address waits for a private stream, watches it, and a tenth rewind.
+    TownHall,
+}
+
+/// The build of Keystone to install.
+#[derive(Debug, Clone, Args)]
+pub struct Build {
+    /// Install keystone, control-api and edge-gateway from this folder, such as those of a release.
+    #[arg(long, value_name = "DIR")]
+    pub programs: Option<PathBuf>,
+    /// Install this web UI instead of web/dist.
+    #[arg(long, value_name = "DIR")]
+    pub web: Option<PathBuf>,
 }
 
 /// `keystone-trials players`.

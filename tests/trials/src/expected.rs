@@ -1,4 +1,22 @@
-//! Expected failures: known defects that are reported without failing a run, until they are fixed. Pure.
+//! Checks, and expected failures: known defects that are reported without failing a run, until they are fixed. Pure.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Check {
+    pub(crate) name: String,
+    pub(crate) failure: Option<String>,
+    pub(crate) figure: Option<String>,
+}
+
+/// A check of a figure, which is also printed when it holds.
+pub(crate) fn measure(name: &str, holds: bool, figure: &str) -> Check {
+    Check { figure: Some(figure.to_owned()), ..check(name, holds, figure) }
+}
+
+pub(crate) fn check(name: &str, holds: bool, otherwise: &str) -> Check {
+    Check { name: name.to_owned(), failure: (!holds).then(|| otherwise.to_owned()), figure: None }
+}
 
 /// A check that fails today.
 #[derive(Debug, Clone, Copy)]

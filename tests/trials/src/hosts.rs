@@ -1,7 +1,6 @@
 //! `keystone-trials hosts`: option B of the hosting guide on separate hosts, with faults in the network between them.
 //!
-//! Each case runs this program again as the first process of new network, mount, IPC and PID namespaces. No interface leads out of
-//! them, and the kernel removes them with every process in them when that one ends, however it ends.
+//! Each case runs in [`namespaces`] of its own.
 
 mod cases;
 mod clients;
@@ -11,17 +10,16 @@ mod wan;
 
 use crate::{
     cli::{self, HostsCase},
-    expected::Results,
-    matrix::ffmpeg,
-    trial::{self, Place},
+    expected::{Check, Results},
+    trial::{self, Place, namespaces},
 };
 use anyhow::{Context as _, ensure};
-use cases::{Check, EXPECTED_FAILURES, table::Fault};
+use cases::{EXPECTED_FAILURES, table::Fault};
 use clap::ValueEnum as _;
 use clients::Lab;
 use deployment::{CERTIFICATE, Deployment, Programs, SITE};
 use futures_util::{StreamExt as _, stream};
-use local::{config::Config, paths::repository, plan::ClusterError, say, tools, users};
+use local::{config::Config, paths::repository, plan::ClusterError, say, tools};
 use network::{Host, Network};
 use std::{
     path::Path,
@@ -33,9 +31,6 @@ use tokio::time::{Instant, timeout};
 const CASE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 /// The sample has every n-th fault of the table. It is prime, so that the sample has different kinds.
 const SAMPLE_STEP: usize = 13;
-const NAMESPACES: &str = "--net --mount --ipc --pid --fork --kill-child --mount-proc";
-/// PostgreSQL refuses to run as root, so the user stays the same and only gets capabilities.
-const USER_NAMESPACE: &str = "--user --map-current-user --keep-caps";
 /// Programs and their Debian packages.
 const TOOLS: [(&str, &str); 7] = [
     ("unshare", "util-linux"),
@@ -109,18 +104,9 @@ fn chosen(args: &cli::Hosts) -> anyhow::Result<Vec<String>> {
 async fn in_namespaces(case: &str, place: &Place) -> anyhow::Result<Vec<Check>> {
     let logs = std::path::absolute(place.data.join(case))?;
     std::fs::create_dir_all(&logs)?;
-    let prepare = format!(
-        "mount -t tmpfs hosts /run; mount -t tmpfs hosts /dev/shm; mkdir /run/tmp
-         printf '127.0.0.1 localhost\\n{} {SITE}\\n' >/run/hosts; mount --bind /run/hosts /etc/hosts
-         PATH=$PATH:/usr/sbin:/sbin; exec \"$@\"",
-        Host::Balancer.public()
-    );
-    let user = if users::our_uid() == 0 { "" } else { USER_NAMESPACE };
-    let mut command = ffmpeg::program("setpriv", &format!("--pdeathsig KILL unshare {user} {NAMESPACES} sh -ec"));
-    command.args([&prepare, "sh"]).arg(std::env::current_exe()?).args(["hosts", "--inside", case, "--data"]).arg(&logs);
-    command.envs([("HOME", "/run/tmp"), ("TMPDIR", "/run/tmp"), ("SSL_CERT_FILE", CERTIFICATE), ("no_proxy", "*")]);
-    // In a process group of its own, so that Ctrl-C reaches only this process.
-    let output = timeout(CASE_TIMEOUT, command.process_group(0).stdout(Stdio::piped()).output()).await;
+    let mut command = namespaces::command(SITE, Host::Balancer.public(), CERTIFICATE)?;
+    command.args(["hosts", "--inside", case, "--data"]).arg(&logs);
+    let output = timeout(CASE_TIMEOUT, command.stdout(Stdio::piped()).output()).await;
     let output = output.context("it hangs")??;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
     Ok(serde_json::from_slice(&output.stdout)?)

@@ -9,4 +9,5 @@ pub mod hosts;
 pub mod link;
 pub mod matrix;
 pub mod media;
+pub mod scenarios;
 pub mod trial;

@@ -32,8 +32,10 @@ mod viewers;
 pub use browser::Browser;
 pub(crate) use browser::{Samples, Tab};
 pub use clients::Source;
+pub(crate) use judge::Playback;
 pub(crate) use lab::poll;
 pub use programme::Programme;
+pub(crate) use programme::unroll;
 pub use screen::{PlayerSettings, Presented, Screen};
 
 use crate::{

@@ -1,5 +1,6 @@
 //! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
 
+pub(crate) mod namespaces;
 mod steal;
 
 use anyhow::Context as _;

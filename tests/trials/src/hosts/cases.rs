@@ -9,26 +9,12 @@ mod servers;
 pub(super) mod table;
 
 use super::clients::Lab;
-use crate::{cli::HostsCase, expected::ExpectedFailure};
-use serde::{Deserialize, Serialize};
+use crate::{
+    cli::HostsCase,
+    expected::{Check, ExpectedFailure, check, measure},
+};
 
 pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
-
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Check {
-    pub(super) name: String,
-    pub(super) failure: Option<String>,
-    pub(super) figure: Option<String>,
-}
-
-/// A check of a figure, which is also printed when it holds.
-fn measure(name: &str, holds: bool, figure: &str) -> Check {
-    Check { figure: Some(figure.to_owned()), ..check(name, holds, figure) }
-}
-
-fn check(name: &str, holds: bool, otherwise: &str) -> Check {
-    Check { name: name.to_owned(), failure: (!holds).then(|| otherwise.to_owned()), figure: None }
-}
 
 pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     match case {

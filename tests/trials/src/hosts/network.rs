@@ -7,6 +7,7 @@ use super::wan::{self, Wan};
 use crate::{
     link::{Conditions, Link},
     matrix::ffmpeg,
+    trial::namespaces,
 };
 use anyhow::{Context as _, ensure};
 use std::{
@@ -119,8 +120,7 @@ pub(super) struct Network {
 impl Network {
     /// Refuses to change a network that is in use.
     pub(super) async fn build() -> anyhow::Result<Self> {
-        let addresses = ffmpeg::run(&mut ffmpeg::program("ip", "-oneline address")).await?;
-        ensure!(std::process::id() == 1 && addresses.is_empty(), "--inside needs namespaces of its own");
+        namespaces::ensure_inside().await?;
         let device = wan::DEVICE;
         shell(
             None,

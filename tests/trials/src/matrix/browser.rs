@@ -84,6 +84,21 @@ impl Tab<'_> {
         self.browser.call("take", &json!({ "id": self.id })).await
     }
 
+    /// The method and URL of each request of a page that was opened as `fresh`.
+    pub(crate) async fn requests(&self) -> anyhow::Result<Vec<(String, String)>> {
+        self.browser.call("requests", &json!({ "id": self.id })).await
+    }
+
+    /// Waits until the watch page has a player, and has stopped loading.
+    pub(crate) async fn loaded(&self) -> anyhow::Result<()> {
+        self.browser.call("loaded", &json!({ "id": self.id })).await
+    }
+
+    /// Makes the watch page play its recording from the beginning.
+    pub(crate) async fn rewind(&self) -> anyhow::Result<()> {
+        self.browser.call("rewind", &json!({ "id": self.id })).await
+    }
+
     pub(crate) async fn close(self) -> anyhow::Result<()> {
         self.browser.call("close", &json!({ "id": self.id })).await
     }

@@ -1,0 +1,81 @@
+//! `keystone-trials scenarios`: whole jobs on an installation with the shipped defaults. The benchmarks share its installation and clients.
+
+mod chromium;
+mod client;
+mod hls;
+mod installation;
+mod page;
+mod playout;
+mod requests;
+mod town_hall;
+mod usage;
+mod whep;
+
+pub use chromium::{Shown, WatchPage, browser};
+pub use client::Refusal;
+pub use installation::{Installation, Invitation, in_namespaces};
+pub use page::{Files, LightPage};
+pub use playout::Count;
+pub use usage::{Cost, Usage};
+pub use whep::Viewer;
+
+use crate::{
+    cli::{self, Scenario},
+    expected::{Check, Results, check},
+    trial,
+};
+use anyhow::{Context as _, ensure};
+use clap::ValueEnum as _;
+use local::{config::Config, plan::ClusterError, say};
+use std::{
+    path::Path,
+    process::{ExitCode, Stdio},
+    time::Duration,
+};
+
+const SCENARIO_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+
+/// Runs the command. The exit code is 1 if a check failed.
+pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<ExitCode> {
+    if let Some(logs) = &args.inside {
+        let mut checks = Vec::new();
+        if let Err(error) = Box::pin(play(&args, logs, &mut checks)).await {
+            checks.push(check("completes", false, &format!("{error:#}")));
+        }
+        say::out(&serde_json::to_string(&checks)?);
+        return Ok(ExitCode::SUCCESS);
+    }
+    trial::command("scenarios", (args.data, None), config, async |place| {
+        let mut results = Results::default();
+        for scenario in trial::chosen(&args.only).iter().filter_map(Scenario::to_possible_value) {
+            let scenario = scenario.get_name();
+            let checks = place.cancel.run_until_cancelled(isolated(&place.data.join(scenario))).await;
+            let incomplete = |error| vec![check("completes", false, &format!("{error:#}"))];
+            for Check { name, failure, figure } in checks.ok_or(ClusterError::Cancelled)?.unwrap_or_else(incomplete) {
+                results.add(&format!("{scenario}.{name}"), failure.as_slice(), &[]);
+                if let (None, Some(figure)) = (failure, figure) {
+                    say::note(&format!("{scenario}.{name}: {figure}"));
+                }
+            }
+        }
+        results.lines().iter().for_each(|line| say::out(line));
+        Ok((String::new(), results.failed.len()))
+    })
+    .await
+}
+
+async fn isolated(logs: &Path) -> anyhow::Result<Vec<Check>> {
+    let child = in_namespaces(logs)?.stdout(Stdio::piped()).spawn()?;
+    let output = tokio::time::timeout(SCENARIO_TIMEOUT, child.wait_with_output()).await.context("it timed out")??;
+    ensure!(output.status.success(), "it ended with {}", output.status);
+    Ok(serde_json::from_slice(&output.stdout)?)
+}
+
+/// Runs the scenario after which the folder `logs` is named.
+async fn play(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Check>) -> anyhow::Result<()> {
+    let name = logs.file_name().unwrap_or_default().to_string_lossy();
+    let installation = Installation::start(&args.build, logs).await?;
+    match Scenario::from_str(&name, false).map_err(anyhow::Error::msg)? {
+        Scenario::TownHall => town_hall::run(&installation, args.viewers, checks).await,
+    }
+}

@@ -1,0 +1,136 @@
+//! What a light client could have played of the media that it received. Pure.
+
+use std::time::{Duration, Instant};
+
+/// Media that comes later than this is a stall.
+const LATENESS_MAX: Duration = Duration::from_secs(1);
+
+/// The totals of one track.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Count {
+    pub(super) played: Duration,
+    /// Frames that were skipped or incomplete, and stalls.
+    pub(super) missing: Duration,
+    pub packets: u64,
+    pub packets_lost: u64,
+}
+
+impl Count {
+    #[must_use]
+    pub fn since(self, earlier: Self) -> Self {
+        Self {
+            played: self.played - earlier.played,
+            missing: self.missing.saturating_sub(earlier.missing),
+            packets: self.packets - earlier.packets,
+            packets_lost: self.packets_lost - earlier.packets_lost,
+        }
+    }
+
+    /// 100 if nothing has played.
+    pub fn missing_percent(self) -> f64 {
+        if self.played.is_zero() { 100.0 } else { 100.0 * self.missing.div_duration_f64(self.played + self.missing) }
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Track {
+    count: Count,
+    pub(super) started: Option<Instant>,
+    /// When the buffer runs empty.
+    pub(super) buffered_until: Option<Instant>,
+}
+
+impl Track {
+    /// Buffers `length` of media, before which `skipped` is absent.
+    pub(super) fn add(&mut self, now: Instant, skipped: Duration, length: Duration) {
+        self.started.get_or_insert(now);
+        let due = self.buffered_until.unwrap_or(now + LATENESS_MAX) + skipped;
+        self.count.missing += skipped + now.saturating_duration_since(due);
+        self.count.played += length;
+        self.buffered_until = Some(due.max(now) + length);
+    }
+
+    /// Includes a stall that has not ended.
+    pub(super) fn count(&self, now: Instant) -> Count {
+        let stall = now.saturating_duration_since(self.buffered_until.unwrap_or(now));
+        Count { missing: self.count.missing + stall, ..self.count }
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Playout {
+    pub(super) video: Track,
+    pub(super) audio: Track,
+}
+
+/// Finds the complete frames of one RTP stream from its headers, which SRTP does not encrypt.
+#[derive(Debug)]
+pub(super) struct RtpFrames {
+    is_video: bool,
+    sequence: Option<u16>,
+    /// That of the last complete frame.
+    timestamp: Option<u32>,
+    damaged: bool,
+}
+
+impl RtpFrames {
+    pub(super) const fn new(is_video: bool) -> Self {
+        Self { is_video, sequence: None, timestamp: None, damaged: false }
+    }
+
+    pub(super) fn receive(&mut self, packet: &[u8], now: Instant, track: &mut Track) {
+        let &[_, marker, s1, s0, t3, t2, t1, t0, ..] = packet else { return };
+        let (sequence, timestamp) = (u16::from_be_bytes([s1, s0]), u32::from_be_bytes([t3, t2, t1, t0]));
+        let lost = self.sequence.map_or(0, |last| sequence.wrapping_sub(last).wrapping_sub(1));
+        if lost.cast_signed() < 0 {
+            return;
+        }
+        self.sequence = Some(sequence);
+        track.count.packets += 1;
+        track.count.packets_lost += u64::from(lost);
+        self.damaged |= lost > 0;
+        if self.is_video && (marker & 0x80 == 0 || std::mem::take(&mut self.damaged)) {
+            return;
+        }
+        // Video has 30 frames a second, and Opus 50.
+        let (ticks, rate) = if self.is_video { (3_000, 30) } else { (960, 50) };
+        let step = self.timestamp.replace(timestamp).map_or(0, |last| timestamp.wrapping_sub(last).cast_signed());
+        let skipped = ((step.max(0).cast_unsigned() + ticks / 2) / ticks).saturating_sub(1);
+        let length = Duration::from_secs(1) / rate;
+        track.add(now, length * skipped, length);
+        // A real-time player catches up, so the burst at the start of a session does not cover a later stall.
+        track.buffered_until = track.buffered_until.min(Some(now + LATENESS_MAX));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Sends ten seconds of video with two packets per frame, and returns the percentage that is missing.
+    fn missing(is_sent: fn(u32) -> bool, arrives: fn(u32) -> bool, delay_s: fn(u32) -> u64) -> f64 {
+        let (start, mut frames, mut track) = (Instant::now(), RtpFrames::new(true), Track::default());
+        let mut sequence = u16::MAX - 9;
+        for (packet, frame) in (0..600).map(|packet| (packet, packet / 2)).filter(|(_, frame)| is_sent(*frame)) {
+            sequence = sequence.wrapping_add(1);
+            let timestamp = (frame * 3_000).wrapping_sub(90_000);
+            let marker = u8::from(packet % 2 == 1) << 7;
+            let header = [&[0x80, marker][..], &sequence.to_be_bytes(), &timestamp.to_be_bytes()].concat();
+            let at = start + Duration::from_secs(frame.into()) / 30 + Duration::from_secs(delay_s(frame));
+            if arrives(packet) {
+                frames.receive(&header, at, &mut track);
+            }
+        }
+        track.count(start + Duration::from_secs(10)).missing_percent().round()
+    }
+
+    #[test]
+    fn lost_skipped_late_and_absent_frames_are_missing() {
+        assert_eq!(missing(|_| true, |_| true, |_| 0), 0.0);
+        assert_eq!(missing(|_| true, |packet| packet % 20 != 10, |_| 0), 10.0);
+        assert_eq!(missing(|frame| !(30..120).contains(&frame), |_| true, |_| 0), 30.0);
+        assert_eq!(missing(|_| true, |_| true, |frame| if frame < 150 { 0 } else { 11 }), 50.0);
+        assert_eq!(missing(|frame| frame < 135, |_| true, |_| 0), 50.0);
+        assert_eq!(missing(|_| false, |_| true, |_| 0), 100.0);
+    }
+}

@@ -1,0 +1,168 @@
+//! A company behind one address waits on the page of a private, recorded stream and watches when it starts. Then a tenth rewind.
+
+use super::{
+    chromium::{Shown, WatchPage, browser},
+    client::Record,
+    installation::{Installation, SOCKET_BUFFER_BYTES},
+    page::LightPage,
+    playout::Playout,
+    requests::{self, Requests},
+    usage::Usage,
+};
+use crate::{
+    expected::{Check, measure},
+    matrix::{Programme, poll},
+};
+use anyhow::Context as _;
+use local::say;
+use std::time::{Duration, Instant};
+use tokio::{
+    sync::watch,
+    time::{interval, sleep},
+};
+
+/// x264's defaults at 320 × 180: B-frames, and a keyframe every 250 frames.
+const VIDEO: &str = "-c:v libx264";
+const ARRIVING: Duration = Duration::from_secs(15);
+const WAITING: Duration = Duration::from_secs(20);
+const WATCHING: Duration = Duration::from_secs(60);
+const REWINDING: Duration = Duration::from_secs(10);
+const REWOUND: Duration = Duration::from_secs(45);
+/// Every n-th viewer rewinds.
+const REWIND_STEP: u16 = 10;
+const PLAY_TIMEOUT: Duration = Duration::from_secs(30);
+/// A new session skips frames on its way from the last keyframe to the live edge.
+const CATCH_UP: Duration = Duration::from_secs(2);
+const MISSING_PERCENT_MAX: f64 = 1.0;
+
+pub(super) async fn run(installation: &Installation, viewers: u16, checks: &mut Vec<Check>) -> anyhow::Result<()> {
+    let buffer = installation.socket_buffer().await?;
+    checks.push(measure("socket-buffer", buffer <= SOCKET_BUFFER_BYTES, &format!("{buffer} bytes")));
+    // Encodes the clip before anybody waits.
+    Programme::start(&installation.root, VIDEO).await?;
+    let (invitation, browser) = (installation.invite(true).await?, browser(installation, 1).await?);
+    let mut real = WatchPage::open(&browser, &invitation).await?;
+    let (loaded, files) = watch::channel(real.files().await?);
+    let mut phases = Phases::start(installation)?;
+
+    let (mut pages, mut arrivals) = (Vec::new(), interval(ARRIVING / u32::from(viewers)));
+    for _ in 0..viewers {
+        arrivals.tick().await;
+        pages.push(LightPage::open(&invitation, &files)?);
+    }
+    phases.end("arriving")?;
+    sleep(WAITING).await;
+    let open = pages.iter().filter(|page| page.is_open()).count();
+    checks.push(measure("waiting", open == pages.len(), &format!("{open} of {viewers} pages are open")));
+    phases.end("waiting")?;
+
+    let (programme, started) = (Programme::start(&installation.root, VIDEO).await?, Instant::now());
+    let _encoder = programme.publish(&invitation.stream.ingest.rtmp)?;
+    checks.push(start("chromium.live.start", &mut real, &programme, started).await?);
+    let all_play = async || pages.iter().all(|page| page.live().video.started.is_some()).then_some(());
+    poll(PLAY_TIMEOUT.saturating_sub(started.elapsed()), all_play).await;
+    phases.end("starting")?;
+    sleep(WATCHING).await;
+    checks.push(decoded("chromium.live.media", real.shown(&programme).await?));
+    phases.end("watching")?;
+
+    let rewound = Instant::now();
+    match real.rewind().await {
+        Ok(()) => checks.push(start("chromium.rewind.start", &mut real, &programme, rewound).await?),
+        Err(error) => checks.push(measure("chromium.rewind.start", false, &error.to_string())),
+    }
+    loaded.send_replace(real.files().await?);
+    let mut rewinds = interval(REWINDING / u32::from(viewers.div_ceil(REWIND_STEP)));
+    for page in pages.iter().step_by(REWIND_STEP.into()) {
+        rewinds.tick().await;
+        page.rewind();
+    }
+    sleep(REWOUND).await;
+    let (ended, records): (_, Vec<_>) = (Instant::now(), pages.iter().map(LightPage::record).collect());
+    checks.extend(judge(&records, started, ended));
+    checks.push(alike(installation, &real.requests().await?, &records)?);
+    checks.push(decoded("chromium.rewind.media", real.shown(&programme).await?));
+    phases.end("rewound")?;
+    installation.edge_metrics().await.map(drop)
+}
+
+/// Prints what each phase has cost.
+struct Phases<'a> {
+    installation: &'a Installation,
+    server: Usage,
+    /// The server and the clients.
+    all: Usage,
+}
+
+impl<'a> Phases<'a> {
+    fn start(installation: &'a Installation) -> anyhow::Result<Self> {
+        Ok(Self { installation, server: installation.usage()?, all: Usage::of(std::process::id())? })
+    }
+
+    fn end(&mut self, phase: &str) -> anyhow::Result<()> {
+        let before = std::mem::replace(self, Self::start(self.installation)?);
+        let server = self.server.since(&before.server);
+        let clients = self.all.since(&before.all).cores() - server.cores();
+        say::note(&format!("town-hall, {phase}: {server}; clients {clients:.2} cores"));
+        Ok(())
+    }
+}
+
+async fn start(name: &str, page: &mut WatchPage<'_>, programme: &Programme, since: Instant) -> anyhow::Result<Check> {
+    let check = match page.until_playing(PLAY_TIMEOUT.saturating_sub(since.elapsed())).await {
+        Ok(_) => measure(name, true, &format!("plays after {:.1?}", since.elapsed())),
+        Err(error) => measure(name, false, &error.to_string()),
+    };
+    sleep(CATCH_UP).await;
+    page.shown(programme).await?;
+    Ok(check)
+}
+
+fn decoded(name: &str, Shown { video_missing_percent: video, audio_missing_percent: audio, .. }: Shown) -> Check {
+    let figure = format!("misses {video:.2}% of frames and {audio:.2}% of audio");
+    measure(name, video.max(audio) <= MISSING_PERCENT_MAX, &figure)
+}
+
+fn judge(records: &[Record], started: Instant, ended: Instant) -> Vec<Check> {
+    let live: Vec<_> =
+        records.iter().map(|record| (record.live, started, record.rewound_at.unwrap_or(ended))).collect();
+    let rewound: Vec<_> =
+        records.iter().filter_map(|record| Some((record.rewound, record.rewound_at?, ended))).collect();
+    let mut failures = Requests::new();
+    for (failure, count) in records.iter().flat_map(|record| &record.failures) {
+        *failures.entry(failure.clone()).or_default() += count;
+    }
+    let failed = records.iter().filter(|record| !record.failures.is_empty()).count();
+    let failures: String = failures.iter().map(|(failure, count)| format!("; {count} × {failure}")).collect();
+    let refusals = measure("refusals", failed == 0, &format!("{failed} pages had a refusal or an error{failures}"));
+    played("live", &live).into_iter().chain(played("rewind", &rewound)).chain([refusals]).collect()
+}
+
+/// Each viewer comes with the times from and until which it should have played.
+fn played(name: &str, viewers: &[(Playout, Instant, Instant)]) -> [Check; 2] {
+    let waits = || viewers.iter().filter_map(|(playout, from, _)| Some(playout.video.started? - *from));
+    let (in_time, all) = (waits().filter(|wait| *wait <= PLAY_TIMEOUT).count(), viewers.len());
+    let last = waits().max().unwrap_or_default();
+    let start = format!("{in_time} of {all} play within {PLAY_TIMEOUT:?}; the longest wait was {last:.1?}");
+    let missing =
+        || viewers.iter().map(|(it, _, until)| [it.video, it.audio].map(|track| track.count(*until).missing_percent()));
+    let served = missing().filter(|[video, audio]| video.max(*audio) <= MISSING_PERCENT_MAX).count();
+    let [video, audio] = [0, 1].map(|track| missing().map(|percent| percent[track]).fold(0.0, f64::max));
+    let media = format!("{served} of {all} get 99%; the worst miss {video:.2}% of frames and {audio:.2}% of audio");
+    [
+        measure(&format!("{name}.start"), in_time == all, &start),
+        measure(&format!("{name}.media"), served == all, &media),
+    ]
+}
+
+/// Compares Chromium with the light pages that did the same: they waited, watched and rewound.
+fn alike(installation: &Installation, real: &Requests, records: &[Record]) -> anyhow::Result<Check> {
+    let rewinders = records.iter().filter(|record| record.rewound_at.is_some());
+    let light: Vec<_> = rewinders.map(|record| record.requests.clone()).collect();
+    let first = light.first().context("nobody rewound")?;
+    std::fs::write(installation.logs.join("requests.txt"), format!("Chromium {real:#?}\nA light page {first:#?}\n"))?;
+    let differences = requests::differences(real, &light);
+    let listed: String = differences.iter().map(|difference| format!("; {difference}")).collect();
+    let figure = format!("light pages and Chromium differ in {} kinds of request{listed}", differences.len());
+    Ok(measure("alike", differences.is_empty(), &figure))
+}

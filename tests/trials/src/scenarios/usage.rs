@@ -1,0 +1,95 @@
+//! The CPU time and memory of a process and its descendants, from `/proc`.
+
+use anyhow::Context as _;
+use std::{collections::BTreeMap, fmt, fs, time::Instant};
+
+/// `USER_HZ`.
+const TICKS_PER_SECOND: f64 = 100.0;
+
+/// One reading.
+#[derive(Debug)]
+pub struct Usage {
+    at: Instant,
+    /// CPU seconds and MiB of PSS, by program. The time of a process that has exited counts for its parent.
+    programs: BTreeMap<String, (f64, f64)>,
+}
+
+/// The cores that each program used between two readings, and its MiB at the second.
+#[derive(Debug)]
+pub struct Cost(BTreeMap<String, (f64, f64)>);
+
+impl Usage {
+    pub fn of(root: u32) -> anyhow::Result<Self> {
+        let mut usage = Self { at: Instant::now(), programs: BTreeMap::new() };
+        usage.add(&root.to_string()).with_context(|| format!("process {root} has exited"))?;
+        Ok(usage)
+    }
+
+    /// `None` if the process has exited.
+    fn add(&mut self, pid: &str) -> Option<()> {
+        let read = |file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).ok();
+        let (name, seconds) = cpu_seconds(&read("stat")?)?;
+        let memory = read("smaps_rollup")?;
+        let kib: f64 = memory.split_once("\nPss:")?.1.split_whitespace().next()?.parse().ok()?;
+        let program = self.programs.entry(name).or_default();
+        *program = (program.0 + seconds, program.1 + kib / 1_024.0);
+        for thread in fs::read_dir(format!("/proc/{pid}/task")).ok()?.flatten() {
+            for child in fs::read_to_string(thread.path().join("children")).unwrap_or_default().split_whitespace() {
+                self.add(child);
+            }
+        }
+        Some(())
+    }
+
+    pub fn since(&self, earlier: &Self) -> Cost {
+        let elapsed = (self.at - earlier.at).as_secs_f64();
+        let mut programs = self.programs.clone();
+        for (name, (seconds, _)) in &earlier.programs {
+            programs.entry(name.clone()).or_default().0 -= seconds;
+        }
+        Cost(programs.into_iter().map(|(name, (seconds, mib))| (name, (seconds / elapsed, mib))).collect())
+    }
+}
+
+/// A process's name, and the user and system time of it and its reaped children.
+fn cpu_seconds(stat: &str) -> Option<(String, f64)> {
+    let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
+    let ticks: Option<f64> = fields.split(' ').skip(11).take(4).map(|field| field.parse::<f64>().ok()).sum();
+    Some((name.to_owned(), ticks? / TICKS_PER_SECOND))
+}
+
+impl Cost {
+    pub fn cores(&self) -> f64 {
+        self.0.values().map(|(cores, _)| cores).sum()
+    }
+
+    pub fn mib(&self) -> f64 {
+        self.0.values().map(|(_, mib)| mib).sum()
+    }
+}
+
+impl fmt::Display for Cost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let programs: Vec<_> =
+            self.0.iter().map(|(name, (cores, mib))| format!("{name} {cores:.3}, {mib:.0}")).collect();
+        write!(f, "{:.3} cores, {:.0} MiB ({})", self.cores(), self.mib(), programs.join("; "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn a_child_that_exits_between_two_readings_counts_once() {
+        let usage = |at, stats: &[&str]| {
+            let programs = stats.iter().map(|stat| cpu_seconds(stat).unwrap()).map(|(name, cpu)| (name, (cpu, 0.0)));
+            Usage { at, programs: programs.collect() }
+        };
+        let first = ["1 (a) b) S 0 0 0 0 0 0 0 0 0 0 50 50 0 0 20", "2 (ffmpeg) S 1 0 0 0 0 0 0 0 0 0 300 0 0 0 20"];
+        let first = usage(Instant::now(), &first);
+        let second = usage(first.at + Duration::from_secs(4), &["1 (a) b) S 0 0 0 0 0 0 0 0 0 0 100 100 350 50 20"]);
+        assert_eq!(second.since(&first).cores(), 0.5);
+    }
+}
