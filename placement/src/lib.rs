@@ -1,6 +1,6 @@
 //! Which media node a stream belongs on: a consistent-hash ring with weights, and a decision that says why.
 //!
-//! Pure: same members, same answer, in every process and every release (`tests/ring_golden.rs` holds the owners of known keys).
+//! Pure: same members, same answer, in every process and every release (`tests/suite/ring_golden.rs` holds the owners of known keys).
 //! [`Ring`] orders the nodes for a key; [`decide()`] walks that order and takes the first node that is up, has room and stays under the
 //! bound, telling for each node it passes over what was against it.
 //!

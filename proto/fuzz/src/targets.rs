@@ -1,7 +1,7 @@
 //! The fuzz targets: each takes any bytes, hands them to one parser and checks what must hold of the result. A panic is a bug.
 //!
 //! A new target is a file in `targets/`, a line here, and seeds in `corpus/NAME/`. libFuzzer (`main.rs`) and the ordinary test
-//! `proto/tests/fuzz_corpus.rs` call the same functions.
+//! `proto/tests/suite/fuzz_corpus.rs` call the same functions.
 
 #[path = "targets/gossip.rs"]
 mod gossip;

@@ -1,6 +1,6 @@
 //! Longer parts and segments, gaps, and rendition reports.
 
-use crate::{
+use super::{
     packager::{OPTIONS, Packager, playlist},
     rules::{Rules, fetch, layouts},
     source::{arriving, audio, both, merge, video},

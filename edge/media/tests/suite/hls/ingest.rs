@@ -1,6 +1,6 @@
 //! What encoders really send decodes to the same frames on every output.
 
-use crate::{
+use super::{
     decoding::{decode, encode, ffmpeg, ffmpeg_except, files, tags},
     packager::Packager,
     source::{Tags, ms},

@@ -1,6 +1,6 @@
 //! Runs a segmenter as an edge does, and checks the playlist and a replica after every event.
 
-use crate::{
+use super::{
     rules::Rules,
     source::{Tags, stamp},
 };

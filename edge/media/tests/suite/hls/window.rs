@@ -1,6 +1,6 @@
 //! What a window serves.
 
-use crate::{
+use super::{
     packager::{OPTIONS, Packager, START_MS, playlist},
     source::{arriving, both, ms, video},
 };

@@ -1,6 +1,6 @@
 //! Compares what an encoder sent with the segments that are made of the part that arrives.
 
-use crate::{
+use super::{
     packager::Packager,
     source::{Tags, arriving, audio, both, frame, merge, ms, video, without},
 };

@@ -23,7 +23,7 @@ fn members(set: &str) -> Vec<Member> {
 
 #[test]
 fn known_keys_keep_their_owners() {
-    let golden = include_str!("vectors/ring.tsv");
+    let golden = include_str!("../vectors/ring.tsv");
     let mut lines = 0;
     let mut rings: BTreeMap<&str, Ring> = BTreeMap::new();
     for line in golden.lines() {

@@ -1,6 +1,6 @@
 //! Where segments are cut, and what happens to timestamps and dates.
 
-use crate::{
+use super::{
     packager::{OPTIONS, Packager, START_MS, playlist},
     source::{SETS, arriving, audio, both, frame, merge, ms, video, without},
 };

@@ -1,6 +1,6 @@
 //! Checks each version of a window's playlists against the rules, and that the window has what they list.
 
-use crate::packager::{OPTIONS, playlist};
+use super::packager::{OPTIONS, playlist};
 use media::hls::{Container, Found, Layout, Name, PlaylistOptions, Window};
 use playlists::Playlist;
 use proto::stream::Latency;

@@ -1,6 +1,6 @@
 //! FFmpeg decodes both containers to exactly what it decodes from the encoder's output.
 
-use crate::{
+use super::{
     packager::{OPTIONS, Packager},
     source::{Tags, without},
 };

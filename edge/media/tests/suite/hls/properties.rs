@@ -1,6 +1,6 @@
 //! Random broadcasts keep the rules, lose no frame and replicate exactly.
 
-use crate::{
+use super::{
     packager::Packager,
     source::{Tags, arriving, audio, merge, video, without},
 };

@@ -7,15 +7,10 @@ use proto::{
 };
 use std::path::Path;
 
-#[path = "sdp/answer.rs"]
 mod answer;
-#[path = "sdp/node.rs"]
 mod node;
-#[path = "sdp/offer.rs"]
 mod offer;
-#[path = "sdp/properties.rs"]
 mod properties;
-#[path = "sdp/trickle.rs"]
 mod trickle;
 
 /// The bytes of a vector.

@@ -61,6 +61,24 @@ fn x264_defaults_need_hls_and_name_the_remedy() {
 }
 
 #[test]
+fn a_small_audience_is_sent_to_hls_only_for_video_that_browsers_play_that_way() {
+    for (options, expected) in [
+        ("", Some(10)),
+        ("-s 1280x720 -preset ultrafast -bf 2 -t 2", Some(111)),
+        ("-g 30 -x264-params open-gop=1", None),
+        ("-g 30 -x264-params open-gop=1 -bsf:v filter_units=remove_types=5|6", None),
+        ("-g 30 -x264-params open-gop=1 -bsf:v filter_units=remove_types=6", None),
+        ("-g 60 -intra-refresh 1", None),
+        ("-pix_fmt yuv444p", None),
+    ] {
+        let mut inspector = inspect(&format!("-c:v libx264 {options}"), |timestamp| timestamp);
+        inspector.conversions.webrtc = Some(media::Conversion::Available);
+        let (_, media) = assess(&inspector, END, Vantage::Ingest).unwrap();
+        assert_eq!((media.webrtc, media.webrtc_from_viewers), (true, expected), "{options}");
+    }
+}
+
+#[test]
 fn each_problem_has_its_code_and_player_hints() {
     let high = "-c:v libx264 -bf 0 -g 60";
     // The hints are video, audio and WebRTC.

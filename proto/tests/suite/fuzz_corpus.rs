@@ -1,7 +1,7 @@
 //! The fuzz targets without libFuzzer: every seed and every input that once failed, and a guard against quadratic time.
 #![expect(clippy::unwrap_used, reason = "a corpus that cannot be read has nothing to say")]
 
-#[path = "../fuzz/src/targets.rs"]
+#[path = "../../fuzz/src/targets.rs"]
 mod targets;
 
 use std::{

@@ -1,0 +1,6 @@
+//! Media handling, against what FFmpeg encodes and decodes.
+
+mod health;
+mod hls;
+mod mpegts;
+mod transcode;
