@@ -54,6 +54,7 @@ pub struct Segmenter {
     probe: Option<Vec<Sample>>,
     /// The tracks that the probe waits for: those of the playlist that is continued, or both.
     expected: PerTrack<bool>,
+    continues_playlist: bool,
     /// The source's newest timestamps.
     positions: PerTrack<Option<MediaTime>>,
     tracks: Tracks,
@@ -73,6 +74,7 @@ impl Segmenter {
             video: video::Reader::default(),
             probe: Some(Vec::new()),
             expected: PerTrack::from_fn(|kind| continued.is_none_or(|entry| entry.header.init.tracks[kind].is_some())),
+            continues_playlist: continued.is_some(),
             positions: PerTrack::default(),
             tracks: Tracks::default(),
             clock: WallClock::default(),
@@ -197,7 +199,7 @@ impl Segmenter {
 
     fn end_probe(&mut self) {
         if let Some(samples) = self.probe.take_if(|samples| !samples.is_empty()) {
-            self.tracks.start(samples, self.output.position());
+            self.tracks.start(samples, self.output.position(), self.continues_playlist);
         }
     }
 }

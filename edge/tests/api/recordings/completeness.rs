@@ -54,7 +54,7 @@ async fn video_that_no_segment_has_is_reported() {
 #[actix_web::test]
 async fn an_edge_that_stops_saves_every_frame_also_before_it_has_the_lease() {
     for has_lease in [true, false] {
-        let (folder, tags) = (Folder::new(), clip(5, "-bf 0"));
+        let (folder, tags) = (Folder::new(), clip(5, ""));
         let (mut world, nodes) = World::with_store(&folder, &[]).await;
         let (mut publisher, (first, rest)) = (world.publish_rtmp().await, split(&tags, 3_000));
         publisher.send_tags(first).await;
@@ -79,6 +79,7 @@ async fn an_edge_that_stops_saves_every_frame_also_before_it_has_the_lease() {
         let saved = Decoded::from_url(world.at(edge, &format!("/live/cam/{ID}.mp4")), &[]).await;
         let source = Decoded::from_tags(&tags);
         assert_eq!((saved.video(), saved.audio()), (source.video(), source.audio()), "lease: {has_lease}");
+        saved.assert_in_sync_with(&source);
     }
 }
 

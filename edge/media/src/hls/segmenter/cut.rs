@@ -40,7 +40,8 @@ pub(super) struct Cut {
 
 impl Draft {
     pub(super) fn new(start: MediaTime, previous: &Formats, tracks: &Tracks) -> Self {
-        let first = |kind| tracks.queues[kind].front().filter(|sample: &&Sample| sample.dts < start + CHANGE_SKEW_MAX);
+        let is_near = |sample: &&Sample| sample.dts < start + CHANGE_SKEW_MAX || tracks.audio_start == Some(sample.dts);
+        let first = |kind| tracks.queues[kind].front().filter(is_near);
         let mut formats =
             PerTrack::from_fn(|kind| first(kind).map(|sample| &sample.format).or(previous[kind].as_ref()).cloned());
         formats.video.take_if(|_| !tracks.has_video());

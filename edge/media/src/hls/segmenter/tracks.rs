@@ -23,6 +23,8 @@ const OVERLAP_MIN: MediaTime = ms(250);
 /// A smaller error is corrected when this many audio frames in a row exceed [`DRIFT_MAX`].
 const DRIFT_FRAMES: u32 = 16;
 const DRIFT_MAX: MediaTime = ms(15);
+/// Audio that starts later than this gets silence despite B-frames, because the first segment must have both tracks.
+const REORDERING_MAX: MediaTime = ms(500);
 
 #[derive(Debug, Default)]
 pub(super) struct Tracks {
@@ -32,6 +34,8 @@ pub(super) struct Tracks {
     pub(super) offset: MediaTime,
     /// No sample has arrived since [`Self::finish`].
     pub(super) finished: bool,
+    /// The timestamp of the first audio frame, if no silence precedes it. It belongs to the first segment.
+    pub(super) audio_start: Option<MediaTime>,
     newest: MediaTime,
     audio: Option<Audio>,
     video: Option<Video>,
@@ -64,7 +68,10 @@ struct Video {
 
 impl Tracks {
     /// Starts both tracks at `position`. If one begins later, silence or its first frame covers the difference.
-    pub(super) fn start(&mut self, samples: Vec<Sample>, position: MediaTime) {
+    ///
+    /// With B-frames, video is presented later than it is decoded. Audio that begins with that presentation needs silence only if it
+    /// `continues` earlier audio.
+    pub(super) fn start(&mut self, samples: Vec<Sample>, position: MediaTime, continues: bool) {
         self.rebase(samples.iter().map(|sample| sample.dts).min().unwrap_or_default(), position);
         samples.into_iter().for_each(|sample| self.push(sample, position));
         if let Some(first) = self.queues.video.front_mut().filter(|first| first.dts - position >= GAP_MIN) {
@@ -74,6 +81,11 @@ impl Tracks {
             first.dts = position;
         }
         if let Some(first) = self.queues.audio.front().filter(|first| first.dts - position >= GAP_MIN) {
+            let reordering = self.queues.video.front().map_or(MediaTime::ZERO, |video| video.composition_offset);
+            if !continues && first.dts - position < reordering.min(REORDERING_MAX) + GAP_MIN {
+                self.audio_start = Some(first.dts);
+                return;
+            }
             let mut silent = silence(first).map(|data| Sample { data, ..first.clone() });
             while let Some(sample) = silent.as_mut().filter(|sample| sample.dts - sample.duration >= position) {
                 sample.dts = sample.dts - sample.duration;
