@@ -1,5 +1,6 @@
 import type { Plugin } from "vite";
 import { defineConfig } from "vitest/config";
+import { precompress } from "./vite.compress.ts";
 
 // `make run-web`: one origin in front of two services run on the host, as Caddy is in front of them elsewhere.
 const control = process.env.KEYSTONE_CONTROL ?? "http://127.0.0.1:8081";
@@ -23,7 +24,7 @@ const embed: Plugin = {
 };
 
 export default defineConfig({
-  plugins: [embed],
+  plugins: [embed, precompress],
   server: { port: 5173, proxy },
   preview: { port: 4173, proxy },
   build: {

@@ -1,11 +1,13 @@
 /** Builds the scripts for other sites, `/player.js` and `/keystone-rtc.js`; with `--mode package`, the player of the npm package. */
 import { defineConfig } from "vite";
+import { precompress } from "./vite.compress.ts";
 
 export default defineConfig(({ mode }) => {
   const isPackage = mode === "package";
   return {
     // Chunks are found from the script's URL, not from the page's.
     base: "./",
+    plugins: isPackage ? [] : [precompress],
     publicDir: false,
     build: {
       target: "es2022",

@@ -123,6 +123,19 @@ async fn pages_come_from_the_build(up: &Up) {
         assert_eq!(header(&script, "cache-control"), "no-cache", "{path}");
         assert_eq!(header(&script, "access-control-allow-origin"), "*", "{path}");
     }
+    for (path, file) in [("/watch/a", "index.html"), ("/embed/a", "embed.html"), ("/player.js", "player.js")] {
+        for (encoding, extension) in [("br", "br"), ("gzip", "gz")] {
+            let request = Client::new().get(format!("{}{path}", up.cluster.origin()));
+            let response = request.header("accept-encoding", encoding).send().await.unwrap();
+            assert_eq!(
+                (response.status(), &*header(&response, "content-encoding")),
+                (StatusCode::OK, encoding),
+                "{path}"
+            );
+            let built = std::fs::read(repository().join(format!("web/dist/{file}.{extension}"))).unwrap();
+            assert_eq!(response.bytes().await.unwrap(), built, "{path} is not compressed per request");
+        }
+    }
     let frame = reqwest::get(format!("{}/embed/some-stream", up.cluster.origin())).await.unwrap();
     assert!(
         header(&frame, "content-security-policy").ends_with("frame-ancestors *"),
