@@ -127,6 +127,7 @@ proto::debug_fields!(App { address });
 impl App {
     /// Binds and connects. Stores that are away are no error: readiness says so until they are back.
     pub async fn build(config: Config) -> anyhow::Result<Self> {
+        kit::process::raise_file_limit();
         let listener = std::net::TcpListener::bind(config.listen)?;
         let address = listener.local_addr()?;
         let (url, config) = (config.advertised(address), Arc::new(config));
@@ -239,7 +240,8 @@ fn jobs(ports: Ports, config: &Arc<Config>, url: String) -> Result<Jobs, reqwest
         pg: ports.pg.clone(),
         secrets: Arc::clone(&ports.secrets),
         metrics: ports.metrics.clone(),
-        client: webhooks::Client::new(config.webhook_networks.clone())?,
+        client: webhooks::Client::for_installation(config.webhook_networks.clone())?,
+        account_client: webhooks::Client::for_accounts(config.webhook_networks_for_users.clone())?,
     });
     let quotas = Arc::new(AccountQuotas { pg: ports.pg.clone(), claims: Arc::clone(&claims), defaults: config.quotas });
     let outputs =

@@ -42,6 +42,7 @@ pub mod tokens;
 pub mod transcoding;
 pub mod users;
 pub mod views;
+mod visible;
 pub mod webhooks;
 
 proto::labels! {

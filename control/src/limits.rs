@@ -1,4 +1,8 @@
-//! Rate limits, counted in Redis for the whole cluster; in this process while Redis is away.
+//! Rate limits, counted in Redis for the whole cluster; in this process while Redis is unavailable.
+
+mod attempts;
+
+pub use attempts::{Attempts, LINK, REFRESH, SSO};
 
 use crate::{domain::account::REFRESH_LIFE, error::ApiError, metrics::Metrics};
 use kit::{
@@ -28,7 +32,7 @@ pub struct Rule {
     pub every_ms: u64,
 }
 
-/// Sign-in tries from one address: a family behind one address signs in easily, a guesser gets 20 and then 20 a minute.
+/// Failed sign-ins from one address: 20, then 20 a minute.
 pub const LOGIN_BY_ADDRESS: Rule = Rule { name: "login", burst: 20, every_ms: 3_000 };
 /// Tries at one account's password from one address, or by one sign-in that changes it; given back when one succeeds: 10, then 2 a minute.
 pub const LOGIN_BY_ACCOUNT: Rule = Rule { name: "login_account", burst: 10, every_ms: 30_000 };
@@ -36,17 +40,25 @@ pub const LOGIN_BY_ACCOUNT: Rule = Rule { name: "login_account", burst: 10, ever
 pub const LOGIN_FROM_NEW_ADDRESSES: Rule = Rule { name: "login_new_addresses", burst: 1_000, every_ms: 6_000 };
 /// New accounts from one address: a class room's worth, then 2 a minute.
 pub const REGISTER: Rule = Rule { name: "register", burst: 30, every_ms: 30_000 };
-pub const REFRESH: Rule = Rule { name: "refresh", burst: 60, every_ms: 500 };
-/// Share links opened from one address: a family's, then 2 a second.
-pub const LINK: Rule = Rule { name: "link", burst: 60, every_ms: 500 };
 /// Changing requests of one user: 60, then 5 a second.
 pub const WRITE: Rule = Rule { name: "write", burst: 60, every_ms: 200 };
 /// Changing requests by one API key, as of a service that issues a token for each viewer: 500, then 100 a second.
 pub const API_KEY: Rule = Rule { name: "api_key", burst: 500, every_ms: 10 };
-/// Reads of one user, or of one address where nobody is signed in: 2,000, then 100 a second, which a company behind one address does not use up.
+/// Reads of one user: 2,000, then 100 a second.
 pub const READ: Rule = Rule { name: "read", burst: 2_000, every_ms: 10 };
+/// Anonymous reads from one address. The burst lets a company open its pages together, and their polls are refunded.
+const READ_BY_ADDRESS: Rule = Rule { burst: 20_000, ..READ };
 
-/// [`kit::rate`] inside Redis, by its clock. `ARGV`: milliseconds per request, burst. Answers 0 when allowed, else milliseconds to wait.
+/// What a call does to a counter.
+#[derive(Debug, Clone, Copy)]
+enum Charge {
+    Take,
+    /// Fails where `Take` would, and changes nothing.
+    Check,
+    Refund,
+}
+
+/// [`kit::rate`] inside Redis, by its clock. `ARGV`: milliseconds per request, burst, requests to charge. Returns 0 when allowed, else milliseconds to wait.
 const SCRIPT: &str = r"
 local t = redis.call('TIME')
 local now = t[1] * 1000 + math.floor(t[2] / 1000)
@@ -54,8 +66,11 @@ local every, burst = tonumber(ARGV[1]), tonumber(ARGV[2])
 local paid = tonumber(redis.call('GET', KEYS[1]) or '0')
 if paid < now then paid = now end
 local wait = paid + every - (now + every * burst)
-if wait > 0 then return wait end
-redis.call('SET', KEYS[1], string.format('%.0f', paid + every), 'PX', paid + every - now)
+local count = tonumber(ARGV[3])
+if wait > 0 and count >= 0 then return wait end
+if count == 0 then return 0 end
+paid = paid + every * count
+redis.call('SET', KEYS[1], string.format('%.0f', paid), 'PX', math.max(1, paid - now))
 return 0
 ";
 
@@ -69,6 +84,7 @@ pub struct Limits {
     // Drawn per process, so that nobody can choose a key that shares another's counter.
     hasher: RandomState,
     metrics: Metrics,
+    attempts: Arc<attempts::State>,
 }
 
 proto::debug_fields!(Limits {});
@@ -76,24 +92,33 @@ proto::debug_fields!(Limits {});
 impl Limits {
     pub fn new(kv: Kv, metrics: Metrics) -> Self {
         let local = (0..LOCAL_SLOTS).map(|_| AtomicU64::new(0)).collect();
-        Self { kv, local, hasher: RandomState::new(), metrics }
+        Self { kv, local, hasher: RandomState::new(), metrics, attempts: Arc::default() }
     }
 
     pub async fn take_at(&self, rule: Rule, address: IpAddr) -> Result<(), ApiError> {
-        self.take(rule, keys::limit_by_address(rule.name, subnet(address))).await
+        self.charge_at(rule, address, Charge::Take).await
+    }
+
+    async fn charge_at(&self, rule: Rule, address: IpAddr, charge: Charge) -> Result<(), ApiError> {
+        self.answer(rule, self.charge(rule, &keys::limit_by_address(rule.name, subnet(address)), charge).await)
     }
 
     pub async fn take_for(&self, rule: Rule, id: &str) -> Result<(), ApiError> {
-        self.take(rule, keys::limit_by_id(rule.name, id)).await
+        self.answer(rule, self.charge(rule, &keys::limit_by_id(rule.name, id), Charge::Take).await)
     }
 
     /// Counts one read, in this process alone: a read goes on without Redis and never waits for it.
     pub fn take_read(&self, who: Option<UserId>, address: IpAddr) -> Result<(), ApiError> {
-        let key = match who {
-            Some(user) => keys::limit_by_id(READ.name, &user.to_string()),
-            None => keys::limit_by_address(READ.name, subnet(address)),
+        let (rule, key) = match who {
+            Some(user) => (READ, keys::limit_by_id(READ.name, &user.to_string())),
+            None => (READ_BY_ADDRESS, keys::limit_by_address(READ.name, subnet(address))),
         };
-        self.answer(READ, self.take_locally(READ, &key, clock::unix_ms()))
+        self.answer(rule, self.charge_locally(rule, &key, Charge::Take))
+    }
+
+    /// Refunds an anonymous read that was permitted and served from memory.
+    pub fn refund_read(&self, address: IpAddr) {
+        self.charge_locally(READ_BY_ADDRESS, &keys::limit_by_address(READ.name, subnet(address)), Charge::Refund);
     }
 
     /// Counts one try to sign in to an account.
@@ -101,7 +126,6 @@ impl Limits {
     /// A stranger's wrong passwords count for the stranger's address, so they do not lock out the owner. Many addresses together have a bound too,
     /// which does not hold where the account was signed in from lately.
     pub async fn take_sign_in(&self, account: &str, address: IpAddr) -> Result<(), ApiError> {
-        self.take_at(LOGIN_BY_ADDRESS, address).await?;
         self.take_for(LOGIN_BY_ACCOUNT, &account_at(account, address)).await?;
         let mark = self.kv.one(Cmd::get(&keys::signed_in_from(account, subnet(address)))).await;
         if mark.is_ok_and(|mark| !mark.is_nil()) {
@@ -128,19 +152,24 @@ impl Limits {
         }
     }
 
-    async fn take(&self, rule: Rule, key: String) -> Result<(), ApiError> {
-        let command = Cmd::eval(SCRIPT, &key).num(rule.every_ms).num(rule.burst);
-        let wait_ms = match self.kv.one(command).await.and_then(|reply| reply.int()) {
+    /// Returns the milliseconds to wait, or 0.
+    async fn charge(&self, rule: Rule, key: &str, charge: Charge) -> u64 {
+        let count = match charge {
+            Charge::Take => "1",
+            Charge::Check => "0",
+            Charge::Refund => "-1",
+        };
+        let command = Cmd::eval(SCRIPT, key).num(rule.every_ms).num(rule.burst).arg(count);
+        match self.kv.one(command).await.and_then(|reply| reply.int()) {
             Ok(wait) => u64::try_from(wait).unwrap_or_default(),
             Err(error) => {
                 if error != KvError::Unavailable {
                     tracing::error!(%error, limit = rule.name, "a rate limit cannot be counted in Redis");
                 }
                 self.metrics.api.limited_here.with_label_values(&[rule.name]).inc();
-                self.take_locally(rule, &key, clock::unix_ms())
+                self.charge_locally(rule, key, charge)
             }
-        };
-        self.answer(rule, wait_ms)
+        }
     }
 
     fn answer(&self, rule: Rule, wait_ms: u64) -> Result<(), ApiError> {
@@ -152,10 +181,17 @@ impl Limits {
     }
 
     /// Milliseconds to wait, 0 when allowed.
-    fn take_locally(&self, rule: Rule, key: &str, now_ms: u64) -> u64 {
-        let mut wait_ms = 0;
+    fn charge_locally(&self, rule: Rule, key: &str, charge: Charge) -> u64 {
+        let (mut wait_ms, now_ms) = (0, clock::unix_ms());
         let rate = Rate { every: rule.every_ms, burst: rule.burst };
-        let step = |free_at| rate.take(free_at, now_ms).map_err(|wait| wait_ms = wait).ok();
+        let step = |free_at: u64| {
+            let next = match charge {
+                Charge::Take => rate.take(free_at, now_ms),
+                Charge::Check => rate.take(free_at, now_ms).map(|_| free_at),
+                Charge::Refund => Ok(free_at.saturating_sub(rate.every)),
+            };
+            next.map_err(|wait| wait_ms = wait).ok()
+        };
         match self.slot(key).fetch_update(Ordering::Relaxed, Ordering::Relaxed, step) {
             Ok(_) => 0,
             Err(_) => wait_ms,

@@ -4,3 +4,4 @@ pub mod cache;
 pub mod migrate;
 pub mod pg;
 pub mod queue;
+pub mod snapshots;

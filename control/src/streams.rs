@@ -91,6 +91,9 @@ impl Streams {
         if body.slate {
             store::set_slate(&transaction, &id, true).await?;
         }
+        if body.real_time {
+            store::set_real_time(&transaction, &id, true).await?;
+        }
         if body.latency.is_some() {
             store::set_latency(&transaction, &id, body.latency).await?;
         }
@@ -162,6 +165,9 @@ impl Streams {
         if let Some(slate) = body.slate {
             store::set_slate(&transaction, id, slate).await?;
         }
+        if let Some(real_time) = body.real_time {
+            store::set_real_time(&transaction, id, real_time).await?;
+        }
         if let Some(latency) = body.latency {
             store::set_latency(&transaction, id, latency).await?;
         }
@@ -214,7 +220,7 @@ impl Streams {
         let counts = self.sessions.viewers(&live);
         let live = streams.iter_mut().filter_map(|stream| stream.live.as_mut());
         for (live, viewers) in live.zip(counts) {
-            live.viewers = viewers;
+            (live.viewers, live.audience) = (viewers, viewers);
         }
         streams
     }

@@ -192,7 +192,7 @@ pub fn egress(edge: &EdgeId) -> String {
 }
 
 /// How long an edge's [`traffic`] is kept after its last write, in seconds.
-pub const TRAFFIC_TTL_SECONDS: u64 = 60;
+pub const TRAFFIC_TTL_SECONDS: u64 = 120;
 
 /// Says that an edge served an HLS session that another edge opened, so that the other does not take it for gone.
 pub fn hls_seen(session: &SessionId) -> String {

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 /// A sample older than this says nothing of the present bitrate, in milliseconds: edges write changes every 5 s.
 pub const FRESH_MS: u64 = 15_000;
+/// An edge with many viewers writes their samples less often, but at least once in this many milliseconds.
+pub const VIEWER_INTERVAL_MAX_MS: u64 = 60_000;
 
 /// How a client's media arrives by WebRTC (docs/webrtc.md). Each number is absent until it was measured.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -103,6 +103,7 @@ mod tests {
     fn stream(id: &str, title: &str, owner: &str, viewers: u64, since: i64) -> Stream {
         let at = OffsetDateTime::from_unix_timestamp(since).unwrap();
         let live = Live {
+            audience: 0,
             node: None,
             epoch: 1,
             protocol: Protocol::Rtmp,
@@ -120,7 +121,9 @@ mod tests {
             ladder: None,
             latency: None,
             slate: false,
+            real_time: false,
             on_demand: false,
+            recordings_version: None,
             description: None,
             metadata: None,
             allowed_sites: None,

@@ -128,9 +128,9 @@ pub async fn refresh(
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
     let by_cookie = check_header(&req, query.session)?;
-    accounts.limits.take_at(limits::REFRESH, anyone.ip).await?;
     let token = presented(&req, by_cookie, body.value)?.ok_or(ApiError::Unauthenticated)?;
-    let granted = accounts.refresh(&token, &client(&req, anyone.ip)).await?;
+    let client = client(&req, anyone.ip);
+    let granted = accounts.limits.attempt(limits::REFRESH, anyone.ip, accounts.refresh(&token, &client)).await?;
     answer(&req, &config, &accounts.access, &granted, by_cookie)
 }
 
@@ -148,7 +148,7 @@ pub async fn logout(
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
     let by_cookie = check_header(&req, query.session)?;
-    accounts.limits.take_at(limits::REFRESH, anyone.ip).await?;
+    accounts.limits.take_at(limits::REFRESH.all, anyone.ip).await?;
     let everywhere = query.everywhere == Some(1);
     match presented(&req, by_cookie, body.value)? {
         Some(token) => accounts.logout(&token, everywhere, anyone.ip).await?,

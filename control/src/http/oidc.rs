@@ -82,7 +82,7 @@ pub async fn begin(
     secrets: Data<SharedSecrets>,
 ) -> Result<HttpResponse, ApiError> {
     let provider = provider(&accounts)?;
-    accounts.limits.take_at(limits::LOGIN_BY_ADDRESS, anyone.ip).await?;
+    accounts.limits.take_at(limits::SSO.all, anyone.ip).await?;
     let redirect = format!("{}{}/v1/auth/oidc/callback", page_origin(&req, &config), config.public_path);
     let to = query.into_inner().to;
     let to = if to.len() <= TO_LEN_MAX { to } else { String::new() };
@@ -111,7 +111,6 @@ pub async fn callback(
 ) -> Result<HttpResponse, ApiError> {
     let provider = provider(&accounts)?;
     let signed_in = async {
-        accounts.limits.take_at(limits::LOGIN_BY_ADDRESS, anyone.ip).await?;
         let kept = req.cookie(COOKIE).map(|cookie| cookie.value().to_owned()).unwrap_or_default();
         let (code, state) = (query.code.as_deref().unwrap_or_default(), query.state.as_deref().unwrap_or_default());
         let (who, to) = provider.finish(&secrets.sealer, &kept, state, code).await?;
@@ -119,7 +118,7 @@ pub async fn callback(
     };
     let mut gone = flow_cookie(&req, &config, String::new());
     gone.make_removal();
-    let mut answer = match signed_in.await {
+    let mut answer = match accounts.limits.attempt(limits::SSO, anyone.ip, Box::pin(signed_in)).await {
         Ok((Granted { token, .. }, to)) => {
             // The page itself sees to it that this is one of its own.
             let to: String = url::form_urlencoded::byte_serialize(to.as_bytes()).collect();

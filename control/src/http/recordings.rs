@@ -6,20 +6,21 @@ use super::{
     page::{ByTime, PageQuery, page},
     public,
     query::Query,
-    streams::{TokenQuery, visible},
+    visible::{TokenQuery, visible},
 };
 use crate::{
     config::Config,
-    domain::stream::{Access, access, title},
+    domain::stream::title,
     error::ApiError,
-    ports::Ports,
+    limits::Limits,
     quotas::AccountQuotas,
     secrets::SharedSecrets,
     store::{
         cache::Cache,
         pg::{
-            Pg, audit,
+            Pg, audit, downloads,
             recordings::{self as store, Audience, reports},
+            status::NEWEST_RECORDINGS,
         },
     },
     streams::Streams,
@@ -29,9 +30,8 @@ use actix_web::{
     http::header,
     web::{self, Data},
 };
-use cluster::hooks::Hooks;
 use proto::{
-    EdgeId, RecordingId, StreamId, TokenId,
+    EdgeId, RecordingId,
     api::{AdoptStore, Page, Recording, RecordingStorage, UpdateRecording},
     viewer::{self, Viewer, playback_id},
 };
@@ -46,20 +46,6 @@ const DOWNLOAD_SECONDS: u64 = 60;
 
 fn recording_in_path(req: &HttpRequest) -> Result<RecordingId, ApiError> {
     RecordingId::parse(req.match_info().query("recording")).map_err(|_| ApiError::RecordingNotFound)
-}
-
-/// The stream in the path, if the caller may see it, and which of its recordings they see.
-async fn audience(anyone: Anyone, req: &HttpRequest, hooks: &Hooks<Ports>) -> Result<(StreamId, Audience), ApiError> {
-    let (ip, who) = (anyone.ip, anyone.identity.as_ref().ok().and_then(Option::as_ref).map(|identity| identity.who()));
-    let stream = visible(anyone, req, hooks).await?.facts();
-    let query = web::Query::<TokenQuery>::from_query(req.query_string());
-    let token = query.map_err(|error| ApiError::bad_request(error.to_string()))?.into_inner().token;
-    let audience = match (access(&stream, who), token) {
-        (Access::Full, _) => Audience::Owner,
-        (_, Some(token)) if hooks.may_play(&token, &stream.id, ip).await? => Audience::TokenHolder,
-        _ => Audience::Public,
-    };
-    Ok((stream.id, audience))
 }
 
 /// Adds the addresses.
@@ -90,15 +76,22 @@ pub async fn list(
     req: HttpRequest,
     query: web::Query<ListQuery>,
     pg: Data<Pg>,
-    hooks: Data<Hooks<Ports>>,
+    limits: Data<Limits>,
     config: Data<Config>,
 ) -> Result<web::Json<Page<Recording>>, ApiError> {
     let ListQuery { cursor, limit } = query.into_inner();
     let query = PageQuery { cursor, limit };
     let limit = query.limit()?;
     let after = query.after::<ByTime<RecordingId>>()?.map(|place| (place.at, place.id));
-    let (stream, audience) = audience(anyone, &req, &hooks).await?;
-    let found = store::list(&**pg, &stream, audience, after, limit + 1).await?;
+    let (ip, (snapshot, audience)) = (anyone.ip, visible(anyone, &req).await?);
+    let found = if after.is_none() && limit < NEWEST_RECORDINGS {
+        let count = usize::try_from(limit + 1).unwrap_or_default();
+        snapshot.newest_recordings(&pg, audience).await?.iter().take(count).cloned().collect()
+    } else {
+        // The snapshot may have been free of charge, but this statement is not.
+        limits.take_read(None, ip)?;
+        store::list(&**pg, snapshot.id(), audience, after, limit + 1).await?
+    };
     let found = found.into_iter().map(|recording| shown(recording, &req, &config)).collect();
     Ok(web::Json(page(found, limit, |last: &Recording| ByTime { at: last.started_at, id: last.id })))
 }
@@ -134,7 +127,7 @@ pub struct ClipQuery {
 
 /// Download a recording
 ///
-/// Redirects to its MP4, with a temporary credential for this recording only.
+/// Redirects to its MP4, with a temporary credential for this recording only. Revoking the sign-in or API key revokes that too.
 #[utoipa::path(get, path = "/v1/streams/{stream}/recordings/{recording}/download", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id"), ClipQuery),
     responses((status = 302), (status = 404, description = "stream-not-found, recording-not-found")))]
@@ -146,13 +139,15 @@ pub async fn download(
     secrets: Data<SharedSecrets>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
+    let token =
+        downloads::token(&**pg, owner.identity.family, owner.stream.0.owner).await?.ok_or(ApiError::Unauthenticated)?;
     let found = store::get(&**pg, &owner.stream.0.id, Audience::Owner, recording_in_path(&req)?).await?;
     let Recording { id, stream, mp4, .. } = shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config);
     let now = kit::clock::unix();
     // A play token would also open the live stream, and lose against the API key that clients send along after a redirect.
     let value = Viewer {
         session: playback_id(id),
-        token: Some(TokenId::from_bytes(kit::random::bytes())),
+        token: Some(token),
         client: None,
         edge: EdgeId::parse("control-api").map_err(ApiError::internal)?,
         minted_at: now,
@@ -177,11 +172,16 @@ pub async fn get(
     anyone: Anyone,
     req: HttpRequest,
     pg: Data<Pg>,
-    hooks: Data<Hooks<Ports>>,
+    limits: Data<Limits>,
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
-    let (stream, audience) = audience(anyone, &req, &hooks).await?;
-    let found = store::get(&**pg, &stream, audience, recording_in_path(&req)?).await?;
+    let (ip, (snapshot, audience)) = (anyone.ip, visible(anyone, &req).await?);
+    let id = recording_in_path(&req)?;
+    let mut found = snapshot.newest_recordings(&pg, audience).await?.iter().find(|newest| newest.id == id).cloned();
+    if found.is_none() {
+        limits.take_read(None, ip)?;
+        found = store::get(&**pg, snapshot.id(), audience, id).await?;
+    }
     Ok(web::Json(shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config)))
 }
 

@@ -2,23 +2,24 @@
 
 use super::{
     body::{Json, MaybeJson},
-    caller::{Anyone, Owner, User, stream_in_path},
+    caller::{Anyone, Owner, User},
     once::{Answer, Idempotency},
     page::{ByTime, ByViewers, PageQuery, page},
     public,
     query::Query,
+    visible::{TokenQuery, visible},
 };
 use crate::{
     config::Config,
     domain::{
         listing::{Search, Sort, place},
         metadata,
-        stream::{Access, access},
     },
     error::ApiError,
+    limits::Limits,
     nodes::Nodes,
     ports::Ports,
-    store::pg::{Pg, srt_passphrases, streams as store, streams::StreamRow},
+    store::pg::{Pg, recordings::Audience, srt_passphrases, streams as store},
     streams::Streams,
     tokens::Tokens,
 };
@@ -33,7 +34,6 @@ use cluster::{
         explain::{Known, explained, placed, without},
         ports::ClaimStore as _,
     },
-    hooks::Hooks,
     monitor::fleet::Fleet,
 };
 use kit::clock;
@@ -88,6 +88,7 @@ pub async fn list(
     anyone: Anyone,
     query: Query<ListQuery>,
     streams: Data<Streams>,
+    limits: Data<Limits>,
 ) -> Result<web::Json<Page<Stream>>, ApiError> {
     let query = query.into_inner();
     let pages = PageQuery { cursor: query.cursor, limit: query.limit };
@@ -98,6 +99,9 @@ pub async fn list(
         let search = Search::parse(query.q.as_deref().unwrap_or_default())?;
         let count = usize::try_from(limit + 1).unwrap_or_default();
         let found = streams.directory().await?.page(query.sort.unwrap_or_default(), &search, after.as_ref(), count);
+        if query.q.is_none() && matches!(anyone.identity, Ok(None)) {
+            limits.refund_read(anyone.ip);
+        }
         return Ok(web::Json(page(found, limit, |last| {
             let (viewers, at, _) = place(last);
             ByViewers { viewers, at, id: last.id.clone() }
@@ -146,51 +150,25 @@ pub async fn create(
     idempotency.once(&req, user.by.user, &body.hash, work).await
 }
 
-/// `?token=`.
-#[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
-#[into_params(parameter_in = Query)]
-pub struct TokenQuery {
-    /// A play token of the stream, as in its share links: shows a private stream to whoever may watch it.
-    pub(super) token: Option<String>,
-}
-
-/// The stream in the path as the caller may see it, if they may know of it.
-pub(super) async fn visible(anyone: Anyone, req: &HttpRequest, hooks: &Hooks<Ports>) -> Result<StreamRow, ApiError> {
-    let Anyone { ip, identity } = anyone;
-    let identity = identity?;
-    let stream = stream_in_path(req).await?;
-    if stream.0.owner_disabled && !identity.is_some_and(|identity| identity.is_admin()) {
-        return Err(ApiError::StreamNotFound);
-    }
-    match access(&stream.facts(), identity.map(|identity| identity.who())) {
-        Access::Full => Ok(stream),
-        Access::See => Ok(stream.for_strangers()),
-        Access::Nothing => {
-            let TokenQuery { token } = web::Query::<TokenQuery>::from_query(req.query_string())
-                .map_err(|error| ApiError::bad_request(error.to_string()))?
-                .into_inner();
-            match token {
-                Some(token) if hooks.may_play(&token, &stream.0.id, ip).await? => Ok(stream.for_strangers()),
-                Some(_) | None => Err(ApiError::StreamNotFound),
-            }
-        }
-    }
-}
-
 /// Get a stream
 ///
 /// Another account's private stream gets 404.
 #[utoipa::path(get, path = "/v1/streams/{stream}", tag = "streams", params(("stream" = String, Path, description = "Stream id"), TokenQuery),
     responses((status = 200, body = Stream), (status = 404, description = "stream-not-found")))]
-pub async fn get(
-    anyone: Anyone,
-    req: HttpRequest,
-    streams: Data<Streams>,
-    hooks: Data<Hooks<Ports>>,
-) -> Result<web::Json<Stream>, ApiError> {
-    let stream = visible(anyone, &req, &hooks).await?;
-    let mut shown = streams.with_viewers(vec![stream]);
-    shown.pop().map(web::Json).ok_or(ApiError::StreamNotFound)
+pub async fn get(anyone: Anyone, req: HttpRequest, streams: Data<Streams>) -> Result<web::Json<Stream>, ApiError> {
+    let (snapshot, audience) = visible(anyone, &req).await?;
+    let (row, snapshots) = (snapshot.status.stream.clone(), &streams.cache.snapshots);
+    let row = if audience == Audience::Owner { row } else { row.for_strangers() };
+    let mut stream = streams.with_viewers(vec![row]).pop().ok_or(ApiError::StreamNotFound)?;
+    stream.recordings_version = Some(snapshot.status.recordings_version(audience).to_owned());
+    if let Some(live) = &mut stream.live {
+        // The load balancer spreads the polls over all control-apis.
+        let controls = streams.sessions.size().peers as u64 + 1;
+        live.audience = live.viewers.max(snapshots.waiting(&stream.id) * controls);
+    } else if audience != Audience::Owner && stream.reconnecting.is_none() {
+        snapshots.count_waiting(&stream.id);
+    }
+    Ok(web::Json(stream))
 }
 
 /// Update a stream
@@ -257,14 +235,9 @@ pub async fn ingest(
 /// Another account's private stream gets 404.
 #[utoipa::path(get, path = "/v1/streams/{stream}/playback", tag = "streams", params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Playback), (status = 404, description = "stream-not-found")))]
-pub async fn playback(
-    anyone: Anyone,
-    req: HttpRequest,
-    config: Data<Config>,
-    hooks: Data<Hooks<Ports>>,
-) -> Result<web::Json<Playback>, ApiError> {
-    let stream = visible(anyone, &req, &hooks).await?;
-    Ok(web::Json(public::bases(&req, &config).playback(&stream.0.id)))
+pub async fn playback(anyone: Anyone, req: HttpRequest, config: Data<Config>) -> Result<web::Json<Playback>, ApiError> {
+    let (snapshot, _) = visible(anyone, &req).await?;
+    Ok(web::Json(public::bases(&req, &config).playback(snapshot.id())))
 }
 
 /// `?explain=1`.

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    limits::{self, Limits},
+    limits::Limits,
     store::pg::{Pg, tokens as store},
     tokens::Tokens,
 };
@@ -58,9 +58,9 @@ pub async fn open(
     body: Json<OpenLink>,
     tokens: Data<Tokens>,
 ) -> Result<HttpResponse, ApiError> {
-    limits.take_at(limits::LINK, anyone.ip).await?;
     let stream = StreamId::parse(&path).map_err(|_| ApiError::LinkInvalid)?;
-    let opened = tokens.open(&stream, &body.value.code).await?;
+    let code = &body.value.code;
+    let opened = limits.attempt_link(&stream, code, anyone.ip, tokens.open(&stream, code)).await?;
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(opened))
 }
 

@@ -32,7 +32,12 @@ pub async fn run(jobs: &Jobs) {
                     Some(Event::TokenRevoked { jti, expires_at }) => {
                         claims.degraded.revoke(*jti, *expires_at, clock::unix())
                     }
-                    Some(Event::StreamEnded { stream, epoch, .. }) => claims.degraded.homes().ended(stream, *epoch),
+                    Some(Event::StreamEnded { stream, epoch, .. }) => {
+                        claims.degraded.homes().ended(stream, *epoch);
+                        ports.cache.snapshots.discard(stream);
+                    }
+                    Some(Event::StreamLive { placement, .. }) => ports.cache.snapshots.discard(&placement.stream),
+                    Some(Event::StreamChanged { stream, .. }) => ports.cache.snapshots.discard(stream),
                     Some(_) | None => {}
                 }
             }

@@ -119,7 +119,7 @@ pub(super) async fn ended(kv: &Kv, all: &[Known], carried: Option<Sample>) -> Re
         let replies = kv.run(ends).await?;
         let first = batch.iter().zip(replies).filter(|(_, reply)| reply.int() == Ok(1)).map(|(known, _)| known);
         let first: Vec<&Known> = first.collect();
-        let events: Vec<Cmd> = first
+        let mut commands: Vec<Cmd> = first
             .iter()
             .filter_map(|known| {
                 let session = &known.session;
@@ -130,15 +130,11 @@ pub(super) async fn ended(kv: &Kv, all: &[Known], carried: Option<Sample>) -> Re
                 ))
             })
             .collect();
-        if !events.is_empty() {
-            kv.run(events).await?;
+        for view in traffic::views(kv, &first, carried).await {
+            commands.push(queue::add(keys::VIEWS_QUEUE, &Viewing::Ended(view)).map_err(|_| KvError::Shape)?);
         }
-        let views = traffic::views(kv, &first, carried).await;
-        let views = views.into_iter().map(|view| queue::add(keys::VIEWS_QUEUE, &Viewing::Ended(view)));
-        let views = views.collect::<Result<Vec<Cmd>, _>>();
-        let views = views.map_err(|_| KvError::Shape)?;
-        if !views.is_empty() {
-            kv.run(views).await?;
+        if !commands.is_empty() {
+            kv.run(commands).await?;
         }
     }
     Ok(())

@@ -18,7 +18,7 @@ use proto::{
     api::{SessionRead, View},
     keys,
     session::{Credential, Known, Protocol, Role, Session},
-    traffic::Sample,
+    traffic::{Sample, VIEWER_INTERVAL_MAX_MS},
 };
 use std::collections::{BTreeMap, HashMap};
 
@@ -139,8 +139,13 @@ async fn samples(kv: &Kv, sessions: &[&Session]) -> HashMap<SessionId, Sample> {
         if let Some(edge) = &session.edge {
             by_edge.extend(replies.next()?.text().map(|own| (edge.to_string(), own.to_owned().into())));
         }
-        let samples = by_edge.values().filter_map(|text| Sample::decode(std::str::from_utf8(text).ok()?));
-        let sum = samples.fold(None, |sum: Option<Sample>, sample| Some(sum.unwrap_or_default().and(sample, now_ms)));
+        let mut sum = None::<Sample>;
+        for (edge, text) in &by_edge {
+            let Some(sample) = std::str::from_utf8(text).ok().and_then(Sample::decode) else { continue };
+            let is_own = session.edge.as_ref().is_some_and(|own| own.as_str() == edge);
+            let allowance_ms = if is_own && session.role == Role::Play { VIEWER_INTERVAL_MAX_MS } else { 0 };
+            sum = Some(sum.unwrap_or_default().and(sample, now_ms.saturating_sub(allowance_ms)));
+        }
         Some((session.id, sum?))
     };
     sessions.iter().filter_map(sum).collect()

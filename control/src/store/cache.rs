@@ -1,6 +1,7 @@
 //! What Redis is told when Postgres changed. Redis may be away: then the change stands, the skip is counted, and Redis is refilled from
 //! Postgres once it is back ([`Cache::catch_up`]).
 
+use super::snapshots::Snapshots;
 use crate::{domain::stream::Facts, metrics::Metrics};
 use kit::{
     clock,
@@ -37,11 +38,13 @@ pub struct Cache {
     metrics: Metrics,
     /// Redis missed a change and must be refilled once it is back.
     behind: AtomicBool,
+    /// Discarded here for this process's changes, and by events for those of others.
+    pub snapshots: Snapshots,
 }
 
 impl Cache {
     pub fn new(kv: Kv, metrics: Metrics) -> Self {
-        Self { kv, metrics, behind: AtomicBool::new(false) }
+        Self { kv, metrics, behind: AtomicBool::new(false), snapshots: Snapshots::default() }
     }
 
     /// Writes what Redis may lack for a while: a skip is counted. True if it was written.
@@ -77,24 +80,28 @@ impl Cache {
     }
 
     pub async fn stream_changed(&self, facts: &Facts) {
+        self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
         self.tell("stream", vec![stream(facts), event(&change)]).await;
     }
 
     /// The stream's owner is disabled: to edges it does not exist.
     pub async fn stream_hidden(&self, facts: &Facts) {
+        self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
         self.tell("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
     }
 
     /// A recording was deleted, published or made private, so edges must ask again who may play it.
     pub async fn recording_changed(&self, facts: &Facts) {
+        self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
         self.tell("stream", vec![event(&change)]).await;
     }
 
     /// A stream was deleted, and with it its keys and tokens.
     pub async fn stream_deleted(&self, facts: &Facts, key_hashes: &[String], tokens: &[Token]) {
+        self.snapshots.discard(&facts.id);
         self.keys_revoked(&facts.id, key_hashes).await;
         for token in tokens {
             self.token_revoked(token).await;

@@ -20,6 +20,8 @@ pub mod broadcasts;
 pub mod claims;
 mod connection;
 pub mod diagnostics;
+pub mod downloads;
+mod failover;
 pub mod kicks;
 pub mod node_failures;
 pub mod nodes;
@@ -35,6 +37,7 @@ pub mod sealed;
 pub mod secrets;
 pub mod sources;
 pub mod srt_passphrases;
+pub mod status;
 pub mod stream_health;
 pub mod stream_keys;
 pub mod streamers;
@@ -55,6 +58,7 @@ use connection::Connection;
 use deadpool_postgres::{
     Manager, ManagerConfig, Object, Pool, PoolError, RecyclingMethod, Runtime, TimeoutType, Timeouts,
 };
+use failover::Failover;
 use futures_util::{FutureExt as _, future::BoxFuture};
 use secrecy::SecretString;
 use std::time::Duration;
@@ -105,8 +109,9 @@ pub fn timed_out(error: &StoreError) -> bool {
 
 fn failed(error: tokio_postgres::Error) -> StoreError {
     // No SQLSTATE means that the server did not speak: the connection broke. Class 57P is the server shutting down, 53 out of connections.
+    // 25006 is a write to a read-only server, as after a failover.
     match error.code().map(SqlState::code) {
-        Some(code) if !["57P", "53", "08"].iter().any(|class| code.starts_with(class)) => {
+        Some(code) if !["57P", "53", "08", "25006"].iter().any(|class| code.starts_with(class)) => {
             StoreError::Refused(error.into())
         }
         Some(_) | None => StoreError::Unavailable(error.into()),
@@ -129,7 +134,7 @@ fn gave_way(error: &StoreError) -> bool {
 #[derive(Clone)]
 pub struct Pg {
     pool: Pool,
-    tls: kit::pg::Tls,
+    failover: Failover,
     /// The reconnect window that claim statements open when a publisher ends.
     reconnect_ms: u32,
 }
@@ -144,14 +149,14 @@ impl Pg {
     /// Makes a pool of at most `size` connections. Connects lazily: an unavailable database is noticed at first use.
     /// Fails with a text for the operator, without the URL: it holds a password.
     pub fn new(url: &SecretString, size: usize) -> Result<Self, String> {
-        let (config, tls) = kit::pg::read_url(url)?;
+        let failover = Failover::new(kit::pg::Connector::new(url)?);
         let manager = ManagerConfig { recycling_method: RecyclingMethod::Fast };
-        let pool = Pool::builder(Manager::from_config(config, tls.clone(), manager))
+        let pool = Pool::builder(Manager::from_connect(tokio_postgres::Config::new(), failover.clone(), manager))
             .max_size(size)
             .runtime(Runtime::Tokio1)
             .timeouts(Timeouts { wait: Some(WAIT_MAX), create: Some(kit::pg::CONNECT_MAX), recycle: Some(WAIT_MAX) })
             .build();
-        pool.map(|pool| Self { pool, tls, reconnect_ms: 0 }).map_err(|error| error.to_string())
+        pool.map(|pool| Self { pool, failover, reconnect_ms: 0 }).map_err(|error| error.to_string())
     }
 
     pub fn with_reconnect_window(self, window: Duration) -> Self {
@@ -169,7 +174,7 @@ impl Pg {
     }
 
     async fn connection(&self) -> StoreResult<Connection> {
-        Ok(Connection::new(self.get().await?, self.tls.clone()))
+        Ok(Connection::new(self.get().await?, self.failover.clone()))
     }
 
     pub async fn begin(&self) -> StoreResult<Transaction> {
@@ -195,8 +200,11 @@ impl Pg {
         Err(StoreError::Unavailable("a statement gave way to others each time".into()))
     }
 
+    /// Succeeds if the server accepts writes.
     pub async fn ping(&self) -> StoreResult<()> {
-        self.run("SELECT 1", &[]).await.map(drop)
+        let writable =
+            self.run("SELECT 1 WHERE current_setting('transaction_read_only') = 'off'", &[]).await?.changed == 1;
+        if writable { Ok(()) } else { Err(StoreError::Unavailable("the server is read-only".into())) }
     }
 
     /// Connections in use and in all, for the metrics.

@@ -82,7 +82,8 @@ async fn a_code_is_shown_once_kept_as_a_hash_and_tried_in_vain() {
         open(control, &id, "wrong").await.is_problem(403, "link-invalid");
     }
     let limited =
-        until("the limit", async || Some(open(control, &id, code).await).filter(|answer| answer.status == 429)).await;
+        until("the limit", async || Some(open(control, &id, "wrong").await).filter(|answer| answer.status == 429))
+            .await;
     limited.is_problem(429, "rate-limited");
     test.stop().await;
 }

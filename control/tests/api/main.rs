@@ -13,6 +13,7 @@ mod statistics;
 mod accounts;
 mod admin;
 mod api_keys;
+mod audience;
 mod audit;
 mod auth;
 mod claims;

@@ -270,3 +270,15 @@ async fn odd_names_sign_in_and_a_recent_sign_in_deletes_the_account() {
     delete(&test.control.user("bob").await).await.is_problem(400, "bad-request");
     test.stop().await;
 }
+
+#[actix_web::test]
+async fn a_company_signs_in_from_one_address() {
+    let test = Test::start().await;
+    let sso = Sso::start(&test, &[("REGISTRATION", "open")]).await;
+    for n in 0..80 {
+        let signed_in = sso.sign_in(json!({ "sub": format!("s{n}"), "email": format!("u{n}@example.org") })).await;
+        assert_eq!(signed_in.err(), None, "colleague {n}");
+    }
+    sso.control.stop().await;
+    test.stop().await;
+}

@@ -60,7 +60,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         Topic { title: "Accounts and sign-in", reader: Reader::Control, settings: &[
             Setting(&["JWT_SECRET"], Described("required, ≥ 32 bytes"), "signs users' access tokens and encrypts keys in PostgreSQL"),
             Setting(&["JWT_SECRET_PREVIOUS"], Described("none"), "the old secret, still accepted during a rotation"),
-            Setting(&["REGISTRATION"], Value("open"), "`closed`: only admins create accounts (`keystone users add`, or on the page under Cluster, Users)"),
+            Setting(&["REGISTRATION"], Described("`open`, but `closed` in a [new public installation](operations.md#registration)"), "`closed`: only admins create accounts (`keystone users add`, or on the page under Cluster, Users)"),
             Setting(&["OIDC_ISSUER", "OIDC_CLIENT_ID", "OIDC_CLIENT_SECRET"], Described("none"), "[your company's login](company-login.md): the provider's URL, and what it gave this installation"),
             Setting(&["OIDC_ADMIN_GROUP"], Described("roles are set on the page"), "the group whose members are administrators"),
             Setting(&["OIDC_ALLOWED_DOMAINS"], Described("all"), "comma list of email domains that may sign in by SSO"),
@@ -72,6 +72,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_AUTH"], Value("token"), "`open` admits everybody, and logs a warning: for clients written for SRS ([srs.md](srs.md#use-an-edge-in-place-of-srs))"),
             Setting(&["TOKEN_ISSUERS"], Described("none"), "JSON list of [services of yours whose tokens](api.md#tokens-of-your-own-issuer) admit publishers and viewers"),
             Setting(&["EDGE_RATE_LIMIT"], Value("50:200"), "requests of each kind from one address: sustained per second, and burst; publishing gets a fifth; `off` for load tests"),
+            Setting(&["EDGE_VIEWER_RATE_LIMIT"], Described("`500:10000`, or a changed `EDGE_RATE_LIMIT`"), "replaces it, at each edge, for viewers who have a valid token or need none"),
             Setting(&["OUTPUT_NETWORKS"], Described("none"), "comma list of private networks that streams may be [sent to](restreaming.md) as to other platforms"),
             Setting(&["SOURCE_NETWORKS"], Described("none"), "comma list of private networks from which [sources](camera.md) may be pulled"),
             Setting(&["EDGE_HOOKS_FROM"], Described("loopback and private networks"), "comma list of addresses and networks that may call `/v1/hooks/…` and `/api/v1/srs/register`; others get 404. control-api must trust the edges (`TRUSTED_PROXIES`) to see the nodes' own addresses"),
@@ -98,7 +99,8 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["SOURCES_FOR_USERS"], Value("false"), "`true`: owners may set their streams' [sources](camera.md), and not only administrators"),
             Setting(&["DEFAULT_LATENCY"], Value("low"), "the [HLS latency](hls.md#latency) of streams without their own: `low`, `mobile` or `standard`"),
             Setting(&["DEFAULT_LADDER"], Value("none"), "the [ladder](api.md#ladders) of streams without their own, such as `720p,480p,240p`"),
-            Setting(&["WEBHOOK_NETWORKS"], Described("none"), "comma list of private networks that [webhooks](webhooks.md) may be sent to"),
+            Setting(&["WEBHOOK_NETWORKS"], Described("none"), "comma list of private networks that administrators' [webhooks](webhooks.md#private-networks) may be sent to"),
+            Setting(&["WEBHOOK_NETWORKS_FOR_USERS"], Described("none"), "the same for ordinary accounts, which also need it for the server's own public addresses"),
             Setting(&["OPEN_STREAMS_OWNER"], Described("none"), "email of the account that owns streams created by publishers of an edge with `EDGE_AUTH=open`; without it, those can publish existing streams only"),
         ] },
         Topic { title: "WebRTC", reader: Reader::Edge, settings: &[
@@ -178,6 +180,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
         ] },
         Topic { title: "Operator commands", reader: Reader::Cli, settings: &[
             Setting(&["KEYSTONE_API"], Described("from `admin.json` of `keystone up`"), "URL of the cluster for the operator's commands, with or without `/api`"),
+            Setting(&["KEYSTONE_LOCAL_TOKEN"], Described("random at each start"), "`keystone up` sets this for its control-apis, as the credential for [local administration](operations.md#local-administration). Do not set it yourself"),
             Setting(&["KEYSTONE_TOKEN"], Described("the sign-in of `keystone login`, or `admin.json`"), "an administrator's access token for the operator's commands"),
             Setting(&["KEYSTONE_PROFILE"], Value("default"), "which sign-in of `keystone login` they use"),
             Setting(&["XDG_CONFIG_HOME"], Value("~/.config"), "where `keystone login` keeps sign-ins, in `keystone/`"),

@@ -45,6 +45,9 @@ pub struct CreateStream {
     /// Viewers and restreams get its cover and silence during the reconnect window.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub slate: bool,
+    /// The player uses WebRTC even if that needs a transcoder for a small audience.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub real_time: bool,
 }
 
 /// `PATCH /v1/streams/{id}`: what is absent stays.
@@ -85,6 +88,9 @@ pub struct UpdateStream {
     /// Whether viewers and restreams get its cover and silence during the reconnect window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slate: Option<bool>,
+    /// Whether the player uses WebRTC even if that needs a transcoder for a small audience.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_time: Option<bool>,
 }
 
 /// A stream.
@@ -138,9 +144,16 @@ pub struct Stream {
     /// Viewers and restreams get its cover and silence during the reconnect window.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub slate: bool,
+    /// The player uses WebRTC even if that needs a transcoder for a small audience.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub real_time: bool,
     /// It has a source that starts when a viewer asks to play it, so it can be played while it is not live.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub on_demand: bool,
+    /// An opaque value that changes when one of the newest recordings is added, deleted or renamed, or changes its state. Only
+    /// `GET /v1/streams/{stream}` returns it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recordings_version: Option<String>,
     /// Present while somebody publishes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Live>,
@@ -167,6 +180,9 @@ pub struct Live {
     pub session: Option<SessionId>,
     /// Viewers now.
     pub viewers: u64,
+    /// `viewers` or, in a broadcast's first seconds, an estimate of the players that were waiting for it, whichever is more.
+    #[serde(default)]
+    pub audience: u64,
     /// Since when.
     #[serde(with = "time::serde::rfc3339")]
     pub since: OffsetDateTime,

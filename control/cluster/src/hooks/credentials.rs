@@ -98,11 +98,11 @@ impl<P: HookPorts> Hooks<P> {
         self.ports.find_key(hash).await
     }
 
-    /// Whether a token plays `stream`. It is not taken.
-    pub async fn may_play(&self, text: &str, stream: &StreamId, from: IpAddr) -> StoreResult<bool> {
-        let Ok(claims) = self.ports.verify_token(text, self.unix()) else { return Ok(false) };
-        Ok(token_fits(&claims, stream, Role::Play, Some(from)).is_ok()
-            && self.ports.is_token_valid(stream, &claims.jti).await?)
+    /// The id of a play token for `stream`, if it passes every check that needs no store. It is not taken.
+    pub fn play_token(&self, text: &str, stream: &StreamId, from: IpAddr) -> Option<proto::TokenId> {
+        let claims = self.ports.verify_token(text, self.unix()).ok()?;
+        token_fits(&claims, stream, Role::Play, Some(from)).ok()?;
+        (!self.claims.degraded.is_revoked(&claims.jti)).then_some(claims.jti)
     }
 
     pub(super) async fn check_key(&self, text: &str, stream: &StreamId) -> Result<Credential, Refusal> {

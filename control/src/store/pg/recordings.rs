@@ -20,6 +20,7 @@ const DURATION_SECONDS_MIN: u64 = 2 * OTHERS_FIRST_SECONDS;
 pub(super) const OTHERS_FIRST_SECONDS: u64 = 4;
 
 const COLUMNS: &str = "id, stream_id AS stream, title, started_at, duration_ms, bytes, gaps, private,
+    (SELECT visibility = 'private' FROM streams WHERE streams.id = stream_id) AS stream_private,
     coalesce(problem, missing_track) AS problem,
     CASE WHEN stopped_at IS NULL AND finished_at IS NULL THEN 'recording' WHEN finished_at IS NULL THEN 'saving'
          WHEN duration_ms = 0 THEN 'failed' ELSE 'ready' END AS state";
@@ -35,7 +36,7 @@ pub enum Audience {
 }
 
 impl Audience {
-    const fn condition(self) -> &'static str {
+    pub(super) const fn condition(self) -> &'static str {
         match self {
             Self::Owner => "deleted_at IS NULL",
             Self::TokenHolder => "deleted_at IS NULL AND (finished_at IS NULL OR duration_ms > 0)",
@@ -58,6 +59,7 @@ fn recording(row: &Row) -> StoreResult<Recording> {
             title,
             state,
             private,
+            stream_private,
             problem,
             started_at,
             duration_ms,
@@ -173,7 +175,8 @@ pub async fn forget(db: &impl Db, ids: &[RecordingId]) -> StoreResult<()> {
 }
 
 pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResult<RecordingAccess> {
-    let sql = "SELECT r.private, EXISTS (SELECT 1 FROM tokens WHERE id = $3 AND revoked_at IS NOT NULL) AS token_revoked,
+    let sql = "SELECT r.private, EXISTS (SELECT 1 FROM tokens WHERE id = $3 AND revoked_at IS NOT NULL)
+                   OR EXISTS (SELECT 1 FROM downloads WHERE token = $3 AND NOT may_download(credential, s.owner_id)) AS token_revoked,
                    greatest(extract(epoch FROM coalesce(r.stopped_at, now()) - r.started_at), 0)::int8 AS duration_seconds
                FROM recordings r JOIN streams s ON s.id = r.stream_id JOIN users u ON u.id = s.owner_id
                WHERE r.stream_id = $1 AND r.id = $2 AND r.deleted_at IS NULL AND u.disabled_at IS NULL";

@@ -40,7 +40,7 @@ impl StreamRow {
 
 pub(super) const SELECT: &str =
     "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
-        s.slate, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
+        s.slate, s.real_time, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
         s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
         u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
         coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
@@ -58,15 +58,17 @@ pub(super) const SELECT: &str =
 
 pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
     let live = match column::<Option<u64>>(row, "epoch")? {
-        Some(epoch) => {
-            Some(read!(row, Live { epoch: epoch, viewers: 0, stalled, node, protocol, session, since, media, health })?)
-        }
+        Some(epoch) => Some(read!(
+            row,
+            Live { epoch: epoch, viewers: 0, audience: 0, stalled, node, protocol, session, since, media, health }
+        )?),
         None => None,
     };
     let stream = read!(
         row,
         Stream {
             live: live,
+            recordings_version: None,
             reconnecting,
             ended,
             id,
@@ -87,6 +89,7 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             ladder,
             latency,
             slate,
+            real_time,
             on_demand
         }
     );
@@ -194,11 +197,15 @@ pub async fn set_ladder(db: &impl Db, id: &StreamId, ladder: Option<&[Rendition]
     db.run("UPDATE streams SET ladder = $2 WHERE id = $1", &[id, &ladder]).await.map(drop)
 }
 
-/// `None` selects the installation's default.
 pub async fn set_slate(db: &impl Db, id: &StreamId, slate: bool) -> StoreResult<()> {
     db.run("UPDATE streams SET slate = $2 WHERE id = $1", &[id, &slate]).await.map(drop)
 }
 
+pub async fn set_real_time(db: &impl Db, id: &StreamId, real_time: bool) -> StoreResult<()> {
+    db.run("UPDATE streams SET real_time = $2 WHERE id = $1", &[id, &real_time]).await.map(drop)
+}
+
+/// `None` selects the installation's default.
 pub async fn set_latency(db: &impl Db, id: &StreamId, latency: Option<Latency>) -> StoreResult<()> {
     db.run("UPDATE streams SET latency = $2 WHERE id = $1", &[id, &latency]).await.map(drop)
 }

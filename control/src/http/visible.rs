@@ -1,0 +1,54 @@
+//! What a caller may see of the stream in the path.
+
+use super::caller::{Anyone, part};
+use crate::{
+    domain::stream::{Access, access},
+    error::ApiError,
+    limits::Limits,
+    ports::Ports,
+    store::{pg::recordings::Audience, snapshots::Snapshot},
+};
+use actix_web::{HttpRequest, web};
+use cluster::hooks::Hooks;
+use proto::StreamId;
+use serde::Deserialize;
+use std::sync::Arc;
+
+/// `?token=`.
+#[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct TokenQuery {
+    /// A play token of the stream, as in its share links: shows a private stream to whoever may watch it.
+    token: Option<String>,
+}
+
+/// Fails with 404 unless the caller may know of the stream. Owners and administrators never get a shared snapshot, so they see their own changes.
+pub(super) async fn visible(anyone: Anyone, req: &HttpRequest) -> Result<(Arc<Snapshot>, Audience), ApiError> {
+    let (identity, ports) = (anyone.identity?, part::<Ports>(req));
+    let (pg, snapshots) = (&ports.pg, &ports.cache.snapshots);
+    let id = StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::StreamNotFound)?;
+    let (snapshot, is_shared) = snapshots.get(pg, &id).await?.ok_or(ApiError::StreamNotFound)?;
+    let stream = &snapshot.status.stream;
+    if stream.0.owner_disabled && !identity.is_some_and(|identity| identity.is_admin()) {
+        return Err(ApiError::StreamNotFound);
+    }
+    let is_public = match access(&stream.facts(), identity.map(|identity| identity.who())) {
+        Access::Full if is_shared => {
+            return Ok((Snapshot::read(pg, &id).await?.ok_or(ApiError::StreamNotFound)?, Audience::Owner));
+        }
+        Access::Full => return Ok((snapshot, Audience::Owner)),
+        Access::See => true,
+        Access::Nothing => false,
+    };
+    let query = web::Query::<TokenQuery>::from_query(req.query_string());
+    let token = query.map_err(|error| ApiError::bad_request(error.to_string()))?.into_inner().token;
+    let audience = match token.and_then(|text| part::<Hooks<Ports>>(req).play_token(&text, &id, anyone.ip)) {
+        Some(token) if snapshots.is_valid(pg, &snapshot, token).await? => Audience::TokenHolder,
+        _ if is_public => Audience::Public,
+        _ => return Err(ApiError::StreamNotFound),
+    };
+    if is_shared && identity.is_none() {
+        part::<Limits>(req).refund_read(anyone.ip);
+    }
+    Ok((snapshot, audience))
+}

@@ -1,0 +1,152 @@
+//! Shares a stream's status between its viewers, so that PostgreSQL's load does not grow with the audience.
+//!
+//! Each stream has a budget of [`READS`]. Within it, every request reads PostgreSQL. Beyond it, requests share the latest read, which is
+//! at most a second old. A start, an end or a change of rights discards that read at once.
+
+mod waiting;
+
+use super::pg::{
+    Pg, StoreError, StoreResult,
+    recordings::{self, Audience},
+    status::{self, NEWEST_RECORDINGS, Status},
+    tokens,
+};
+use kit::rate::Rate;
+use moka::{policy::EvictionPolicy, sync::Cache};
+use parking_lot::Mutex;
+use proto::{StreamId, TokenId, api::Recording};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::OnceCell;
+use waiting::Waiting;
+
+/// In milliseconds.
+pub const READS: Rate = Rate { every: 1_000, burst: 10 };
+const STREAMS_MAX: u64 = 20_000;
+const TOKENS_MAX: u64 = 200_000;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
+
+/// One read for many requests. They share its failure too, instead of each waiting for a timeout in turn.
+#[derive(Debug)]
+struct SharedRead<T>(OnceCell<Option<T>>);
+
+impl<T> Default for SharedRead<T> {
+    fn default() -> Self {
+        Self(OnceCell::new())
+    }
+}
+
+impl<T: Send + Sync> SharedRead<T> {
+    async fn get(&self, read: impl Future<Output = StoreResult<T>> + Send) -> StoreResult<&T> {
+        let mut failure = None;
+        let value = self.0.get_or_init(|| async { read.await.map_err(|error| failure = Some(error)).ok() }).await;
+        value.as_ref().ok_or_else(|| failure.unwrap_or_else(|| StoreError::Unavailable("a shared read failed".into())))
+    }
+}
+
+#[derive(Debug)]
+pub struct Snapshot {
+    pub status: Status,
+    /// By [`Audience`].
+    recordings: [SharedRead<Vec<Recording>>; 3],
+}
+
+impl Snapshot {
+    pub async fn read(pg: &Pg, id: &StreamId) -> StoreResult<Option<Arc<Self>>> {
+        Ok(status::get(pg, id).await?.map(|status| Arc::new(Self { status, recordings: Default::default() })))
+    }
+
+    pub const fn id(&self) -> &StreamId {
+        &self.status.stream.0.id
+    }
+
+    /// At most [`NEWEST_RECORDINGS`], read on first use.
+    pub async fn newest_recordings(&self, pg: &Pg, audience: Audience) -> StoreResult<&[Recording]> {
+        let read = recordings::list(pg, self.id(), audience, None, NEWEST_RECORDINGS);
+        self.recordings[audience as usize].get(read).await.map(Vec::as_slice)
+    }
+}
+
+#[derive(Debug, Default)]
+struct Slot {
+    /// The state of [`READS`].
+    free_at: u64,
+    latest: Arc<SharedRead<Option<Arc<Snapshot>>>>,
+    waiting: Waiting,
+}
+
+pub struct Snapshots {
+    started: Instant,
+    streams: Cache<StreamId, Arc<Mutex<Slot>>>,
+    /// Whether a token is valid, under one value of [`Status::revocations`].
+    tokens: Cache<(TokenId, String), bool>,
+}
+
+proto::debug_fields!(Snapshots {});
+
+impl Default for Snapshots {
+    fn default() -> Self {
+        let lru = EvictionPolicy::lru;
+        Self {
+            started: Instant::now(),
+            streams: Cache::builder()
+                .max_capacity(STREAMS_MAX)
+                .eviction_policy(lru())
+                .time_to_idle(IDLE_TIMEOUT)
+                .build(),
+            tokens: Cache::builder().max_capacity(TOKENS_MAX).eviction_policy(lru()).time_to_idle(IDLE_TIMEOUT).build(),
+        }
+    }
+}
+
+impl Snapshots {
+    /// Returns the stream if it exists, and whether another request has read it.
+    pub async fn get(&self, pg: &Pg, id: &StreamId) -> StoreResult<Option<(Arc<Snapshot>, bool)>> {
+        let slot = self.streams.get_with_by_ref(id, Arc::default);
+        let (latest, is_shared) = {
+            let mut slot = slot.lock();
+            let budget = READS.take(slot.free_at, self.now_ms());
+            if let Ok(free_at) = budget {
+                (slot.free_at, slot.latest) = (free_at, Arc::default());
+            }
+            (Arc::clone(&slot.latest), budget.is_err())
+        };
+        Ok(latest.get(Snapshot::read(pg, id)).await?.clone().map(|snapshot| (snapshot, is_shared)))
+    }
+
+    /// Later requests get neither the latest read nor one that is in progress.
+    pub fn discard(&self, id: &StreamId) {
+        if let Some(slot) = self.streams.get(id) {
+            slot.lock().latest = Arc::default();
+        }
+    }
+
+    /// Whether a token was issued and is not revoked. The caller checks its signature, scope and expiry.
+    pub async fn is_valid(&self, pg: &Pg, snapshot: &Snapshot, token: TokenId) -> StoreResult<bool> {
+        let key = (token, snapshot.status.revocations.clone());
+        if let Some(is_valid) = self.tokens.get(&key) {
+            return Ok(is_valid);
+        }
+        let is_valid = tokens::is_valid(pg, snapshot.id(), token).await?;
+        self.tokens.insert(key, is_valid);
+        Ok(is_valid)
+    }
+
+    /// See [`Waiting::poll`].
+    pub fn count_waiting(&self, id: &StreamId) {
+        if let Some(slot) = self.streams.get(id) {
+            slot.lock().waiting.poll(self.now_ms());
+        }
+    }
+
+    /// This process's share of the players that were waiting for the stream.
+    pub fn waiting(&self, id: &StreamId) -> u64 {
+        self.streams.get(id).map_or(0, |slot| slot.lock().waiting.players(self.now_ms()))
+    }
+
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+}
