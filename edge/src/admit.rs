@@ -7,6 +7,9 @@
 //! | token of another issuer | signature, scope | the same |
 //! | nothing | never | public and unlisted streams |
 //!
+//! A viewer whose right is evident without a store has a generous rate limit, kept in memory, because one address can be a whole company.
+//! Every other request has a strict one, kept in Redis.
+//!
 //! While Redis is unavailable, single-use tokens are told to come back, others pass on signature unless they are known to be revoked, keys and
 //! visibility are asked of control-api (a stream stays as visible as it was while that is unavailable too), limits are kept in memory, and every
 //! such admission is counted.
@@ -73,6 +76,7 @@ pub struct Admission {
     replica: Replica,
     control: Control,
     limiter: Limiter,
+    viewer_limiter: Limiter,
     metrics: Metrics,
     no_such_key: moka::sync::Cache<Arc<str>, ()>,
     no_such_stream: moka::sync::Cache<StreamId, ()>,
@@ -96,6 +100,7 @@ impl Admission {
             replica,
             control,
             limiter,
+            viewer_limiter: Limiter::new(config.viewer_rate_limit.unwrap_or_else(|| config.rate_limit.for_viewers())),
             metrics,
             no_such_key,
             no_such_stream,
@@ -116,6 +121,43 @@ impl Admission {
             Ok(reply) => Limiter::verdict(&reply),
             Err(error) => self.limit_locally(name, client, &error),
         }
+    }
+
+    /// Like [`Self::limit`], with the generous limit if the viewer `is_entitled`.
+    pub(crate) async fn limit_viewer(
+        &self,
+        name: &'static str,
+        client: IpAddr,
+        is_entitled: bool,
+    ) -> Result<(), ApiError> {
+        self.ask_for_viewer(name, client, is_entitled, Vec::new()).await.map(drop)
+    }
+
+    /// Whether the stream needed no token when it was last looked up. This selects a rate limit, and grants nothing.
+    pub(crate) fn was_public(&self, stream: &StreamId) -> bool {
+        self.is_open() || self.replica.visibility(stream).is_some_and(|access| access.public_from_ms().is_some())
+    }
+
+    /// Like [`Self::ask`], with the generous limit if the viewer `is_entitled`.
+    async fn ask_for_viewer(
+        &self,
+        name: &'static str,
+        client: IpAddr,
+        is_entitled: bool,
+        commands: Vec<Cmd>,
+    ) -> Result<Option<Vec<Reply>>, ApiError> {
+        if !is_entitled {
+            return self.ask(name, client, commands).await;
+        }
+        self.viewer_limiter.locally(name, client, kit::clock::since_epoch())?;
+        if commands.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
+        let replies = self.kv.run(commands).await;
+        if let Some(error) = replies.as_ref().err().filter(|error| **error != KvError::Unavailable) {
+            tracing::error!(%error, "cannot read a viewer's rights from Redis");
+        }
+        Ok(replies.ok())
     }
 
     fn limit_locally(&self, name: &'static str, client: IpAddr, error: &KvError) -> Result<(), ApiError> {

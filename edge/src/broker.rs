@@ -78,7 +78,7 @@ impl SessionRequest {
 
 pub struct Broker {
     pub cluster: Arc<Cluster>,
-    pub(crate) admission: Admission,
+    pub admission: Admission,
     pub(crate) streams: Arc<Streams>,
     pub(crate) upstream: Arc<Upstream>,
     pub(crate) on_air: OnAir,

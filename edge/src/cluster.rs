@@ -34,7 +34,7 @@ pub(crate) const KICK_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub struct Cluster {
     pub(crate) edge: EdgeId,
-    pub(crate) kv: Kv,
+    pub kv: Kv,
     pub(crate) control: Control,
     pub replica: Replica,
     pub nodes: Nodes,

@@ -4,6 +4,7 @@ pub(crate) mod cpu;
 mod ffmpeg;
 mod issuers;
 mod lifecycle;
+mod rate_limit;
 mod recordings;
 mod region;
 mod srt;
@@ -14,6 +15,7 @@ mod upstream;
 pub use ffmpeg::Ffmpeg;
 pub use issuers::TokenIssuer;
 pub use lifecycle::{CpuLimit, DRAIN_SECONDS_MAX, DrainSettings, LoadLimits};
+pub use rate_limit::RateLimit;
 pub use recordings::RecordingsConfig;
 pub use region::Region;
 pub use srt::SrtSettings;
@@ -75,6 +77,8 @@ pub struct Config {
     /// `EDGE_RATE_LIMIT`: `{per second}:{burst}` of each kind of request from one address, or `off`; default `50:200`. Publishing
     /// gets a fifth of it.
     pub rate_limit: RateLimit,
+    /// `EDGE_VIEWER_RATE_LIMIT`: the same for viewers who have a valid token or need none.
+    pub viewer_rate_limit: Option<RateLimit>,
     /// `EDGE_SECRET`, `EDGE_SECRET_PREVIOUS`: the cluster secret, at least [`SECRET_LEN_MIN`] bytes; default: read from Redis.
     pub secret: Option<Keyring>,
     pub redis: kit::kv::RedisConfig,
@@ -294,6 +298,7 @@ impl Config {
             auth: env_mut.or("EDGE_AUTH", AuthMode::Token),
             token_issuers: env_mut.read("TOKEN_ISSUERS", issuers::read).unwrap_or_default(),
             rate_limit: env_mut.or("EDGE_RATE_LIMIT", RateLimit::default()),
+            viewer_rate_limit: env_mut.optional("EDGE_VIEWER_RATE_LIMIT"),
             secret: secret(env_mut),
             redis: kit::kv::RedisConfig::read(env_mut),
             controls: controls.unwrap_or_default(),
@@ -324,41 +329,6 @@ impl Config {
             otlp: Otlp::read(env_mut, "edge-gateway", true),
         };
         env.finish(config)
-    }
-}
-
-/// How many requests of one kind an address may make.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RateLimit {
-    /// As many as it likes.
-    Off,
-    On {
-        /// A second, in the long run; at least 1.
-        per_second: u32,
-        /// At once; at least 1.
-        burst: u32,
-    },
-}
-
-impl Default for RateLimit {
-    /// 50 a second, 200 at once: a classroom behind one address joins within seconds.
-    fn default() -> Self {
-        Self::On { per_second: 50, burst: 200 }
-    }
-}
-
-impl FromStr for RateLimit {
-    type Err = &'static str;
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        const WHY: &str = "must be `off` or {per second}:{burst}, e.g. 50:200";
-        if text == "off" {
-            return Ok(Self::Off);
-        }
-        let (per_second, burst) = text.split_once(':').ok_or(WHY)?;
-        match (per_second.parse(), burst.parse()) {
-            (Ok(per_second @ 1..=1_000_000), Ok(burst @ 1..=1_000_000)) => Ok(Self::On { per_second, burst }),
-            _ => Err(WHY),
-        }
     }
 }
 

@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-/// Addresses remembered at most while Redis is unavailable; when full, those with nothing owed are dropped, then all.
+/// Addresses remembered at most; when full, those with nothing owed are dropped, then all.
 const REMEMBERED_MAX: usize = 65_536;
 const MICROSECONDS: u64 = 1_000_000;
 /// Publishers get one request where others get so many.

@@ -228,7 +228,10 @@ impl Admission {
         if want_placement {
             commands.push(Cmd::get(&keys::placement(ask.stream)));
         }
-        let mut replies = self.ask(Role::Play.as_str(), ask.client, commands).await?.map(Vec::into_iter);
+        let has_token = matches!(&claimed, Ok(Claimed::Token(claims)) if !self.replica.revoked(&claims.jti));
+        let is_entitled = has_token || self.was_public(ask.stream);
+        let mut replies =
+            self.ask_for_viewer(Role::Play.as_str(), ask.client, is_entitled, commands).await?.map(Vec::into_iter);
         let mut next = |wanted: bool| if wanted { replies.as_mut().and_then(Iterator::next) } else { None };
         let (stream, token) = (next(!open), next(claimed.is_ok()));
         let placement = next(want_placement).and_then(|reply| reply.json::<Placement>().ok().flatten());

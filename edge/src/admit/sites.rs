@@ -32,7 +32,8 @@ impl Admission {
         let sites = if let Some((sites, _)) = self.sites.0.get(stream).filter(|(_, at)| *at == changes) {
             sites
         } else {
-            let replies = self.ask("sites", client, vec![Cmd::get(&keys::stream(stream))]).await?;
+            let is_known = self.replica.visibility(stream).is_some();
+            let replies = self.ask_for_viewer("sites", client, is_known, vec![Cmd::get(&keys::stream(stream))]).await?;
             let access = self.visible(stream, replies.as_ref().and_then(|all| all.first()), changes).await?;
             let sites: Sites = access.and_then(|access| access.allowed_sites).map(Arc::from);
             self.sites.0.insert(stream.clone(), (sites.clone(), changes));

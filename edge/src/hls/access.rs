@@ -219,7 +219,7 @@ impl Hls {
             Some((openness, at)) if at == changes && (has_token || openness != Openness::Unknown) => openness,
             Some(_) | None => {
                 if let Some(client) = limited {
-                    self.admission.limit(RATE_LIMIT, client).await?;
+                    self.admission.limit_viewer(RATE_LIMIT, client, self.admission.was_public(stream)).await?;
                 }
                 let openness = match self.admission.public_from_ms(stream).await {
                     Err(ApiError::Unavailable { .. }) if has_token => Openness::Unknown,
@@ -278,7 +278,7 @@ impl Hls {
         match cached {
             Some((access, _, checked)) if checked.elapsed() < RECHECK_INTERVAL => return Ok(access),
             Some(_) => {}
-            None => self.admission.limit(RATE_LIMIT, client).await?,
+            None => self.admission.limit_viewer(RATE_LIMIT, client, request.token.is_some()).await?,
         }
         let access = match (self.cluster.control.recording_access(&request).await, cached) {
             (Ok(access), _) | (Err(_), Some((access, ..))) => access,

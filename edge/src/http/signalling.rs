@@ -216,14 +216,26 @@ fn srs_answer(services: &Services, opened: Result<Opened, ApiError>) -> HttpResp
 }
 
 /// A session's URL, whose last part is the capability; a Bearer sent along is checked all the same. 204 while the session is there.
+///
+/// `?check=drain` is the clients' poll. It skips the lookup of the session, so it needs no store unless an edge is draining.
 pub(super) async fn session(req: HttpRequest, path: web::Path<String>, services: web::Data<Services>) -> HttpResult {
-    let handle = services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
+    let handle = if request::value(req.query_string(), "check").is_some_and(|check| check == "drain") {
+        services.signaling.open_handle(&path)?
+    } else {
+        services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?
+    };
     let mut response = HttpResponse::NoContent();
     response.insert_header((header::CACHE_CONTROL, "no-store"));
     if drain::should_move(&services.cluster, &handle.session).await {
         response.insert_header((DRAINING, "1"));
     }
     Ok(response.finish())
+}
+
+/// Counts a request to a session URL. A viewer's authentic URL has the generous limit.
+async fn limit(name: &'static str, req: &HttpRequest, handle: &str, services: &Services) -> Result<(), ApiError> {
+    let is_viewer = services.signaling.open_handle(handle).is_ok_and(|handle| handle.role == Role::Play);
+    services.broker.admission.limit_viewer(name, request::client(req, services)?, is_viewer).await
 }
 
 /// Trickled candidates: 204 without a tag, and nothing else happens, since nodes are ICE-lite. Preconditions are looked at last (RFC 9110 section 13.2.1).
@@ -233,7 +245,7 @@ pub(super) async fn patch(
     body: web::Payload,
     services: web::Data<Services>,
 ) -> HttpResult {
-    services.broker.admission.limit("patch", request::client(&req, &services)?).await?;
+    limit("patch", &req, &path, &services).await?;
     let handle = services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
     request::require_type(&req, FRAGMENT)?;
     let body = request::body(&req, body, FRAGMENT_BYTES_MAX).await?;
@@ -248,7 +260,7 @@ pub(super) async fn patch(
 
 /// Ends the session: 200, whatever `If-Match` says (RFC 9725 section 4.3.1). 404 when it is gone.
 pub(super) async fn delete(req: HttpRequest, path: web::Path<String>, services: web::Data<Services>) -> HttpResult {
-    services.broker.admission.limit("delete", request::client(&req, &services)?).await?;
+    limit("delete", &req, &path, &services).await?;
     let stalled_ms = match request::value(req.query_string(), "stalled_ms") {
         Some(text) => {
             Some(text.parse().map_err(|_| ApiError::BadRequest("`stalled_ms` must be whole milliseconds".to_owned()))?)

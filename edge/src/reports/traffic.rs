@@ -6,15 +6,17 @@ use kit::kv::Cmd;
 use proto::{
     SessionId, keys,
     session::Role,
-    traffic::{FRESH_MS, Sample},
+    traffic::{Sample, VIEWER_INTERVAL_MAX_MS},
 };
 use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
 const COUNT_INTERVAL: Duration = Duration::from_secs(5);
-/// The viewers' samples are written one interval less often for each this many of them, while they still count as fresh.
+/// The viewers' samples are written one interval less often for each this many of them.
 const VIEWERS_PER_INTERVAL: usize = 1_000;
-const INTERVALS_MAX: u64 = FRESH_MS / 1_000 / COUNT_INTERVAL.as_secs() - 1;
+const INTERVALS_MAX: u64 = VIEWER_INTERVAL_MAX_MS / 1_000 / COUNT_INTERVAL.as_secs();
+/// A viewer is written at every interval up to this age, so that it has a bitrate soon.
+const NEW_VIEWER_MS: u64 = 10_000;
 const TTL: Duration = Duration::from_secs(keys::TRAFFIC_TTL_SECONDS);
 /// Samples written in one command, and commands in one round trip.
 const FIELDS_MAX: usize = 250;
@@ -29,17 +31,23 @@ pub(crate) async fn traffic(cluster: Arc<Cluster>, metrics: WebrtcMetrics, stop:
         for round in 0_u64.. {
             ticks.tick().await;
             let (mut own, mut others, now_ms) = (Vec::new(), Vec::new(), kit::clock::unix_ms());
-            for session in cluster.replica.sessions.filter(|_| true) {
+            let sessions = cluster.replica.sessions.filter(|_| true);
+            let is_due = round.is_multiple_of((1 + (sessions.len() / VIEWERS_PER_INTERVAL) as u64).min(INTERVALS_MAX));
+            for session in sessions {
                 let sample = session.traffic.sample(now_ms);
                 if session.role == Role::Play {
                     metrics.viewer(sample.quality);
                 }
-                if session.is_owned() { &mut own } else { &mut others }.push((session.id(), sample));
+                if !session.is_owned() {
+                    others.push((session.id(), sample));
+                } else if is_due || now_ms.saturating_sub(session.record.opened_ms) <= NEW_VIEWER_MS {
+                    own.push((session.id(), sample));
+                } else {
+                    own.push((session.id(), last_own.get(&session.id()).copied().unwrap_or(sample)));
+                }
             }
             write(&cluster, &mut last_others, &others, by_session).await;
-            if round.is_multiple_of((1 + (own.len() / VIEWERS_PER_INTERVAL) as u64).min(INTERVALS_MAX)) {
-                write(&cluster, &mut last_own, &own, by_edge).await;
-            }
+            write(&cluster, &mut last_own, &own, by_edge).await;
         }
     };
     stop.run_until_cancelled(forever).await;
@@ -88,11 +96,15 @@ struct Changes {
     gone: Vec<SessionId>,
 }
 
-/// Compares counts with the last ones. A session whose bytes stand still is written once more, with a bitrate of 0.
+/// Compares counts with the last ones. A session whose bytes stand still is written once more, with a bitrate of 0. Repeating the last
+/// sample skips a session.
 fn changes(last: &mut HashMap<SessionId, Sample>, now: &[(SessionId, Sample)]) -> Changes {
     let mut changes = Changes::default();
     for (id, counted) in now.iter().copied() {
         let before = last.get(&id).copied();
+        if before == Some(counted) {
+            continue;
+        }
         let was = before.unwrap_or(Sample { received: 0, sent: 0, ..counted });
         let bytes = counted.received.saturating_sub(was.received) + counted.sent.saturating_sub(was.sent);
         // The first count has no time before it.
@@ -128,6 +140,7 @@ mod tests {
         let second = changes(&mut last, &[of(1, 626_000, 15_000), of(2, 0, 15_000)]);
         let (one, sample) = of(1, 626_000, 15_000);
         assert_eq!(second.written, [(one, Sample { kbps: 1_000, ..sample })]);
+        assert_eq!(changes(&mut last, &[second.written[0], of(2, 0, 15_000)]), Changes::default(), "skipped");
         let third = changes(&mut last, &[of(1, 626_000, 20_000), of(2, 0, 20_000)]);
         assert_eq!(third.written, [of(1, 626_000, 20_000)]);
         let fourth = changes(&mut last, &[of(1, 626_000, 25_000)]);

@@ -140,3 +140,30 @@ async fn p19_the_answer_keeps_the_offers_sections_in_order() {
     assert!(sections[1].starts_with("m=video 9 ") && sections[2].starts_with("m=audio 9 "), "{answer}");
     assert!(answer.contains("a=group:BUNDLE 1 0\r\n"), "{answer}");
 }
+
+#[actix_web::test]
+async fn a_company_waits_behind_one_address_while_its_bad_tokens_are_limited() {
+    let world = World::start().await;
+    world.truth.add_stream("hall", Visibility::Private);
+    let token = world.token("hall", Role::Play);
+    let post = async |token: &str| world.post("/rtc/v1/whep/hall", token, fixture("play.sdp")).await.status();
+    // The address has used up the strict limit for the next hour.
+    let key = proto::keys::limit_by_address("play", [127, 0, 0, 1].into());
+    world.truth.redis(&["SET", &key, &((kit::clock::unix() + 3_600) * 1_000_000).to_string()]);
+    assert_eq!(post("forged").await, 429);
+    for _ in 0..20 {
+        assert_eq!(futures_util::future::join_all((0..50).map(|_| post(&token))).await, [409; 50]);
+    }
+}
+
+#[actix_web::test]
+async fn the_drain_poll_checks_the_seal_and_does_not_look_the_session_up() {
+    let world = World::start().await;
+    world.publish().await;
+    let Opened { url, .. } = world.play().await;
+    let status = async |method, url: &str| world.request(method, url).send().await.unwrap().status();
+    assert_eq!(status(Method::DELETE, &url).await, 200);
+    assert_eq!(status(Method::GET, &url).await, 404);
+    assert_eq!(status(Method::GET, &format!("{url}?check=drain")).await, 204);
+    assert_eq!(status(Method::GET, &world.url("/rtc/v1/sessions/forged?check=drain")).await, 404);
+}

@@ -69,7 +69,8 @@ impl Signaling {
         Ok(())
     }
 
-    fn open_handle(&self, text: &str) -> Result<Handle, ApiError> {
+    /// Checks the seal only: the session may have ended.
+    pub(crate) fn open_handle(&self, text: &str) -> Result<Handle, ApiError> {
         Handle::open(text, &self.broker.cluster.secrets()?.keyring).map_err(|_| ApiError::SessionNotFound)
     }
 
