@@ -15,7 +15,7 @@ const BUDGETS = [
   ["watch-german", "index.html", ["src/pages/watch.tsx", "src/text/de.ts"], 61],
   ["embed", "embed.html", [], 25],
   ["element", "src/element/index.ts", [], 36],
-  ["directory", "index.html", [], 40],
+  ["directory", "index.html", ["src/pages/directory.tsx"], 40],
 ];
 
 const read = async (name) => JSON.parse(await readFile(`${dist}.vite/${name}.json`, "utf8"));

@@ -2,9 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { client, useReached, useWho } from "./api/keystone";
-import { useListening } from "./api/news";
 import { queries } from "./api/queries";
-import { Directory } from "./pages/directory";
 import { go, parse, type Route, usePath, useTitle } from "./router";
 import { common } from "./text/common";
 import { useLanguage } from "./text/language";
@@ -15,7 +13,7 @@ import { useAwake, useOnAir } from "./ui/onair";
 import { Lamp, Waiting } from "./ui/parts";
 import { useSite } from "./ui/site";
 
-// The directory comes with the frame; every other page when it is asked for.
+const Directory = lazy(() => import("./pages/directory").then((module) => module.Directory));
 const Watch = lazy(() => import("./pages/watch").then((module) => module.Watch));
 const RecordingPage = lazy(() => import("./pages/recording").then((module) => module.RecordingPage));
 const StreamerPage = lazy(() => import("./pages/streamer").then((module) => module.StreamerPage));
@@ -24,6 +22,7 @@ const Profile = lazy(() => import("./pages/profile").then((module) => module.Pro
 const ResetPassword = lazy(() => import("./pages/password").then((module) => module.ResetPassword));
 const Streams = lazy(() => import("./pages/streams").then((module) => module.Streams));
 const StreamPage = lazy(() => import("./pages/stream/page").then((module) => module.StreamPage));
+const Listener = lazy(() => import("./api/news").then((module) => module.Listener), null);
 const admin = () => import("./pages/admin/pages");
 const Admin = lazy(() => admin().then((module) => module.Admin));
 const NodePage = lazy(() => admin().then((module) => module.NodePage));
@@ -35,12 +34,13 @@ const OWN: readonly Route["page"][] = ["account", "streams", "stream"];
 const OPERATORS: readonly Route["page"][] = ["admin", "admin-node", "admin-enrol", "admin-stream"];
 
 export function App(): JSX.Element {
-  useListening();
   // Every text below is read anew when it changes.
   useLanguage();
   const site = useSite();
   const path = usePath();
   const route = parse(path);
+  // An audience opens no event streams. The watch page opens one for the stream's owner.
+  const listens = useWho().phase === "in" && route.page !== "watch" && route.page !== "recording";
   const main = useRef<HTMLElement>(null);
   const before = useRef(path);
   // Whoever cannot see the page change hears where they are now.
@@ -63,6 +63,7 @@ export function App(): JSX.Element {
           <Menu />
         </div>
       </header>
+      {listens && <Listener />}
       <Away />
       <LiveBar path={path} />
       <main

@@ -8,6 +8,7 @@ import "./styles/player.css";
 import "./styles/embed.css";
 import { getStream, StartScreen, useEmbedded } from "./play/embedded";
 import { behind, currentToken, givenToken, startToken } from "./play/given";
+import { useLinkCheck } from "./play/link-check";
 import { Stage } from "./play/stage";
 import { common } from "./text/common";
 import { preferred, speak } from "./text/language";
@@ -34,6 +35,7 @@ function Embedded({ id }: { id: string }) {
     statusToken: () => givenToken(id),
     start: recording ? { id: recording, position: 0 } : undefined,
   });
+  const again = useLinkCheck(player.playing, player.again);
   const play = () => setStarted(true);
   const bare = !option("controls", true);
   // The watch page would need the credential, and a link would hand it to the viewer.
@@ -42,7 +44,7 @@ function Embedded({ id }: { id: string }) {
     <main class="embed">
       <h1 class="sr">{common.watch.frame}</h1>
       {started ? (
-        <Stage {...{ ...player, video, muted, bare }}>
+        <Stage {...{ ...player, again, video, muted, bare }}>
           {linked && (
             <a class="press" href={location.pathname.replace("embed", "watch")} target="_blank" rel="noopener">
               {common.watch.open}

@@ -28,7 +28,7 @@ test("owners watch their own stream by a token, public or not, so that it may be
   }
 });
 
-test("a link's code is exchanged for a token at every start, and kept in between", async () => {
+test("a link's code is exchanged once for all starts", async () => {
   at("/watch/cam1?k=abc");
   const asked = answers(200, { token: "t1" });
   expect(await credential("cam1", undefined, "webrtc", unseen)).toBe("t1");
@@ -37,7 +37,7 @@ test("a link's code is exchanged for a token at every start, and kept in between
   const [path, init] = asked.mock.calls[0] ?? [];
   expect([path, init?.body]).toEqual(["/api/v1/streams/cam1/tokens:open", '{"code":"abc"}']);
   await credential("cam1", undefined, "webrtc", unseen);
-  expect(asked).toHaveBeenCalledTimes(2);
+  expect(asked).toHaveBeenCalledOnce();
   expect(behind()).toBe("?k=abc");
 });
 

@@ -28,6 +28,7 @@ test("a session moves only while its edge is draining, and failures do not end t
   stop();
   await pass(60_000);
   expect(fetch).toHaveBeenCalledTimes(4);
+  expect(fetch.mock.lastCall?.[0]).toBe("https://edge.test/rtc/v1/sessions/a?check=drain");
 });
 
 test.each([

@@ -8,6 +8,9 @@ class Peer extends EventTarget {
   iceGatheringState = "new";
   signalingState = "stable";
   answer: string | undefined;
+  get remoteDescription() {
+    return { sdp: this.answer };
+  }
   /** The ICE servers when gathering began. */
   gathersWith: unknown;
   configuration: RTCConfiguration = { bundlePolicy: "max-bundle" };
@@ -83,6 +86,15 @@ describe("open", () => {
     answers.POST = created({});
     await watch("http://edge.test/rtc/v1/whep/cam1", undefined);
     expect(asked[0]?.body).toBe(sdp(sent).replace("/2\r\n", "/2\r\na=rtcp-fb:111 nack\r\n"));
+  });
+
+  test("an ICE-lite server is sent no candidates", async () => {
+    answers.POST = created({ Location: "/s/1" }, "v=0\r\na=ice-lite\r\n");
+    const { made, pc } = peer();
+    await open(pc, "http://edge.test/rtc/v1/whep/cam1");
+    made.found("candidate:1");
+    await vi.runAllTimersAsync();
+    expect(asked.map(({ method }) => method)).toEqual(["POST"]);
   });
 
   test("gathers with the TURN servers of the response", async () => {

@@ -19,7 +19,9 @@ export function whenDraining(url: string | undefined, move: () => Promise<void>)
     timer = setTimeout(() => void check(url).then(schedule, schedule), CHECK_INTERVAL_MS * (0.5 + Math.random()));
   };
   const check = async (session: string): Promise<void> => {
-    const response = await fetch(session, { cache: "no-store", signal: stopped.signal });
+    const poll = new URL(session);
+    poll.searchParams.set("check", "drain");
+    const response = await fetch(poll.href, { cache: "no-store", signal: stopped.signal });
     if (response.headers.has("x-keystone-draining") && !stopped.signal.aborted) await move();
   };
   schedule();

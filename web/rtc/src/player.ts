@@ -74,6 +74,10 @@ export function pause(problem: Problem, tries: number): number | undefined {
   return problem.retryAfter ?? Math.min(LONGEST_PAUSE, 2 ** Math.min(tries, 6) / 4);
 }
 
+/** Stretches a viewer's {@link pause} by up to 100% after an overload, so that a refused crowd does not return together. */
+export const withJitter = (seconds: number, { status, code }: Problem): number =>
+  status === 429 || code === "edge-full" ? seconds * (1 + Math.random()) : seconds;
+
 /**
  * A media element stays silent until its video track has a frame, and some streams never deliver one (audio only, no keyframes). So the element gets
  * the audio alone until the first frame is decoded.
@@ -176,7 +180,7 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
       if (seconds === undefined) return onState?.({ state: "refused", problem });
       waiting = true;
       onState?.({ state: "waiting", problem });
-      again(seconds);
+      again(withJitter(seconds, problem));
     }
   };
   const alive = (packets: number): void => {
@@ -270,6 +274,8 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     wake() {
       if (flow.state === "interrupted") flow.expect(performance.now(), CONNECT_MS);
       if (timer === undefined) return;
+      // The backoff from a long wait must not delay the retries of the start.
+      tries = 0;
       clearTimeout(timer);
       void start();
     },

@@ -79,7 +79,9 @@ export async function open(
     if (cause instanceof Problem) throw cause;
     throw new Problem(0, "bad-answer", `the browser refused the answer: ${cause}`);
   }
-  if (session !== undefined) tell = trickler(pc, session, auth, answer.headers.get("etag"), found);
+  // An ICE-lite server sends no checks, so it has no use for candidates (RFC 8445, section 2.5).
+  const isLite = /^a=ice-lite\s*$/m.test(pc.remoteDescription?.sdp ?? "");
+  if (session !== undefined && !isLite) tell = trickler(pc, session, auth, answer.headers.get("etag"), found);
   tell?.();
   return { url: session, postMs, close };
 }

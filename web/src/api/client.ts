@@ -96,6 +96,9 @@ export class Client {
     }
   };
 
+  /** Without the user's token, which therefore needs no renewal. */
+  fetchAnonymously = (request: Request): Promise<Response> => this.#send(request);
+
   #post(path: string, body: object, headers: Record<string, string>): Promise<Response> {
     const init = {
       method: "POST",

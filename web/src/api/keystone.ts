@@ -6,13 +6,14 @@ import type { Calls } from "./schema";
 
 export const client = new Client(API_BASE);
 
-type Takes<Name extends keyof Calls> = Calls[Name]["takes"] & { signal?: AbortSignal };
+type Takes<Name extends keyof Calls> = Calls[Name]["takes"] & { signal?: AbortSignal; anonymous?: boolean };
 interface AnyTakes {
   path?: Record<string, string>;
   query?: Record<string, unknown>;
   header?: Record<string, unknown>;
   body?: unknown;
   signal?: AbortSignal | null;
+  anonymous?: boolean;
 }
 
 /** `call("GET /v1/streams/{stream}", { path: { stream } })`: the answer's body. Throws a `Problem` when it is refused. */
@@ -21,7 +22,7 @@ export async function call<Name extends keyof Calls>(
   // Left out where nothing is needed.
   ...[takes = {}]: Partial<Calls[Name]["takes"]> extends Calls[Name]["takes"] ? [Takes<Name>?] : [Takes<Name>]
 ): Promise<Calls[Name]["answer"]> {
-  const { path, query = {}, header = {}, body, signal = null }: AnyTakes = takes;
+  const { path, query = {}, header = {}, body, signal = null, anonymous }: AnyTakes = takes;
   const [method = "", template = ""] = name.split(" ");
   const url = new URL(
     API_BASE + template.replace(/{(\w+)}/g, (_, part) => encodeURIComponent(path?.[part] ?? "")),
@@ -30,7 +31,8 @@ export async function call<Name extends keyof Calls>(
   for (const [key, value] of Object.entries(query)) if (value != null) url.searchParams.set(key, String(value));
   const headers = new Headers(body === undefined ? {} : { "Content-Type": "application/json" });
   for (const [key, value] of Object.entries(header)) if (value != null) headers.set(key, String(value));
-  const answer = await client.fetch(new Request(url, { method, headers, signal, body: JSON.stringify(body) }));
+  const send = anonymous ? client.fetchAnonymously : client.fetch;
+  const answer = await send(new Request(url, { method, headers, signal, body: JSON.stringify(body) }));
   return answer.status === 204 ? undefined : answer.json();
 }
 
@@ -44,6 +46,10 @@ export async function save(path: string, query: Record<string, string>, name: st
   Object.assign(document.createElement("a"), { href, download }).click();
   URL.revokeObjectURL(href);
 }
+
+/** Whether the signed-in user is this owner or an administrator. Anybody else sees of a stream what anonymous viewers do. */
+export const manages = (owner: string | undefined): boolean =>
+  client.who.phase === "in" && (client.who.user.id === owner || client.who.user.role === "admin");
 
 /** Who is signed in, kept current. */
 export function useWho(): Who {

@@ -132,8 +132,8 @@ function start(): () => void {
   });
 }
 
-/** Listens while somebody is signed in and the page can be seen. Mounted once. */
-export function useListening(): void {
+/** Listens while somebody is signed in and the page can be seen. Only one may be mounted. */
+export function Listener(): null {
   const who = useWho();
   const user = who.phase === "in" ? who.user.id : undefined;
   useEffect(() => {
@@ -161,6 +161,7 @@ export function useListening(): void {
       tell();
     };
   }, [user]);
+  return null;
 }
 
 /** The last news, newest first. */

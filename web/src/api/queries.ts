@@ -1,8 +1,8 @@
 /** What the pages ask of control-api, by name. Keys begin with what the thing is, so that news of it can void all of them (`news.ts`). */
 import { infiniteQueryOptions, keepPreviousData, QueryClient, queryOptions } from "@tanstack/preact-query";
 import { Problem } from "../../rtc/src/problem";
-import { givenToken } from "../play/given";
-import { call, client } from "./keystone";
+import { statusToken } from "../play/given";
+import { call, client, manages } from "./keystone";
 import type { Role, Stream } from "./schema";
 
 /** Lists of what changes by itself are looked at again this often even without news. */
@@ -22,7 +22,8 @@ export const queries = new QueryClient({
       networkMode: "always",
       staleTime: 2_000,
       retry: (tries, problem) => tries < 2 && passing(problem),
-      retryDelay: (tries, problem) => ((problem instanceof Problem && problem.retryAfter) || 2 ** tries) * 1000,
+      retryDelay: (tries, problem) =>
+        ((problem instanceof Problem && problem.retryAfter) || 2 ** tries) * 1000 * (1 + Math.random()),
     },
     mutations: { networkMode: "always" },
   },
@@ -73,16 +74,23 @@ export const ownStreams = streamsOf("me");
 export const allStreams = streamsOf("all");
 
 /** `who` is part of the question: a private stream is there for its owner, and for whoever came by a link with a `token` that plays it. */
-export const stream = (id: string, who: string, given: () => Promise<string | undefined> = async () => undefined) =>
+export const stream = (id: string, who: string, interval: (stream: Stream | undefined) => number = () => SOON_MS) =>
   queryOptions({
     queryKey: ["stream", id, who],
-    queryFn: async ({ signal }) => {
-      const token = await given().catch(() => undefined);
-      return call("GET /v1/streams/{stream}", { path: { stream: id }, query: { token }, signal });
+    queryFn: async ({ signal }): Promise<Stream> => {
+      const query = { token: await statusToken(id) };
+      return call("GET /v1/streams/{stream}", { path: { stream: id }, query, signal, anonymous: isViewer(id, who) });
     },
-    // What is not there for this user is asked for again only when they are somebody else.
-    refetchInterval: ({ state }) => (state.error instanceof Problem && state.error.status === 404 ? false : SOON_MS),
+    // After a 404 it is read again only for another user.
+    refetchInterval: ({ state }) =>
+      state.error instanceof Problem && state.error.status === 404 ? false : interval(state.data),
   });
+
+/** A mere viewer polls anonymously, because renewing a sign-in costs the database a transaction. */
+function isViewer(stream: string, who: string): boolean {
+  const known = queries.getQueryData<Stream>(["stream", stream, who]);
+  return known !== undefined && !manages(known.owner);
+}
 
 /** A streamer's page. */
 export const streamer = (handle: string) =>
@@ -162,11 +170,12 @@ export const recordings = (stream: string, who: string) =>
   paged(
     ["recordings", stream, who],
     async (cursor, signal) => {
-      const token = await givenToken(stream).catch(() => undefined);
+      const token = await statusToken(stream);
       return call("GET /v1/streams/{stream}/recordings", {
         path: { stream },
         query: { limit: 24, cursor, token },
         signal,
+        anonymous: isViewer(stream, who),
       });
     },
     SOON_MS,
@@ -176,9 +185,14 @@ export const recording = (stream: string, id: string, who: string) =>
   queryOptions({
     queryKey: ["recordings", stream, who, id],
     queryFn: async ({ signal }) => {
-      const token = await givenToken(stream).catch(() => undefined);
+      const token = await statusToken(stream);
       const path = { stream, recording: id };
-      return call("GET /v1/streams/{stream}/recordings/{recording}", { path, query: { token }, signal });
+      return call("GET /v1/streams/{stream}/recordings/{recording}", {
+        path,
+        query: { token },
+        signal,
+        anonymous: isViewer(stream, who),
+      });
     },
     refetchInterval: ({ state }) => ["recording", "saving"].includes(state.data?.state ?? "") && SOON_MS,
   });

@@ -5,8 +5,9 @@ import { useRef, useState } from "preact/hooks";
 import { useWho } from "../api/keystone";
 import { recording as recordingQuery, stream as streamQuery } from "../api/queries";
 import type { Recording } from "../api/schema";
-import { behind, givenToken } from "../play/given";
+import { behind } from "../play/given";
 import { setPaused } from "../play/pause";
+import { statusInterval } from "../play/polling";
 import { Stage } from "../play/stage";
 import { recordingAt } from "../play/urls";
 import { type Choice, usePlayer } from "../play/use-player";
@@ -55,7 +56,7 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
   latestToken.current = token;
   // The "Live" button of a growing recording plays the stream on this page.
   const [wasGrowing] = useState(growing);
-  const status = useQuery({ ...streamQuery(stream, me, () => givenToken(stream)), enabled: wasGrowing });
+  const status = useQuery({ ...streamQuery(stream, me, statusInterval), enabled: wasGrowing });
   const video = useRef<HTMLVideoElement>(null);
   const [choice, setChoice] = useState<Choice>("auto");
   const [turn, setTurn] = useState(0);

@@ -2,11 +2,13 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { call, useWho } from "../api/keystone";
+import { call, manages, useWho } from "../api/keystone";
 import { stream as streamQuery } from "../api/queries";
 import type { Stream } from "../api/schema";
 import { credential } from "../play/credential";
-import { behind, givenToken } from "../play/given";
+import { behind } from "../play/given";
+import { useLinkCheck } from "../play/link-check";
+import { statusInterval } from "../play/polling";
 import { Stage } from "../play/stage";
 import { type Choice, type Playing, usePlayer } from "../play/use-player";
 import { useTitle } from "../router";
@@ -18,6 +20,7 @@ import { Since, Streamer, StreamLamp, VisibilityTag } from "../ui/parts";
 import { pictureAt } from "../ui/picture";
 import { useSite } from "../ui/site";
 
+const Listener = lazy(() => import("../api/news").then((module) => module.Listener), null);
 const Share = lazy(() => import("./watch-share").then((module) => module.Share));
 const PastRecordings = lazy(() => import("../ui/recordings").then((module) => module.PastRecordings));
 
@@ -26,7 +29,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
   const { recordings } = useSite();
   const me = who.phase === "in" ? who.user.id : undefined;
   // What cannot be seen may still be watched, so a refusal here stops nothing.
-  const { data: stream, refetch } = useQuery(streamQuery(id, me ?? "", () => givenToken(id)));
+  const { data: stream, dataUpdatedAt: readAt, refetch } = useQuery(streamQuery(id, me ?? "", statusInterval));
   const video = useRef<HTMLVideoElement>(null);
   const [choice, setChoice] = useState<Choice>("auto");
   const [turn, setTurn] = useState(0);
@@ -37,6 +40,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
     id,
     choice,
     stream,
+    readAt,
     running,
     refresh: () => refetch({ cancelRefetch: false }),
     ready: who.phase !== "starting",
@@ -44,8 +48,9 @@ export function Watch({ id }: { id: string }): JSX.Element {
     // Asked without the link, and anew: what the link showed a moment ago says nothing about whether it is still good.
     token: (way) => credential(id, me, way, () => call("GET /v1/streams/{stream}", { path: { stream: id } })),
   });
+  const again = useLinkCheck(playing, () => setTurn(turn + 1));
   const unknown = isRefused(playing, 404) ? common.watch.notFound : common.watch.private;
-  const title = stream?.title ?? (playing.state.state === "connecting" ? common.watch.stream : unknown);
+  const title = stream?.title ?? (playing.state.state !== "refused" ? common.watch.stream : unknown);
   useTitle(title);
   const refused = isRefused(playing, 401, 403, 404);
   const wayOut = isRefused(playing, 404) ? (
@@ -75,7 +80,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
         onRefused={wayOut}
         startsAt={stream?.starts_at}
         poster={stream?.picture && pictureAt(stream.picture)}
-        again={() => setTurn(turn + 1)}
+        again={again}
         theatre={() => setWide(!wide)}
       />
       {playing.blocked && (
@@ -97,7 +102,10 @@ export function Watch({ id }: { id: string }): JSX.Element {
           </button>
         )}
       </header>
-      {recordings && <PastRecordings stream={id} onRunning={setRunning} />}
+      {recordings && stream && (
+        <PastRecordings stream={id} version={stream.recordings_version} onRunning={setRunning} />
+      )}
+      {manages(stream?.owner) && <Listener />}
       <SidePanel id={id} />
       {sharing && (
         <Share

@@ -2,14 +2,12 @@
 import type { JSX, RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Problem, problemOf } from "../../rtc/src/problem";
-import type { Recording } from "../api/schema";
+import type { Recording, Stream } from "../api/schema";
 import { API_BASE, onServer } from "../config";
 import { common } from "../text/common";
 import { Icon } from "../ui/icons";
-import type { StreamStatus } from "./status";
+import { statusInterval } from "./polling";
 import { type Choice, type Playing, usePlayer, type Wanted } from "./use-player";
-
-const STATUS_INTERVAL_MS = 10_000;
 
 interface Options extends Pick<Wanted, "id" | "server" | "ready" | "token" | "start"> {
   /** The token for reading the status. */
@@ -30,7 +28,8 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
   const { id, server, start, statusToken } = options;
   const [choice, onChoose] = useState<Choice>("auto");
   const [turn, setTurn] = useState(0);
-  const [stream, setStream] = useState<StreamStatus>();
+  const [{ stream, readAt }, setStatus] = useState<{ stream?: Stream; readAt: number }>({ readAt: 0 });
+  const setStream = (stream: Stream) => setStatus({ stream, readAt: Date.now() });
   const [running, setRunning] = useState<string>();
   // By path, the token that got 404. It has expired or was revoked, so polling waits for another.
   const refused = useRef(new Map<string, string | undefined>()).current;
@@ -44,18 +43,30 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
   };
   const refresh = () => {
     refused.clear();
-    return read<StreamStatus>(id, setStream);
+    return read(id, setStream);
   };
-  useEffect(() => poll(() => read<StreamStatus>(id, setStream)), []);
-  const onAir = Boolean(stream?.live || stream?.reconnecting);
+  useEffect(() => void refresh(), []);
+  const interval = statusInterval(stream);
   useEffect(() => {
-    if (!onAir) return setRunning(undefined);
+    const timer = setInterval(() => document.hidden || read(id, setStream), interval);
+    return () => clearInterval(timer);
+  }, [interval]);
+  const listed = useRef<string | undefined>(undefined);
+  useEffect(() => {
+    if (!stream?.live && !stream?.reconnecting) {
+      listed.current = undefined;
+      return setRunning(undefined);
+    }
+    // Servers up to 0.3 send no version, so the list is read with each status.
+    const version = stream.recordings_version ?? undefined;
+    if (version && version === listed.current) return;
     const isRunning = (each: Recording) => each.state === "recording" && each.id === (start ?? each).id;
-    return poll(() =>
-      read<{ items: Recording[] }>(`${id}/recordings`, ({ items }) => setRunning(items.find(isRunning)?.id)),
-    );
-  }, [onAir]);
-  const playing = usePlayer(video, { ...options, choice, turn, stream, refresh, running });
+    void read<{ items: Recording[] }>(`${id}/recordings`, ({ items }) => {
+      listed.current = version;
+      setRunning(items.find(isRunning)?.id);
+    });
+  }, [stream]);
+  const playing = usePlayer(video, { ...options, choice, turn, stream, readAt, refresh, running });
   const again = () => {
     refused.clear();
     setTurn(turn + 1);
@@ -74,12 +85,6 @@ export function StartScreen({ bare, onPlay }: { bare: boolean; onPlay: () => voi
       )}
     </div>
   );
-}
-
-function poll(read: () => unknown): () => void {
-  read();
-  const timer = setInterval(() => document.hidden || read(), STATUS_INTERVAL_MS);
-  return () => clearInterval(timer);
 }
 
 /** Reads `/v1/streams/{path}`. Throws for a private stream without a valid token. */

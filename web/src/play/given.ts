@@ -2,13 +2,13 @@
  * What came with the link to a private stream: `?k=`, a code that control-api exchanges for a play token, or `#token=`, a play token itself, as in
  * links of before.
  */
-import { networkProblem, problemOf } from "../../rtc/src/problem";
+import { networkProblem, type Problem, problemOf } from "../../rtc/src/problem";
 import { API_BASE } from "../config";
 
-/** A token lives for four hours; one that is shown again by then is a new one, ms. */
+/** A link's token is valid for four hours, and is replaced after this time. */
 const KEPT_MS = 3_600_000;
 
-let kept: { path: string; until: number; token: Promise<string> } | undefined;
+let kept: { link: string; until: number; token: Promise<string> } | undefined;
 
 /** From the page around the frame. It replaces what came with the link, and never enters a URL of this page. */
 let replacement: string | undefined;
@@ -29,19 +29,38 @@ export function behind(): string {
   return token() === null ? "" : `#token=${token()}`;
 }
 
-/** The play token of the link. For a new start of the player it is `fresh`: only then is it known whether the link is still good. */
-export async function givenToken(id: string, fresh = false): Promise<string | undefined> {
+/** The link's play token. The whole page shares one exchange, and shares its failure until a retry is due. */
+export async function givenToken(id: string): Promise<string | undefined> {
   const given = code();
   if (given === null) return currentToken();
-  const path = `${API_BASE}/v1/streams/${id}/tokens:open`;
-  if (fresh || kept?.path !== path || kept.until < Date.now())
-    kept = { path, until: Date.now() + KEPT_MS, token: exchange(path, given) };
+  const link = `${id} ${given}`;
+  if (kept?.link !== link || kept.until <= Date.now()) {
+    const token = exchange(`${API_BASE}/v1/streams/${id}/tokens:open`, given);
+    const entry = { link, until: Date.now() + KEPT_MS, token };
+    token.catch((problem: Problem) => {
+      if (problem.code !== "link-invalid") entry.until = Date.now() + (problem.retryAfter ?? 0) * 1000;
+    });
+    kept = entry;
+  }
   return kept.token;
 }
 
-/** The same for a start of the player. Whatever the link is worth, a stream that can be seen without it is watched without it. */
+/** Makes the next use exchange the link again. Returns whether the page has a link. */
+export function forgetToken(): boolean {
+  kept = undefined;
+  return code() !== null;
+}
+
+/** For API requests. An invalid link counts as none, but a failed exchange is thrown: without the token, a private stream would seem gone. */
+export const statusToken = (id: string): Promise<string | undefined> =>
+  givenToken(id).catch((problem: Problem) => {
+    if (problem.code !== "link-invalid") throw problem;
+    return undefined;
+  });
+
+/** For a start of the player. A stream that needs no link plays even if the link fails. */
 export function startToken(id: string, load: () => Promise<unknown>): Promise<string | undefined> {
-  return givenToken(id, true).catch((problem) =>
+  return givenToken(id).catch((problem) =>
     load().then(
       () => undefined,
       () => {

@@ -1,5 +1,5 @@
 /** Keeps a stream playing by HLS, with the same states as the WHEP player (`rtc/src/player.ts`). */
-import { type Player, type PlayerState, pause } from "../../rtc/src/player";
+import { type Player, type PlayerState, pause, withJitter } from "../../rtc/src/player";
 import { networkProblem, Problem, problemOf } from "../../rtc/src/problem";
 import { type Rates, type Reading, rates } from "../../rtc/src/stats";
 import type { RenditionInfo } from "../api/schema";
@@ -61,7 +61,7 @@ export function playHls(
     } else {
       waiting = true;
       tell({ state: "waiting", problem });
-      again(seconds);
+      again(withJitter(seconds, problem));
     }
   };
   const start = async (): Promise<void> => {

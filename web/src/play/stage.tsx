@@ -5,14 +5,13 @@ import { common } from "../text/common";
 import { Icon } from "../ui/icons";
 import { lazy } from "../ui/lazy";
 import { adviceFor, words } from "../ui/notice";
-import { Countdown } from "../ui/parts";
-import { day } from "../ui/time";
 import { useControls } from "./controls";
 import { negotiationFailed, type Phase } from "./status";
 import type { Timeline } from "./timeline";
 import type { Choice, Playing } from "./use-player";
 
 const Bar = lazy(() => import("./bar").then((module) => module.Bar), null);
+const Schedule = lazy(() => import("./schedule").then((module) => module.Schedule), null);
 
 /** Two taps within this time are one double tap, ms. */
 const DOUBLE_MS = 300;
@@ -166,6 +165,14 @@ function Curtain({ playing: { state, phase }, onRefused, startsAt, again, onChoo
       </div>
     );
   }
+  if (state.state === "waiting" && (state.problem.status === 429 || state.problem.code === "edge-full")) {
+    return (
+      <div class="curtain" role="status" data-code={state.problem.code}>
+        <span class="spinner" />
+        <p>{player.busy}</p>
+      </div>
+    );
+  }
   if (phase === "starting") {
     return (
       <div class="curtain" role="status">
@@ -192,10 +199,7 @@ function Idle({ phase, startsAt }: { phase: Exclude<Phase, "starting"> } & Pick<
     return (
       <div class="curtain" role="status" data-code="stream-not-live">
         <span class="pulse" />
-        <p class="big" aria-hidden="true">
-          <Countdown to={startsAt} />
-        </p>
-        <p>{player.scheduled(day(startsAt))}</p>
+        <Schedule startsAt={startsAt} />
       </div>
     );
   }

@@ -1,6 +1,6 @@
 /**
- * One player in a page. "Automatic" uses WebRTC, and HLS where the network, the browser or the encoder rules that out, and for captions.
- * Rewinding plays the recording in the same element.
+ * One player in a page. "Automatic" uses WebRTC, and HLS where the network, the browser or the encoder rules that out, for captions,
+ * and where a small audience would need a transcoder. Rewinding plays the recording in the same element.
  */
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -13,7 +13,9 @@ import { common } from "../text/common";
 import { recall, remember } from "../ui/storage";
 import type { HlsRates } from "./hls";
 import { autoplay } from "./pause";
+import { isOffline, usePolling } from "./polling";
 import type { Replay } from "./recording";
+import { useSmallAudience } from "./small-audience";
 import {
   isUnplayable,
   type Limitation,
@@ -25,6 +27,7 @@ import {
   suitsWebrtc,
   supportsWebrtcVideo,
 } from "./status";
+import { useElapsed } from "./use-elapsed";
 import type { Selection } from "./variants";
 
 export type Way = "webrtc" | "hls";
@@ -85,14 +88,12 @@ const INSPECTION_INTERVAL_MS = 1_000;
 const INSPECTION_POLLS_MAX = 4;
 /** A stall that ends within this time, such as a switch to the backup encoder, gets no notice. */
 const NOTICE_DELAY_MS = 1_000;
-/** While the status is about to change it is polled at intervals that grow by this step, up to the maximum. */
-const POLL_STEP_MS = 400;
-const POLL_INTERVAL_MAX_MS = 2_000;
-const POLLS_MAX = 20;
 /** Covers the longest reconnect window. The session is closed earlier when the status says that the broadcast has ended. */
 const DROPOUT_TIMEOUT_MS = 330_000;
 /** "Automatic" gives up WebRTC this soon, because it has HLS. */
 const BLOCKED_TIMEOUT_MS = 1_500;
+/** "Automatic" starts a transcoder after all if HLS has shown no frame by then. */
+const HLS_START_TIMEOUT_MS = 8_000;
 /** The session outlasts an RTMP or SRT encoder's clean stop by this long, in case the encoder is only being restarted. */
 const RESTART_TIMEOUT_MS = 20_000;
 
@@ -108,6 +109,8 @@ export interface Wanted {
   token: (way: Way) => Promise<string | undefined>;
   /** `undefined` while it loads, and if it cannot be read. */
   stream: StreamStatus | undefined;
+  /** When `stream` was read, by `Date.now()`. While it is recent, a waiting player leaves the edge alone. */
+  readAt?: number;
   /** Reads `stream` again. */
   refresh: () => unknown;
   /** The ID of the recording that is being made of the live stream. */
@@ -167,7 +170,9 @@ function usePlayback(
   const media = replay ? undefined : lastMedia.current;
   const [failure, setFailure] = useState<"network" | "negotiation">();
   useEffect(() => setFailure(undefined), [choice, turn]);
-  const automatic = failure || !suitsWebrtc(media) || (captions && media?.captions) ? "hls" : "webrtc";
+  const [hlsFailed, setHlsFailed] = useState(false);
+  const prefersHls = useSmallAudience(stream, media) && !hlsFailed;
+  const automatic = failure || prefersHls || !suitsWebrtc(media) || (captions && media?.captions) ? "hls" : "webrtc";
   const way = replay ? "recording" : choice === "auto" ? automatic : choice;
 
   const statusOverdue = useElapsed(true, STATUS_TIMEOUT_MS);
@@ -177,7 +182,18 @@ function usePlayback(
   const [pinned, pin] = useState<string>();
   const offered = media?.renditions ?? [];
   const selection = { pinned, offered };
-  const { state, rates, stalled, seek } = useSession(video, { ...wanted, ready }, way, audioOnly, replay, selection);
+  // Video from an encoder stays covered until it is known to be free of B-frames.
+  const inspecting = useInspection(wanted) && way === "webrtc" && live?.protocol !== "webrtc";
+  // A WHEP session could start a transcoder for a stream that "Automatic" then plays by HLS.
+  const deferred = inspecting && choice === "auto";
+  const { state, rates, stalled, seek } = useSession(
+    video,
+    { ...wanted, ready, deferred },
+    way,
+    audioOnly,
+    replay,
+    selection,
+  );
   // An HLS session keeps listing a variant after it was removed from the ladder.
   const variants = (rates as HlsRates | undefined)?.renditions?.filter(({ name }) => available(name, offered));
   const renditions = way === "webrtc" ? offered : (variants ?? []);
@@ -188,11 +204,15 @@ function usePlayback(
     if (stream && state.state === (live ? "waiting" : "playing")) refresh();
   }, [state.state]);
 
-  // Video from an encoder stays covered until it is known to be free of B-frames.
-  const inspecting = useInspection(wanted) && way === "webrtc" && live?.protocol !== "webrtc";
   const played = useRef(false);
   const hasFrame = rates !== undefined && (Boolean(replay) || hasMedia(rates)) && (played.current || !inspecting);
   played.current = !replay && (played.current || hasFrame);
+  const triesHls = prefersHls && way === "hls" && Boolean(live) && !played.current;
+  // Browsers do not load media in a hidden tab.
+  const isLoading = (state.state === "connecting" || state.state === "playing") && !document.hidden;
+  const hlsOverdue = useElapsed(triesHls && isLoading, HLS_START_TIMEOUT_MS);
+  const lacksHls = state.state === "refused" && state.problem.code === "no-hls";
+  useEffect(() => setHlsFailed((failed) => failed || hlsOverdue || lacksHls), [hlsOverdue, lacksHls]);
   const moving = hasFrame && !stalled;
   const dropout = useRef(false);
   dropout.current = !live && (dropout.current || Boolean(stream?.reconnecting));
@@ -227,7 +247,7 @@ const available = (pinned: string | undefined, renditions: readonly RenditionInf
 /** Runs the player of one protocol. */
 function useSession(
   video: RefObject<HTMLVideoElement | null>,
-  { id, server, choice, ready, turn, token, stream }: Wanted,
+  { id, server, choice, ready, turn, token, stream, readAt, deferred }: Wanted & { deferred: boolean },
   way: Source,
   audioOnly: boolean,
   replay: Replay | undefined,
@@ -242,6 +262,13 @@ function useSession(
   const [stalled, onStall] = useState(false);
   const ends = useEndCount(stream, stalled && way === "webrtc");
   const current = useRef<{ player: Session; way: Source } | undefined>(undefined);
+  const tokenIfDue = useRef(token);
+  tokenIfDue.current = async (protocol) => {
+    // The first attempt always goes to the edge, which may have another reason to refuse.
+    if (deferred || (state.state === "waiting" && isOffline(stream, readAt)))
+      throw new Problem(409, "stream-not-live", "the stream has not started");
+    return token(protocol);
+  };
   useEffect(() => {
     const element = video.current;
     if (!ready || !element) return;
@@ -261,11 +288,11 @@ function useSession(
       if (width > 0) setRates({ at: 0, frames: 1, audioPackets: 0, bytes: 0, lost: 0, kbps: 0, fps: 0, width, height });
     };
     element.addEventListener("loadeddata", onFrame);
-    const hlsToken = () => token("hls");
+    const hlsToken = () => tokenIfDue.current("hls");
     const player: Session =
       way === "webrtc"
         ? play(element, onServer(`${RTC_BASE}/v1/whep/${id}${rendition ? `?rendition=${rendition}` : ""}`, server), {
-            token: () => token(way),
+            token: () => tokenIfDue.current(way),
             audioOnly,
             dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
             ...(choice === "auto" && { blockedTimeoutMs: BLOCKED_TIMEOUT_MS }),
@@ -302,7 +329,7 @@ function useSession(
   }, [id, ready, way, audioOnly, turn, ends, replay, rendition]);
   useEffect(() => {
     if (stream?.live ? !stream.live.stalled : stream?.on_demand) current.current?.player.wake();
-  }, [stream?.live?.epoch, stream?.live?.stalled, stream?.on_demand]);
+  }, [stream?.live?.epoch, stream?.live?.stalled, stream?.on_demand, deferred]);
   const seek = (position: number): void => {
     if (replay) replay.position = position;
     current.current?.player.seek?.();
@@ -326,25 +353,6 @@ function useEndCount(stream: StreamStatus | undefined, stalled: boolean): number
   return count;
 }
 
-/**
- * Polls the status while `unsettled`. Also reads it whenever the session stalls or resumes: the broadcast may have ended, or have another encoder.
- */
-function usePolling(unsettled: boolean, stalled: boolean, refresh: () => unknown): void {
-  const wasStalled = useRef(false);
-  useEffect(() => {
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const poll = (count: number): void => {
-      refresh();
-      // With jitter, because all viewers stall together.
-      const interval = Math.min(count * POLL_STEP_MS, POLL_INTERVAL_MAX_MS) * (0.75 + Math.random() / 2);
-      if (unsettled && count < POLLS_MAX) timer = setTimeout(poll, interval, count + 1);
-    };
-    if (unsettled || stalled !== wasStalled.current) poll(1);
-    wasStalled.current = stalled;
-    return () => clearTimeout(timer);
-  }, [unsettled, stalled]);
-}
-
 /** Polls for the tracks of a new broadcast, and returns whether they are still expected. */
 function useInspection({ stream, refresh }: Wanted): boolean {
   const unknown = Boolean(stream?.live && !stream.live.media);
@@ -355,18 +363,6 @@ function useInspection({ stream, refresh }: Wanted): boolean {
     return () => clearInterval(timer);
   }, [expected]);
   return expected;
-}
-
-/** Whether `condition` has held for `ms`. */
-function useElapsed(condition: boolean, ms: number): boolean {
-  const [elapsed, setElapsed] = useState(false);
-  useEffect(() => {
-    setElapsed(false);
-    if (!condition) return;
-    const timer = setTimeout(() => setElapsed(true), ms);
-    return () => clearTimeout(timer);
-  }, [condition]);
-  return elapsed;
 }
 
 const hasMedia = (rates: Rates | HlsRates): boolean =>

@@ -2,7 +2,7 @@ import type { ComponentType, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { common } from "../text/common";
 import { Refusal } from "./notice";
-import { Waiting } from "./parts";
+import { Waiting } from "./waiting";
 
 /** A page whose script is loaded when it is first shown. One that cannot be loaded offers to reload: after an update its file has another name. */
 export function lazy<P extends object>(

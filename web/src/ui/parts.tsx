@@ -55,17 +55,8 @@ export function Empty({
   );
 }
 
-/** Grey shapes in place of what is on its way. */
-export function Waiting({ rows = 3, what = common.loading }: { rows?: number; what?: string }): JSX.Element {
-  return (
-    <div class="waiting" role="status">
-      <span class="sr">{what}</span>
-      {Array.from({ length: rows }, (_, index) => (
-        <div key={index} class="bone" />
-      ))}
-    </div>
-  );
-}
+// In its own file, so that embedded players do not load this one.
+export { Waiting } from "./waiting";
 
 /** Whether a stream is on. */
 export function Lamp({ on, label }: { on: boolean; label?: string }): JSX.Element {

@@ -6,17 +6,28 @@ import { initial } from "./words";
 /** The edge cuts a new picture this often, ms. */
 const FRESH_MS = 10_000;
 
-/** What a live stream looks like now: a still of the edge's, looked at again while the page can be seen. Until there is one, a placeholder. */
-export function Picture({ token, ...cover }: Covered & { token?: string | undefined }): JSX.Element {
+/** With `once`, the attempts after which a stream is taken to have no thumbnail. */
+const ATTEMPTS_MAX = 3;
+
+/** A live stream's thumbnail, or a placeholder. It is refreshed while the page is visible, unless it is wanted only `once`. */
+export function Picture({
+  token,
+  once,
+  ...cover
+}: Covered & { token?: string | undefined; once?: boolean }): JSX.Element {
   const { id } = cover;
   const [shown, setShown] = useState<string>();
   useEffect(() => {
     let over = false;
+    let attempts = 0;
     const look = () => {
-      if (document.hidden) return;
+      if (document.hidden || (once && attempts++ >= ATTEMPTS_MAX)) return;
       const query = new URLSearchParams({ at: String(Math.floor(Date.now() / FRESH_MS)), ...(token ? { token } : {}) });
       const image = new Image();
-      image.onload = () => over || setShown(image.src);
+      image.onload = () => {
+        attempts = ATTEMPTS_MAX;
+        if (!over) setShown(image.src);
+      };
       image.onerror = () => over || setShown(undefined);
       image.src = `${LIVE_BASE}/${id}.jpg?${query}`;
     };

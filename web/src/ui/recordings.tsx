@@ -1,7 +1,7 @@
 /** Recordings of a stream as people choose among them. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { call, tokenFor, useWho } from "../api/keystone";
 import { recordings as recordingsQuery } from "../api/queries";
 import type { Recording } from "../api/schema";
@@ -15,6 +15,7 @@ import { between, day, span } from "./time";
 
 /** How long a token that plays recordings is used before there is a new one, ms. */
 const TOKEN_MS = 3_600_000;
+const LIST_INTERVAL_MS = 5_000;
 
 /** What lets the reader play a stream's recordings; most need nothing. Administrators get a token only when `managing`, because it is audited. */
 export function usePlayToken(stream: string, managing = false): { ready: boolean; value: string | undefined } {
@@ -40,10 +41,18 @@ export function Length({ of }: { of: Recording }): JSX.Element {
 }
 
 /** One that still grows looks like its stream now. */
-export function RecordingPicture({ of, token }: { of: Recording; token: string | undefined }): JSX.Element {
+export function RecordingPicture({
+  of,
+  token,
+  once = false,
+}: {
+  of: Recording;
+  token: string | undefined;
+  once?: boolean;
+}): JSX.Element {
   const [missing, setMissing] = useState(false);
   const { id, stream, title, state } = of;
-  if (state === "recording") return <Picture id={stream} title={title} token={token} />;
+  if (state === "recording") return <Picture id={stream} title={title} token={token} once={once} />;
   if (missing) return <Cover id={stream} title={title} />;
   const src = recordingAt({ stream, id }, "jpg", token);
   return <img class="picture" src={src} alt="" loading="lazy" onError={() => setMissing(true)} />;
@@ -52,9 +61,12 @@ export function RecordingPicture({ of, token }: { of: Recording; token: string |
 /** Below the player: what was recorded of its stream. Nothing is shown where there is nothing. `onRunning` hears which one still grows. */
 export function PastRecordings({
   stream,
+  version,
   onRunning,
 }: {
   stream: string;
+  /** The list is read again when this changes. Without it, as from servers up to 0.3, the list is polled. */
+  version: string | null | undefined;
   onRunning: (id: string | undefined) => void;
 }): JSX.Element | null {
   const who = useWho();
@@ -62,7 +74,14 @@ export function PastRecordings({
   const query = useInfiniteQuery({
     ...recordingsQuery(stream, who.phase === "in" ? who.user.id : ""),
     enabled: who.phase !== "starting",
+    refetchInterval: ({ state }) => (!version || state.error !== null) && LIST_INTERVAL_MS,
   });
+  const listed = useRef(version);
+  useEffect(() => {
+    if (query.isFetching || listed.current === version) return;
+    listed.current = version;
+    void query.refetch();
+  }, [version, query.isFetching]);
   const all = query.data?.pages.flatMap((page) => page.items).filter(({ state }) => state !== "failed") ?? [];
   const running = all.find(({ state }) => state === "recording")?.id;
   useEffect(() => onRunning(running), [running]);
@@ -75,7 +94,7 @@ export function PastRecordings({
           <li key={one.id} class="card">
             <a href={`/watch/${stream}/${one.id}${behind()}`}>
               <div class="card-picture">
-                <RecordingPicture of={one} token={token.value} />
+                <RecordingPicture of={one} token={token.value} once />
                 {one.state === "recording" && <Lamp on label={common.recordings.fromStart} />}
                 <span class="card-note">
                   <Length of={one} />

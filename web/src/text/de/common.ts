@@ -117,6 +117,7 @@ export const common: typeof english = {
     endedNext: "Wenn er wieder startet, läuft er hier weiter.",
     scheduled: (time) => `${time}. Die Wiedergabe startet hier automatisch.`,
     starting: "Der Stream wird gestartet …",
+    busy: "Der Server ist ausgelastet. Wir versuchen es automatisch weiter …",
     startingSlowly: "Das dauert länger als sonst. Wir versuchen es weiter.",
     notStarted: "Der Stream hat noch nicht begonnen",
     notStartedNext: "Er startet hier automatisch.",

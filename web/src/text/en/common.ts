@@ -113,6 +113,7 @@ export const common = {
     endedNext: "If it starts again, it plays here.",
     scheduled: (time: string) => `${time}. It starts playing here automatically.`,
     starting: "Starting the stream…",
+    busy: "The server is busy. Retrying automatically…",
     startingSlowly: "This is taking longer than usual. Still trying.",
     notStarted: "The stream hasn't started yet",
     notStartedNext: "It starts playing here automatically.",
