@@ -131,7 +131,8 @@ impl Accounts {
     pub async fn login(&self, body: Login, client: &Client) -> Result<Granted, ApiError> {
         let email = Email::parse(&body.email)?;
         let account = limited_as(&email);
-        let outcome = self.try_login(&email, &account, body, client).await;
+        let attempt = Box::pin(self.try_login(&email, &account, body, client));
+        let outcome = self.limits.attempt_password(client.ip, attempt).await;
         let label = match &outcome {
             Ok(_) => "ok",
             Err(ApiError::BadLogin | ApiError::WrongCode) => "wrong",
@@ -162,6 +163,7 @@ impl Accounts {
         }
         self.check_totp(user.id, code.as_deref()).await?;
         self.limits.signed_in(account, client.ip).await;
+        self.limits.credit_sign_in(user.id, client.ip).await;
         self.grant(self.pg.begin().await?, user, &hash, client).await
     }
 

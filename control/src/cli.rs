@@ -120,6 +120,9 @@ pub fn print_description() -> anyhow::Result<()> {
 }
 
 async fn serve(config: Config) -> anyhow::Result<()> {
+    if !config.registration_chosen {
+        tracing::warn!("anyone can register and publish: set REGISTRATION=closed, or REGISTRATION=open to confirm it");
+    }
     let app = App::build(config).await?;
     let shutdown = async {
         if let Err(error) = kit::shutdown::signalled().await {

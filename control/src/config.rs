@@ -77,8 +77,10 @@ pub struct Config {
     pub nodes_srt_encrypted: BTreeSet<NodeId>,
     /// Where nodes may be that were enrolled without addresses. `NODES_CIDR` (CIDR list), default loopback and private networks.
     pub nodes_cidr: Networks,
-    /// Private networks that webhooks may be sent to. `WEBHOOK_NETWORKS` (CIDR list), default none.
+    /// Private networks that administrators' webhooks may be sent to. `WEBHOOK_NETWORKS` (CIDR list), default none.
     pub webhook_networks: Networks,
+    /// The same for ordinary accounts. `WEBHOOK_NETWORKS_FOR_USERS` (CIDR list), default none.
+    pub webhook_networks_for_users: Networks,
     /// How long a broadcast waits for a lost encoder. `RECONNECT_WINDOW_SECONDS`, default 20.
     pub reconnect_window: Duration,
     /// After how many days recordings are deleted. `RECORDING_DAYS`, default never.
@@ -106,6 +108,10 @@ pub struct Config {
     pub open_streams_owner: Option<Email>,
     /// Whether anybody may register, or only admins make accounts. `REGISTRATION` (`open`, `closed`), default `open`.
     pub registration_open: bool,
+    /// Whether `REGISTRATION` is set.
+    pub registration_chosen: bool,
+    /// A bearer token that acts as an administrator. `KEYSTONE_LOCAL_TOKEN`, which `keystone up` sets.
+    pub local_token: Option<SecretString>,
     /// Default limits per account. `QUOTA_*`, default unlimited.
     pub quotas: Quotas,
     pub oidc: Option<OidcConfig>,
@@ -145,6 +151,7 @@ impl Config {
             nodes: env.read("NODES_BOOTSTRAP", nodes).unwrap_or_default(),
             nodes_srt_encrypted: env.list("NODES_SRT_ENCRYPTED").into_iter().collect(),
             nodes_cidr: env.or("NODES_CIDR", Networks::private()),
+            webhook_networks_for_users: env.or("WEBHOOK_NETWORKS_FOR_USERS", Networks::default()),
             webhook_networks: env.or("WEBHOOK_NETWORKS", Networks::default()),
             oidc: oidc::read(&mut env),
             quotas: quotas(&mut env),
@@ -164,6 +171,8 @@ impl Config {
             open_streams_owner: env
                 .read("OPEN_STREAMS_OWNER", |raw| Email::parse(raw).map_err(|bad| bad.rule.to_owned())),
             registration_open: env.read("REGISTRATION", |raw| either(raw, "open", "closed")).unwrap_or(true),
+            registration_chosen: env.text("REGISTRATION").is_some(),
+            local_token: env.read("KEYSTONE_LOCAL_TOKEN", local_token),
             urls,
             public_path: env.read("PUBLIC_API_PATH", public_path).unwrap_or_else(|| "/api".to_owned()),
             cors_origins: env.read("CONTROL_API_CORS_ORIGINS", origins).unwrap_or_default(),
@@ -219,6 +228,11 @@ fn reconnect_window(raw: &str) -> Result<Duration, String> {
 
 fn either(raw: &str, yes: &str, no: &str) -> Result<bool, String> {
     if raw == yes || raw == no { Ok(raw == yes) } else { Err(format!("must be {yes} or {no}")) }
+}
+
+fn local_token(raw: &str) -> Result<SecretString, String> {
+    const BYTES_MIN: usize = 32;
+    if raw.len() < BYTES_MIN { Err(format!("is shorter than {BYTES_MIN} bytes")) } else { Ok(raw.into()) }
 }
 
 fn jwt(env: &mut Env) -> Rotating {

@@ -79,6 +79,11 @@ pub fn unquoted(text: &str) -> &str {
     ['"', '\''].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote)).unwrap_or(text)
 }
 
+/// The default of `RECORDINGS_MIN_FREE_MB`, in bytes: 1 GiB, or a tenth of a smaller disk.
+pub fn default_min_free_bytes(disk_bytes: u64) -> u64 {
+    (disk_bytes / 10).min(1 << 30)
+}
+
 /// The exit code for wrong settings (`EX_USAGE` of sysexits).
 pub const EXIT_CODE: u8 = 64;
 

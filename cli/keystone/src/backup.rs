@@ -2,33 +2,45 @@
 
 mod archive;
 mod database;
+mod inventory;
+mod layout;
+mod output;
 mod restore;
+mod swap;
 
 pub use restore::restore;
 
 use crate::cli::Backup;
 use anyhow::{Context as _, bail, ensure};
-use archive::{FOLDERS, INTERRUPTED, Manifest, Writer};
+use archive::{Manifest, Writer};
 use database::Database;
-use kit::env::read_secret_files;
+use inventory::Inventory;
+use layout::Layout;
 use local::{
-    cluster::ADMIN_FILE,
+    admin,
     config::Config,
     data::{DataDir, DataError},
-    env_file::EnvFile,
     paths::default_data_dir,
     say,
     secrets::{FILE as SECRETS_FILE, Secrets},
-    services::DOCTOR_FILE,
     up::cancel_on_signal,
 };
-use std::{collections::BTreeMap, io::ErrorKind, path::Path, process::ExitCode};
+use output::Output;
+use serde_json::json;
+use std::{path::Path, process::ExitCode};
+
+/// The file name that stands for standard input or output.
+const STDIO: &str = "-";
+const INTERRUPTED: &str = "interrupted; no backup was saved";
+const MISSING_NAMED_MAX: usize = 10;
 
 /// `keystone backup`. The cluster may be running or stopped.
 pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
-    let root = args.data.unwrap_or(default_data_dir(&std::env::current_dir()?, &config));
+    ensure!(!args.json || args.file != Path::new(STDIO), "--json needs a file name, because it uses standard output");
+    let root = args.data.clone().unwrap_or(default_data_dir(&std::env::current_dir()?, &config));
+    let exists = root.join(SECRETS_FILE).try_exists();
     ensure!(
-        root.join(SECRETS_FILE).exists(),
+        exists.with_context(|| format!("cannot read {}: run as the cluster's user", root.display()))?,
         "{} holds no cluster: name its data directory with --data",
         root.display()
     );
@@ -36,98 +48,97 @@ pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
     let stopped = match DataDir::open(&root) {
         Ok(data) => Some(data),
         Err(DataError::InUse { .. }) => None,
-        Err(DataError::Foreign { owner, .. }) => {
-            bail!("{} belongs to user id {owner}: run as that user", root.display())
-        }
         Err(error) => return Err(error.into()),
     };
     let secrets = Secrets::read(&root)?.context("the secrets have disappeared")?;
-    let manifest = manifest(&root, &secrets, &last_settings(&root)?, args.recordings)?;
+    let layout = Layout::of_last_start(&root)?;
+    ensure!(
+        !args.recordings || layout.store.is_some(),
+        "this cluster's recordings are at RECORDINGS_URL: back up that store itself, and leave out --recordings"
+    );
     // A signal must not leave a partial file with secrets behind.
     let cancel = cancel_on_signal()?;
-    let mut writer = Writer::create(&args.file, &manifest)?;
-    let database = match &stopped {
-        Some(data) => Database::start_existing(data, &secrets, &config).await?,
-        None => Database::running(&root, &secrets, &config)?,
+    let output = Output::create(&args.file, &layout, args.recordings)?;
+    let database = match (layout.external_database(&secrets), args.no_database, &stopped) {
+        (Some(_), true, _) => None,
+        (Some(_), false, _) => bail!(
+            "this cluster's database is at DATABASE_URL: back it up with pg_dump, and add --no-database to save the rest (docs/operations.md)"
+        ),
+        (None, true, _) => bail!("this cluster's database is in its data directory: leave out --no-database"),
+        (None, false, Some(data)) => Some(Database::start_existing(data, &secrets, &config).await?),
+        (None, false, None) => Some(Database::running(&root, &secrets, &config)?),
     };
-    let dumped = writer.database().and_then(|entry| database.dump(entry));
-    database.stop().await?;
-    dumped?;
+    let started = start(output, &layout, &secrets, database.as_ref(), args.recordings).await;
+    if let Some(database) = database {
+        database.stop().await?;
+    }
+    let (mut writer, manifest, missing) = started?;
     // After the database, so that the backup has the files of every recording that it lists.
-    for folder in FOLDERS.into_iter().filter(|_| args.recordings) {
-        writer.add_folder(&root, Path::new(folder), &|| cancel.is_cancelled())?;
+    if args.recordings {
+        layout.walk(&mut |name, path| {
+            ensure!(!cancel.is_cancelled(), INTERRUPTED);
+            writer.add_file(name, path)
+        })?;
     }
     ensure!(!cancel.is_cancelled(), INTERRUPTED);
-    let megabytes = writer.finish()? as f64 / 1e6;
-    say::out(&format!(
-        "Saved {} of {} to {} ({megabytes:.1} MB).",
-        manifest.contents(),
-        root.display(),
-        args.file.display()
-    ));
-    say::out(
-        "The file is not encrypted and contains secrets. Keep it private, and keep a copy of your settings with it.",
-    );
+    report(&args, &root, &manifest, writer.finish()?, &missing);
     Ok(ExitCode::SUCCESS)
 }
 
-/// The services' settings at the last start. A directory that has only run the stores has none.
-fn last_settings(root: &Path) -> anyhow::Result<BTreeMap<String, String>> {
-    let path = root.join(DOCTOR_FILE);
-    let entries = match EnvFile::read(&path) {
-        Ok(file) => file.entries,
-        Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-        Err(error) => return Err(error).context(path.display().to_string()),
-    };
-    let mut settings = entries.into_iter().map(|entry| (entry.name, entry.value)).collect();
-    let mistakes = read_secret_files(&mut settings);
-    ensure!(mistakes.is_empty(), "{}", mistakes.join("\n"));
-    Ok(settings)
-}
-
-/// Refuses a cluster whose data is not in its directory, because that backup would restore nothing.
-fn manifest(
-    root: &Path,
+/// Writes the manifest and the dump. Also returns the recordings that have no files.
+async fn start(
+    output: Output,
+    layout: &Layout,
     secrets: &Secrets,
-    settings: &BTreeMap<String, String>,
+    database: Option<&Database>,
     recordings: bool,
-) -> anyhow::Result<Manifest> {
-    ensure!(
-        settings.get("DATABASE_URL").is_none_or(|url| url.contains(&secrets.postgres)),
-        "this cluster's database is at DATABASE_URL: back it up with pg_dump, and keep JWT_SECRET (docs/operations.md)"
-    );
-    let is_own_store =
-        |url: &String| url.strip_prefix("file://").is_some_and(|path| Path::new(path) == root.join("recordings"));
-    ensure!(
-        !recordings || settings.get("RECORDINGS_URL").is_none_or(is_own_store),
-        "this cluster's recordings are at RECORDINGS_URL: back up that store itself, and leave out --recordings"
-    );
-    Ok(Manifest {
+) -> anyhow::Result<(Writer, Manifest, Vec<String>)> {
+    let (mut store_marker, mut missing) = (None, Vec::new());
+    if let Some(store) = &layout.store {
+        let url = database.map(Database::url).or(layout.external_database(secrets)).context("there is no database")?;
+        let inventory = Inventory::open(url, store).await?;
+        store_marker = inventory.confirmed_marker();
+        if recordings {
+            missing = inventory.missing().await?;
+        }
+    }
+    let manifest = Manifest {
         version: kit::VERSION.to_owned(),
         created_at: time::OffsetDateTime::now_utc().truncate_to_second(),
         recordings,
-        jwt_secret: settings.get("JWT_SECRET").unwrap_or(&secrets.jwt).clone(),
-        admin_password: root.join(ADMIN_FILE).exists().then(|| secrets.admin.clone()),
+        external_database: database.is_none(),
+        store_marker,
+        registration_closed: secrets.registration_closed,
+        jwt_secret: layout.setting("JWT_SECRET").unwrap_or(&secrets.jwt).to_owned(),
+        admin_password: layout.root.join(admin::FILE).exists().then(|| secrets.admin.clone()),
         node_secrets: secrets.nodes.clone(),
-    })
+    };
+    let mut writer = Writer::new(output, &manifest)?;
+    if let Some(database) = database {
+        database.dump(writer.database()?)?;
+    }
+    Ok((writer, manifest, missing))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn backup_follows_the_settings_in_effect() {
-        let json = r#"{"cluster":"c","jwt":"drawn","postgres":"own-password","redis":"r","admin":"a","nodes":{}}"#;
-        let secrets = serde_json::from_str(json).unwrap();
-        let with = |name: &str, value: &str, recordings| {
-            let settings = BTreeMap::from([(name.to_owned(), value.to_owned())]);
-            manifest(Path::new("/data"), &secrets, &settings, recordings).map(|manifest| manifest.jwt_secret)
-        };
-        assert_eq!(with("JWT_SECRET", "given", true).unwrap(), "given");
-        assert_eq!(with("RECORDINGS_URL", "file:///data/recordings", true).unwrap(), "drawn");
-        assert_eq!(with("RECORDINGS_URL", "s3://bucket", false).unwrap(), "drawn");
-        assert!(with("RECORDINGS_URL", "s3://bucket", true).unwrap_err().to_string().contains("--recordings"));
-        assert!(with("DATABASE_URL", "postgres://a:b@db/c", false).unwrap_err().to_string().contains("pg_dump"));
+fn report(args: &Backup, root: &Path, manifest: &Manifest, bytes: u64, missing: &[String]) {
+    if !missing.is_empty() {
+        let named: Vec<_> = missing.iter().take(MISSING_NAMED_MAX).map(String::as_str).collect();
+        say::note(&format!(
+            "Warning: the store, and so this backup, lacks {} of the database's recordings, including {}.",
+            missing.len(),
+            named.join(", ")
+        ));
     }
+    let file = args.file.to_string_lossy();
+    if args.json {
+        let result = json!({
+            "file": file, "bytes": bytes, "database": !manifest.external_database, "recordings": manifest.recordings,
+            "missing_recordings": missing,
+        });
+        return say::out(&format!("{result:#}"));
+    }
+    let (print, target): (fn(&str), &str) =
+        if file == STDIO { (say::note, "standard output") } else { (say::out, &file) };
+    print(&format!("Saved {} of {} to {target} ({:.1} MB).", manifest.contents(), root.display(), bytes as f64 / 1e6));
+    print("The file is not encrypted and contains secrets. Keep it private, and keep a copy of your settings with it.");
 }

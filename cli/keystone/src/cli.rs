@@ -312,6 +312,14 @@ mod tests {
         Cli::command().debug_assert();
     }
 
+    #[test]
+    fn every_command_has_json_output() {
+        for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
+            let flag = command.get_arguments().find(|arg| arg.get_long() == Some("json"));
+            assert!(flag.is_some_and(|flag| flag.is_global_set() || !command.has_subcommands()), "{command}");
+        }
+    }
+
     /// It is in the production image: what makes load, attacks or stands in for SRS is a command of another program.
     #[test]
     fn there_are_the_operators_commands_and_no_others() {

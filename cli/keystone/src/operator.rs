@@ -17,6 +17,7 @@ mod recordings;
 mod route;
 mod shown;
 mod status;
+pub(crate) mod storage;
 mod streams;
 mod table;
 mod tokens;

@@ -34,6 +34,9 @@ pub struct Up {
     /// Also serve HTTPS with a certificate from a local CA, so that a phone on the network of `--host` can use its camera (docs/phone.md).
     #[arg(long, conflicts_with_all = ["deps_only", "public"])]
     pub https: bool,
+    /// Print the addresses as one line of JSON once the cluster is ready.
+    #[arg(long, conflicts_with_all = ["deps_only", "public"])]
+    pub json: bool,
 }
 
 /// What every cluster takes.

@@ -1,7 +1,7 @@
 //! A whole cluster on one machine: the one entry for `keystone up`, the demo, trials and whole-system tests.
 
 use crate::{
-    api::Api,
+    admin::{self, Admin},
     caddy,
     child::Death,
     config::Config,
@@ -11,38 +11,15 @@ use crate::{
     services::{self, DATABASE, DOCTOR_FILE, control_command, control_spec, edge_spec},
     supervisor::{Supervisor, run_once},
 };
-use serde::{Deserialize, Serialize};
 use std::{path::PathBuf, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// Exists once the first administrator has been created.
-pub const ADMIN_FILE: &str = "admin.json";
-/// Login name of the administrator that the first start makes.
-const ADMIN_EMAIL: &str = "admin@keystone.local";
 /// Nodes send a heartbeat every 2 s.
 const NODES_UP_WITHIN: Duration = Duration::from_secs(30);
 /// How often free ports are drawn: another program may take one before its child does.
 const DRAWS_MAX: usize = 5;
 /// Between two looks at the list of nodes.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-
-/// What `admin.json` holds (mode 0600); operator's commands read it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Admin {
-    /// Base of the API, before `/v1`.
-    pub api: String,
-    pub email: String,
-    pub password: String,
-}
-
-proto::debug_fields!(Admin { api, email });
-
-impl Admin {
-    /// For a cluster that has no address yet. Nothing listens on port 0.
-    pub fn before_start(password: &str) -> Self {
-        Self { api: "http://127.0.0.1:0/api".to_owned(), email: ADMIN_EMAIL.to_owned(), password: password.to_owned() }
-    }
-}
 
 /// A running cluster. [`Cluster::stop`] ends it in order; dropping it ends the children as well, only less politely.
 #[derive(Debug)]
@@ -132,7 +109,8 @@ fn admin_of(plan: &Plan) -> Admin {
         Some(_) => format!("http://127.0.0.1:{}", plan.ports.control(0)),
         None => format!("{}/api", plan.origin()),
     };
-    Admin { api, email: ADMIN_EMAIL.to_owned(), password: plan.secrets.admin.clone() }
+    let (token, web) = (Some(plan.local_token.clone()), Some(plan.web_origin()));
+    Admin { api, token, web, ..Admin::before_start(&plan.secrets.admin) }
 }
 
 async fn bring_up(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), ClusterError> {
@@ -146,15 +124,16 @@ async fn bring_up(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cluste
     };
     write_private(&plan.data.join(DOCTOR_FILE), services::for_doctor(plan).as_bytes())?;
     migrate(plan).await?;
-    make_admin(plan, programs).await?;
     let shape = plan.options.shape;
     supervisor.start((0..shape.controls).map(|i| control_spec(plan, programs, i)).collect()).await?;
+    // Only now: control-api does not start on a database with other secrets, whose administrator must stay as it is.
+    make_admin(plan, programs).await?;
     let edges = (0..shape.edges).map(|i| edge_spec(plan, programs, i));
     let caddy = caddy::prepare(plan, &programs.caddy)?;
     // Together: the first heartbeats of the nodes go through Caddy.
     supervisor.start(nodes.chain(edges).chain([caddy]).collect()).await?;
     if plan.options.public.is_some() {
-        // The edges were ready only with a node, and the administrator may have another password by now.
+        // The edges are ready, so a node is up. A server should not stay down for another one.
         return Ok(());
     }
     nodes_up(plan).await
@@ -190,7 +169,7 @@ async fn start_stores(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cl
 }
 
 fn admin_file(plan: &Plan) -> PathBuf {
-    plan.data.join(ADMIN_FILE)
+    plan.data.join(admin::FILE)
 }
 
 /// Makes the administrator once; the file is written after it, and again at each start since the address may have moved.
@@ -210,8 +189,7 @@ async fn make_admin(plan: &Plan, programs: &Programs) -> Result<(), ClusterError
 
 /// Waits until control-api has heard every node: only then can a publisher be placed.
 async fn nodes_up(plan: &Plan) -> Result<(), ClusterError> {
-    let admin = admin_of(plan);
-    let api = Api::new(&admin.api).sign_in(&admin.email, &admin.password).await?;
+    let api = admin_of(plan).connect().await?;
     let deadline = tokio::time::Instant::now() + NODES_UP_WITHIN;
     loop {
         let known = api.nodes().await?.items;

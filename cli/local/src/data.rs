@@ -18,6 +18,9 @@ use std::{
 const LAYOUT: &str = "1";
 /// What only a cluster makes; its presence without a `version` is a start that was cut short, or somebody else's folder.
 const CONTENT: [&str; 3] = ["pg", "redis", "secrets.json"];
+const RECOVER: &str = "restore a backup with `keystone restore`, or start a new cluster with another --data";
+/// Followed by the cluster's ID.
+const STORES_ELSEWHERE: &str = "/var/tmp/keystone-";
 
 /// Links to the folder of PostgreSQL and Redis, if that is not the data directory.
 pub const STORES_LINK: &str = "stores";
@@ -28,21 +31,21 @@ pub enum DataError {
     #[error("{} is in use by process {pid}: stop it (Ctrl-C in its terminal, or `kill {pid}`), or use another folder with --data", dir.display())]
     InUse { dir: PathBuf, pid: String },
     /// The folder is somebody else's.
-    #[error("{} belongs to user id {owner}, not to the current user ({us}): run as that user, or remove it (`sudo rm -rf {}`)", path.display(), path.display())]
+    #[error("{} belongs to user id {owner}, not to the current user ({us}): run as that user (`sudo -u '#{owner}' keystone …`), or use another folder with --data", path.display())]
     Foreign { path: PathBuf, owner: u32, us: u32 },
     /// Made by a program with another layout.
     #[error("{} was made by another version of keystone (layout {found}, this one reads {LAYOUT}): move it away and start again", dir.display())]
     Layout { dir: PathBuf, found: String },
     /// There is content without a version.
-    #[error("{} is not a complete cluster folder ({what} is there, `version` is not): remove {}", dir.display(), dir.join(what).display())]
+    #[error("{} is not a complete cluster folder ({what} is there, `version` is not): {RECOVER}", dir.display())]
     HalfMade { dir: PathBuf, what: &'static str },
     /// A file of ours cannot be understood.
-    #[error("{} is damaged ({why}): remove it together with {}", path.display(), path.with_file_name("pg").display())]
+    #[error("{} is damaged ({why}): {RECOVER}", path.display())]
     Damaged { path: PathBuf, why: String },
     #[error(transparent)]
     Template(#[from] TemplateError),
     /// The file system says no.
-    #[error("{}: {source}: make it readable and writable for the current user, or remove it", path.display())]
+    #[error("{}: {source}: it must exist or be creatable, and be readable and writable for the current user", path.display())]
     Io { path: PathBuf, source: std::io::Error },
 }
 
@@ -61,6 +64,28 @@ pub(crate) fn at(path: &Path) -> impl FnOnce(std::io::Error) -> DataError + '_ {
 impl DataDir {
     /// Takes `root` for this process, making it when it is not there.
     pub fn open(root: &Path) -> Result<Self, DataError> {
+        Self::open_with(root, check_layout)
+    }
+
+    /// Like [`Self::open`], but accepts a lost `version` file. [`Self::write_layout`] replaces it.
+    pub fn open_for_restore(root: &Path) -> Result<Self, DataError> {
+        Self::open_with(root, |root| match check_layout(root) {
+            Err(DataError::HalfMade { .. }) => Ok(()),
+            Err(DataError::Layout { found, .. }) if found.parse::<u32>().is_err() => Ok(()),
+            result => result,
+        })
+    }
+
+    pub fn write_layout(&self) -> Result<(), DataError> {
+        write_private(&self.join("version"), LAYOUT.as_bytes())
+    }
+
+    /// The cluster's ID according to [`STORES_LINK`], for when its secrets are lost.
+    pub fn linked_cluster(&self) -> Option<String> {
+        Some(self.join(STORES_LINK).read_link().ok()?.to_str()?.strip_prefix(STORES_ELSEWHERE)?.to_owned())
+    }
+
+    fn open_with(root: &Path, check: fn(&Path) -> Result<(), DataError>) -> Result<Self, DataError> {
         std::fs::create_dir_all(root).map_err(at(root))?;
         let root = root.canonicalize().map_err(at(root))?;
         let owner = root.metadata().map_err(at(&root))?.uid();
@@ -68,7 +93,7 @@ impl DataDir {
             return Err(DataError::Foreign { path: root, owner, us: our_uid() });
         }
         let lock = lock(&root)?;
-        check_layout(&root)?;
+        check(&root)?;
         let logs = root.join("log");
         std::fs::create_dir_all(&logs).map_err(at(&logs))?;
         Ok(Self { root, _lock: lock })
@@ -91,7 +116,7 @@ impl DataDir {
         if ["postgres", "redis"].iter().all(|store| of_store(store).barred_at(&self.root).is_none()) {
             return Ok(self.root.clone());
         }
-        let elsewhere = PathBuf::from(format!("/var/tmp/keystone-{cluster}"));
+        let elsewhere = PathBuf::from(format!("{STORES_ELSEWHERE}{cluster}"));
         match std::fs::create_dir(&elsewhere) {
             Ok(()) => {}
             Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {}
@@ -103,7 +128,8 @@ impl DataDir {
         }
         std::fs::set_permissions(&elsewhere, std::fs::Permissions::from_mode(0o755)).map_err(at(&elsewhere))?;
         let link = self.join(STORES_LINK);
-        if link.symlink_metadata().is_err() {
+        if !link.read_link().is_ok_and(|target| target == elsewhere) {
+            remove(&link)?;
             std::os::unix::fs::symlink(&elsewhere, &link).map_err(at(&link))?;
         }
         Ok(elsewhere)
@@ -199,7 +225,9 @@ mod tests {
         std::fs::remove_file(dir.join("version")).unwrap();
         std::fs::create_dir(dir.join("pg")).unwrap();
         let error = DataDir::open(&dir).unwrap_err().to_string();
-        assert!(error.ends_with(&format!("remove {}", dir.join("pg").display())), "{error}");
+        assert!(error.contains("pg is there") && error.ends_with(RECOVER), "{error}");
+        DataDir::open_for_restore(&dir).unwrap().write_layout().unwrap();
+        drop(DataDir::open(&dir).unwrap());
         std::fs::remove_dir_all(&dir).unwrap();
     }
 

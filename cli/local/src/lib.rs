@@ -2,6 +2,7 @@
 //!
 //! [`cluster::Cluster::start`] is the one entry that `keystone up`, the demo, trials and whole-system tests share.
 
+pub mod admin;
 pub mod api;
 pub mod args;
 pub mod caddy;

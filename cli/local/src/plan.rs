@@ -10,7 +10,7 @@ use crate::{
     postgres::{Postgres, PostgresError},
     public::Public,
     redis::Redis,
-    secrets::Secrets,
+    secrets::{Secrets, random_text},
     tools::{self, MediaChoice, ToolError},
     users::{self, RunAs},
 };
@@ -154,6 +154,8 @@ pub struct Plan {
     /// The cluster's folder, ours while this lives.
     pub data: DataDir,
     pub secrets: Secrets,
+    /// The credential of commands on this machine, for this run only.
+    pub local_token: String,
     /// Which media nodes, and why.
     pub media: MediaChoice,
     pub postgres: Postgres,
@@ -237,6 +239,7 @@ impl Plan {
             reservation,
             data,
             secrets,
+            local_token: random_text(),
             media,
             postgres,
             redis,
@@ -250,6 +253,11 @@ impl Plan {
     /// The address for browsers and tools, e.g. `http://127.0.0.1:8880`.
     pub fn origin(&self) -> String {
         self.options.origin(self.ports)
+    }
+
+    /// Where to open the web UI. A public cluster without a domain has no fixed origin.
+    pub fn web_origin(&self) -> String {
+        Some(self.origin()).filter(|origin| !origin.is_empty()).unwrap_or_else(|| "http://localhost".to_owned())
     }
 
     /// A child with a folder and a log of its name.

@@ -271,7 +271,7 @@ impl Postgres {
 
     /// `postgres://…` of one database, with the password.
     pub fn url(&self, database: &str) -> String {
-        format!("postgres://{USER}:{}@127.0.0.1:{}/{database}", self.password, self.port)
+        url(&self.password, self.port, database)
     }
 
     /// Makes an empty database unless it is there.
@@ -282,6 +282,11 @@ impl Postgres {
         }
         Ok(())
     }
+}
+
+/// The URL of a database of the server on `port`.
+pub fn url(password: &str, port: u16, database: &str) -> String {
+    format!("postgres://{USER}:{password}@127.0.0.1:{port}/{database}")
 }
 
 /// `15` of `postgres (PostgreSQL) 15.18 (Debian …)`.

@@ -4,16 +4,16 @@ use crate::{
     cluster::Cluster,
     config::Config,
     plan::{Plan, Scope, store_users},
-    services::is_off,
+    services::{control, is_off, with_settings},
+    settings::Vars,
     tools::{GET_KEYSTONE, GET_SRS, MediaChoice},
 };
 
 /// One line per address, then how to end it.
 pub fn table(cluster: &Cluster) -> Vec<String> {
     let plan = cluster.plan();
-    if let Some(public) = &plan.options.public {
-        let origin = public.domain.as_ref().map_or("http://localhost".to_owned(), |_| public.origin());
-        return vec![format!("Keystone is up: {origin}")];
+    if plan.options.public.is_some() {
+        return vec![format!("Keystone is up: {}", plan.web_origin())];
     }
     let mut rows: Vec<(String, String)> = Vec::new();
     if plan.options.scope == Scope::All {
@@ -24,6 +24,20 @@ pub fn table(cluster: &Cluster) -> Vec<String> {
     rows.push(("logs".into(), plan.data.join("log").display().to_string()));
     let width = rows.iter().map(|(what, _)| what.len()).max().unwrap_or_default();
     rows.into_iter().map(|(what, where_)| format!("{what:width$}  {where_}")).collect()
+}
+
+/// What `--json` prints in place of the table.
+pub fn json(cluster: &Cluster) -> serde_json::Value {
+    let plan = cluster.plan();
+    let settings = Vars::from_iter(with_settings(plan, control(plan, &plan.origin())));
+    serde_json::json!({
+        "web": plan.web_origin(),
+        "https": plan.options.https_origin(plan.ports),
+        "api": cluster.admin().api,
+        "rtmp": settings.get("RTMP_BASE_URL"),
+        "srt": settings.get("SRT_BASE_URL"),
+        "data": plan.data.root().to_string_lossy(),
+    })
 }
 
 fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
@@ -63,6 +77,13 @@ fn front(plan: &Plan, origin: &str, rows: &mut Vec<(String, String)>) {
 /// What this cluster lacks, and how to get it.
 pub fn notices(plan: &Plan, config: &Config) -> Vec<String> {
     let mut notices = Vec::new();
+    if plan.options.public.is_some() && !plan.settings.contains_key("REGISTRATION") {
+        notices.push(String::from(if plan.secrets.registration_closed {
+            "Registration is closed. Invite users with `keystone users add`, or set REGISTRATION=open."
+        } else {
+            "Warning: anyone can register and publish. Set REGISTRATION=closed, or REGISTRATION=open with quotas."
+        }));
+    }
     if let MediaChoice::Builtin { why, .. } = &plan.media {
         notices.push(format!("Using the built-in media node ({why}). It is not for production."));
         notices.push(format!("{GET_SRS}."));

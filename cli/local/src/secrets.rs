@@ -9,7 +9,7 @@ pub const FILE: &str = "secrets.json";
 /// Bytes of randomness in each secret.
 const SECRET_BYTES: usize = 32;
 
-/// What `secrets.json` holds. All values are URL-safe text.
+/// What `secrets.json` holds. All secrets are URL-safe text.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secrets {
     /// Names what this cluster keeps outside its folder. Not secret; new whenever the rest is.
@@ -19,10 +19,13 @@ pub struct Secrets {
     /// Password of PostgreSQL's `keystone` user.
     pub postgres: String,
     pub redis: String,
-    /// Password of the first administrator.
+    /// Initial password of the first administrator.
     pub admin: String,
     /// Node id → its secret.
     pub nodes: BTreeMap<String, String>,
+    /// Whether `--public` closes registration by default. Clusters that were created before 0.4 keep it open.
+    #[serde(default)]
+    pub registration_closed: bool,
 }
 
 proto::debug_fields!(Secrets { cluster });
@@ -54,7 +57,17 @@ impl Secrets {
         }
     }
 
-    fn draw() -> Self {
+    /// The default of `REGISTRATION`. Without one, it is open and control-api warns.
+    pub(crate) const fn default_registration(&self, public: bool) -> Option<&'static str> {
+        match (public, self.registration_closed) {
+            (false, _) => Some("open"),
+            (true, true) => Some("closed"),
+            (true, false) => None,
+        }
+    }
+
+    /// Random secrets for a new cluster.
+    pub fn draw() -> Self {
         Self {
             cluster: random_text().to_ascii_lowercase().chars().filter(char::is_ascii_alphanumeric).take(16).collect(),
             jwt: random_text(),
@@ -62,6 +75,7 @@ impl Secrets {
             redis: random_text(),
             admin: random_text(),
             nodes: BTreeMap::new(),
+            registration_closed: true,
         }
     }
 }
@@ -79,6 +93,14 @@ pub fn random_text() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_new_public_cluster_closes_registration() {
+        let released = include_str!("../../../tests/compat/tests/0.2.0/data/secrets.json");
+        let defaults = |secrets: Secrets| [false, true].map(|public| secrets.default_registration(public));
+        assert_eq!(defaults(Secrets::draw()), [Some("open"), Some("closed")]);
+        assert_eq!(defaults(serde_json::from_str(released).unwrap()), [Some("open"), None]);
+    }
 
     #[test]
     fn secrets_stay_and_new_nodes_get_theirs() {

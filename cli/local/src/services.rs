@@ -66,6 +66,7 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         base_url(plan, origin),
         ("CONTROL_API_CORS_ORIGINS", public.map_or(VITE_ORIGINS.to_owned(), Public::origin)),
     ]);
+    vars.extend(plan.secrets.default_registration(public.is_some()).map(|value| ("REGISTRATION", value.to_owned())));
     if !is_off(plan, "EDGE_RTMP_LISTEN") {
         vars.push(("RTMP_BASE_URL", base("rtmp", plan.ports.edge_rtmp(0))));
     }
@@ -145,7 +146,10 @@ pub fn edge_listen(plan: &Plan, i: u16) -> Vec<Var> {
 pub fn control_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
     let mut vars = control(plan, &plan.origin());
     vars.push(control_listen(plan, i));
-    service(plan, &format!("control-{i}"), &programs.control, vars, plan.ports.control(i))
+    let mut spec = service(plan, &format!("control-{i}"), &programs.control, vars, plan.ports.control(i));
+    // Last, so that it overrides an inherited one.
+    spec.env.push(("KEYSTONE_LOCAL_TOKEN".into(), plan.local_token.clone().into()));
+    spec
 }
 
 /// edge-gateway `i`, serving.

@@ -44,10 +44,11 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
         Err(ClusterError::Cancelled) => return Ok(ExitCode::SUCCESS),
         Err(error) => return Err(error.into()),
     };
+    let print = if args.json { say::note } else { say::out };
     for line in report::table(&cluster).into_iter().chain(report::notices(cluster.plan(), &config)) {
-        say::out(&line);
+        print(&line);
     }
-    https::instructions(cluster.plan())?.iter().for_each(|line| say::out(line));
+    https::instructions(cluster.plan())?.iter().for_each(|line| print(line));
     if args.deps_only {
         let file = root.join(".env");
         dotenv::write(&file, cluster.plan())?;
@@ -61,14 +62,16 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
         let names = specs.iter().map(|spec| spec.name.clone()).collect::<Vec<_>>();
         cluster.children().start(specs).await?;
         let ports = cluster.plan().ports;
-        say::out(&format!("prometheus: http://127.0.0.1:{}/alerts", ports.prometheus()));
+        print(&format!("prometheus: http://127.0.0.1:{}/alerts", ports.prometheus()));
         if names.iter().any(|name| name.starts_with("grafana")) {
-            say::out(&format!("grafana: http://127.0.0.1:{}/dashboards", ports.grafana()));
+            print(&format!("grafana: http://127.0.0.1:{}/dashboards", ports.grafana()));
         } else {
-            say::out("Grafana is not installed. Import deploy/grafana/*.json into your own.");
+            print("Grafana is not installed. Import deploy/grafana/*.json into your own.");
         }
     }
-    if !args.public {
+    if args.json {
+        say::out(&report::json(&cluster).to_string());
+    } else if !args.public {
         say::out("Ctrl-C stops everything.");
     }
     tokio::select! {

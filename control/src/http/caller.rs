@@ -2,6 +2,7 @@
 
 use super::Right;
 use crate::{
+    config::Config,
     domain::{
         api_key,
         stream::{Access, access},
@@ -17,6 +18,7 @@ use crate::{
         audit::Actor,
         refresh,
         streams::{self, StreamRow},
+        users,
     },
 };
 use actix_web::{Error, FromRequest, HttpMessage as _, HttpRequest, dev::Payload, http::header, web};
@@ -27,7 +29,11 @@ use kit::{
     token::{SharedKeys, TokenError},
 };
 use proto::{
-    EdgeId, NodeId, StreamId, UserId, api::UserRole, internal::open_bearer, secret::sha256_hex, token::ACCESS_AUDIENCE,
+    EdgeId, NodeId, StreamId, UserId,
+    api::UserRole,
+    internal::open_bearer,
+    secret::{same, sha256_hex},
+    token::ACCESS_AUDIENCE,
 };
 use secrecy::{ExposeSecret as _, SecretString};
 use serde::{Deserialize, Serialize};
@@ -132,7 +138,7 @@ pub struct Identity {
     pub family: uuid::Uuid,
     /// When their access token ends, unix seconds.
     pub until: u64,
-    /// By an API key, which was looked up in the database just now.
+    /// By an API key or the local token, whose account was looked up in the database just now.
     pub by_key: bool,
 }
 
@@ -157,6 +163,13 @@ pub fn bearer(req: &HttpRequest) -> Option<&str> {
 /// Who is signed in, or whose API key was sent; `None` without a bearer.
 pub async fn identity(req: &HttpRequest) -> Result<Option<Identity>, ApiError> {
     let Some(token) = bearer(req) else { return Ok(None) };
+    if part::<Config>(req)
+        .local_token
+        .as_ref()
+        .is_some_and(|own| same(own.expose_secret().as_bytes(), token.as_bytes()))
+    {
+        return by_local_token(req).await.map(Some);
+    }
     if token.starts_with(api_key::PREFIX) {
         return by_key(req, token).await.map(Some);
     }
@@ -165,6 +178,13 @@ pub async fn identity(req: &HttpRequest) -> Result<Option<Identity>, ApiError> {
         return Err(TokenError::Expired.into());
     }
     Ok(Some(Identity { user: claims.sub, role: claims.role, family: claims.family, until: claims.exp, by_key: false }))
+}
+
+/// The local token belongs to no sign-in, so nothing that happens to an account ends it.
+async fn by_local_token(req: &HttpRequest) -> Result<Identity, ApiError> {
+    let user = users::local_admin(&**part::<Pg>(req)).await?.ok_or(ApiError::Unauthenticated)?;
+    let until = clock::unix() + KEY_SECONDS;
+    Ok(Identity { user, role: UserRole::Admin, family: uuid::Uuid::nil(), until, by_key: true })
 }
 
 async fn by_key(req: &HttpRequest, key: &str) -> Result<Identity, ApiError> {
@@ -244,6 +264,7 @@ impl Guard for Admin {
 pub struct Owner {
     pub by: Actor,
     pub is_admin: bool,
+    pub identity: Identity,
     pub stream: StreamRow,
 }
 
@@ -253,7 +274,7 @@ impl Guard for Owner {
         let User { by, identity } = User::check(req).await?;
         let stream = stream_in_path(req).await?;
         match access(&stream.facts(), Some(identity.who())) {
-            Access::Full => Ok(Self { by, is_admin: identity.is_admin(), stream }),
+            Access::Full => Ok(Self { by, is_admin: identity.is_admin(), identity, stream }),
             Access::See => Err(ApiError::Forbidden),
             Access::Nothing => Err(ApiError::StreamNotFound),
         }

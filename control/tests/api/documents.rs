@@ -69,7 +69,9 @@ fn the_catalog_lists_every_setting() {
         .map(str::to_owned)
         .collect();
     let listed = |reader| names(&[reader]).map(str::to_owned).collect::<BTreeSet<_>>();
-    let (shared, own) = (listed(Reader::Both), listed(Reader::Control));
+    let (shared, mut own) = (listed(Reader::Both), listed(Reader::Control));
+    // Documented with the command line, because only `keystone up` sets it.
+    own.extend(listed(Reader::Cli).take("KEYSTONE_LOCAL_TOKEN"));
     let missing: Vec<_> = read.iter().filter(|name| !shared.contains(*name) && !own.contains(*name)).collect();
     let old: Vec<_> = own.iter().filter(|name| !read.contains(*name)).collect();
     assert!(

@@ -15,8 +15,6 @@ const DISK_INTERVAL: Duration = Duration::from_secs(1);
 /// A probe makes four requests, which a bucket bills.
 const PROBE_INTERVAL: Duration = Duration::from_secs(60);
 const PROBE_RETRY_INTERVAL: Duration = Duration::from_secs(10);
-/// Without `RECORDINGS_MIN_FREE_MB` this much stays free, or a tenth of a smaller disk.
-const DEFAULT_MIN_FREE_BYTES: u64 = 1 << 30;
 
 #[derive(Debug, Clone, Copy)]
 struct Disk {
@@ -153,5 +151,5 @@ fn measure(folder: &Path, min_free_bytes: Option<u64>) -> io::Result<Disk> {
     let stats = statvfs(folder)?;
     let (free_bytes, size) =
         (stats.f_bavail.saturating_mul(stats.f_frsize), stats.f_blocks.saturating_mul(stats.f_frsize));
-    Ok(Disk { free_bytes, full: free_bytes < min_free_bytes.unwrap_or(DEFAULT_MIN_FREE_BYTES.min(size / 10)) })
+    Ok(Disk { free_bytes, full: free_bytes < min_free_bytes.unwrap_or(kit::env::default_min_free_bytes(size)) })
 }

@@ -1,34 +1,46 @@
-//! The backup file: an uncompressed ZIP archive with `manifest.json`, `database.dump` (the custom format of `pg_dump`) and, optionally, [`FOLDERS`].
+//! The backup file: an uncompressed ZIP archive with `manifest.json`, `database.dump` (the custom format of `pg_dump`) and, optionally, the spool and the store.
 
+use super::{
+    layout::{SPOOL, STORE, existing},
+    output::{Output, Sink},
+};
 use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
-    io::{self, BufReader, BufWriter, ErrorKind, Read, Write},
-    path::{Path, PathBuf},
+    io::{self, BufReader, BufWriter, Read, Write},
+    path::Path,
 };
-use tempfile::{NamedTempFile, TempPath};
 use time::OffsetDateTime;
-use zip::{ZipArchive, ZipWriter, write::SimpleFileOptions};
+use zip::{
+    ZipArchive, ZipWriter,
+    write::{SimpleFileOptions, StreamWriter},
+};
 
 /// A change that older programs cannot restore takes the next number.
 const FORMAT: u64 = 1;
+const FORMAT_WITHOUT_DATABASE: u64 = 2;
 const MANIFEST: &str = "manifest.json";
 const MANIFEST_BYTES_MAX: u64 = 1024 * 1024;
 const DATABASE: &str = "database.dump";
-pub(super) const INTERRUPTED: &str = "interrupted; no backup was saved";
-/// The spool is first: a segment that is uploaded during the backup is then in at least one of them.
-pub(super) const FOLDERS: [&str; 2] = ["recordings-waiting", "recordings"];
+const WRITE_BUFFER_BYTES: usize = 1 << 20;
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Manifest {
     /// The version of Keystone that wrote the backup.
     pub(super) version: String,
     #[serde(with = "time::serde::rfc3339")]
     pub(super) created_at: OffsetDateTime,
     pub(super) recordings: bool,
+    /// The backup has no dump.
+    #[serde(default)]
+    pub(super) external_database: bool,
+    /// The marker of a folder store.
+    pub(super) store_marker: Option<String>,
+    #[serde(default)]
+    pub(super) registration_closed: bool,
     pub(super) jwt_secret: String,
     /// The first administrator's initial password, if that account has been created.
     pub(super) admin_password: Option<String>,
@@ -37,29 +49,27 @@ pub(super) struct Manifest {
 
 impl Manifest {
     pub(super) const fn contents(&self) -> &'static str {
-        if self.recordings { "the database, secrets and recordings" } else { "the database and secrets" }
+        match (self.external_database, self.recordings) {
+            (false, true) => "the database, secrets and recordings",
+            (false, false) => "the database and secrets",
+            (true, true) => "the secrets and recordings",
+            (true, false) => "the secrets",
+        }
     }
 }
 
-/// Writes a file of mode 0600, which gets its name only when it is complete.
 pub(super) struct Writer {
-    zip: ZipWriter<BufWriter<File>>,
-    temporary: TempPath,
-    path: PathBuf,
+    /// Must be dropped before `zip`: see [`Sink`].
+    output: Output,
+    zip: ZipWriter<StreamWriter<BufWriter<Sink>>>,
 }
 
 impl Writer {
-    pub(super) fn create(path: &Path, manifest: &Manifest) -> anyhow::Result<Self> {
-        let is_folder = path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/");
-        ensure!(!is_folder, "{} is a folder: name a file, such as keystone.zip", path.display());
-        ensure!(!path.exists(), "{} already exists: choose another file name", path.display());
-        let path = std::path::absolute(path)?;
-        let folder = path.parent().unwrap_or(&path);
-        let created = NamedTempFile::with_prefix_in(".keystone-backup-", folder);
-        let (file, temporary) = created.with_context(|| format!("cannot write to {}", folder.display()))?.into_parts();
-        let mut writer = Self { zip: ZipWriter::new(BufWriter::new(file)), temporary, path };
+    pub(super) fn new(output: Output, manifest: &Manifest) -> anyhow::Result<Self> {
+        let zip = ZipWriter::new_stream(BufWriter::with_capacity(WRITE_BUFFER_BYTES, output.sink()));
+        let mut writer = Self { output, zip };
         let mut json = serde_json::to_value(manifest)?;
-        json["format"] = FORMAT.into();
+        json["format"] = if manifest.external_database { FORMAT_WITHOUT_DATABASE } else { FORMAT }.into();
         serde_json::to_writer_pretty(writer.entry(MANIFEST)?, &json)?;
         Ok(writer)
     }
@@ -73,48 +83,21 @@ impl Writer {
         self.entry(DATABASE)
     }
 
-    /// Adds the files below `root/folder`, except those that a running cluster deletes meanwhile.
-    pub(super) fn add_folder(
-        &mut self,
-        root: &Path,
-        folder: &Path,
-        is_cancelled: &dyn Fn() -> bool,
-    ) -> anyhow::Result<()> {
-        let destination = self.path.parent().map(Path::canonicalize).transpose()?;
-        ensure!(
-            destination != root.join(folder).canonicalize().ok(),
-            "the backup would contain itself: save it outside {}",
-            root.join(folder).display()
-        );
-        let cannot_copy = |path: &Path| format!("cannot copy {}", root.join(path).display());
-        for entry in
-            existing(fs::read_dir(root.join(folder))).with_context(|| cannot_copy(folder))?.into_iter().flatten()
-        {
-            let entry = entry.with_context(|| cannot_copy(folder))?;
-            let name = folder.join(entry.file_name());
-            ensure!(!is_cancelled(), INTERRUPTED);
-            if entry.path().is_dir() {
-                self.add_folder(root, &name, is_cancelled)?;
-            } else if let Some(mut file) = existing(File::open(entry.path())).with_context(|| cannot_copy(&name))? {
-                io::copy(&mut file, self.entry(&name.to_string_lossy())?).with_context(|| cannot_copy(&name))?;
-            }
+    /// Skips a file that a running cluster has deleted meanwhile.
+    pub(super) fn add_file(&mut self, name: &Path, path: &Path) -> anyhow::Result<()> {
+        let cannot_copy = || format!("cannot copy {}", path.display());
+        if let Some(mut file) = existing(File::open(path)).with_context(cannot_copy)? {
+            io::copy(&mut file, self.entry(&name.to_string_lossy())?).with_context(cannot_copy)?;
         }
         Ok(())
     }
 
-    /// Returns the file's size.
+    /// Returns the backup's size.
     pub(super) fn finish(self) -> anyhow::Result<u64> {
-        let file = self.zip.finish()?.into_inner()?;
-        file.sync_all()?;
-        self.temporary.persist_noclobber(&self.path).with_context(|| self.path.display().to_string())?;
-        Ok(file.metadata()?.len())
-    }
-}
-
-fn existing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
-    match result {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        result => result.map(Some),
+        let mut buffer = self.zip.finish()?.into_inner();
+        buffer.flush().context("cannot write the backup")?;
+        self.output.commit()?;
+        Ok(buffer.get_ref().written)
     }
 }
 
@@ -131,15 +114,22 @@ impl Reader {
         Self::verify(file).with_context(|| format!("{} is not a usable backup", path.display()))
     }
 
-    fn verify(file: File) -> anyhow::Result<Self> {
+    pub(super) fn verify(file: File) -> anyhow::Result<Self> {
         let mut zip =
             ZipArchive::new(BufReader::new(file)).context("it is incomplete, or not from `keystone backup`")?;
         let json: Value = serde_json::from_reader(zip.by_name(MANIFEST).context(MANIFEST)?.take(MANIFEST_BYTES_MAX))
             .context("its manifest is damaged")?;
-        ensure!(json["format"] == FORMAT, "it has format {}, which needs Keystone {}", json["format"], json["version"]);
+        ensure!(
+            json["format"] == FORMAT || json["format"] == FORMAT_WITHOUT_DATABASE,
+            "it has format {}, which needs Keystone {}",
+            json["format"],
+            json["version"]
+        );
         // The parser's error could quote a secret.
-        let manifest = serde_json::from_value(json).ok().context("its manifest is incomplete")?;
-        zip.by_name(DATABASE).context(DATABASE)?;
+        let manifest: Manifest = serde_json::from_value(json).ok().context("its manifest is incomplete")?;
+        if !manifest.external_database {
+            zip.by_name(DATABASE).context(DATABASE)?;
+        }
         for index in 0..zip.len() {
             let mut entry = zip.by_index(index)?;
             let name = entry.name()?.into_owned();
@@ -154,12 +144,12 @@ impl Reader {
         Ok(self.zip.by_name(DATABASE)?)
     }
 
-    /// Writes [`FOLDERS`] below `root`, as regular files only.
-    pub(super) fn extract_folders(&mut self, root: &Path) -> anyhow::Result<()> {
+    /// Writes the contents of `folder` below `root`, as regular files only.
+    pub(super) fn extract(&mut self, folder: &str, root: &Path) -> anyhow::Result<()> {
         for index in 0..self.zip.len() {
             let mut entry = self.zip.by_index(index)?;
             let name = entry.name()?.into_owned();
-            if is_in_folders(&name) {
+            if let Ok(name) = Path::new(&name).strip_prefix(folder) {
                 let path = root.join(name);
                 fs::create_dir_all(path.parent().unwrap_or(root))
                     .and_then(|()| io::copy(&mut entry, &mut File::create_new(&path)?))
@@ -172,23 +162,34 @@ impl Reader {
 
 fn is_in_folders(name: &str) -> bool {
     let is_plain = |part: &str| !["", ".", ".."].contains(&part);
-    name.split_once('/').is_some_and(|(folder, rest)| FOLDERS.contains(&folder) && rest.split('/').all(is_plain))
+    name.split_once('/').is_some_and(|(folder, rest)| [SPOOL, STORE].contains(&folder) && rest.split('/').all(is_plain))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
+pub(super) mod tests {
+    use super::{super::layout::Layout, *};
 
-    fn writer(path: &Path) -> Writer {
-        let manifest = Manifest {
+    pub(in crate::backup) fn manifest() -> Manifest {
+        Manifest {
             version: "1.0.0".to_owned(),
             created_at: OffsetDateTime::UNIX_EPOCH,
             recordings: true,
+            external_database: false,
+            store_marker: None,
+            registration_closed: true,
             jwt_secret: "secret".to_owned(),
             admin_password: None,
             node_secrets: BTreeMap::new(),
-        };
-        Writer::create(path, &manifest).unwrap()
+        }
+    }
+
+    fn output(root: &Path, path: &Path) -> anyhow::Result<Output> {
+        let settings = [("RECORDINGS_MIN_FREE_MB".to_owned(), "0".to_owned())];
+        Output::create(path, &Layout::new(root, settings.into())?, true)
+    }
+
+    fn writer(path: &Path) -> Writer {
+        Writer::new(output(path.parent().unwrap(), path).unwrap(), &manifest()).unwrap()
     }
 
     fn backup(folder: &Path, file: &str) -> Vec<u8> {
@@ -211,7 +212,7 @@ mod tests {
     fn truncated_or_changed_data_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         let whole = backup(folder.path(), "recordings/a/1.m4s#1");
-        open(folder.path(), &whole).unwrap().extract_folders(folder.path()).unwrap();
+        open(folder.path(), &whole).unwrap().extract(STORE, &folder.path().join(STORE)).unwrap();
         assert_eq!(fs::read(folder.path().join("recordings/a/1.m4s#1")).unwrap(), b"FRAMES");
         assert!((0..whole.len()).all(|len| open(folder.path(), &whole[..len]).is_err()));
         for text in [&b"ROWS"[..], b"FRAMES", b"1.0.0"] {
@@ -224,12 +225,11 @@ mod tests {
     #[test]
     fn backup_inside_its_source_or_interrupted_leaves_no_file() {
         let root = tempfile::tempdir().unwrap();
-        let (root, folder) = (root.path(), Path::new("recordings"));
+        let root = root.path();
         fs::create_dir_all(root.join("recordings/a")).unwrap();
-        let error = writer(&root.join("recordings/a/in.zip")).add_folder(root, folder, &|| false).unwrap_err();
+        let error = output(root, &root.join("recordings/a/in.zip")).err().unwrap();
         assert!(error.to_string().contains("contain itself"), "{error}");
-        let error = writer(&root.join("out.zip")).add_folder(root, folder, &|| true).unwrap_err();
-        assert_eq!(error.to_string(), INTERRUPTED);
+        drop(writer(&root.join("out.zip")));
         assert_eq!(["", "recordings/a"].map(|name| fs::read_dir(root.join(name)).unwrap().count()), [1, 0]);
     }
 

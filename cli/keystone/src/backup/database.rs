@@ -5,7 +5,7 @@ use local::{
     config::Config,
     data::{DataDir, STORES_LINK},
     ports::{Reservation, Shape, free_shift},
-    postgres::{Postgres, USER},
+    postgres::{self, Postgres, USER},
     secrets::Secrets,
     services::DATABASE,
     supervisor::Supervisor,
@@ -25,6 +25,7 @@ pub(super) struct Database {
     bin: PathBuf,
     port: u16,
     password: String,
+    url: String,
     /// The server, if this command has started it.
     server: Option<(Supervisor, Reservation)>,
 }
@@ -36,7 +37,8 @@ impl Database {
         let pid_file = std::fs::read_to_string(stores.join("pg/postmaster.pid")).ok();
         let port = pid_file.and_then(|text| text.lines().nth(PID_FILE_PORT_LINE)?.parse().ok());
         let port = port.context("the data directory is in use, but its PostgreSQL is not running: try again")?;
-        Ok(Self { bin: tools::postgres_bin(config)?, port, password: secrets.postgres.clone(), server: None })
+        let url = postgres::url(&secrets.postgres, port, DATABASE);
+        Ok(Self { bin: tools::postgres_bin(config)?, port, password: secrets.postgres.clone(), url, server: None })
     }
 
     /// Starts the server of a stopped cluster.
@@ -59,8 +61,13 @@ impl Database {
         let mut supervisor = Supervisor::default();
         supervisor.start(vec![postgres.spec()]).await?;
         postgres.ensure_database(DATABASE).await?;
+        let url = postgres.url(DATABASE);
         let Postgres { bin, port, password, .. } = postgres;
-        Ok(Self { bin, port, password, server: Some((supervisor, reservation)) })
+        Ok(Self { bin, port, password, url, server: Some((supervisor, reservation)) })
+    }
+
+    pub(super) fn url(&self) -> &str {
+        &self.url
     }
 
     pub(super) async fn stop(self) -> anyhow::Result<()> {

@@ -1,176 +1,257 @@
 //! `keystone restore`. It builds the new data beside the old, and swaps them only when all of it is on disk.
 
 use super::{
-    archive::{FOLDERS, Manifest, Reader},
+    STDIO,
+    archive::{Manifest, Reader},
     database::Database,
+    inventory::forget_store,
+    layout::{Layout, MARKER},
+    swap::{Area, PREVIOUS_PREFIX, STAGING, swap},
 };
 use crate::cli::Restore;
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use local::{
-    cluster::{ADMIN_FILE, Admin},
+    admin::{self, Admin},
     config::Config,
-    data::{DataDir, write_private},
+    data::{DataDir, DataError, write_private},
     say,
     secrets::{FILE as SECRETS_FILE, Secrets},
     services::DOCTOR_FILE,
+    settings::Vars,
     up::cancel_on_signal,
 };
+use serde_json::json;
 use std::{
-    fs::{self, File, Permissions},
-    io::IsTerminal as _,
-    os::unix::fs::PermissionsExt as _,
+    fs::{self, File},
+    io::{self, IsTerminal as _},
+    os::fd::AsFd as _,
     path::{Path, PathBuf},
     process::ExitCode,
 };
 
-const STAGING: &str = "restoring";
+/// The entries of the data directory that a restore replaces. Redis is repopulated from the database.
+const REPLACED: [&str; 5] = ["pg", "redis", SECRETS_FILE, admin::FILE, DOCTOR_FILE];
 
 /// `keystone restore`.
 pub async fn restore(args: Restore, config: Config) -> anyhow::Result<ExitCode> {
-    let mut backup = Reader::open(&args.file)?;
-    let Manifest { version, created_at, recordings, .. } = &backup.manifest;
-    let (contents, recordings) = (backup.manifest.contents(), *recordings);
-    let (date, (hour, minute, _)) = (created_at.date(), created_at.to_hms());
-    say::out(&format!(
+    ensure!(!args.data.is_file(), "{} is a file, not a data directory", args.data.display());
+    let mut backup = open(&args)?;
+    let manifest = backup.manifest.clone();
+    let (contents, version) = (manifest.contents(), &manifest.version);
+    let (date, (hour, minute, _)) = (manifest.created_at.date(), manifest.created_at.to_hms());
+    let print = if args.json { say::note } else { say::out };
+    print(&format!(
         "The backup is intact. It has {contents} of {date} {hour:02}:{minute:02} UTC, from Keystone {version}."
     ));
-    ensure!(!args.data.is_file(), "{} is a file, not a data directory", args.data.display());
-    let data = DataDir::open(&args.data)?;
-    let own = Secrets::load(&data, std::iter::empty())?;
+    let data = DataDir::open_for_restore(&args.data)?;
+    let own = own_secrets(&data)?;
     let (root, stores) = (data.root(), data.stores(&own.cluster)?);
-    let is_occupied = stores.join("pg").exists() || (recordings && root.join("recordings").exists());
-    if is_occupied && !args.yes {
+    // Not the last start's settings: in a copy of a data directory, those name the original's folders.
+    let layout = match &args.env_file {
+        Some(file) => Layout::of_file(root, file)?,
+        None => Layout::new(root, Vars::new())?,
+    };
+    check_settings(&manifest, &layout, args.env_file.is_some())?;
+    let warnings = warnings(&manifest, &layout, &own);
+    warnings.iter().for_each(|warning| say::note(warning));
+    if !args.yes && is_occupied(&manifest, &layout, &stores)? {
         confirm(&format!("This replaces {contents} in {}", root.display()))?;
     }
+
+    let previous = format!("{PREVIOUS_PREFIX}{}", kit::clock::unix_ms());
+    let unchanged = || format!("the restore failed, and the data in {} is unchanged", root.display());
     // The stores are in another file system if their users cannot reach the data directory.
     let mut parents = vec![root, &stores];
     parents.dedup();
-    let _staging = parents.iter().map(|parent| Staging::create(parent)).collect::<Result<Vec<_>, _>>()?;
-    let unchanged = || format!("the restore failed, and the data in {} is unchanged", root.display());
-    stage(&mut backup, &data, &stores, own, &config).await.with_context(unchanged)?;
-
-    // Redis is repopulated from the database.
-    let mut replaced = vec![stores.join("pg"), stores.join("redis")];
-    replaced.extend([SECRETS_FILE, ADMIN_FILE, DOCTOR_FILE].map(|name| root.join(name)));
-    replaced.extend(FOLDERS.iter().filter(|_| recordings).map(|name| root.join(name)));
-    let previous = format!("before-restore-{}", kit::clock::unix_ms());
+    let area = |parent| Area::create(parent, REPLACED.map(Into::into).into(), &previous);
+    let mut areas = parents.into_iter().map(area).collect::<Result<Vec<_>, _>>()?;
+    stage_cluster(&mut backup, &data, &stores, own, &config).await.with_context(unchanged)?;
+    areas.extend(stage_recordings(&mut backup, &layout, &format!(".{previous}")).with_context(unchanged)?);
     // From here on, signals are ignored.
     cancel_on_signal()?;
-    swap(&replaced, &previous)?;
-    say::out(&format!("Restored into {}. Start `keystone up` with the same --data.", root.display()));
-    for kept in parents.iter().map(|parent| parent.join(&previous)) {
-        if is_occupied {
-            say::out(&format!("The replaced data is in {}. Delete it when you no longer need it.", kept.display()));
-        } else {
-            fs::remove_dir_all(&kept).with_context(|| kept.display().to_string())?;
-        }
+    data.write_layout()?;
+    swap(&areas)?;
+
+    let kept = collect_replaced(&areas, &layout, &previous);
+    print(&format!("Restored into {}. Start `keystone up` with the same --data.", root.display()));
+    for folder in &kept {
+        print(&format!("The replaced data is in {}. Delete it when you no longer need it.", folder.display()));
+    }
+    if args.json {
+        let replaced: Vec<_> = kept.iter().map(|folder| folder.to_string_lossy()).collect();
+        let result = json!({
+            "data": root.to_string_lossy(), "version": version, "database": !manifest.external_database,
+            "recordings": manifest.recordings, "replaced": replaced, "warnings": warnings,
+        });
+        say::out(&format!("{result:#}"));
     }
     Ok(ExitCode::SUCCESS)
 }
 
+fn open(args: &Restore) -> anyhow::Result<Reader> {
+    if args.file != Path::new(STDIO) {
+        return Reader::open(&args.file);
+    }
+    ensure!(!io::stdin().is_terminal(), "standard input is a terminal: redirect the backup to it");
+    let mut file = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    if !file.metadata()?.is_file() {
+        // A ZIP archive is read from its end.
+        let mut copy = tempfile::tempfile_in(DataDir::open_for_restore(&args.data)?.root())?;
+        io::copy(&mut file, &mut copy).with_context(|| format!("cannot copy the backup to {}", args.data.display()))?;
+        file = copy;
+    }
+    Reader::verify(file).context("standard input is not a usable backup")
+}
+
+/// The target's secrets, or new ones if they are missing or damaged.
+fn own_secrets(data: &DataDir) -> Result<Secrets, DataError> {
+    match Secrets::read(data.root()) {
+        Ok(Some(secrets)) => Ok(secrets),
+        Ok(None) | Err(DataError::Damaged { .. }) => {
+            let new = Secrets::draw();
+            Ok(Secrets { cluster: data.linked_cluster().unwrap_or(new.cluster), ..new })
+        }
+        Err(error) => Err(error),
+    }
+}
+
+/// Refuses settings with which the cluster would not use the restored data.
+fn check_settings(manifest: &Manifest, layout: &Layout, are_known: bool) -> anyhow::Result<()> {
+    ensure!(
+        !manifest.recordings || layout.store.is_some(),
+        "RECORDINGS_URL names a bucket: restore without --env-file, then copy the data directory's `recordings` into it"
+    );
+    let is_external = layout.setting("DATABASE_URL").is_some();
+    ensure!(
+        !is_external || manifest.external_database,
+        "the backup has a database, which is restored into the data directory: remove DATABASE_URL from the settings"
+    );
+    ensure!(
+        is_external || !manifest.external_database || !are_known,
+        "the backup has no database: add the cluster's DATABASE_URL to the settings"
+    );
+    let [current, previous] = ["JWT_SECRET", "JWT_SECRET_PREVIOUS"].map(|name| layout.setting(name));
+    ensure!(
+        current.is_none() || [current, previous].contains(&Some(manifest.jwt_secret.as_str())),
+        "JWT_SECRET in the settings cannot decrypt the backup's keys: remove it, so that the backup's own is used"
+    );
+    Ok(())
+}
+
+fn warnings(manifest: &Manifest, layout: &Layout, own: &Secrets) -> Vec<&'static str> {
+    // The last start's settings may be damaged too.
+    let last = Layout::of_last_start(&layout.root).ok();
+    let was_external = last.as_ref().is_some_and(|last| last.external_database(own).is_some());
+    let has_external_redis = layout.setting("REDIS_URL").or(layout.setting("REDIS_ADDR")).is_some();
+    let all = [
+        (manifest.external_database, "The backup has no database. Start the cluster with its DATABASE_URL."),
+        (!manifest.recordings, "The backup has no recordings. Earlier ones play only if their store still has them."),
+        (
+            was_external && !manifest.external_database && !layout.root.join("pg").exists(),
+            "This cluster used DATABASE_URL. Remove that setting: its database needs the secrets that are being replaced.",
+        ),
+        (
+            manifest.recordings && last.is_some_and(|last| last.store != layout.store),
+            "This cluster used another RECORDINGS_URL. To restore the recordings there, name its settings with --env-file.",
+        ),
+        (
+            has_external_redis && !manifest.external_database,
+            "Flush the cluster's Redis before the start, because it may be newer than the backup.",
+        ),
+    ];
+    all.into_iter().filter_map(|(applies, text)| applies.then_some(text)).collect()
+}
+
+/// Secrets alone count as data, because an external database is unusable without them.
+fn is_occupied(manifest: &Manifest, layout: &Layout, stores: &Path) -> anyhow::Result<bool> {
+    let mut found = REPLACED.iter().any(|name| layout.root.join(name).exists() || stores.join(name).exists());
+    for (_, folder) in layout.folders().filter(|_| manifest.recordings) {
+        found |= !layout.entries(folder)?.is_empty();
+    }
+    Ok(found)
+}
+
 fn confirm(consequence: &str) -> anyhow::Result<()> {
-    ensure!(std::io::stdin().is_terminal(), "{consequence}. To confirm, add --yes");
+    ensure!(io::stdin().is_terminal(), "{consequence}. To confirm, add --yes");
     say::ask(&format!("{consequence}. Type yes to continue: "));
     let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer)?;
+    io::stdin().read_line(&mut answer)?;
     ensure!(answer.trim() == "yes", "cancelled; nothing was changed");
     Ok(())
 }
 
-/// A folder for the new data, deleted when dropped.
-struct Staging(PathBuf);
-
-impl Staging {
-    fn create(parent: &Path) -> anyhow::Result<Self> {
-        let path = parent.join(STAGING);
-        let create = || {
-            if path.exists() {
-                fs::remove_dir_all(&path)?;
-            }
-            fs::create_dir(&path)?;
-            // PostgreSQL may run as another user.
-            fs::set_permissions(&path, Permissions::from_mode(0o711))
-        };
-        create().with_context(|| path.display().to_string())?;
-        Ok(Self(path))
-    }
-}
-
-impl Drop for Staging {
-    fn drop(&mut self) {
-        if let Err(error) = fs::remove_dir_all(&self.0) {
-            say::note(&format!("Cannot delete {}: {error}", self.0.display()));
-        }
-    }
-}
-
 /// The target keeps its own ID and store passwords, so that it shares nothing with the backed-up cluster on the same machine.
-async fn stage(
+async fn stage_cluster(
     backup: &mut Reader,
     data: &DataDir,
     stores: &Path,
     own: Secrets,
     config: &Config,
 ) -> anyhow::Result<()> {
-    let (staging, Manifest { jwt_secret, admin_password, node_secrets, .. }) = (data.join(STAGING), &backup.manifest);
-    let mut secrets = Secrets { jwt: jwt_secret.clone(), nodes: node_secrets.clone(), ..own };
+    let Manifest { jwt_secret, admin_password, node_secrets, registration_closed, .. } = backup.manifest.clone();
+    let staging = data.join(STAGING);
+    let mut secrets = Secrets { jwt: jwt_secret, nodes: node_secrets, registration_closed, ..own };
     if let Some(password) = admin_password {
-        secrets.admin.clone_from(password);
-        write_private(&staging.join(ADMIN_FILE), &serde_json::to_vec_pretty(&Admin::before_start(password))?)?;
+        write_private(&staging.join(admin::FILE), &serde_json::to_vec_pretty(&Admin::before_start(&password))?)?;
+        secrets.admin = password;
     }
     write_private(&staging.join(SECRETS_FILE), &serde_json::to_vec_pretty(&secrets)?)?;
+    if backup.manifest.external_database {
+        return Ok(());
+    }
     let database = Database::start(data, stores.join(STAGING), &secrets, config).await?;
-    let loaded = backup.database().and_then(|dump| database.load(dump));
+    let loaded = async {
+        database.load(backup.database()?)?;
+        forget_store(database.url()).await
+    };
+    let loaded = loaded.await;
     database.stop().await?;
-    loaded?;
-    backup.extract_folders(&staging)?;
-    Ok(rustix::fs::syncfs(File::open(staging)?)?)
+    loaded
 }
 
-/// Moves each path into the folder `previous` beside it, and its staged replacement into its place. A failure moves everything back.
-fn swap(paths: &[PathBuf], previous: &str) -> anyhow::Result<()> {
-    let within = |folder: &str, path: &Path| path.with_file_name(folder).join(path.file_name().unwrap_or_default());
-    let moves =
-        paths.iter().flat_map(|path| [(path.clone(), within(previous, path)), (within(STAGING, path), path.clone())]);
-    let mut done: Vec<(PathBuf, PathBuf)> = Vec::new();
-    for (from, to) in moves {
-        let moved = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| match from.symlink_metadata() {
-            Ok(_) => fs::rename(&from, &to).map(|()| true),
-            Err(_) => Ok(false),
-        });
-        match moved {
-            Ok(is_moved) => done.extend(is_moved.then_some((from, to))),
-            Err(error) => {
-                for (from, to) in done.iter().rev() {
-                    fs::rename(to, from)
-                        .with_context(|| format!("{error}; move {} back to {}", to.display(), from.display()))?;
-                }
-                bail!("cannot move {}: {error}. The data is unchanged", from.display());
-            }
+/// Without recordings, a folder store still gets the old marker: an external database expects it, and so do recordings that are copied in later.
+fn stage_recordings(backup: &mut Reader, layout: &Layout, previous: &str) -> anyhow::Result<Vec<Area>> {
+    let mut areas = Vec::new();
+    if backup.manifest.recordings {
+        for (name, folder) in layout.folders() {
+            areas.push(Area::create(folder, layout.entries(folder)?, previous)?);
+            backup.extract(name, &folder.join(STAGING))?;
         }
+    } else if let (Some(store), Some(marker)) = (&layout.store, &backup.manifest.store_marker)
+        && !fs::read_to_string(store.join(MARKER)).is_ok_and(|found| found == *marker)
+    {
+        areas.push(Area::create(store, Vec::new(), previous)?);
+        let path = store.join(STAGING).join(MARKER);
+        fs::create_dir_all(path.parent().unwrap_or(store))?;
+        fs::write(&path, marker).with_context(|| path.display().to_string())?;
     }
-    Ok(())
+    Ok(areas)
+}
+
+/// Moves replaced recordings to the other replaced data, and returns the folders that hold any.
+fn collect_replaced(areas: &[Area], layout: &Layout, previous: &str) -> Vec<PathBuf> {
+    for (name, folder) in layout.folders() {
+        // This fails across disks. The folder then stays where it is, and is listed.
+        fs::rename(folder.join(format!(".{previous}")), layout.root.join(previous).join(name)).ok();
+    }
+    areas.iter().map(|area| area.previous.clone()).filter(|folder| folder.exists()).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{super::archive::tests::manifest, *};
 
     #[test]
-    fn failed_swap_moves_everything_back() {
-        let root = tempfile::tempdir().unwrap();
-        let paths = ["a/pg", "b/secrets.json"].map(|name| root.path().join(name));
-        for path in &paths {
-            fs::create_dir_all(path.with_file_name(STAGING)).unwrap();
-            fs::write(path, "old").unwrap();
-            fs::write(path.with_file_name(STAGING).join(path.file_name().unwrap()), "new").unwrap();
-        }
-        let contents = || paths.each_ref().map(|path| fs::read_to_string(path).unwrap());
-        fs::write(root.path().join("b/blocked"), "").unwrap();
-        assert!(swap(&paths, "blocked").unwrap_err().to_string().contains("unchanged"));
-        assert_eq!(contents(), ["old", "old"]);
-        swap(&paths, "previous").unwrap();
-        assert_eq!(contents(), ["new", "new"]);
-        assert_eq!(fs::read_to_string(root.path().join("a/previous/pg")).unwrap(), "old");
+    fn settings_that_would_ignore_the_restored_data_are_refused() {
+        let is_accepted = |external_database, pairs: &[(&str, &str)]| {
+            let settings = pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+            let layout = Layout::new(Path::new("/data"), settings).unwrap();
+            check_settings(&Manifest { external_database, ..manifest() }, &layout, true).is_ok()
+        };
+        let (database, rotated) = (("DATABASE_URL", "postgres://db"), ("JWT_SECRET", "newer"));
+        assert!(is_accepted(false, &[]) && is_accepted(true, &[database]));
+        assert!(!is_accepted(true, &[]) && !is_accepted(false, &[database]));
+        assert!(!is_accepted(false, &[("RECORDINGS_URL", "s3://bucket")]));
+        assert!(!is_accepted(false, &[rotated]) && is_accepted(false, &[rotated, ("JWT_SECRET_PREVIOUS", "secret")]));
     }
 }

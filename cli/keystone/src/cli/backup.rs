@@ -6,20 +6,26 @@ use std::path::PathBuf;
 /// `keystone backup`.
 #[derive(Debug, Args)]
 pub struct Backup {
-    /// The file to create, such as `keystone.zip`.
+    /// The file to create, such as `keystone.zip`, or `-` for standard output.
     pub file: PathBuf,
     /// Include the recordings.
     #[arg(long)]
     pub recordings: bool,
+    /// For a cluster with `DATABASE_URL`: save everything but the database, which you back up yourself.
+    #[arg(long)]
+    pub no_database: bool,
     /// The cluster's data directory [default: the one that `keystone up` uses].
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
+    /// Print JSON.
+    #[arg(long)]
+    pub json: bool,
 }
 
 /// `keystone restore`.
 #[derive(Debug, Args)]
 pub struct Restore {
-    /// A file from `keystone backup`.
+    /// A file from `keystone backup`, or `-` for standard input.
     pub file: PathBuf,
     /// The data directory to restore into. Its cluster must be stopped.
     #[arg(long, value_name = "DIR")]
@@ -27,4 +33,10 @@ pub struct Restore {
     /// Replace an existing cluster without asking.
     #[arg(long)]
     pub yes: bool,
+    /// The settings that `keystone up` will get. They say where recordings go, and are checked against the backup.
+    #[arg(long, value_name = "FILE")]
+    pub env_file: Option<PathBuf>,
+    /// Print JSON.
+    #[arg(long)]
+    pub json: bool,
 }

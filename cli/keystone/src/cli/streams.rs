@@ -66,6 +66,9 @@ pub struct SourceArgs {
     /// Start again after the last recording.
     #[arg(long = "loop", requires = "recordings")]
     pub repeats: bool,
+    /// Also play private recordings on a stream that is not private.
+    #[arg(long, requires = "recordings")]
+    pub allow_private: bool,
     /// Pull only while somebody watches.
     #[arg(long, requires = "input")]
     pub on_demand: bool,

@@ -7,8 +7,8 @@ use super::{
 };
 use crate::cli::ApiArgs;
 use local::{
+    admin::{self, Admin},
     api::{Api, ApiError},
-    cluster::Admin,
     config::Config,
 };
 use reqwest::{Method, StatusCode};
@@ -94,27 +94,33 @@ pub(crate) struct ApiClient {
     api: Api,
     base: String,
     again: Again,
+    /// The data directory, if the cluster is on this machine.
+    folder: PathBuf,
 }
 
 impl ApiClient {
     /// Finds the cluster and signs in.
     pub(crate) async fn open(args: &ApiArgs, config: &Config) -> Result<Self, ClientError> {
+        let folder = folder(args, config);
         let (base, again) = match (&config.api, &config.token) {
             (Some(base), Some(token)) => {
                 let (token, base) = (bare_token(token)?, find_api(base).await?);
-                return Ok(Self { api: Api::new(&base).with_bearer(token), base, again: Again::Never });
+                return Ok(Self { api: Api::new(&base).with_bearer(token), base, again: Again::Never, folder });
             }
             (None, Some(_)) => return Err(ClientError::NoAddress),
             (base, None) => match sign_in_of(args, config)? {
                 Again::Admin(admin) => match base {
-                    Some(base) => (find_api(base).await?, Again::Admin(admin)),
+                    Some(base) => {
+                        let api = find_api(base).await?;
+                        (api.clone(), Again::Admin(Admin { api, ..admin }))
+                    }
                     None => (admin.api.clone(), Again::Admin(admin)),
                 },
                 Again::Profile(profile) => (profile.api.clone(), Again::Profile(profile)),
                 Again::Never => return Err(ClientError::NoCluster),
             },
         };
-        let mut client = Self { api: Api::new(&base), base, again };
+        let mut client = Self { api: Api::new(&base), base, again, folder };
         client.sign_in(false).await?;
         Ok(client)
     }
@@ -122,6 +128,14 @@ impl ApiClient {
     /// The base of the API, before `/v1`.
     pub(crate) fn base(&self) -> &str {
         &self.base
+    }
+
+    /// The origin of the web UI, if it is known.
+    pub(crate) fn web_origin(&self) -> Option<&str> {
+        match &self.again {
+            Again::Admin(Admin { web: Some(origin), .. }) => Some(origin),
+            Again::Admin(_) | Again::Profile(_) | Again::Never => self.base.strip_suffix("/api"),
+        }
     }
 
     pub(crate) async fn put(&mut self, path: &str, body: &Value) -> Result<Value, ClientError> {
@@ -178,8 +192,11 @@ impl ApiClient {
         match &mut self.again {
             Again::Never => {}
             Again::Admin(admin) => {
-                let signed_in = self.api.sign_in(&admin.email, &admin.password).await;
-                self.api = signed_in.map_err(|error| explain(&self.base, error))?;
+                // A restarted cluster has a new token.
+                if anew && let Some(current) = read_admin(&self.folder)? {
+                    admin.token = current.token;
+                }
+                self.api = admin.connect().await.map_err(|error| explain(&self.base, error))?;
             }
             Again::Profile(profile) => match profile.client(anew).await {
                 Ok(api) => self.api = api,
@@ -271,7 +288,7 @@ pub(crate) fn folder(args: &ApiArgs, config: &Config) -> PathBuf {
 
 /// The administrator of a cluster that `keystone up` started; `None` when there is none.
 fn read_admin(folder: &Path) -> Result<Option<Admin>, ClientError> {
-    let file = folder.join("admin.json");
+    let file = folder.join(admin::FILE);
     match std::fs::read(&file) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(ClientError::File { file, why: error.to_string() }),

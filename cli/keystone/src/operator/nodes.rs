@@ -9,7 +9,7 @@ use super::{
 use crate::cli::AddNode;
 use local::say;
 use serde_json::{Map, Value, json};
-use std::time::Duration;
+use std::{io::IsTerminal as _, time::Duration};
 
 /// Nodes read at most.
 const NODES_MAX: usize = 10_000;
@@ -89,7 +89,28 @@ pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
 
 pub(crate) async fn show(client: &mut ApiClient, node: &str) -> Result<Shown, ClientError> {
     let answer = client.get(&format!("/v1/nodes/{node}")).await?;
-    Ok(Shown::lines(details(&answer, kit::clock::unix_ms()), answer))
+    let mut lines = details(&answer, kit::clock::unix_ms());
+    if !std::io::stdout().is_terminal() {
+        append_fields("", &answer, &mut lines);
+    }
+    Ok(Shown::lines(lines, answer))
+}
+
+/// Adds a line for every field that has none yet, with keys such as `info.version`. Scripts written for 0.2 read them.
+fn append_fields(key: &str, value: &Value, lines: &mut Vec<String>) {
+    let nested = |name: &str| if key.is_empty() { name.to_owned() } else { format!("{key}.{name}") };
+    match value {
+        Value::Null => {}
+        Value::Object(fields) => fields.iter().for_each(|(name, field)| append_fields(&nested(name), field, lines)),
+        Value::Array(items) if items.iter().all(Value::is_object) => {
+            items.iter().enumerate().for_each(|(index, item)| append_fields(&nested(&index.to_string()), item, lines));
+        }
+        Value::Array(_) | Value::Bool(_) | Value::Number(_) | Value::String(_) => {
+            if !lines.iter().any(|line| line.split(' ').next() == Some(key)) {
+                lines.push(format!("{key:<9}  {}", text(value, &[""])));
+            }
+        }
+    }
 }
 
 /// What an operator asks about a node. `--json` has every field.

@@ -5,6 +5,7 @@ use super::{
     health,
     nodes::node_table,
     read::{age, bitrate, number, since, span, text},
+    storage,
     table::Table,
 };
 use proto::api::ClusterTotals;
@@ -28,6 +29,8 @@ pub(crate) struct Seen {
     edges: Part,
     controls: Part,
     sessions: Part,
+    /// What each edge reports about its spool and the recording store.
+    storage: Part,
     /// There are more sessions than were read.
     more: bool,
     /// Health by stream id, for the first [`STREAMS_SHOWN`] streams.
@@ -47,7 +50,12 @@ impl Seen {
         };
         let health = stream_health(client, sessions.as_deref().unwrap_or_default()).await;
         let totals = client.get("/v1/cluster").await.ok().and_then(|totals| serde_json::from_value(totals).ok());
-        Self { totals, nodes, edges, controls, sessions, more, health }
+        let storage = match client.get("/v1/recordings/storage").await {
+            // control-api 0.1 has no such route.
+            Err(ClientError::Refused { status, .. }) if status == 404 => Ok(Vec::new()),
+            result => result.map(|report| report["edges"].as_array().cloned().unwrap_or_default()),
+        };
+        Self { totals, nodes, edges, controls, sessions, storage, more, health }
     }
 
     /// Whether every part answered.
@@ -71,6 +79,8 @@ impl Seen {
             ("controls", part(&self.controls)),
             ("streams", Value::Array(streams)),
             ("sessions", part(&self.sessions)),
+            ("storage", part(&self.storage)),
+            ("problems", json!(self.problems())),
         ];
         let all: Map<String, Value> = all.into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
         super::read::pretty(&Value::Object(all))
@@ -101,9 +111,10 @@ impl Seen {
         let nodes = self.nodes.iter().flatten().filter(|node| node["state"] != "up");
         let nodes = nodes.map(|node| format!("node {} is {}", text(node, &["/id"]), text(node, &["/state"])));
         let edges = self.totals.iter().flat_map(|totals| &totals.problems).map(|problem| problem.detail.clone());
-        let parts = [&self.nodes, &self.edges, &self.controls, &self.sessions];
+        let storage = self.storage.iter().flatten().filter_map(storage_problem);
+        let parts = [&self.nodes, &self.edges, &self.controls, &self.sessions, &self.storage];
         let errors: BTreeSet<_> = parts.iter().filter_map(|part| Some(part.as_ref().err()?.to_string())).collect();
-        nodes.chain(edges).chain(errors).collect()
+        nodes.chain(edges).chain(storage).chain(errors).collect()
     }
 
     /// The summary and the tables, with at most `shown` sessions.
@@ -134,6 +145,12 @@ impl Seen {
         }
         lines
     }
+}
+
+fn storage_problem(report: &Value) -> Option<String> {
+    let waiting = number(report, &["/segments_waiting"]).unwrap_or(0);
+    let problem = storage::explain(&text(report, &["/edge"]), report["problem"].as_str(), waiting)?;
+    Some(format!("recordings at {}: {}", problem.reason, problem.remedy))
 }
 
 async fn stream_health(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, Value> {
@@ -323,6 +340,7 @@ mod tests {
             edges: Err(ClientError::UnexpectedResponse("dependency-unavailable: not now".into())),
             controls: Ok(Vec::new()),
             sessions: Ok(sessions),
+            storage: Ok(vec![json!({"edge": "edge-1", "segments_waiting": 2})]),
             more: false,
             health: [("cam1".to_owned(), json!({"status": "warning", "warnings": [{"code": "b_frames"}]}))].into(),
         }
@@ -358,6 +376,17 @@ mod tests {
         let lines = seen.lines(0, 0);
         assert!(lines[0].starts_with("PROBLEM: 1 of 1 nodes up"), "{lines:?}");
         assert_eq!(lines[1], "  an edge cannot reach node-0");
+    }
+
+    #[test]
+    fn every_storage_problem_is_reported() {
+        let codes =
+            ["store_unavailable", "store_not_shared", "delete_denied", "spool_unwritable", "disk_full", "newer"];
+        let reports = codes.map(|code| json!({ "edge": "e1", "problem": code }));
+        for report in reports.into_iter().chain([json!({ "edge": "e1", "segments_waiting": 300 })]) {
+            let lines = Seen { storage: Ok(vec![report]), edges: Ok(vec![json!({})]), ..seen() }.lines(0, 0);
+            assert!(lines[0].starts_with("PROBLEM") && lines[1].starts_with("  recordings at e1: "), "{lines:?}");
+        }
     }
 
     #[test]

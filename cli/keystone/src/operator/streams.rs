@@ -68,7 +68,8 @@ pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<Shown, Clie
 }
 
 pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::Result<Shown> {
-    let SourceArgs { stream, url, recordings, start_at, repeats, on_demand, backup, zone, remove } = args;
+    let SourceArgs { stream, url, recordings, start_at, repeats, allow_private, on_demand, backup, zone, remove } =
+        args;
     let path = format!("/v1/streams/{stream}/source");
     if remove {
         client.delete(&path).await?;
@@ -79,19 +80,28 @@ pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::
         let source = client.get(&path).await?;
         return Ok(Shown::lines(source_details(&source), source));
     }
-    let body = json!({
+    let mut body = json!({
         "url": url, "recordings": Some(recordings).filter(|ids| !ids.is_empty()), "start_at": start_at, "loop": repeats, "zone": zone,
         "mode": if on_demand { "on_demand" } else { "always" }, "role": if backup { "backup" } else { "primary" },
     });
+    // An older control-api refuses the field.
+    if allow_private {
+        body["allow_private"] = true.into();
+    }
     let source = client.put(&path, &body).await?;
     let note = format!("The source is set. To see its state: keystone streams source {stream}");
     Ok(Shown::lines(source_details(&source), source).noting(note))
 }
 
 fn source_details(source: &Value) -> Vec<String> {
-    let fields = ["server", "recordings", "start_at", "mode", "role", "zone", "edge", "state", "error"];
-    let present = fields.into_iter().filter(|field| !source[field].is_null());
-    present.map(|field| format!("{field:<10}  {}", text(&source[field], &[""]))).collect()
+    let fields =
+        ["server", "recordings", "start_at", "mode", "role", "zone", "edge", "state", "error", "private_recordings"];
+    let present = fields.into_iter().filter(|field| !source[field].is_null() && source[field] != json!([]));
+    let skipped = source["skipped"].as_array().into_iter().flatten();
+    let skipped =
+        skipped.map(|item| ("skipped", format!("{}: {}", text(item, &["/recording"]), text(item, &["/reason"]))));
+    let rows = present.map(|field| (field, text(&source[field], &[""]))).chain(skipped);
+    rows.map(|(label, value)| format!("{label:<10}  {value}")).collect()
 }
 
 pub(crate) async fn slate(client: &mut ApiClient, id: &str, state: &str) -> Result<Shown, ClientError> {

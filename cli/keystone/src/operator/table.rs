@@ -1,4 +1,6 @@
 //! Tables of plain text: columns as wide as their widest cell, numbers to the right.
+//!
+//! Scripts read columns by position, so a new one goes at the end (`tests/operations/columns.txt`).
 
 /// A head and rows of the same length.
 #[derive(Debug, Clone, Default)]

@@ -53,19 +53,20 @@ pub(crate) async fn add(
     role: &str,
 ) -> Result<Shown, ClientError> {
     let created = client.post("/v1/users", &json!({ "email": email, "display_name": name, "role": role })).await?;
-    Ok(code(email, created["reset"].clone()))
+    Ok(code(client, email, created["reset"].clone()))
 }
 
 pub(crate) async fn reset_password(client: &mut ApiClient, email: &str) -> Result<Shown, ClientError> {
     let user = find(client, email).await?;
-    Ok(code(email, client.post(&format!("/v1/users/{user}:reset-password"), &json!({})).await?))
+    let created = client.post(&format!("/v1/users/{user}:reset-password"), &json!({})).await?;
+    Ok(code(client, email, created))
 }
 
 /// The code alone on standard output, for scripts.
-fn code(email: &str, created: Value) -> Shown {
-    let until = text(&created, &["/expires_at"]);
-    Shown::line(text(&created, &["/code"]), created)
-        .noting(format!("{email} can set a password at /reset#CODE in the web UI until {until}. Single-use code:"))
+fn code(client: &ApiClient, email: &str, created: Value) -> Shown {
+    let (code, until) = (text(&created, &["/code"]), text(&created, &["/expires_at"]));
+    let link = format!("{}/reset#{code}", client.web_origin().unwrap_or_default());
+    Shown::line(code, created).noting(format!("{email} can set a password at {link} until {until}. Single-use code:"))
 }
 
 pub(crate) async fn disable(client: &mut ApiClient, email: &str, disabled: bool) -> Result<Shown, ClientError> {

@@ -133,6 +133,13 @@ pub async fn update_own(
     db.run(&sql, &[&id, &change.display_name, &change.email, &known]).await?.first(user)
 }
 
+/// The account that local commands act as: the one that `keystone up` created while it is an enabled admin, or else the oldest that is.
+pub async fn local_admin(db: &impl Db) -> StoreResult<Option<UserId>> {
+    let sql = "SELECT id FROM users WHERE role = 'admin' AND disabled_at IS NULL
+               ORDER BY email <> 'admin@keystone.local', created_at, id LIMIT 1";
+    db.run(sql, &[]).await?.first(|row| column(row, "id"))
+}
+
 /// Locks the admins who can sign in until the transaction ends, so that the last two cannot both be deleted at once.
 pub async fn lock_admins(db: &impl Db) -> StoreResult<Vec<UserId>> {
     let sql = "SELECT id FROM users WHERE role = 'admin' AND disabled_at IS NULL ORDER BY id FOR UPDATE";

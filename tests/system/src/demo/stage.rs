@@ -36,8 +36,7 @@ pub(super) struct Stage {
 
 impl Stage {
     pub(super) async fn open(cluster: &Cluster) -> anyhow::Result<Self> {
-        let admin = cluster.admin();
-        let api = Api::new(&admin.api).sign_in(&admin.email, &admin.password).await?;
+        let api = cluster.admin().connect().await?;
         let edges = api.edges().await?;
         let edges = edges
             .items

@@ -119,7 +119,6 @@ pub(crate) async fn commands(up: &Up, stream: &StreamId, viewer: SessionHandle) 
     let plays = sessions.iter().find(|session| session["role"] == "play").unwrap()["id"].as_str().unwrap();
     let (code, _, stderr) = keystone(up, &["kick", plays]).await;
     assert_eq!(code, 0, "{stderr}");
-    // Asked of the API, since a command signs in each time, which has a limit.
     eventually("the kicked viewer is gone", async || (viewers(up, stream).await == Some(0)).then_some(())).await;
     viewer.abandon();
 }

@@ -1,0 +1,45 @@
+//! `admin.json` (mode 0600): how commands on this machine reach and administer the cluster.
+
+use crate::api::{Api, ApiError};
+use reqwest::{Method, StatusCode};
+use serde::{Deserialize, Serialize};
+
+/// Exists once the first administrator has been created.
+pub const FILE: &str = "admin.json";
+/// The account that the first start creates.
+pub const EMAIL: &str = "admin@keystone.local";
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Admin {
+    /// Base of the API, before `/v1`.
+    pub api: String,
+    pub email: String,
+    /// The account's initial password, which its user may have changed.
+    pub password: String,
+    /// control-api's `KEYSTONE_LOCAL_TOKEN`, valid until the cluster stops.
+    pub token: Option<String>,
+    /// The origin of the web UI.
+    pub web: Option<String>,
+}
+
+proto::debug_fields!(Admin { api, email });
+
+impl Admin {
+    /// For a cluster that has no address yet. Nothing listens on port 0.
+    pub fn before_start(password: &str) -> Self {
+        let api = "http://127.0.0.1:0/api".to_owned();
+        Self { api, email: EMAIL.to_owned(), password: password.to_owned(), token: None, web: None }
+    }
+
+    /// A client with an administrator's rights. A control-api of 0.3 has no local token, and needs the initial password.
+    pub async fn connect(&self) -> Result<Api, ApiError> {
+        let api = Api::new(&self.api);
+        if let Some(local) = self.token.as_ref().map(|token| api.with_bearer(token)) {
+            match local.value(Method::GET, "/v1/auth/me", None).await {
+                Err(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. }) => {}
+                result => return result.map(|_| local),
+            }
+        }
+        api.sign_in(&self.email, &self.password).await
+    }
+}
