@@ -221,6 +221,8 @@ def variables():
     cluster = (DEPLOY / "docker-compose.cluster.yml").read_text() + (DEPLOY / "docker-compose.observe.yml").read_text()
     faults += [f"docker-compose.option-a.yml never passes on {name}" for name in sorted(documented) if f"{name}:" not in option_a]
     faults += [f".env.example has {name}, which nobody reads" for name in sorted(names) if name not in option_a + cluster]
+    examples = [".env.example", "systemd/control.env.example"]
+    faults += [f"{name} leaves registration open" for name in examples if "REGISTRATION=closed" not in (DEPLOY / name).read_text().splitlines()]
     return faults
 
 

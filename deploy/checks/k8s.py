@@ -98,6 +98,9 @@ def main(file):
         fault("the PrometheusRule is missing or out of date: run deploy/helm/generate.sh")
     maps = by_kind.get("ConfigMap", {})
     known_secrets = {s["metadata"]["name"]: s["stringData"] for s in secrets}
+    defaults = template(workloads["control-api"])["spec"]["containers"][0]["envFrom"][0].get("secretRef", {})
+    if not defaults.get("optional") or known_secrets.get(defaults["name"], {}).get("REGISTRATION") != "closed":
+        fault("control-api: its first source of settings must be optional, and close registration in a new installation")
     for name, workload in workloads.items():
         spec = template(workload)["spec"]
         if spec.get("automountServiceAccountToken") is not False:

@@ -33,5 +33,8 @@ if [ -n "${REDIS_URL:-}" ]; then
 else
     entry REDIS_PASSWORD "$redis"
 fi
+# These defaults apply only to new installations, because upgrades do not run this script. The settings override them.
+secret keystone-defaults
+entry REGISTRATION closed
 secret keystone-stores
 entry POSTGRES_PASSWORD "$postgres"

@@ -47,7 +47,8 @@ settings:
   # RECORDINGS_URL: s3://bucket/path
   # Without a CPU limit on the pod, the default is 85% of the whole Kubernetes node.
   # EDGE_CPU_LIMIT: 2cores
-  # Set quotas unless REGISTRATION is closed.
+  # make-secrets.sh closes registration. If you open it, set quotas.
+  # REGISTRATION: open
   # QUOTA_STORAGE_GB: 20
   # QUOTA_LIVE_STREAMS: 3
   # QUOTA_INGEST_KBPS: 20000

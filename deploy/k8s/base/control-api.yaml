@@ -51,6 +51,8 @@ spec:
           ports:
             - { name: http, containerPort: 8081 }
           envFrom:
+            # First, so that the settings override it.
+            - secretRef: { name: keystone-defaults, optional: true }
             - configMapRef: { name: keystone }
             - secretRef: { name: keystone-control }
             - secretRef: { name: keystone-redis }

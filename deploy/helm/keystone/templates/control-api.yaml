@@ -31,6 +31,8 @@ spec:
           ports:
             - { name: http, containerPort: 8081 }
           envFrom:
+            # First, so that the settings override it.
+            - secretRef: { name: keystone-defaults, optional: true }
             - configMapRef: { name: keystone }
             - secretRef: { name: {{ .Values.secrets.control }} }
             - secretRef: { name: {{ .Values.secrets.redis }} }
