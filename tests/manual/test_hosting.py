@@ -2,7 +2,7 @@
 """Runs the commands of the start and hosting pages as written, on empty Debian servers with systemd (`make test-manual`).
 
 The test is the rest of the internet: the encoder, the viewers and the certificate authority. No link leads out of its namespaces.
-SRS is copied from the PATH instead of being built. Needs root, and the folder with the packages as its first argument.
+SRS is copied from the PATH. Needs root, and the folder with the packages as its first argument.
 """
 
 import contextlib
@@ -151,7 +151,9 @@ class Pages(unittest.TestCase):
             password = re.search(r"administrator .*, password (\S+)", machine.shell(start, until=r"(?s)(?=.*password \S+\s)(?=.*Keystone is up)"))[1]
             eventually(lambda: get(f"https://{host}/api/v1/site"))
             [check] = blocks(section("server.md", "4. Play a stream"))
-            print(machine.shell(check, [("(?i)email", "admin@keystone.local\n"), ("(?i)password", f"{password}\n")]))
+            print(machine.shell(check))
+            self.assertEqual(json.loads(get(f"https://{host}/api/v1/auth/register")), {"open": False})
+            machine.shell(f"keystone login https://{host}", [("(?i)email", "admin@keystone.local\n"), ("(?i)password", f"{password}\n")])
 
             names = self.create_stream(host)
             pattern = blocks(section("ffmpeg.md"))[0]
@@ -162,11 +164,11 @@ class Pages(unittest.TestCase):
 
             maintain = section("server.md", "Maintain it")
             machine.shell(*row(maintain, "add a user"))
+            self.assertIn(f"https://{host}/reset#pr_", machine.shell(*row(maintain, "reset a forgotten")))
             with self.publishing(pattern, names):
-                machine.shell(*row(maintain, "back up"))
+                machine.shell(*blocks(section("server.md", "Back up")))
             later = self.create_stream(host)
-            restore = fill(" && ".join(row(maintain, "restore")), FILE="/var/lib/keystone/backup.zip")
-            machine.shell(restore, [("Type yes", "yes\n")])
+            machine.shell(*blocks(section("server.md", "Restore")))
             machine.shell("mv keystone-live_*.deb keystone-live_NEW.deb\n" + "\n".join(row(maintain, "upgrade")))
             machine.shell("journalctl -f -n all _SYSTEMD_INVOCATION_ID=$(systemctl show keystone -P InvocationID)", until="Keystone is up")
             self.assertNotIn(later["STREAM"], get(f"https://{host}/api/v1/streams"))
