@@ -2,6 +2,7 @@
 
 mod packetizer;
 
+pub use packetizer::h264_padding;
 pub(crate) use packetizer::packetize_h264;
 
 use crate::codec::h264::{Nal, is_slice, length_prefixed, unit_type};

@@ -17,7 +17,7 @@ const PACKETS_MAX: usize = 64;
 /// How long the rest of a frame is awaited before its first part is forwarded.
 const ASSEMBLY_TIMEOUT: Duration = Duration::from_millis(10);
 
-/// A forwarded packet that ends a slice is padded by up to this much to the longest of its frame, because GSO needs equal lengths.
+/// The last packet of a forwarded frame is padded by up to this much, so that audio can follow it in one GSO message.
 const FORWARDED_PADDING_MAX: u8 = 16;
 
 /// An RTP packet without the fields that differ between receivers.
@@ -80,14 +80,15 @@ impl Data {
         self.ends.push(self.bytes.len());
     }
 
-    fn pad_slice_ends(&mut self) {
-        let ranges = || std::iter::once(&0).chain(&self.ends).zip(&self.ends).map(|(start, end)| *start..*end);
-        let longest = ranges().map(|range| range.len()).max().unwrap_or(0);
-        let padding = |range: Range<usize>| {
-            let missing = u8::try_from(longest - range.len()).ok().filter(|missing| *missing <= FORWARDED_PADDING_MAX);
-            missing.filter(|_| self.bytes.get(range).is_some_and(ends_h264_slice)).unwrap_or(0)
-        };
-        self.paddings = ranges().map(padding).collect();
+    fn pad_last_packet(&mut self) {
+        let [.., before, start, end] = self.ends[..] else { return };
+        let missing = (start - before).checked_sub(end - start).and_then(|missing| u8::try_from(missing).ok());
+        if let Some(missing @ 1..=FORWARDED_PADDING_MAX) = missing
+            && self.bytes.get(start..).is_some_and(ends_h264_slice)
+        {
+            self.paddings.resize(self.ends.len() - 1, 0);
+            self.paddings.push(missing);
+        }
     }
 }
 
@@ -222,8 +223,8 @@ impl Assembly {
 
     pub(super) fn finish(self) -> Frame<Packets> {
         let Self { first, time, keyframe, mut data, .. } = self;
-        if data.track == TrackKind::Video {
-            data.pad_slice_ends();
+        if data.track == TrackKind::Video && data.marker {
+            data.pad_last_packet();
         }
         Frame { track: data.track, dts: time, pts: time, keyframe, payload: Packets::new(first, data) }
     }

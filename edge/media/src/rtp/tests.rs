@@ -104,7 +104,7 @@ fn cached(clip: Clip, frames: Range<u32>) -> Result<CachedGop, Unusable> {
 fn video_waits_briefly_for_the_marker_and_audio_does_not() {
     let mut rig = Rig::new(Receiver::from_publisher(Video));
     assert_eq!([rig.push(1, 9, false, &[0x65]), rig.push(2, 9, true, b"bc")], [None, Some(Pushed::Appended)]);
-    let first = Packet { sequence: FIRST, timestamp: 9, marker: false, keyframe: true, payload: &[0x65], padding: 1 };
+    let first = Packet { sequence: FIRST, timestamp: 9, marker: false, keyframe: true, payload: &[0x65], padding: 0 };
     let second = Packet { sequence: FIRST + 1, marker: true, keyframe: false, payload: b"bc", padding: 0, ..first };
     assert_eq!([0, 1, 2].map(|n| rig.stream.packet(Video, FIRST + n)), [Some(first), Some(second), None]);
     rig.push(3, 10, false, b"d");

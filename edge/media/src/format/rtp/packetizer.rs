@@ -20,6 +20,22 @@ const PACKET_COST: usize = 270;
 /// The limit on units that share a length, which keeps planning linear.
 const RUN_UNITS_MAX: usize = 8;
 const NON_IDR_SLICE: u8 = 1;
+/// A start code and the header of a filler data NAL unit.
+const FILLER_START: [u8; 4] = [0, 0, 1, 12];
+
+/// RTP padding, whose last byte is its length (RFC 3550, section 5.1). A receiver that copies it into an H.264 byte stream gets filler data.
+pub fn h264_padding(len: u8, buffer: &mut [u8; 255]) -> &[u8] {
+    let padding = buffer.get_mut(..len.into()).unwrap_or_default();
+    if let Some((last, body)) = padding.split_last_mut() {
+        *last = len;
+        body.fill(0);
+        if let Some((start, data)) = body.split_first_chunk_mut() {
+            *start = FILLER_START;
+            data.fill(0xFF);
+        }
+    }
+    padding
+}
 
 /// Calls `packet` with the header, body and padding length of each payload. Units whose type has another meaning in RTP are left out.
 pub(crate) fn packetize_h264<'a>(units: impl Iterator<Item = &'a [u8]>, mut packet: impl FnMut(&[u8], &[u8], u8)) {
@@ -119,7 +135,10 @@ fn plan(units: &[Cow<'_, [u8]>]) -> Vec<Run> {
                 if cost + rest < best.cost {
                     best = Run { end, len, pads_last, cost: cost + rest };
                 }
-                let Some(padding) = padding else { break };
+                // Padding that is too short to be filler data would read as more macroblocks of a CAVLC slice, unless the frame is complete.
+                let Some(padding) = padding.filter(|len| !(1..=FILLER_START.len()).contains(&usize::from(*len))) else {
+                    break;
+                };
                 cost += usize::from(padding);
             }
         }
@@ -178,6 +197,14 @@ mod tests {
     #[test]
     fn small_slices_share_a_packet() {
         assert_eq!(lengths(&[20, 150, 90, 310, 40, 200, 60, 30]), [917]);
+    }
+
+    #[test]
+    fn padding_between_slices_reads_as_filler_data() {
+        assert_eq!(h264_padding(7, &mut [9; 255]), [0, 0, 1, 12, 0xFF, 0xFF, 7]);
+        assert_eq!(h264_padding(3, &mut [9; 255]), [0, 0, 3]);
+        let packets = packets(&[1_000, 1_003, 1_001, 1_003].map(|len| unit((0x41, len))));
+        assert!(packets.iter().rev().skip(1).all(|(_, padding)| !(1..5).contains(padding)));
     }
 
     proptest! {

@@ -2,7 +2,10 @@
 
 use super::Link;
 use crate::webrtc::gateway::core::{Meter, Mono, SeqNo, Ssrc};
-use media::rtp::{Outgoing, Packet};
+use media::{
+    format::rtp::h264_padding,
+    rtp::{Outgoing, Packet},
+};
 use proto::wire::{
     rtcp,
     rtp::{HEADER_BYTES, Header},
@@ -51,10 +54,8 @@ impl RtpSender {
             let padding = if padding == 0 {
                 &[]
             } else {
-                // The last byte is the length (RFC 3550, section 5.1). Zeros end the NAL unit at receivers that do not strip padding.
-                filler = [0; 256];
-                filler[255] = padding;
-                filler.get(256 - usize::from(padding)..).unwrap_or_default()
+                filler = [0; _];
+                h264_padding(padding, &mut filler)
             };
             let len = srtp.packet_len(payload.len() + padding.len()) + head.len() - HEADER_BYTES;
             batch.add(to, len, |out| srtp.rtp_with_head(head, ssrc, sequence, [payload, padding], out));
