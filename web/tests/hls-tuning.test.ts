@@ -6,8 +6,7 @@ const SEGMENTS = { partTarget: 0, partHoldBack: 0, targetduration: 2 };
 const TICK = 0.1;
 
 /** Plays for `seconds` from the hold-back. `delay` is how late media arrives at a given time. */
-function simulate(targets: typeof PARTS, seconds: number, delay: (now: number) => number) {
-  const pacer = new Pacer();
+function simulate(targets: typeof PARTS, seconds: number, delay: (now: number) => number, pacer = new Pacer()) {
   const step = targets.partTarget || targets.targetduration;
   const result = { stalls: 0, skips: 0, rateChanges: 0, latency: 0 };
   let [position, end, previousRate, stalled] = [-(targets.partHoldBack || 4), 0, 1, false];
@@ -41,6 +40,12 @@ test.each([
 ])("the latency of a %d s outage is removed in one go", (seconds, expected) => {
   const result = simulate(PARTS, 30, (now) => outage(now, seconds));
   expect(result).toMatchObject({ stalls: 1, ...expected });
+  expect(result.latency).toBeLessThan(0.8);
+});
+
+test("Safari skips ahead instead of changing the rate", () => {
+  const result = simulate(PARTS, 30, (now) => outage(now, 1.5), new Pacer(true));
+  expect(result).toMatchObject({ stalls: 1, skips: 1, rateChanges: 0 });
   expect(result.latency).toBeLessThan(0.8);
 });
 

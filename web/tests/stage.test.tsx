@@ -80,6 +80,46 @@ test.each([
   expect(sessions).toHaveLength(1);
 });
 
+const needsCopy = (audience: number, since = "first"): StreamStatus => ({
+  live: { epoch: 1, protocol: "rtmp", since, viewers: 0, audience, media: { ...CLEAN, webrtc_from_viewers: 111 } },
+});
+
+test("video that needs a copy plays by HLS until the audience is large, and then stays on WebRTC", async () => {
+  const { rerender } = render(<Player stream={needsCopy(110)} />);
+  await uses("hls");
+  rerender(<Player stream={needsCopy(111)} />);
+  await uses("webrtc");
+  rerender(<Player stream={needsCopy(1)} />);
+  await uses("webrtc");
+  rerender(<Player stream={needsCopy(1, "next")} />);
+  await uses("hls");
+  expect(sessions).toHaveLength(3);
+});
+
+test("an owner's request for real time gives one viewer WebRTC", async () => {
+  render(<Player stream={{ ...needsCopy(1), real_time: true }} />);
+  await uses("webrtc");
+});
+
+test.each([
+  [0, "webrtc"],
+  [7, "hls"],
+] as const)("a small audience whose HLS has shown %i frames after 8 s uses %s", async (frames, way) => {
+  vi.useFakeTimers({ shouldAdvanceTime: true });
+  render(<Player stream={needsCopy(1)} />);
+  await uses("hls");
+  await (frames ? receive(frames) : become({ state: "playing" }));
+  await act(() => void vi.advanceTimersByTime(8_000));
+  await uses(way);
+});
+
+test("a browser without HLS gets the copy", async () => {
+  render(<Player stream={needsCopy(1)} />);
+  await uses("hls");
+  await become({ state: "refused", problem: new Problem(415, "no-hls", "") });
+  await uses("webrtc");
+});
+
 test("a browser without H.264 plays an audio-only stream by WebRTC", () => {
   decodes("video/VP8");
   render(<Player stream={live({ video: false })} />);

@@ -197,6 +197,7 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         video: video == Some(true),
         audio: audio == Some(true),
         webrtc: !(lacks_opus || (video == Some(true) && needs_hls)),
+        webrtc_from_viewers: transcoding::webrtc_from_viewers(inspector).filter(|_| has_copy && !converted),
         unplayable_video: video == Some(false),
         unplayable_audio: audio == Some(false),
         captions: inspector.captions,

@@ -129,6 +129,9 @@ pub struct LiveMedia {
     pub audio: bool,
     /// False when WebRTC would damage the video, as with B-frames that cannot be converted. Play HLS instead.
     pub webrtc: bool,
+    /// Present if WebRTC needs a converted copy of the video and HLS does not: the audience from which that copy is cheaper. Below it, prefer HLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub webrtc_from_viewers: Option<u32>,
     /// The encoder sends video that browsers cannot play.
     pub unplayable_video: bool,
     /// The encoder sends audio that browsers cannot play.

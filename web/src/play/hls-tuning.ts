@@ -32,6 +32,8 @@ const CATCH_UP_RATE = 1.1;
 /** Unused buffer above which playback speeds up, and above which it skips ahead. */
 const CATCH_UP_THRESHOLD = 0.2;
 const SKIP_THRESHOLD = 1.5;
+/** The same where the rate must not change. */
+const STEADY_SKIP_THRESHOLD = 0.6;
 /** Buffer counts as unused after this long. Each stall doubles the time, so unsteady connections keep their larger buffer. */
 const OBSERVATION_MIN = 2;
 const OBSERVATION_MAX = 60;
@@ -49,6 +51,12 @@ export class Pacer {
   #observation = OBSERVATION_MIN;
   #drainedAt = 0;
   #rate = 1;
+  readonly #steady: boolean;
+
+  /** A `steady` pacer only skips, and never changes the rate. */
+  constructor(steady = false) {
+    this.#steady = steady;
+  }
 
   stalled(now: number): void {
     this.#observation = Math.min(2 * this.#observation, OBSERVATION_MAX);
@@ -63,8 +71,8 @@ export class Pacer {
     const since = now - Math.max(this.#observation, 2 * step);
     this.#levels = [...this.#levels.filter(({ at }) => at > since), { at: now, buffered }];
     const unused = Math.min(...this.#levels.map((level) => level.buffered)) - (holdBack(targets) - step);
-    const skip = unused > Math.max(SKIP_THRESHOLD, step) ? unused : 0;
-    if (skip > 0 || unused <= 0) this.#rate = 1;
+    const skip = unused > Math.max(this.#steady ? STEADY_SKIP_THRESHOLD : SKIP_THRESHOLD, step) ? unused : 0;
+    if (skip > 0 || unused <= 0 || this.#steady) this.#rate = 1;
     else if (unused > Math.max(CATCH_UP_THRESHOLD, step / 2)) this.#rate = CATCH_UP_RATE;
     return { rate: this.#rate, skip };
   }
@@ -113,7 +121,8 @@ function loadLastParts(hls: Hls): void {
 export function holdLatency(hls: Hls, video: HTMLMediaElement): void {
   measureFastLinks(hls);
   loadLastParts(hls);
-  const pacer = new Pacer();
+  // Safari rebuffers whenever the playback rate changes.
+  const pacer = new Pacer("webkitShowPlaybackTargetPicker" in video);
   /** Loading has reached the live edge. It starts at a keyframe, which can be a whole GOP earlier. */
   let joined = false;
   let stallPosition = Number.NEGATIVE_INFINITY;

@@ -2,7 +2,7 @@
 import type { PlayerState } from "../../rtc/src/player";
 import type { EndReason, Live, Stream } from "../api/schema";
 
-export type StreamStatus = Pick<Stream, "live" | "reconnecting" | "ended" | "on_demand">;
+export type StreamStatus = Pick<Stream, "live" | "reconnecting" | "ended" | "on_demand" | "real_time">;
 
 /** Why nothing is playing. `reconnecting` is about the viewer's connection, `interrupted` about the encoder's. `starting`: an on-demand source. */
 export type Phase = "loading" | "starting" | "reconnecting" | "interrupted" | "offline" | "ended" | "unplayable";

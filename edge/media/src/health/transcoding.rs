@@ -1,7 +1,10 @@
 //! The part of stream health that describes conversions and renditions.
 
 use super::Code;
-use crate::{Conversion, Conversions, Inspector};
+use crate::{
+    Conversion, Conversions, Inspector,
+    transcode::{FRAME_RATE_DEFAULT, Job, VideoProfile, break_even_viewers},
+};
 use proto::api::{HealthWarning, Rendition, RenditionInfo, Severity, Transcoding, TranscodingProblem};
 use std::time::Duration;
 
@@ -12,6 +15,17 @@ pub(super) fn is_undecided(inspector: &Inspector, now: Duration) -> bool {
     inspector.conversions.webrtc.is_none()
         && inspector.first_frame.is_some_and(|at| now < at + DECISION_TIMEOUT)
         && inspector.video_profile().is_some_and(|profile| !profile.webrtc_safe)
+}
+
+/// `None` if some browsers cannot play the original by HLS.
+pub(super) fn webrtc_from_viewers(inspector: &Inspector) -> Option<u32> {
+    let suits_hls = inspector.gop.has_regular_keyframes() && inspector.video_config?.unusual_format().is_none();
+    let measured = inspector.video_profile().filter(|_| suits_hls)?;
+    // Rounded, so that the stream's status does not change with every measurement.
+    let frame_rate = FRAME_RATE_DEFAULT * if measured.frame_rate > FRAME_RATE_DEFAULT * 4 / 3 { 2 } else { 1 };
+    let source = VideoProfile { frame_rate, ..measured };
+    let outputs = source.webrtc_copies().into_iter().take(1).collect();
+    Some(break_even_viewers(Job::Renditions { source, outputs, start_ms: 0 }.cost()))
 }
 
 pub(super) fn describe(conversions: &Conversions) -> Option<Transcoding> {

@@ -86,6 +86,12 @@ impl GopMeter {
         !self.b_frames && interval <= KEYFRAME_INTERVAL_MAX_MS && self.random_access() == RandomAccess::Keyframes
     }
 
+    /// Whether the video has IDR frames, and not just intra frames after a first one.
+    pub(crate) fn has_regular_keyframes(&self) -> bool {
+        let is_open = self.intervals.is_empty() && self.intra_frames >= 2;
+        self.has_keyframe && !is_open && self.random_access() == RandomAccess::Keyframes
+    }
+
     pub(crate) fn random_access(&self) -> RandomAccess {
         // Some encoders put recovery points between regular keyframes.
         let replaced = self.recovery_points >= 2 && self.intervals.is_empty();

@@ -15,6 +15,7 @@ import { fieldsOf, StreamFields } from "./fields";
 import { LadderField, ladderOf } from "./ladder";
 import { LatencyField, latencyOf } from "./latency";
 import { Outputs } from "./outputs";
+import { RealTimeField, realTimeOf } from "./real-time";
 import { SlateField, slateOf } from "./slate";
 import { SourceCard } from "./source";
 import { StreamKeys } from "./stream-keys";
@@ -50,6 +51,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
       ...latencyOf(form),
       ...detailsOf(form, stream),
       ...slateOf(form, stream),
+      ...realTimeOf(form, stream),
     };
     setState("busy");
     setProblem(undefined);
@@ -77,6 +79,7 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
       <StreamFields {...stream} />
       <DetailFields {...stream} />
       <SlateField {...stream} />
+      <RealTimeField {...stream} />
       <LatencyField {...stream} />
       <LadderField {...stream} />
       <Refusal problem={problem} />

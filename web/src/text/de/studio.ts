@@ -276,6 +276,9 @@ export const studio: typeof english = {
     sitesMeans: "optional; nur diese Websites können den Stream einbetten, etwa „example.com shop.example.com“",
     start: "Geplanter Beginn",
     startMeans: "optional, Zuschauer sehen einen Countdown",
+    realTime: "Immer in Echtzeit abspielen",
+    realTimeMeans:
+      "Nutzt WebRTC auch dann, wenn der Server das Video für wenige Zuschauer umwandeln muss. Sonst sehen sie es per HLS.",
     latency: {
       title: "HLS-Latenz",
       useDefault: (name) => `Voreinstellung: ${name}`,

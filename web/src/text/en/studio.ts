@@ -281,6 +281,9 @@ export const studio = {
     sitesMeans: "optional; only these sites can embed the stream, such as “example.com shop.example.com”",
     start: "Scheduled start",
     startMeans: "optional, shown to viewers with a countdown",
+    realTime: "Always play in real time",
+    realTimeMeans:
+      "Uses WebRTC even if the server must convert the video for a few viewers. Otherwise they watch such video by HLS.",
     latency: {
       title: "HLS latency",
       useDefault: (name: string) => `Default: ${name}`,
