@@ -1,4 +1,4 @@
-/** An encoder with x264's defaults: a waiting viewer gets it by WebRTC, and the owner runs the broadcast from the control room. Needs ffmpeg. */
+/** An encoder with x264's defaults: a waiting viewer gets it by HLS, and by WebRTC once the owner asks for real time. Needs ffmpeg. */
 import { spawn } from "node:child_process";
 import { createStream, open, plays, register, revealKeys } from "./browser.mjs";
 
@@ -34,7 +34,17 @@ export async function encoder({ browser, base, said, step, shot }) {
   try {
     step("the owner is warned about B-frames");
     await owner.locator(".health .notice", { hasText: "B-frames" }).first().waitFor();
-    step("the waiting viewer and the preview play a converted copy by WebRTC");
+    step("the waiting viewer and the preview play the original by HLS");
+    for (const page of [viewer, owner])
+      await page.locator('.stage[data-way="hls"][data-flowing="true"]').waitFor({ timeout: PLAY_TIMEOUT_MS });
+    await plays(viewer, FRAMES, PLAY_TIMEOUT_MS);
+    step("in real time, both play a converted copy by WebRTC");
+    await owner.getByRole("link", { name: "Settings" }).last().click();
+    await owner.getByLabel("Always play in real time").check();
+    await owner.getByRole("button", { name: "Save", exact: true }).first().click();
+    await owner.getByText("Saved.").waitFor();
+    await shot(owner, "real-time");
+    await owner.getByRole("link", { name: "Overview" }).click();
     for (const page of [viewer, owner])
       await page.locator('.stage[data-way="webrtc"][data-flowing="true"]').waitFor({ timeout: PLAY_TIMEOUT_MS });
     await plays(viewer, FRAMES, PLAY_TIMEOUT_MS);

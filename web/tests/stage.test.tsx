@@ -80,8 +80,8 @@ test.each([
   expect(sessions).toHaveLength(1);
 });
 
-const needsCopy = (audience: number, since = "first"): StreamStatus => ({
-  live: { epoch: 1, protocol: "rtmp", since, viewers: 0, audience, media: { ...CLEAN, webrtc_from_viewers: 111 } },
+const needsCopy = (audience: number, since = "first", epoch = 1): StreamStatus => ({
+  live: { epoch, protocol: "rtmp", since, viewers: 0, audience, media: { ...CLEAN, webrtc_from_viewers: 111 } },
 });
 
 test("video that needs a copy plays by HLS until the audience is large, and then stays on WebRTC", async () => {
@@ -94,6 +94,13 @@ test("video that needs a copy plays by HLS until the audience is large, and then
   rerender(<Player stream={needsCopy(1, "next")} />);
   await uses("hls");
   expect(sessions).toHaveLength(3);
+});
+
+test("a failover to an encoder that needs a copy keeps the WebRTC session", async () => {
+  const { rerender } = render(<Player stream={live({})} />);
+  await receive(7);
+  rerender(<Player stream={needsCopy(1, "", 2)} />);
+  expect(sessions).toMatchObject([{ way: "webrtc", stopped: false }]);
 });
 
 test("an owner's request for real time gives one viewer WebRTC", async () => {

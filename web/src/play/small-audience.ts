@@ -3,16 +3,27 @@ import { useRef } from "preact/hooks";
 import type { Live } from "../api/schema";
 import type { StreamStatus } from "./status";
 
-/** `media` outlasts the broadcast. Once the audience has been large, the player stays on WebRTC for the rest of that broadcast. */
+interface Broadcast {
+  since?: string;
+  /** The last epoch whose video needed no copy. */
+  directEpoch?: number;
+  /** WebRTC is used for the rest of the broadcast. */
+  webrtc?: boolean;
+}
+
+/** `media` outlasts the broadcast. */
 export function useSmallAudience(stream: StreamStatus | undefined, media: Live["media"]): boolean {
-  const broadcast = useRef<{ since?: string; webrtc: boolean }>({ webrtc: false });
+  const known = useRef<Broadcast>({});
   const [live, threshold] = [stream?.live, media?.webrtc_from_viewers];
-  if (!threshold || stream?.real_time) return false;
-  if (live) {
-    const stays = broadcast.current.since === live.since && broadcast.current.webrtc;
+  if (live && known.current.since !== live.since) known.current = { since: live.since };
+  const broadcast = known.current;
+  if (live?.media && !threshold) broadcast.directEpoch = live.epoch;
+  if (live && threshold) {
     const isLarge = Math.max(live.audience ?? 0, live.viewers) >= threshold;
+    // A failover to another encoder keeps the viewer's session.
+    const isFailover = (broadcast.directEpoch ?? live.epoch) !== live.epoch;
     // Publishing by WHIP is itself a request for real time.
-    broadcast.current = { since: live.since, webrtc: stays || isLarge || live.protocol === "webrtc" };
+    broadcast.webrtc ||= isLarge || isFailover || live.protocol === "webrtc";
   }
-  return !broadcast.current.webrtc;
+  return Boolean(threshold) && !stream?.real_time && !broadcast.webrtc;
 }
