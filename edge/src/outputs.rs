@@ -1,4 +1,4 @@
-//! Streams that are sent on to other platforms. Control-api says which are this edge's, for as long as it asks; media is passed on as it is.
+//! Restreams to other platforms. control-api leases each to one edge, which forwards the media without transcoding.
 
 mod progress;
 mod rtmp;
@@ -42,6 +42,10 @@ const LASTED: Duration = Duration::from_secs(60);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the other side may take to hear of the end.
 const END_WITHIN: Duration = Duration::from_secs(1);
+
+/// An outage of control-api or PostgreSQL lets every edge's leases expire. Afterwards, an edge takes no outputs for this many requests, so
+/// that the others can renew theirs and stay connected.
+const RECOVERY_REQUESTS: u8 = 3;
 
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -129,9 +133,16 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, broker: Arc<
     let mut workers = Workers::default();
     let forever = async {
         let mut ticks = tokio::time::interval(Duration::from_secs(WORK_EVERY_SECONDS));
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        // `None` until the first response.
+        let mut recovery: Option<u8> = None;
         loop {
             tokio::select! {
-                _ = ticks.tick() => turn(&shared, &mut workers).await,
+                _ = ticks.tick() => {
+                    let left = recovery.unwrap_or(0);
+                    let renewed = turn(&shared, &mut workers, left == 0).await;
+                    recovery = if renewed { Some(left.saturating_sub(1)) } else { recovery.and(Some(RECOVERY_REQUESTS)) };
+                }
                 ended = workers.next() => if let Err(error) = ended {
                     tracing::error!(%error, "an output failed");
                 },
@@ -158,17 +169,20 @@ async fn release(cluster: &Cluster, workers: Workers<Uuid, OutputWork, ()>) {
     }
 }
 
-async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>) {
+/// Returns whether the leases were renewed.
+async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>, takes_more: bool) -> bool {
     let held = u64::try_from(workers.len()).unwrap_or(u64::MAX);
     let reports = std::mem::take(&mut *shared.reports.lock().unwrap_or_else(PoisonError::into_inner));
     let cluster = &shared.cluster;
     let request = OutputsRequest {
         edge: cluster.edge.clone(),
-        room: OUTPUTS_MAX.saturating_sub(held).min(TAKEN_AT_ONCE),
+        room: if takes_more { OUTPUTS_MAX.saturating_sub(held).min(TAKEN_AT_ONCE) } else { 0 },
         reports: reports.into_values().collect(),
         leaving: false,
     };
-    match cluster.control.outputs(&request).await {
+    let response = cluster.control.outputs(&request).await;
+    let renewed = response.is_ok();
+    match response {
         Ok(work) => {
             let start = |_: &_, work| send_on(shared.clone(), work);
             workers.adopt(work.into_iter().map(|item| (item.id, item)), start);
@@ -176,6 +190,7 @@ async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>)
         Err(error) => tracing::debug!(%error, "no control-api says where streams are to be sent; going on"),
     }
     cluster.metrics.outputs.running.set(gauge(workers.len()));
+    renewed
 }
 
 /// Sends one output, again and again, until it is no more this edge's.

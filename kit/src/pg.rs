@@ -1,9 +1,19 @@
 //! Connections to Postgres, as its URL wants them.
 
 use crate::{telemetry::chain, tls};
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use secrecy::{ExposeSecret as _, SecretString};
-use std::{path::PathBuf, str::FromStr as _, time::Duration};
-use tokio_postgres::{Config, config::SslMode};
+use std::{
+    path::PathBuf,
+    str::FromStr as _,
+    sync::atomic::{AtomicUsize, Ordering},
+    time::Duration,
+};
+use tokio_postgres::{
+    Client, Config, Socket,
+    config::{Host, SslMode, TargetSessionAttrs},
+    tls::MakeTlsConnect,
+};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 /// The TLS connector of a URL.
@@ -12,10 +22,82 @@ pub type Tls = MakeRustlsConnect;
 /// Opening a connection may take this long.
 pub const CONNECT_MAX: Duration = Duration::from_secs(3);
 
+/// How long a host may take before the next one is tried as well.
+const NEXT_HOST_DELAY: Duration = Duration::from_millis(250);
+
+/// Does a client's I/O while it is polled.
+pub type Connection = tokio_postgres::Connection<Socket, <Tls as MakeTlsConnect<Socket>>::Stream>;
+
+/// Opens connections to a URL. Of several hosts, it finds the one that accepts writes.
+pub struct Connector {
+    /// Never empty.
+    hosts: Vec<Config>,
+    /// The index of the host that was connected to last, which is tried first.
+    preferred: AtomicUsize,
+    pub tls: Tls,
+}
+
+proto::debug_fields!(Connector { preferred });
+
+impl Connector {
+    /// Fails with a message for the operator. It omits the URL, which contains a password.
+    pub fn new(url: &SecretString) -> Result<Self, String> {
+        let (config, tls) = read_url(url)?;
+        let count = config.get_hosts().len();
+        let hosts = if count == 1 { vec![config] } else { (0..count).map(|index| candidate(&config, index)).collect() };
+        Ok(Self { hosts, preferred: AtomicUsize::new(0), tls })
+    }
+
+    /// The attempts overlap, so that an unresponsive host does not use up the caller's timeout.
+    pub async fn connect(&self) -> Result<(Client, Connection), tokio_postgres::Error> {
+        let hosts = self.hosts.iter().enumerate().cycle().skip(self.preferred.load(Ordering::Relaxed));
+        let mut attempts = FuturesUnordered::new();
+        for ((index, host), turn) in hosts.take(self.hosts.len()).zip(0_u32..) {
+            attempts.push(async move {
+                tokio::time::sleep(NEXT_HOST_DELAY * turn).await;
+                let connected = Box::pin(host.connect(self.tls.clone())).await;
+                connected.inspect(|_| self.preferred.store(index, Ordering::Relaxed))
+            });
+        }
+        loop {
+            let result = attempts.select_next_some().await;
+            if result.is_ok() || attempts.is_empty() {
+                return result;
+            }
+        }
+    }
+}
+
+/// The settings for one of several hosts. tokio-postgres cannot remove hosts from a [`Config`].
+fn candidate(all: &Config, index: usize) -> Config {
+    let mut one = Config::new();
+    all.get_hosts().get(index).map(|host| match host {
+        Host::Tcp(name) => one.host(name),
+        Host::Unix(path) => one.host_path(path),
+    });
+    all.get_hostaddrs().get(index).map(|address| one.hostaddr(*address));
+    all.get_ports().get(index).or(all.get_ports().first()).map(|port| one.port(*port));
+    all.get_user().map(|user| one.user(user));
+    all.get_password().map(|password| one.password(password));
+    all.get_dbname().map(|name| one.dbname(name));
+    all.get_options().map(|options| one.options(options));
+    all.get_application_name().map(|name| one.application_name(name));
+    all.get_tcp_user_timeout().map(|timeout| one.tcp_user_timeout(*timeout));
+    all.get_keepalives_interval().map(|interval| one.keepalives_interval(interval));
+    all.get_keepalives_retries().map(|retries| one.keepalives_retries(retries));
+    one.ssl_mode(all.get_ssl_mode())
+        .ssl_negotiation(all.get_ssl_negotiation())
+        .channel_binding(all.get_channel_binding())
+        .keepalives(all.get_keepalives())
+        .keepalives_idle(all.get_keepalives_idle())
+        .connect_timeout(CONNECT_MAX)
+        .target_session_attrs(TargetSessionAttrs::ReadWrite);
+    one
+}
+
 /// One connection outside any pool, for migrations and advisory locks (`DATABASE_URL_DIRECT`).
-pub async fn direct(url: &SecretString) -> Result<tokio_postgres::Client, String> {
-    let (config, tls) = read_url(url)?;
-    let (client, connection) = config.connect(tls).await.map_err(|error| {
+pub async fn direct(url: &SecretString) -> Result<Client, String> {
+    let (client, connection) = Connector::new(url)?.connect().await.map_err(|error| {
         let cause = certificate_advice(&error).unwrap_or_else(|| chain(&error));
         format!("cannot connect to Postgres: {cause}")
     })?;
@@ -51,13 +133,14 @@ struct Normalised {
 ///
 /// We verify whenever we encrypt, so `verify-*` becomes `require`; the certificate file is read by ourselves.
 fn normalise(url: &str) -> Result<Normalised, String> {
-    let Ok(mut parsed) = url::Url::parse(url) else {
+    let Some((base, query)) = split_query(url) else {
         // `host=... user=...` is fine for tokio-postgres as it is.
         return Ok(Normalised { url: url.to_owned(), ca_file: None, chain_only: false });
     };
+    let (mut url, pairs) = (base, url::form_urlencoded::parse(query.as_bytes()));
     let mut ca_file = None;
     let mut kept = Vec::new();
-    for (name, value) in parsed.query_pairs() {
+    for (name, value) in pairs {
         match (&*name, &*value) {
             ("sslrootcert", "system") | ("pgbouncer", _) => {}
             ("sslrootcert", path) => ca_file = Some(PathBuf::from(path)),
@@ -69,18 +152,26 @@ fn normalise(url: &str) -> Result<Normalised, String> {
             _ => kept.push((name.into_owned(), value.into_owned())),
         }
     }
-    let chain_only = parsed.query_pairs().any(|(name, value)| name == "sslmode" && value == "verify-ca");
-    parsed.set_query(None);
+    let chain_only = pairs.into_iter().any(|(name, value)| name == "sslmode" && value == "verify-ca");
     if !kept.is_empty() {
         // The form encoding writes a space as `+`, which tokio-postgres takes literally.
         let query = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(&kept).finish();
-        parsed.set_query(Some(&query.replace('+', "%20")));
+        url = format!("{url}?{}", query.replace('+', "%20"));
     }
-    Ok(Normalised { url: parsed.to_string(), ca_file, chain_only })
+    Ok(Normalised { url, ca_file, chain_only })
 }
 
-/// What opens connections to a URL. Fails with a text for the operator, without the URL: it holds a password.
-pub fn read_url(url: &SecretString) -> Result<(Config, MakeRustlsConnect), String> {
+/// A URL without its query, and the query.
+fn split_query(text: &str) -> Option<(String, String)> {
+    if let Ok(url) = url::Url::parse(text) {
+        return Some((url[..url::Position::AfterPath].to_owned(), url.query().unwrap_or_default().to_owned()));
+    }
+    // The `url` crate rejects a list of hosts with ports.
+    let (base, query) = text.rsplit_once('?').filter(|(base, query)| base.contains("://") && !query.contains('@'))?;
+    Some((base.to_owned(), query.to_owned()))
+}
+
+fn read_url(url: &SecretString) -> Result<(Config, MakeRustlsConnect), String> {
     let normalised = normalise(url.expose_secret())?;
     let mut config = Config::from_str(&normalised.url)
         .map_err(|_| "not a Postgres URL; it looks like postgres://user:password@host:5432/database".to_owned())?;
@@ -116,6 +207,15 @@ mod tests {
         let config = Config::from_str(&got.url).unwrap();
         assert_eq!(config.get_ssl_mode(), SslMode::Require);
         assert_eq!(config.get_password(), Some(&b"p@ss"[..]));
+    }
+
+    #[test]
+    fn each_of_several_hosts_gets_all_settings_and_must_accept_writes() {
+        let url = |hosts, more| {
+            format!("postgres://u:p@{hosts}/d?sslmode=verify-full&channel_binding=require&options=x{more}").into()
+        };
+        let single = |host| read_url(&url(host, "&target_session_attrs=read-write")).unwrap().0;
+        assert_eq!(Connector::new(&url("a:1,[::1]:2,c", "")).unwrap().hosts, ["a:1", "[::1]:2", "c"].map(single));
     }
 
     #[test]

@@ -50,6 +50,34 @@ async fn a_panic_during_a_statement_does_not_poison_the_pool() {
     database.drop_it().await;
 }
 
+#[actix_web::test]
+async fn a_read_only_database_serves_reads_and_leaves_no_connection_behind() {
+    let test = Test::start().await;
+    let (control, admin) = (&test.control, test.database.client().await);
+    let user = control.user("ann").await;
+    let set_read_only = async |value| {
+        let alter =
+            format!("format('ALTER DATABASE %I SET default_transaction_read_only = {value}', current_database())");
+        admin.batch_execute(&format!("DO $$ BEGIN EXECUTE {alter}; END $$")).await.unwrap();
+    };
+    let write = async || control.post("/v1/streams", Some(&user), serde_json::json!({ "title": "New" })).await;
+    set_read_only("on").await;
+    let others = "pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
+    admin.batch_execute(&format!("SELECT pg_terminate_backend(pid, 10000) FROM {others}")).await.unwrap();
+    until("reads work", async || (control.get("/v1/streams", Some(&user)).await.status == 200).then_some(())).await;
+    write().await.is(503);
+    control.get("/readyz?only=postgres", None).await.is(503);
+
+    set_read_only("off").await;
+    let mut failures = 0;
+    for _ in 0..16 {
+        failures += usize::from(write().await.status != 201);
+    }
+    assert!(failures <= 4, "each of the pool's four connections may fail once, but {failures} writes failed");
+    control.get("/readyz?only=postgres", None).await.is(200);
+    test.stop().await;
+}
+
 /// Writes `{name}.pem` and `{name}.key`.
 fn certificate(folder: &Path, name: &str, options: &str) {
     let key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";

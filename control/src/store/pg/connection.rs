@@ -1,15 +1,16 @@
-//! A pooled connection that is never reused with a statement outstanding.
+//! A pooled connection that is never reused with a statement outstanding, or after its server has become read-only.
 
-use super::{Answer, Param, StoreError, StoreResult, failed};
+use super::{Answer, Param, StoreError, StoreResult, failed, failover::Failover};
 use deadpool_postgres::Object;
 use futures_util::{FutureExt as _, TryStreamExt as _};
-use kit::pg::{CONNECT_MAX, Tls};
+use kit::pg::CONNECT_MAX;
 use std::{
     pin::pin,
-    sync::atomic::{AtomicUsize, Ordering},
+    sync::atomic::{AtomicBool, AtomicUsize, Ordering},
     time::Duration,
 };
 use tokio::{runtime::Handle, time::timeout};
+use tokio_postgres::error::SqlState;
 
 /// How long a cancelled statement's connection stays open: a pooler only forwards the cancel request of a connected client.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -18,27 +19,31 @@ const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct Connection {
     /// `None` only while dropping.
     client: Option<Object>,
-    tls: Tls,
+    failover: Failover,
+    is_read_only: AtomicBool,
     outstanding: AtomicUsize,
 }
 
 proto::debug_fields!(Connection { outstanding });
 
 impl Connection {
-    pub(super) const fn new(client: Object, tls: Tls) -> Self {
-        Self { client: Some(client), tls, outstanding: AtomicUsize::new(0) }
+    pub(super) const fn new(client: Object, failover: Failover) -> Self {
+        Self { client: Some(client), failover, is_read_only: AtomicBool::new(false), outstanding: AtomicUsize::new(0) }
     }
 
     pub(super) async fn run(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<Answer> {
         let client = self.client.as_ref().ok_or_else(|| StoreError::Unavailable("the connection is closed".into()))?;
-        let statement = async {
+        let response = self.failover.monitor(async {
             let mut stream = pin!(client.query_typed_raw(sql, params.iter().map(|param| param.value())).await?);
             let rows = stream.as_mut().try_collect().await?;
-            Ok(Answer { rows, changed: stream.rows_affected().unwrap_or_default() })
-        };
+            Ok::<_, tokio_postgres::Error>(Answer { rows, changed: stream.rows_affected().unwrap_or_default() })
+        });
         self.outstanding.fetch_add(1, Ordering::Relaxed);
-        let result = timeout(limit, statement).await.map_err(|elapsed| StoreError::Unavailable(elapsed.into()))?;
+        let result = timeout(limit, response).await.map_err(|elapsed| StoreError::Unavailable(elapsed.into()))?;
         self.outstanding.fetch_sub(1, Ordering::Relaxed);
+        if result.as_ref().is_err_and(|error| error.code() == Some(&SqlState::READ_ONLY_SQL_TRANSACTION)) {
+            self.is_read_only.store(true, Ordering::Relaxed);
+        }
         result.map_err(failed)
     }
 
@@ -52,11 +57,18 @@ impl Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
+        if let Some(client) = self.client.take_if(|_| *self.is_read_only.get_mut()) {
+            // The idle connections lead to the same server.
+            if let Some(pool) = Object::pool(&client) {
+                drop(pool.retain(|_, _| false));
+            }
+            drop(Object::take(client));
+        }
         if *self.outstanding.get_mut() == 0 {
             return;
         }
         let (Some(client), Ok(runtime)) = (self.client.take().map(Object::take), Handle::try_current()) else { return };
-        let tls = self.tls.clone();
+        let tls = self.failover.tls();
         // PostgreSQL does not notice a closed socket while a statement runs.
         runtime.spawn(async move {
             match timeout(CONNECT_MAX, client.cancel_token().cancel_query(tls)).await {

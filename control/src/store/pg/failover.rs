@@ -1,0 +1,110 @@
+//! Moves the pool to a new primary.
+//!
+//! A primary that has lost power or its network closes no connection. So every new connection reports which server it has reached, and when
+//! that is a new primary, all connections to other servers are closed. A slow server loses none.
+
+use futures_util::{FutureExt as _, future::BoxFuture};
+use kit::pg::{CONNECT_MAX, Connector, Tls};
+use parking_lot::Mutex;
+use std::{convert::Infallible, sync::Arc, time::Duration};
+use time::OffsetDateTime;
+use tokio::{
+    sync::watch,
+    task::JoinHandle,
+    time::{Instant, sleep, sleep_until, timeout},
+};
+use tokio_postgres::{Client, Config, Error};
+
+/// How often a new primary is looked for while the server does not respond.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// Servers are told apart by their start time, because they can share an address behind a proxy.
+const IDENTIFY: &str = "SELECT pg_postmaster_start_time(), current_setting('transaction_read_only') = 'off'";
+
+/// Opens the pool's connections. Clones share their state.
+#[derive(Clone)]
+pub(super) struct Failover {
+    connector: Arc<Connector>,
+    /// The start time of the writable server that was reached last.
+    primary: watch::Sender<Option<OffsetDateTime>>,
+    probed_at: Arc<Mutex<Instant>>,
+}
+
+impl Failover {
+    pub(super) fn new(connector: Connector) -> Self {
+        Self {
+            connector: Arc::new(connector),
+            primary: watch::Sender::new(None),
+            probed_at: Arc::new(Mutex::new(Instant::now())),
+        }
+    }
+
+    pub(super) fn tls(&self) -> Tls {
+        self.connector.tls.clone()
+    }
+
+    /// Awaits a response of the server, and looks for a new primary if that takes long.
+    pub(super) async fn monitor<T>(&self, response: impl Future<Output = T>) -> T {
+        tokio::select! {
+            biased;
+            output = response => output,
+            never = self.keep_probing() => match never {},
+        }
+    }
+
+    /// Probes connect outside the pool, which stalled statements may have exhausted.
+    async fn keep_probing(&self) -> Infallible {
+        sleep(PROBE_INTERVAL).await;
+        loop {
+            let next = {
+                let mut probed_at = self.probed_at.lock();
+                if probed_at.elapsed() >= PROBE_INTERVAL {
+                    *probed_at = Instant::now();
+                    let this = self.clone();
+                    tokio::spawn(async move { drop(timeout(CONNECT_MAX, this.open()).await) });
+                }
+                *probed_at + PROBE_INTERVAL
+            };
+            sleep_until(next).await;
+        }
+    }
+
+    async fn open(&self) -> Result<(Client, JoinHandle<()>), Error> {
+        let (client, connection) = self.connector.connect().await?;
+        // Fusing drops a connection that has ended, which fails its statements.
+        let mut connection = Box::pin(connection.fuse());
+        let row = tokio::select! {
+            row = client.query_typed_one(IDENTIFY, &[]) => row?,
+            Err(error) = &mut connection => return Err(error),
+        };
+        let (server, is_writable): (OffsetDateTime, bool) = (row.try_get(0)?, row.try_get(1)?);
+        let mut primary = self.primary.subscribe();
+        if is_writable && self.primary.send_replace(Some(server)).is_some_and(|previous| previous != server) {
+            tracing::warn!("PostgreSQL has failed over or restarted; closing the connections to the previous server");
+        }
+        let replaced = async move { while primary.changed().await.is_ok() && *primary.borrow() == Some(server) {} };
+        let task = tokio::spawn(async move {
+            tokio::select! {
+                () = replaced => {}
+                result = connection => if let Err(error) = result {
+                    tracing::warn!(%error, "a connection to PostgreSQL broke");
+                },
+            }
+        });
+        Ok((client, task))
+    }
+}
+
+impl deadpool_postgres::Connect for Failover {
+    fn connect(&self, _: &Config) -> BoxFuture<'_, Result<(Client, JoinHandle<()>), Error>> {
+        Box::pin(async {
+            let (mut primary, known) = (self.primary.subscribe(), *self.primary.borrow());
+            let replaced = primary.wait_for(|now| known.is_some() && *now != known).map(drop);
+            // An attempt at the previous primary would hold its place in the pool until it times out.
+            tokio::select! {
+                biased;
+                result = self.monitor(self.open()) => result,
+                () = replaced => self.open().await,
+            }
+        })
+    }
+}
