@@ -41,6 +41,8 @@ pub struct Webhooks {
     pub(crate) secrets: Arc<SharedSecrets>,
     pub(crate) metrics: Metrics,
     pub(crate) client: Client,
+    /// Has its own connections, so that none to a private address is reused for an account.
+    pub(crate) account_client: Client,
 }
 
 impl Webhooks {
@@ -51,7 +53,7 @@ impl Webhooks {
         body: &CreateWebhook,
         by: &Actor,
     ) -> Result<NewWebhook, ApiError> {
-        let url = self.url(&body.url)?;
+        let url = self.url(&body.url, owner)?;
         let events = match &body.events {
             Some(wanted) => events(wanted, owner)?,
             None => EventType::ALL.into_iter().filter(|of| !of.is_opt_in() && is_available(*of, owner)).collect(),
@@ -73,7 +75,7 @@ impl Webhooks {
         body: &UpdateWebhook,
         by: &Actor,
     ) -> Result<Webhook, ApiError> {
-        let url = body.url.as_deref().map(|url| self.url(url)).transpose()?;
+        let url = body.url.as_deref().map(|url| self.url(url, owner)).transpose()?;
         let events = body.events.as_deref().map(|wanted| events(wanted, owner)).transpose()?;
         let transaction = self.pg.begin().await?;
         let webhook = store::update(&transaction, id, url.as_deref(), events.as_deref(), body.enabled).await?;
@@ -113,7 +115,11 @@ impl Webhooks {
         Ok(count)
     }
 
-    fn url(&self, text: &str) -> Result<String, Invalid> {
+    const fn client_for(&self, owner: Option<UserId>) -> &Client {
+        if owner.is_some() { &self.account_client } else { &self.client }
+    }
+
+    fn url(&self, text: &str, owner: Option<UserId>) -> Result<String, Invalid> {
         let wrong = |rule| Invalid { field: "url", rule };
         if text.len() > URL_LEN_MAX {
             return Err(wrong("must have at most 2000 characters"));
@@ -125,8 +131,13 @@ impl Webhooks {
         if !url.username().is_empty() || url.password().is_some() {
             return Err(wrong("must have no user or password"));
         }
-        if !self.client.allows(&url) {
-            return Err(wrong("is in a private network that WEBHOOK_NETWORKS does not allow"));
+        if !self.client_for(owner).allows(&url) {
+            return Err(wrong(match owner {
+                Some(_) => {
+                    "is in a private network or on this server, and WEBHOOK_NETWORKS_FOR_USERS does not allow it"
+                }
+                None => "is in a private network that WEBHOOK_NETWORKS does not allow",
+            }));
         }
         Ok(url.into())
     }

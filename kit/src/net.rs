@@ -22,6 +22,12 @@ pub fn own_address() -> IpAddr {
     route.map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), |address| address.ip())
 }
 
+/// Whether one of this machine's interfaces has `address`. Nothing is sent.
+pub fn is_own(address: IpAddr) -> bool {
+    // With `ip_nonlocal_bind`, any address can be bound, but a foreign IPv4 source has no route.
+    UdpSocket::bind((address.to_canonical(), 0)).and_then(|socket| socket.connect(socket.local_addr()?)).is_ok()
+}
+
 /// What counts as one client: an IPv4 address, or an IPv6 /64, which is what one household or host gets.
 pub fn subnet(address: IpAddr) -> IpAddr {
     match address.to_canonical() {

@@ -87,7 +87,10 @@ let failed = 0;
 await mkdir(folder, { recursive: true });
 const cluster = process.env.KEYSTONE_URL
   ? { base: process.env.KEYSTONE_URL.replace(/\/+$/, ""), stop: async () => undefined }
-  : await startCluster([], names.includes("source") ? { SOURCE_NETWORKS: "127.0.0.1/32" } : {});
+  : await startCluster([], {
+      ...(names.includes("source") && { SOURCE_NETWORKS: "127.0.0.1/32" }),
+      ...(names.includes("example") && { WEBHOOK_NETWORKS_FOR_USERS: "127.0.0.1/32" }),
+    });
 try {
   for (const name of names) await one(name);
 } finally {

@@ -24,17 +24,24 @@ pub struct Client {
 }
 
 #[derive(Debug, Clone)]
-struct Allowed(Arc<Networks>);
+struct Allowed {
+    networks: Arc<Networks>,
+    /// The setting that lists `networks`.
+    setting: &'static str,
+    /// Which public addresses must be listed too.
+    is_restricted: fn(IpAddr) -> bool,
+}
 
 #[derive(Debug, thiserror::Error)]
-#[error("{host} is in a private network; WEBHOOK_NETWORKS can allow it")]
+#[error("{host} is in a private network or on this server; {setting} can allow it")]
 struct Private {
     host: String,
+    setting: &'static str,
 }
 
 impl Allowed {
     fn contains(&self, ip: IpAddr) -> bool {
-        !Networks::special().contains(ip) || self.0.contains(ip)
+        self.networks.contains(ip) || !(Networks::special().contains(ip) || (self.is_restricted)(ip))
     }
 }
 
@@ -45,7 +52,7 @@ impl Resolve for Allowed {
             let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
             let good: Vec<SocketAddr> = found.filter(|at| allowed.contains(at.ip())).collect();
             if good.is_empty() {
-                return Err(Private { host: name.as_str().to_owned() }.into());
+                return Err(Private { host: name.as_str().to_owned(), setting: allowed.setting }.into());
             }
             Ok(Box::new(good.into_iter()) as Addrs)
         }
@@ -54,9 +61,21 @@ impl Resolve for Allowed {
 }
 
 impl Client {
-    /// `allowed`: private networks that may be reached.
-    pub fn new(allowed: Networks) -> Result<Self, reqwest::Error> {
-        let allowed = Allowed(Arc::new(allowed));
+    /// For administrators' webhooks, which may reach these private networks.
+    pub fn for_installation(networks: Networks) -> Result<Self, reqwest::Error> {
+        Self::new(Allowed { networks: Arc::new(networks), setting: "WEBHOOK_NETWORKS", is_restricted: |_| false })
+    }
+
+    /// For ordinary accounts' webhooks. The server's own public addresses count as private, because requests to them bypass its firewall.
+    pub fn for_accounts(networks: Networks) -> Result<Self, reqwest::Error> {
+        Self::new(Allowed {
+            networks: Arc::new(networks),
+            setting: "WEBHOOK_NETWORKS_FOR_USERS",
+            is_restricted: kit::net::is_own,
+        })
+    }
+
+    fn new(allowed: Allowed) -> Result<Self, reqwest::Error> {
         let http = reqwest::Client::builder()
             .timeout(ANSWER_MAX)
             .redirect(reqwest::redirect::Policy::none())
@@ -81,7 +100,8 @@ impl Client {
     pub(super) async fn post(&self, url: &str, headers: HeaderMap, body: Vec<u8>) -> Result<Response, String> {
         let url = Url::parse(url).map_err(|error| error.to_string())?;
         if !self.allows(&url) {
-            return Err(Private { host: url.host_str().unwrap_or_default().to_owned() }.to_string());
+            return Err(Private { host: url.host_str().unwrap_or_default().to_owned(), setting: self.allowed.setting }
+                .to_string());
         }
         let request = self.http.post(url).headers(headers).header(CONTENT_TYPE, "application/json").body(body);
         // The address may hold a secret.
@@ -116,7 +136,7 @@ mod tests {
 
     #[test]
     fn private_addresses_are_refused_in_every_spelling() {
-        let client = Client::new("10.1.0.0/16".parse().unwrap()).unwrap();
+        let client = Client::for_installation("10.1.0.0/16".parse().unwrap()).unwrap();
         let allows = |url: &str| client.allows(&Url::parse(url).unwrap());
         for refused in [
             "http://127.0.0.1:8081/",
@@ -141,10 +161,22 @@ mod tests {
         }
     }
 
+    #[test]
+    fn accounts_reach_the_servers_public_address_only_if_it_is_listed() {
+        const OWN: [u8; 4] = [93, 184, 215, 14];
+        kit::tls::install_provider();
+        for (networks, expected) in [("", false), ("93.184.215.14", true)] {
+            let real = Client::for_accounts(networks.parse().unwrap()).unwrap().allowed;
+            assert!((real.is_restricted)([127, 0, 0, 1].into()));
+            let allowed = Allowed { is_restricted: |ip| ip == IpAddr::from(OWN), ..real };
+            assert_eq!([OWN, [93, 184, 215, 15]].map(|ip| allowed.contains(ip.into())), [expected, true]);
+        }
+    }
+
     #[tokio::test]
     async fn a_name_that_leads_to_a_private_address_is_refused() {
         kit::tls::install_provider();
-        let client = Client::new(Networks::default()).unwrap();
+        let client = Client::for_installation(Networks::default()).unwrap();
         let error = client.post("http://localhost:1/secret", HeaderMap::new(), Vec::new()).await.unwrap_err();
         assert!(error.contains("private network") && !error.contains("secret"), "{error}");
     }

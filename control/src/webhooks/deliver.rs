@@ -90,7 +90,7 @@ impl Webhooks {
 
     async fn deliver(&self, id: Uuid, event: &Outgoing) -> StoreResult<()> {
         let response = match self.request(id, event) {
-            Ok((headers, body)) => self.client.post(&event.url, headers, body).await,
+            Ok((headers, body)) => self.client_for(event.owner).post(&event.url, headers, body).await,
             Err(error) => Err(error),
         };
         let mut delay = pause(event.tries, kit::random::bytes());

@@ -205,6 +205,8 @@ pub struct Outgoing {
     /// This one counted.
     pub tries: u32,
     pub url: String,
+    /// The webhook's owner.
+    pub owner: Option<UserId>,
     pub secrets: Sealed,
 }
 
@@ -224,14 +226,14 @@ pub async fn take(pg: &Pg, webhook: Uuid, max: i64, lease_seconds: i64) -> Store
                    WHERE d.webhook_id = $1 AND d.event = f.event AND d.state = 'pending' AND d.next_at <= now()
                    RETURNING d.event, d.tries
                )
-               SELECT e.seq, e.id, e.type, e.at, e.data, t.tries, w.url, w.secret AS current,
+               SELECT e.seq, e.id, e.type, e.at, e.data, t.tries, w.url, w.owner_id AS owner, w.secret AS current,
                       CASE WHEN w.previous_until > now() THEN w.previous_secret END AS previous
                FROM taken t JOIN events e ON e.seq = t.event JOIN webhooks w ON w.id = $1 AND w.enabled ORDER BY e.seq"
     );
     let taken = pg.urgent(&sql, &[&webhook, &max, &lease_seconds, &LOOKED_THROUGH_MAX]).await?;
     taken.all(|row| {
         let secrets = read!(row, Sealed { current, previous })?;
-        read!(row, Outgoing { r#type: column(row, "type")?, secrets: secrets, seq, id, at, data, tries, url })
+        read!(row, Outgoing { r#type: column(row, "type")?, secrets: secrets, seq, id, at, data, tries, url, owner })
     })
 }
 

@@ -2,7 +2,7 @@
 
 use super::{FINE, Receiver, create};
 use crate::{
-    helpers::{PASSWORD, Test, send, signed},
+    helpers::{PASSWORD, Test, send, signed, until},
     media::Scene,
 };
 use control::store::pg::webhooks as store;
@@ -134,5 +134,36 @@ async fn webhooks_pause_while_their_account_is_disabled_and_are_deleted_with_it(
     let request = signed(control.request(Method::DELETE, "/v1/auth/me"), Some(&ann));
     send(request.json(&json!({ "current_password": PASSWORD }))).await.is(204);
     assert_eq!(test.database.count("webhooks").await, 0);
+    test.stop().await;
+}
+
+#[actix_web::test]
+async fn an_account_cannot_reach_the_networks_that_are_allowed_for_administrators() {
+    let test = Test::start_with(&[("WEBHOOK_NETWORKS_FOR_USERS", "127.0.0.2")]).await;
+    let (control, receiver) = (&test.control, Receiver::start(0, FINE));
+    let (ann, admin) = (control.user("ann").await, control.admin("admin").await);
+    let (by_address, by_name) = (json!({ "url": receiver.url() }), receiver.url().replace("127.0.0.1", "localhost"));
+    // This leaves an open connection to the receiver.
+    let allowed = create(control, &admin, json!({ "url": by_name })).await.webhook.id;
+    control.post(&format!("/v1/webhooks/{allowed}:test"), Some(&admin), json!({})).await;
+    receiver.has(1).await;
+
+    control.post("/v1/webhooks", Some(&ann), by_address.clone()).await.is_problem(422, "invalid-value");
+    // Version 0.3 accepted the address.
+    for stored in [&by_name, &receiver.url()] {
+        let id = create(control, &ann, json!({ "url": by_name })).await.webhook.id;
+        let path = format!("/v1/webhooks/{id}");
+        control.patch(&path, Some(&ann), by_address.clone()).await.is_problem(422, "invalid-value");
+        test.database.run(&format!("UPDATE webhooks SET url = '{stored}' WHERE id = '{id}'")).await;
+        control.post(&format!("{path}:test"), Some(&ann), json!({})).await;
+        let error = until("the delivery fails", async || {
+            control.get(&format!("{path}/deliveries"), Some(&ann)).await.body["items"][0]["error"]
+                .as_str()
+                .map(str::to_owned)
+        })
+        .await;
+        assert!(error.contains("WEBHOOK_NETWORKS_FOR_USERS"), "{error}");
+    }
+    assert_eq!(receiver.got().len(), 1);
     test.stop().await;
 }
