@@ -3,7 +3,7 @@
 use crate::{
     config::Config,
     ports::Ports,
-    store::pg::{StoreResult, kicks, recordings, refresh, resets, retention, users},
+    store::pg::{StoreResult, downloads, kicks, recordings, refresh, resets, retention, users},
 };
 
 /// Runs every step, also after one has failed, and returns the first error.
@@ -19,6 +19,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
         (retention::EVENTS, Some(config.event_days)),
         (retention::TOKENS, Some(config.token_days)),
         (retention::STREAM_KEYS, Some(config.token_days)),
+        (retention::DOWNLOADS, Some(downloads::RETENTION_DAYS)),
         (retention::BROADCASTS, config.broadcast_days),
         (retention::AUDIT, config.audit_days),
     ] {
@@ -26,7 +27,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
             results.push(retention::expire(pg, table, days).await);
         }
     }
-    results.push(retention::delete_empty_totals(pg).await);
+    results.extend([retention::delete_empty_totals(pg).await, retention::erase_events(pg, None).await]);
     if let Some(days) = config.recording_days {
         results.push(recordings::delete_old(pg, days.get()).await);
     }

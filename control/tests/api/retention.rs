@@ -1,7 +1,7 @@
 //! Retention settings, and what deleting a stream erases.
 
 use crate::{
-    helpers::{settings, until},
+    helpers::{PASSWORD, send, settings, signed, until},
     media::Scene,
 };
 use control::{jobs::prune, store::pg::retention};
@@ -78,5 +78,41 @@ async fn every_growing_table_has_a_retention_setting() {
         }
     }
     assert_eq!((database.count("audit_terms").await, database.count("view_totals").await), (0, 0));
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn deleting_an_account_erases_its_text_from_every_table_once_events_are_delivered() {
+    let scene = with_history().await;
+    let (control, database, owner) = (scene.control(), &scene.test.database, Some(&scene.owner));
+    let paused = "INSERT INTO webhooks (url, events, secret, paused_until)
+                  VALUES ('https://webhooks.invalid/', '{stream.ended,session.ended}', '', now() + interval '1 hour')";
+    database.run(paused).await;
+    control
+        .patch(&scene.path(""), owner, json!({ "description": "Personal", "metadata": { "a": "Personal" } }))
+        .await
+        .is(200);
+    control.post(&scene.path("/tokens"), owner, json!({ "action": "play", "viewer_id": "Personal" })).await.is(201);
+    let kept = control.stream(&control.user("bob").await, "public").await.stream.id;
+    let views = format!(
+        "INSERT INTO events (type, subject, data) SELECT 'session.ended', 'session/1',
+             jsonb_build_object('stream', id, 'viewer_id', CASE id WHEN '{kept}' THEN 'Kept' ELSE 'Personal' END) FROM streams;
+         UPDATE deliveries SET state = 'delivered'"
+    );
+    database.run(&views).await;
+    let delete = signed(control.request(reqwest::Method::DELETE, "/v1/auth/me"), owner);
+    send(delete.json(&json!({ "current_password": PASSWORD }))).await.is(204);
+    let delivered = "events WHERE data::text ~ 'Personal' AND type <> 'stream.ended'";
+    until("delivered events are erased", async || (database.count(delivered).await == 0).then_some(())).await;
+    assert_eq!(database.count("events WHERE type = 'stream.ended' AND data ? 'metadata'").await, 1);
+
+    database.run("UPDATE streams SET erased_at = deleted_at, deleted_at = deleted_at - interval '25 hours'").await;
+    prune_with(&scene, &[]).await;
+    let tables = "SELECT tablename::text FROM pg_tables WHERE schemaname = 'public'";
+    for row in database.client().await.query(tables, &[]).await.unwrap() {
+        let table: String = row.get(0);
+        assert_eq!(database.count(&format!("{table} t WHERE t::text ~* 'personal'")).await, 0, "{table}");
+    }
+    assert_eq!(database.count("events WHERE data ->> 'viewer_id' = 'Kept'").await, 1);
     scene.stop().await;
 }

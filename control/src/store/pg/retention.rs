@@ -14,6 +14,7 @@ pub struct Table(&'static str, &'static str);
 
 pub const AUDIT: Table = Table("audit_log", "at");
 pub const BROADCASTS: Table = Table("broadcasts", "ended_at");
+pub const DOWNLOADS: Table = Table("downloads", "requested_at");
 pub const EVENTS: Table = Table("events", "at");
 pub const SAMPLES: Table = Table("samples", "at");
 pub const STREAM_KEYS: Table = Table("stream_keys", "expires_at");
@@ -75,5 +76,20 @@ pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
     ] {
         pg.run(sql, &[&ids]).await?;
     }
+    erase_events(pg, Some(ids)).await
+}
+
+/// Erases users' data from the events of these deleted streams, or of all.
+///
+/// An undelivered event keeps it for the day of its retries, because receivers match `stream.ended` to their own records by its metadata.
+pub async fn erase_events(pg: &Pg, streams: Option<&[StreamId]>) -> StoreResult<()> {
+    let sql = "UPDATE events SET data = jsonb_set(data - '{description,metadata,viewer_id}'::text[], '{title}', to_jsonb('Deleted stream'::text), false)
+               WHERE seq = ANY (ARRAY(
+                   SELECT seq FROM streams s JOIN events e ON data ->> 'stream' = s.id
+                   WHERE s.deleted_at IS NOT NULL AND ($1::text[] IS NULL OR s.id = ANY ($1))
+                     AND (data ?| '{description,metadata,viewer_id}' OR data ->> 'title' <> 'Deleted stream')
+                     AND (s.deleted_at < now() - interval '1 day' OR NOT EXISTS (SELECT 1 FROM deliveries WHERE event = seq AND state = 'pending'))
+                   LIMIT $2 FOR NO KEY UPDATE OF e SKIP LOCKED))";
+    while pg.run(sql, &[&streams, &BATCH_ROWS]).await?.changed == BATCH_ROWS {}
     Ok(())
 }

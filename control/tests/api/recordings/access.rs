@@ -1,6 +1,9 @@
 //! Who sees a recording, in the API and at the edges.
 
-use crate::{helpers::send, media::Scene};
+use crate::{
+    helpers::{PASSWORD, send},
+    media::Scene,
+};
 use proto::{
     RecordingId,
     internal::RecordingAccess,
@@ -105,5 +108,37 @@ async fn an_api_key_lists_and_downloads_its_accounts_recordings() {
     let clip = get(&format!("{path}?from=1&to=2.5")).await.is(302);
     assert!(clip.header("location").unwrap().ends_with("&from=1&to=2.5"));
     get(&format!("{path}?start=1")).await.is(400);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn downloads_end_with_the_sign_in_key_or_role_that_requested_them() {
+    let (scene, id) = Scene::recorded("private").await;
+    let (control, owner) = (scene.control(), Some(&scene.owner));
+    let (other, admin) = (control.login(&scene.owner.email).await, control.admin("admin").await);
+    let key = control.post("/v1/auth/api-keys", owner, json!({ "name": "A", "scopes": ["streams:read"] })).await.body;
+    let [own, other, admin] = [&scene.owner, &other, &admin].map(|who| who.token.access_token.as_str());
+    let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();
+    let url = format!("{}{}", control.url, scene.path(&format!("/recordings/{id}/download")));
+    let is_revoked = async |token| access(&scene, scene.stream.as_str(), id, &json!(token)).await.token_revoked;
+    let mut issued = Vec::new();
+    for bearer in [own, other, admin, key["key"].as_str().unwrap()] {
+        let redirect = send(client.get(&url).bearer_auth(bearer)).await.is(302);
+        let (_, value) = redirect.header("location").unwrap().split_once("?v=").unwrap();
+        let token =
+            Viewer::open(value, &control.parts.ports.secrets.get().unwrap().keyring, &scene.stream).unwrap().token;
+        assert!(!is_revoked(token).await);
+        issued.push((bearer, token));
+    }
+
+    let change = json!({ "current_password": PASSWORD, "password": "another long password" });
+    control.post("/v1/auth/password", owner, change).await.is(204);
+    let keys = control.get("/v1/auth/api-keys", owner).await.body;
+    control.delete(&format!("/v1/auth/api-keys/{}", keys["items"][0]["id"].as_str().unwrap()), owner).await.is(204);
+    scene.test.database.run("UPDATE users SET role = 'user'").await;
+    for (bearer, token) in issued {
+        send(client.get(&url).bearer_auth(bearer)).await.is(if bearer == own { 302 } else { 401 });
+        assert_eq!(is_revoked(token).await, bearer != own);
+    }
     scene.stop().await;
 }
