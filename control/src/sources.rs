@@ -71,6 +71,8 @@ impl Sources {
             server: None,
             address: None,
             recordings: Vec::new(),
+            consented: Vec::new(),
+            withdrawn: Vec::new(),
             start_at: None,
             repeats: false,
             mode,
@@ -79,8 +81,8 @@ impl Sources {
         };
         let settings = match (&body.url, &body.recordings, stored) {
             (Some(_), Some(_), _) => return invalid("url", "cannot be combined with `recordings`"),
-            (_, None, _) if body.start_at.is_some() || body.repeats => {
-                return invalid("recordings", "are needed for `start_at` and `loop`");
+            (_, None, _) if body.start_at.is_some() || body.repeats || body.allow_private => {
+                return invalid("recordings", "are needed for `start_at`, `loop` and `allow_private`");
             }
             (Some(url), None, _) => {
                 let (address, server) = address(url)?;
@@ -93,18 +95,29 @@ impl Sources {
                 return invalid("recordings", "must list 1 to 100 recordings");
             }
             (None, Some(ids), _) => {
-                let own = store::recordings_of(&transaction, of.owner, ids).await?;
+                let own = store::candidates(&transaction, stream, ids).await?;
                 if !ids.iter().all(|id| own.contains_key(id)) {
                     return invalid("recordings", "must be finished recordings of the stream's owner");
                 }
+                if !body.allow_private && own.values().any(|it| it.needs_consent) {
+                    return invalid(
+                        "allow_private",
+                        "must be set to play private recordings on a stream that is not private",
+                    );
+                }
+                let consented =
+                    own.iter().filter(|(_, it)| body.allow_private && it.is_private).map(|(id, _)| *id).collect();
                 let start_at = Some(body.start_at.unwrap_or_else(crate::clock::now));
-                Settings { recordings: ids.clone(), start_at, repeats: body.repeats, ..empty }
+                Settings { recordings: ids.clone(), consented, start_at, repeats: body.repeats, ..empty }
             }
             (None, None, Some(stored)) => Settings { mode, backup, zone: empty.zone, ..stored },
             (None, None, None) => return invalid("url", "or `recordings` is required"),
         };
         store::put(&transaction, stream, &source_hash(stream), &settings).await?;
-        let detail = json!({ "server": settings.server, "recordings": settings.recordings.len(), "mode": mode, "backup": backup });
+        let detail = json!({
+            "server": settings.server, "recordings": settings.recordings.len(), "private_recordings": settings.consented,
+            "mode": mode, "backup": backup,
+        });
         audit::commit(transaction, by, "stream.set_source", ("stream", stream), detail).await?;
         self.get(stream).await
     }
@@ -136,6 +149,8 @@ impl Sources {
         for report in &request.reports {
             store::report(pg, edge, report).await?;
         }
+        // This comes first, because the demand may have expired while PostgreSQL was unavailable.
+        self.extend_demand(&store::on_demand(pg, edge).await?).await?;
         let leases = store::renew(pg, edge).await?;
         if !leases.is_empty() {
             let fleet = self.fleet().await?;
@@ -148,20 +163,22 @@ impl Sources {
                 store::give_up(pg, edge, &give_up).await?;
             }
         }
-        let leased = store::of_edge(pg, edge).await?;
-        self.extend_demand(&leased).await?;
         let mut work = Vec::new();
-        for source in leased {
-            let (input, Leased { stream, settings, leaving, replaces, .. }) = (self.input(&source).await?, source);
+        for source in store::of_edge(pg, edge).await? {
+            let (input, Leased { stream, settings, leaving, replaces, revision }) =
+                (self.input(&source).await?, source);
             match input {
-                Ok(input) => work.push(SourceWork { stream, input, backup: settings.backup, replaces, leaving }),
+                Ok(input) => work.push(SourceWork {
+                    stream,
+                    input,
+                    backup: settings.backup,
+                    revision: Some(revision),
+                    replaces,
+                    leaving,
+                }),
                 Err(error) => {
-                    store::report(
-                        pg,
-                        edge,
-                        &SourceReport { stream, state: SourceState::Failed, error: Some(error.to_owned()) },
-                    )
-                    .await?;
+                    let (state, error) = (SourceState::Failed, Some(error.to_owned()));
+                    store::report(pg, edge, &SourceReport { stream, state, error, unreadable: Vec::new() }).await?;
                 }
             }
         }
@@ -171,7 +188,7 @@ impl Sources {
     /// The inner error is for the stream's owner.
     async fn input(
         &self,
-        Leased { owner, settings, .. }: &Leased,
+        Leased { stream, settings, .. }: &Leased,
     ) -> Result<Result<SourceInput, &'static str>, ApiError> {
         if let Some(address) = &settings.address {
             let opened = self.ports.secrets.sealer.open(&sealed::SOURCE.purpose(settings.id), address).ok();
@@ -180,19 +197,25 @@ impl Sources {
                 .map(SourceInput::Address)
                 .ok_or("The stored address cannot be decrypted. Enter it again."));
         }
-        let own = store::recordings_of(&self.ports.pg, *owner, &settings.recordings).await?;
+        let mut own = store::candidates(&self.ports.pg, stream, &settings.recordings).await?;
+        // The triggers miss a recording that becomes private while the source is being set, and version 0.3 asks for no consent.
+        for id in settings.recordings.iter().filter(|id| !settings.consented.contains(id)) {
+            if own.get(id).is_some_and(|it| it.needs_consent) {
+                own.remove(id);
+                store::withdraw(&self.ports.pg, settings.id, *id).await?;
+            }
+        }
         let recordings: Vec<_> =
-            settings.recordings.iter().filter_map(|id| Some((own.get(id)?.clone(), *id))).collect();
+            settings.recordings.iter().filter_map(|id| Some((own.get(id)?.stream.clone(), *id))).collect();
         let start_ms =
             settings.start_at.and_then(|at| (at.unix_timestamp_nanos() / 1_000_000).try_into().ok()).unwrap_or(0);
         let schedule = (!recordings.is_empty()).then_some(Schedule { recordings, start_ms, repeats: settings.repeats });
-        Ok(schedule.map(SourceInput::Recordings).ok_or("All of its recordings have been deleted."))
+        Ok(schedule.map(SourceInput::Recordings).ok_or("All of its recordings have been deleted or made private."))
     }
 
     /// Viewers behind a CDN have no sessions, but their edges' traffic shows them.
-    async fn extend_demand(&self, leased: &[Leased]) -> Result<(), ApiError> {
-        let streams: Vec<_> =
-            leased.iter().filter(|it| it.settings.mode == SourceMode::OnDemand).map(|it| &it.stream).collect();
+    async fn extend_demand(&self, streams: &[StreamId]) -> Result<(), ApiError> {
+        let streams: Vec<_> = streams.iter().collect();
         let viewers = self.ports.sessions.viewers(&streams);
         let egress = if viewers.contains(&0) { traffic::egress(&self.ports.kv).await.ok() } else { None };
         let is_sent =

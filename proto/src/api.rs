@@ -54,7 +54,7 @@ pub use recordings::{
     UpdateRecording,
 };
 pub use route::{Route, RouteNode, RoutePlacement, RouteRelay, RouteVerdict};
-pub use sources::{PutSource, Source, SourceMode, SourceState};
+pub use sources::{PutSource, SkipReason, SkippedRecording, Source, SourceMode, SourceState};
 pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};
 pub use streams::{
     Broadcast, CreateKey, CreateStream, KeyInfo, Live, NewKey, NewStream, RotateKey, RotatedKey, Sample, Stream,

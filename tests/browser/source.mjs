@@ -1,7 +1,8 @@
-/** An on-demand source and a slate. Another stream of the same cluster, pulled by RTMP, stands in for the camera. Needs ffmpeg. */
+/** An on-demand source, a programme and a slate. Another stream of the same cluster, pulled by RTMP, stands in for the camera. Needs ffmpeg. */
 import { spawn } from "node:child_process";
 import { createStream, newKey, open, plays, register, signIn } from "./browser.mjs";
 import { violations } from "./pictures.mjs";
+import { account } from "./site.mjs";
 
 const INPUT = "-v error -nostdin -re -f lavfi -i testsrc2=s=320x180:r=25 -f lavfi -i sine -t 300";
 const OUTPUT = "-c:v libx264 -preset ultrafast -tune zerolatency -g 25 -pix_fmt yuv420p -c:a aac -f flv";
@@ -84,6 +85,52 @@ async function scenario(run, encoders) {
   await plays(viewer, SLATE_FRAMES);
   await viewer.locator('.stage[data-flowing="true"][data-frozen="false"]').waitFor();
   await run.shot(viewer, "slate");
+  await Promise.all([viewer.close(), owner.close()]);
+  await programme(run, operator, server, encoders);
+}
+
+async function programme(run, operator, server, encoders) {
+  const { base, step } = run;
+  step("a restream of a camera without audio has warnings");
+  const api = await account(base);
+  const { stream, stream_key } = await api("POST", "streams", {
+    title: "Board meeting",
+    visibility: "public",
+    record: true,
+  });
+  const [path, platform] = [`streams/${stream.id}`, await api("POST", "streams", { title: "Platform" })];
+  await api("POST", `${path}/outputs`, { name: "Platform", url: `${server}/live`, stream_key: platform.stream_key });
+  const ffmpeg = spawn("ffmpeg", `${INPUT} ${OUTPUT} -an -g 250 ${server}/live/${stream_key}`.split(" "), {
+    stdio: "ignore",
+  });
+  encoders.push(ffmpeg);
+  await operator.goto(`${base}/${path}/settings`);
+  await operator.getByText("so the platform gets silence").waitFor();
+  await operator.getByText("such as YouTube may buffer").waitFor();
+  await inspect(run, operator, "output-warnings");
+
+  step("a private recording needs consent");
+  const recording = `${path}/recordings/${(await api("GET", `${path}/recordings`)).items[0].id}`;
+  await api("POST", `${recording}:stop`, {});
+  ffmpeg.kill();
+  await api("PATCH", path, { record: false });
+  await api("PATCH", recording, { private: true });
+  await operator.getByRole("button", { name: "Add source" }).click();
+  const [dialog, card] = [operator.getByRole("dialog"), operator.getByTestId("source")];
+  await dialog.getByRole("radio", { name: "Recordings" }).check({ force: true });
+  await dialog.getByRole("checkbox", { name: /Board meeting.*Private/ }).check();
+  await dialog.getByLabel("Loop").check();
+  await dialog.locator("[name=allow_private]:invalid").waitFor();
+  await inspect(run, operator, "source-consent");
+  await dialog.getByLabel("Play the private recordings too").check();
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await card.getByText("1 private recording").waitFor();
+  await inspect(run, operator, "source-private");
+
+  step("making it private again withdraws the consent");
+  for (const isPrivate of [false, true]) await api("PATCH", recording, { private: isPrivate });
+  await card.getByText("“Board meeting” was removed").waitFor();
+  await inspect(run, operator, "source-skipped");
 }
 
 async function setSource(page, address) {

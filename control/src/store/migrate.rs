@@ -47,6 +47,11 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V40__latency", include_str!("../../migrations/0040_latency.sql")),
     ("V41__node_regions", include_str!("../../migrations/0041_node_regions.sql")),
     ("V42__sources", include_str!("../../migrations/0042_sources.sql")),
+    ("V43__downloads", include_str!("../../migrations/0043_downloads.sql")),
+    ("V44__event_erasure", include_str!("../../migrations/0044_event_erasure.sql")),
+    ("V45__programmes", include_str!("../../migrations/0045_programmes.sql")),
+    ("V48__revoked_tokens", include_str!("../../migrations/0048_revoked_tokens.sql")),
+    ("V49__real_time", include_str!("../../migrations/0049_real_time.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -1,5 +1,7 @@
 //! Who may set a source, and that only edges learn its address.
 
+mod programmes;
+
 use super::{edge::Edge, helpers::until, media::Scene};
 use proto::internal::{SourceInput, SourceWork, SourcesRequest};
 use serde_json::json;
@@ -49,6 +51,17 @@ async fn administrators_set_a_source_whose_address_only_its_edge_gets() {
 }
 
 #[actix_web::test]
+async fn viewers_learn_whether_the_owner_asks_for_real_time() {
+    let scene = Scene::start("public").await;
+    let (control, path) = (scene.control(), scene.path(""));
+    for (wanted, shown) in [(true, json!(true)), (false, json!(null))] {
+        control.patch(&path, Some(&scene.owner), json!({ "real_time": wanted })).await.is(200);
+        assert_eq!(control.get(&path, None).await.is(200).body["real_time"], shown);
+    }
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_slate_is_a_setting_of_the_owner_and_needs_an_interrupted_broadcast() {
     let scene = Scene::start("public").await;
     let (control, path, on) = (scene.control(), scene.path(""), json!({ "slate": true }));
@@ -57,5 +70,22 @@ async fn a_slate_is_a_setting_of_the_owner_and_needs_an_interrupted_broadcast() 
     assert_eq!(control.patch(&path, Some(&scene.owner), on).await.is(200).body["slate"], true);
     scene.live("pub").await;
     assert_eq!(scene.edge.post(control, "/internal/v1/slate", &json!(scene.stream)).await.is(200).body, json!(null));
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_watched_on_demand_source_outlasts_a_database_outage() {
+    let scene = Scene::start("public").await;
+    let (control, root) = (scene.control(), scene.control().admin("root").await);
+    control.put(&scene.path("/source"), Some(&root), json!({ "url": URL, "mode": "on_demand" })).await.is(200);
+    scene.edge.post(control, "/internal/v1/sources:demand", &json!(scene.stream)).await.is(200);
+    let request = json!(SourcesRequest::default());
+    let work =
+        async || scene.edge.post(control, "/internal/v1/sources", &request).await.read::<Vec<SourceWork>>().pop();
+    until("the edge has it", work).await;
+    scene.live("pub").await;
+    assert_eq!(scene.play("rtmp", "viewer", "").await, 0);
+    scene.test.database.run("UPDATE sources SET wanted_until = now() - interval '1 minute', lease_until = now()").await;
+    assert!(work().await.is_some());
     scene.stop().await;
 }

@@ -36,6 +36,8 @@ pub(super) enum Error {
     Srt(#[from] libsrt::Error),
     #[error("A recording cannot be read: {0}.")]
     Recording(ApiError),
+    #[error("The files of all its recordings are missing or damaged.")]
+    Unreadable,
     #[error("Another encoder is publishing the stream.")]
     Busy,
     #[error("It cannot be published: {0}.")]

@@ -1,4 +1,4 @@
-//! Plays recordings as a live stream. The clock gives the position, so another edge resumes at the right place.
+//! Plays recordings as a live stream. The clock gives the starting position, so another edge resumes at the right place.
 
 use super::{
     error::Error,
@@ -11,49 +11,169 @@ use crate::{
 };
 use media::hls::Container;
 use proto::{RecordingId, StreamId, internal::Schedule};
-use std::time::Duration;
+use std::{cell::RefCell, collections::VecDeque, time::Duration};
 use tokio::sync::mpsc;
 
 /// Playback that is further behind the clock skips ahead. Segments are read up to three ahead of their time.
 const LAG_MAX_MS: u64 = 5_000;
+/// After this many unreadable segments in a row, the rest of their recording is skipped.
+const MISSES_MAX: usize = 3;
+/// The limit on unreadable recordings that are reported.
+const UNREADABLE_MAX: usize = 10;
 
-struct Segment<'a> {
-    recording: &'a (StreamId, RecordingId),
+/// What the reader of a schedule shares with its worker.
+#[derive(Default)]
+pub(super) struct Playback {
+    /// The recordings of the segments that are being played, queued and read.
+    current: RefCell<VecDeque<RecordingId>>,
+    removed: RefCell<Vec<RecordingId>>,
+    unreadable: RefCell<Vec<RecordingId>>,
+}
+
+impl Playback {
+    /// Adopts a new schedule without an interruption, if it only lacks recordings that are not on air.
+    pub(super) fn follow(&self, old: &Schedule, new: &Schedule) -> bool {
+        let (kept, removed): (Vec<_>, Vec<_>) =
+            old.recordings.iter().cloned().partition(|it| new.recordings.contains(it));
+        self.removed.borrow_mut().extend(removed.iter().map(|(_, id)| *id));
+        let is_on_air = removed.iter().any(|(_, id)| self.current.borrow().contains(id));
+        kept == new.recordings && old.repeats == new.repeats && !removed.is_empty() && !is_on_air
+    }
+
+    pub(super) fn unreadable(&self) -> Vec<RecordingId> {
+        self.unreadable.borrow().iter().copied().take(UNREADABLE_MAX).collect()
+    }
+
+    fn set_readable(&self, id: RecordingId, is_readable: bool) {
+        let mut unreadable = self.unreadable.borrow_mut();
+        unreadable.retain(|other| *other != id);
+        unreadable.extend((!is_readable).then_some(id));
+    }
+
+    /// Notes that a segment is about to be queued. False if its recording was removed.
+    fn enter(&self, id: RecordingId) -> bool {
+        if self.removed.borrow().contains(&id) {
+            return false;
+        }
+        let mut current = self.current.borrow_mut();
+        current.push_front(id);
+        current.truncate(PREFETCHED + 2);
+        true
+    }
+}
+
+struct Segment {
     name: String,
+    duration_ms: u64,
     is_discontinuous: bool,
 }
 
-pub(super) async fn play(recordings: Option<&Recordings>, schedule: &Schedule, sink: &mut Sink) -> Result<(), Error> {
+pub(super) async fn play(
+    recordings: Option<&Recordings>,
+    schedule: &Schedule,
+    playback: &Playback,
+    sink: &mut Sink,
+) -> Result<(), Error> {
     let recordings = recordings.ok_or(Error::Unsupported("recordings at an edge that has no store"))?;
-    let (sender, receiver) = mpsc::channel(PREFETCHED);
-    tokio::try_join!(read(recordings, schedule, sender), segments::play(vec![receiver], sink)).map(drop)
+    let (out, receiver) = mpsc::channel(PREFETCHED);
+    let reader = Reader { recordings, playback, out, stream: TransportStream::default(), due_ms: 0 };
+    tokio::try_join!(reader.run(schedule), segments::play(vec![receiver], sink)).map(drop)
 }
 
-async fn read(recordings: &Recordings, schedule: &Schedule, out: mpsc::Sender<Vec<Item>>) -> Result<(), Error> {
-    let (mut segments, mut durations) = (Vec::new(), Vec::new());
-    for recording @ (stream, id) in &schedule.recordings {
-        let request = PlaylistRequest { container: Some(Container::Ts), viewer: None, gzip: false };
-        let text = recordings.playlist(stream, *id, request).await.map_err(Error::Recording)?;
-        let playlist = m3u8_rs::parse_media_playlist_res(&text).map_err(|_| Error::Recording(ApiError::Internal))?;
-        for (index, segment) in playlist.segments.into_iter().enumerate() {
-            let name = segment.uri.rsplit('/').next().unwrap_or_default().to_owned();
-            segments.push(Segment { recording, name, is_discontinuous: index == 0 || segment.discontinuity });
-            let duration = Duration::try_from_secs_f32(segment.duration).unwrap_or_default();
-            durations.push(u64::try_from((duration.as_micros() + 500) / 1_000).unwrap_or(0));
+/// `None` for a missing or damaged file. An outage of the store is an error, so that the source retries instead of skipping everything.
+fn readable<T>(result: Result<T, ApiError>) -> Result<Option<T>, Error> {
+    match result {
+        Err(ApiError::RecordingNotFound | ApiError::SegmentNotFound | ApiError::DownloadFailed { .. }) => Ok(None),
+        result => result.map(Some).map_err(Error::Recording),
+    }
+}
+
+struct Reader<'a> {
+    recordings: &'a Recordings,
+    playback: &'a Playback,
+    out: mpsc::Sender<Vec<Item>>,
+    stream: TransportStream,
+    /// When the next segment is due, in Unix milliseconds.
+    due_ms: u64,
+}
+
+impl Reader<'_> {
+    async fn run(mut self, schedule: &Schedule) -> Result<(), Error> {
+        let mut playlists = Vec::new();
+        for recording in &schedule.recordings {
+            playlists.push(self.playlist(recording).await?);
+        }
+        let durations: Vec<_> = playlists.iter().flatten().map(|segment| segment.duration_ms).collect();
+        let now_ms = kit::clock::unix_ms().max(schedule.start_ms);
+        let Some((mut first, offset_ms)) = schedule.position(&durations, now_ms) else {
+            return Err(if durations.is_empty() { Error::Unreadable } else { Error::Ended });
+        };
+        self.due_ms = now_ms - offset_ms;
+        loop {
+            let (began_ms, is_whole_round) = (self.due_ms, first == 0);
+            for (recording, playlist) in schedule.recordings.iter().zip(&mut playlists) {
+                if playlist.is_empty() && first == 0 {
+                    *playlist = self.playlist(recording).await?;
+                }
+                if let Some(segments @ [_, ..]) = playlist.get(first..) {
+                    self.queue(recording, segments).await?;
+                }
+                first = first.saturating_sub(playlist.len());
+            }
+            if is_whole_round && self.due_ms == began_ms {
+                return Err(Error::Unreadable);
+            }
+            if !schedule.repeats {
+                return self.out.send(self.stream.finish()).await.map_err(|_| Error::Interrupted);
+            }
         }
     }
-    // The time at which the next segment is due.
-    let (mut stream, mut due_ms) = (TransportStream::default(), 0);
-    loop {
-        let now_ms = kit::clock::unix_ms().max(schedule.start_ms);
-        let skips = now_ms > due_ms + LAG_MAX_MS;
-        let at_ms = if skips { now_ms } else { due_ms };
-        let Some((index, offset)) = schedule.position(&durations, at_ms) else { break };
-        let (Segment { recording: (of, id), name, is_discontinuous }, duration) =
-            segments.get(index).zip(durations.get(index)).ok_or(Error::Ended)?;
-        due_ms = at_ms - offset + duration;
-        let data = recordings.segment(of, *id, name).await.map_err(Error::Recording)?;
-        out.send(stream.segment(&data, skips || *is_discontinuous)?).await.map_err(|_| Error::Interrupted)?;
+
+    /// Empty if the recording has no files.
+    async fn playlist(&self, (stream, id): &(StreamId, RecordingId)) -> Result<Vec<Segment>, Error> {
+        let request = PlaylistRequest { container: Some(Container::Ts), viewer: None, gzip: false };
+        let text = readable(self.recordings.playlist(stream, *id, request).await)?;
+        self.playback.set_readable(*id, text.is_some());
+        let Some(text) = text else { return Ok(Vec::new()) };
+        let playlist = m3u8_rs::parse_media_playlist_res(&text).map_err(|_| Error::Recording(ApiError::Internal))?;
+        let segments = playlist.segments.into_iter().map(|segment| {
+            let duration = Duration::try_from_secs_f32(segment.duration).unwrap_or_default();
+            Segment {
+                name: segment.uri.rsplit('/').next().unwrap_or_default().to_owned(),
+                duration_ms: u64::try_from((duration.as_micros() + 500) / 1_000).unwrap_or(0),
+                is_discontinuous: segment.discontinuity,
+            }
+        });
+        Ok(segments.collect())
     }
-    out.send(stream.finish()).await.map_err(|_| Error::Interrupted)
+
+    /// Queues the segments that are readable and not overdue.
+    async fn queue(&mut self, (stream, id): &(StreamId, RecordingId), segments: &[Segment]) -> Result<(), Error> {
+        let (mut follows_gap, mut misses, mut is_intact) = (true, 0, true);
+        for segment in segments {
+            if misses == MISSES_MAX || self.playback.removed.borrow().contains(id) {
+                break;
+            }
+            if kit::clock::unix_ms() > self.due_ms + segment.duration_ms.max(LAG_MAX_MS) {
+                self.due_ms += segment.duration_ms;
+                follows_gap = true;
+                continue;
+            }
+            let data = readable(self.recordings.segment(stream, *id, &segment.name).await)?;
+            match data.and_then(|data| self.stream.segment(&data, follows_gap || segment.is_discontinuous).ok()) {
+                Some(items) if self.playback.enter(*id) => {
+                    self.due_ms += segment.duration_ms;
+                    (follows_gap, misses) = (false, 0);
+                    self.out.send(items).await.map_err(|_| Error::Interrupted)?;
+                }
+                Some(_) => self.stream = TransportStream::default(),
+                None => {
+                    (follows_gap, misses, is_intact) = (true, misses + 1, false);
+                    self.playback.set_readable(*id, false);
+                }
+            }
+        }
+        self.playback.set_readable(*id, is_intact);
+        Ok(())
+    }
 }

@@ -3,7 +3,8 @@
 use super::{
     Sources,
     error::Error,
-    hls, rtmp, rtsp, schedule,
+    hls, rtmp, rtsp,
+    schedule::{self, Playback},
     sink::{Item, MEDIA_TIMEOUT, Sink, SourceMedia},
     srt,
 };
@@ -15,7 +16,7 @@ use crate::{
 use proto::{
     StreamId,
     api::SourceState,
-    internal::{SOURCES_INTERVAL, SourceInput, SourceReport, SourceWork},
+    internal::{SOURCES_INTERVAL, Schedule, SourceInput, SourceReport, SourceWork},
     session::{Protocol, Role},
     wire::rtmp::session::Connect,
 };
@@ -76,7 +77,8 @@ impl Worker {
                     .await;
                 continue;
             }
-            let Err(error) = Box::pin(self.attempt(&item)).await else {
+            let playback = Playback::default();
+            let Err(error) = Box::pin(self.attempt(&item, &playback)).await else {
                 self.login.set(0);
                 worked_at = Instant::now();
                 continue;
@@ -84,6 +86,14 @@ impl Worker {
             // The next edge has taken over.
             if self.work.borrow().leaving {
                 continue;
+            }
+            // A schedule that skipped files ends ahead of the clock, so another attempt would repeat its end.
+            if matches!((&error, &item.input), (Error::Ended, SourceInput::Recordings(Schedule { repeats: false, .. })))
+            {
+                tokio::select! {
+                    _ = self.until_changed(&item, None) => continue,
+                    () = self.keep_reporting(&playback, || (SourceState::Idle, None)) => {}
+                }
             }
             tracing::info!(stream.id = %self.id, "a source has failed: {error}");
             self.sources.broker.cluster.metrics.outputs.source_failures.inc();
@@ -102,26 +112,42 @@ impl Worker {
             };
             tokio::select! {
                 () = sleep(interval) => {}
-                _ = self.until_changed(&item) => worked_at = Instant::now(),
-                () = self.keep_reporting(|| (SourceState::Failed, Some(error.to_string()))) => {}
+                _ = self.until_changed(&item, None) => worked_at = Instant::now(),
+                () = self.keep_reporting(&playback, || (SourceState::Failed, Some(error.to_string()))) => {}
             }
         }
     }
 
     /// Repeats the state, because a change of the settings resets it and a report can be lost. Never returns.
-    async fn keep_reporting(&self, state: impl Fn() -> (SourceState, Option<String>)) {
+    async fn keep_reporting(&self, playback: &Playback, state: impl Fn() -> (SourceState, Option<String>)) {
         loop {
             let (state, error) = state();
-            self.sources.reports.lock().insert(self.id.clone(), SourceReport { stream: self.id.clone(), state, error });
+            let report = SourceReport { stream: self.id.clone(), state, error, unreadable: playback.unreadable() };
+            self.sources.reports.lock().insert(self.id.clone(), report);
             sleep(3 * SOURCES_INTERVAL).await;
         }
     }
 
     /// Returns how the session should end, once the source is another or no longer this edge's.
-    async fn until_changed(&self, item: &SourceWork) -> Ended {
-        let mut work = self.work.clone();
-        let changed =
-            async { work.wait_for(|now| (&now.input, now.backup) != (&item.input, item.backup)).await.is_ok() };
+    ///
+    /// Setting the same source again ends a wait, but does not interrupt a `running` attempt.
+    async fn until_changed(&self, item: &SourceWork, running: Option<&Playback>) -> Ended {
+        let (mut work, mut known) = (self.work.clone(), item.clone());
+        let has_changed = move |now: &SourceWork| {
+            let was_set = known.revision.zip(now.revision).is_some_and(|(old, new)| old != new);
+            let continues = match (running, &known.input, &now.input) {
+                (None, ..) if was_set => false,
+                (Some(playback), SourceInput::Recordings(old), SourceInput::Recordings(new))
+                    if !was_set && old != new =>
+                {
+                    playback.follow(old, new)
+                }
+                (_, old, new) => old == new,
+            };
+            known = SourceWork { revision: now.revision.or(known.revision), ..now.clone() };
+            !continues || now.backup != item.backup
+        };
+        let changed = async { work.wait_for(has_changed).await.is_ok() };
         match self.sources.stop.run_until_cancelled(changed).await {
             Some(false) if !self.work.borrow().leaving => Ended::Unpublished,
             // The broadcast continues with the new settings, or at the next edge.
@@ -130,16 +156,16 @@ impl Worker {
     }
 
     /// `Ok` if the work has changed.
-    async fn attempt(&self, item: &SourceWork) -> Result<(), Error> {
+    async fn attempt(&self, item: &SourceWork, playback: &Playback) -> Result<(), Error> {
         let ((sink, items), outcome) = (Sink::new(), Cell::new(Ended::Client));
         let mut result = None;
         let read = async {
             tokio::select! {
-                error = self.read(&item.input, sink) => {
+                error = self.read(&item.input, playback, sink) => {
                     outcome.set(if matches!(error, Error::Ended) { Ended::Unpublished } else { Ended::Client });
                     result = Some(Err(error));
                 }
-                how = self.until_changed(item) => {
+                how = self.until_changed(item, Some(playback)) => {
                     outcome.set(how);
                     result = Some(Ok(()));
                 }
@@ -149,17 +175,17 @@ impl Worker {
         let error = tokio::select! {
             biased;
             never = read => never,
-            error = self.publish(item, items, &outcome) => error,
+            error = self.publish(item, playback, items, &outcome) => error,
         };
         result.unwrap_or(Err(error))
     }
 
     /// Ends only with an error.
-    async fn read(&self, input: &SourceInput, mut sink: Sink) -> Error {
+    async fn read(&self, input: &SourceInput, playback: &Playback, mut sink: Sink) -> Error {
         let (sources, sink) = (&*self.sources, &mut sink);
         let result = match input {
             SourceInput::Recordings(schedule) => {
-                Box::pin(schedule::play(sources.recordings.as_deref(), schedule, sink)).await
+                Box::pin(schedule::play(sources.recordings.as_deref(), schedule, playback, sink)).await
             }
             SourceInput::Address(address) => {
                 let Ok(url) = Url::parse(&address.url) else { return Error::Address };
@@ -177,7 +203,13 @@ impl Worker {
     }
 
     /// Claims the stream with the first frame, so that a source that sends nothing is never listed as live.
-    async fn publish(&self, item: &SourceWork, mut items: mpsc::Receiver<Item>, outcome: &Cell<Ended>) -> Error {
+    async fn publish(
+        &self,
+        item: &SourceWork,
+        playback: &Playback,
+        mut items: mpsc::Receiver<Item>,
+        outcome: &Cell<Ended>,
+    ) -> Error {
         let mut early = Vec::<Item>::new();
         let start = async {
             while !early.last().is_some_and(Item::is_frame) && early.len() < EARLY_MAX {
@@ -204,7 +236,7 @@ impl Worker {
             || (if session.standby.load(Ordering::Relaxed) { SourceState::Standby } else { SourceState::Live }, None);
         let how = tokio::select! {
             how = publishing.run(&broker.upstream, &mut encoder, &self.sources.stop) => how,
-            () = self.keep_reporting(state) => Ended::Stopping,
+            () = self.keep_reporting(playback, state) => Ended::Stopping,
         };
         match how {
             Ended::Slow => Error::Silent,

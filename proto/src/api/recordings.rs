@@ -50,6 +50,9 @@ pub struct Recording {
     #[serde(default)]
     #[schema(required)]
     pub private: bool,
+    /// Its stream is private, so it needs a play token even if `private` is false.
+    #[serde(default)]
+    pub stream_private: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<RecordingProblem>,
     /// When it began.

@@ -43,6 +43,9 @@ pub struct PutSource {
     /// Up to 100 finished recordings of the stream's owner, in the order to play them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recordings: Option<Vec<RecordingId>>,
+    /// Consent to play those of `recordings` that are private now. A stream that is not private needs it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_private: bool,
     /// When the first recording starts. Default: now.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub start_at: Option<OffsetDateTime>,
@@ -68,6 +71,12 @@ pub struct Source {
     pub server: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recordings: Vec<RecordingId>,
+    /// Those of `recordings` that are private, and are played with consent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private_recordings: Vec<RecordingId>,
+    /// Recordings that were set, but are not played.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<SkippedRecording>,
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub start_at: Option<OffsetDateTime>,
     #[serde(default, rename = "loop")]
@@ -83,4 +92,23 @@ pub struct Source {
     /// The edge that pulls it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edge: Option<EdgeId>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct SkippedRecording {
+    pub recording: RecordingId,
+    /// Absent if it was deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    pub reason: SkipReason,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SkipReason {
+    Deleted,
+    /// It was made private, or the source's stream stopped being private.
+    Private,
+    /// Some or all of its files are missing or damaged. A loop tries it again in every round.
+    Unreadable,
 }

@@ -41,6 +41,9 @@ pub struct SourceReport {
     pub stream: StreamId,
     pub state: SourceState,
     pub error: Option<String>,
+    /// Recordings with missing or damaged files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreadable: Vec<RecordingId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,6 +51,9 @@ pub struct SourceWork {
     pub stream: StreamId,
     pub input: SourceInput,
     pub backup: bool,
+    /// Changes whenever the source is set. A control-api of version 0.3 omits it.
+    #[serde(default)]
+    pub revision: Option<u64>,
     /// The session in which the previous edge publishes it.
     pub replaces: Option<SessionId>,
     /// Another edge is taking it over. This one continues meanwhile, but does not reconnect.

@@ -3,8 +3,8 @@
 use super::{Db, Row, StoreResult, column};
 use cluster::sources::{HANDOVER_MS, LEASE_MS, Lease};
 use proto::{
-    EdgeId, RecordingId, SessionId, StreamId, UserId,
-    api::{EncoderRole, Source, SourceMode, SourceState},
+    EdgeId, RecordingId, SessionId, StreamId,
+    api::{EncoderRole, SkippedRecording, Source, SourceMode, SourceState},
     internal::SourceReport,
 };
 use std::collections::HashMap;
@@ -31,6 +31,10 @@ pub struct Settings {
     /// Sealed.
     pub address: Option<Vec<u8>>,
     pub recordings: Vec<RecordingId>,
+    /// The private recordings that it may play.
+    pub consented: Vec<RecordingId>,
+    /// What the database has removed from `recordings`.
+    pub withdrawn: Vec<RecordingId>,
     pub start_at: Option<OffsetDateTime>,
     pub repeats: bool,
     pub mode: SourceMode,
@@ -39,12 +43,25 @@ pub struct Settings {
 }
 
 fn settings(row: &Row) -> StoreResult<Settings> {
-    read!(row, Settings { id, server, address, recordings, start_at, repeats, mode, backup, zone })
+    read!(
+        row,
+        Settings { id, server, address, recordings, consented, withdrawn, start_at, repeats, mode, backup, zone }
+    )
 }
 
 pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Source>> {
-    let sql =
-        format!("SELECT s.*, {IS_WANTED} AS wanted, lease_until > now() AS leased FROM sources s WHERE stream_id = $1");
+    let sql = "SELECT listed AS recording, r.title,
+                   CASE WHEN r.id IS NULL THEN 'deleted' WHEN listed = ANY (s.recordings) THEN 'unreadable' ELSE 'private' END AS reason
+               FROM sources s CROSS JOIN LATERAL (
+                   (SELECT unnest(withdrawn) EXCEPT SELECT unnest(recordings)) UNION (SELECT unnest(unreadable) INTERSECT SELECT unnest(recordings))
+               ) skipped (listed) LEFT JOIN recordings r ON r.id = listed AND r.deleted_at IS NULL
+               WHERE s.stream_id = $1 ORDER BY r.title, listed";
+    let skipped = db.run(sql, &[stream]).await?;
+    let sql = format!(
+        "SELECT s.*, {IS_WANTED} AS wanted, lease_until > now() AS leased,
+             ARRAY(SELECT listed FROM unnest(consented) listed WHERE needs_token(listed)) AS private
+         FROM sources s WHERE stream_id = $1"
+    );
     db.run(&sql, &[stream]).await?.first(|row| {
         let Settings { server, recordings, start_at, repeats, mode, backup, zone, .. } = settings(row)?;
         let (state, error, edge) = match (column(row, "wanted")?, column(row, "leased")?) {
@@ -53,7 +70,22 @@ pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Source>>
             (false, _) => (SourceState::Idle, column(row, "error")?, None),
         };
         let role = if backup { EncoderRole::Backup } else { EncoderRole::Primary };
-        Ok(Source { server, recordings, start_at, repeats, mode, role, zone, state, error, edge })
+        let skipped = skipped.all(|row| read!(row, SkippedRecording { recording, title, reason }))?;
+        let private_recordings = column(row, "private")?;
+        Ok(Source {
+            server,
+            recordings,
+            private_recordings,
+            skipped,
+            start_at,
+            repeats,
+            mode,
+            role,
+            zone,
+            state,
+            error,
+            edge,
+        })
     })
 }
 
@@ -65,17 +97,37 @@ pub async fn lock(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Setting
 
 /// Its edge keeps it, unless the zone changes.
 pub async fn put(db: &impl Db, stream: &StreamId, credential: &str, source: &Settings) -> StoreResult<()> {
-    let sql = "INSERT INTO sources (id, stream_id, credential, server, address, recordings, start_at, repeats, mode, backup, zone)
-               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
+    let sql = "INSERT INTO sources (id, stream_id, credential, server, address, recordings, start_at, repeats, mode, backup, zone, consented, withdrawn)
+               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
                ON CONFLICT (stream_id) DO UPDATE SET server = $4, address = $5, recordings = $6, start_at = $7, repeats = $8, mode = $9,
-                   backup = $10, zone = $11, state = 'connecting', error = NULL,
+                   backup = $10, zone = $11, consented = $12, withdrawn = $13, state = 'connecting', error = NULL, unreadable = '{}',
+                   revision = sources.revision + 1,
                    edge = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.edge END,
                    lease_until = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.lease_until ELSE now() END";
-    let Settings { id, server, address, recordings, start_at, repeats, mode, backup, zone } = source;
-    let (recordings, mode) = (recordings.as_slice(), mode.as_str());
-    db.run(sql, &[id, stream, &credential, server, address, &recordings, start_at, repeats, &mode, backup, zone])
-        .await
-        .map(drop)
+    let Settings { id, server, address, recordings, consented, withdrawn, start_at, repeats, mode, backup, zone } =
+        source;
+    let ([recordings, consented, withdrawn], mode) =
+        ([recordings, consented, withdrawn].map(Vec::as_slice), mode.as_str());
+    db.run(
+        sql,
+        &[
+            id,
+            stream,
+            &credential,
+            server,
+            address,
+            &recordings,
+            start_at,
+            repeats,
+            &mode,
+            backup,
+            zone,
+            &consented,
+            &withdrawn,
+        ],
+    )
+    .await
+    .map(drop)
 }
 
 pub async fn delete(db: &impl Db, stream: &StreamId) -> StoreResult<bool> {
@@ -86,16 +138,38 @@ pub async fn has_credential(db: &impl Db, credential: &str) -> StoreResult<bool>
     Ok(db.run("SELECT 1 FROM sources WHERE credential = $1", &[&credential]).await?.changed > 0)
 }
 
-/// The streams of those recordings that are finished and belong to `owner`.
-pub async fn recordings_of(
+/// A recording that a source could play.
+#[derive(Debug)]
+pub struct Candidate {
+    /// The stream that it was recorded from.
+    pub stream: StreamId,
+    /// It or that stream is private.
+    pub is_private: bool,
+    /// It is private, and the source's stream is not.
+    pub needs_consent: bool,
+}
+
+/// Those of the recordings that are finished and belong to the owner of `stream`.
+pub async fn candidates(
     db: &impl Db,
-    owner: UserId,
+    stream: &StreamId,
     ids: &[RecordingId],
-) -> StoreResult<HashMap<RecordingId, StreamId>> {
-    let sql = "SELECT r.id, r.stream_id FROM recordings r JOIN streams t ON t.id = r.stream_id
-               WHERE r.id = ANY ($2) AND t.owner_id = $1 AND r.finished_at IS NOT NULL AND r.deleted_at IS NULL";
-    let found = db.run(sql, &[&owner, &ids]).await?.all(|row| Ok((column(row, "id")?, column(row, "stream_id")?)))?;
-    Ok(found.into_iter().collect())
+) -> StoreResult<HashMap<RecordingId, Candidate>> {
+    let sql = "SELECT r.id, r.stream_id AS stream, is_private, is_private AND target.visibility <> 'private' AS needs_consent
+               FROM recordings r JOIN streams t ON t.id = r.stream_id JOIN streams target USING (owner_id), needs_token(r.id) is_private
+               WHERE r.id = ANY ($2) AND target.id = $1 AND r.finished_at IS NOT NULL AND r.deleted_at IS NULL";
+    let entry = |row: &Row| Ok((column(row, "id")?, read!(row, Candidate { stream, is_private, needs_consent })?));
+    Ok(db.run(sql, &[stream, &ids]).await?.all(entry)?.into_iter().collect())
+}
+
+pub async fn withdraw(db: &impl Db, source: Uuid, recording: RecordingId) -> StoreResult<()> {
+    db.run("SELECT 1 FROM withdraw_recording($1, $2)", &[&source, &recording]).await.map(drop)
+}
+
+/// The streams whose on-demand sources an edge pulls.
+pub async fn on_demand(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<StreamId>> {
+    let sql = "SELECT stream_id FROM sources WHERE edge = $1 AND mode = 'on_demand'";
+    db.run(sql, &[edge]).await?.all(|row| column(row, "stream_id"))
 }
 
 /// Viewers need these streams. Returns how many have an on-demand source.
@@ -107,8 +181,10 @@ pub async fn demand(db: &impl Db, streams: &[StreamId]) -> StoreResult<u64> {
 }
 
 pub async fn report(db: &impl Db, edge: &EdgeId, report: &SourceReport) -> StoreResult<()> {
-    let sql = "UPDATE sources SET state = $3, error = $4 WHERE stream_id = $1 AND edge = $2";
-    db.run(sql, &[&report.stream, edge, &report.state.as_str(), &report.error]).await.map(drop)
+    let sql = "UPDATE sources SET state = $3, error = $4, unreadable = $5 WHERE stream_id = $1 AND edge = $2";
+    db.run(sql, &[&report.stream, edge, &report.state.as_str(), &report.error, &report.unreadable.as_slice()])
+        .await
+        .map(drop)
 }
 
 /// Renews an edge's leases on the sources that are still wanted. Returns those, and the sources that have no valid lease.
@@ -153,7 +229,7 @@ pub async fn give_up(db: &impl Db, edge: &EdgeId, streams: &[StreamId]) -> Store
 #[derive(Debug)]
 pub struct Leased {
     pub stream: StreamId,
-    pub owner: UserId,
+    pub revision: u64,
     pub settings: Settings,
     pub leaving: bool,
     /// The session in which another edge publishes it.
@@ -161,11 +237,11 @@ pub struct Leased {
 }
 
 pub async fn of_edge(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<Leased>> {
-    let sql = "SELECT s.*, s.stream_id AS stream, t.owner_id AS owner, s.edge IS DISTINCT FROM $1 AS leaving,
+    let sql = "SELECT s.*, s.stream_id AS stream, s.edge IS DISTINCT FROM $1 AS leaving,
                    CASE WHEN c.state = 'live' AND c.credential = s.credential AND c.edge <> $1 THEN c.session_id END AS replaces
-               FROM sources s JOIN streams t ON t.id = s.stream_id LEFT JOIN claims c ON c.stream_id = s.stream_id
+               FROM sources s LEFT JOIN claims c ON c.stream_id = s.stream_id
                WHERE s.edge = $1 OR (previous_edge = $1 AND released_at > now() - $2 * interval '1 millisecond')";
     db.run(sql, &[edge, &HANDOVER_MS])
         .await?
-        .all(|row| read!(row, Leased { settings: settings(row)?, stream, owner, leaving, replaces }))
+        .all(|row| read!(row, Leased { settings: settings(row)?, stream, revision, leaving, replaces }))
 }

@@ -148,7 +148,7 @@ macro_rules! texts {
 }
 texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
-texts!(proto::api::SourceMode proto::api::SourceState);
+texts!(proto::api::SourceMode proto::api::SourceState proto::api::SkipReason);
 
 impl<T: Column> Column for Option<T> {
     type Raw<'a> = Option<T::Raw<'a>>;

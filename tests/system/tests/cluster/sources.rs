@@ -1,4 +1,6 @@
 //! Sources and slates. Another stream of the same cluster stands in for the camera.
+mod programmes;
+
 use crate::{
     operator::keystone,
     reconnect::{encoder, expect_frames, player},
@@ -132,5 +134,24 @@ async fn a_slate_covers_the_reconnect_window_and_does_not_extend_it() {
     eventually("the broadcast ends", offline).await;
     assert!(tokio::time::timeout(PATIENCE, players[1].wait()).await.is_ok(), "the playlist does not end");
     drop(players);
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn setting_a_source_again_retries_a_rejected_password() {
+    let up = Up::start_default(&[("SOURCE_NETWORKS", "127.0.0.1/32")]).await;
+    let camera = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let source = json!({ "url": format!("http://admin:secret@{}/live.m3u8", camera.local_addr().unwrap()) });
+    let id = up.sourced(source.clone()).await;
+    for next in [Some(source), Some(json!({})), None] {
+        let (mut socket, _) = tokio::time::timeout(PATIENCE, camera.accept()).await.expect("a request").unwrap();
+        tokio::io::AsyncReadExt::read(&mut socket, &mut [0; 1_024]).await.unwrap();
+        socket.write_all(b"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\nConnection: close\r\n\r\n").await.unwrap();
+        let error = eventually("the source fails", async || up.source(&id).await.error).await;
+        assert_eq!(error, "The server rejected the password.");
+        if let Some(next) = next {
+            up.admin.value(Method::PUT, &format!("/v1/streams/{id}/source"), Some(&next)).await.unwrap();
+        }
+    }
     up.stop().await;
 }

@@ -12,7 +12,7 @@ import { sourceTexts as text } from "../../text/source";
 import { studio } from "../../text/studio";
 import { Dialog, FormEnd } from "../../ui/dialog";
 import { Refusal } from "../../ui/notice";
-import { More, Waiting } from "../../ui/parts";
+import { More, VisibilityTag, Waiting } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { day, local, position } from "../../ui/time";
 import { useWork } from "../../ui/work";
@@ -33,7 +33,7 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
   const work = useWork();
   const site = useSite();
   const [selected, setSelected] = useState(saved?.recordings ?? []);
-  const [kind, setKind] = useState<(typeof KINDS)[number]>(selected.length > 0 ? "recordings" : "address");
+  const [kind, setKind] = useState<(typeof KINDS)[number]>(saved?.start_at ? "recordings" : "address");
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
@@ -65,7 +65,12 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
           </label>
         ) : (
           <>
-            <RecordingPicker stream={stream} selected={selected} onChange={setSelected} />
+            <RecordingPicker
+              stream={stream}
+              consented={saved?.private_recordings ?? []}
+              selected={selected}
+              onChange={setSelected}
+            />
             <label>
               {text.start} <span class="hint">{text.startHint}</span>
               <input name="start" type="datetime-local" defaultValue={startField(saved)} />
@@ -96,7 +101,13 @@ function bodyOf(form: FormData, recordings: string[] | undefined, saved: Source 
   if (!recordings) return { ...options, ...(url && { url }) };
   // The field has no seconds, and rounding an unchanged start would make playback jump.
   const start_at = start === startField(saved) ? saved?.start_at : start && new Date(start).toISOString();
-  return { ...options, recordings, loop: form.has("loop"), ...(start_at && { start_at }) };
+  return {
+    ...options,
+    recordings,
+    loop: form.has("loop"),
+    ...(form.has("allow_private") && { allow_private: true }),
+    ...(start_at && { start_at }),
+  };
 }
 
 function Options({ saved }: Pick<Props, "saved">): JSX.Element {
@@ -134,11 +145,13 @@ function Options({ saved }: Pick<Props, "saved">): JSX.Element {
 
 interface PickerProps {
   stream: Stream;
+  /** The private recordings that the saved source plays. */
+  consented: string[];
   selected: string[];
   onChange: (selected: string[]) => void;
 }
 
-function RecordingPicker({ stream, selected, onChange }: PickerProps): JSX.Element {
+function RecordingPicker({ stream, consented, selected, onChange }: PickerProps): JSX.Element {
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : "";
   // The API lists another account's recordings only by stream, so an administrator is offered this stream's.
@@ -146,16 +159,18 @@ function RecordingPicker({ stream, selected, onChange }: PickerProps): JSX.Eleme
   const [saved] = useState(selected);
   const ready = query.data?.pages.flatMap(({ items }) => items).filter(({ state }) => state === "ready") ?? [];
   const rows = [
-    ...ready.map(({ id, title, started_at, duration_ms }) => ({
+    ...ready.map(({ id, title, started_at, duration_ms, ...recording }) => ({
       id,
       title,
       detail: `${day(started_at)} · ${position(duration_ms / 1000)}`,
+      isPrivate: recording.private || recording.stream_private === true,
     })),
     // Deleted, or on a later page. They need a row so that they can be deselected.
     ...[...new Set(saved)]
       .filter((id) => query.data && !ready.some((each) => each.id === id))
-      .map((id) => ({ id, title: text.unlisted, detail: id })),
+      .map((id) => ({ id, title: text.unlisted, detail: id, isPrivate: consented.includes(id) })),
   ];
+  const privateIds = rows.filter(({ id, isPrivate }) => isPrivate && selected.includes(id)).map(({ id }) => id);
   const toggle = (id: string) =>
     onChange(selected.includes(id) ? selected.filter((each) => each !== id) : [...selected, id]);
   return (
@@ -169,7 +184,7 @@ function RecordingPicker({ stream, selected, onChange }: PickerProps): JSX.Eleme
         ))}
       {query.data && rows.length === 0 && <p class="soft">{text.noRecordings}</p>}
       <div class="picker">
-        {rows.map(({ id, title, detail }) => {
+        {rows.map(({ id, title, detail, isPrivate }) => {
           const place = selected.indexOf(id) + 1;
           return (
             <label key={id} class="choice">
@@ -183,11 +198,26 @@ function RecordingPicker({ stream, selected, onChange }: PickerProps): JSX.Eleme
                 <strong>{place > 0 ? `${place}. ${title}` : title}</strong>
                 <span class="soft">{detail}</span>
               </span>
+              {isPrivate && <VisibilityTag of="private" />}
             </label>
           );
         })}
         <More query={query} />
       </div>
+      {privateIds.length > 0 && stream.visibility !== "private" && (
+        <Consent key={privateIds.join()} isGiven={privateIds.every((id) => consented.includes(id))} />
+      )}
     </fieldset>
+  );
+}
+
+function Consent({ isGiven }: { isGiven: boolean }): JSX.Element {
+  return (
+    <>
+      <label class="check">
+        <input name="allow_private" type="checkbox" required defaultChecked={isGiven} /> {text.allowPrivate}
+      </label>
+      <p class="soft">{text.allowPrivateMeans}</p>
+    </>
   );
 }

@@ -65,7 +65,20 @@ export function SourceCard({ stream }: { stream: Stream }): JSX.Element {
 }
 
 function Status({ source }: { source: Source }): JSX.Element {
-  const { server, recordings = [], state, error, mode, role, loop, zone, edge } = source;
+  const {
+    server,
+    recordings = [],
+    private_recordings = [],
+    skipped = [],
+    state,
+    error,
+    mode,
+    role,
+    loop,
+    zone,
+    edge,
+  } = source;
+  const deleted = skipped.filter(({ reason }) => reason === "deleted").length;
   const facts = [
     text.modes[mode],
     text.roles[role],
@@ -78,9 +91,19 @@ function Status({ source }: { source: Source }): JSX.Element {
       <p class="meta">
         <strong>{server ?? text.count(recordings.length)}</strong>
         <State is={text.states[state]} tone={TONES[state]} />
+        {private_recordings.length > 0 && <span class="tag warn">{text.privateCount(private_recordings.length)}</span>}
       </p>
       <p class="soft">{facts.filter(Boolean).join(" · ")}</p>
-      {error ? <p class="bad-text">{words(error)}</p> : state === "idle" && <p>{whyIdle(source)}</p>}
+      {error ? (
+        <p class="bad-text">{words(error)}</p>
+      ) : (
+        state === "idle" && (server || recordings.length > 0) && <p>{whyIdle(source)}</p>
+      )}
+      {skipped.map(
+        ({ recording, title, reason }) =>
+          reason !== "deleted" && <p key={recording}>{text.skipped[reason](title ?? recording)}</p>,
+      )}
+      {deleted > 0 && <p>{text.deletedCount(deleted)}</p>}
     </div>
   );
 }

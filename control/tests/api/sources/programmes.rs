@@ -1,0 +1,157 @@
+//! Sources that play recordings: consent to private ones, their copies, and the timetable.
+
+use crate::{
+    helpers::{Answer, Session, until},
+    media::Scene,
+};
+use proto::{
+    RecordingId, StreamId,
+    api::{PutSource, SkipReason, Source, SourceState},
+    internal::{SourceInput, SourceWork, SourcesRequest},
+};
+use serde_json::{Value, json};
+use time::{Duration, OffsetDateTime};
+
+/// A stream, and a public one of the same owner with recordings.
+struct Channel {
+    scene: Scene,
+    admin: Session,
+    library: StreamId,
+}
+
+impl Channel {
+    async fn start(visibility: &str) -> Self {
+        let scene = Scene::start(visibility).await;
+        let admin = scene.control().admin("root").await;
+        let library = scene.control().stream(&scene.owner, "public").await.stream.id;
+        Self { scene, admin, library }
+    }
+
+    /// Finished recordings of 10 minutes each.
+    async fn recordings<const N: usize>(&self) -> [RecordingId; N] {
+        let ids = [(); N].map(|()| RecordingId::from_bytes(kit::random::bytes()));
+        let rows = ids.map(|id| format!("('{id}', '{}', 'Show', now(), now(), 600000)", self.library)).join(",");
+        let columns = "id, stream_id, title, stopped_at, finished_at, duration_ms";
+        self.scene.test.database.run(&format!("INSERT INTO recordings ({columns}) VALUES {rows}")).await;
+        ids
+    }
+
+    async fn put(&self, body: Value) -> Answer {
+        self.scene.control().put(&self.scene.path("/source"), Some(&self.admin), body).await
+    }
+
+    async fn source(&self) -> Source {
+        self.scene.control().get(&self.scene.path("/source"), Some(&self.admin)).await.is(200).read()
+    }
+
+    async fn set_private(&self, id: RecordingId, private: bool) {
+        let path = format!("/v1/streams/{}/recordings/{id}", self.library);
+        self.scene.control().patch(&path, Some(&self.admin), json!({ "private": private })).await.is(200);
+    }
+
+    async fn set_visibility(&self, stream: &StreamId, visibility: &str) {
+        let body = json!({ "visibility": visibility });
+        self.scene.control().patch(&format!("/v1/streams/{stream}"), Some(&self.admin), body).await.is(200);
+    }
+
+    /// What its edge is told to play.
+    async fn on_air(&self) -> Vec<RecordingId> {
+        let (scene, request) = (&self.scene, json!(SourcesRequest::default()));
+        let work = async || {
+            scene.edge.post(scene.control(), "/internal/v1/sources", &request).await.read::<Vec<SourceWork>>().pop()
+        };
+        let SourceInput::Recordings(schedule) = until("an edge has it", work).await.input else { panic!("an address") };
+        schedule.recordings.into_iter().map(|(_, id)| id).collect()
+    }
+}
+
+#[actix_web::test]
+async fn consent_covers_only_the_recordings_that_were_private_when_it_was_given() {
+    let channel = Channel::start("unlisted").await;
+    let [a, b, c] = channel.recordings().await;
+    channel.set_private(a, true).await;
+    channel.put(json!({ "recordings": [a, b, c] })).await.is_problem(422, "invalid-value");
+    channel.put(json!({ "recordings": [a, b, c], "allow_private": true })).await.is(200);
+    channel.set_private(b, true).await;
+    let source: Source = channel.put(json!({ "role": "backup" })).await.is(200).read();
+    assert_eq!(json!(source.skipped), json!([{ "recording": b, "title": "Show", "reason": "private" }]));
+    assert_eq!((source.private_recordings, channel.on_air().await), (vec![a], vec![a, c]));
+
+    // Version 0.3 sets a source without asking for consent.
+    channel.scene.test.database.run(&format!("UPDATE sources SET recordings = '{{{a},{b},{c}}}'")).await;
+    assert_eq!(channel.on_air().await, [a, c]);
+    channel.set_private(a, false).await;
+    channel.set_private(a, true).await;
+    assert_eq!(channel.source().await.recordings, [c]);
+    channel.set_visibility(&channel.library, "private").await;
+    assert_eq!(channel.source().await.recordings, []);
+    channel.put(json!({ "recordings": [c] })).await.is_problem(422, "invalid-value");
+    channel.scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_private_stream_plays_private_recordings_until_it_becomes_public() {
+    let channel = Channel::start("private").await;
+    let [a, b, c] = channel.recordings().await;
+    channel.set_private(a, true).await;
+    channel.put(json!({ "recordings": [a, b, c] })).await.is(200);
+    channel.set_private(b, true).await;
+    assert_eq!(channel.on_air().await, [a, b, c]);
+    channel.set_visibility(&channel.scene.stream, "public").await;
+    assert_eq!(channel.source().await.recordings, [c]);
+    channel.scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_recording_of_a_private_programme_is_private_but_not_one_of_an_encoder() {
+    let channel = Channel::start("public").await;
+    let (scene, [id]) = (&channel.scene, channel.recordings().await);
+    channel.set_private(id, true).await;
+    channel.put(json!({ "recordings": [id], "role": "backup", "allow_private": true })).await.is(200);
+    scene.test.database.run("UPDATE streams SET record = true").await;
+    scene.live("encoder").await;
+    let is_private = async || {
+        scene.control().get(&scene.path("/recordings"), Some(&scene.owner)).await.body["items"][0]["private"].clone()
+    };
+    assert_eq!(is_private().await, false);
+    scene
+        .test
+        .database
+        .run("UPDATE claims SET credential_kind = 'stream_key', credential = (SELECT credential FROM sources)")
+        .await;
+    assert_eq!(is_private().await, true);
+    channel.scene.stop().await;
+}
+
+#[actix_web::test]
+async fn deleting_recordings_keeps_the_position_of_the_programme() {
+    let channel = Channel::start("public").await;
+    // The programme is A B A C. Times are minutes since its start.
+    for (repeats, elapsed, deleted, expected) in [
+        (false, -5, &[0][..], -5),
+        (false, 15, &[0], 5),
+        (false, 15, &[1], 10),
+        (false, 15, &[2], 15),
+        (false, 35, &[0, 1], 5),
+        (true, 43_215, &[2], 15),
+        (true, 43_235, &[0, 1], 5),
+    ] {
+        let ids @ [a, b, c] = channel.recordings().await;
+        let start_at = Some(OffsetDateTime::now_utc() - Duration::minutes(elapsed));
+        channel
+            .put(json!(PutSource { recordings: Some(vec![a, b, a, c]), start_at, repeats, ..PutSource::default() }))
+            .await
+            .is(200);
+        for index in deleted {
+            let expire =
+                format!("UPDATE recordings SET finished_at = now() - interval '2 days' WHERE id = '{}'", ids[*index]);
+            channel.scene.test.database.run(&expire).await;
+        }
+        control::store::pg::recordings::delete_old(&channel.scene.control().parts.ports.pg, 1).await.unwrap();
+        let source = channel.source().await;
+        let position = (OffsetDateTime::now_utc() - source.start_at.unwrap()).whole_seconds().div_euclid(60);
+        assert_eq!((position, source.state == SourceState::Idle), (expected, expected < 0), "{elapsed} {deleted:?}");
+        assert_eq!(source.skipped.iter().filter(|it| it.reason == SkipReason::Deleted).count(), deleted.len());
+    }
+    channel.scene.stop().await;
+}
