@@ -6,6 +6,7 @@ pub mod listing;
 pub mod metadata;
 pub mod output;
 pub mod picture;
+pub mod platform_rules;
 pub mod preview;
 pub mod quota;
 pub mod source;

@@ -6,9 +6,10 @@ use super::{
     recordings::WORK_BYTES_MAX,
 };
 use crate::{
+    domain::platform_rules,
     error::ApiError,
     outputs::Outputs,
-    store::pg::{Pg, outputs as store},
+    store::pg::{Pg, outputs as store, stream_health},
 };
 use actix_web::{
     HttpRequest, HttpResponse,
@@ -31,7 +32,11 @@ fn output_in_path(req: &HttpRequest) -> Result<Uuid, ApiError> {
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Page<Output>), (status = 404, description = "stream-not-found")))]
 pub async fn list(owner: Owner, pg: Data<Pg>) -> Result<web::Json<Page<Output>>, ApiError> {
-    Ok(web::Json(Page { items: store::list(&**pg, &owner.stream.0.id).await?, next_cursor: None }))
+    let stream = &owner.stream.0.id;
+    let (outputs, health) = (store::list(&**pg, stream).await?, stream_health::get(&**pg, stream).await?);
+    let items =
+        outputs.into_iter().map(|output| Output { warnings: platform_rules::warnings(&output, &health), ..output });
+    Ok(web::Json(Page { items: items.collect(), next_cursor: None }))
 }
 
 /// Add an output

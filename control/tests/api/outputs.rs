@@ -152,3 +152,26 @@ async fn an_unreadable_key_fails_only_its_own_output() {
     assert_eq!(work(control, &edge, json!([])).await.len(), 2);
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn running_rtmp_outputs_warn_of_audio_that_platforms_reject() {
+    let scene = Scene::start("public").await;
+    let (control, owner, path) = (scene.control(), Some(&scene.owner), scene.path("/outputs"));
+    for url in [URL, SRT] {
+        control.post(&path, owner, output(url, "k")).await.is(201);
+    }
+    let session = scene.live("pub").await.session;
+    for (channels, rate, code) in
+        [(6, 48_000, Some("surround_audio")), (1, 16_000, Some("audio_sample_rate")), (2, 44_100, None)]
+    {
+        let audio = json!({ "codec": "AAC", "channels": channels, "sample_rate": rate, "kbps": 128 });
+        let health = json!({ "status": "good", "stalls": 0, "warnings": [], "audio": audio });
+        let media = json!({ "video": true, "audio": true, "webrtc": true, "unplayable_video": false, "unplayable_audio": false });
+        let report = json!([{ "session": session, "health": health, "media": media }]);
+        scene.edge.post(control, "/internal/v1/health", &report).await.is(204);
+        assert_eq!(work(control, &Edge::named("edge-2"), json!([])).await.len(), 2);
+        let items = &control.get(&path, owner).await.is(200).body["items"];
+        assert_eq!([0, 1].map(|index| items[index]["warnings"][0]["code"].as_str()), [code, None]);
+    }
+    scene.stop().await;
+}

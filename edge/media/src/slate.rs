@@ -13,9 +13,9 @@ const FRAME_RATE_MIN: u32 = 5;
 const FRAME_RATE_MAX: u32 = 60;
 const VIDEO_KBPS_MAX: u32 = 2_000;
 const BASELINE_PROFILE: u8 = 66;
-const AAC_FRAME_SAMPLES: i64 = 1_024;
+pub(crate) const AAC_FRAME_SAMPLES: i64 = 1_024;
 /// AAC-LC at 48 kHz in stereo, for audio formats that have no known silent frame.
-const PLAIN_AAC: [u8; 2] = [0x11, 0x90];
+pub(crate) const PLAIN_AAC: [u8; 2] = [0x11, 0x90];
 const FLV_HEADER_LEN: usize = 13;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

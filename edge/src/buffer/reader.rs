@@ -5,7 +5,7 @@ use crate::metrics::{DropReason, MediaMetrics, Metrics};
 use bytes::Bytes;
 use kit::metrics::IntCounter;
 use media::{
-    Buffer, Cursor, Frame, MediaTime, PerTrack, TrackKind,
+    Buffer, Cursor, Frame, MediaTime, PerTrack, SilentTrack, TrackKind,
     format::flv::{
         Muxer, Tag, {self},
     },
@@ -27,6 +27,7 @@ pub(crate) struct Reader {
     buffer: Arc<SharedBuffer>,
     cursor: Cursor,
     muxer: Muxer,
+    silence: Option<Box<SilentTrack>>,
     batch: VecDeque<Tag>,
     metrics: MediaMetrics,
     skips: IntCounter,
@@ -35,12 +36,19 @@ pub(crate) struct Reader {
 impl Reader {
     pub(crate) fn new(buffer: Arc<SharedBuffer>, metrics: &Metrics) -> Self {
         let (cursor, skips, metrics) = (buffer.read(Buffer::cursor), metrics.rtmp.skips.clone(), metrics.media.clone());
-        Self { buffer, cursor, muxer: Muxer::default(), batch: VecDeque::new(), metrics, skips }
+        Self { buffer, cursor, muxer: Muxer::default(), silence: None, batch: VecDeque::new(), metrics, skips }
     }
 
     /// See [`Cursor::set_not_before`].
     pub(crate) const fn set_not_before(&mut self, unix_ms: u64) {
         self.cursor.set_not_before(unix_ms);
+    }
+
+    /// Waits until the stream's tracks are known. From then on, the tags include silence whenever it has no audio.
+    pub(crate) async fn ensure_audio(&mut self) {
+        self.ready().await;
+        self.tracks_known().await;
+        self.silence = SilentTrack::new(self.newest(TrackKind::Audio)).map(Box::new);
     }
 
     /// The next tag, if there is one.
@@ -58,10 +66,16 @@ impl Reader {
             while len < BATCH_LEN
                 && let Some(frame) = buffer.read(&mut self.cursor)
             {
-                if self.muxer.push(frame, &mut self.batch) {
-                    len += size_of::<Tag>() + self.batch.back().map_or(0, |tag| tag.body.len());
-                } else {
-                    rejected += 1;
+                let mut write = |frame: &Frame| {
+                    if self.muxer.push(frame, &mut self.batch) {
+                        len += size_of::<Tag>() + self.batch.back().map_or(0, |tag| tag.body.len());
+                    } else {
+                        rejected += 1;
+                    }
+                };
+                match &mut self.silence {
+                    Some(silence) => silence.push(frame, write),
+                    None => write(frame),
                 }
             }
         });

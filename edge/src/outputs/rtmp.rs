@@ -83,8 +83,10 @@ pub(super) async fn send(
     let mut watched = shared.watch(&item.stream)?;
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));
+    let mut has_started = false;
     loop {
-        while peer.has_room()
+        while has_started
+            && peer.has_room()
             && let Some(tag) = watched.media.next()
         {
             if tag.tag_type != kind::DATA {
@@ -93,6 +95,13 @@ pub(super) async fn send(
             peer.add(|out| push_tag(&tag, stream, out));
         }
         let has_room = peer.has_room();
+        let ready = async {
+            if has_started {
+                watched.media.ready().await;
+            } else {
+                watched.media.ensure_audio().await;
+            }
+        };
         tokio::select! {
             event = peer.next() => match event {
                 Event::Message(message) => check_status(&message, &item.stream_key)?,
@@ -101,7 +110,7 @@ pub(super) async fn send(
                 Event::Stalled => return Err(OutputError::Late),
                 Event::Broken(_) => return Err(OutputError::Protocol),
             },
-            () = watched.media.ready(), if has_room => {}
+            () = ready, if has_room => has_started = true,
             error = &mut stalled => return Err(error),
             changed = work.changed() => {
                 peer.add(|out| Client::push_end_of(stream, Role::Publish, &item.stream_key, out));

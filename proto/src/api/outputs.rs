@@ -1,5 +1,6 @@
 //! Other platforms that a stream is sent to.
 
+use super::HealthWarning;
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -32,6 +33,9 @@ pub struct Output {
     /// Why it failed last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+    /// What platforms may object to in the stream of a running RTMP output. Only in the list of outputs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<HealthWarning>,
     /// What is sent, kilobits a second.
     pub kbps: u64,
     #[serde(with = "time::serde::rfc3339")]

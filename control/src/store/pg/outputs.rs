@@ -15,7 +15,21 @@ fn output(row: &Row) -> StoreResult<Output> {
     let state = column(row, "state")?;
     let (kbps, error) =
         if state == OutputState::Off { (0, None) } else { (column(row, "kbps")?, column(row, "error")?) };
-    read!(row, Output { state: state, kbps: kbps, error: error, id, name, url, enabled, latency_ms, created_at })
+    read!(
+        row,
+        Output {
+            state: state,
+            kbps: kbps,
+            error: error,
+            warnings: Vec::new(),
+            id,
+            name,
+            url,
+            enabled,
+            latency_ms,
+            created_at
+        }
+    )
 }
 
 /// Of a stream, oldest first.

@@ -1,5 +1,6 @@
 //! A stream that is sent on to another platform: here, to another stream of the same cluster.
 use crate::{
+    recordings::ffmpeg,
     rtmp::{play_frames, publish},
     srt::PASSPHRASE,
     support::{PATIENCE, Up, eventually, metric},
@@ -58,6 +59,34 @@ async fn a_stream_goes_on_to_another_platform_until_its_output_is_switched_off()
     eventually("nothing is sent any more", over).await;
     assert!(up.user.stream(&stream.id).await.unwrap().live.is_some());
     up.cluster.children().start_again("edge-1").await.unwrap();
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn a_restream_without_audio_gets_silence_and_warns_of_long_gops() {
+    const SAMPLE_BYTES: usize = 48_000 * 2 * 2 * 3;
+    let up = Up::start_default(&[]).await;
+    let (stream, ingest) = up.recorded_stream().await;
+    let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let receive = format!(
+        "-xerror -listen 1 -i rtmp://{address}/live/key -map 0:a -t 3 -f s16le - -map 0:v -t 3 -f null /dev/null"
+    );
+    let platform = ffmpeg(&receive).output();
+    let path = format!("/v1/streams/{}/outputs", stream.id);
+    let body = json!({ "name": "Platform", "url": format!("rtmp://{address}/live"), "stream_key": "key" });
+    let made: Output = serde_json::from_value(up.user.value(Method::POST, &path, Some(&body)).await.unwrap()).unwrap();
+    let camera =
+        ffmpeg(&format!("-re -f lavfi -i testsrc2=s=160x90:r=30 -c:v libx264 -f flv {ingest}")).spawn().unwrap();
+    up.live(&stream.id).await;
+    let warnings = async || Some(output(&up, &path, made.id).await?.warnings).filter(|all| all.len() == 2);
+
+    let received = tokio::time::timeout(PATIENCE, platform).await.unwrap().unwrap();
+    assert!(received.status.success(), "{}", String::from_utf8_lossy(&received.stderr));
+    assert!(received.stdout.len().abs_diff(SAMPLE_BYTES) <= 4_096, "{} bytes", received.stdout.len());
+    assert!(received.stdout.iter().all(|byte| *byte == 0));
+    let codes: Vec<_> = eventually("the output warns", warnings).await.into_iter().map(|it| it.code).collect();
+    assert_eq!(codes, ["long_keyframe_interval", "silent_audio"]);
+    drop(camera);
     up.stop().await;
 }
 

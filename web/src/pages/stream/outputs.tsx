@@ -6,6 +6,7 @@ import { call } from "../../api/keystone";
 import { outputs } from "../../api/queries";
 import type { Output, OutputState, Stream } from "../../api/schema";
 import { common } from "../../text/common";
+import { outputWarning } from "../../text/outputs";
 import { studio } from "../../text/studio";
 import { Confirm, Dialog, FormEnd } from "../../ui/dialog";
 import { Refusal, words } from "../../ui/notice";
@@ -115,6 +116,11 @@ function Status({ output }: { output: Output }): JSX.Element {
         {output.state === "live" && ` · ${bitrate(output.kbps)}`}
       </p>
       {output.error && <p class="bad-text">{words(output.error)}</p>}
+      {output.warnings?.map((warning) => (
+        <p key={warning.code} class={warning.severity === "info" ? "soft" : "notice warn"}>
+          {outputWarning(warning)}
+        </p>
+      ))}
     </div>
   );
 }
