@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `listener`, `conn`, `caller` | the port, one caller's handshake, and its relay |
 //! | `admission` | rights and passphrases |
+//! | `round_trip` | a publisher's minimum latency |
 //! | `loopback` | libsrt's listeners |
 //! | `session`, `publisher`, `viewer`, `sender` | publishers and viewers |
 //! | `feed` | publishers' original transport streams, also between edges |
@@ -21,6 +22,7 @@ mod listener;
 mod loopback;
 mod publisher;
 mod refusal;
+mod round_trip;
 mod sender;
 mod session;
 mod shard;

@@ -6,16 +6,19 @@ use super::{
     socket::{Socket, Train},
 };
 use crate::sessions::Lease;
-use proto::wire::srt::{
-    Packet,
-    session::{Input, Output, Session},
+use proto::{
+    session::Role,
+    wire::srt::{
+        Handshake, Kind, Packet,
+        session::{Input, Output, Session},
+    },
 };
 use std::{
     cell::{Cell, RefCell},
     net::{IpAddr, SocketAddr},
     rc::Rc,
 };
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 
 /// Which side datagrams come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,6 +58,8 @@ pub(super) struct Caller {
     pub(super) gone: Cell<bool>,
     /// The node's socket id under which the caller is known besides its own.
     pub(super) server: Cell<Option<u32>>,
+    /// The cookie of the newest probe, and who waits for it to return.
+    probe: RefCell<Option<(u32, oneshot::Sender<()>)>>,
 }
 
 impl Caller {
@@ -69,6 +74,7 @@ impl Caller {
             wake: Notify::new(),
             gone: Cell::new(false),
             server: Cell::new(None),
+            probe: RefCell::default(),
         }
     }
 
@@ -93,6 +99,26 @@ impl Caller {
         *self.upstream.borrow_mut() = upstream.map(Rc::new);
     }
 
+    /// Sends a publisher another induction response. The receiver completes when a conclusion repeats its cookie.
+    pub(super) fn probe(&self, shard: &Shard, response: &[u8], cookie: u32) -> oneshot::Receiver<()> {
+        let (sender, receiver) = oneshot::channel();
+        self.probe.replace(Some((cookie, sender)));
+        self.perform(shard, Output::ToCaller(response.to_vec()));
+        receiver
+    }
+
+    /// The session restarts from the new conclusion, because a caller may have generated a new key for it.
+    fn complete_probe(&self, shard: &Shard, datagram: &[u8]) {
+        if let Ok(Handshake { kind: Kind::Conclusion, cookie, socket, .. }) = Handshake::read(datagram)
+            && socket == self.socket()
+            && let Some((_, waiter)) = self.probe.borrow_mut().take_if(|(sent, _)| *sent == cookie)
+            && let Ok(session) = Session::new(shard.now(), datagram, Role::Publish)
+            && waiter.send(()).is_ok()
+        {
+            self.session.replace(session);
+        }
+    }
+
     /// Steps the machine with something that is no datagram.
     pub(super) fn step(&self, shard: &Shard, input: Input<'_>) {
         let mut outputs = shard.outputs.take();
@@ -115,6 +141,7 @@ impl Caller {
                 run.end = end;
             } else {
                 match Packet::read(datagram) {
+                    Ok(packet) if packet.is_handshake() && side == Side::Caller => self.complete_probe(shard, datagram),
                     // The session consumes these and sends its own.
                     Ok(packet) if packet.is_handshake() || packet.is_shutdown() => {}
                     Ok(_) => shard.drops.count(DropReason::NotOpen),

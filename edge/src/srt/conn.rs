@@ -6,7 +6,7 @@ use super::{
     callers::Callers,
     libsrt::Terms,
     loopback::Invitation,
-    session,
+    round_trip, session,
     shard::Shard,
     socket::Socket,
 };
@@ -17,7 +17,7 @@ use crate::{
     sessions::Lease,
 };
 use proto::{
-    session::{EndReason, Protocol},
+    session::{EndReason, Protocol, Role},
     wire::srt::{
         StreamRequest, TrackSelection, canonical, reject,
         session::{Ended, Input, Output},
@@ -43,16 +43,6 @@ const ROUNDS: usize = 4;
 /// SRT's own reasons of a node that are the caller's doing: a wrong passphrase, and one too many or too few.
 const OF_PASSPHRASES: [u32; 2] = [reject::BAD_SECRET, reject::UNSECURE];
 
-/// A publisher's latency is at least this many round trips, so that a packet can be retransmitted several times.
-const LATENCY_ROUND_TRIPS: u32 = 8;
-/// libsrt's default, and the most that the edge asks for.
-const LATENCY_MIN: Duration = Duration::from_millis(120);
-const LATENCY_MAX: Duration = Duration::from_secs(1);
-
-fn latency(round_trip: Duration) -> Duration {
-    (round_trip * LATENCY_ROUND_TRIPS).clamp(LATENCY_MIN, LATENCY_MAX)
-}
-
 /// Serves one caller to its end.
 pub(super) async fn run(
     shard: &Shard,
@@ -60,7 +50,7 @@ pub(super) async fn run(
     caller: &Rc<Caller>,
     request: StreamRequest,
     encrypted: bool,
-    round_trip: Duration,
+    conclusion: Vec<u8>,
 ) {
     let StreamRequest { role, stream, credential, takeover, backup, tracks } = request;
     let wanted = SessionRequest::new(role, Protocol::Srt, stream, credential, caller.from.ip().to_canonical());
@@ -80,7 +70,11 @@ pub(super) async fn run(
     let admitted = shard.shared.main.spawn(async move { shared.admission.admit(wanted, encrypted).await }).await;
     match admitted.unwrap_or(Err(reject::INTERNAL)) {
         Ok(Backend::Edge { admitted, passphrase }) => {
-            conn.dial_loopback(admitted, Terms { passphrase, latency: latency(round_trip) })
+            let latency = match role {
+                Role::Publish => round_trip::minimum_latency(shard, caller, &conclusion).await,
+                Role::Play => round_trip::LATENCY_MIN,
+            };
+            conn.dial_loopback(admitted, Terms { passphrase, latency });
         }
         Ok(Backend::Node(grant)) => conn.dial_node(Ok(*grant)).await,
         Err(why) => conn.refuse(why),

@@ -249,11 +249,11 @@ impl Dispatcher {
         let Ok(session) = Session::new(self.shard.now(), datagram, request.role) else { return };
         let caller = Rc::new(Caller::new(train.from, train.local, session));
         self.callers.insert(&caller);
-        let (this, round_trip) = (self.clone(), conclusion.elapsed());
+        let (this, conclusion) = (self.clone(), datagram.to_vec());
         tokio::task::spawn_local(async move {
             let Self { shard, callers, .. } = &*this;
             shard.metrics.callers.inc();
-            conn::run(shard, callers, &caller, request, encrypted, round_trip).await;
+            conn::run(shard, callers, &caller, request, encrypted, conclusion).await;
             callers.remove(&caller);
             shard.metrics.callers.dec();
             drop(permit);

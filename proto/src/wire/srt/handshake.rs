@@ -17,6 +17,7 @@ pub const STREAM_ID_LEN_MAX: usize = 512;
 
 /// Extensions in one handshake at most; SRT has eight kinds.
 const EXTENSIONS_MAX: usize = 16;
+const INDUCTION: u32 = 1;
 const REJECTED: u32 = 1000;
 const BLOCK_LEN: usize = 4;
 
@@ -36,7 +37,7 @@ pub enum Kind {
 impl Kind {
     const fn of(code: u32) -> Self {
         match code {
-            1 => Self::Induction,
+            INDUCTION => Self::Induction,
             0xffff_ffff => Self::Conclusion,
             // 0 and -2 (wave-hand and agreement) and -3 (done) are rendezvous; nothing else is defined below 1000.
             0 | 2..REJECTED | 0x8000_0000..=0xffff_fffe => Self::Rendezvous,
@@ -289,6 +290,7 @@ pub fn induction_reply(request: &Handshake<'_>, cookie: u32) -> [u8; HANDSHAKE_B
         .put(AT_VERSION, &VERSION.to_be_bytes())
         .put(AT_ENCRYPTION, &[0, 0])
         .put(AT_EXTENSION, &MAGIC.to_be_bytes())
+        .put(AT_KIND, &INDUCTION.to_be_bytes())
         .put(AT_COOKIE, &cookie.to_be_bytes())
         .fixed()
 }

@@ -18,6 +18,7 @@ use tokio::{
     net::UdpSocket,
     process::{Child, Command},
 };
+use trials::link::{Conditions, Link, Relay};
 
 /// Pictures that a player counts.
 const FRAMES: usize = 50;
@@ -91,11 +92,10 @@ async fn plays_rtmp_publisher(up: &Up) {
 pub(crate) async fn broadcast_feed(up: &Up) {
     let (id, key) = fresh(up, Visibility::Public).await;
     let options = "-map 0 -map 1 -map 1 -ac:a:0 2 -ac:a:1 1 -muxrate 900k -f mpegts";
-    // Above 1 s, the round trip of the handshake cannot raise the latency.
-    let _publisher = publish_as(options, &url(edge(up, 0), "latency=1100000&", &format!("{key}?audio=2")));
+    let _publisher = publish_as(options, &url(edge(up, 0), "latency=200000&", &format!("{key}?audio=2")));
     let health = health(up, &id).await;
     assert_eq!((&health["status"], &health["audio"]["channels"]), (&json!("good"), &json!(1)), "{health}");
-    assert_eq!((&health["srt"]["latency_ms"], &health["srt"]["encrypted"]), (&json!(1_100), &json!(false)), "{health}");
+    assert_eq!((&health["srt"]["latency_ms"], &health["srt"]["encrypted"]), (&json!(200), &json!(false)), "{health}");
     assert!(
         health["srt"]["packets_received"].as_u64() > Some(10) && health["srt"]["rtt_ms"].as_f64() > Some(0.0),
         "{health}"
@@ -106,6 +106,44 @@ pub(crate) async fn broadcast_feed(up: &Up) {
         let layouts: Vec<_> =
             decoded.lines().filter_map(|line| line.strip_prefix("#channel_layout_name")?.split(": ").nth(1)).collect();
         assert_eq!(layouts, tracks, "{source}");
+    }
+}
+
+#[tokio::test]
+async fn latency_follows_the_round_trip_and_not_a_lost_handshake_packet() {
+    let up = Up::start_default(&[("EDGE_SRT_PASSPHRASE", PASSPHRASE)]).await;
+    let encrypted = format!("passphrase={PASSPHRASE}&");
+    // The caller's first packet is its induction, and the second its conclusion.
+    for (lost, query, round_trip_ms, expected) in
+        [(1, "", 0, 200..=200), (2, &encrypted, 0, 200..=200), (1, "", 50, 400..=600)]
+    {
+        let (id, key) = fresh(&up, Visibility::Public).await;
+        let conditions = Conditions { round_trip: Duration::from_millis(round_trip_ms), ..Conditions::PERFECT };
+        let link = Relay::udp(edge(&up, 0), Link::new(conditions, 0)).await.unwrap();
+        let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let _publisher = publish(&url(socket.local_addr().unwrap(), &format!("latency=200000&{query}"), &key));
+        let relay = tokio::spawn(relay_without(lost, socket, link.address));
+        let health = health(&up, &id).await;
+        assert!(expected.contains(&health["srt"]["latency_ms"].as_u64().unwrap()), "{expected:?}: {health}");
+        assert_eq!(health["video"]["codec"], "H.264", "{health}");
+        relay.abort();
+    }
+    up.stop().await;
+}
+
+/// Relays all datagrams but the client's `lost`th.
+async fn relay_without(lost: usize, socket: UdpSocket, server: SocketAddr) {
+    let (mut buffer, mut client, mut count) = ([0; 1_500], server, 0);
+    loop {
+        let (len, from) = socket.recv_from(&mut buffer).await.unwrap();
+        if from == server {
+            socket.send_to(&buffer[..len], client).await.unwrap();
+            continue;
+        }
+        (client, count) = (from, count + 1);
+        if count != lost {
+            socket.send_to(&buffer[..len], server).await.unwrap();
+        }
     }
 }
 
