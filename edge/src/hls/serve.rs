@@ -46,6 +46,8 @@ pub(crate) struct Format {
     pub(crate) latency: Option<Latency>,
     /// The player can start within a GOP of several segments.
     pub(crate) short_segments: bool,
+    /// The request is from Chromium's built-in player.
+    pub(crate) is_chromium: bool,
 }
 
 /// The delivery directives of RFC 8216bis, section 6.2.5.
@@ -87,7 +89,7 @@ impl Hls {
             let (right, _) = self.live_viewer(stream, ask).await?;
             let channel = self.live_channel(stream).await?;
             return Ok((
-                self.describe(&channel, right, Format { preferred: None, ..format }, None).await?,
+                self.describe(&channel, right, Format { preferred: None, is_chromium: false, ..format }, None).await?,
                 Freshness::Latest,
             ));
         }
@@ -148,9 +150,14 @@ impl Hls {
             let uri = |rendition| playlist::uri(&channel.stream, (rendition, layout), value);
             is_ready.then(|| window.multivariant_playlist(uri, layout))
         };
-        self.block("playlist", (channel, Layout::short(Container::Fmp4)), right, render)
-            .await?
-            .ok_or(ApiError::StreamNotLive)
+        let short = Layout::short(Container::Fmp4);
+        let text = self.block("playlist", (channel, short), right, &render).await?.ok_or(ApiError::StreamNotLive)?;
+        if !format.is_chromium {
+            return Ok(text);
+        }
+        let can_start = |_: &State, window: &Window| (window.can_start_chromium() || window.is_ended()).then_some(());
+        self.block("playlist", (channel, Layout { whole_gops: true, ..short }), right, can_start).await?;
+        self.block("playlist", (channel, short), right, &render).await?.ok_or(ApiError::StreamNotLive)
     }
 
     pub(crate) async fn media_playlist(

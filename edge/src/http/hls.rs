@@ -59,6 +59,8 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         preferred: needs_ts.then_some(Container::Ts),
         latency: latency.transpose()?,
         short_segments,
+        // A media element asks for a range of the playlist, which players that run in a page do not.
+        is_chromium: agent.contains("Chrome/") && req.headers().contains_key(header::RANGE),
     })
 }
 

@@ -14,6 +14,7 @@ pub(super) const GOP_TARGET_DURATION: MediaTime = ms(12_000);
 /// Three target durations, the least that a playlist lists (6.2.2).
 const GOPS_LISTED: MediaTime = ms(36_000);
 const PARTS_PER_LONG_PART: usize = 5;
+const CHROMIUM_GOPS_MIN: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Layout {
@@ -136,6 +137,11 @@ impl Window {
             units.retain(|unit| unit.number >= self.listed_from);
         }
         units
+    }
+
+    /// Chromium's built-in player queues the last three segments, and fails if it has loaded them all when playback begins.
+    pub fn can_start_chromium(&self) -> bool {
+        self.listed_units(true).iter().filter(|unit| unit.is_complete).count() >= CHROMIUM_GOPS_MIN
     }
 
     /// The layout for a new player. It gets whole GOPs if one of the last two has several segments.

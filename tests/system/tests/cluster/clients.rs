@@ -1,5 +1,6 @@
 //! Software that is not ours: FFmpeg and aiortc by `tests/clients/run`, and browsers by `tests/browser/run.mjs`.
 use crate::support::{Scratch, Up, repository};
+use proto::{session::Role, stream::Visibility};
 use std::process::Stdio;
 use tokio::process::Command;
 
@@ -24,6 +25,25 @@ async fn chromium_publishes_and_watches() {
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{stdout}{}", String::from_utf8_lossy(&output.stderr));
     println!("{}", stdout.trim());
+    up.stop().await;
+}
+
+#[tokio::test]
+async fn chromiums_own_hls_player_joins_a_new_broadcast() {
+    let Some(chromium) = chromium("chromiums_own_hls_player_joins_a_new_broadcast") else { return };
+    let up = Up::start_default(&[]).await;
+    let id = up.stream(Visibility::Public).await.id;
+    let target = format!("{}?token={}", up.rtmp(0, &id), up.token(&id, Role::Publish).await.token);
+    let inputs = "-v error -nostdin -re -f lavfi -i testsrc=s=64x48:r=30 -f lavfi -i sine";
+    let args = format!("{inputs} -pix_fmt yuv420p -c:v libx264 -c:a aac -f flv {target}");
+    let encoder = Command::new("ffmpeg").args(args.split(' ')).kill_on_drop(true).spawn().unwrap();
+    up.live(&id).await;
+    let urls = ["", "?format=ts"].map(|query| format!("{}/live/{id}.m3u8{query}", up.cluster.origin()));
+    let mut player = Command::new("node");
+    player.arg(repository().join("tests/browser/native-hls.mjs")).args(urls).env("CHROMIUM", chromium);
+    let output = player.stdin(Stdio::null()).kill_on_drop(true).output().await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    drop(encoder);
     up.stop().await;
 }
 

@@ -20,8 +20,8 @@ use proto::{api::CreateStream, stream::Visibility};
 use reqwest::Method;
 use std::{process::ExitCode, time::Duration};
 
-/// Players join a broadcast that has run for three GOPs of x264. Chromium's own player may fail on a playlist with fewer segments.
-const HEAD_START: Duration = Duration::from_secs(28);
+/// Players join a broadcast that has run for this long, which is less than two GOPs of x264.
+const HEAD_START: Duration = Duration::from_secs(14);
 /// After the second of its first frame, a player has this long to settle.
 const SETTLE_SECONDS: u32 = 2;
 /// Longer than a GOP of x264.
