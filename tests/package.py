@@ -14,7 +14,7 @@ import unittest
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parent.parent
-RELEASED = REPOSITORY / "tests/compat/tests/0.2.0/package"
+RELEASES = REPOSITORY / "tests/compat/tests"
 COMMANDS = ["control-api", "edge-gateway", "keystone", "keystone-devnode"]
 SERVICES = ["keystone-control", "keystone-edge"]
 OPERATOR_FILES = ["etc/keystone/control.env", "etc/keystone/edge.env", "var/lib/keystone/recordings/segment.m4s"]
@@ -58,7 +58,7 @@ def build_current(work: Path) -> Path:
     shutil.copytree(REPOSITORY / "deploy", work / "deploy")
     for name in ("web/openapi.json", "web/dist/index.html", "web/dist/assets/current.js"):
         write(work / name, "current")
-    write(work / "Cargo.toml", 'version = "0.3.0"\n')
+    write(work / "Cargo.toml", 'version = "0.4.0"\n')
     write(work / "program.c", PROGRAM)
     programs = work / "target/debug"
     programs.mkdir(parents=True)
@@ -75,18 +75,24 @@ def build_stand_in(tree: Path, control: str, paths: list[str]) -> Path:
     for path in paths:
         if path.endswith("/"):
             (tree / path.lstrip("/")).mkdir(parents=True, exist_ok=True)
+        elif path.endswith(".pref"):
+            # apt parses this file.
+            write(tree / path.lstrip("/"), f"# {tree.name}\n")
         else:
             write(tree / path.lstrip("/"), tree.name)
     run("dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, tree.with_suffix(".deb"))
     return tree.with_suffix(".deb")
 
 
-def build_released(tree: Path) -> Path:
-    """The package of 0.2.0, with its own maintainer scripts and file names."""
+def build_released(tree: Path, version: str) -> Path:
+    """A release's package, with its own maintainer scripts and file names."""
+    fixtures = RELEASES / version / "package"
+    if (fixtures / "conffiles").exists():
+        write(tree / "DEBIAN/conffiles", (fixtures / "conffiles").read_text())
     for script in ("postinst", "prerm", "postrm"):
-        write(tree / "DEBIAN" / script, (RELEASED / script).read_text(), 0o755)
-    control = (RELEASED / "control").read_text().replace("amd64", run("dpkg", "--print-architecture").strip())
-    return build_stand_in(tree, control, (RELEASED / "files.txt").read_text().splitlines())
+        write(tree / "DEBIAN" / script, (fixtures / script).read_text(), 0o755)
+    control = (fixtures / "control").read_text().replace("amd64", run("dpkg", "--print-architecture").strip())
+    return build_stand_in(tree, control, (fixtures / "files.txt").read_text().splitlines())
 
 
 def control_file(name: str, version: str) -> str:
@@ -154,6 +160,7 @@ class Machine:
 class PackageTest(unittest.TestCase):
     current: Path
     released: Path
+    previous: Path
     openstack: Path
 
     @classmethod
@@ -161,7 +168,8 @@ class PackageTest(unittest.TestCase):
         os.umask(0o022)
         work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.current = build_current(work)
-        cls.released = build_released(work / "released")
+        cls.released = build_released(work / "released", "0.2.0")
+        cls.previous = build_released(work / "previous", "0.3.0")
         cls.openstack = build_stand_in(work / "openstack", control_file("keystone", OPENSTACK_VERSION), OPENSTACK_FILES)
 
     def setUp(self) -> None:
@@ -186,9 +194,9 @@ class PackageTest(unittest.TestCase):
 
     def assert_upgraded(self) -> None:
         self.machine.apt("full-upgrade")
-        self.assertEqual(self.machine.installed(), {"keystone": "0.2.0", "keystone-live": "0.3.0"})
+        self.assertEqual(self.machine.installed(), {"keystone": "0.2.0", "keystone-live": "0.4.0"})
         self.machine.apt("purge", "keystone")
-        self.assertEqual(self.machine.installed(), {"keystone-live": "0.3.0"})
+        self.assertEqual(self.machine.installed(), {"keystone-live": "0.4.0"})
         self.assert_current_files()
         self.assert_operator_files_are_kept()
         self.assertEqual(self.machine.read("run/systemctl.log").decode().splitlines(), [f"restart {service}" for service in SERVICES])
@@ -196,7 +204,7 @@ class PackageTest(unittest.TestCase):
     def test_system_upgrade_keeps_the_package(self) -> None:
         self.machine.apt("install", self.current)
         self.machine.apt("full-upgrade")
-        self.assertEqual(self.machine.installed(), {"keystone-live": "0.3.0"})
+        self.assertEqual(self.machine.installed(), {"keystone-live": "0.4.0"})
         self.assert_current_files()
 
     def test_apt_upgrades_0_2_0(self) -> None:
@@ -219,16 +227,27 @@ class PackageTest(unittest.TestCase):
         self.assertEqual({self.machine.read(f"usr/bin/{command}") for command in COMMANDS}, {b"released"})
         self.assert_operator_files_are_kept()
 
+    def test_upgrade_from_0_3_0_and_rollback(self) -> None:
+        self.machine.apt("install", self.previous)
+        self.machine.configure_and_start()
+        self.machine.apt("install", self.current)
+        self.assertEqual(self.machine.installed(), {"keystone-live": "0.4.0"})
+        self.assert_current_files()
+        self.machine.apt("install", "--allow-downgrades", self.previous)
+        self.assertEqual({self.machine.read(f"usr/bin/{command}") for command in COMMANDS}, {b"previous"})
+        self.assert_operator_files_are_kept()
+        self.assertEqual(self.machine.read("run/systemctl.log").decode().splitlines(), [f"restart {service}" for service in SERVICES] * 2)
+
     def test_installed_openstack_is_kept(self) -> None:
         self.machine.apt("install", "keystone")
         self.assertIn("Purging it deletes", self.machine.apt("install", self.current))
-        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": "0.3.0"})
+        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": "0.4.0"})
         self.assertEqual({self.machine.read(name) for name in OPENSTACK_FILES}, {b"openstack"})
 
     def test_installing_openstack_keeps_the_package(self) -> None:
         self.machine.apt("install", self.current)
         self.machine.apt("install", "keystone")
-        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": "0.3.0"})
+        self.assertEqual(self.machine.installed(), {"keystone": OPENSTACK_VERSION, "keystone-live": "0.4.0"})
         self.assert_current_files()
 
     def test_purge_stops_the_services_and_keeps_data(self) -> None:

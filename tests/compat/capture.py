@@ -6,21 +6,23 @@ import shutil
 import sys
 import tempfile
 from contextlib import ExitStack
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from harness import PASSWORD, Cluster, audio_frames, frames, run, totp, until, webhook_receiver
+from harness import CAMERA_SOURCE, PASSWORD, Cluster, audio_frames, frames, run, totp, until, webhook_receiver
 from surface import surface
 
 EVENTS = ["stream.live", "stream.ended", "session.started", "session.ended", "recording.ready", "stream.encoder_changed"]
 CLIP = ["--from", "1.5", "--to", "3"]
-# The only rows that the programs do not write. They are short-lived, or need a crash or a returning player.
+# The only rows that the programs do not write. They are short-lived, or need a crash, lost media or a returning player.
 SHORT_LIVED_ROWS = """
 INSERT INTO owed_kicks (node, service, client_id, reason, next_at) VALUES ('gone', 'a1b2c3d4', 'e5f6g7h8', 'kicked', now() + interval '1 hour');
 INSERT INTO node_failures (stream_id, node, service) SELECT id, 'gone', 'a1b2c3d4' FROM streams LIMIT 1;
 INSERT INTO merged_views (id, view_id, bytes) SELECT gen_random_uuid(), id, 0 FROM views LIMIT 1;
 INSERT INTO standbys (stream_id, session_id, protocol, credential_kind, credential, backup, lease_until)
 SELECT stream_id, gen_random_uuid(), protocol, 'stream_key', stream_key, true, now() FROM broadcasts WHERE backup ON CONFLICT DO NOTHING;
+INSERT INTO recording_holes SELECT id, true, 1000, 2000 FROM recordings WHERE title = 'Trailer';
 """
 
 
@@ -52,6 +54,8 @@ def create_streams(cluster: Cluster, owner: str) -> dict[str, Any]:
     srt_output = {"name": "SRT", "url": cluster.settings["SRT_BASE_URL"], "stream_key": srt["stream_key"], "passphrase": passphrase}
     cluster.api("POST", f"{path}/outputs", owner, srt_output)
     cluster.api("POST", f"{path}/outputs", owner, {"name": "RTMP", "url": cluster.rtmp, "stream_key": rtmp["stream_key"]})
+    cluster.api("PATCH", path, owner, {"description": "Live from Zürich", "metadata": {"room": "7"}, "latency": "mobile"})
+    cluster.api("POST", f"{path}/tokens", owner, {"action": "play", "viewer_id": "viewer-7"})
     cluster.api("POST", f"{path}/keys", owner, {"name": "Studio"})
     quota = {"stored_bytes": 5_000_000_000, "live_streams": 9, "ingest_kbps": 20_000, "restreams": 4, "transcoded_streams": 2}
     cluster.api("PUT", f"/users/{cluster.api('GET', '/auth/me', owner)['id']}/quota", owner, quota)
@@ -101,9 +105,22 @@ def broadcast(cluster: Cluster, owner: str, stream: str, key: str) -> dict[str, 
     }
 
 
-def responses(cluster: Cluster, owner: str, stream: str) -> dict[str, Any]:
+def create_sources(cluster: Cluster, owner: str, recording: str) -> dict[str, Any]:
+    """A camera with a sealed address, and a recording that is scheduled to play as live."""
+    settings = {"visibility": "public", "slate": True}
+    camera = cluster.api("POST", "/streams", owner, {"title": "Camera", **settings})["stream"]["id"]
+    rerun = cluster.api("POST", "/streams", owner, {"title": "Rerun", "allowed_sites": ["https://example.org"], **settings})["stream"]["id"]
+    cluster.api("PUT", f"/streams/{camera}/source", owner, CAMERA_SOURCE)
+    start = (datetime.now(UTC) + timedelta(days=7)).isoformat()
+    cluster.api("PUT", f"/streams/{rerun}/source", owner, {"recordings": [recording], "start_at": start, "loop": True})
+    return {"camera": camera, "rerun": rerun}
+
+
+def responses(cluster: Cluster, owner: str, expected: dict[str, Any]) -> dict[str, Any]:
+    stream = expected["stream"]
     parts = ("", "/keys", "/tokens", "/outputs", "/broadcasts", "/views", "/recordings")
     paths = ["/auth/me", "/auth/api-keys", "/auth/quota", "/users", "/audit", *(f"/streams/{stream}{part}" for part in parts)]
+    paths += [f"/streams/{expected[name]}{part}" for name in ("camera", "rerun") for part in ("", "/source")]
     found = {path: cluster.api("GET", path, owner) for path in paths}
     # It grows when the spool is uploaded.
     del found["/auth/quota"]["usage"]
@@ -133,8 +150,19 @@ def copy_package(package: Path, target: Path) -> None:
     (target / "files.txt").write_text("".join(f"{line.split()[5][1:]}\n" for line in run("dpkg-deb", "--contents", package).splitlines()))
 
 
+def back_up(programs: Path, folder: Path) -> None:
+    """The release's own backup of the captured database, recordings and spool."""
+    with tempfile.TemporaryDirectory() as home:
+        cluster = Cluster(programs, Path(home))
+        shutil.copytree(folder / "data", cluster.data)
+        with cluster.up(stores_only=True):
+            cluster.sql((folder / "database.sql").read_text())
+        cluster.cli("backup", folder / "backup.zip", "--recordings", "--data", cluster.data)
+
+
 def main(checkout: Path, programs: Path, package: Path, folder: Path) -> None:
     folder.mkdir()
+    (folder / "commit").write_text(run("git", "-C", checkout, "rev-parse", "HEAD"))
     (folder / "surface.txt").write_text("".join(f"{line}\n" for line in sorted(surface(checkout, programs))))
     copy_package(package, folder / "package")
     with tempfile.TemporaryDirectory() as home:
@@ -144,8 +172,9 @@ def main(checkout: Path, programs: Path, package: Path, folder: Path) -> None:
             owner = cluster.login("owner")
             expected |= create_streams(cluster, owner)
             expected |= broadcast(cluster, owner, expected["stream"], expected["stream_key"])
+            expected |= create_sources(cluster, owner, expected["published_recording"])
             stream, recording = cluster.stall_recording(owner)
-            expected["responses"] = responses(cluster, owner, expected["stream"])
+            expected["responses"] = responses(cluster, owner, expected)
             expected["captured_at"] = cluster.sql("SELECT now()")
             (folder / "database.sql").write_text(dump(cluster))
             copy_data(cluster, stream, folder / "data")
@@ -155,6 +184,7 @@ def main(checkout: Path, programs: Path, package: Path, folder: Path) -> None:
             cluster.ready_recording(stream, recording, owner)
             expected["spool"] = {"stream": stream, "recording": recording, "frames": frames(cluster.download(stream, recording))}
         (folder / "expected.json").write_text(json.dumps(expected, indent=1, ensure_ascii=False) + "\n")
+    back_up(programs, folder)
 
 
 if __name__ == "__main__":

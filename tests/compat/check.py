@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks this version against the fixtures of releases (README.md).
 
-check.py surface|upgrade|restore PROGRAMS
+check.py surface|upgrade|restore|archive PROGRAMS
 check.py rollback PROGRAMS PREVIOUS_PROGRAMS
 """
 
@@ -16,7 +16,21 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from harness import PASSWORD, Cluster, audio_frames, frames, request, run, totp, until, webhook_receiver
+from harness import (
+    CAMERA_LOGIN,
+    CAMERA_PATH,
+    CAMERA_SOURCE,
+    PASSWORD,
+    Cluster,
+    audio_frames,
+    camera,
+    frames,
+    request,
+    run,
+    totp,
+    until,
+    webhook_receiver,
+)
 from schema import Schema
 from surface import breaks, surface
 
@@ -153,7 +167,18 @@ def check_broadcast(cluster: Cluster, expected: Expected, received: Deliveries) 
         signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
         assert base64.b64encode(hmac.digest(key, signed, "sha256")).decode() in headers["webhook-signature"]
         event = json.loads(body)
-        assert set(expected["events"][event["type"]]) <= set(event["data"]), event
+        # Only the main stream has a description and metadata.
+        unset = set() if event["data"]["stream"] == expected["stream"] else {"description", "metadata"}
+        assert set(expected["events"][event["type"]]) - unset <= set(event["data"]), event
+
+
+def check_source(cluster: Cluster, expected: Expected) -> None:
+    """A viewer starts the camera's source, whose sealed address still has its path and password."""
+    with camera() as received:
+        request("GET", f"{cluster.origin}/live/{expected['camera']}.m3u8")
+        path, authorization = until("the camera is requested", lambda: received)[0]
+        cluster.api("DELETE", f"/streams/{expected['camera']}/source", cluster.login("owner"))
+    assert (path, authorization) == (CAMERA_PATH, f"Basic {base64.b64encode(CAMERA_LOGIN.encode()).decode()}"), received
 
 
 def check_privacy(cluster: Cluster, expected: Expected) -> None:
@@ -188,6 +213,8 @@ def check_upgrade(release: Path, programs: Path) -> None:
             check_recording(cluster, expected)
             if spool := expected.get("spool"):
                 assert check_spool(cluster, spool["stream"], spool["recording"], spooled) == spool["frames"], "the spool gave other frames"
+            if "camera" in expected:
+                check_source(cluster, expected)
             check_edge_routes(cluster, expected)
             check_broadcast(cluster, expected, received)
             check_privacy(cluster, expected)
@@ -213,6 +240,24 @@ def check_restore(release: Path, programs: Path) -> None:
             check_recording(cluster, expected)
 
 
+def check_archive(release: Path, programs: Path) -> None:
+    """A backup that the release wrote restores into an empty data directory, with its spool and sealed values."""
+    expected = json.loads((release / "expected.json").read_text())
+    with tempfile.TemporaryDirectory() as home:
+        cluster = Cluster(programs, Path(home))
+        cluster.cli("restore", release / "backup.zip", "--data", cluster.data)
+        with cluster.up(stores_only=True):
+            move_to_present(cluster, expected["captured_at"], webhook_receiver()[0])
+        with cluster.up():
+            check_responses(cluster, expected)
+            check_accounts(cluster, expected)
+            use_profile(cluster, json.loads((release / "profile.json").read_text()))
+            check_recording(cluster, expected)
+            spool = expected["spool"]
+            assert complete_recording(cluster, spool["stream"], spool["recording"]) == spool["frames"], "the spool gave other frames"
+            check_source(cluster, expected)
+
+
 def record(cluster: Cluster) -> tuple[str, str, list[str]]:
     """Records a short broadcast. Returns the stream, the recording and its frames."""
     with cluster.recorded_broadcast(cluster.login("owner"), "Short") as (stream, recording):
@@ -227,6 +272,7 @@ def check_rollback(programs: Path, previous_programs: Path) -> None:
     with upgraded(PREVIOUS, programs) as (cluster, expected, received):
         with cluster.up():
             cluster.cli("login", cluster.origin, "--email", "owner@example.org", stdin=f"{PASSWORD}\n")
+            cluster.api("PUT", f"/streams/{expected['camera']}/source", cluster.login("owner"), CAMERA_SOURCE)
             recordings = [record(cluster)]
             stalled = cluster.stall_recording(cluster.login("owner"))
         cluster.unblock_store(stalled[0])
@@ -242,6 +288,7 @@ def check_rollback(programs: Path, previous_programs: Path) -> None:
             check_recordings(cluster, recordings)
             recordings.append(record(cluster))
             check_broadcast(cluster, expected, received)
+            check_source(cluster, expected)
             # Rows in newer tables must not block a deletion.
             cluster.api("DELETE", f"/streams/{recordings.pop(0)[0]}", cluster.login("owner"))
 
@@ -272,6 +319,10 @@ def main(what: str, programs: Path, *previous_programs: Path) -> None:
                 check_upgrade(release, programs)
         case "restore":
             check_restore(PREVIOUS, programs)
+        case "archive":
+            # 0.1.0 and 0.2.0 had no backup command.
+            for release in RELEASES[2:]:
+                check_archive(release, programs)
         case "rollback":
             check_rollback(programs, *previous_programs)
         case _:

@@ -1,6 +1,7 @@
 """A small cluster of any Keystone version, driven from outside."""
 
 import base64
+import errno
 import hmac
 import json
 import os
@@ -13,12 +14,18 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from socketserver import TCPServer
 from typing import Any, TypeVar
 
 T = TypeVar("T")
 WAIT_TIMEOUT = 120
 POLL_INTERVAL = 0.3
 PASSWORD = "a password for fixtures"
+# A source's address is sealed in the fixtures, so its port cannot be chosen per run.
+CAMERA_ADDRESS = ("127.83.0.1", 18554)
+CAMERA_PATH = "/live.m3u8?key=sealed"
+CAMERA_LOGIN = "camera:p@ss#word"
+CAMERA_SOURCE = {"url": f"http://{CAMERA_LOGIN}@{CAMERA_ADDRESS[0]}:{CAMERA_ADDRESS[1]}{CAMERA_PATH}", "mode": "on_demand"}
 
 
 def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None, cwd: str | None = None) -> str:
@@ -95,6 +102,38 @@ def webhook_receiver() -> tuple[str, list[tuple[dict[str, str], bytes]]]:
     return f"http://127.0.0.1:{server.server_port}/", received
 
 
+@contextmanager
+def camera() -> Iterator[list[tuple[str, str]]]:
+    """Listens at CAMERA_ADDRESS, once no other check does. Yields the list that collects the path and authorization of each request."""
+    received: list[tuple[str, str]] = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            received.append((self.path, self.headers["authorization"]))
+            self.send_response_only(404)
+            self.end_headers()
+
+    def listen() -> TCPServer | None:
+        server = TCPServer(CAMERA_ADDRESS, Handler, bind_and_activate=False)
+        server.allow_reuse_address = True
+        try:
+            server.server_bind()
+            server.server_activate()
+        except OSError as error:
+            server.server_close()
+            if error.errno != errno.EADDRINUSE:
+                raise
+            return None
+        return server
+
+    with until("the camera's port is free", listen) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield received
+        finally:
+            server.shutdown()
+
+
 class Cluster:
     """`keystone up` with one process of each kind. `programs` is the folder with the binaries."""
 
@@ -113,7 +152,8 @@ class Cluster:
         flags = ["--control", "1", "--edge", "1", "--nodes", "1", "--port-base", "free", *(["--deps-only"] if stores_only else [])]
         # Settings in the caller's environment must not reach this cluster.
         inherited = [f"{name}={os.environ[name]}" for name in ("PATH", "HOME", "SRS_BIN", "KEYSTONE_MEDIA") if name in os.environ]
-        with process(self.home, "env", "-i", *inherited, self.programs / "keystone", "up", *flags, "--data", self.data) as output:
+        settings = [*inherited, "WEBHOOK_NETWORKS_FOR_USERS=127.0.0.0/8", f"SOURCE_NETWORKS={CAMERA_ADDRESS[0]}/32"]
+        with process(self.home, "env", "-i", *settings, self.programs / "keystone", "up", *flags, "--data", self.data) as output:
             assert any("Ctrl-C" in line for line in output), "the cluster did not start"
             lines = (self.home / ".env" if stores_only else self.data / "doctor.env").read_text().splitlines()
             self.settings = {name: value.strip("'") for name, _, value in (line.partition("=") for line in lines) if value}

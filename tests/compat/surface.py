@@ -118,8 +118,41 @@ def exports(package: Path) -> Iterator[str]:
                 yield from (f"export {name}.{member}" for member in re.findall(r"^  (?:readonly )?(\w+)", body, re.MULTILINE))
 
 
+def player(checkout: Path) -> Iterator[str]:
+    """The interface of <keystone-player> from its code, and the iframe's from the manual."""
+    source = checkout / "web/src"
+    element, events = ((source / "element" / name).read_text() for name in ("element.tsx", "events.ts"))
+
+    def strings(declaration: str, code: str) -> list[str]:
+        return re.findall(r'"([\w-]+)"', "".join(re.findall(rf"(?:{declaration}) = \[(.*?)\]", code, re.DOTALL)))
+
+    yield from (f"element attribute {name}" for name in strings("_ATTRIBUTES|observedAttributes", element))
+    for accessor, name in re.findall(r"^  (?:async )?(?:(get|set) )?(\w+)\(", element, re.MULTILINE):
+        if name != "constructor" and not name.endswith("Callback"):
+            yield f"element {accessor or 'method'} {name}"
+    derived = re.findall(r"^    (\w+):", events.partition("function eventsBetween")[2], re.MULTILINE)
+    yield from (f"element event {name}" for name in strings("FORWARDED", events) + derived)
+    for file in source.rglob("*.css"):
+        yield from (f"element style {name}" for name in re.findall(r"--keystone-[\w-]+", file.read_text()))
+    for name, union in re.findall(r"^export type (\w+) =([^;{]*);", (checkout / "web/rtc/src/element.ts").read_text(), re.MULTILINE):
+        yield from (f"element {name} = {value}" for value in re.findall(r'"([\w-]+)"', union))
+    for section, cells in rows(checkout / "docs/player.md"):
+        if section == "Embed":
+            yield from (f"iframe {name}" for name in quoted(cells[0]) if name != "type")
+            yield from (f"iframe {cells[0].strip('`')} {field}" for field in quoted("".join(cells[2:])))
+
+
+def chart_values(chart: Path) -> Iterator[str]:
+    """The keys of values.yaml, without annotations. Helm checks that file against the chart's schema."""
+    path: list[str] = []
+    for indent, key in re.findall(r"^( *)(\w+):", (chart / "values.yaml").read_text(), re.MULTILINE):
+        path[len(indent) // 2 :] = [key]
+        yield f"chart {'.'.join(path)}"
+
+
 def surface(checkout: Path, programs: Path) -> set[str]:
     lines = {*api(programs), *manual(checkout / "docs"), *settings(checkout), *exports(checkout / "web/rtc/src")}
+    lines.update(player(checkout), chart_values(checkout / "deploy/helm/keystone"))
     for program in ("keystone", "control-api", "edge-gateway"):
         lines.update(commands(programs / program))
     return lines
