@@ -123,6 +123,7 @@ pub(crate) fn settings(database: &str, redis: &str, more: &[(&str, &str)]) -> Co
         ("CONTROL_LISTEN", "127.0.0.1:0"),
         ("CONTROL_WORKERS", "2"),
         ("WEBHOOK_NETWORKS", "127.0.0.0/8"),
+        ("WEBHOOK_NETWORKS_FOR_USERS", "127.0.0.0/8"),
         ("NODES_BOOTSTRAP", "n1:node-one-secret,n2:node-two-secret"),
     ];
     let vars = own.iter().chain(more).map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));

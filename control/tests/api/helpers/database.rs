@@ -49,9 +49,9 @@ impl Database {
         if !there {
             make_template(&client, &admin, &template).await;
         }
+        client.batch_execute(&format!("SELECT pg_advisory_unlock({LOCK})")).await.unwrap();
         let name = format!("ks_test_{}", kit::random::letters(12));
         client.batch_execute(&format!("CREATE DATABASE {name} TEMPLATE {template}")).await.unwrap();
-        client.batch_execute(&format!("SELECT pg_advisory_unlock({LOCK})")).await.unwrap();
         Self { url: with_name(&admin, &name), name, admin }
     }
 
