@@ -55,6 +55,10 @@ export async function states({ browser, base, said, step, folder }) {
   const loads = await visit(`/watch/${id}`, {}, held);
   await loads.getByText("Loading…").first().waitFor();
   await see(loads, "player-loading");
+  await loads.route("**/rtc/**", (route) => route.fulfill({ status: 429, headers: { "Retry-After": "60" } }));
+  await loads.reload();
+  await loads.getByText("The server is busy").waitFor();
+  await see(loads, "player-busy");
 
   step("a camera that is not allowed");
   const refused = await publisher.context().newPage();
