@@ -14,8 +14,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// `BUFFER_S` of `web/src/play/recording.ts`.
-const RECORDING_BUFFER: Duration = Duration::from_secs(60);
+/// `maxBufferLength` of hls.js.
+const RECORDING_BUFFER: Duration = Duration::from_secs(30);
 const VIDEO_FRAME: Duration = Duration::from_nanos(1_000_000_000 / 30);
 const AAC_FRAME: Duration = Duration::from_nanos(1_024_000_000_000 / 48_000);
 
@@ -79,9 +79,11 @@ struct Loader<'a> {
 
 impl Loader<'_> {
     async fn load(&mut self, media: Media) -> anyhow::Result<()> {
-        if let Some(init) = media.init.filter(|init| self.init.as_ref() != Some(init)) {
+        // The query is a credential, which changes between reloads.
+        let path = |uri: &str| uri.split('?').next().map(str::to_owned);
+        if let Some(init) = media.init.filter(|init| self.init != path(init)) {
             self.read(&init).await?;
-            self.init = Some(init);
+            self.init = path(&init);
         }
         self.read(&media.uri).await
     }

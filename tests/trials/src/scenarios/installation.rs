@@ -43,6 +43,8 @@ const UNIT: &str = include_str!("../../../../deploy/systemd/keystone.service");
 const PREFIX: &str = "/run/server";
 const DATA: &str = "/run/server/var/lib/keystone";
 const CERTIFICATE: &str = "/run/server/var/lib/keystone/caddy/caddy/pki/authorities/local/root.crt";
+/// The output of all its programs.
+const LOG: &str = "keystone.log";
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs this program again with its arguments and `--inside logs`, in namespaces where it can start an [`Installation`].
@@ -91,7 +93,7 @@ impl Installation {
         let root = repository(&std::env::current_dir()?);
         connect().await?;
         install(build, &root, logs).await?;
-        let log = logs.join("keystone.log");
+        let log = logs.join(LOG);
         let output = fs::File::options().create(true).append(true).open(&log)?;
         let mut service = ffmpeg::spawn(service()?.stdout(output), &log)?;
         let is_up = async || match service.try_wait() {
@@ -155,7 +157,7 @@ impl Installation {
     }
 
     pub fn statements(&self) -> anyhow::Result<usize> {
-        let log = fs::read_to_string(Path::new(DATA).join("log/postgres.log"))?;
+        let log = fs::read_to_string(self.logs.join(LOG))?;
         Ok(log.matches("LOG:  execute ").count() + log.matches("LOG:  statement: ").count())
     }
 }

@@ -101,7 +101,8 @@ impl Page {
     async fn run(self: Arc<Self>, invitation: Invitation, session: Option<String>) {
         self.get(&invitation.link()).await;
         self.load_files().await;
-        let (_, token) = join!(self.get("/api/v1/site"), self.exchange(&invitation.code));
+        let (token, ..) =
+            join!(self.exchange(&invitation.code), self.get("/api/v1/site"), self.get("/api/v1/auth/register"));
         let player = async {
             match &session {
                 Some(session) => match self.poll_drain(session).await {},
@@ -211,7 +212,9 @@ impl Page {
             self.close(session).await;
         }
         self.load_files().await;
-        let Err(error) = hls::play_recording(&self.client, &self.recording_url(token).await).await;
+        let url = self.recording_url(token).await;
+        // The seek bar reads the length again when it appears.
+        let (Err(error), _) = join!(hls::play_recording(&self.client, &url), self.get(&url));
         self.client.fail(&error);
     }
 

@@ -1,9 +1,14 @@
 //! What a light client could have played of the media that it received. Pure.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::VecDeque,
+    time::{Duration, Instant},
+};
 
 /// Media that comes later than this is a stall.
 const LATENESS_MAX: Duration = Duration::from_secs(1);
+/// How long a packet waits for earlier ones. A veth pair reorders packets that different cores deliver.
+const REORDER_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The totals of one track.
 #[derive(Debug, Clone, Copy, Default)]
@@ -67,29 +72,53 @@ pub(super) struct Playout {
 #[derive(Debug)]
 pub(super) struct RtpFrames {
     is_video: bool,
-    sequence: Option<u16>,
+    /// The next sequence number.
+    expected: Option<u16>,
+    /// The packets after a gap, in order.
+    waiting: VecDeque<Header>,
     /// That of the last complete frame.
     timestamp: Option<u32>,
     damaged: bool,
 }
 
+#[derive(Debug, Clone, Copy)]
+struct Header {
+    sequence: u16,
+    timestamp: u32,
+    marker: bool,
+    arrived: Instant,
+}
+
 impl RtpFrames {
     pub(super) const fn new(is_video: bool) -> Self {
-        Self { is_video, sequence: None, timestamp: None, damaged: false }
+        Self { is_video, expected: None, waiting: VecDeque::new(), timestamp: None, damaged: false }
     }
 
     pub(super) fn receive(&mut self, packet: &[u8], now: Instant, track: &mut Track) {
         let &[_, marker, s1, s0, t3, t2, t1, t0, ..] = packet else { return };
         let (sequence, timestamp) = (u16::from_be_bytes([s1, s0]), u32::from_be_bytes([t3, t2, t1, t0]));
-        let lost = self.sequence.map_or(0, |last| sequence.wrapping_sub(last).wrapping_sub(1));
-        if lost.cast_signed() < 0 {
-            return;
+        let expected = *self.expected.get_or_insert(sequence);
+        let ahead = |sequence: u16| sequence.wrapping_sub(expected).cast_signed();
+        if ahead(sequence) >= 0
+            && let Err(index) = self.waiting.binary_search_by_key(&ahead(sequence), |header| ahead(header.sequence))
+        {
+            self.waiting.insert(index, Header { sequence, timestamp, marker: marker & 0x80 != 0, arrived: now });
         }
-        self.sequence = Some(sequence);
+        while let Some(&header) = self.waiting.front()
+            && (Some(header.sequence) == self.expected || now - header.arrived > REORDER_TIMEOUT)
+        {
+            self.waiting.pop_front();
+            self.count(header, track);
+        }
+    }
+
+    fn count(&mut self, Header { sequence, timestamp, marker, arrived: now }: Header, track: &mut Track) {
+        let lost =
+            self.expected.replace(sequence.wrapping_add(1)).map_or(0, |expected| sequence.wrapping_sub(expected));
         track.count.packets += 1;
         track.count.packets_lost += u64::from(lost);
         self.damaged |= lost > 0;
-        if self.is_video && (marker & 0x80 == 0 || std::mem::take(&mut self.damaged)) {
+        if self.is_video && (!marker || std::mem::take(&mut self.damaged)) {
             return;
         }
         // Video has 30 frames a second, and Opus 50.
@@ -122,6 +151,15 @@ mod tests {
             }
         }
         track.count(start + Duration::from_secs(10)).missing_percent().round()
+    }
+
+    #[test]
+    fn reordered_and_repeated_packets_are_not_lost() {
+        let (now, mut frames, mut track) = (Instant::now(), RtpFrames::new(false), Track::default());
+        for sequence in [1, 4, 3, 3, 2, 1, 5] {
+            frames.receive(&[0x80, 0, 0, sequence, 0, 0, 0, 0], now, &mut track);
+        }
+        assert_eq!((track.count.packets, track.count.packets_lost), (5, 0));
     }
 
     #[test]

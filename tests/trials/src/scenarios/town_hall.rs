@@ -26,8 +26,8 @@ const VIDEO: &str = "-c:v libx264";
 const ARRIVING: Duration = Duration::from_secs(15);
 const WAITING: Duration = Duration::from_secs(20);
 const WATCHING: Duration = Duration::from_secs(60);
-const REWINDING: Duration = Duration::from_secs(10);
-const REWOUND: Duration = Duration::from_secs(45);
+const REWINDING: Duration = Duration::from_secs(5);
+const REWOUND: Duration = Duration::from_secs(55);
 /// Every n-th viewer rewinds.
 const REWIND_STEP: u16 = 10;
 const PLAY_TIMEOUT: Duration = Duration::from_secs(30);
