@@ -38,7 +38,7 @@ def setUpModule():
     run("ip", "link", "set", "lo", "up")
     mount(WORK, 2048)
     # The checkout may be in a folder that `nobody` cannot enter.
-    programs = {name: PROGRAMS / name for name in ["keystone", "control-api", "edge-gateway", "devnode"]}
+    programs = {name: PROGRAMS / name for name in ["keystone", "control-api", "edge-gateway", "keystone-dev"]}
     programs |= {name: shutil.which(name) for name in ["caddy", "rclone"]} | {"srs": SRS}
     (WORK / "bin").mkdir()
     for name, source in programs.items():

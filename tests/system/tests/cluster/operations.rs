@@ -4,14 +4,18 @@ use crate::support::{has_srs, program, repository};
 use std::process::Command;
 
 fn run(name: &str, needs_srs: bool) {
-    if local::users::our_uid() != 0 {
-        return kit::testing::skipped(name, "needs root, for its namespaces and mounts");
+    let is_root = local::users::our_uid() == 0;
+    if !is_root && !Command::new("sudo").args(["-n", "true"]).output().is_ok_and(|sudo| sudo.status.success()) {
+        return kit::testing::skipped(name, "needs root or sudo, for its namespaces and mounts");
     }
     if needs_srs && !has_srs() {
         return kit::testing::skipped(name, "needs SRS 5 or later, on the PATH or in SRS_BIN");
     }
-    let mut command = Command::new("python3");
-    command.arg("-B").arg(repository().join("tests/operations/test_operations.py"));
+    let mut command = Command::new(if is_root { "env" } else { "sudo" });
+    if !is_root {
+        command.args(["-n", "--preserve-env", "env"]).arg(format!("PATH={}", std::env::var("PATH").unwrap()));
+    }
+    command.args(["python3", "-B"]).arg(repository().join("tests/operations/test_operations.py"));
     command.arg(program("keystone").parent().unwrap()).arg(format!("Operations.test_{name}"));
     assert!(command.status().unwrap().success());
 }

@@ -168,7 +168,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
 
 #[test]
 fn edge_and_node_findings_name_their_cause() {
-    let cases: [(&str, Verdict, &str, Damage); 19] = [
+    let cases: [(&str, Verdict, &str, Damage); 20] = [
         ("transcoding", Verdict::Ok, "off on all edges", |f| edge(f).transcoding = None),
         ("transcoding", Verdict::Ok, "0.6 of 2.0 cores", |f| edge(f).transcoding = Some((600, 2_000))),
         ("transcoding", Verdict::Warn, "1.9 of 2.0 cores", |f| edge(f).transcoding = Some((1_900, 2_000))),
