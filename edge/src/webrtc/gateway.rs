@@ -77,8 +77,6 @@ use tokio_util::sync::CancellationToken;
 /// The limit on data threads. Each serves several Gbit/s.
 const THREADS_MAX: usize = 16;
 const THREADS_PER_HANDSHAKE_THREAD: usize = 4;
-/// The limit on open files that the process requests.
-const FILES_WANTED: u64 = 1_048_576;
 /// The capacity of each of the [`Inboxes`].
 const WAITING_MAX: usize = 1_024;
 
@@ -128,7 +126,7 @@ impl Gateway {
         budget: &Budget,
         link: &LinkMeter,
     ) -> io::Result<(Arc<Self>, Inboxes)> {
-        raise_files();
+        kit::process::raise_file_limit();
         let count = std::thread::available_parallelism().map_or(1, usize::from).min(THREADS_MAX);
         let shares_port = settings.webrtc_tcp && settings.webrtc_tcp_listen.is_none();
         let (mut public, addresses) = socket::bind(settings.webrtc, shares_port, count)?;
@@ -350,15 +348,5 @@ impl Gateway {
         if !matches!(joined.await, Ok(true)) {
             tracing::error!("a thread that carried WebRTC media panicked");
         }
-    }
-}
-
-/// Raises the limit on open files, because each stream takes a socket.
-fn raise_files() {
-    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-    let limit = getrlimit(Resource::Nofile);
-    let most = limit.maximum.unwrap_or(FILES_WANTED).min(FILES_WANTED);
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: Some(most), maximum: limit.maximum }) {
-        tracing::warn!(%error, "the limit of open files stays where it is");
     }
 }
