@@ -1,6 +1,8 @@
 //! What sessions cost control-api, Redis and PostgreSQL, at each tenfold step.
 //!
-//! The edges run in this process, with all their reporting code. Their viewers are simulated: they carry no media, and skip admission.
+//! The edges run in this process, with all their reporting code. Their viewers are simulated: they make a player's requests, but carry no media.
+
+mod visit;
 
 use crate::{
     cluster::{pid, until, with_cluster},
@@ -8,11 +10,8 @@ use crate::{
     report::Report,
 };
 use anyhow::{Context as _, ensure};
-use edge::{
-    app::App,
-    config::Config,
-    sessions::{Lease, Sessions},
-};
+use edge::{app::App, config::Config, sessions::Lease};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use kit::{
     env::Env,
     kv::{Cmd, Kv, Redis, RedisConfig},
@@ -23,12 +22,15 @@ use proto::{
     internal::{Credential, EdgeSession},
     session::Protocol,
 };
+use reqwest::Method;
 use std::{collections::VecDeque, net::Ipv4Addr, time::Duration};
 use tokio::{
     sync::oneshot,
+    task::JoinSet,
     time::{Instant, interval, sleep},
 };
 use tokio_util::sync::CancellationToken;
+use visit::Edge;
 
 const SHAPE: Shape = Shape { controls: 2, edges: 1, nodes: 1 };
 const SESSIONS_MIN: usize = 10_000;
@@ -40,7 +42,17 @@ const JOINING_MAX: usize = 10_000;
 const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// A multiple of the intervals of all reports.
 const SAMPLE_DURATION: Duration = Duration::from_secs(30);
-const CHURN_INTERVAL: Duration = Duration::from_millis(100);
+const JOIN_INTERVAL: Duration = Duration::from_millis(300);
+/// Short, so that Redis gets the viewers' requests one by one.
+const CHURN_INTERVAL: Duration = Duration::from_millis(1);
+/// Two cores cannot make every viewer's polls, so their cost is measured on this many.
+const POLLS: usize = 10_000;
+const CONCURRENT_POLLS: usize = 16;
+/// Allows for the variation of the cluster's own commands.
+const COMMANDS_PER_POLL_MAX: f64 = 0.05;
+const SESSIONS_DERIVED: f64 = 1e6;
+const REDIS_THREADS_MAX: f64 = 0.5;
+const REDIS_BYTES: &[&str] = &["total_net_input_bytes", "total_net_output_bytes"];
 /// 2 Mbit/s.
 const BYTES_PER_SECOND: u64 = 250_000;
 const GROWTH_MAX: f64 = 1.2;
@@ -60,9 +72,9 @@ pub async fn run(most: usize) -> anyhow::Result<Report> {
             std::iter::successors(Some(SESSIONS_MIN), |count| Some(count * 10)).take_while(|count| *count <= most)
         {
             fleet.grow(sessions, cluster, api, &settings).await?;
-            let (before, traffic) = (usage(cluster)?, redis_bytes(&kv).await?);
-            fleet.churn().await;
-            let (after, traffic) = (usage(cluster)?, redis_bytes(&kv).await? - traffic);
+            let (before, traffic) = (usage(cluster)?, redis_total(&kv, REDIS_BYTES).await?);
+            fleet.churn().await?;
+            let (after, traffic) = (usage(cluster)?, redis_total(&kv, REDIS_BYTES).await? - traffic);
             let listed = viewers(api).await?;
             ensure!(listed.abs_diff(sessions) * 100 <= sessions, "control-api lists {listed} of {sessions} viewers");
             let cores = [0, 1, 2].map(|index| (after[index].0 - before[index].0) / SAMPLE_DURATION.as_secs_f64());
@@ -88,6 +100,19 @@ pub async fn run(most: usize) -> anyhow::Result<Report> {
                 "Mbit/s",
             );
             local::say::note(&format!("{sessions} sessions: cores of {SERVICES:?}: {cores:.3?}"));
+            if let Some([_, redis, _]) = previous {
+                let per_session = (cores[1] - redis) / (0.9 * sessions as f64);
+                let threads = per_session.mul_add(SESSIONS_DERIVED - sessions as f64, cores[1]);
+                report.add_wanted(
+                    format!("{sessions}: Redis at a million, derived"),
+                    threads,
+                    "threads",
+                    REDIS_THREADS_MAX,
+                );
+            } else {
+                let commands = fleet.commands_per_poll(&Api::new(&cluster.admin().api), &kv).await?;
+                report.add_wanted("Redis commands per status and drain poll", commands, "", COMMANDS_PER_POLL_MAX);
+            }
             previous = Some(cores);
         }
         Ok(report)
@@ -110,10 +135,10 @@ fn edge_settings(cluster: &Cluster) -> Vec<(String, String)> {
 
 #[derive(Default)]
 struct Fleet {
-    edges: Vec<Sessions>,
+    edges: Vec<Edge>,
     streams: Vec<StreamId>,
-    /// Oldest first, each with its edge and stream.
-    viewers: VecDeque<(Lease, usize, usize)>,
+    /// Oldest first, each with its edge.
+    viewers: VecDeque<(Lease, EdgeSession, usize)>,
     node: Option<(proto::NodeId, proto::ServiceId)>,
     stop: CancellationToken,
 }
@@ -141,9 +166,9 @@ impl Fleet {
         let (mut listed, mut advanced_at) = (0, Instant::now());
         while listed < sessions {
             for number in self.viewers.len()..sessions.min(listed + JOINING_MAX) {
-                self.join(number / SESSIONS_PER_EDGE, number / SESSIONS_PER_STREAM);
+                self.join(number / SESSIONS_PER_EDGE, self.streams[number / SESSIONS_PER_STREAM].clone())?;
             }
-            sleep(3 * CHURN_INTERVAL).await;
+            sleep(JOIN_INTERVAL).await;
             if std::mem::replace(&mut listed, viewers(api).await?) < listed {
                 advanced_at = Instant::now();
             }
@@ -156,11 +181,11 @@ impl Fleet {
         Ok(())
     }
 
-    fn join(&mut self, edge: usize, stream: usize) {
-        let Some((node, service)) = self.node.clone() else { return };
+    fn join(&mut self, edge: usize, stream: StreamId) -> anyhow::Result<EdgeSession> {
+        let (node, service) = self.node.clone().context("there is no media node")?;
         let record = EdgeSession {
             id: SessionId::from_bytes(kit::random::bytes()),
-            stream: self.streams[stream].clone(),
+            stream,
             protocol: Protocol::Webrtc,
             node,
             service,
@@ -169,17 +194,47 @@ impl Fleet {
             credential: Credential::Open,
             opened_ms: kit::clock::unix_ms(),
         };
-        self.viewers.push_back((self.edges[edge].simulate_viewer(record), edge, stream));
+        let lease = self.edges[edge].broker.cluster.replica.sessions.simulate_viewer(record.clone());
+        self.viewers.push_back((lease, record.clone(), edge));
+        Ok(record)
+    }
+
+    /// Behind a load balancer, a request seldom reaches the session's own edge.
+    fn other_edge(&self, edge: usize) -> &Edge {
+        &self.edges[(edge + 1) % self.edges.len()]
+    }
+
+    /// Redis's commands during [`POLLS`] pairs of polls, less those of an equally long time without.
+    async fn commands_per_poll(&self, anonymous: &Api, kv: &Kv) -> anyhow::Result<f64> {
+        let commands = async || redis_total(kv, &["total_commands_processed"]).await;
+        let (started, before) = (Instant::now(), commands().await?);
+        let polls = stream::iter(self.viewers.iter().take(POLLS)).map(anyhow::Ok);
+        polls
+            .try_for_each_concurrent(CONCURRENT_POLLS, |(_, viewer, edge)| async move {
+                anonymous.stream(&viewer.stream).await?;
+                self.other_edge(*edge).request(Method::GET, viewer, "?check=drain").await
+            })
+            .await?;
+        let after = commands().await?;
+        sleep(started.elapsed()).await;
+        Ok(((after - before) - (commands().await? - after)) / POLLS as f64)
     }
 
     /// Replaces viewers at the rate of their visits, and counts their bytes.
-    async fn churn(&mut self) {
+    async fn churn(&mut self) -> anyhow::Result<()> {
+        let mut requests = JoinSet::new();
         let (mut ticks, started, mut replaced, mut second) = (interval(CHURN_INTERVAL), Instant::now(), 0, 0);
         while started.elapsed() < SAMPLE_DURATION {
             ticks.tick().await;
             while replaced * VISIT.as_millis() < self.viewers.len() as u128 * started.elapsed().as_millis() {
-                let Some((_, edge, stream)) = self.viewers.pop_front() else { return };
-                self.join(edge, stream);
+                let (lease, leaving, edge) = self.viewers.pop_front().context("there are no viewers")?;
+                let joining = self.join(edge, leaving.stream.clone())?;
+                let (own, other) = (self.edges[edge].clone(), self.other_edge(edge).clone());
+                requests.spawn(async move {
+                    other.request(Method::DELETE, &leaving, "").await?;
+                    drop(lease);
+                    own.admit(&joining).await
+                });
                 replaced += 1;
             }
             if started.elapsed().as_secs() >= second {
@@ -187,6 +242,7 @@ impl Fleet {
                 second += 3;
             }
         }
+        requests.join_all().await.into_iter().collect()
     }
 }
 
@@ -205,16 +261,16 @@ async fn create_streams(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn start_edge(config: Config, stop: CancellationToken) -> anyhow::Result<Sessions> {
-    let (built, sessions) = oneshot::channel();
+async fn start_edge(config: Config, stop: CancellationToken) -> anyhow::Result<Edge> {
+    let ((built, edge), http) = (oneshot::channel(), reqwest::Client::builder().no_proxy().build()?);
     std::thread::spawn(move || {
         actix_web::rt::System::new().block_on(async {
             let app = Box::pin(App::build(config)).await?;
-            built.send(app.broker.cluster.replica.sessions.clone()).ok();
+            built.send(Edge { broker: app.broker.clone(), address: app.address, http }).ok();
             app.run(stop).await
         })
     });
-    sessions.await.context("an edge did not start")
+    edge.await.context("an edge did not start")
 }
 
 async fn viewers(api: &Api) -> anyhow::Result<usize> {
@@ -235,15 +291,9 @@ fn usage(cluster: &mut Cluster) -> anyhow::Result<[(f64, u64); 3]> {
     Ok(groups.map(|pids| pids.iter().filter_map(usage).fold((0.0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))))
 }
 
-/// In both directions, since its start.
-async fn redis_bytes(kv: &Kv) -> anyhow::Result<f64> {
+/// The sum of these counters of `INFO stats`.
+async fn redis_total(kv: &Kv, names: &[&str]) -> anyhow::Result<f64> {
     let info = kv.one(Cmd::on("INFO", "stats")).await?;
-    let value = |line: &str| {
-        line.split_once(':')
-            .filter(|(name, _)| ["total_net_input_bytes", "total_net_output_bytes"].contains(name))?
-            .1
-            .parse::<f64>()
-            .ok()
-    };
+    let value = |line: &str| line.split_once(':').filter(|(name, _)| names.contains(name))?.1.parse::<f64>().ok();
     Ok(info.text().context("Redis has no statistics")?.lines().filter_map(value).sum())
 }
