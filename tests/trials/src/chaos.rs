@@ -10,6 +10,7 @@ mod client;
 mod eyes;
 mod feeds;
 mod page;
+mod programs;
 mod row;
 mod scenario;
 mod tally;
@@ -28,13 +29,9 @@ use client::{Edges, Scene};
 use eyes::Eyes;
 use feeds::Feeds;
 use local::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say, tools};
+use programs::Programs;
 use scenario::Stage;
-use std::{
-    path::{Path, PathBuf},
-    process::ExitCode,
-    sync::Arc,
-    time::Duration,
-};
+use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 /// Streams that probes publish, one after the other.
@@ -100,15 +97,13 @@ pub async fn run(args: &cli::Chaos, place: &Place) -> anyhow::Result<Outcome> {
     let mut place = place.clone();
     let mut programs = None;
     if let Some(old) = &args.upgrade_from {
-        let new = tools::ours(&place.config, "control-api")?;
-        let (new, installed) = (new.parent().unwrap_or(Path::new(".")), place.data.join("programs"));
-        std::fs::create_dir_all(&installed)?;
-        scenario::install(old, &installed)?;
-        place.config.bin_dir = Some(installed.clone());
-        programs = Some((new.to_owned(), installed));
+        let current = tools::ours(&place.config, "control-api")?.parent().unwrap_or(Path::new(".")).to_owned();
+        let both = programs.insert(Programs { previous: old.clone(), current, installed: place.data.join("programs") });
+        both.install(old)?;
+        place.config.bin_dir = Some(both.installed.clone());
     }
-    // Nodes are upgraded last.
-    let options = Options { shape, media: args.media, nodes_convert: programs.is_some(), ..place.options() };
+    anyhow::ensure!(programs.is_some() || !args.only.contains(&Kind::Rollback), "a rollback needs --upgrade-from");
+    let options = Options { shape, media: args.media, ..place.options() };
     let played = place.with_cluster(options, async |cluster| {
         say::note(&format!("chaos: the cluster is up after {}, at {}", seconds(began.elapsed()), cluster.origin()));
         play(args, cluster, programs).await
@@ -120,7 +115,7 @@ pub async fn run(args: &cli::Chaos, place: &Place) -> anyhow::Result<Outcome> {
 async fn play(
     args: &cli::Chaos,
     cluster: &mut Cluster,
-    programs: Option<(PathBuf, PathBuf)>,
+    programs: Option<Programs>,
 ) -> anyhow::Result<(Vec<Row>, usize)> {
     let scene = Scene {
         origin: cluster.origin(),
@@ -151,11 +146,13 @@ async fn play(
     Ok((rows, seated))
 }
 
-/// An upgrade from another version comes first, so that the other faults test this version.
+/// An upgrade from another version comes first and the rollback last, so that the other faults test this version.
 fn order(only: &[Kind], from_other_version: bool) -> Vec<Kind> {
     let mut kinds = trial::chosen(only).to_vec();
     if from_other_version {
-        kinds.sort_by_key(|kind| *kind != Kind::Upgrade);
+        kinds.sort_by_key(|kind| (*kind != Kind::Upgrade, *kind == Kind::Rollback));
+    } else {
+        kinds.retain(|kind| *kind != Kind::Rollback);
     }
     kinds
 }
@@ -182,5 +179,7 @@ mod tests {
         let kinds = [Kind::Node, Kind::Edge, Kind::Upgrade];
         assert_eq!(order(&kinds, true), [Kind::Upgrade, Kind::Node, Kind::Edge]);
         assert_eq!(order(&kinds, false), kinds);
+        assert_eq!(order(&[], true).last(), Some(&Kind::Rollback));
+        assert!(!order(&[], false).contains(&Kind::Rollback));
     }
 }

@@ -3,6 +3,11 @@
 use super::tally::{Doubles, FeedLosses, Losses, percentile};
 use std::{collections::BTreeMap, time::Duration};
 
+/// How long a process stays frozen, which is longer than the others wait for it.
+pub(super) const CUT: Duration = Duration::from_secs(15);
+/// The deadline of a node's drain.
+pub(super) const DRAIN: Duration = Duration::from_secs(10);
+
 /// What is done to the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Kind {
@@ -26,6 +31,8 @@ pub enum Kind {
     Drain,
     /// Every control-api and then every edge is replaced, one after the other, by another version if `--upgrade-from` names one.
     Upgrade,
+    /// They are replaced by those of `--upgrade-from` again, on the migrated database.
+    Rollback,
 }
 
 impl Kind {
@@ -41,11 +48,28 @@ impl Kind {
             Self::Partition => "control-api cut off",
             Self::Drain => "drain a node",
             Self::Upgrade => "upgrade",
+            Self::Rollback => "rollback",
         }
     }
 
     pub const fn hits_node(self) -> bool {
         matches!(self, Self::Node | Self::Freeze | Self::Restart | Self::Drain)
+    }
+
+    /// How long the fault is kept up.
+    pub(super) const fn duration(self, redis_outage: Duration) -> Duration {
+        match self {
+            Self::Redis => redis_outage,
+            Self::Partition | Self::Freeze => CUT,
+            Self::Drain => DRAIN,
+            Self::Postgres
+            | Self::Node
+            | Self::Restart
+            | Self::Prober
+            | Self::Edge
+            | Self::Upgrade
+            | Self::Rollback => Duration::ZERO,
+        }
     }
 
     pub fn limits(self) -> Limits {
@@ -65,7 +89,7 @@ impl Kind {
             Self::Edge => Limits { video_gap: None, ..usual },
             Self::Drain => Limits { detect: Some(s(2)), ..usual },
             // Publishers of an edge that ends find another within their own patience; who watches them waits for that.
-            Self::Upgrade => Limits { watch: s(8), video_gap: None, ..usual },
+            Self::Upgrade | Self::Rollback => Limits { watch: s(8), video_gap: None, ..usual },
         }
     }
 }
@@ -171,7 +195,11 @@ impl Row {
         broken.extend(limits.detect.and_then(|limit| late("known everywhere", self.detect, limit)));
         broken.extend(late("longest time without a good POST of a new publisher", self.publish, limits.publish));
         broken.extend(late("longest time without a good POST of a new viewer", self.watch, limits.watch));
-        let deadline = if matches!(self.kind, Kind::Drain | Kind::Upgrade) { self.lasted } else { Duration::ZERO };
+        let deadline = if matches!(self.kind, Kind::Drain | Kind::Upgrade | Kind::Rollback) {
+            self.lasted
+        } else {
+            Duration::ZERO
+        };
         if let Some(last) = self.losses.reopened.last() {
             broken.extend(late("the last lost client's next good POST", Some(*last), limits.reopened + deadline));
         }
@@ -327,7 +355,7 @@ mod tests {
         let out = FeedLosses { out: vec![viewer], ..FeedLosses::default() };
         for kind in Kind::value_variants() {
             let broken = |feeds: &FeedLosses| Row { feeds: feeds.clone(), ..good(*kind) }.broken().len();
-            let expected = if matches!(kind, Kind::Edge | Kind::Upgrade) { 0 } else { 2 };
+            let expected = if matches!(kind, Kind::Edge | Kind::Upgrade | Kind::Rollback) { 0 } else { 2 };
             assert_eq!((broken(&interrupted), broken(&out)), (expected, 1), "{kind:?}");
         }
     }

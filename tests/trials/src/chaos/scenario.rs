@@ -4,7 +4,8 @@ use super::{
     audience::{Audience, Keyed, probe},
     eyes::{Control, Eyes, watch},
     feeds::Feeds,
-    row::{Kind, Row},
+    programs::Programs,
+    row::{CUT, DRAIN, Kind, Row},
     tally::{At, Try, longest_without, losses},
 };
 use crate::trial;
@@ -14,7 +15,6 @@ use rustix::process::Signal;
 use serde_json::json;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -28,10 +28,6 @@ const MENDED_WITHIN: Duration = Duration::from_secs(40);
 const NOTICED_WITHIN: Duration = Duration::from_millis(3_500);
 /// What a fault without an end of its own is looked at for at least.
 const LOOK_AT_LEAST: Duration = Duration::from_secs(6);
-/// How long a cut-off control-api is cut off: longer than it takes the others to give it up.
-const CUT: Duration = Duration::from_secs(15);
-/// Deadline of the drain.
-const DRAIN: Duration = Duration::from_secs(10);
 /// Longest wait for a media node that was started again.
 const BACK_WITHIN: Duration = Duration::from_secs(40);
 
@@ -44,8 +40,7 @@ pub(crate) struct Stage<'a> {
     /// Streams that new publishers use.
     pub(crate) spare: Vec<Keyed>,
     pub(crate) redis_outage: Duration,
-    /// Where the programs of an upgrade are, and where the cluster's are.
-    pub(crate) programs: Option<(PathBuf, PathBuf)>,
+    pub(crate) programs: Option<Programs>,
 }
 
 /// What a fault needs to be undone, and what it touches.
@@ -93,9 +88,13 @@ impl Stage<'_> {
             Kind::Redis => format!("{} s", self.redis_outage.as_secs()),
             Kind::Partition | Kind::Freeze => format!("{} for {} s", fault.name, CUT.as_secs()),
             Kind::Drain => format!("{} in {} s", fault.name, DRAIN.as_secs()),
-            Kind::Node | Kind::Restart | Kind::Prober | Kind::Postgres | Kind::Edge | Kind::Upgrade => {
-                fault.name.clone()
-            }
+            Kind::Node
+            | Kind::Restart
+            | Kind::Prober
+            | Kind::Postgres
+            | Kind::Edge
+            | Kind::Upgrade
+            | Kind::Rollback => fault.name.clone(),
         };
         say::note(&format!("chaos: {} ({target})", kind.title()));
         let row = self.broken(&fault, &placements).await;
@@ -130,7 +129,7 @@ impl Stage<'_> {
             Kind::Redis => one("redis", None),
             Kind::Postgres => one("postgres", None),
             Kind::Edge => one(&format!("edge-{}", self.cluster.plan().options.shape.edges - 1), None),
-            Kind::Upgrade => Fault { silent: BTreeSet::new(), ..one("all services", None) },
+            Kind::Upgrade | Kind::Rollback => Fault { silent: BTreeSet::new(), ..one("all services", None) },
             Kind::Partition => one(&format!("control-{}", self.cluster.plan().options.shape.controls - 1), None),
         }
     }
@@ -175,7 +174,7 @@ impl Stage<'_> {
             had_to = self.audience.scene.edges.on(&edge);
             had_to.extend(self.audience.of_streams(&touched));
         }
-        if fault.kind == Kind::Upgrade {
+        if matches!(fault.kind, Kind::Upgrade | Kind::Rollback) {
             had_to = (0..self.audience.size()).collect();
         }
         let began = self.audience.scene.began;
@@ -199,6 +198,9 @@ impl Stage<'_> {
         }
         let tries = |all: Vec<(Try, u16)>| all.into_iter().map(|(one, _)| one).collect::<Vec<_>>();
         self.feeds.settled(MENDED_WITHIN).await;
+        if let (Some(programs), Kind::Upgrade | Kind::Rollback) = (&self.programs, fault.kind) {
+            programs.check_running(&self.eyes).await?;
+        }
         Ok(Row {
             failed: None,
             feeds: self.feeds.losses(|stream| fault.node.is_some() && touched.contains(stream)),
@@ -258,8 +260,8 @@ impl Stage<'_> {
                 });
                 return Ok((During { detect, ..During::default() }, died, equal));
             }
-            Kind::Upgrade => {
-                self.upgrade().await?;
+            Kind::Upgrade | Kind::Rollback => {
+                self.upgrade(fault.kind).await?;
                 let over: At = began.elapsed();
                 let lasted = over.saturating_sub(struck);
                 return Ok((During { lasted, ..During::default() }, over, self.wait_mended(&self.eyes).await));
@@ -275,18 +277,13 @@ impl Stage<'_> {
                 self.control()?.post(&format!("/v1/nodes/{name}:drain"), &body).await?;
             }
         }
-        let lasts = match fault.kind {
-            Kind::Redis => self.redis_outage,
-            Kind::Partition | Kind::Freeze => CUT,
-            Kind::Drain => DRAIN,
-            Kind::Postgres | Kind::Node | Kind::Restart | Kind::Prober | Kind::Edge | Kind::Upgrade => Duration::ZERO,
-        };
+        let lasts = fault.kind.duration(self.redis_outage);
         let detect = self.known(fault, &living).await;
         tokio::time::sleep(lasts.saturating_sub(began.elapsed().saturating_sub(struck))).await;
-        match fault.kind {
-            Kind::Redis => self.cluster.children().start_again(name).await?,
-            Kind::Partition | Kind::Freeze => self.cluster.children().signal(name, Signal::CONT)?,
-            Kind::Node | Kind::Restart | Kind::Prober | Kind::Postgres | Kind::Edge | Kind::Drain | Kind::Upgrade => {}
+        if fault.kind == Kind::Redis {
+            self.cluster.children().start_again(name).await?;
+        } else if matches!(fault.kind, Kind::Partition | Kind::Freeze) {
+            self.cluster.children().signal(name, Signal::CONT)?;
         }
         let over: At = began.elapsed();
         tokio::time::sleep(NOTICED_WITHIN).await;
@@ -308,15 +305,17 @@ impl Stage<'_> {
             Kind::Prober | Kind::Partition => fewer(living, "/v1/controls", usize::from(shape.controls)).await,
             Kind::Edge => fewer(living, "/v1/edges", usize::from(shape.edges)).await,
             Kind::Redis => without_redis(living).await,
-            Kind::Postgres | Kind::Restart | Kind::Upgrade => None,
+            Kind::Postgres | Kind::Restart | Kind::Upgrade | Kind::Rollback => None,
         }
     }
 
     /// As docs/operations.md says: install the new programs, migrate, then restart one process after the other. SIGTERM lets an edge drain.
-    async fn upgrade(&mut self) -> anyhow::Result<()> {
-        if let Some((new, installed)) = &self.programs {
-            install(new, installed)?;
-            self.cluster.migrate().await?;
+    async fn upgrade(&mut self, kind: Kind) -> anyhow::Result<()> {
+        if let Some(programs) = &self.programs {
+            programs.install_for(kind)?;
+            if kind == Kind::Upgrade {
+                self.cluster.migrate().await?;
+            }
         }
         let shape = self.cluster.plan().options.shape;
         let controls = (0..shape.controls).map(|at| format!("control-{at}"));
@@ -342,7 +341,7 @@ impl Stage<'_> {
     async fn mend(&mut self, fault: &Fault) -> anyhow::Result<()> {
         let name = fault.name.as_str();
         match fault.kind {
-            Kind::Redis | Kind::Postgres | Kind::Upgrade => {}
+            Kind::Redis | Kind::Postgres | Kind::Upgrade | Kind::Rollback => {}
             Kind::Partition => self.cluster.children().signal(name, Signal::CONT)?,
             Kind::Freeze | Kind::Restart => self.until_up(name).await?,
             Kind::Node | Kind::Prober | Kind::Edge => {
@@ -363,16 +362,6 @@ impl Stage<'_> {
         say::note(&format!("chaos: {node} is up again {} after its start", super::row::seconds(took)));
         Ok(())
     }
-}
-
-/// Puts the services' programs into a folder whose own may be running.
-pub(super) fn install(from: &Path, to: &Path) -> anyhow::Result<()> {
-    for program in ["control-api", "edge-gateway"] {
-        let new = to.join(format!("{program}.new"));
-        std::fs::copy(from.join(program), &new).with_context(|| from.join(program).display().to_string())?;
-        std::fs::rename(new, to.join(program))?;
-    }
-    Ok(())
 }
 
 /// Until all that live list one process less than `all`.
