@@ -22,30 +22,32 @@ DEMO_ARGS ?=
 UP_ARGS ?=
 # Passed to `keystone-trials chaos`: make chaos CHAOS_ARGS="--only node --runs 30 --publishers 8 --viewers 16"
 CHAOS_ARGS ?=
-# Passed to `keystone-trials matrix`, `players`, `hosts` and `hostile`
+# Passed to `keystone-trials matrix`, `players`, `hosts`, `scenarios` and `hostile`
 MATRIX_ARGS ?=
 PLAYERS_ARGS ?=
 HOSTS_ARGS ?=
+SCENARIOS_ARGS ?=
 HOSTILE_ARGS ?=
 # Passed to nextest: make test TEST_ARGS=whip
 TEST_ARGS ?=
-# The stages of `make test`, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
-QUICK_STAGES := runner unit deploy cluster ui
-SLOW_STAGES := check soak clients builtin browser install manual openapi stores sim kubernetes docs audit matrix chaos hosts
-STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(SLOW_STAGES))
+# The stages of `make test`, those that `make test-ci` adds, and those that `make test-all` adds (tests/run.sh). Each has a target: make test-cluster
+QUICK_STAGES := runner unit deploy smoke ui
+CI_STAGES := cluster long
+SLOW_STAGES := check soak clients builtin browser install manual openapi stores sim kubernetes docs audit matrix chaos hosts scenarios upgrade
+STAGE_TARGETS := $(addprefix test-,$(QUICK_STAGES) $(CI_STAGES) $(SLOW_STAGES))
 # These need no debug build.
-LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim kubernetes docs audit matrix chaos hosts)
+LIGHT_TARGETS := $(addprefix test-,runner deploy ui check sim kubernetes docs audit matrix chaos hosts scenarios upgrade)
 # What the page is built from
 PAGE := $(shell find web -name node_modules -prune -o -name dist -prune -o -name tests -prune -o -type f -print)
 COMPOSE := docker compose -f deploy/docker-compose.dev.yml --env-file .env
 # Settings written by `make up`, for services run from a terminal.
 WITH_ENV := test -f .env || { echo "no .env: run \`make up\` first, in another terminal" >&2; exit 1; }; set -a; . ./.env; set +a;
 
-.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-reset test-prepare test-setup test-build test test-all $(STAGE_TARGETS) test-containers chaos matrix hosts players hostile bench sim fuzz docs
+.PHONY: help setup build build-optimised web web-types test-web up down demo demo-page demo-programs migrate run-control run-gateway run-web check lint-rust lint-scripts test-reset test-prepare test-setup test-build test test-ci test-all $(STAGE_TARGETS) test-containers chaos matrix hosts scenarios players hostile bench sim fuzz docs
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
-	@echo "  make test-STAGE      Run one stage: $(QUICK_STAGES) $(SLOW_STAGES)"
+	@echo "  make test-STAGE      Run one stage: $(QUICK_STAGES) $(CI_STAGES) $(SLOW_STAGES)"
 
 setup: ## Install missing prerequisites (PostgreSQL, Redis, Caddy, Node, ffmpeg, Chromium)
 	@deploy/setup.sh test base
@@ -125,17 +127,21 @@ test-setup:
 	@$(STAGE) "setup" $(MAKE) --no-print-directory setup-test-packages setup-test-tools
 	@$(STAGE) "web UI build" $(MAKE) -s web/dist/index.html
 test-build:
-	@$(STAGE) "build" deploy/build.sh $(BUILD) --bins --tests
+	@$(STAGE) "build" deploy/build.sh $(BUILD) --bins --tests --exclude bench --exclude sim
 
-test: test-prepare ## Run the unit, API, cluster, web UI and deployment tests (TEST_ARGS=whip)
+test: test-prepare ## Run the unit, API, smoke, web UI and deployment tests (TEST_ARGS=whip)
 	@tests/run.sh "$(if $(TEST_ARGS),selected,$(QUICK_STAGES))" $(TEST_ARGS)
 
+# The smoke tests are among the cluster tests.
+test-ci: test-prepare ## Run `make test`, all cluster tests, and the long unit and API tests
+	@tests/run.sh "$(filter-out smoke,$(QUICK_STAGES)) $(CI_STAGES)"
+
 test-all: test-prepare ## Run every stage, one after the other
-	@tests/run.sh "$(QUICK_STAGES) $(SLOW_STAGES)"
+	@tests/run.sh "$(filter-out smoke,$(QUICK_STAGES)) $(CI_STAGES) $(SLOW_STAGES)"
 
 $(LIGHT_TARGETS): test-reset setup
 $(filter-out $(LIGHT_TARGETS),$(STAGE_TARGETS)): test-prepare
-test-matrix test-hosts: web
+test-matrix test-hosts test-scenarios: web
 test-deploy: test-kubernetes
 $(STAGE_TARGETS):
 	@tests/run.sh $(@:test-%=%) $(TEST_ARGS)
@@ -161,6 +167,10 @@ hosts: build-optimised web ## Run a cluster across network namespaces, with faul
 	@deploy/setup.sh hosts
 	@exec $(BUILT)/release/keystone-trials hosts $(HOSTS_ARGS)
 
+scenarios: build-optimised web ## Run whole jobs on an installation with the shipped defaults (SCENARIOS_ARGS="--only town-hall")
+	@deploy/setup.sh hosts
+	@exec $(BUILT)/release/keystone-trials scenarios $(SCENARIOS_ARGS)
+
 players: build ## Play live and recorded HLS in third-party players (PLAYERS_ARGS="--only shaka")
 	@tests/clients/setup players
 	@exec $(TRIALS) players $(PLAYERS_ARGS)
@@ -169,7 +179,7 @@ hostile: build ## Test a local edge under floods and malformed input and write d
 	@exec $(TRIALS) hostile $(if $(HOSTILE_ARGS),$(HOSTILE_ARGS),--write docs/hostile.md)
 
 BENCH_ARGS ?=
-bench: setup ## Run the benchmarks (BENCH_ARGS=startup; see bench/README.md)
+bench: web ## Run the benchmarks (BENCH_ARGS=startup; see bench/README.md)
 	@bench/run.sh $(BENCH_ARGS)
 
 SEEDS ?= 1000

@@ -15,7 +15,18 @@ export NEXTEST_TEST_THREADS="${NEXTEST_TEST_THREADS:-$((slots > 12 ? 12 : slots)
 
 system='binary_id(dev::cluster)'
 slow="(test(/(^|::)all_only::/) | test(=every_broken_rule_is_caught) | ($system & test(/^(chaos|demo)::/)))"
+# One cluster test per protocol, and the check of released names.
+smoke="$system & test(/^(path::whip_to_whep|protocols::(rtmp_hls|srt_publishers)|recordings::a_download_right|compat::released_names)/)"
+# The unit and API tests that take longest: they put load on a service, transcode, or wait for leases.
+long='(package(bench) | package(sim) | binary_id(gossip::memory)
+    | (binary_id(control::api) & test(/^(claims_bound::|audience::a_thousand|limits::a_flood|webhooks::nothing_is_missing)/))
+    | (binary_id(edge::api) & test(/^(recordings::(completeness|continuity|durability|legacy|long|mp4)|hls_cluster|transcode|\w+::hostile)::/))
+    | (binary_id(media::suite) & test(/^(hls::(decoding|properties)|transcode)::/)))'
 clients='test(/^all_only::every_client/)'
+# Only the stages that test these packages build them.
+unbuilt="--exclude bench --exclude sim"
+# Tests reach no public server, and each HTTP or database client would parse all of the system's root certificates.
+one_root="target.'cfg(unix)'.runner = ['env', '-u', 'SSL_CERT_DIR', 'SSL_CERT_FILE=$PWD/tests/fixtures/unused-root.pem']"
 
 with_stores() { "$built/debug/keystone-dev" test-stores -- "$@"; }
 # nextest PROFILE FILTER [ARGUMENT…]
@@ -23,21 +34,25 @@ nextest() {
     profile=$1 filter=$2
     shift 2
     # Cargo ignores -p beside --workspace.
-    case " $* " in *" -p "* | *" --package"*) ;; *) set -- --workspace "$@" ;; esac
+    # shellcheck disable=SC2086 # a list of flags
+    case " $* " in *" -p "* | *" --package"*) ;; *) set -- --workspace $unbuilt "$@" ;; esac
     with_stores cargo nextest run --locked --config-file tests/nextest.toml --profile "$profile" -E "$filter" "$@"
 }
 # trial NAME: a real-time trial, with optimised programs.
 trial() { make -s build-optimised && "$built/release/keystone-trials" "$1"; }
 
 stage_selected() { nextest default "not $slow" "$@"; }
-stage_unit() { nextest default "not $slow & not $system" "$@"; }
-stage_cluster() { nextest cluster "not $slow & $system" "$@"; }
+stage_unit() { nextest default "not $slow & not $long & not $system" --config "$one_root" "$@"; }
+stage_smoke() { nextest cluster "$smoke" "$@"; }
 stage_ui() { npm --prefix web run --silent test; }
 stage_deploy() { nice tests/deploy.sh; }
 stage_runner() { python3 -B tests/test_run.py; }
 
+stage_cluster() { nextest cluster "not $slow & $system" "$@"; }
+stage_long() { unbuilt='' && nextest long "not $slow & $long" --config "$one_root" "$@"; }
+
 stage_check() { make -s check; }
-stage_soak() { nextest soak "$slow & not $clients" "$@"; }
+stage_soak() { unbuilt='' && nextest soak "$slow & not $clients" "$@"; }
 stage_clients() { tests/clients/setup && nextest clients "$clients" "$@"; }
 stage_builtin() {
     export KEYSTONE_MEDIA=builtin
@@ -70,6 +85,8 @@ stage_audit() {
 stage_matrix() { tests/clients/setup matrix && deploy/setup.sh mediamtx && trial matrix; }
 stage_chaos() { trial chaos; }
 stage_hosts() { deploy/setup.sh hosts && trial hosts; }
+stage_scenarios() { deploy/setup.sh hosts && trial scenarios; }
+stage_upgrade() { make -s build-optimised && tests/upgrade.sh "$built/release"; }
 
 # run STAGE [ARGUMENT…]
 run() (
@@ -77,10 +94,13 @@ run() (
     shift
     echo "$name: running"
     export KEYSTONE_TEST_SKIPS="$logs/$name.skips"
+    python3 -B tests/progress.py "$logs/$name.log" &
+    progress=$!
     ("stage_$name" "$@") </dev/null >"$logs/$name.log" 2>&1
     status=$?
+    kill $progress
     tests/stage.sh --record "$name" "$start" $status
-    [ $status = 0 ] || echo "$name: FAILED"
+    if [ $status = 0 ]; then echo "$name: done"; else echo "$name: FAILED"; fi
 )
 
 for stage in $stages; do

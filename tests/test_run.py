@@ -9,6 +9,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from progress import progress
+
 ROOT = Path(__file__).resolve().parent.parent
 SCRIPTS = {"deploy": "tests/deploy.sh", "install": "tests/install.sh", "docs": "deploy/docs.sh"}
 
@@ -19,7 +21,7 @@ def run(strict: str = "", **stages: str) -> tuple[int, list[str]]:
         root = Path(name)
         for folder in ("tests", "deploy"):
             (root / folder).mkdir()
-        for script in ("run.sh", "stage.sh", "report.py"):
+        for script in ("run.sh", "stage.sh", "report.py", "progress.py"):
             shutil.copy(ROOT / "tests" / script, root / "tests")
         for stage, commands in stages.items():
             (root / SCRIPTS[stage]).write_text(f"#!/bin/sh\n{commands}\n")
@@ -70,13 +72,19 @@ class Runner(unittest.TestCase):
         self.assertLess(lines.index("broken"), lines.index("skipped b: why"))
         self.assertNotIn("quiet", lines)
 
+    def test_progress_counts_each_test_once(self) -> None:
+        failure = "        FAIL [   0.204s] (  9/120) edge::api srt::a"
+        log = [failure, "        SLOW [> 60.000s] (───────) edge::api b", "        PASS [  61.011s] ( 10/120) edge::api b", failure]
+        self.assertEqual(progress(log), "10 of 120 tests, 1 failed")
+        self.assertEqual(progress(["   Compiling edge"]), "running")
+
     def test_every_stage_has_a_target_and_a_job(self) -> None:
         def names(path: str, pattern: str) -> list[str]:
             found = re.findall(pattern, (ROOT / path).read_text(), re.MULTILINE)
             return sorted(re.findall(r"[a-z]+", " ".join(found)))
 
         stages = names("tests/run.sh", r"^stage_(?!selected)(\w+)\(\)")
-        self.assertEqual(names("Makefile", r"^(?:QUICK|SLOW)_STAGES := (.*)"), stages)
+        self.assertEqual(names("Makefile", r"^(?:QUICK|CI|SLOW)_STAGES := (.*)"), stages)
         self.assertEqual(names(".github/workflows/nightly.yml", r"stage: \[(.*)\]"), stages)
 
 

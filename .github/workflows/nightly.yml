@@ -15,16 +15,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [runner, unit, deploy, cluster, ui, check, soak, clients, builtin, browser, install, manual, openapi, stores, sim, kubernetes, docs, audit, matrix, chaos, hosts]
+        stage: [runner, unit, deploy, smoke, ui, cluster, long, check, soak, clients, builtin, browser, install, manual, openapi, stores, sim, kubernetes, docs, audit, matrix, chaos, hosts, scenarios, upgrade]
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          fetch-depth: 0
       - run: .ci/tools-from-images.sh
       # Ubuntu denies capabilities in user namespaces by default.
-      - if: matrix.stage == 'hosts'
+      - if: matrix.stage == 'hosts' || matrix.stage == 'scenarios'
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make "test-$STAGE"
         env:
