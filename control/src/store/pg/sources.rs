@@ -149,7 +149,7 @@ pub struct Candidate {
     pub needs_consent: bool,
 }
 
-/// Those of the recordings that are finished and belong to the owner of `stream`.
+/// Those of the recordings that are finished and belong to the owner of `stream`. One that late segments have reopened stays playable.
 pub async fn candidates(
     db: &impl Db,
     stream: &StreamId,
@@ -157,7 +157,7 @@ pub async fn candidates(
 ) -> StoreResult<HashMap<RecordingId, Candidate>> {
     let sql = "SELECT r.id, r.stream_id AS stream, is_private, is_private AND target.visibility <> 'private' AS needs_consent
                FROM recordings r JOIN streams t ON t.id = r.stream_id JOIN streams target USING (owner_id), needs_token(r.id) is_private
-               WHERE r.id = ANY ($2) AND target.id = $1 AND r.finished_at IS NOT NULL AND r.deleted_at IS NULL";
+               WHERE r.id = ANY ($2) AND target.id = $1 AND (r.finished_at IS NOT NULL OR r.duration_ms > 0) AND r.deleted_at IS NULL";
     let entry = |row: &Row| Ok((column(row, "id")?, read!(row, Candidate { stream, is_private, needs_consent })?));
     Ok(db.run(sql, &[stream, &ids]).await?.all(entry)?.into_iter().collect())
 }

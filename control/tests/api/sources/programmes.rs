@@ -96,6 +96,8 @@ async fn a_private_stream_plays_private_recordings_until_it_becomes_public() {
     channel.set_private(a, true).await;
     channel.put(json!({ "recordings": [a, b, c] })).await.is(200);
     channel.set_private(b, true).await;
+    // Late segments reopen a recording.
+    channel.scene.test.database.run(&format!("UPDATE recordings SET finished_at = NULL WHERE id = '{c}'")).await;
     assert_eq!(channel.on_air().await, [a, b, c]);
     channel.set_visibility(&channel.scene.stream, "public").await;
     assert_eq!(channel.source().await.recordings, [c]);

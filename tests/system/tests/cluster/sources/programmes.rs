@@ -12,12 +12,14 @@ const FIRST: u8 = 60;
 const SECOND: u8 = 200;
 
 impl Up {
-    async fn recording_of(&self, level: u8, segments: usize) -> Recording {
+    /// At least 3 s long. No edge has cached its playlist.
+    async fn recording_of(&self, level: u8) -> Recording {
         let (stream, ingest) = self.recorded_stream().await;
         let _encoder = encoder(&ingest, level);
-        let recording = eventually("it is recorded", async || self.recording(&stream).await).await;
-        for _ in 0..segments {
-            self.grows(&recording, 1).await;
+        self.live(&stream.id).await;
+        let mut players = [player(&self.rtmp(0, &stream.id))];
+        for _ in 0..3 {
+            expect_frames(&mut players, level).await;
         }
         self.complete(&stream).await
     }
@@ -34,7 +36,7 @@ fn path(Recording { stream, id, .. }: &Recording) -> String {
 #[tokio::test]
 async fn deleting_a_played_recording_does_not_interrupt_the_programme() {
     let up = Up::start_default(&[]).await;
-    let (first, second) = tokio::join!(up.recording_of(FIRST, 2), up.recording_of(SECOND, 2));
+    let (first, second) = tokio::join!(up.recording_of(FIRST), up.recording_of(SECOND));
     let start_at = time::OffsetDateTime::now_utc() - std::time::Duration::from_millis(first.duration_ms * 50);
     let start_at = start_at.format(&time::format_description::well_known::Rfc3339).unwrap();
     let recordings = [vec![first.id; 50], vec![second.id; 15]].concat();
@@ -56,8 +58,7 @@ async fn deleting_a_played_recording_does_not_interrupt_the_programme() {
 #[tokio::test]
 async fn a_loop_skips_and_names_recordings_without_files_until_they_return() {
     let up = Up::start_default(&[]).await;
-    let (lost, hollow, whole) =
-        tokio::join!(up.recording_of(FIRST, 1), up.recording_of(FIRST, 1), up.recording_of(SECOND, 1));
+    let (lost, hollow, whole) = tokio::join!(up.recording_of(FIRST), up.recording_of(FIRST), up.recording_of(SECOND));
     let hidden = up.cluster.plan().data.join("hidden");
     std::fs::rename(up.folder(&lost), &hidden).unwrap();
     let files = std::fs::read_dir(up.folder(&hollow)).unwrap().map(|entry| entry.unwrap().path());
@@ -82,7 +83,7 @@ async fn a_loop_skips_and_names_recordings_without_files_until_they_return() {
 #[tokio::test]
 async fn making_a_recording_private_takes_it_off_the_air_and_hides_its_copy() {
     let up = Up::start_default(&[]).await;
-    let (first, second) = tokio::join!(up.recording_of(FIRST, 2), up.recording_of(SECOND, 2));
+    let (first, second) = tokio::join!(up.recording_of(FIRST), up.recording_of(SECOND));
     let (channel, _) = up.recorded_stream().await;
     let (id, recordings) = (&channel.id, [vec![first.id; 50], vec![second.id]].concat());
     let source = json!({ "recordings": recordings, "loop": true });
