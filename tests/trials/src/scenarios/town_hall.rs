@@ -34,6 +34,7 @@ const PLAY_TIMEOUT: Duration = Duration::from_secs(30);
 /// A new session skips frames on its way from the last keyframe to the live edge.
 const CATCH_UP: Duration = Duration::from_secs(2);
 const MISSING_PERCENT_MAX: f64 = 1.0;
+const FAILURES_LISTED_MAX: usize = 8;
 
 pub(super) async fn run(installation: &Installation, viewers: u16, checks: &mut Vec<Check>) -> anyhow::Result<()> {
     let buffer = installation.socket_buffer().await?;
@@ -110,7 +111,7 @@ impl<'a> Phases<'a> {
 
 async fn start(name: &str, page: &mut WatchPage<'_>, programme: &Programme, since: Instant) -> anyhow::Result<Check> {
     let check = match page.until_playing(PLAY_TIMEOUT.saturating_sub(since.elapsed())).await {
-        Ok(_) => measure(name, true, &format!("plays after {:.1?}", since.elapsed())),
+        Ok(_) => measure(name, since.elapsed() <= PLAY_TIMEOUT, &format!("plays after {:.1?}", since.elapsed())),
         Err(error) => measure(name, false, &error.to_string()),
     };
     sleep(CATCH_UP).await;
@@ -133,6 +134,9 @@ fn judge(records: &[Record], started: Instant, ended: Instant) -> Vec<Check> {
         *failures.entry(failure.clone()).or_default() += count;
     }
     let failed = records.iter().filter(|record| !record.failures.is_empty()).count();
+    let mut failures = Vec::from_iter(failures);
+    failures.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    failures.truncate(FAILURES_LISTED_MAX);
     let failures: String = failures.iter().map(|(failure, count)| format!("; {count} × {failure}")).collect();
     let refusals = measure("refusals", failed == 0, &format!("{failed} pages had a refusal or an error{failures}"));
     played("live", &live).into_iter().chain(played("rewind", &rewound)).chain([refusals]).collect()
