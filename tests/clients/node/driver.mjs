@@ -101,8 +101,13 @@ const requests = [];
 
 /** @type {(id: number) => void} */
 function recordRequests(id) {
-  /** @type {(request: import("playwright-core").Request) => unknown} */
-  const record = (request) => request.url().startsWith(`https://${site}/`) && requests[id].push([request.method(), request.url()]);
+  /** @type {(request: import("playwright-core").Request) => void} */
+  const record = (request) => {
+    const { hostname, pathname } = new URL(request.url());
+    if (hostname !== site) return;
+    requests[id].push([request.method(), request.url()]);
+    console.error(new Date().toISOString(), request.method(), pathname);
+  };
   if (!requests[id]) tabs[id].on("request", record);
   requests[id] = [];
 }

@@ -69,7 +69,10 @@ impl Programme {
     pub fn publish(&self, url: &str) -> anyhow::Result<Child> {
         let mut command = ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} -tcp_nodelay 1 {url}"));
         let mut child = command.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().context("starting FFmpeg")?;
-        tokio::spawn(self.clone().send(child.stdin.take().context("no pipe to FFmpeg")?));
+        let send = self.clone().send(child.stdin.take().context("no pipe to FFmpeg")?);
+        // On a thread of its own, so that a crowd of clients in this process does not delay the frames.
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
+        std::thread::spawn(move || runtime.block_on(send));
         Ok(child)
     }
 

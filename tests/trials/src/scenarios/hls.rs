@@ -79,11 +79,9 @@ struct Loader<'a> {
 
 impl Loader<'_> {
     async fn load(&mut self, media: Media) -> anyhow::Result<()> {
-        // The query is a credential, which changes between reloads.
-        let path = |uri: &str| uri.split('?').next().map(str::to_owned);
-        if let Some(init) = media.init.filter(|init| self.init != path(init)) {
+        if let Some(init) = media.init.filter(|init| self.init.as_ref() != Some(init)) {
             self.read(&init).await?;
-            self.init = path(&init);
+            self.init = Some(init);
         }
         self.read(&media.uri).await
     }

@@ -9,6 +9,8 @@ use std::{
 const LATENESS_MAX: Duration = Duration::from_secs(1);
 /// How long a packet waits for earlier ones. A veth pair reorders packets that different cores deliver.
 const REORDER_TIMEOUT: Duration = Duration::from_millis(100);
+/// The edge joins up to this many frames in a packet. Only the next timestamp reveals that.
+const OPUS_FRAMES_MAX: u32 = 3;
 
 /// The totals of one track.
 #[derive(Debug, Clone, Copy, Default)]
@@ -41,6 +43,8 @@ impl Count {
 pub(super) struct Track {
     count: Count,
     pub(super) started: Option<Instant>,
+    /// The longest interruption, and how long after the start it ended.
+    pub(super) longest_gap: (Duration, Duration),
     /// When the buffer runs empty.
     pub(super) buffered_until: Option<Instant>,
 }
@@ -48,9 +52,11 @@ pub(super) struct Track {
 impl Track {
     /// Buffers `length` of media, before which `skipped` is absent.
     pub(super) fn add(&mut self, now: Instant, skipped: Duration, length: Duration) {
-        self.started.get_or_insert(now);
+        let started = *self.started.get_or_insert(now);
         let due = self.buffered_until.unwrap_or(now + LATENESS_MAX) + skipped;
-        self.count.missing += skipped + now.saturating_duration_since(due);
+        let gap = skipped + now.saturating_duration_since(due);
+        self.longest_gap = self.longest_gap.max((gap, now - started));
+        self.count.missing += gap;
         self.count.played += length;
         self.buffered_until = Some(due.max(now) + length);
     }
@@ -124,9 +130,11 @@ impl RtpFrames {
         // Video has 30 frames a second, and Opus 50.
         let (ticks, rate) = if self.is_video { (3_000, 30) } else { (960, 50) };
         let step = self.timestamp.replace(timestamp).map_or(0, |last| timestamp.wrapping_sub(last).cast_signed());
-        let skipped = ((step.max(0).cast_unsigned() + ticks / 2) / ticks).saturating_sub(1);
+        let frames = ((step.max(0).cast_unsigned() + ticks / 2) / ticks).max(1);
+        let is_joined = !self.is_video && lost == 0 && frames <= OPUS_FRAMES_MAX;
+        let received = if is_joined { frames } else { 1 };
         let length = Duration::from_secs(1) / rate;
-        track.add(now, length * skipped, length);
+        track.add(now, length * (frames - received), length * received);
         // A real-time player catches up, so the burst at the start of a session does not cover a later stall.
         track.buffered_until = track.buffered_until.min(Some(now + LATENESS_MAX));
     }
@@ -151,6 +159,15 @@ mod tests {
             }
         }
         track.count(start + Duration::from_secs(10)).missing_percent().round()
+    }
+
+    #[test]
+    fn joined_opus_frames_are_played_and_lost_ones_are_missing() {
+        let (now, mut frames, mut track) = (Instant::now(), RtpFrames::new(false), Track::default());
+        for (sequence, frame) in [(0, 0), (1, 2), (2, 5), (4, 7), (5, 17)] {
+            frames.count(Header { sequence, timestamp: frame * 960, marker: false, arrived: now }, &mut track);
+        }
+        assert_eq!((track.count.played.as_millis(), track.count.missing.as_millis()), (160, 200));
     }
 
     #[test]

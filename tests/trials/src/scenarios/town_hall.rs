@@ -152,7 +152,11 @@ fn played(name: &str, viewers: &[(Playout, Instant, Instant)]) -> [Check; 2] {
         || viewers.iter().map(|(it, _, until)| [it.video, it.audio].map(|track| track.count(*until).missing_percent()));
     let served = missing().filter(|[video, audio]| video.max(*audio) <= MISSING_PERCENT_MAX).count();
     let [video, audio] = [0, 1].map(|track| missing().map(|percent| percent[track]).fold(0.0, f64::max));
-    let media = format!("{served} of {all} get 99%; the worst miss {video:.2}% of frames and {audio:.2}% of audio");
+    let (gap, at) = viewers.iter().map(|(playout, ..)| playout.video.longest_gap).max().unwrap_or_default();
+    let media = format!(
+        "{served} of {all} get 99%; the worst miss {video:.2}% of frames and {audio:.2}% of audio; \
+         the longest gap in video was {gap:.1?}, until {at:.1?} after the first frame"
+    );
     [
         measure(&format!("{name}.start"), in_time == all, &start),
         measure(&format!("{name}.media"), served == all, &media),
