@@ -1,6 +1,6 @@
 import type Hls from "hls.js/light";
 import { expect, test } from "vitest";
-import { liveController } from "../src/play/long-gop";
+import { liveController, recordingController } from "../src/play/long-gop";
 
 const [before, previous, open] = [
   { sn: 4, end: 10.8 },
@@ -38,6 +38,25 @@ const playlist = (loaded: boolean) => ({
 test("loading moves on when B-frames leave the buffer just short of a segment's end", () => {
   expect(controller.getNextFragment(13.145, playlist(true))).toBe(open);
   expect(controller.getNextFragment(12.99, playlist(false))).toBe(previous);
+});
+
+test.each([
+  ["init-a.mp4?v=2", "init-a.mp4?v=1"],
+  ["init-b.mp4?v=2", "init-b.mp4?v=2"],
+])("a recording's segment with %s is appended after %s", (listed, used) => {
+  const next = { sn: 6, initSegment: { url: listed } };
+  class Sequential {
+    fragPrevious = { sn: 5, initSegment: { url: "init-a.mp4?v=1", data: new Uint8Array(1) } };
+    getNextFragment(_position: number, _playlist: unknown) {
+      return next;
+    }
+  }
+  const Controller = recordingController({ DefaultConfig: { streamController: Sequential } } as unknown as typeof Hls);
+  const chosen = new (Controller as unknown as typeof Sequential)().getNextFragment(0, {
+    startSN: 6,
+    fragments: [next],
+  });
+  expect(chosen.initSegment.url).toBe(used);
 });
 
 test("parts follow a whole segment without waiting for a keyframe", () => {

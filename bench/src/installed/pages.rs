@@ -16,7 +16,7 @@ const FEW_PAGES: u32 = 10;
 const PAGES: u32 = 1_000;
 const PAGES_PER_VIEWER: u32 = 5;
 /// The page's longest polling interval, so that polls are spread evenly and each run has the same number.
-const PERIOD: Duration = Duration::from_secs(10);
+const PERIOD: Duration = Duration::from_secs(15);
 const CPU_RATIO_MAX: f64 = 0.25;
 const STATEMENTS_RATIO_MAX: f64 = 1.2;
 

@@ -14,6 +14,15 @@ const isIndependent = (url: string): Promise<boolean> =>
     .then((response) => response.arrayBuffer())
     .then(startsWithKeyframe, () => true);
 
+/**
+ * Reloads of a private recording can have a new credential in every URL. hls.js would append the same initialization section again, after which the
+ * browser drops video until the next keyframe, and loading stops.
+ */
+function reuseInitSection(next: MediaFragment | null, loaded: Fragment | null | undefined): void {
+  if (next && loaded?.data && next.initSegment?.url.split("?")[0] === loaded.url.split("?")[0])
+    next.initSegment = loaded;
+}
+
 /** After a seek, loads every segment from the previous keyframe on. hls.js 1.7 would skip to the next keyframe. */
 export function recordingController({ DefaultConfig }: typeof Hls): HlsConfig["streamController"] {
   return class extends DefaultConfig.streamController {
@@ -21,6 +30,12 @@ export function recordingController({ DefaultConfig }: typeof Hls): HlsConfig["s
     #independent = new Map<number, boolean | undefined>();
 
     protected override getNextFragment(position: number, playlist: LevelDetails): MediaFragment | null {
+      const next = this.#nextDecodable(position, playlist);
+      reuseInitSection(next, this.fragPrevious?.initSegment);
+      return next;
+    }
+
+    #nextDecodable(position: number, playlist: LevelDetails): MediaFragment | null {
       const wanted = super.getNextFragment(position, playlist);
       const previous = this.fragPrevious?.sn;
       if (!wanted?.initSegment || wanted.sn === previous) return wanted;

@@ -79,9 +79,11 @@ struct Loader<'a> {
 
 impl Loader<'_> {
     async fn load(&mut self, media: Media) -> anyhow::Result<()> {
-        if let Some(init) = media.init.filter(|init| self.init.as_ref() != Some(init)) {
+        // The query is a credential, which can change between reloads.
+        let path = |uri: &str| uri.split('?').next().map(str::to_owned);
+        if let Some(init) = media.init.filter(|init| self.init != path(init)) {
             self.read(&init).await?;
-            self.init = Some(init);
+            self.init = path(&init);
         }
         self.read(&media.uri).await
     }

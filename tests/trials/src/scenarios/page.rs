@@ -22,7 +22,7 @@ use tokio::{join, select, sync::watch, time::sleep};
 use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
 
 const WAITING_STATUS_INTERVAL: Duration = Duration::from_secs(5);
-const LIVE_STATUS_INTERVAL: Duration = Duration::from_secs(10);
+const LIVE_STATUS_INTERVAL: Duration = Duration::from_secs(15);
 /// While the tracks of a new broadcast are unknown.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
 const DRAIN_INTERVAL: Duration = Duration::from_secs(10);

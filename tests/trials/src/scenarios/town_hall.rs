@@ -27,7 +27,8 @@ const ARRIVING: Duration = Duration::from_secs(15);
 const WAITING: Duration = Duration::from_secs(20);
 const WATCHING: Duration = Duration::from_secs(60);
 const REWINDING: Duration = Duration::from_secs(5);
-const REWOUND: Duration = Duration::from_secs(55);
+/// Long enough to reach what was recorded after the rewind.
+const REWOUND: Duration = Duration::from_secs(85);
 /// Every n-th viewer rewinds.
 const REWIND_STEP: u16 = 10;
 const PLAY_TIMEOUT: Duration = Duration::from_secs(30);
