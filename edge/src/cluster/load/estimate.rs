@@ -2,7 +2,9 @@
 
 /// Assumed for a new viewer while there are none to measure.
 const VIEWER_DEFAULT: Usage = Usage { cores: 0.001, mbps: 2.5, link: 0.0 };
-/// The process's CPU time also includes publishers, so the share of few viewers would be far too high.
+/// The process's CPU time also includes publishers and handshakes, so the share of few viewers would be far too high. It is limited to the
+/// default plus this much per Mbit/s, and to the maximum.
+const CORES_PER_MBPS_MAX: f64 = 0.001;
 const VIEWER_CORES_MAX: f64 = 0.004;
 /// The share of the time for which packets may wait for the link.
 pub(super) const LINK_LIMIT: f64 = 0.95;
@@ -59,15 +61,15 @@ impl Estimate {
             VIEWER_DEFAULT
         } else {
             let ([newest, _], viewers) = (self.samples, f64::from(self.viewers));
-            Usage {
-                cores: (newest.cores / viewers).min(VIEWER_CORES_MAX),
-                mbps: newest.mbps.max(measured.mbps) / viewers,
-                link: measured.link / viewers,
-            }
+            let mbps = newest.mbps.max(measured.mbps) / viewers;
+            let cores_max = (VIEWER_DEFAULT.cores + mbps * CORES_PER_MBPS_MAX).min(VIEWER_CORES_MAX);
+            Usage { cores: (newest.cores / viewers).min(cores_max), mbps, link: measured.link / viewers }
         };
         let unmeasured = f64::from(recent + 1);
-        let fits = measured.cores + unmeasured * each.cores <= limit.cores
-            && measured.link + unmeasured * each.link <= limit.link
+        // The newest sample has the CPU time of everybody who was admitted before it.
+        let joining = unmeasured - f64::from(self.admitted[2]);
+        let fits = measured.cores.max(self.samples[0].cores) + joining * each.cores <= limit.cores
+            && measured.link.max(self.samples[0].link) + unmeasured * each.link <= limit.link
             && !self.is_link_full()
             && (measured.mbps + unmeasured * each.mbps <= limit.mbps || self.viewers + recent == 0);
         self.admitted[0] += u32::from(fits);
@@ -119,6 +121,16 @@ mod tests {
     }
 
     #[test]
+    fn handshakes_do_not_turn_away_a_crowd_that_fits() {
+        let (mut estimate, limit) = (Estimate::default(), Usage { cores: 1.7, ..UNLIMITED });
+        for viewers in (100..1_000).step_by(200) {
+            assert!((0..200).all(|_| estimate.admit(limit)), "at {viewers} viewers");
+            let count = f64::from(viewers);
+            estimate.sample(Usage { cores: 0.6 + count * 0.000_65, mbps: count * 0.4, link: 0.0 }, viewers);
+        }
+    }
+
+    #[test]
     fn first_viewer_fits_a_limit_below_the_assumed_bitrate() {
         let each = Usage { cores: 0.0, mbps: 0.25, link: 0.0 };
         assert_eq!(crowd(Usage { cores: f64::INFINITY, mbps: 1.0, link: 0.0 }, 0.0, each, 10), 4);
@@ -139,7 +151,7 @@ mod tests {
         let mut estimate = Estimate::default();
         let refusals = [0.1, 1.0, 0.1, 1.0, 1.0, 0.1, 0.1, 0.1, 0.1, 0.1].map(|link| {
             estimate.sample(Usage { link, ..Usage::default() }, 100);
-            assert_ne!(estimate.admit(UNLIMITED), estimate.is_link_full());
+            assert_eq!(estimate.admit(UNLIMITED), link < 1.0 && !estimate.is_link_full());
             u8::from(estimate.is_link_full())
         });
         assert_eq!(refusals, [0, 0, 0, 0, 1, 1, 1, 1, 1, 0]);
