@@ -5,7 +5,7 @@ import type { StreamStatus } from "./status";
 /** control-api estimates the waiting audience from this. */
 const WAITING_INTERVAL_MS = 5_000;
 /** A player learns of an end or a revocation from its session, so this only updates details such as the viewer count. */
-const LIVE_INTERVAL_MS = 10_000;
+const LIVE_INTERVAL_MS = 15_000;
 /** While the status is about to change it is polled at intervals that grow by this step, up to the maximum. */
 const POLL_STEP_MS = 400;
 const POLL_INTERVAL_MAX_MS = 2_000;
