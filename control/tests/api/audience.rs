@@ -34,7 +34,7 @@ async fn viewers_share_reads_and_the_owner_does_not() {
     database.run(view).await;
     let name = async |who| control.get(&path, who).await.is(200).body["owner_name"].to_string();
     let started = Instant::now();
-    let polls = stream::iter([None, Some(&bob)]).cycle().take(1_000).map(|who| name(who));
+    let polls = stream::iter([None, Some(&bob)]).cycle().take(1_000).map(&name);
     let reads = polls.buffer_unordered(16).collect::<HashSet<_>>().await.len() as u64;
     assert!((READS.burst..=READS.burst + started.elapsed().as_secs() + 1).contains(&reads), "{reads} reads");
     assert_ne!(name(Some(&scene.owner)).await, name(Some(&scene.owner)).await);

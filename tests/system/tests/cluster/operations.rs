@@ -13,7 +13,9 @@ fn run(name: &str, needs_srs: bool) {
     }
     let mut command = Command::new(if is_root { "env" } else { "sudo" });
     if !is_root {
-        command.args(["-n", "--preserve-env", "env"]).arg(format!("PATH={}", std::env::var("PATH").unwrap()));
+        command
+            .args(["-n", "--preserve-env", "env"])
+            .arg(format!("PATH={}", std::env::var_os("PATH").unwrap().display()));
     }
     command.args(["python3", "-B"]).arg(repository().join("tests/operations/test_operations.py"));
     command.arg(program("keystone").parent().unwrap()).arg(format!("Operations.test_{name}"));

@@ -11,6 +11,21 @@ const STRONG: [&str; 4] = [
     "7f6e5d4c3b2a19080716253443526170de",
 ];
 
+fn service(kind: &'static str, id: &str) -> Service {
+    Service {
+        kind,
+        id: id.to_owned(),
+        version: "0.3.0".to_owned(),
+        answers: vec![("/healthz", Ok(200)), ("/readyz", Ok(200)), ("/metrics", Ok(200))],
+        url: format!("http://{id}:8082"),
+        packages_hls: Some(true),
+        receive_buffer_bytes: Some(4_194_304),
+        has_ffmpeg: Some(true),
+        has_srt_passphrase: Some(true),
+        ..Service::default()
+    }
+}
+
 /// A cluster as it should be.
 fn well() -> Facts {
     let settings = [
@@ -24,18 +39,6 @@ fn well() -> Facts {
         ("CONTROL_API_CORS_ORIGINS", "https://media.example".to_owned()),
         ("WEBRTC_PUBLIC_ADDR", "203.0.113.7".to_owned()),
     ];
-    let service = |kind, id: &str| Service {
-        kind,
-        id: id.to_owned(),
-        version: "0.3.0".to_owned(),
-        answers: vec![("/healthz", Ok(200)), ("/readyz", Ok(200)), ("/metrics", Ok(200))],
-        url: format!("http://{id}:8082"),
-        packages_hls: Some(true),
-        receive_buffer_bytes: Some(4_194_304),
-        has_ffmpeg: Some(true),
-        has_srt_passphrase: Some(true),
-        ..Service::default()
-    };
     let node = Node {
         id: "srs-0".to_owned(),
         state: "up".to_owned(),
