@@ -408,7 +408,7 @@ mod tests {
             ("EDGE_BUFFER_MEMORY", "1"),
         ])
         .unwrap_err();
-        assert_eq!(error.lines().len(), 15, "{error}");
+        assert_eq!(error.lines().len(), 16, "{error}");
         assert!(!error.to_string().contains("hunter2"), "{error}");
     }
 

@@ -87,7 +87,7 @@ test("a page exchanges its link once, polls only the status, and connects when t
   expect(offer).toHaveBeenCalledTimes(2);
   requests = [];
   await pass(60);
-  expect(requests).toEqual(Array(6).fill(STATUS));
+  expect(requests).toEqual(Array(4).fill(STATUS));
 });
 
 test("without control-api, a waiting page asks the edge", async () => {
