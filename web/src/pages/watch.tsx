@@ -94,7 +94,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
       <header class="watch-head">
         <div>
           <h1>{title}</h1>
-          {(stream || !refused) && <About stream={stream} live={playing.flowing && playing.way !== "recording"} />}
+          {(stream || playing.flowing) && <About stream={stream} live={playing.flowing && playing.way !== "recording"} />}
         </div>
         {!refused && (stream?.visibility !== "private" || stream.owner === me) && (
           <button type="button" onClick={share}>

@@ -278,7 +278,7 @@ export const studio: typeof english = {
     startMeans: "optional, Zuschauer sehen einen Countdown",
     realTime: "Immer in Echtzeit abspielen",
     realTimeMeans:
-      "Nutzt WebRTC auch dann, wenn der Server das Video für wenige Zuschauer umwandeln muss. Sonst sehen sie es per HLS.",
+      "Nutzt WebRTC, auch wenn das Umwandeln viel Rechenleistung kostet. Sonst bekommt ein kleines Publikum HLS und dessen Latenz.",
     latency: {
       title: "HLS-Latenz",
       useDefault: (name) => `Voreinstellung: ${name}`,

@@ -283,7 +283,7 @@ export const studio = {
     startMeans: "optional, shown to viewers with a countdown",
     realTime: "Always play in real time",
     realTimeMeans:
-      "Uses WebRTC even if the server must convert the video for a few viewers. Otherwise they watch such video by HLS.",
+      "Uses WebRTC even if converting the video takes much server CPU. Otherwise a small audience gets HLS and its latency.",
     latency: {
       title: "HLS latency",
       useDefault: (name: string) => `Default: ${name}`,
