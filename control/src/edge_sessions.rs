@@ -19,7 +19,7 @@ use kit::kv::{Cmd, Kv};
 use proto::{
     ClientId, EdgeId, SessionId, StreamId, UserId,
     fleet::StreamCache,
-    internal::{EdgeSession, EndedSession, SessionsAnswer, SessionsRequest},
+    internal::{EdgeSession, EndedSession, SESSIONS_BATCH_MAX, SessionsAnswer, SessionsRequest},
     keys,
     session::{EndReason, Protocol, Role, Session},
 };
@@ -29,7 +29,7 @@ use std::{
 };
 
 /// Sessions opened or ended at once: each takes up to three round trips to Redis.
-const AT_ONCE: usize = 32;
+const AT_ONCE: usize = 128;
 
 enum Outcome {
     Open,
@@ -57,7 +57,7 @@ impl EdgeSessions {
             let edge = &edge;
             async move { (id, self.open(edge, session, owner).await) }
         });
-        let outcomes: Vec<_> = stream::iter(openings).buffer_unordered(AT_ONCE).collect().await;
+        let outcomes: Vec<_> = stream::iter(openings).buffer_unordered(SESSIONS_BATCH_MAX).collect().await;
         for (id, outcome) in outcomes {
             match outcome {
                 Outcome::Open => {}
@@ -86,7 +86,8 @@ impl EdgeSessions {
         if ids.is_empty() {
             return Vec::new();
         }
-        let marks = self.kv.run(ids.iter().map(|id| Cmd::get(&keys::session_deleted(id))).collect()).await;
+        let marks =
+            self.sessions.batched.run(ids.iter().map(|id| Cmd::get(&keys::session_deleted(id))).collect()).await;
         let deleted = ids.into_iter().zip(marks.unwrap_or_default()).filter(|(_, mark)| !mark.is_nil());
         deleted.map(|(id, _)| EndedSession { id, reason: EndReason::ClientLeft, traffic: None }).collect()
     }

@@ -3,6 +3,7 @@
 //! [`table`] is what hooks and readers use, [`sync`] talks to the other control nodes over Redis, `records` is what Redis keeps of single sessions, and
 //! [`traffic`] reads what sessions carry.
 
+mod batcher;
 mod records;
 pub mod sync;
 pub mod table;

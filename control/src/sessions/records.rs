@@ -146,7 +146,8 @@ pub(super) async fn tell(table: &SessionTable, ids: Vec<SessionId>) {
         // One that is open has moved: only its connection to the node before is over.
         let over = batch.iter().filter_map(|id| table.find(*id)).filter(|known| known.session.closed_at.is_some());
         let known: Vec<Known> = over.collect();
-        if ended(table.kv(), &known, None).await.is_err() {
+        let kv = if batch.len() < BATCH { &table.batched } else { table.kv() };
+        if ended(kv, &known, None).await.is_err() {
             table.skipped();
         }
     }

@@ -74,7 +74,8 @@ pub async fn run(table: Arc<SessionTable>, secrets: Arc<SharedSecrets>, me: Cont
 }
 
 async fn report_ends(table: &SessionTable, mut ended: mpsc::Receiver<Vec<SessionId>>) {
-    while let Some(ids) = ended.recv().await {
+    while let Some(mut ids) = ended.recv().await {
+        ids.extend(std::iter::from_fn(|| ended.try_recv().ok()).take(TELL_QUEUE).flatten());
         records::tell(table, ids).await;
     }
 }

@@ -4,6 +4,7 @@
 
 use super::{
     Filter, Known, OnNode, Opened,
+    batcher::Batcher,
     records::{self, Bound},
 };
 use crate::metrics::Metrics;
@@ -28,6 +29,8 @@ use tokio::sync::Notify;
 pub struct SessionTable {
     core: Mutex<Core>,
     kv: Kv,
+    /// For the joins and departures of viewers, which are many and not urgent.
+    pub(crate) batched: Kv,
     start: Instant,
     pub(super) wake: Notify,
     pub(super) metrics: Metrics,
@@ -45,6 +48,7 @@ impl SessionTable {
         let seed = u64::from_le_bytes(kit::random::bytes());
         Self {
             core: Mutex::new(Core::new(me, keys, seed, now)),
+            batched: Batcher::wrap(kv.clone()),
             kv,
             start: Instant::now(),
             wake: Notify::new(),
@@ -64,6 +68,13 @@ impl SessionTable {
 
     pub(super) const fn kv(&self) -> &Kv {
         &self.kv
+    }
+
+    fn kv_for(&self, Known { session, .. }: &Known) -> &Kv {
+        let is_routine = session.role == Role::Play
+            && session.edge.is_some()
+            && matches!(session.reason, None | Some(EndReason::ClientLeft));
+        if is_routine { &self.batched } else { &self.kv }
     }
 
     /// Changes the table and wakes the task that tells others.
@@ -129,7 +140,8 @@ impl SessionTable {
 
     /// Opens a session and tells it.
     pub async fn open(&self, known: Known) -> Opened {
-        let bound = records::bind(&self.kv, &known).await;
+        let kv = self.kv_for(&known);
+        let bound = records::bind(kv, &known).await;
         if bound == Ok(Bound::Other) {
             return Opened::OtherClient;
         }
@@ -140,7 +152,7 @@ impl SessionTable {
         }
         if opened == Opened::Open
             && bound != Ok(Bound::Again)
-            && records::opened(&self.kv, &known, bound == Ok(Bound::Reopened)).await.is_err()
+            && records::opened(kv, &known, bound == Ok(Bound::Reopened)).await.is_err()
         {
             self.skipped();
         }
@@ -149,7 +161,9 @@ impl SessionTable {
 
     async fn ended(&self, known: Option<Known>, carried: Option<Sample>) -> Option<Known> {
         let known = known?;
-        if records::ended(&self.kv, std::slice::from_ref(&known), carried).await.is_err() {
+        // A delay would let another control-api record the end first, without the final traffic.
+        let kv = if carried.is_some() { &self.kv } else { self.kv_for(&known) };
+        if records::ended(kv, std::slice::from_ref(&known), carried).await.is_err() {
             self.skipped();
         }
         Some(known)
