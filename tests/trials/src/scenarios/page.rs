@@ -25,6 +25,9 @@ const WAITING_STATUS_INTERVAL: Duration = Duration::from_secs(5);
 const LIVE_STATUS_INTERVAL: Duration = Duration::from_secs(15);
 /// While the tracks of a new broadcast are unknown.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
+const JOINS_AT_ONCE: u64 = 100;
+const JOIN_SPREAD_STEP_MS: u64 = 15;
+const JOIN_SPREAD_MAX: Duration = Duration::from_secs(15);
 const DRAIN_INTERVAL: Duration = Duration::from_secs(10);
 const LENGTH_RETRY_INTERVAL: Duration = Duration::from_secs(3);
 
@@ -51,7 +54,7 @@ impl LightPage {
 
     fn start(invitation: &Invitation, files: &Files, session: Option<String>) -> anyhow::Result<Self> {
         let page = Arc::new(Page {
-            client: Client::new()?,
+            client: Arc::new(Client::new()?),
             stream: invitation.id(),
             files: files.clone(),
             status: watch::Sender::default(),
@@ -88,7 +91,7 @@ impl LightPage {
 }
 
 struct Page {
-    client: Client,
+    client: Arc<Client>,
     stream: String,
     files: Files,
     status: watch::Sender<Value>,
@@ -232,7 +235,9 @@ impl Page {
             if had_started || !error.downcast_ref().is_some_and(Refusal::is_not_live) {
                 self.back_off(&error, &mut tries).await;
             }
-            self.until_status(has_tracks).await;
+            self.until_status(is_live).await;
+            let delay = if had_started { Duration::ZERO } else { join_delay(&self.status.borrow()) };
+            join!(self.until_status(has_tracks), sleep(delay));
         }
     }
 
@@ -271,6 +276,13 @@ impl Page {
             self.client.fail(&error);
         }
     }
+}
+
+/// As in `web/src/play/join-delay.ts`.
+fn join_delay(status: &Value) -> Duration {
+    let [audience, viewers] = ["audience", "viewers"].map(|field| status["live"][field].as_u64().unwrap_or(0));
+    let spread = Duration::from_millis(audience.saturating_sub(viewers + JOINS_AT_ONCE) * JOIN_SPREAD_STEP_MS);
+    jitter(spread.min(JOIN_SPREAD_MAX), 0.0..1.0)
 }
 
 fn is_live(status: &Value) -> bool {

@@ -14,16 +14,18 @@ use std::{
     convert::Infallible,
     io::ErrorKind,
     net::{SocketAddr, UdpSocket},
-    sync::Arc,
+    sync::{Arc, LazyLock},
     time::{Duration, Instant},
 };
 use str0m::{
     Candidate, Event, IceConnectionState, Input, Output, Rtc,
     change::{SdpAnswer, SdpPendingOffer},
+    config::DtlsCert,
     format::Codec,
     media::{Direction, MediaKind},
     net::{Protocol, Receive},
 };
+use tokio::runtime::{Builder, Runtime};
 use tokio_util::task::AbortOnDropHandle;
 
 const HANDSHAKE_READ_INTERVAL: Duration = Duration::from_millis(25);
@@ -38,13 +40,28 @@ const ICE_ROUND_TRIPS_MAX: u32 = 8;
 const RECEIVE_BUFFER_BYTES: usize = 2 * 1_024 * 1_024;
 const DATAGRAM_BYTES_MAX: usize = 1_500;
 
+/// Real viewers have their own computers, so one client's handshake must not delay another's requests, or the reads that time its packets.
+static HANDSHAKES: LazyLock<Runtime> = LazyLock::new(own_thread);
+static RECEIVERS: LazyLock<Runtime> = LazyLock::new(own_thread);
+/// Shared, which saves the server no work.
+static CERTIFICATE: LazyLock<Option<DtlsCert>> =
+    LazyLock::new(|| str0m::crypto::from_feature_flags().dtls_provider.generate_certificate());
+
+fn own_thread() -> Runtime {
+    Builder::new_multi_thread().worker_threads(1).enable_time().build().expect("a thread can be started")
+}
+
 pub(super) struct Peer {
     rtc: Box<Rtc>,
     socket: UdpSocket,
     offer: String,
     pending: Option<SdpPendingOffer>,
+    /// Starts with the first ICE check.
+    blocked_timeout: Option<Duration>,
     /// `None` once the edge has responded.
     blocked_at: Option<Instant>,
+    video: RtpFrames,
+    audio: RtpFrames,
 }
 
 impl Peer {
@@ -52,14 +69,24 @@ impl Peer {
         let socket = UdpSocket::bind((CLIENTS, 0))?;
         socket.set_nonblocking(true)?;
         socket2::SockRef::from(&socket).set_recv_buffer_size(RECEIVE_BUFFER_BYTES)?;
-        let mut rtc = Rtc::builder().clear_codecs().enable_opus(true, false).enable_h264(true).build(Instant::now());
+        let config = Rtc::builder().set_dtls_cert(CERTIFICATE.clone().context("str0m made no certificate")?);
+        let mut rtc = config.clear_codecs().enable_opus(true, false).enable_h264(true).build(Instant::now());
         rtc.add_local_candidate(Candidate::host(socket.local_addr()?, "udp")?);
         let mut changes = rtc.sdp_api();
         for kind in [MediaKind::Audio, MediaKind::Video] {
             changes.add_media(kind, Direction::RecvOnly, None, None, None);
         }
         let (offer, pending) = changes.apply().context("str0m made no offer")?;
-        Ok(Self { rtc: Box::new(rtc), socket, offer: offer.to_sdp_string(), pending: Some(pending), blocked_at: None })
+        Ok(Self {
+            rtc: Box::new(rtc),
+            socket,
+            offer: offer.to_sdp_string(),
+            pending: Some(pending),
+            blocked_timeout: None,
+            blocked_at: None,
+            video: RtpFrames::new(true),
+            audio: RtpFrames::new(false),
+        })
     }
 
     /// Returns the session's URL. Can be repeated after a refusal.
@@ -68,16 +95,23 @@ impl Peer {
         let request = client.request(Method::POST, &path).bearer_auth(token).header("content-type", "application/sdp");
         let posted = Instant::now();
         let response = client.send(request.body(self.offer.clone())).await?;
-        self.blocked_at = Some(Instant::now() + BLOCKED_TIMEOUT.max(posted.elapsed() * ICE_ROUND_TRIPS_MAX));
+        self.blocked_timeout = Some(BLOCKED_TIMEOUT.max(posted.elapsed() * ICE_ROUND_TRIPS_MAX));
         let pending = self.pending.take().context("the offer was already answered")?;
         self.rtc.sdp_api().accept_answer(pending, SdpAnswer::from_sdp_string(&response.text()?)?)?;
         resolve(&path, response.header("location").context("the answer has no Location")?)
     }
 
     /// Receives until the connection fails.
-    pub(super) async fn receive(mut self, client: &Client) -> anyhow::Result<Infallible> {
+    pub(super) async fn receive(self, client: &Arc<Client>) -> anyhow::Result<Infallible> {
+        let connected = AbortOnDropHandle::new(HANDSHAKES.spawn(self.run(Arc::clone(client)))).await??;
+        AbortOnDropHandle::new(RECEIVERS.spawn(connected.run(Arc::clone(client)))).await??;
+        bail!("WebRTC is disconnected")
+    }
+
+    /// Reads the socket until the connection is established or lost.
+    async fn run(mut self, client: Arc<Client>) -> anyhow::Result<Self> {
         let codecs: Vec<_> = self.rtc.codec_config().params().iter().map(|it| (*it.pt(), it.spec().codec)).collect();
-        let (mut video, mut audio) = (RtpFrames::new(true), RtpFrames::new(false));
+        let was_connected = self.rtc.is_connected();
         let (started, mut timer, mut buffer) = (Instant::now(), Instant::now(), vec![0; DATAGRAM_BYTES_MAX]);
         loop {
             let now = Instant::now();
@@ -86,10 +120,10 @@ impl Peer {
                 match *packet {
                     // RTP and RTCP (RFC 7983). The packet types of RTCP match no payload type (RFC 5761).
                     [128..=191, kind, ..] if codecs.contains(&(kind & 127, Codec::Opus)) => {
-                        audio.receive(packet, now, &mut client.record().live.audio);
+                        self.audio.receive(packet, now, &mut client.record().live.audio);
                     }
                     [128..=191, kind, ..] if codecs.contains(&(kind & 127, Codec::H264)) => {
-                        video.receive(packet, now, &mut client.record().live.video);
+                        self.video.receive(packet, now, &mut client.record().live.video);
                     }
                     [128..=191, ..] => {}
                     _ => {
@@ -101,6 +135,9 @@ impl Peer {
             }
             ensure!(self.blocked_at.is_none_or(|deadline| now < deadline), "ICE checks get no response");
             let connected = self.rtc.is_connected();
+            if connected != was_connected {
+                return Ok(self);
+            }
             ensure!(connected || now - started < CONNECT_TIMEOUT, "WebRTC is not connected");
             if !connected || now >= timer {
                 self.handle(Input::Timeout(now))?;
@@ -122,7 +159,12 @@ impl Peer {
         loop {
             match self.rtc.poll_output()? {
                 Output::Timeout(_) => return Ok(()),
-                Output::Transmit(packet) => self.socket.send_to(&packet.contents, packet.destination).map(drop)?,
+                Output::Transmit(packet) => {
+                    self.socket.send_to(&packet.contents, packet.destination)?;
+                    if let Some(timeout) = self.blocked_timeout.take() {
+                        self.blocked_at = Some(Instant::now() + timeout);
+                    }
+                }
                 Output::Event(Event::IceConnectionStateChange(IceConnectionState::Disconnected)) => {
                     bail!("ICE is disconnected")
                 }
