@@ -90,6 +90,18 @@ test("a page exchanges its link once, polls only the status, and connects when t
   expect(requests).toEqual(Array(4).fill(STATUS));
 });
 
+test("a crowd that has waited spreads its joins", async () => {
+  const random = vi.spyOn(Math, "random").mockReturnValue(0.8);
+  await open();
+  offer.mockClear().mockReturnValue(new Promise(() => undefined));
+  stream = { ...stream, live: { ...LIVE, audience: 5_000, media: MEDIA } };
+  await pass(12);
+  expect(offer).not.toHaveBeenCalled();
+  await pass(6);
+  expect(offer).toHaveBeenCalledTimes(1);
+  random.mockRestore();
+});
+
 test("without control-api, a waiting page asks the edge", async () => {
   await open();
   routes[STATUS] = () => new Response(null, { status: 502 });

@@ -12,6 +12,7 @@ import { LIVE_BASE, onServer, RTC_BASE } from "../config";
 import { common } from "../text/common";
 import { recall, remember } from "../ui/storage";
 import type { HlsRates } from "./hls";
+import { useJoinDelay } from "./join-delay";
 import { autoplay } from "./pause";
 import { isOffline, usePolling } from "./polling";
 import type { Replay } from "./recording";
@@ -185,7 +186,7 @@ function usePlayback(
   // Video from an encoder stays covered until it is known to be free of B-frames.
   const inspecting = useInspection(wanted) && way === "webrtc" && live?.protocol !== "webrtc";
   // A WHEP session could start a transcoder for a stream that "Automatic" then plays by HLS.
-  const deferred = inspecting && choice === "auto";
+  const deferred = useJoinDelay(live) || (inspecting && choice === "auto");
   const { state, rates, stalled, seek } = useSession(
     video,
     { ...wanted, ready, deferred },
