@@ -63,7 +63,9 @@ def listens(port):
 
 
 def service_processes():
-    return set(subprocess.run(["pgrep", "--uid", "nobody", "--runstates", "DRS"], capture_output=True).stdout.split())
+    """A process holds its sockets until its last thread has exited, even if the first is already a zombie."""
+    threads = subprocess.run(["ps", "-L", "-u", "nobody", "-o", "pid=,state="], capture_output=True, text=True).stdout
+    return {pid for pid, state in map(str.split, threads.splitlines()) if state != "Z"}
 
 
 class Server(Cluster):
