@@ -94,7 +94,9 @@ export function Watch({ id }: { id: string }): JSX.Element {
       <header class="watch-head">
         <div>
           <h1>{title}</h1>
-          {(stream || playing.flowing) && <About stream={stream} live={playing.flowing && playing.way !== "recording"} />}
+          {(stream || playing.flowing) && (
+            <About stream={stream} live={playing.flowing && playing.way !== "recording"} />
+          )}
         </div>
         {!refused && (stream?.visibility !== "private" || stream.owner === me) && (
           <button type="button" onClick={share}>
