@@ -28,7 +28,7 @@ use std::{
     sync::Arc,
 };
 
-/// Sessions opened or ended at once: each takes up to three round trips to Redis.
+/// Sessions ended at once: each takes up to three round trips to Redis.
 const AT_ONCE: usize = 128;
 
 enum Outcome {

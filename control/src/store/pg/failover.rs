@@ -17,7 +17,7 @@ use tokio_postgres::{Client, Config, Error};
 
 /// How often a new primary is looked for while the server does not respond.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
-/// Servers are told apart by their start time, because they can share an address behind a proxy.
+/// Servers are identified by their start time, because they can share an address behind a proxy.
 const IDENTIFY: &str = "SELECT pg_postmaster_start_time(), current_setting('transaction_read_only') = 'off'";
 
 /// Opens the pool's connections. Clones share their state.

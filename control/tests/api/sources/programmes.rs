@@ -54,7 +54,7 @@ impl Channel {
         self.scene.control().patch(&format!("/v1/streams/{stream}"), Some(&self.admin), body).await.is(200);
     }
 
-    /// What its edge is told to play.
+    /// What is assigned to its edge.
     async fn on_air(&self) -> Vec<RecordingId> {
         let (scene, request) = (&self.scene, json!(SourcesRequest::default()));
         let work = async || {
