@@ -61,6 +61,7 @@ fn is_core(path: &Path) -> bool {
     text.starts_with("proto/src/")
         || text.starts_with("edge/audio/src/")
         || text.starts_with("edge/media/src/")
+        || text.starts_with("edge/pull/src/")
         || text.starts_with("placement/src/")
         || text.starts_with("control/cluster/src/")
         || text.starts_with("control/gossip/src/")

@@ -1,0 +1,1 @@
+//! An RTSP camera and an HTTP origin with switchable quirks, for tests.
