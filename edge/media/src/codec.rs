@@ -2,10 +2,12 @@
 
 pub mod aac;
 pub mod audio;
+pub mod av1;
 pub mod h264;
-pub(crate) mod h265;
+pub mod h265;
 pub mod mp3;
 pub(crate) mod nal;
+pub mod vp9;
 
 /// The codec of a track.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,9 +1,11 @@
 //! H.265 parameter sets (ITU-T H.265, 7.3.2.2) and their description in MP4 (ISO/IEC 14496-15, 8.3.3 and annex E).
 
+use super::{h264::length_prefixed, nal::Syntax};
 use h264_reader::rbsp::{BitRead, BitReader, BitReaderError, ByteReader};
 use mp4_atom::{HvcCArray, Hvcc};
 use std::ops::RangeInclusive;
 
+const SKIPPED_LEADING: RangeInclusive<u8> = 8..=9;
 pub(super) const RANDOM_ACCESS: RangeInclusive<u8> = 16..=21;
 pub(super) const VPS: u8 = 32;
 pub(super) const SPS: u8 = 33;
@@ -12,6 +14,20 @@ pub(super) const SEI: u8 = 39;
 
 pub(super) fn unit_type(unit: &[u8]) -> u8 {
     unit.first().map_or(0, |header| header >> 1 & 0x3F)
+}
+
+/// Whether a frame of length-prefixed NAL units is a RASL picture. It refers to frames before its keyframe, so decoding that starts there skips it.
+pub fn is_leading(sample: &[u8]) -> bool {
+    length_prefixed(sample, 4).any(|unit| SKIPPED_LEADING.contains(&unit_type(unit)))
+}
+
+/// The width and height in an `hvcC` record.
+pub fn size(config: &[u8]) -> Option<(u32, u32)> {
+    Some(describe_record(config)?.1)
+}
+
+fn describe_record(config: &[u8]) -> Option<(Hvcc, (u32, u32))> {
+    describe(&Syntax::H265.read_record(config)?.1.iter().map(Vec::as_slice).collect::<Vec<_>>())
 }
 
 /// The decoder configuration, width and height. They come from the SPS, because SRS leaves fields of its own record empty.
@@ -71,11 +87,13 @@ fn read_frame_format(bits: &mut impl BitRead, hvcc: &mut Hvcc) -> Option<(u32, u
     Some(size.into())
 }
 
-pub(crate) fn codec_string(hvcc: &Hvcc) -> String {
+/// As in the `codecs` parameter.
+pub fn codec_string(config: &[u8]) -> Option<String> {
+    let (hvcc, _) = describe_record(config)?;
     let space = ["", "A", "B", "C"].get(usize::from(hvcc.general_profile_space)).unwrap_or(&"");
     let compatibility = u32::from_be_bytes(hvcc.general_profile_compatibility_flags).reverse_bits();
     let tier = if hvcc.general_tier_flag { 'H' } else { 'L' };
     let constraints = hvcc.general_constraint_indicator_flags.map(|byte| format!(".{byte:02X}")).concat();
     let (profile, level) = (hvcc.general_profile_idc, hvcc.general_level_idc);
-    format!("hvc1.{space}{profile}.{compatibility:X}.{tier}{level}{}", constraints.trim_end_matches(".00"))
+    Some(format!("hvc1.{space}{profile}.{compatibility:X}.{tier}{level}{}", constraints.trim_end_matches(".00")))
 }

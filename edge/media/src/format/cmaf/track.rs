@@ -106,7 +106,7 @@ impl Format {
         } else if let Entry::Hvc1(Hvc1 { visual, hvcc, .. }) = &entry {
             hvcc.encode_body(&mut config).ok()?;
             dimensions = Some((visual.width, visual.height));
-            (Codec::H265, h265::codec_string(hvcc))
+            (Codec::H265, h265::codec_string(&config)?)
         } else if let Entry::Mp4a(Mp4a { audio, esds, .. }) = &entry {
             match (esds.es_desc.dec_config.object_type_indication, &esds.es_desc.dec_config.dec_specific) {
                 (AAC, Some(specific)) => {
