@@ -1,13 +1,15 @@
 //! edge-gateway: the address that publishers and viewers reach.
 //!
 //! Each protocol has one folder (`rtmp`, `srt`, `webrtc`, `hls`), and asks the [`broker`] for its sessions. A stream's actor (`stream`) owns
-//! them, and everything else that runs for the stream. `upstream` connects to media nodes, and `subscription` to other edges.
+//! them, and everything else that runs for the stream. Protocols hand frames to `ingest` and take them from `playback`.
+//! `upstream` connects to media nodes, and `subscription` to other edges.
 //! Only [`app`] knows how the parts are wired together, and only [`config`] reads the environment.
 
 pub mod admit;
 pub mod app;
 pub mod broker;
 mod buffer;
+mod chunk_stream;
 pub mod cluster;
 pub mod config;
 pub mod error;
@@ -15,10 +17,12 @@ mod ffmpeg;
 mod hls;
 pub mod hooks;
 mod http;
+mod ingest;
 mod libsrt;
 pub mod metrics;
 mod outbound;
 mod outputs;
+mod playback;
 mod recordings;
 mod renditions;
 mod reports;

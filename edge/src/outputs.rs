@@ -10,7 +10,7 @@ use crate::{
     config::Config,
     metrics::gauge,
     outbound::{self, Outbound},
-    rtmp::Watched,
+    playback::Watched,
     stream::Origin,
     workers::Workers,
 };

@@ -8,11 +8,10 @@ pub(crate) use hub::Hub;
 
 use crate::{
     buffer::{Reader, SharedBuffer},
-    rtmp,
     stream::{Child, Held, Origin, Stream},
     subscription::Feed,
     transcode::{Backoff, Policy, Transcoder},
-    upstream::Upstream,
+    upstream::{Upstream, node},
 };
 use encoding::Encoding;
 use futures_util::FutureExt as _;
@@ -237,7 +236,7 @@ impl Renditions {
     /// Inspects the source's video, and keeps the jobs that it needs running. Never returns.
     async fn make(&self, upstream: &Arc<Upstream>, stream: &Stream, origin: Option<Origin>) {
         let Some(origin) = origin else { return std::future::pending().await };
-        let ((buffer, _demand), transcoder) = (rtmp::source(upstream, stream, origin), upstream.transcoder.clone());
+        let ((buffer, _demand), transcoder) = (node::source(upstream, stream, origin), upstream.transcoder.clone());
         let mut reader = Reader::new(buffer.clone(), &upstream.cluster.metrics);
         let (hub, policy) = (Arc::default(), transcoder.policy(stream));
         *self.hub.lock() = Arc::downgrade(&hub);

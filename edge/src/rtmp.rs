@@ -4,34 +4,21 @@
 //! |---|---|
 //! | `listener`, `conn`, `socket`, `refusal` | the ports, and a connection until it has a session |
 //! | `publisher`, `viewer` | an RTMP client in each role |
-//! | `ingest`, `publishing` | validate and push the frames of an RTMP or SRT publisher |
-//! | `node` | pushes to and pulls from media nodes |
 //! | `client` | opens a stream at a server that a user has named |
-//! | `peer`, `outgoing` | any connection after its handshake |
 
 pub(crate) mod client;
 mod conn;
-mod ingest;
 mod listener;
-mod node;
-mod outgoing;
-mod paced;
-mod peer;
 mod publisher;
-mod publishing;
 mod refusal;
 mod socket;
 mod viewer;
 
 pub use listener::{Bound, Rtmp};
 
-pub(crate) use ingest::Ingest;
-pub(crate) use node::{Opened, inspect, noise, serve_frames, source};
-pub(crate) use paced::{MediaInput, PacedEncoder};
-pub(crate) use peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
-pub(crate) use publishing::{Encoder, Publishing};
-pub(crate) use viewer::{Watched, open_viewer};
+pub(crate) use crate::chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Parts, Peer};
 
+use crate::upstream::node::noise;
 use kit::permits::Most;
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 //! | Child | Job | Runs for |
 //! |---|---|---|
 //! | `buffer::LocalSource` | buffers the frames of this edge's publishers | RTMP and SRT publishers |
-//! | `rtmp::RtmpPull` | buffers the frames from the node | RTMP and HTTP-FLV viewers, restreams and other children |
+//! | `upstream::node::RtmpPull` | buffers the frames from the node | RTMP and HTTP-FLV viewers, restreams and other children |
 //! | `webrtc::WhepFeed` | fills the data threads' feed | WHEP viewers |
 //! | `srt::OwnFeeds`, `srt::FeedCopy` | buffer the original transport stream | SRT publishers and viewers |
 //! | `hls::Channel` | packages HLS, or follows the edge that does | the publisher, HLS viewers and recordings |

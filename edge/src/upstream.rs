@@ -1,9 +1,10 @@
-//! Connections to media nodes. A stream's actor runs them; each protocol's `node` module has its [`Transport`]s.
+//! Connections to media nodes. A stream's actor runs them; [`node`] and `webrtc::node` have their [`Transport`]s.
 //!
 //! | Module | Job |
 //! |---|---|
 //! | [`failover`] | drives [`media::source::Source`] for every push and pull |
 //! | [`push`], [`pull`] | choose the node, and make the ticket for it |
+//! | [`node`] | carries frames to and from a node, by RTMP |
 //! | [`publisher`] | a publisher from standby to its end |
 //! | [`claim`] | reserves a stream for a publisher |
 //! | [`demand`] | starts an on-demand source for a viewer |
@@ -14,6 +15,7 @@ mod claim;
 mod demand;
 mod failover;
 mod liveness;
+pub(crate) mod node;
 mod priming;
 mod publisher;
 mod pull;

@@ -166,6 +166,18 @@ fn uses(krate: &Path) -> Uses {
     uses
 }
 
+#[test]
+fn protocols_import_no_other_protocol_and_the_core_imports_none() {
+    const PROTOCOLS: [&str; 4] = ["hls", "rtmp", "srt", "webrtc"];
+    const CORE: [&str; 8] =
+        ["buffer", "ingest", "playback", "renditions", "stream", "subscription", "transcode", "upstream"];
+    let uses = uses(Path::new("edge"));
+    for module in PROTOCOLS.into_iter().chain(CORE) {
+        let imported: Vec<_> = PROTOCOLS.into_iter().filter(|protocol| uses[module].contains(*protocol)).collect();
+        assert!(imported.is_empty(), "{module} imports {imported:?}");
+    }
+}
+
 /// The shortest way from a module back to itself.
 fn circle(uses: &Uses, module: &str) -> Option<String> {
     let mut ways = VecDeque::from([vec![module]]);

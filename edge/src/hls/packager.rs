@@ -5,10 +5,9 @@ use crate::{
     buffer::Frames,
     cluster::peers::Peers,
     renditions::Ladder,
-    rtmp,
     stream::{Demand, Origin, Stream},
     transcode::Policy,
-    upstream::Upstream,
+    upstream::{Upstream, node},
 };
 use media::hls::{Error, Event, RenditionSegmenter, Segmenter};
 use proto::{SessionId, api::Rendition};
@@ -31,7 +30,7 @@ pub(super) struct Input {
 
 impl Input {
     pub(super) fn open(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> Self {
-        let (buffer, demand) = rtmp::source(upstream, stream, origin);
+        let (buffer, demand) = node::source(upstream, stream, origin);
         Self {
             origin,
             frames: buffer.tap(),

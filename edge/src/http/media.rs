@@ -11,7 +11,7 @@ use crate::{
     broker::SessionRequest,
     error::ApiError,
     hls::{Ask, KEPT_FOR},
-    rtmp::Watched,
+    playback::Watched,
     sessions::Lease,
 };
 use actix_web::{
@@ -73,7 +73,7 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
         return Ok(answer.no_chunking(0).finish());
     }
     let wanted = SessionRequest::new(Role::Play, Protocol::HttpFlv, stream, ask.credential, ask.client);
-    let (lease, watched) = crate::rtmp::open_viewer(services.broker.grant(wanted).await?);
+    let (lease, watched) = crate::playback::open_viewer(services.broker.grant(wanted).await?);
     let withheld = Duration::from_millis(lease.session.bounds.not_before_ms.saturating_sub(kit::clock::unix_ms()));
     if tokio::time::timeout(FIRST_WITHIN + withheld, watched.media.ready()).await.is_err() {
         return Err(ApiError::MediaLate.into());

@@ -5,8 +5,9 @@ use crate::{
     error::ApiError,
     hls::KeyframeQuery,
     renditions::Renditions,
-    rtmp, srt,
+    srt,
     subscription::{BACKLOG_HEADER, Feed, Query, Track, previous},
+    upstream::node,
 };
 use actix_web::{HttpRequest, HttpResponse, http::Method, web};
 use bytes::Bytes;
@@ -32,7 +33,7 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay
     let (streams, channels) = (&services.broker.streams, &services.hls.channels);
     let stream = if relay { streams.get(id).ok() } else { streams.find(id) }?;
     match track {
-        Track::Frames => rtmp::serve_frames(&services.broker.upstream, &stream, relay),
+        Track::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
         Track::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
         Track::Renditions => Renditions::serve(&stream),
         Track::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),

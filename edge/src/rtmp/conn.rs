@@ -3,9 +3,7 @@
 mod pending;
 
 use super::{
-    HANDSHAKE_TIMEOUT,
-    paced::PacedEncoder,
-    refusal,
+    HANDSHAKE_TIMEOUT, refusal,
     socket::{
         Socket, close, {self},
     },
@@ -13,6 +11,7 @@ use super::{
 };
 use crate::{
     broker::Broker,
+    ingest::PacedEncoder,
     metrics::{Ended, Refused},
     rtmp::{
         Parts, Peer, {self},

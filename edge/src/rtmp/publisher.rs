@@ -1,9 +1,10 @@
-//! An RTMP client as the source of a [`Publishing`](crate::rtmp::Publishing).
+//! An RTMP client as the source of a [`Publishing`](crate::ingest::Publishing).
 
 use super::conn::{broken, command};
 use crate::{
+    ingest::{Ingest, MediaInput},
     metrics::Ended,
-    rtmp::{Event, Ingest, MediaInput, Peer, socket::Socket},
+    rtmp::{Event, Peer, socket::Socket},
 };
 use proto::{
     session::Role,

@@ -1,46 +1,17 @@
-//! Viewers and restreams that read the RTMP pull, and the RTMP player among them.
+//! An RTMP player.
 
 use super::{
     Event, Peer,
     conn::{broken, command},
     socket::Socket,
-    source,
 };
-use crate::{
-    broker::Grant,
-    buffer::Reader,
-    metrics::Ended,
-    sessions::Lease,
-    stream::{Demand, Origin, Stream},
-    upstream::Upstream,
-};
+use crate::{metrics::Ended, playback::Watched, sessions::Lease};
 use proto::{
     session::Role,
     wire::rtmp::{message::kind, session::After},
 };
-use std::{pin::pin, sync::Arc};
+use std::pin::pin;
 use tokio_util::sync::CancellationToken;
-
-/// A reader that keeps its source running.
-#[derive(Debug)]
-pub(crate) struct Watched {
-    pub(crate) media: Reader,
-    _demand: Demand,
-}
-
-impl Watched {
-    pub(crate) fn new(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> Self {
-        let (buffer, demand) = source(upstream, stream, origin);
-        Self { media: Reader::new(buffer, &upstream.cluster.metrics), _demand: demand }
-    }
-}
-
-/// Opens the session of an RTMP or HTTP-FLV viewer.
-pub(crate) fn open_viewer(grant: Grant) -> (Lease, Watched) {
-    let mut watched = Watched::new(&grant.broker.upstream, &grant.stream, Origin::Node);
-    watched.media.set_not_before(grant.bounds.not_before_ms);
-    (grant.open_viewer(), watched)
-}
 
 /// Sends a player its stream until the session or the connection ends.
 pub(super) async fn play(

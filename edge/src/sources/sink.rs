@@ -1,9 +1,9 @@
-//! Carries a source's media from its reader to its [`Publishing`](crate::rtmp::Publishing).
+//! Carries a source's media from its reader to its [`Publishing`](crate::ingest::Publishing).
 
 use super::error::Error;
 use crate::{
+    ingest::{Ingest, MediaInput},
     metrics::Ended,
-    rtmp::{Ingest, MediaInput},
 };
 use media::{
     Fault, PerTrack,

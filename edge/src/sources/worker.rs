@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{
     broker::SessionRequest,
+    ingest::{PacedEncoder, Publishing},
     metrics::Ended,
-    rtmp::{PacedEncoder, Publishing},
 };
 use proto::{
     StreamId,

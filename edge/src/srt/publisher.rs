@@ -1,9 +1,9 @@
-//! An SRT publisher as the source of a [`Publishing`](crate::rtmp::Publishing).
+//! An SRT publisher as the source of a [`Publishing`](crate::ingest::Publishing).
 
 use super::{POLL_INTERVAL, feed::Writer, libsrt::Socket};
 use crate::{
+    ingest::{Encoder, Ingest},
     metrics::Ended,
-    rtmp::{Encoder, Ingest},
 };
 use media::{
     Fault,

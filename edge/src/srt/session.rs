@@ -1,7 +1,7 @@
 //! The session of a caller whose connection ends at this edge.
 
 use super::{feed::Writer, libsrt::Socket, publisher::SrtEncoder, shard::Shared, viewer::Viewer};
-use crate::{broker::Grant, error::ApiError, rtmp::Publishing, sessions::Lease};
+use crate::{broker::Grant, error::ApiError, ingest::Publishing, sessions::Lease};
 use proto::{
     session::Role,
     wire::{
@@ -28,7 +28,7 @@ pub(super) async fn relay(grant: Grant) -> Result<Lease, ApiError> {
     if lease.session.is_publisher() {
         let session = lease.session.clone();
         stream.spawn(async move || {
-            session.ended.run_until_cancelled(crate::rtmp::inspect(&cluster, &session)).await;
+            session.ended.run_until_cancelled(crate::upstream::node::inspect(&cluster, &session)).await;
         });
     }
     Ok(lease)

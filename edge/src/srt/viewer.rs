@@ -6,7 +6,7 @@ use super::{
     sender::Sender,
 };
 use crate::{
-    rtmp::Watched,
+    playback::Watched,
     sessions::Session,
     stream::{Origin, State, Stream},
     upstream::Upstream,

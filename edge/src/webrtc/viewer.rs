@@ -6,7 +6,7 @@ mod renditions;
 
 use super::{Webrtc, gateway::FeedId, node::WebrtcPull};
 use crate::{
-    rtmp::Watched,
+    playback::Watched,
     stream::{Child, LINGER, Origin, State, Stream},
     upstream::Pull,
 };

@@ -3,10 +3,11 @@
 use crate::{
     broker::{Broker, SessionRequest},
     error::ApiError,
+    ingest::Publishing,
     metrics::{Ended, Refused},
+    playback::Watched,
     rtmp::{
-        COMMAND_TIMEOUT, COMMANDS_READ_LEN, EARLY_BYTES_MAX, HANDSHAKE_TIMEOUT, MEDIA_READ_LEN, Peer, Publishing,
-        Watched,
+        COMMAND_TIMEOUT, COMMANDS_READ_LEN, EARLY_BYTES_MAX, HANDSHAKE_TIMEOUT, MEDIA_READ_LEN, Peer,
         refusal::REJECTED,
         socket::{Socket, close},
     },
@@ -128,7 +129,7 @@ impl PendingClient {
             let grant = broker.grant(wanted).await?;
             match role {
                 Role::Play => {
-                    let (lease, watched) = crate::rtmp::open_viewer(grant);
+                    let (lease, watched) = crate::playback::open_viewer(grant);
                     Ok(Stream::Play(lease, Box::new(watched)))
                 }
                 Role::Publish => {

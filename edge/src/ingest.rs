@@ -2,6 +2,11 @@
 //! paces the tracks and fills their gaps.
 
 mod conversion;
+mod paced;
+mod publishing;
+
+pub(crate) use paced::{MediaInput, PacedEncoder};
+pub(crate) use publishing::{Encoder, Publishing};
 
 use crate::{
     metrics::{DropReason, MediaMetrics},

@@ -1,17 +1,20 @@
 //! Pushes the media of an RTMP or SRT publisher to its node by RTMP, and hands it to the HLS packager.
 //! The stream's actor decides which node that is, and whether there is one yet.
 
-use super::node::{Reconnect, RtmpPush};
+use super::Ingest;
 use crate::{
     broker::Grant,
     buffer::{BUFFER_SIZE_MAX, LocalSource, Publish},
+    chunk_stream::{Event, Parts},
     cluster::KICK_TIMEOUT,
     error::ApiError,
     metrics::Ended,
-    rtmp::{Event, Ingest, Opened, Parts},
     sessions::Lease,
     stream::{Held, Stream},
-    upstream::{Target, Upstream},
+    upstream::{
+        Target, Upstream,
+        node::{Opened, Reconnect, RtmpPush},
+    },
 };
 use futures_util::future::{Fuse, FusedFuture as _, FutureExt as _};
 use media::{

@@ -1,8 +1,10 @@
 //! One connection after its handshake: whole messages in, bytes out, both at once in one task.
 
-use super::outgoing::Outgoing;
+mod outgoing;
+
 use crate::metrics::RtmpMetrics;
 use media::format::flv::Tag;
+use outgoing::Outgoing;
 use proto::wire::rtmp::{
     MESSAGE_LEN_MAX,
     chunk::{ChunkError, Decoder, Message, Reader, push_message},

@@ -4,10 +4,10 @@ mod pull;
 mod push;
 
 pub(crate) use pull::{inspect, serve_frames, source};
-pub(super) use push::{Reconnect, RtmpPush};
+pub(crate) use push::{Reconnect, RtmpPush};
 
-use super::peer::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Peer};
 use crate::{
+    chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Peer},
     cluster::{nodes::NodeAddress, srs::SrsError},
     upstream::Target,
 };
