@@ -45,7 +45,8 @@ pub use cluster::{
 pub use diagnostics::{Diagnostics, RestreamCounts, SealCounts, WebhookCounts};
 pub use encoders::{EncoderRole, Reconnecting, Standby, StandbyStatus};
 pub use health::{
-    AudioTrack, BroadcastEnd, HealthReport, HealthStatus, HealthWarning, LiveMedia, Severity, StreamHealth, VideoTrack,
+    AudioChoice, AudioTrack, BroadcastEnd, HealthReport, HealthStatus, HealthWarning, LiveMedia, Severity,
+    StreamHealth, VideoTrack,
 };
 pub use outputs::{CreateOutput, Output, OutputState, UpdateOutput};
 pub use quotas::{AccountQuota, Quota, QuotaExceeded, QuotaOverrides, QuotaUsage, Quotas};

@@ -202,6 +202,9 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         unplayable_audio: audio == Some(false),
         captions: inspector.captions,
         renditions: transcoding::renditions(inspector),
+        audio_tracks: Vec::new(),
+        original_codec: None,
+        hls_needs_copy: has_copy && !converted && transcoding::webrtc_from_viewers(inspector).is_none(),
     }
 }
 

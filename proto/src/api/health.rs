@@ -142,6 +142,25 @@ pub struct LiveMedia {
     /// The qualities that a WHEP viewer can choose, largest first. Absent if there is only the source.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub renditions: Vec<RenditionInfo>,
+    /// The audio tracks that a viewer can choose. Absent unless there are several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub audio_tracks: Vec<AudioChoice>,
+    /// The video's codec as in RFC 6381, if HLS carries it unchanged and it is not H.264.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub original_codec: Option<String>,
+    /// Some browsers cannot play the original H.264 by HLS, and a converted copy is on offer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hls_needs_copy: bool,
+}
+
+/// One of a stream's audio tracks.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct AudioChoice {
+    /// The value of `audio=` that selects it. Viewers get track 0 by default.
+    pub index: u8,
+    /// A BCP 47 tag such as `de`, if the encoder has named one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub language: Option<String>,
 }
 
 /// How a stream's last broadcast ended.

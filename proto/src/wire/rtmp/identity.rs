@@ -30,6 +30,7 @@ pub struct Identity {
     pub takeover: bool,
     /// `backup=1`.
     pub backup: bool,
+    query: String,
 }
 
 crate::debug_fields!(Identity { stream });
@@ -70,13 +71,24 @@ impl Identity {
             && let Some(id) = StreamKey::stream_of(stream)
             && (app.is_empty() || app == APP || app.split_once('/') == Some((APP, id.as_str())))
         {
-            return Ok(Self { stream: id, credential: Some(stream.to_owned()), takeover, backup });
+            return Ok(Self {
+                stream: id,
+                credential: Some(stream.to_owned()),
+                takeover,
+                backup,
+                query: query.to_owned(),
+            });
         }
         if app != APP {
             return Err(IdentityError::App);
         }
         let stream = StreamId::parse(stream).map_err(|_| IdentityError::Name)?;
-        Ok(Self { stream, credential, takeover, backup })
+        Ok(Self { stream, credential, takeover, backup, query: query.to_owned() })
+    }
+
+    /// The value of any other query parameter.
+    pub fn param(&self, name: &str) -> Option<&str> {
+        param(&self.query, name).map(|value| value.trim_end_matches('/'))
     }
 }
 
