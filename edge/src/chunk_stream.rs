@@ -3,7 +3,7 @@
 mod outgoing;
 
 use crate::metrics::RtmpMetrics;
-use media::format::flv::Tag;
+use media::format::flv::{Body, Tag};
 use outgoing::Outgoing;
 use proto::wire::rtmp::{
     MESSAGE_LEN_MAX,
@@ -106,7 +106,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Peer<S> {
         self.add(|out| push_message(&message.header, &message.payload, CHUNK_SIZE, out));
     }
 
-    pub(crate) fn send_tag(&mut self, tag: &Tag) {
+    pub(crate) fn send_tag(&mut self, tag: &Tag<Body>) {
         self.waits();
         self.out.push_tag(tag);
     }

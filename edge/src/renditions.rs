@@ -256,8 +256,8 @@ impl Renditions {
                 *inspector = Inspector::default();
             }
             let now = started.elapsed();
-            for frame in frames.iter().filter(|frame| frame.track == TrackKind::Video) {
-                inspector.video_frame(now, frame);
+            for frame in frames.iter().filter(|frame| frame.kind() == TrackKind::Video) {
+                inspector.push(now, frame);
             }
             if (has_new_policy || now >= updated_at + UPDATE_INTERVAL)
                 && let Some(source) = inspector.video_profile()

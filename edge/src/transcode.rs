@@ -17,7 +17,7 @@ mod transcoder;
 pub(crate) use converter::Converter;
 pub(crate) use policy::Policy;
 pub(crate) use remote::JOB_PATH;
-pub(crate) use transcoder::{Run, Transcoder};
+pub(crate) use transcoder::Transcoder;
 
 use proto::api::TranscodingProblem;
 use std::time::{Duration, Instant};

@@ -70,10 +70,10 @@ impl RtcToRtmp {
     }
 
     pub(crate) fn push(&mut self, frame: &Frame, now: Duration) -> Vec<Tag> {
-        let is_first = self.offsets[frame.track].is_none();
+        let is_first = self.offsets[frame.kind()].is_none();
         let arrival = MediaTime::from(now.saturating_sub(self.started));
-        let dts = (frame.dts + *self.offsets[frame.track].get_or_insert(arrival - frame.dts)).max(MediaTime::ZERO);
-        if frame.track == TrackKind::Video {
+        let dts = (frame.dts + *self.offsets[frame.kind()].get_or_insert(arrival - frame.dts)).max(MediaTime::ZERO);
+        if frame.kind() == TrackKind::Video {
             return self.video(frame, dts);
         }
         let mut tags = Vec::from_iter(is_first.then(|| Tag::aac_config(dts, AAC_CONFIG)));

@@ -26,11 +26,11 @@ impl Fanout {
 
     /// Buffers a publisher's frame, and returns it with the stream's timestamp.
     pub(crate) fn push(&mut self, frame: Frame, now: Duration) -> Frame {
-        let dts = if let Some(origin) = self.origin[frame.track] {
-            self.timeline.map(now, frame.track, frame.dts - origin)
+        let dts = if let Some(origin) = self.origin[frame.kind()] {
+            self.timeline.map(now, frame.kind(), frame.dts - origin)
         } else {
-            self.origin[frame.track] = Some(frame.dts);
-            self.timeline.resume(now, frame.track, MediaTime::ZERO)
+            self.origin[frame.kind()] = Some(frame.dts);
+            self.timeline.resume(now, frame.kind(), MediaTime::ZERO)
         };
         let frame = frame.at(dts.max(MediaTime::ZERO));
         self.buffer.push(frame.clone());

@@ -1,7 +1,7 @@
 //! Frames in the form that str0m reads and writes.
 
 use media::{
-    Budget, Buffer, MediaTime, Payload, TrackKind,
+    Budget, Buffer, MediaTime, Payload, TrackId, TrackKind,
     codec::{Codec, h264::DecoderConfig},
 };
 use std::sync::Arc;
@@ -29,7 +29,7 @@ impl Payload for Bitstream {
 /// `timestamp` is in ticks of the track's RTP clock.
 pub(crate) fn from_rtp(track: TrackKind, timestamp: u64, keyframe: bool, data: Arc<[u8]>) -> Frame {
     let pts = MediaTime::from_ticks(timestamp.cast_signed(), track.clock_rate());
-    Frame { track, dts: pts, pts, keyframe, payload: Bitstream(data) }
+    Frame { track: TrackId::main(track), dts: pts, pts, keyframe, payload: Bitstream(data) }
 }
 
 /// `None` unless the frame is H.264.

@@ -84,7 +84,7 @@ impl Peer {
 
     /// Packs a frame for this viewer; a track it did not ask for is left out.
     pub(crate) fn write(&mut self, frame: &Frame) -> Result<(), RtcError> {
-        let (mid, codec, frequency) = match frame.track {
+        let (mid, codec, frequency) = match frame.kind() {
             TrackKind::Audio => (self.audio, Codec::Opus, Frequency::FORTY_EIGHT_KHZ),
             TrackKind::Video => (self.video, Codec::H264, Frequency::NINETY_KHZ),
         };
@@ -96,7 +96,7 @@ impl Peer {
             .find(|params| fits(params.spec().codec, params.spec().format.packetization_mode))
             .map(|params| params.pt());
         let Some(pt) = fitting else { return Ok(()) };
-        let timestamp = frame.pts.ticks(frame.track.clock_rate()).cast_unsigned();
+        let timestamp = frame.pts.ticks(frame.kind().clock_rate()).cast_unsigned();
         writer.write(pt, Instant::now(), MediaTime::new(timestamp, frequency), Arc::clone(&frame.payload.0))
     }
 

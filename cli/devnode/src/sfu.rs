@@ -238,7 +238,7 @@ impl Sfu {
             }
             Event::MediaData(data) if peer.role == Role::Publish => {
                 let Some(frame) = frame_of(peer, &data) else { return };
-                let (url, lost) = (peer.url.clone(), !data.contiguous && frame.track == TrackKind::Video);
+                let (url, lost) = (peer.url.clone(), !data.contiguous && frame.kind() == TrackKind::Video);
                 if lost {
                     self.ask_keyframe(&url);
                 }

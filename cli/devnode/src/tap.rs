@@ -3,7 +3,7 @@
 use super::frame;
 use media::{
     Buffer, Frame,
-    format::flv::{Demuxer, Muxer, Tag},
+    format::flv::{Body, Demuxer, Muxer, Tag},
 };
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -88,7 +88,7 @@ impl Taps {
 #[derive(Debug)]
 pub(crate) struct Watch {
     muxer: Muxer,
-    pending: VecDeque<Tag>,
+    pending: VecDeque<Tag<Body>>,
     frames: broadcast::Receiver<Frame>,
 }
 
@@ -99,7 +99,7 @@ impl Watch {
             let frame = self.frames.recv().await.ok()?;
             self.muxer.push(&frame, &mut self.pending);
         }
-        self.pending.pop_front()
+        self.pending.pop_front().map(Into::into)
     }
 }
 

@@ -88,7 +88,7 @@ impl OpusConverter {
                 }
                 result.unwrap_or_else(|| self.encode(time, false, out))
             }
-            Codec::H264 | Codec::Opus | Codec::Unsupported(_) => Err(Error::Undecodable),
+            _ => Err(Error::Undecodable),
         }
     }
 

@@ -7,8 +7,11 @@ mod budget;
 
 pub use budget::{Budget, Share};
 
-use crate::{Frame, MediaTime, Payload, PerTrack, Sample, TrackKind, time::ms};
-use std::{collections::VecDeque, ops::Range};
+use crate::{Frame, MediaTime, Payload, PerTrack, Sample, TrackId, TrackKind, time::ms};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ops::Range,
+};
 
 /// How much media is kept, besides the rest of the GOP that it starts in.
 const RETENTION: MediaTime = ms(3_000);
@@ -27,18 +30,20 @@ pub(crate) fn cached_gop_ms(now_ms: u64, published_ms: u64) -> u64 {
     published_ms.max(now_ms.saturating_sub(CACHE_AGE_MAX_MS))
 }
 
-/// The frames of both tracks in arrival order. A frame's position counts all frames before it, including evicted ones.
+/// The frames of all tracks in arrival order. A frame's position counts all frames before it, including evicted ones.
 #[derive(Debug)]
 pub struct Buffer<P = Sample> {
     frames: VecDeque<Frame<P>>,
     /// The position of the oldest frame.
     first: u64,
-    /// Where a reader can start: keyframes, and audio frames while there is no video to start with.
+    /// Where a reader can start: the main tracks' keyframes, and audio frames while there is no video to start with.
     entry_points: VecDeque<EntryPoint>,
     now_ms: u64,
     /// When the current source's publish began, and when its first entry point was written.
     source: Option<(u64, Option<u64>)>,
     newest: PerTrack<Option<MediaTime>>,
+    /// The last timestamp of each track but the main ones.
+    further: BTreeMap<TrackId, MediaTime>,
     /// The first audio timestamp after the newest video frame.
     audio_only_since: Option<MediaTime>,
     size: usize,
@@ -87,7 +92,18 @@ impl Cursor {
 impl<P: Payload> Buffer<P> {
     pub fn new(share: Share) -> Self {
         let (frames, entry_points, newest) = Default::default();
-        Self { frames, first: 0, entry_points, now_ms: 0, source: None, newest, audio_only_since: None, size: 0, share }
+        Self {
+            frames,
+            first: 0,
+            entry_points,
+            now_ms: 0,
+            source: None,
+            newest,
+            further: BTreeMap::new(),
+            audio_only_since: None,
+            size: 0,
+            share,
+        }
     }
 
     /// Dates the following frames, for [`Cursor::set_not_before`].
@@ -116,10 +132,15 @@ impl<P: Payload> Buffer<P> {
     /// Leaves eviction to the next push, so that a reader can take a whole batch.
     pub(crate) fn append(&mut self, frame: Frame<P>) -> u64 {
         let position = self.first + self.frames.len() as u64;
-        self.newest[frame.track] = self.newest[frame.track].max(Some(frame.dts));
-        self.audio_only_since = (frame.track == TrackKind::Audio).then(|| self.audio_only_since.unwrap_or(frame.dts));
+        if frame.track.is_main() {
+            self.newest[frame.kind()] = self.newest[frame.kind()].max(Some(frame.dts));
+            self.audio_only_since = (frame.track == TrackId::AUDIO).then(|| self.audio_only_since.unwrap_or(frame.dts));
+        } else {
+            self.further.insert(frame.track, frame.dts);
+        }
         let keyframe = self.entry_points().next_back().map(|(_, entry)| entry).filter(|entry| entry.keyframe);
-        let is_entry_point = match frame.track {
+        let is_entry_point = match frame.kind() {
+            _ if !frame.track.is_main() => false,
             // A keyframe can arrive in several parts.
             TrackKind::Video => frame.keyframe && keyframe.is_none_or(|keyframe| keyframe.dts != frame.dts),
             TrackKind::Audio => keyframe.is_none() || !self.has_video(),
@@ -180,9 +201,14 @@ impl<P: Payload> Buffer<P> {
         self.entry_points.iter().filter_map(|entry| Some((entry.position, self.get(entry.position)?)))
     }
 
-    /// The highest decode timestamp that a track has had.
+    /// The highest decode timestamp that a main track has had.
     pub fn newest(&self, track: TrackKind) -> Option<MediaTime> {
         self.newest[track]
+    }
+
+    pub(crate) fn track_ends(&self) -> impl Iterator<Item = (TrackId, MediaTime)> {
+        let main = TrackKind::ALL.into_iter().filter_map(|kind| Some((TrackId::main(kind), self.newest[kind]?)));
+        main.chain(self.further.clone())
     }
 
     /// The highest decode timestamp of tracks that share a clock.
@@ -192,7 +218,9 @@ impl<P: Payload> Buffer<P> {
 
     /// How far the frame's track has advanced since the frame.
     pub fn age(&self, frame: &Frame<P>) -> MediaTime {
-        self.newest[frame.track].map_or(MediaTime::ZERO, |newest| newest - frame.dts)
+        let newest =
+            if frame.track.is_main() { self.newest[frame.kind()] } else { self.further.get(&frame.track).copied() };
+        newest.map_or(MediaTime::ZERO, |newest| newest - frame.dts)
     }
 
     /// Whether video has started and not ended.

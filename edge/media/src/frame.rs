@@ -1,6 +1,6 @@
 //! The unit of media that is buffered, spliced and sent.
 
-use crate::{Catalog, MediaTime, Track, TrackKind};
+use crate::{Catalog, MediaTime, Track, TrackId, TrackKind, codec::Codec};
 use bytes::Bytes;
 use std::sync::Arc;
 
@@ -10,9 +10,9 @@ pub(crate) const FINGERPRINT_LEN: usize = 512;
 /// An access unit of video or a packet of audio. Cloning it does not copy the payload.
 ///
 /// The payload stays in the form in which it arrived, a [`Sample`] or RTP packets, so forwarding never repackages it.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Frame<P = Sample> {
-    pub track: TrackKind,
+    pub track: TrackId,
     /// RTP has no decode timestamp, so there it equals `pts`.
     pub dts: MediaTime,
     pub pts: MediaTime,
@@ -22,6 +22,10 @@ pub struct Frame<P = Sample> {
 }
 
 impl<P> Frame<P> {
+    pub const fn kind(&self) -> TrackKind {
+        self.track.kind
+    }
+
     /// Moves the frame to `dts` and keeps its composition offset.
     pub fn at(self, dts: MediaTime) -> Self {
         Self { dts, pts: dts + (self.pts - self.dts), ..self }
@@ -29,7 +33,7 @@ impl<P> Frame<P> {
 
     /// Whether the frame can be decoded without earlier ones.
     pub fn is_independent(&self) -> bool {
-        self.keyframe || self.track == TrackKind::Audio
+        self.keyframe || self.kind() == TrackKind::Audio
     }
 }
 
@@ -53,42 +57,92 @@ pub(crate) fn fingerprint<'a>(bitstream: impl IntoIterator<Item = &'a u8>) -> u6
     bitstream.into_iter().take(FINGERPRINT_LEN).fold(0xcbf2_9ce4_8422_2325, step)
 }
 
-/// A whole frame as FLV and MP4 store it: length-prefixed NAL units, or raw audio.
-#[derive(Debug, Clone)]
+/// The codec's bytes of a whole frame. After ingest they are as MP4 stores them.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sample {
     pub catalog: Arc<Catalog>,
-    /// The FLV tag body, whose first `header_len` bytes precede the codec's data.
-    pub(crate) body: Bytes,
-    pub(crate) header_len: usize,
+    pub(crate) data: Bytes,
     /// The size of the catalog if this is its first sample, otherwise zero.
     pub(crate) catalog_size: usize,
 }
 
 impl Frame {
-    /// The codec's own bytes.
+    /// A frame whose catalog has only its own track. A [`Cataloger`](crate::Cataloger) adds the others.
+    pub fn new(track: &Track, (dts, pts): (MediaTime, MediaTime), keyframe: bool, data: impl Into<Bytes>) -> Self {
+        let catalog = Arc::new(Catalog::from(track.clone()));
+        let payload = Sample { catalog_size: catalog.size(), catalog, data: data.into() };
+        Self { track: track.id, dts, pts, keyframe: keyframe && track.id.kind == TrackKind::Video, payload }
+    }
+
     pub fn data(&self) -> &[u8] {
-        self.payload.body.get(self.payload.header_len..).unwrap_or_default()
+        &self.payload.data
     }
 
     /// [`Self::data`] as a reference-counted slice.
-    pub(crate) fn shared_data(&self) -> Bytes {
-        self.payload.body.slice_ref(self.data())
+    pub fn shared_data(&self) -> Bytes {
+        self.payload.data.clone()
     }
 
     /// The codec and configuration that decode this frame.
     pub fn format(&self) -> Option<&Track> {
-        self.payload.catalog.tracks[self.track].as_ref()
+        self.payload.catalog.get(self.track)
+    }
+
+    pub fn codec(&self) -> Codec {
+        self.format().map_or(Codec::UNKNOWN, |format| format.codec)
+    }
+
+    pub fn config(&self) -> &[u8] {
+        self.format().map_or(&[], |format| &format.config)
+    }
+
+    pub fn with_data(&self, data: impl Into<Bytes>) -> Self {
+        Self { payload: Sample { catalog: self.payload.catalog.clone(), data: data.into(), catalog_size: 0 }, ..*self }
+    }
+
+    /// The same frame after a change to its track.
+    pub fn with_format(self, change: impl FnOnce(&mut Track)) -> Self {
+        let Some(mut track) = self.format().cloned() else { return self };
+        change(&mut track);
+        Self::new(&track, (self.dts, self.pts), self.keyframe, self.payload.data)
+    }
+
+    pub fn moved_to(self, id: TrackId) -> Self {
+        self.with_format(|track| track.id = id)
+    }
+}
+
+/// What a demuxer yields.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Demuxed {
+    /// A track, before its next frame.
+    Track(Track),
+    Frame(Frame),
+    /// See [`Catalog::metadata`].
+    Metadata(Bytes),
+    /// A frame that cannot be decoded, because it is damaged or its configuration is missing.
+    Unusable(Frame),
+    /// Packets are missing.
+    Loss,
+    /// Media of a track that is left out.
+    OtherTrack,
+}
+
+impl Demuxed {
+    /// The frame, if it is usable.
+    pub const fn frame(&self) -> Option<&Frame> {
+        if let Self::Frame(frame) = self { Some(frame) } else { None }
     }
 }
 
 impl Payload for Sample {
     fn size(&self) -> usize {
-        self.body.len() + self.catalog_size
+        self.data.len() + self.catalog_size
     }
 
     /// Covers the length and both ends, because a sample may start with a constant SEI or end with filler data.
     fn fingerprint(&self) -> Option<u64> {
-        let both_ends = self.body.iter().zip(self.body.iter().rev()).flat_map(<[_; 2]>::from);
-        Some(fingerprint(both_ends) ^ self.body.len() as u64)
+        let both_ends = self.data.iter().zip(self.data.iter().rev()).flat_map(<[_; 2]>::from);
+        Some(fingerprint(both_ends) ^ self.data.len() as u64)
     }
 }

@@ -39,6 +39,7 @@ proto::labels! {
         DamagedVideo = "damaged_video",
         IgnoredTracks = "ignored_tracks",
         NoOutput = "no_output",
+        Reconnected = "reconnected",
     }
 }
 
@@ -80,6 +81,9 @@ impl Code {
             }
             Self::IgnoredTracks => {
                 "If this is not intended, send one video and one audio track. With SRT, program= and audio= in the stream ID select others."
+            }
+            Self::Reconnected => {
+                "Check the network between this server and the camera, and how many connections the camera allows."
             }
             Self::NoOutput => "Restart the encoder, and set it to H.264 and AAC with a keyframe interval of 2 s.",
             Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
@@ -176,6 +180,8 @@ fn fault_warning(fault: Fault, count: u64) -> HealthWarning {
             Severity::Info,
             "The encoder sends further tracks or programs. Viewers get only one video and one audio track, except by SRT.",
         ),
+        Fault::Reconnected => Code::Reconnected
+            .warning(Severity::Warning, "The connection to the source was lost recently, and had to be opened again."),
         Fault::TrackNotFound => Code::TrackNotFound
             .warning(Severity::Error, "The transport stream does not have the selected program or audio track."),
     }
@@ -185,10 +191,10 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
     let (access, has_copy) = (inspector.gop.random_access(), has_webrtc_copy(inspector));
     let starts = access != RandomAccess::Missing || has_copy;
     let converted = is_converted(inspector, TrackKind::Video);
-    let video = inspector.video.as_ref().map(|track| converted || (track.codec.is_supported() && starts));
+    let video = inspector.video.as_ref().map(|track| converted || (inspector.is_playable(track) && starts));
     let is_dropped = matches!(inspector.conversions.ingest.audio, Conversion::Impossible(_));
     let plays =
-        |track: &Track| (track.codec.is_supported() && !is_dropped) || is_converted(inspector, TrackKind::Audio);
+        |track: &Track| (inspector.is_playable(track) && !is_dropped) || is_converted(inspector, TrackKind::Audio);
     let audio = inspector.audio.as_ref().map(plays);
     let is_unsafe = inspector.gop.b_frames || access == RandomAccess::OpenGop || unusual_format(inspector).is_some();
     let needs_hls = is_unsafe && !has_copy && !converted;
@@ -236,7 +242,7 @@ fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning>
             format!("The video is {}. It is converted to H.264, which costs quality and latency.", track.codec.name());
         return vec![Code::UnsupportedVideoCodec.warning(Severity::Warning, message)];
     }
-    if !track.codec.is_supported() {
+    if !inspector.is_playable(track) {
         let message = format!("The video is {}, which the player does not support.", track.codec.name());
         return vec![Code::UnsupportedVideoCodec.warning(Severity::Error, message)];
     }
@@ -290,7 +296,7 @@ fn keyframe_warning(inspector: &Inspector) -> Option<HealthWarning> {
 
 fn audio_warning(inspector: &Inspector, vantage: Vantage) -> Option<HealthWarning> {
     Some(match (&inspector.audio, vantage) {
-        (Some(track), _) if track.codec.is_supported() => return None,
+        (Some(track), _) if inspector.is_playable(track) => return None,
         (Some(track), _) if is_converted(inspector, TrackKind::Audio) => {
             let message = format!("The audio is {}. It is converted to stereo AAC.", track.codec.name());
             Code::UnsupportedAudioCodec.warning(Severity::Warning, message)

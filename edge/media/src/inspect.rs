@@ -10,10 +10,7 @@ use crate::{
         audio::AudioConfig,
         h264::{self, DecoderConfig, Nal, Sps},
     },
-    format::{
-        flv::{Content, Packet},
-        rtp,
-    },
+    format::rtp,
     loss::LossDetector,
     rtp::Packets,
     transcode::VideoProfile,
@@ -47,6 +44,8 @@ pub enum Fault {
     DamagedVideo,
     /// The encoder sends further tracks or programs.
     OtherTracks,
+    /// The connection to a source was lost, and has been opened again.
+    Reconnected,
 }
 
 /// How one kind of transcoding goes.
@@ -106,55 +105,41 @@ pub struct Inspector {
     pub srt: Option<SrtConnection>,
     pub conversions: Conversions,
     pub loss: LossDetector,
-    /// The decoder configuration of the last [`Self::video_frame`].
-    record: Bytes,
+    /// The decoder configuration of each track's last frame.
+    configs: PerTrack<Bytes>,
+    /// The publisher sends RTP, whose Opus needs no conversion.
+    is_rtp: bool,
     timeline: Timeline,
-    nal_length_size: Option<usize>,
     pub(crate) first_frame: Option<Duration>,
 }
 
 impl Inspector {
-    /// Inspects an FLV tag with its timestamp in milliseconds.
-    pub fn flv(&mut self, now: Duration, timestamp: u32, packet: Packet<'_>) {
-        let Packet { track, codec, content, data } = packet;
-        match (content, codec) {
-            (Content::SequenceHeader, Codec::Aac) => self.audio_config = AudioConfig::from_aac(data),
-            (Content::SequenceHeader, Codec::H264) => {
-                let config = DecoderConfig::parse(data);
-                self.nal_length_size = config.as_ref().map(DecoderConfig::length_size);
-                self.video_config = config.and_then(|config| config.video()).or(self.video_config);
-            }
-            (Content::SequenceHeader | Content::EndOfSequence, _) => {}
-            (Content::Frame { .. }, Codec::H264) if h264::is_repeat(data) => {}
-            (Content::Frame { keyframe }, _) => {
-                self.frame(now, track, codec, timestamp, data.len(), data);
-                match codec {
-                    // Muxers also set the keyframe flag on recovery points, so only the bitstream shows IDR frames.
-                    Codec::H264 => {
-                        let units = h264::length_prefixed(data, self.nal_length_size.unwrap_or(4));
-                        units.filter_map(Nal::parse).for_each(|nal| self.nal(nal));
-                    }
-                    Codec::Mp3 => self.audio_config = AudioConfig::from_mp3(data).or(self.audio_config),
-                    Codec::Unsupported(_) if keyframe => self.gop.keyframe(),
-                    Codec::Aac | Codec::Opus | Codec::Unsupported(_) => {}
-                }
+    /// Inspects a normalized frame, if it is of a main track.
+    pub fn push(&mut self, now: Duration, frame: &Frame) {
+        let Some(format) = frame.format().filter(|_| frame.track.is_main()) else { return };
+        let (codec, data) = (format.codec, frame.data());
+        if self.configs[frame.kind()] != format.config {
+            self.configs[frame.kind()] = format.config.clone();
+            if codec == Codec::Aac {
+                self.audio_config = AudioConfig::from_aac(&format.config);
+            } else if codec == Codec::H264 {
+                self.video_config =
+                    DecoderConfig::parse(&format.config).and_then(|config| config.video()).or(self.video_config);
             }
         }
-    }
-
-    /// Inspects a demuxed video frame.
-    pub fn video_frame(&mut self, now: Duration, frame: &Frame) {
-        let Some(format) = frame.format() else { return };
-        let (timestamp, track, codec) = (frame.dts.wrapping_ticks(1_000), frame.track, format.codec);
-        if self.record != format.config {
-            self.record = format.config.clone();
-            self.flv(now, timestamp, Packet { track, codec, content: Content::SequenceHeader, data: &format.config });
+        if codec == Codec::H264 && h264::is_repeat(data) {
+            return;
         }
-        self.flv(
-            now,
-            timestamp,
-            Packet { track, codec, content: Content::Frame { keyframe: frame.keyframe }, data: frame.data() },
-        );
+        self.frame(now, frame.kind(), codec, frame.dts.wrapping_ticks(1_000), data.len(), data);
+        if codec == Codec::H264 {
+            // Recovery points have the keyframe flag too, so only the bitstream shows IDR frames.
+            h264::length_prefixed(data, 4).filter_map(Nal::parse).for_each(|nal| self.nal(nal));
+        } else if codec == Codec::Mp3 {
+            self.audio_config = AudioConfig::from_mp3(data).or(self.audio_config);
+        } else if frame.keyframe && !matches!(codec, Codec::Mpeg2 | Codec::Mpeg4 | Codec::Other(_)) {
+            // Demuxers flag every frame of those codecs.
+            self.gop.keyframe();
+        }
     }
 
     /// `None` for other codecs than H.264, and until enough video has arrived.
@@ -173,17 +158,14 @@ impl Inspector {
         })
     }
 
-    /// Counts a frame that is dropped as [unusable](crate::format::normalize::Normalized::Unusable). Before the configuration, that is no damage.
-    pub fn unusable(&mut self, now: Duration, timestamp: u32, Packet { track, codec, data, .. }: Packet<'_>) {
-        self.frame(now, track, codec, timestamp, data.len(), &[]);
-        if track == TrackKind::Video && self.video_config.is_some() {
+    /// Counts a frame that is dropped as [unusable](crate::Demuxed::Unusable). Before the configuration, that is no damage.
+    pub fn unusable(&mut self, now: Duration, frame: &Frame) {
+        if frame.track.is_main() {
+            self.frame(now, frame.kind(), frame.codec(), frame.dts.wrapping_ticks(1_000), frame.data().len(), &[]);
+        }
+        if frame.kind() == TrackKind::Video && !self.configs.video.is_empty() {
             self.fault(now, Fault::DamagedVideo);
         }
-    }
-
-    /// Counts a frame whose codec cannot be inspected.
-    pub fn unsupported(&mut self, now: Duration, track: TrackKind, codec: &'static str, dts: MediaTime, len: usize) {
-        self.frame(now, track, Codec::Unsupported(codec), dts.wrapping_ticks(1_000), len, &[]);
     }
 
     pub fn fault(&mut self, now: Duration, fault: Fault) {
@@ -193,12 +175,13 @@ impl Inspector {
 
     /// Inspects each packet of a frame.
     pub fn rtp_frame(&mut self, now: Duration, frame: &Frame<Packets>) {
-        let timestamp = frame.pts.wrapping_ticks(frame.track.clock_rate());
-        frame.payload.payloads().for_each(|payload| self.rtp(now, frame.track, timestamp, payload));
+        let timestamp = frame.pts.wrapping_ticks(frame.kind().clock_rate());
+        frame.payload.payloads().for_each(|payload| self.rtp(now, frame.kind(), timestamp, payload));
     }
 
     /// Inspects the payload of an H.264 or Opus RTP packet with its RTP timestamp.
     pub fn rtp(&mut self, now: Duration, track: TrackKind, timestamp: u32, payload: &[u8]) {
+        self.is_rtp = true;
         match track {
             // Padding is only a bandwidth probe.
             _ if payload.is_empty() => {}
@@ -211,6 +194,11 @@ impl Inspector {
                 rtp::h264_units(payload).for_each(|nal| self.nal(nal));
             }
         }
+    }
+
+    /// Whether a track plays without a conversion at ingest.
+    pub(crate) fn is_playable(&self, track: &Track) -> bool {
+        track.codec.is_universal() || (track.codec == Codec::Opus && self.is_rtp)
     }
 
     /// Whether enough media has arrived, or enough time has passed, to describe the stream.

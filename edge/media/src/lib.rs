@@ -1,8 +1,9 @@
 //! Frames, codecs, timestamps and stream health, without I/O or a clock.
 //!
-//! A publisher's media is first [normalized](format::normalize). Then every source takes the same path. A [`Timeline`] removes its timestamp discontinuities, its packets or tags become [`Frame`]s, a splicer joins
-//! them to those of the previous source, and a [`Buffer`] keeps them for readers within the edge's [`Budget`]. [`format::flv::Receiver`] and
-//! [`rtp::Receiver`] connect these steps for RTMP and WebRTC.
+//! A stream is a [`Catalog`] of [`Track`]s and their [`Frame`]s. Containers exist only at its borders. A publisher's frames are first
+//! [normalized](format::normalize). Then every source takes the same path: a [`Timeline`] removes its timestamp discontinuities, a splicer joins
+//! its frames to those of the previous source, and a [`Buffer`] keeps them for readers within the edge's [`Budget`]. [`Receiver`] connects these
+//! steps for whole frames, and [`rtp::Receiver`] for RTP.
 //!
 //! [`mod@format`] handles containers and [`codec`] bitstreams. An [`Inspector`] uses both to measure what a publisher sends, and [`health`] turns the
 //! measurements into warnings. [`hls`] packages frames as segments and playlists. [`transcode`] plans conversions and renditions, and
@@ -11,16 +12,19 @@
 #![cfg_attr(not(test), warn(clippy::indexing_slicing))]
 
 mod buffer;
+mod cataloger;
 pub mod codec;
-mod encoded;
 pub mod format;
 mod frame;
+mod gaps;
 pub mod health;
+mod history;
 pub mod hls;
 mod inspect;
 pub mod loss;
 mod pacer;
 pub mod pulled;
+mod receiver;
 pub mod rtp;
 pub mod select;
 mod silent_track;
@@ -35,12 +39,16 @@ mod track;
 pub mod transcode;
 
 pub use buffer::{Budget, Buffer, Cursor, Share};
-pub use frame::{Frame, Payload, Sample};
+pub use cataloger::Cataloger;
+pub use frame::{Demuxed, Frame, Payload, Sample};
+pub use gaps::GapFiller;
+pub use history::History;
 pub use inspect::{Conversion, Conversions, Fault, Inspector};
 pub use pacer::{Pacer, SkewDetector};
+pub use receiver::{Dropped, Receiver};
 pub use silent_track::SilentTrack;
 pub use still::StillFiller;
 pub use throttle::Throttle;
 pub use time::MediaTime;
 pub use timeline::{Timeline, Transport};
-pub use track::{Catalog, PerTrack, Track, TrackKind};
+pub use track::{Catalog, Language, PerTrack, Track, TrackId, TrackKind};

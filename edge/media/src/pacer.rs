@@ -3,10 +3,13 @@
 //! MPEG-TS muxers collect up to half a second of audio in one packet, or send video ahead of its time. WebRTC receivers play what arrives, so
 //! frames are held until the track that is latest has caught up. A stream that is already even gains no latency.
 
-use crate::{MediaTime, PerTrack, TrackKind, format::flv::Tag, time::ms};
-use std::{collections::VecDeque, time::Duration};
+use crate::{Frame, MediaTime, PerTrack, TrackId, TrackKind, time::ms};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
 
-/// No tag is held longer, which also bounds the queues of a publisher that is faster than real time.
+/// No frame is held longer, which also bounds the queues of a publisher that is faster than real time.
 const HOLD_MAX: MediaTime = ms(1_000);
 /// The delay covers the latest arrival of this period and the previous one.
 const PERIOD: MediaTime = ms(1_000);
@@ -15,23 +18,23 @@ const RECOVERY_DIVISOR: i64 = 4;
 
 /// A track is late if this many of its frames in a row are this far behind the other track.
 const LATE_FRAMES_MIN: u32 = 10;
-const LATENESS_MIN_MS: i32 = 150;
+const LATENESS_MIN: MediaTime = ms(150);
 
 /// Notices a publisher that needs a [`Pacer`] because it sends one track late. Browsers take tens of seconds to make up for that themselves.
 #[derive(Debug, Default)]
 pub struct SkewDetector {
-    newest: PerTrack<Option<u32>>,
+    newest: PerTrack<Option<MediaTime>>,
     late_frames: PerTrack<u32>,
 }
 
 impl SkewDetector {
-    /// Takes a [rebased](Tag::rebase) tag, and returns whether its track is late.
-    pub fn push(&mut self, tag: &Tag) -> bool {
-        let Some(track) = tag.track().filter(|_| !tag.is_header()) else { return false };
-        self.newest[track] = Some(tag.timestamp);
-        let lateness = self.newest[track.other()].map(|other| other.wrapping_sub(tag.timestamp).cast_signed());
+    /// Takes a frame from the timeline, and returns whether it is of a main track that is late.
+    pub fn push(&mut self, frame: &Frame) -> bool {
+        let TrackId { kind: track, index: 0 } = frame.track else { return false };
+        self.newest[track] = Some(frame.dts);
+        let lateness = self.newest[track.other()].map(|other| other - frame.dts);
         let count = &mut self.late_frames[track];
-        *count = if lateness >= Some(LATENESS_MIN_MS) { count.saturating_add(1) } else { 0 };
+        *count = if lateness >= Some(LATENESS_MIN) { count.saturating_add(1) } else { 0 };
         *count >= LATE_FRAMES_MIN
     }
 }
@@ -39,18 +42,16 @@ impl SkewDetector {
 #[derive(Debug)]
 struct Held {
     arrival: MediaTime,
-    dts: MediaTime,
-    tag: Tag,
+    frame: Frame,
 }
 
 #[derive(Debug, Default)]
 pub struct Pacer {
-    queues: PerTrack<VecDeque<Held>>,
-    newest: Option<MediaTime>,
+    queues: BTreeMap<TrackId, VecDeque<Held>>,
     /// Tracks whose first frame is awaited.
     awaited: PerTrack<bool>,
     started: PerTrack<bool>,
-    /// A tag is due at its timestamp plus this. The second value is when it was last adjusted.
+    /// A frame is due at its timestamp plus this. The second value is when it was last adjusted.
     offset: Option<(MediaTime, MediaTime)>,
     /// The largest difference between arrival and timestamp, in the previous period and in the current one.
     lateness: [Option<MediaTime>; 2],
@@ -63,22 +64,21 @@ impl Pacer {
         self.awaited = tracks;
     }
 
-    /// Takes a [rebased](Tag::rebase) tag.
-    pub fn push(&mut self, now: Duration, tag: Tag) {
-        let (now, timestamp) = (MediaTime::from(now), ms(tag.timestamp.into()));
-        let dts = *self.newest.insert(timestamp.unwrap_near(self.newest.unwrap_or(timestamp), ms(1 << 32)));
-        if let Some(kind) = tag.track().filter(|_| !tag.is_header()) {
-            self.started[kind] = true;
+    /// Takes a frame from the timeline. Further video tracks follow the pace, but do not set it.
+    pub fn push(&mut self, now: Duration, frame: Frame) {
+        let (now, dts) = (MediaTime::from(now), frame.dts);
+        if frame.track.is_main() || frame.kind() == TrackKind::Audio {
+            self.started[frame.kind()] |= frame.track.is_main();
             if now - self.period_start >= PERIOD {
                 (self.lateness, self.period_start) = ([self.lateness[1], None], now);
             }
             self.lateness[1] = self.lateness[1].max(Some(now - dts));
         }
-        self.queues[tag.track().unwrap_or(TrackKind::Video)].push_back(Held { arrival: now, dts, tag });
+        self.queues.entry(frame.track).or_default().push_back(Held { arrival: now, frame });
     }
 
-    /// The next tag that is due, in timestamp order across tracks.
-    pub fn pop(&mut self, now: Duration) -> Option<Tag> {
+    /// The next frame that is due, in timestamp order across tracks.
+    pub fn pop(&mut self, now: Duration) -> Option<Frame> {
         let now = MediaTime::from(now);
         let Some(needed) = self.lateness[0].max(self.lateness[1]) else { return self.take(|_| true) };
         if TrackKind::ALL.into_iter().any(|kind| self.awaited[kind] && !self.started[kind]) {
@@ -90,25 +90,27 @@ impl Pacer {
         let recovered = MediaTime::from_ticks((now - adjusted_at).ticks(90_000) / RECOVERY_DIVISOR, 90_000);
         let offset = (previous - recovered).clamp(needed, needed + HOLD_MAX);
         self.offset = Some((offset, now));
-        self.take(|held| held.dts + offset <= now || now - held.arrival >= HOLD_MAX)
+        self.take(|held| held.frame.dts + offset <= now || now - held.arrival >= HOLD_MAX)
     }
 
     pub fn is_empty(&self) -> bool {
-        self.queues.audio.is_empty() && self.queues.video.is_empty()
+        self.queues.values().all(VecDeque::is_empty)
     }
 
-    fn take(&mut self, is_due: impl Fn(&Held) -> bool) -> Option<Tag> {
-        let due = TrackKind::ALL
-            .into_iter()
-            .filter_map(|kind| Some((kind, self.queues[kind].front().filter(|held| is_due(held))?)));
-        let (kind, _) = due.min_by_key(|(_, held)| held.dts)?;
-        self.queues[kind].pop_front().map(|held| held.tag)
+    fn take(&mut self, is_due: impl Fn(&Held) -> bool) -> Option<Frame> {
+        let due = self.queues.values_mut().filter(|queue| queue.front().is_some_and(&is_due));
+        due.min_by_key(|queue| queue.front().map(|held| held.frame.dts))?.pop_front().map(|held| held.frame)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Track, codec::Codec};
+
+    fn sample(track: TrackId, at: MediaTime) -> Frame {
+        Frame::new(&Track::new(track, Codec::UNKNOWN, ""), (at, at), false, "")
+    }
 
     #[test]
     fn only_a_lasting_lag_is_a_skew() {
@@ -116,15 +118,14 @@ mod tests {
             let mut detector = SkewDetector::default();
             (1_000..3_000).step_by(40).any(|time| {
                 let video = ms(time - lag(time));
-                detector.push(&Tag::aac_frame(ms(time), &[1]))
-                    | detector.push(&Tag::avc_frame(video, video, false, &[1]))
+                detector.push(&sample(TrackId::AUDIO, ms(time))) | detector.push(&sample(TrackId::VIDEO, video))
             })
         };
         assert!(is_skewed(|_| 600) && is_skewed(|_| -600));
         assert!(!is_skewed(|_| 100) && !is_skewed(|time| time % 400));
     }
 
-    /// Sends video every 40 ms and audio every 20 ms for 10 s. Returns each tag's timestamp and when it left.
+    /// Sends video every 40 ms and audio every 20 ms for 10 s. Returns each frame's timestamp and when it left.
     fn pace(arrival: impl Fn(TrackKind, u32) -> u32) -> Vec<(u32, u32)> {
         let (mut pacer, mut left) = (Pacer::default(), Vec::new());
         pacer.expect([true; 2].into());
@@ -133,13 +134,13 @@ mod tests {
             for at in (0..10_000).step_by(20) {
                 let dts = ms(at.into());
                 if at % 40 == 0 && arrival(TrackKind::Video, at) == now {
-                    pacer.push(time, Tag::avc_frame(dts, dts, false, &[1]));
+                    pacer.push(time, sample(TrackId::VIDEO, dts));
                 }
                 if arrival(TrackKind::Audio, at) == now {
-                    pacer.push(time, Tag::aac_frame(dts, &[1]));
+                    pacer.push(time, sample(TrackId::AUDIO, dts));
                 }
             }
-            left.extend(std::iter::from_fn(|| pacer.pop(time)).map(|tag| (tag.timestamp, now)));
+            left.extend(std::iter::from_fn(|| pacer.pop(time)).map(|frame| (frame.dts.wrapping_ticks(1_000), now)));
         }
         assert_eq!(left.len(), 750);
         left
@@ -158,11 +159,11 @@ mod tests {
 
     #[test]
     fn track_that_never_starts_costs_one_hold() {
-        let (mut pacer, tag) = (Pacer::default(), Tag::aac_frame(ms(0), &[1]));
+        let (mut pacer, frame) = (Pacer::default(), sample(TrackId::AUDIO, ms(0)));
         pacer.expect([true; 2].into());
-        pacer.push(Duration::ZERO, tag.clone());
-        assert_eq!([999, 1_000].map(|now| pacer.pop(Duration::from_millis(now))), [None, Some(tag)]);
-        pacer.push(Duration::from_secs(1), Tag::aac_frame(ms(1_000), &[1]));
+        pacer.push(Duration::ZERO, frame.clone());
+        assert_eq!([999, 1_000].map(|now| pacer.pop(Duration::from_millis(now))), [None, Some(frame)]);
+        pacer.push(Duration::from_secs(1), sample(TrackId::AUDIO, ms(1_000)));
         assert!(pacer.pop(Duration::from_secs(1)).is_some());
     }
 

@@ -1,9 +1,8 @@
 //! Adds silent AAC to video without audio, for platforms that require an audio track.
 
 use crate::{
-    Catalog, Frame, MediaTime, TrackKind,
-    codec::audio::AudioConfig,
-    format::flv::{Demuxer, Tag},
+    Catalog, Frame, MediaTime, Track, TrackId, TrackKind,
+    codec::{Codec, audio::AudioConfig},
     slate::{AAC_FRAME_SAMPLES, PLAIN_AAC},
     time::ms,
 };
@@ -28,9 +27,9 @@ pub struct SilentTrack {
 impl SilentTrack {
     /// `newest_audio` is the timestamp of audio that is already buffered. A track that merely starts late then needs no change of format.
     pub fn new(newest_audio: Option<MediaTime>) -> Option<Self> {
-        let (config, mut demuxer) = (AudioConfig::from_aac(&PLAIN_AAC)?, Demuxer::default());
-        demuxer.push(Tag::aac_config(ms(0), &PLAIN_AAC));
-        let silence = demuxer.push(Tag::aac_frame(ms(0), &config.silent_aac_frame()?))?;
+        let (config, track) =
+            (AudioConfig::from_aac(&PLAIN_AAC)?, Track::new(TrackId::AUDIO, Codec::Aac, PLAIN_AAC.to_vec()));
+        let silence = Frame::new(&track, (ms(0), ms(0)), false, config.silent_aac_frame()?);
         let (run, newest_silence, catalogs) = Default::default();
         Some(Self { silence, sample_rate: config.sample_rate, run, newest_silence, newest_audio, catalogs })
     }
@@ -38,9 +37,9 @@ impl SilentTrack {
     /// Passes a frame to `out`, after any silence that is due.
     pub fn push(&mut self, frame: &Frame, mut out: impl FnMut(&Frame)) {
         let catalog = &frame.payload.catalog;
-        if catalog.tracks.audio.is_some() || Some(frame.dts) <= self.newest_audio {
+        if catalog.main(TrackKind::Audio).is_some() || Some(frame.dts) <= self.newest_audio {
             self.run = None;
-            if frame.track == TrackKind::Video {
+            if frame.kind() == TrackKind::Video {
                 out(frame);
             } else if Some(frame.dts) > self.newest_silence {
                 self.newest_audio = Some(frame.dts);
@@ -51,7 +50,7 @@ impl SilentTrack {
         let [original, extended] = &mut self.catalogs;
         if !Arc::ptr_eq(original, catalog) {
             (*original, *extended) = (catalog.clone(), catalog.clone());
-            Arc::make_mut(extended).tracks.audio = self.silence.format().cloned();
+            self.silence.format().into_iter().for_each(|track| Arc::make_mut(extended).insert(track.clone()));
         }
         let mut emit = |mut frame: Frame| {
             frame.payload.catalog = extended.clone();
@@ -74,6 +73,7 @@ impl SilentTrack {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::flv::{Demuxer, Tag};
 
     fn video(at: i64) -> Tag {
         Tag::avc_frame(ms(at), ms(at), true, &[1])
@@ -86,7 +86,7 @@ mod tests {
     fn audio_times(buffered: Option<MediaTime>, tags: impl IntoIterator<Item = Tag>) -> Vec<i64> {
         let (mut track, mut demuxer, mut times) = (SilentTrack::new(buffered).unwrap(), Demuxer::default(), Vec::new());
         for frame in tags.into_iter().filter_map(|tag| demuxer.push(tag)) {
-            track.push(&frame, |frame| times.extend((frame.track == TrackKind::Audio).then_some(frame.dts.millis())));
+            track.push(&frame, |frame| times.extend((frame.kind() == TrackKind::Audio).then_some(frame.dts.millis())));
         }
         times
     }

@@ -1,9 +1,8 @@
 //! A still image and silence in a stream's last format, for the time that its encoder is away.
 
 use crate::{
-    Buffer, Frame, MediaTime, PerTrack, TrackKind,
+    Buffer, Cataloger, Frame, MediaTime, PerTrack, Track, TrackId,
     codec::{Codec, audio::AudioConfig, h264::DecoderConfig},
-    format::flv::{Demuxer, Tag},
     time::ms,
     transcode::encode,
 };
@@ -16,7 +15,6 @@ const BASELINE_PROFILE: u8 = 66;
 pub(crate) const AAC_FRAME_SAMPLES: i64 = 1_024;
 /// AAC-LC at 48 kHz in stereo, for audio formats that have no known silent frame.
 pub(crate) const PLAIN_AAC: [u8; 2] = [0x11, 0x90];
-const FLV_HEADER_LEN: usize = 13;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct VideoFormat {
@@ -29,7 +27,7 @@ pub struct VideoFormat {
 
 impl VideoFormat {
     fn of(buffer: &Buffer) -> Option<Self> {
-        let video = || buffer.frames_from(buffer.positions().start).filter(|frame| frame.track == TrackKind::Video);
+        let video = || buffer.frames_from(buffer.positions().start).filter(|frame| frame.track == TrackId::VIDEO);
         let last = video().next_back()?;
         let record = &last.format().filter(|format| format.codec == Codec::H264)?.config;
         let sps = DecoderConfig::parse(record)?.video()?;
@@ -56,7 +54,9 @@ impl VideoFormat {
             encode(encoder, crate::transcode::Preset::default(), VIDEO_KBPS_MAX, frame_rate, 1),
             if is_baseline { "-profile:v baseline" } else { "" },
         );
-        let all = format!("-vf {filter} -frames:v {frame_rate} {codec} {profile} -g {frame_rate} -f flv pipe:1");
+        let all = format!(
+            "-vf {filter} -frames:v {frame_rate} {codec} {profile} -g {frame_rate} -flvflags no_metadata -f flv pipe:1"
+        );
         all.split_whitespace().map(str::to_owned).collect()
     }
 }
@@ -71,7 +71,7 @@ pub struct Format {
 
 impl Format {
     pub fn of(buffer: &Buffer) -> Self {
-        let audio = buffer.frames_from(buffer.positions().start).rfind(|frame| frame.track == TrackKind::Audio);
+        let audio = buffer.frames_from(buffer.positions().start).rfind(|frame| frame.track == TrackId::AUDIO);
         let config = |frame: &Frame| frame.format().filter(|it| it.codec == Codec::Aac).map(|it| it.config.clone());
         Self { video: VideoFormat::of(buffer), audio: audio.map(|frame| config(frame).unwrap_or_default()) }
     }
@@ -98,31 +98,24 @@ pub struct Slate {
 }
 
 impl Slate {
-    /// `flv` is what ffmpeg made with [`VideoFormat::arguments`]. `None` if the format has video and that has none.
-    pub fn new(format: &Format, flv: &[u8]) -> Option<Self> {
-        let (mut demuxer, mut rest) = (Demuxer::default(), flv.get(FLV_HEADER_LEN..).unwrap_or_default());
-        let tags = std::iter::from_fn(|| Tag::take(&mut rest)).map(|tag| Tag::new(tag.tag_type, 0, tag.body.to_vec()));
-        let (headers, video): (Vec<_>, Vec<_>) = tags.filter(|tag| tag.track().is_some()).partition(Tag::is_header);
+    /// `video` is what ffmpeg made with [`VideoFormat::arguments`]. `None` if the format has video and that has none.
+    pub fn new(format: &Format, video: Vec<Frame>) -> Option<Self> {
         let silence = format.audio.iter().flat_map(|own| [&own[..], &PLAIN_AAC]).find_map(|config| {
-            let parsed = AudioConfig::from_aac(config)?;
-            Some((
-                Tag::aac_config(ms(0), config),
-                Tag::aac_frame(ms(0), &parsed.silent_aac_frame()?),
-                parsed.sample_rate,
-            ))
+            let (parsed, track) =
+                (AudioConfig::from_aac(config)?, Track::new(TrackId::AUDIO, Codec::Aac, config.to_vec()));
+            Some((Frame::new(&track, (ms(0), ms(0)), false, parsed.silent_aac_frame()?), parsed.sample_rate))
         });
-        for header in headers.into_iter().chain(silence.iter().map(|(header, ..)| header.clone())) {
-            demuxer.push(header);
-        }
-        let mut repeat = |tags: Vec<Tag>, ticks, rate| {
-            let frames: Vec<_> = tags.into_iter().filter_map(|tag| demuxer.push(tag)).collect();
+        let mut cataloger = Cataloger::default();
+        silence.iter().filter_map(|(frame, _)| frame.format()).for_each(|track| cataloger.announce(track));
+        let mut repeat = |frames: Vec<Frame>, ticks, rate| {
+            let frames: Vec<_> = frames.into_iter().map(|frame| cataloger.attach(frame)).collect();
             frames.first().is_some_and(Frame::is_independent).then_some(Loop { frames, ticks, rate, played: 0 })
         };
         let video = match &format.video {
             Some(format) => Some(repeat(video, 1, format.frame_rate)?),
             None => None,
         };
-        let audio = silence.and_then(|(_, frame, rate)| repeat(vec![frame], AAC_FRAME_SAMPLES, rate));
+        let audio = silence.and_then(|(frame, rate)| repeat(vec![frame], AAC_FRAME_SAMPLES, rate));
         Some(Self { tracks: PerTrack { audio, video } })
     }
 
@@ -140,19 +133,18 @@ impl Slate {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::format::flv::file_header;
 
     #[test]
     fn a_gop_and_silence_repeat_in_the_order_of_their_timestamps() {
         let video = VideoFormat { width: 16, height: 16, pixel_aspect: (1, 1), frame_rate: 5, is_baseline: false };
         let format = Format { video: Some(video), audio: Some(Bytes::from_static(&[0x12, 0x08])) };
-        let mut flv = file_header(false, true).to_vec();
-        assert!(Slate::new(&format, &flv).is_none());
-        (0..5).for_each(|index| Tag::avc_frame(ms(0), ms(0), index == 0, &[index]).write(&mut flv));
-        let mut slate = Slate::new(&format, &flv).unwrap();
+        let track = Track::new(TrackId::VIDEO, Codec::H264, "");
+        assert!(Slate::new(&format, Vec::new()).is_none());
+        let gop = (0..5).map(|index| Frame::new(&track, (ms(0), ms(0)), index == 0, vec![index])).collect();
+        let mut slate = Slate::new(&format, gop).unwrap();
         let frames: Vec<_> = std::iter::from_fn(|| slate.next_before(ms(2_000))).collect();
         assert!(frames.is_sorted_by_key(|frame| frame.dts));
-        let (video, audio): (Vec<_>, Vec<_>) = frames.iter().partition(|frame| frame.track == TrackKind::Video);
+        let (video, audio): (Vec<_>, Vec<_>) = frames.iter().partition(|frame| frame.track == TrackId::VIDEO);
         let keyframes: Vec<_> = video.iter().filter(|frame| frame.keyframe).map(|frame| frame.dts.millis()).collect();
         assert_eq!((video.len(), keyframes, audio.len()), (10, vec![0, 1_000], 87));
         assert_eq!(audio[0].format().unwrap().config[..], [0x12, 0x08]);

@@ -10,7 +10,7 @@ mod overlap;
 
 pub(crate) use overlap::ROUNDING;
 
-use crate::{Buffer, Frame, MediaTime, Payload, TrackKind, time::ms, timeline::STEP_MIN};
+use crate::{Buffer, Frame, MediaTime, Payload, TrackId, TrackKind, time::ms, timeline::STEP_MIN};
 use overlap::Overlap;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -177,7 +177,7 @@ impl<P: Payload + Clone> Splicer<P> {
     /// The track that decides. Video is preferred, because silent audio frames are all equal and nodes transcode audio separately.
     fn leading_track(&self, buffer: &Buffer<P>) -> Option<TrackKind> {
         let (first, last) = (self.held().next()?, self.held().next_back()?);
-        let has = |track| self.held().any(|frame| frame.track == track);
+        let has = |track| self.held().any(|frame| frame.track == TrackId::main(track));
         if self.playout == Playout::RealTime || !buffer.has_video() {
             return Some(if has(TrackKind::Audio) { TrackKind::Audio } else { TrackKind::Video });
         }
@@ -195,18 +195,19 @@ impl<P: Payload + Clone> Splicer<P> {
         estimate: MediaTime,
         settled: bool,
     ) -> Option<Overlap<'a, P>> {
-        let known = || buffer.frames_from(0).filter(move |frame| frame.track == track);
+        let known = || buffer.frames_from(0).filter(move |frame| frame.track == TrackId::main(track));
         let last_known = known().rev().find_map(|frame| frame.payload.fingerprint())?;
         if !self.may_overlap || (!settled && self.held().next_back()?.payload.fingerprint()? != last_known) {
             return None;
         }
-        overlap::find(known(), self.held().filter(|frame| frame.track == track), estimate)
+        overlap::find(known(), self.held().filter(|frame| frame.track == TrackId::main(track)), estimate)
     }
 
     /// Discards the frames before the first keyframe or independent frame of `track`, and returns its timestamp.
     fn seek_entry_point(&mut self, track: TrackKind) -> Option<MediaTime> {
-        let entry_point =
-            self.held().position(|frame| frame.keyframe || (frame.track == track && frame.is_independent()));
+        let entry_point = self.held().position(|frame| {
+            (frame.keyframe && frame.track.is_main()) || (frame.track == TrackId::main(track) && frame.is_independent())
+        });
         let kept = if self.is_full() { 0 } else { UNDECODABLE_FRAMES_MAX };
         self.discard(entry_point.unwrap_or(self.held.len().saturating_sub(kept)));
         entry_point.and(self.held().next()).map(|frame| frame.dts)
@@ -215,7 +216,7 @@ impl<P: Payload + Clone> Splicer<P> {
     /// The offset at which the source follows the stream in decoding order and, with B-frames, also in presentation order.
     fn append(&mut self, buffer: &Buffer<P>, track: TrackKind) -> Option<MediaTime> {
         let decoded = buffer.end()? - self.seek_entry_point(track)?;
-        let video_pts = |frame: &Frame<P>| (frame.track == TrackKind::Video).then_some(frame.pts);
+        let video_pts = |frame: &Frame<P>| (frame.track == TrackId::VIDEO).then_some(frame.pts);
         let (last, first) = (buffer.frames_from(0).filter_map(video_pts).max(), self.held().find_map(video_pts));
         Some(last.zip(first).map_or(decoded, |(last, first)| decoded.max(last - first)) + GAP)
     }

@@ -3,12 +3,11 @@
 //! Browsers stop playback, audio included, where a track has no frames. So the last frame is repeated until the encoder sends the next.
 
 use crate::{
-    Frame, MediaTime, TrackKind,
+    Frame, MediaTime, TrackId,
     codec::{
         Codec,
         h264::{self, DecoderConfig, Sps},
     },
-    format::flv::{Demuxer, Tag},
     time::ms,
     timeline::STEP_MIN,
 };
@@ -73,11 +72,11 @@ impl Gop {
     }
 
     /// Repeats the last frame after `last` and up to `until`, and advances `last` to the newest repeat.
-    fn fill(&self, last: &mut Option<MediaTime>, until: MediaTime, out: &mut Vec<Tag>) -> Option<()> {
+    fn fill(&self, last: &mut Option<MediaTime>, until: MediaTime, out: &mut Vec<Frame>) -> Option<()> {
         let mut next = Some(last.unwrap_or(self.decoded.dts) + self.repeat_interval()).filter(|next| *next <= until)?;
-        let repeat = self.repeat()?;
+        let repeat = self.keyframe.with_data(self.repeat()?);
         while next <= until {
-            out.push(Tag::avc_frame(next, next + self.delay(), false, &repeat));
+            out.push(Frame { dts: next, pts: next + self.delay(), keyframe: false, ..repeat.clone() });
             *last = Some(next);
             next = next + self.repeat_interval();
         }
@@ -90,19 +89,20 @@ impl Gop {
     }
 
     /// The frames in fast motion from `start` on. They leave the decoder as it was, if they start with an IDR frame.
-    fn replay(&self, start: MediaTime) -> Option<Vec<Tag>> {
+    fn replay(&self, start: MediaTime) -> Option<Vec<Frame>> {
         h264::is_idr(h264::length_prefixed(self.keyframe.data(), 4)).filter(|is_idr| *is_idr)?;
         let (frames, _) = self.frames.as_ref().filter(|(frames, _)| frames.is_sorted_by_key(|frame| frame.pts))?;
-        let tag = |(index, frame): (i64, &Frame)| {
-            Tag::avc_frame(start + ms(index), start + ms(index) + self.delay(), frame.keyframe, frame.data())
+        let retime = |(index, frame): (i64, &Frame)| Frame {
+            dts: start + ms(index),
+            pts: start + ms(index) + self.delay(),
+            ..frame.clone()
         };
-        Some((0..).zip(frames).map(tag).collect())
+        Some((0..).zip(frames).map(retime).collect())
     }
 }
 
 #[derive(Debug, Default)]
 pub struct StillFiller {
-    demuxer: Demuxer,
     gop: Option<Gop>,
     audio: Option<MediaTime>,
     /// The timestamp of the newest video that was passed on, while that is ahead of the encoder's.
@@ -114,14 +114,15 @@ pub struct StillFiller {
 }
 
 impl StillFiller {
-    /// Passes on a normalized and [rebased](Tag::rebase) tag, after any repeats. `is_delayed` says that more video is on its way.
-    pub fn push(&mut self, now: Duration, mut tag: Tag, is_delayed: bool, out: &mut Vec<Tag>) {
-        match self.demuxer.push(tag.clone()) {
-            Some(frame) if frame.track == TrackKind::Video => {
+    /// Passes on a normalized frame from the timeline, after any repeats. `is_delayed` says that more video is on its way.
+    pub fn push(&mut self, now: Duration, mut frame: Frame, is_delayed: bool, out: &mut Vec<Frame>) {
+        match frame.track {
+            TrackId::VIDEO => {
                 self.fill_before(&frame, out);
-                tag.timestamp = self.video(now, frame).wrapping_ticks(1_000);
+                let dts = self.video(now, frame.clone());
+                frame = frame.at(dts);
             }
-            Some(frame) => {
+            TrackId::AUDIO => {
                 let is_continuous =
                     self.audio.replace(frame.dts).is_some_and(|last| frame.dts - last <= AUDIO_STEP_MAX);
                 match &mut self.gop {
@@ -130,16 +131,16 @@ impl StillFiller {
                     Some(_) | None => {}
                 }
             }
-            None => {}
+            _ => {}
         }
-        out.push(tag);
+        out.push(frame);
     }
 
     /// Returns the frame's timestamp, which follows those of the repeats.
     fn video(&mut self, now: Duration, frame: Frame) -> MediaTime {
         self.filled_until = self.filled_until.filter(|until| frame.dts <= *until).map(|until| until + STEP_MIN);
         let dts = self.filled_until.unwrap_or(frame.dts);
-        let previous = self.gop.take().filter(|_| frame.format().is_some_and(|format| format.codec == Codec::H264));
+        let previous = self.gop.take().filter(|_| frame.codec() == Codec::H264);
         let steps = previous.as_ref().map_or_else(Default::default, |gop| [gop.steps[1], frame.dts - gop.decoded.dts]);
         let mut lag = previous.as_ref().and_then(|gop| gop.lag);
         // An encoder may send the last frames before a pause late. Only video that then catches up arrives in bursts.
@@ -167,14 +168,14 @@ impl StillFiller {
     }
 
     /// Repeats lag behind the audio. Without the last ones, a long frame would end the pause, and HLS parts would end inside it.
-    fn fill_before(&mut self, frame: &Frame, out: &mut Vec<Tag>) -> Option<()> {
+    fn fill_before(&mut self, frame: &Frame, out: &mut Vec<Frame>) -> Option<()> {
         let gop = self.gop.as_ref().filter(|gop| gop.keyframe.format() == frame.format())?;
         self.filled_until.filter(|until| frame.dts - *until <= PAUSE_MIN)?;
         let until = frame.dts.min(frame.pts - gop.delay()) - REPEAT_GAP_MIN;
         gop.fill(&mut self.filled_until, until, out)
     }
 
-    fn fill(&mut self, now: Duration, audio: MediaTime, out: &mut Vec<Tag>) -> Option<()> {
+    fn fill(&mut self, now: Duration, audio: MediaTime, out: &mut Vec<Frame>) -> Option<()> {
         let gop = self.gop.as_mut().filter(|gop| now.saturating_sub(gop.arrived_at) >= ARRIVAL_TIMEOUT)?;
         let pause = audio - gop.lag? - gop.decoded.dts;
         let burst = (self.burst + self.burst + PAUSE_MIN).min(BURST_PAUSE_MAX);

@@ -3,8 +3,11 @@
 //! Sources wrap, jump, and restart when an encoder reconnects. The first track to cross such a discontinuity chooses a new offset. If the tracks
 //! share a clock, the other track adopts that offset when it crosses too, which keeps audio and video in sync.
 
-use crate::{MediaTime, PerTrack, TrackKind, time::ms};
-use std::time::Duration;
+mod follower;
+
+use crate::{MediaTime, PerTrack, TrackId, TrackKind, time::ms};
+use follower::Follower;
+use std::{collections::BTreeMap, time::Duration};
 
 /// An RTMP source that starts later than this is moved here, which leaves room for a second track that starts earlier.
 const START_MAX: MediaTime = ms(1_000);
@@ -99,6 +102,7 @@ enum Choice {
 pub struct Timeline {
     transport: Transport,
     tracks: PerTrack<Option<Previous>>,
+    followers: BTreeMap<TrackId, Follower>,
     /// The newest offset of either track.
     offset: Option<MediaTime>,
     jumps: u64,

@@ -1,11 +1,16 @@
 //! The tracks of a stream.
 
-use crate::{codec::Codec, format::flv};
+mod language;
+
+pub use language::Language;
+
+use crate::codec::Codec;
 use bytes::Bytes;
+use proto::api::Rendition;
 use std::ops::{Index, IndexMut};
 
 /// What a track carries.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TrackKind {
     Audio,
     Video,
@@ -30,7 +35,7 @@ impl TrackKind {
     }
 }
 
-/// One value per track, indexed by [`TrackKind`].
+/// One value per kind of track, indexed by [`TrackKind`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct PerTrack<T> {
     pub audio: T,
@@ -68,24 +73,63 @@ impl<T> IndexMut<TrackKind> for PerTrack<T> {
     }
 }
 
-/// A codec and its decoder configuration.
+/// Names a track within its stream.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TrackId {
+    pub kind: TrackKind,
+    /// Zero for the main track of its kind, which viewers get unless they choose another.
+    pub index: u8,
+}
+
+impl TrackId {
+    pub const AUDIO: Self = Self::audio(0);
+    pub const VIDEO: Self = Self::video(0);
+    /// How many tracks of a publisher are carried.
+    pub const PUBLISHED_MAX: PerTrack<u8> = PerTrack { audio: 8, video: 6 };
+
+    pub const fn audio(index: u8) -> Self {
+        Self { kind: TrackKind::Audio, index }
+    }
+
+    pub const fn video(index: u8) -> Self {
+        Self { kind: TrackKind::Video, index }
+    }
+
+    pub const fn main(kind: TrackKind) -> Self {
+        Self { kind, index: 0 }
+    }
+
+    pub const fn is_main(self) -> bool {
+        self.index == 0
+    }
+
+    /// Whether it is one of the tracks that ingest takes from a publisher.
+    pub fn is_published(self) -> bool {
+        self.index < Self::PUBLISHED_MAX[self.kind]
+    }
+}
+
+/// What a track has, and how to decode it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Track {
+    pub id: TrackId,
     pub codec: Codec,
-    /// An `AVCDecoderConfigurationRecord` or `AudioSpecificConfig`. Empty if the codec has none.
+    /// The decoder configuration, as MP4 stores it. Empty if the codec has none.
     pub config: Bytes,
-    /// The FLV tag body that contains `config`.
-    pub(crate) sequence_header: Option<Bytes>,
+    pub language: Option<Language>,
+    /// The name under which viewers can choose a video track other than the main one.
+    pub rendition: Option<Rendition>,
+    /// The track that a transcoder makes this one from.
+    pub derived_from: Option<TrackId>,
 }
 
 impl Track {
-    pub(crate) const fn without_config(codec: Codec) -> Self {
-        Self { codec, config: Bytes::new(), sequence_header: None }
+    pub fn new(id: TrackId, codec: Codec, config: impl Into<Bytes>) -> Self {
+        Self { id, codec, config: config.into(), language: None, rendition: None, derived_from: None }
     }
 
-    pub(crate) fn from_sequence_header(tag: &flv::Tag) -> Self {
-        let (codec, config) = tag.packet().map_or((Codec::UNKNOWN, &[][..]), |packet| (packet.codec, packet.data));
-        Self { codec, config: tag.body.slice_ref(config), sequence_header: Some(tag.body.clone()) }
+    pub fn with_config(&self, config: impl Into<Bytes>) -> Self {
+        Self { config: config.into(), ..*self }
     }
 }
 
@@ -94,15 +138,49 @@ impl Track {
 /// Every [`Sample`](crate::Sample) refers to the catalog that applies to it, so a reader can start or skip anywhere without missing a codec change.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Catalog {
-    pub tracks: PerTrack<Option<Track>>,
+    /// Ordered by ID.
+    tracks: Vec<Track>,
     /// The encoder's `onMetaData` message in AMF0.
     pub metadata: Option<Bytes>,
 }
 
+impl From<Track> for Catalog {
+    fn from(track: Track) -> Self {
+        Self { tracks: vec![track], metadata: None }
+    }
+}
+
 impl Catalog {
+    pub fn tracks(&self) -> std::slice::Iter<'_, Track> {
+        self.tracks.iter()
+    }
+
+    pub fn get(&self, id: TrackId) -> Option<&Track> {
+        self.tracks().find(|track| track.id == id)
+    }
+
+    pub fn main(&self, kind: TrackKind) -> Option<&Track> {
+        self.get(TrackId::main(kind))
+    }
+
+    /// Adds a track, or replaces the one with its ID.
+    pub fn insert(&mut self, track: Track) {
+        self.retain(|known| known.id != track.id);
+        self.tracks.insert(self.tracks.partition_point(|known| known.id < track.id), track);
+    }
+
+    pub fn retain(&mut self, keep: impl FnMut(&Track) -> bool) {
+        self.tracks.retain(keep);
+    }
+
+    /// Whether the encoder's metadata describes audio, which may not have started yet.
+    pub fn announces_audio(&self) -> bool {
+        const NAME: &[u8] = b"\0\x0caudiocodecid";
+        self.metadata.as_ref().is_some_and(|metadata| metadata.windows(NAME.len()).any(|name| name == NAME))
+    }
+
     pub(crate) fn size(&self) -> usize {
-        let headers =
-            TrackKind::ALL.into_iter().filter_map(|kind| self.tracks[kind].as_ref()?.sequence_header.as_ref());
-        size_of::<Self>() + headers.chain(&self.metadata).map(Bytes::len).sum::<usize>()
+        let tracks = self.tracks().map(|track| size_of::<Track>() + track.config.len());
+        size_of::<Self>() + tracks.sum::<usize>() + self.metadata.as_ref().map_or(0, Bytes::len)
     }
 }

@@ -15,7 +15,6 @@ mod input;
 mod job;
 mod progress;
 
-pub use crate::encoded::Encoded;
 pub use budget::make_room;
 pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Preset, Revision, break_even_viewers};
 pub use feed::{Message, VideoFrame};

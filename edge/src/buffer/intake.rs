@@ -2,10 +2,7 @@
 
 use super::SharedBuffer;
 use crate::metrics::{DropReason, MediaMetrics};
-use media::{
-    Buffer, Frame,
-    format::flv::{Dropped, Receiver, Tag},
-};
+use media::{Buffer, Demuxed, Dropped, Frame, Receiver};
 use proto::SessionId;
 use std::{
     sync::Arc,
@@ -30,7 +27,7 @@ impl Intake {
         Self { buffer, receiver: Receiver::default(), publisher: None, started: now, received_at: now, metrics }
     }
 
-    /// The following tags come from a new pull. A media node keeps the publisher's timestamps; another edge does not.
+    /// The following frames come from a new pull. A media node keeps the publisher's timestamps; another edge does not.
     pub(crate) fn switch_source(&mut self, is_node: bool) {
         self.buffer.expect_cached_gop();
         let previous = std::mem::replace(&mut self.publisher, self.buffer.publisher().filter(|_| is_node));
@@ -41,7 +38,7 @@ impl Intake {
         }
     }
 
-    /// The following tags come from a new local publisher.
+    /// The following frames come from a new local publisher.
     pub(super) fn append_source(&mut self) {
         self.receiver.append_source();
     }
@@ -51,16 +48,16 @@ impl Intake {
         self.receiver.is_splicing()
     }
 
-    /// To be called while no tags arrive.
+    /// To be called while no frames arrive.
     pub(crate) fn poll(&mut self) {
         if self.is_splicing() { self.write(Receiver::poll) } else { self.buffer.evict() }
     }
 
-    pub(crate) fn push_tag(&mut self, tag: Tag) {
-        if !tag.is_header() {
+    pub(crate) fn push(&mut self, item: Demuxed) {
+        if item.frame().is_some() {
             self.received_at = Instant::now();
         }
-        self.write(|receiver, now, buffer| receiver.push(now, tag, buffer));
+        self.write(|receiver, now, buffer| receiver.push(now, item, buffer));
     }
 
     pub(super) fn push_slate(&mut self, frame: Frame) {

@@ -5,7 +5,7 @@ use crate::{
     metrics::MediaMetrics,
     stream::{Child, LINGER, Stream},
 };
-use media::{Budget, format::flv::Tag};
+use media::{Budget, Demuxed, Frame};
 use parking_lot::Mutex;
 use proto::SessionId;
 use std::{pin::pin, sync::Arc, time::Duration};
@@ -68,10 +68,10 @@ impl LocalSource {
     }
 
     /// Ignores a publisher that is on standby or has been replaced.
-    pub(crate) fn write(&self, publisher: SessionId, tag: &Tag) {
+    pub(crate) fn write(&self, publisher: SessionId, frame: &Frame) {
         let mut intake = self.intake.lock();
         if self.buffer.publisher() == Some(publisher) {
-            intake.push_tag(tag.clone());
+            intake.push(Demuxed::Frame(frame.clone()));
         }
     }
 }
@@ -80,7 +80,11 @@ impl LocalSource {
 mod tests {
     use super::*;
     use crate::metrics::Metrics;
-    use media::MediaTime;
+    use media::{MediaTime, Track, TrackId, codec::Codec};
+
+    fn video(at: MediaTime, keyframe: bool, data: &[u8]) -> Frame {
+        Frame::new(&Track::new(TrackId::VIDEO, Codec::H264, ""), (at, at), keyframe, data.to_vec())
+    }
 
     #[test]
     fn only_the_publisher_on_air_is_written_under_its_newest_epoch() {
@@ -89,8 +93,8 @@ mod tests {
         let (mut frames, publish) = (source.buffer.tap(), |session, epoch| Publish { session, epoch, since_ms: 0 });
         let write = |second: u8| {
             let at = MediaTime::from_millis(i64::from(second) * 1_000);
-            source.write(first, &Tag::avc_frame(at, at, true, &[second]));
-            source.write(standby, &Tag::avc_frame(at, at, true, &[100 + second]));
+            source.write(first, &video(at, true, &[second]));
+            source.write(standby, &video(at, true, &[100 + second]));
         };
         write(0);
         source.begin(publish(first, 3));
@@ -113,7 +117,7 @@ mod tests {
             source.begin(Publish { session, epoch: 1, since_ms: 0 });
             for index in 0..3 {
                 let at = MediaTime::from_millis(i64::from(index) * 40);
-                source.write(session, &Tag::avc_frame(at, at, index == 0, &[index]));
+                source.write(session, &video(at, index == 0, &[index]));
             }
         }
         let times: Vec<_> =

@@ -7,7 +7,7 @@ use kit::metrics::IntCounter;
 use media::{
     Buffer, Cursor, Frame, MediaTime, PerTrack, SilentTrack, TrackKind,
     format::flv::{
-        Muxer, Tag, {self},
+        Body, Muxer, Tag, {self},
     },
 };
 use proto::SessionId;
@@ -28,7 +28,7 @@ pub(crate) struct Reader {
     cursor: Cursor,
     muxer: Muxer,
     silence: Option<Box<SilentTrack>>,
-    batch: VecDeque<Tag>,
+    batch: VecDeque<Tag<Body>>,
     metrics: MediaMetrics,
     skips: IntCounter,
 }
@@ -52,7 +52,7 @@ impl Reader {
     }
 
     /// The next tag, if there is one.
-    pub(crate) fn next(&mut self) -> Option<Tag> {
+    pub(crate) fn next(&mut self) -> Option<Tag<Body>> {
         self.fill_batch();
         self.batch.pop_front()
     }
@@ -68,7 +68,7 @@ impl Reader {
             {
                 let mut write = |frame: &Frame| {
                     if self.muxer.push(frame, &mut self.batch) {
-                        len += size_of::<Tag>() + self.batch.back().map_or(0, |tag| tag.body.len());
+                        len += size_of::<Tag>() + frame.data().len();
                     } else {
                         rejected += 1;
                     }
@@ -163,11 +163,11 @@ impl Reader {
 
     /// An FLV tag that does not affect playback.
     pub(crate) fn flv_keepalive(&self) -> Option<Bytes> {
-        to_flv(self.muxer.keepalive())
+        to_flv(self.muxer.keepalive().map(Into::into))
     }
 }
 
-fn to_flv(tags: impl IntoIterator<Item = Tag>) -> Option<Bytes> {
+fn to_flv(tags: impl IntoIterator<Item = Tag<Body>>) -> Option<Bytes> {
     let mut chunk = Vec::new();
     tags.into_iter().for_each(|tag| tag.write(&mut chunk));
     (!chunk.is_empty()).then(|| chunk.into())
@@ -175,7 +175,7 @@ fn to_flv(tags: impl IntoIterator<Item = Tag>) -> Option<Bytes> {
 
 fn tracks(buffer: &Buffer) -> PerTrack<bool> {
     let newest = buffer.frames_from(0).next_back();
-    PerTrack::from_fn(|track| newest.is_some_and(|frame| frame.payload.catalog.tracks[track].is_some()))
+    PerTrack::from_fn(|track| newest.is_some_and(|frame| frame.payload.catalog.main(track).is_some()))
 }
 
 fn has_all_tracks(buffer: &Buffer) -> bool {

@@ -10,6 +10,7 @@ use crate::{
 use bytes::Bytes;
 use media::{
     Buffer, MediaTime,
+    format::flv::read_file,
     slate::{Format, Slate, VideoFormat},
 };
 use moka::future::Cache;
@@ -65,7 +66,7 @@ impl Slates {
             let (format, Some(end)) = buffer.read(|buffer| (Format::of(buffer), Buffer::end(buffer))) else { continue };
             let key = (stream.id().clone(), format.video.clone());
             let gop = self.gops.get_with_by_ref(&key, Box::pin(self.gop(&key.0, key.1.as_ref()))).await;
-            let Some(mut slate) = gop.and_then(|gop| Slate::new(&format, &gop)) else { continue };
+            let Some(mut slate) = gop.and_then(|gop| Slate::new(&format, read_file(&gop))) else { continue };
             let skipped = left_at.elapsed().saturating_sub(BACKLOG_MAX);
             let start = end + MediaTime::from(skipped + WRITE_INTERVAL);
             while state.borrow().phase != Phase::Ended {

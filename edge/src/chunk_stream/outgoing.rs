@@ -1,9 +1,9 @@
 //! The send queue of a connection. It shares media payloads with the buffer instead of copying them.
 
-use bytes::{Bytes, BytesMut};
-use media::format::flv::Tag;
+use bytes::{Buf as _, Bytes, BytesMut};
+use media::format::flv::{Body, Tag};
 use proto::wire::rtmp::{
-    chunk::{HEAD_LEN_MAX, Header, push_head},
+    chunk::{Header, push_head},
     message::kind,
     session::{CHUNK_SIZE, STREAM},
 };
@@ -33,18 +33,23 @@ impl Outgoing {
     }
 
     /// Appends a tag as the chunks of one message.
-    pub(super) fn push_tag(&mut self, tag: &Tag) {
-        let header = header(tag);
-        for start in (0..tag.body.len().max(1)).step_by(CHUNK_LEN) {
-            self.push_head(&header, start > 0);
-            self.push(tag.body.slice(start..tag.body.len().min(start + CHUNK_LEN)));
+    pub(super) fn push_tag(&mut self, tag: &Tag<Body>) {
+        let (header, (prefix, data)) = (header(tag), tag.body.parts());
+        let first_len = data.len().min(CHUNK_LEN - prefix.len());
+        self.push_head(&header, false, prefix);
+        self.push(data.slice(..first_len));
+        for start in (first_len..data.len()).step_by(CHUNK_LEN) {
+            self.push_head(&header, true, &[]);
+            self.push(data.slice(start..data.len().min(start + CHUNK_LEN)));
         }
     }
 
-    fn push_head(&mut self, header: &Header, continuation: bool) {
+    /// `prefix` is the start of the chunk's payload.
+    fn push_head(&mut self, header: &Header, continuation: bool, prefix: &[u8]) {
         self.head.clear();
         push_head(header, continuation, &mut self.head);
-        if self.heads.capacity() < HEAD_LEN_MAX {
+        self.head.extend_from_slice(prefix);
+        if self.heads.capacity() < self.head.len() {
             self.heads = BytesMut::with_capacity(HEADS_LEN);
         }
         self.heads.extend_from_slice(&self.head);
@@ -84,9 +89,9 @@ impl Outgoing {
     }
 }
 
-fn header(tag: &Tag) -> Header {
+fn header(tag: &Tag<Body>) -> Header {
     // The tag was an RTMP message, whose length has 24 bits.
-    let len = u32::try_from(tag.body.len()).unwrap_or(u32::MAX);
+    let len = u32::try_from(tag.body.remaining()).unwrap_or(u32::MAX);
     let csid = if tag.tag_type == kind::VIDEO { 6 } else { 4 };
     Header { csid, timestamp: tag.timestamp, len, kind: tag.tag_type, stream: STREAM }
 }
@@ -100,17 +105,21 @@ mod tests {
     fn tag_with_extended_timestamp() {
         let tag = Tag::new(kind::VIDEO, 0x0102_0304, vec![0x17, 1, 9]);
         let mut rtmp = Outgoing::default();
-        rtmp.push_tag(&tag);
+        rtmp.push_tag(&tag.into());
         assert_eq!(rtmp.into_bytes(), [6, 255, 255, 255, 0, 0, 3, 9, 1, 0, 0, 0, 1, 2, 3, 4, 0x17, 1, 9]);
     }
 
     #[test]
     fn a_long_one_is_cut_as_a_message_is() {
         for (time, len) in [(7, 1), (7, CHUNK_LEN), (7, CHUNK_LEN + 1), (u32::MAX, 3 * CHUNK_LEN)] {
-            let tag = Tag::new(kind::AUDIO, time, vec![5; len]);
+            let (track, mut tags) =
+                (media::Track::new(media::TrackId::AUDIO, media::codec::Codec::Mp3, ""), Vec::new());
+            let frame = media::Frame::new(&track, Default::default(), false, vec![5; len - 1]);
+            media::format::flv::Muxer::default().push(&frame, &mut tags);
+            let tag = Tag { timestamp: time, ..tags.remove(0) };
             let (mut pieces, mut message) = (Outgoing::default(), Vec::new());
             pieces.push_tag(&tag);
-            push_message(&header(&tag), &tag.body, CHUNK_SIZE, &mut message);
+            push_message(&header(&tag), &Tag::<Bytes>::from(tag).body, CHUNK_SIZE, &mut message);
             assert!(pieces.into_bytes() == message, "{len} bytes at {time}");
         }
     }

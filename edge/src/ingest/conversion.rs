@@ -1,4 +1,4 @@
-//! The tracks of an RTMP or SRT publisher whose codecs or channels media nodes cannot carry.
+//! The tracks of a publisher that are converted for all viewers.
 
 use crate::{
     sessions::Session,
@@ -6,11 +6,11 @@ use crate::{
     transcode::{Converter, Policy, Transcoder},
 };
 use media::{
-    MediaTime, PerTrack, TrackKind,
-    format::flv::{Demuxer, Tag},
-    transcode::{Container, Encoded, Job},
+    Frame, MediaTime, PerTrack, TrackId,
+    transcode::{Container, Job},
 };
 use std::{
+    collections::BTreeMap,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -21,59 +21,26 @@ pub(super) struct Conversion {
     transcoder: Arc<Transcoder>,
     stream: Stream,
     session: Arc<Session>,
-    converters: PerTrack<Option<Converter>>,
-    demuxer: Demuxer,
-    /// The video sequence header, which the node gets only if its frames are not converted.
-    header: Option<Tag>,
-    /// The channels of converted audio.
-    pub(super) channels: u8,
+    converters: BTreeMap<TrackId, Converter>,
     /// While WHEP viewers need ffmpeg for the audio: the stream's policy, and when to check next that they could get it.
     webrtc_audio: Option<(Policy, Instant)>,
 }
 
 impl Conversion {
     pub(super) fn new(transcoder: Arc<Transcoder>, stream: Stream, session: Arc<Session>) -> Self {
-        Self {
-            transcoder,
-            stream,
-            session,
-            converters: PerTrack::default(),
-            demuxer: Demuxer::default(),
-            header: None,
-            channels: 2,
-            webrtc_audio: None,
-        }
+        Self { transcoder, stream, session, converters: BTreeMap::new(), webrtc_audio: None }
     }
 
-    /// Returns false if the frame is not converted.
-    pub(super) fn push(&mut self, frame: &Encoded) -> bool {
+    /// Returns false if the frame is not converted. `channels` are those that audio gets.
+    pub(super) fn push(&mut self, frame: &Frame, channels: Option<u8>) -> bool {
         let new = || Converter::new(self.transcoder.clone(), &self.stream, self.session.clone(), frame.track);
-        let converter = self.converters[frame.track].get_or_insert_with(new);
-        converter.channels = self.channels;
+        let converter = self.converters.entry(frame.track).or_insert_with(new);
+        converter.surround = channels.filter(|channels| *channels > 2);
         converter.push(frame)
     }
 
-    /// Takes a rebased AAC tag. Returns false if it is a frame that is not converted.
-    pub(super) fn push_aac(&mut self, tag: Tag) -> bool {
-        self.demuxer.push(tag).is_none_or(|frame| Encoded::from_frame(&frame).is_some_and(|frame| self.push(&frame)))
-    }
-
-    /// Takes a rebased tag, and returns those that are left for the node. SRS 6 carries HEVC to HLS, which is better than no video.
-    pub(super) fn push_tag(&mut self, tag: Tag) -> Vec<Tag> {
-        let Some(frame) = self.demuxer.push(tag.clone()) else {
-            if tag.is_header() && tag.track() == Some(TrackKind::Video) {
-                self.header = Some(tag);
-            }
-            return Vec::new();
-        };
-        if Encoded::from_frame(&frame).is_some_and(|frame| self.push(&frame)) {
-            return Vec::new();
-        }
-        if self.converters[frame.track].as_ref().is_some_and(Converter::has_output) {
-            return Vec::new();
-        }
-        let header = self.header.take_if(|_| frame.track == TrackKind::Video);
-        header.map(|header| Tag { timestamp: tag.timestamp, ..header }).into_iter().chain([tag]).collect()
+    pub(super) fn has_output(&self, track: TrackId) -> bool {
+        self.converters.get(&track).is_some_and(Converter::has_output)
     }
 
     /// Reports in the stream's health whether WHEP viewers can get audio. `needs_ffmpeg` says whether their edges need that to decode it.
@@ -96,28 +63,31 @@ impl Conversion {
         self.session.probe.with(|inspector, _| inspector.conversions.webrtc_audio = state);
     }
 
-    /// How far the output of either track is behind its input.
+    /// How far the output of any track is behind its input.
     pub(super) fn lag(&self) -> MediaTime {
-        let converters = TrackKind::ALL.into_iter().filter_map(|track| self.converters[track].as_ref());
-        converters.map(Converter::lag).max().unwrap_or_default()
+        self.converters.values().map(Converter::lag).max().unwrap_or_default()
     }
 
     /// The track has a codec again that needs no conversion.
-    pub(super) fn stop(&mut self, track: TrackKind) {
-        if self.converters[track].take().is_some() {
-            self.session.probe.with(|inspector, _| inspector.conversions.ingest[track] = media::Conversion::Unneeded);
+    pub(super) fn stop(&mut self, track: TrackId) {
+        if self.converters.remove(&track).is_some() && track.is_main() {
+            self.session
+                .probe
+                .with(|inspector, _| inspector.conversions.ingest[track.kind] = media::Conversion::Unneeded);
         }
     }
 
     pub(super) fn running(&self) -> PerTrack<bool> {
-        PerTrack::from_fn(|track| self.converters[track].as_ref().is_some_and(Converter::is_running))
+        PerTrack::from_fn(|kind| {
+            self.converters.iter().any(|(track, converter)| track.kind == kind && converter.is_running())
+        })
     }
 
-    pub(super) fn try_next(&mut self) -> Option<Tag> {
-        TrackKind::ALL.into_iter().find_map(|track| self.converters[track].as_mut()?.try_next()).map(|(_, tag)| tag)
+    pub(super) fn try_next(&mut self) -> Option<Frame> {
+        self.converters.values_mut().find_map(Converter::try_next)
     }
 
     pub(super) fn finish(&mut self) {
-        TrackKind::ALL.into_iter().for_each(|track| self.converters[track].iter_mut().for_each(Converter::finish));
+        self.converters.values_mut().for_each(Converter::finish);
     }
 }

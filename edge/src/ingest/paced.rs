@@ -2,11 +2,11 @@
 
 use super::{Encoder, Ingest};
 use crate::metrics::Ended;
-use media::format::flv::Tag;
+use media::Frame;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
-/// How often converted and paced tags are taken while the input sends nothing.
+/// How often converted and paced frames are taken while the input sends nothing.
 const PACING_INTERVAL: Duration = Duration::from_millis(5);
 
 pub(crate) trait MediaInput {
@@ -40,7 +40,7 @@ impl<I: MediaInput> PacedEncoder<I> {
 }
 
 impl<I: MediaInput> Encoder for PacedEncoder<I> {
-    async fn receive(&mut self, tags: &mut Vec<Tag>) -> Result<(), Ended> {
+    async fn receive(&mut self, frames: &mut Vec<Frame>) -> Result<(), Ended> {
         if self.ended.is_some() {
             sleep(PACING_INTERVAL).await;
         } else {
@@ -51,7 +51,7 @@ impl<I: MediaInput> Encoder for PacedEncoder<I> {
             };
             self.ended = result.err().inspect(|_| self.ingest.finish());
         }
-        self.ingest.take(tags);
+        self.ingest.take(frames);
         self.ended.filter(|_| self.ingest.is_drained()).map_or(Ok(()), Err)
     }
 

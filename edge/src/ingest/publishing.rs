@@ -17,11 +17,7 @@ use crate::{
     },
 };
 use futures_util::future::{Fuse, FusedFuture as _, FutureExt as _};
-use media::{
-    MediaTime,
-    format::flv::{History, Tag},
-    source::Instance,
-};
+use media::{Frame, History, MediaTime, source::Instance};
 use proto::{
     SessionId,
     session::{EndReason, Role},
@@ -50,8 +46,8 @@ const UNPUBLISH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A publisher's connection.
 pub(crate) trait Encoder {
-    /// Waits for input, and appends the tags that the node should get, also when it fails. Cancel safe.
-    async fn receive(&mut self, tags: &mut Vec<Tag>) -> Result<(), Ended>;
+    /// Waits for input, and appends the frames that the node should get, also when it fails. Cancel safe.
+    async fn receive(&mut self, frames: &mut Vec<Frame>) -> Result<(), Ended>;
 
     /// The time since its last input.
     fn idle(&self) -> Duration;
@@ -225,7 +221,7 @@ impl Publishing {
     async fn forward(&mut self, upstream: &Upstream, encoder: &mut impl Encoder) -> Ended {
         let (mut ticks, mut probe) = (interval(2 * PING_INTERVAL), pin!(Fuse::terminated()));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut tags = Vec::new();
+        let mut frames = Vec::new();
         loop {
             if let Some(node) = self.push.as_mut().and_then(|push| push.ping(&self.buffer))
                 && probe.is_terminated()
@@ -245,8 +241,8 @@ impl Publishing {
                     None => Some(Ended::Node),
                 },
                 // Reading first makes one write of the messages that arrived together.
-                result = encoder.receive(&mut tags), if !blocked => {
-                    tags.drain(..).for_each(|tag| self.send(tag));
+                result = encoder.receive(&mut frames), if !blocked => {
+                    frames.drain(..).for_each(|frame| self.send(frame));
                     result.err()
                 }
                 () = Push::exchange(self.push.as_mut()) => {
@@ -269,12 +265,12 @@ impl Publishing {
         self.blocked_at = blocked.then(|| self.blocked_at.unwrap_or_else(Instant::now));
     }
 
-    fn send(&mut self, tag: Tag) {
+    fn send(&mut self, frame: Frame) {
         if let Some(push) = &mut self.push {
-            push.opened.peer.send_tag(&tag);
-            self.local.write(self.lease.session.id(), &tag);
+            push.opened.send(&frame);
+            self.local.write(self.lease.session.id(), &frame);
         }
-        self.buffer.push(tag);
+        self.buffer.push(frame);
     }
 
     /// Pushes to another node, starting with the buffered frames that viewers may not have.
@@ -282,12 +278,12 @@ impl Publishing {
         self.set_blocked(true);
         let result = target.publish_rtmp(self.connect.clone()).await.map(|mut opened| {
             let acknowledged = self.push.as_ref().map(|push| push.acknowledged);
-            let tags = acknowledged.map_or_else(|| self.buffer.newest_gop(), |alive_at| self.buffer.replay(alive_at));
-            tags.iter().for_each(|tag| opened.peer.send_tag(tag));
+            let frames = acknowledged.map_or_else(|| self.buffer.newest_gop(), |alive_at| self.buffer.replay(alive_at));
+            frames.iter().for_each(|frame| opened.send(frame));
             self.local.begin(publish(&target));
             // Only a standby's frames are new to the packager.
             if self.push.is_none() {
-                tags.iter().for_each(|tag| self.local.write(target.session, tag));
+                frames.iter().for_each(|frame| self.local.write(target.session, frame));
             }
             let acknowledged = acknowledged.unwrap_or_else(|| self.buffer.end());
             let push = Push::new(opened, target.instance, acknowledged);

@@ -89,6 +89,7 @@ pub(super) async fn send(
             && peer.has_room()
             && let Some(tag) = watched.media.next()
         {
+            let tag: Tag = tag.into();
             if tag.tag_type != kind::DATA {
                 sent.fetch_add(tag.body.len() as u64, Ordering::Relaxed);
             }

@@ -3,13 +3,12 @@
 use super::{Hub, ToPackager};
 use crate::{
     buffer::{Reader, SharedBuffer},
-    transcode::{Policy, Run, Transcoder},
+    transcode::{Policy, Transcoder},
 };
 use media::{
     Frame, MediaTime, TrackKind,
-    format::flv::{Demuxer, Tag},
     rtp::Clock,
-    transcode::{Encoded, Input, Job, Message, Output, Progress, VideoFrame, VideoProfile},
+    transcode::{Input, Job, Message, Output, Progress, VideoFrame, VideoProfile},
 };
 use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{
@@ -72,8 +71,7 @@ impl Encoding {
         let job = Job::Renditions { source: self.source, outputs: self.outputs.clone(), start_ms };
         let mut run = self.transcoder.start(&self.policy, job, 0);
         run.write(header)?;
-        let (mut progress, mut demuxers) =
-            (Progress::default(), self.outputs.iter().map(|_| Demuxer::default()).collect::<Vec<_>>());
+        let mut progress = Progress::default();
         loop {
             for frame in frames.drain(..) {
                 if !input.accepts(&frame) {
@@ -85,12 +83,11 @@ impl Encoding {
             }
             tokio::select! {
                 biased;
-                item = next_output(&mut run) => {
-                    let (index, tag) = item?;
-                    let time = input.restore(&tag);
-                    if let Some(frame) = demuxers.get_mut(index).and_then(|demuxer| demuxer.push(tag)) {
-                        progress.output(state.started.elapsed(), time);
-                        self.deliver(state, index, frame.at(time)).await;
+                item = run.output.recv() => {
+                    let (index, tag) = item.unwrap_or(Err(Problem::Failed))?;
+                    if let Some(frame) = input.read(index, tag) {
+                        progress.output(state.started.elapsed(), frame.pts);
+                        self.deliver(state, index.into(), frame).await;
                     }
                 }
                 next = next_video(&mut reader) => frames = next,
@@ -111,19 +108,12 @@ impl Encoding {
     }
 }
 
-async fn next_output(run: &mut Run) -> Result<(usize, Tag), Problem> {
-    run.output.recv().await.unwrap_or(Err(Problem::Failed)).map(|(index, tag)| (index.into(), tag))
-}
-
 /// All video that the reader has, as soon as there is some. Cancel safe.
-async fn next_video(reader: &mut Reader) -> Vec<Encoded> {
+async fn next_video(reader: &mut Reader) -> Vec<Frame> {
     loop {
         reader.ready().await;
         let frames = std::iter::repeat_with(|| reader.frames()).take_while(|frames| !frames.is_empty()).flatten();
-        let video: Vec<_> = frames
-            .filter(|frame| frame.track == TrackKind::Video)
-            .filter_map(|frame| Encoded::from_frame(&frame))
-            .collect();
+        let video: Vec<_> = frames.filter(|frame| frame.kind() == TrackKind::Video).collect();
         if !video.is_empty() {
             return video;
         }

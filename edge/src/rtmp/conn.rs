@@ -3,7 +3,9 @@
 mod pending;
 
 use super::{
-    HANDSHAKE_TIMEOUT, refusal,
+    HANDSHAKE_TIMEOUT,
+    publisher::Publisher,
+    refusal,
     socket::{
         Socket, close, {self},
     },
@@ -11,7 +13,7 @@ use super::{
 };
 use crate::{
     broker::Broker,
-    ingest::PacedEncoder,
+    ingest::{FlvInput, PacedEncoder},
     metrics::{Ended, Refused},
     rtmp::{
         Parts, Peer, {self},
@@ -178,7 +180,8 @@ async fn carry(
     let open = metrics.stream(role);
     let how = match stream {
         Stream::Publish(publishing) => {
-            let mut encoder = Box::new(PacedEncoder::new(&mut client, publishing.ingest(&broker.upstream)));
+            let publisher = Publisher { client: &mut client, input: FlvInput::default() };
+            let mut encoder = Box::new(PacedEncoder::new(publisher, publishing.ingest(&broker.upstream)));
             Box::pin(publishing.run(&broker.upstream, &mut *encoder, stop)).await
         }
         Stream::Play(lease, mut watched) => play(&mut client, &lease, &mut watched, stop).await,

@@ -2,35 +2,43 @@
 
 use super::conn::{broken, command};
 use crate::{
-    ingest::{Ingest, MediaInput},
+    ingest::{FlvInput, Ingest, MediaInput},
     metrics::Ended,
     rtmp::{Event, Peer, socket::Socket},
 };
+use media::format::flv::Tag;
 use proto::{
     session::Role,
-    wire::rtmp::{message::kind, session::After},
+    wire::rtmp::{chunk::Message, message::kind, session::After},
 };
 use std::time::Duration;
 
-impl MediaInput for &mut Peer<Socket> {
+pub(super) struct Publisher<'a> {
+    pub(super) client: &'a mut Peer<Socket>,
+    pub(super) input: FlvInput,
+}
+
+impl MediaInput for Publisher<'_> {
     async fn read(&mut self, ingest: &mut Ingest) -> Result<(), Ended> {
-        let result = match self.next().await {
+        let result = match self.client.next().await {
             Event::Progress => Ok(()),
             Event::Closed => return Err(Ended::Client),
             Event::Stalled => return Err(Ended::Slow),
             Event::Broken(error) => Err(error),
             Event::Message(message) if matches!(message.header.kind, kind::COMMAND | kind::COMMAND_AMF3) => {
-                match command(self, &message, Role::Publish) {
+                match command(self.client, &message, Role::Publish) {
                     Ok(After::Ended) => return Err(Ended::Unpublished),
                     result => result.map(drop),
                 }
             }
-            Event::Message(message) => ingest.message(message),
+            Event::Message(Message { header, payload }) => {
+                self.input.push(Tag::new(header.kind, header.timestamp, payload), ingest)
+            }
         };
         result.map_err(|error| broken(&ingest.session, &error))
     }
 
     fn idle(&self) -> Duration {
-        self.received_at.elapsed()
+        self.client.received_at.elapsed()
     }
 }

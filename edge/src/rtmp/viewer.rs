@@ -6,6 +6,7 @@ use super::{
     socket::Socket,
 };
 use crate::{metrics::Ended, playback::Watched, sessions::Lease};
+use bytes::Buf as _;
 use proto::{
     session::Role,
     wire::rtmp::{message::kind, session::After},
@@ -27,7 +28,7 @@ pub(super) async fn play(
             && client.has_room()
             && let Some(tag) = media.next()
         {
-            lease.session.traffic.sent(tag.body.len().try_into().unwrap_or(0));
+            lease.session.traffic.sent(tag.body.remaining().try_into().unwrap_or(0));
             client.send_tag(&tag);
         }
         let event = tokio::select! {

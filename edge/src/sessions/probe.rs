@@ -2,7 +2,6 @@
 
 use media::{
     Inspector,
-    format::flv::Packet,
     health::{Vantage, assess},
 };
 use proto::api::{LiveMedia, StreamHealth};
@@ -33,10 +32,6 @@ impl Probe {
     pub(crate) fn with<T>(&self, action: impl FnOnce(&mut Inspector, Duration) -> T) -> T {
         let (started, inspector) = self.start();
         action(&mut inspector.lock().unwrap_or_else(PoisonError::into_inner), started.elapsed())
-    }
-
-    pub(crate) fn flv(&self, timestamp: u32, packet: Packet<'_>) {
-        self.with(|inspector, now| inspector.flv(now, timestamp, packet));
     }
 
     pub(super) fn is_started(&self) -> bool {

@@ -7,9 +7,8 @@ use super::{
 use crate::outbound::{self, Outbound};
 use futures_util::StreamExt as _;
 use media::{
-    MediaTime, TrackKind,
+    Demuxed, Frame, MediaTime, Track, TrackId, TrackKind,
     codec::Codec,
-    format::{flv::Tag, mpegts::Demuxed},
     pulled::{DecodeTimes, LipSync},
 };
 use retina::{
@@ -41,7 +40,7 @@ fn format(stream: &Stream) -> Option<Format> {
     let is_telephone = stream.clock_rate_hz() == 8_000 && stream.channels().is_none_or(|channels| channels.get() == 1);
     match (stream.media(), stream.encoding_name()) {
         ("video", "h264") => Some(Format::Framed(Codec::H264)),
-        ("video", "h265") => Some(Format::Framed(Codec::HEVC)),
+        ("video", "h265") => Some(Format::Framed(Codec::Hevc)),
         ("audio", "mpeg4-generic") => Some(Format::Framed(Codec::Aac)),
         ("audio", name @ ("pcma" | "pcmu")) if is_telephone => Some(Format::G711 { is_a_law: name == "pcma" }),
         _ => None,
@@ -108,7 +107,7 @@ async fn choose_tracks(streams: &[Stream], sink: &mut Sink) -> Result<(Option<us
         return Err(Error::Unsupported("its video is neither H.264 nor H.265; change that in the camera's settings"));
     }
     if count("video") + count("audio") > video.iter().chain(&audio).count() {
-        sink.send(Item::OtherTrack).await?;
+        sink.send(Item::Fault(media::Fault::OtherTracks)).await?;
     }
     Ok((video, audio))
 }
@@ -128,7 +127,7 @@ pub(super) async fn pull(
     }
     let options = PlayOptions::default().initial_timestamp(InitialTimestampPolicy::Permissive);
     let mut items = session.play(options).await.and_then(Session::demuxed).map_err(explain)?;
-    let (mut decode_times, mut configs) = (DecodeTimes::default(), vec![Vec::new(); formats.len()]);
+    let mut decode_times = DecodeTimes::default();
     let (mut sync, mut skip_until) = (LipSync::default(), video.map(|_| Instant::now() + KEYFRAME_TIMEOUT));
     while let Some(item) = items.next().await.transpose().map_err(explain)? {
         let (index, timestamp, is_keyframe, loss, data) = match &item {
@@ -154,28 +153,25 @@ pub(super) async fn pull(
         if skip_until.is_some() {
             continue;
         }
-        let tags = match formats.get(index).copied().flatten() {
+        let track = match formats.get(index).copied().flatten() {
             Some(Format::Framed(codec)) => {
                 let config = match items.streams().get(index).and_then(Stream::parameters) {
                     Some(ParametersRef::Video(parameters)) => parameters.extra_data(),
                     Some(ParametersRef::Audio(parameters)) => parameters.extra_data(),
                     _ => continue,
                 };
-                let changed =
-                    configs.get_mut(index).filter(|known| *known != config).map(|known| config.clone_into(known));
-                [
-                    changed.and_then(|()| Tag::config(codec, dts, config)),
-                    Tag::frame(codec, (dts, pts), is_keyframe, data),
-                ]
+                Track::new(if Some(index) == video { TrackId::VIDEO } else { TrackId::AUDIO }, codec, config.to_vec())
             }
-            Some(Format::G711 { is_a_law }) => [None, Some(Tag::g711(is_a_law, dts, data))],
+            Some(Format::G711 { is_a_law: true }) => {
+                Track::new(TrackId::AUDIO, Codec::Flash("G.711 A-law"), vec![0x72])
+            }
+            Some(Format::G711 { is_a_law: false }) => {
+                Track::new(TrackId::AUDIO, Codec::Flash("G.711 mu-law"), vec![0x82])
+            }
             None => continue,
         };
-        for item in (loss > 0)
-            .then_some(Item::Demuxed(Demuxed::Loss))
-            .into_iter()
-            .chain(tags.into_iter().flatten().map(Item::Raw))
-        {
+        let frame = Demuxed::Frame(Frame::new(&track, (dts, pts), is_keyframe, data.to_vec()));
+        for item in (loss > 0).then_some(Demuxed::Loss).into_iter().chain([frame]).map(Item::Demuxed) {
             sink.send(item).await?;
         }
     }

@@ -6,12 +6,11 @@ use super::{
 };
 use bytes::Bytes;
 use media::{
-    MediaTime, PerTrack,
+    Demuxed, Frame, MediaTime, PerTrack, Track, TrackId,
     codec::Codec,
     format::{
         cmaf::{self, Init},
-        flv::Tag,
-        mpegts::{self, Aligner, Demuxed, Demuxer},
+        mpegts::{self, Aligner, Demuxer},
     },
     pulled::Playout,
 };
@@ -56,8 +55,8 @@ impl TransportStream {
         self.demuxer.push(self.started.elapsed(), &packets, &mut demuxed);
         let (tracks, has_others) = (self.demuxer.tracks(), self.demuxer.has_other_tracks());
         let expect = (std::mem::replace(&mut self.tracks, tracks) != tracks).then_some(Item::Expect(tracks));
-        let notice =
-            (has_others && !std::mem::replace(&mut self.has_other_tracks, has_others)).then_some(Item::OtherTrack);
+        let notice = (has_others && !std::mem::replace(&mut self.has_other_tracks, has_others))
+            .then_some(Item::Demuxed(Demuxed::OtherTrack));
         Ok(expect.into_iter().chain(notice).chain(demuxed.into_iter().map(Item::Demuxed)).collect())
     }
 
@@ -79,43 +78,31 @@ impl TransportStream {
 /// The frames of a segment in decoding order, after their configurations if `is_first`.
 pub(super) fn fmp4(init: &Init, data: &Bytes, is_first: bool) -> Result<Vec<Item>, Error> {
     let samples = cmaf::samples(init, data).map_err(|_| Error::Unsupported("this kind of fragmented MP4"))?;
-    let mut tags = Vec::new();
+    let (mut tracks, mut frames) = (Vec::new(), Vec::new());
     for track in init.iter() {
-        let mut config = is_first.then_some(&track.format.config);
         let codec = match track.format.codec {
             mpegts::Codec::H264 => Codec::H264,
-            mpegts::Codec::H265 => Codec::HEVC,
+            mpegts::Codec::H265 => Codec::Hevc,
             mpegts::Codec::Aac => Codec::Aac,
             mpegts::Codec::Mp3 => Codec::Mp3,
         };
+        let format = Track::new(TrackId::main(track.format.kind()), codec, track.format.config.to_vec());
+        tracks.extend(is_first.then(|| Demuxed::Track(format.clone())));
         let time = |ticks: u64, offset: i32| {
             MediaTime::from_ticks(ticks.cast_signed().saturating_add(offset.into()), track.timescale)
         };
         for sample in samples.iter().filter(|sample| sample.track == track.format.kind()) {
             let (dts, pts) = (time(sample.dts, 0), time(sample.dts, sample.composition_offset));
-            let frame =
-                Tag::frame(codec, (dts, pts), sample.keyframe, data.get(sample.range.clone()).unwrap_or_default());
-            tags.extend(
-                config
-                    .take()
-                    .and_then(|config| Tag::config(codec, dts, config))
-                    .into_iter()
-                    .chain(frame)
-                    .map(|tag| (dts, tag)),
-            );
+            let data = data.get(sample.range.clone()).unwrap_or_default();
+            frames.push(Frame::new(&format, (dts, pts), sample.keyframe, data.to_vec()));
         }
     }
-    tags.sort_by_key(|(dts, _)| *dts);
-    Ok(tags.into_iter().map(|(_, tag)| Item::Raw(tag)).collect())
+    frames.sort_by_key(|frame| frame.dts);
+    Ok(tracks.into_iter().chain(frames.into_iter().map(Demuxed::Frame)).map(Item::Demuxed).collect())
 }
 
-/// Milliseconds, as in FLV.
-fn timestamp(item: &Item) -> Option<u32> {
-    match item {
-        Item::Raw(tag) | Item::Demuxed(Demuxed::Tag(tag) | Demuxed::Unusable(tag)) => Some(tag.timestamp),
-        Item::Demuxed(Demuxed::Unsupported(frame)) => Some(frame.dts.wrapping_ticks(1_000)),
-        Item::Demuxed(Demuxed::Loss) | Item::Expect(_) | Item::OtherTrack => None,
-    }
+fn timestamp(item: &Item) -> Option<MediaTime> {
+    if let Item::Demuxed(Demuxed::Frame(frame)) = item { Some(frame.dts) } else { None }
 }
 
 /// Merges the segments of one or two playlists by their timestamps. Returns when all have ended.
@@ -136,7 +123,7 @@ pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut S
             return Ok(());
         };
         if let Some(time) = timestamp(&item) {
-            sleep(playout.delay(started.elapsed(), MediaTime::from_millis(time.into()))).await;
+            sleep(playout.delay(started.elapsed(), time)).await;
         }
         sink.send(item).await?;
     }

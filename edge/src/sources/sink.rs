@@ -2,13 +2,10 @@
 
 use super::error::Error;
 use crate::{
-    ingest::{Ingest, MediaInput},
+    ingest::{FlvInput, Ingest, MediaInput},
     metrics::Ended,
 };
-use media::{
-    Fault, PerTrack,
-    format::{flv::Tag, mpegts::Demuxed},
-};
+use media::{Demuxed, Fault, PerTrack, format::flv::Tag};
 use std::time::Duration;
 use tokio::{sync::mpsc, time::Instant};
 
@@ -25,24 +22,21 @@ pub(super) enum Item {
     Demuxed(Demuxed),
     /// The first frames are to wait for these tracks.
     Expect(PerTrack<bool>),
-    /// The source has a track that is left out.
-    OtherTrack,
+    /// Shown in the stream's health.
+    Fault(Fault),
 }
 
 impl Item {
     pub(super) fn len(&self) -> usize {
         match self {
-            Self::Raw(tag) | Self::Demuxed(Demuxed::Tag(tag) | Demuxed::Unusable(tag)) => tag.body.len(),
-            Self::Demuxed(Demuxed::Unsupported(frame)) => frame.data.len(),
-            Self::Demuxed(Demuxed::Loss) | Self::Expect(_) | Self::OtherTrack => 0,
+            Self::Raw(tag) => tag.body.len(),
+            Self::Demuxed(Demuxed::Frame(frame) | Demuxed::Unusable(frame)) => frame.data().len(),
+            Self::Demuxed(_) | Self::Expect(_) | Self::Fault(_) => 0,
         }
     }
 
     pub(super) fn is_frame(&self) -> bool {
-        match self {
-            Self::Raw(tag) | Self::Demuxed(Demuxed::Tag(tag)) => !tag.is_header(),
-            Self::Demuxed(_) | Self::Expect(_) | Self::OtherTrack => self.len() > 0,
-        }
+        if let Self::Raw(tag) = self { !tag.is_header() } else { self.len() > 0 }
     }
 }
 
@@ -76,11 +70,12 @@ pub(super) struct SourceMedia<'a> {
     /// How the session ends once the reader has.
     outcome: &'a std::cell::Cell<Ended>,
     received_at: Instant,
+    flv: FlvInput,
 }
 
 impl<'a> SourceMedia<'a> {
     pub(super) fn new(early: Vec<Item>, items: mpsc::Receiver<Item>, outcome: &'a std::cell::Cell<Ended>) -> Self {
-        Self { early: early.into_iter(), items, outcome, received_at: Instant::now() }
+        Self { early: early.into_iter(), items, outcome, received_at: Instant::now(), flv: FlvInput::default() }
     }
 }
 
@@ -95,13 +90,13 @@ impl MediaInput for SourceMedia<'_> {
         }
         let len = item.len() as u64;
         match item {
-            Item::Raw(tag) => ingest.raw(tag).map_err(|_| Ended::Protocol)?,
+            Item::Raw(tag) => self.flv.push(tag, ingest).map_err(|_| Ended::Protocol)?,
             Item::Demuxed(item) => {
                 ingest.session.traffic.received(len);
-                ingest.demuxed(item).map_err(|_| Ended::Protocol)?;
+                ingest.push(item);
             }
             Item::Expect(tracks) => ingest.expect(tracks),
-            Item::OtherTrack => ingest.fault(Fault::OtherTracks),
+            Item::Fault(fault) => ingest.fault(fault),
         }
         Ok(())
     }

@@ -6,11 +6,8 @@ use crate::{
     metrics::Ended,
 };
 use media::{
-    Fault,
-    format::{
-        flv::Tag,
-        mpegts::{Aligner, Demuxed, Demuxer},
-    },
+    Fault, Frame,
+    format::mpegts::{Aligner, Demuxer},
 };
 use proto::{
     api::SrtConnection,
@@ -94,20 +91,12 @@ impl SrtEncoder {
         self.demuxer.push(self.started.elapsed(), &packets, &mut demuxed);
         self.feed.push(packets);
         self.ingest.expect(self.demuxer.tracks());
-        self.accept(demuxed)?;
+        demuxed.into_iter().for_each(|item| self.ingest.push(item));
         match result {
             Ok(true) => Ok(()),
             Ok(false) => self.check_disconnect(),
             Err(_) => Err(Ended::Client),
         }
-    }
-
-    fn accept(&mut self, demuxed: Vec<Demuxed>) -> Result<(), Ended> {
-        let ingest = &mut self.ingest;
-        demuxed.into_iter().try_for_each(|item| ingest.demuxed(item)).map_err(|error| {
-            tracing::info!(session.id = %ingest.session.id(), %error, "an SRT stream cannot be forwarded: {error}");
-            Ended::Protocol
-        })
     }
 
     fn check_disconnect(&mut self) -> Result<(), Ended> {
@@ -127,7 +116,7 @@ impl SrtEncoder {
     fn finish(&mut self, how: Ended) -> Ended {
         let mut last = Vec::new();
         self.demuxer.finish(&mut last);
-        let how = self.accept(last).err().unwrap_or(how);
+        last.into_iter().for_each(|item| self.ingest.push(item));
         self.ingest.finish();
         if how == Ended::InvalidMedia || self.aligner.finish().is_err() {
             tracing::info!(session.id = %self.ingest.session.id(), "an SRT publisher sent something other than MPEG-TS");
@@ -156,7 +145,7 @@ impl SrtEncoder {
 }
 
 impl Encoder for SrtEncoder {
-    async fn receive(&mut self, tags: &mut Vec<Tag>) -> Result<(), Ended> {
+    async fn receive(&mut self, frames: &mut Vec<Frame>) -> Result<(), Ended> {
         self.polls.tick().await;
         if Instant::now() >= self.stats_at {
             self.update_health();
@@ -166,7 +155,7 @@ impl Encoder for SrtEncoder {
         {
             self.ended = Some(self.finish(how));
         }
-        self.ingest.take(tags);
+        self.ingest.take(frames);
         self.ended.filter(|_| self.ingest.is_drained()).map_or(Ok(()), Err)
     }
 

@@ -7,9 +7,8 @@ use super::{
 };
 use crate::{sessions::Session, stream::Stream};
 use media::{
-    Conversion, MediaTime, TrackKind,
-    format::flv::{Content, Tag},
-    transcode::{CostMeter, Encoded, FRAME_RATE_DEFAULT, Input, Job, Progress, Revision},
+    Conversion, Frame, Language, MediaTime, TrackId, TrackKind,
+    transcode::{CostMeter, FRAME_RATE_DEFAULT, Input, Job, Progress, Revision},
 };
 use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{
@@ -27,7 +26,7 @@ struct Active {
     progress: Progress,
     meter: Option<CostMeter>,
     started: Instant,
-    /// The time of the first frame, which the sequence header gets.
+    /// The time of the first frame.
     start: MediaTime,
     finishing: bool,
 }
@@ -38,9 +37,10 @@ pub(crate) struct Converter {
     /// The publisher whose health reports the conversion. `None` if it is for this edge's viewers.
     session: Option<Arc<Session>>,
     state: Conversion,
-    track: TrackKind,
-    /// The channels of the audio that the next ffmpeg makes.
-    pub(crate) channels: u8,
+    track: TrackId,
+    /// The channels of the audio that the next ffmpeg makes, if they are more than two.
+    pub(crate) surround: Option<u8>,
+    language: Option<Language>,
     policy: Policy,
     active: Option<Active>,
     backoff: Backoff,
@@ -55,20 +55,20 @@ pub(crate) struct Converter {
 }
 
 impl Converter {
-    pub(crate) fn new(transcoder: Arc<Transcoder>, stream: &Stream, session: Arc<Session>, track: TrackKind) -> Self {
+    pub(crate) fn new(transcoder: Arc<Transcoder>, stream: &Stream, session: Arc<Session>, track: TrackId) -> Self {
         Self::with_session(transcoder, stream, Some(session), track)
     }
 
     /// Converts audio for the WHEP viewers at this edge.
     pub(crate) fn for_viewers(transcoder: Arc<Transcoder>, stream: &Stream) -> Self {
-        Self::with_session(transcoder, stream, None, TrackKind::Audio)
+        Self::with_session(transcoder, stream, None, TrackId::AUDIO)
     }
 
     fn with_session(
         transcoder: Arc<Transcoder>,
         stream: &Stream,
         session: Option<Arc<Session>>,
-        track: TrackKind,
+        track: TrackId,
     ) -> Self {
         let (policy, stream) = (transcoder.policy(stream), stream.id().clone());
         Self {
@@ -77,7 +77,8 @@ impl Converter {
             session,
             state: Conversion::Unneeded,
             track,
-            channels: 2,
+            surround: None,
+            language: None,
             policy,
             active: None,
             backoff: Backoff::default(),
@@ -103,8 +104,8 @@ impl Converter {
     }
 
     /// Returns false if the frame is not converted.
-    pub(crate) fn push(&mut self, frame: &Encoded) -> bool {
-        self.newest = frame.dts;
+    pub(crate) fn push(&mut self, frame: &Frame) -> bool {
+        (self.newest, self.language) = (frame.dts, frame.format().and_then(|track| track.language));
         self.active.take_if(|active| !active.input.accepts(frame));
         let result = self.permit().and_then(|()| self.start(frame)).and_then(|()| self.write(frame));
         if let Err(problem) = result {
@@ -115,20 +116,20 @@ impl Converter {
 
     /// Audio costs too little to count towards a quota.
     fn permit(&self) -> Result<(), Problem> {
-        if self.track == TrackKind::Audio || self.policy.borrow().allowed { Ok(()) } else { Err(Problem::Quota) }
+        if self.track.kind == TrackKind::Audio || self.policy.borrow().allowed { Ok(()) } else { Err(Problem::Quota) }
     }
 
-    fn start(&mut self, frame: &Encoded) -> Result<(), Problem> {
-        let Some(mut job) = self.active.is_none().then(|| frame.conversion()).flatten() else { return Ok(()) };
+    fn start(&mut self, frame: &Frame) -> Result<(), Problem> {
+        let Some(mut job) = self.active.is_none().then(|| Job::conversion(frame)).flatten() else { return Ok(()) };
         if let Job::Audio { surround, .. } = &mut job {
-            *surround = Some(self.channels).filter(|channels| *channels > 2);
+            *surround = self.surround;
         }
         self.backoff.check()?;
         if self.checked.is_none_or(|(at, _)| at.elapsed() >= CHECK_INTERVAL) {
             self.checked = Some((Instant::now(), self.transcoder.check(&self.policy, &job, self.cost)));
         }
         self.checked.map_or(Ok(()), |(_, result)| result)?;
-        if frame.keyframe {
+        if frame.is_independent() {
             let (meter, (input, header)) = (job.cost_meter(), Input::new(frame, FRAME_RATE_DEFAULT));
             let run = self.transcoder.start(&self.policy, job, self.cost);
             run.write(header)?;
@@ -139,7 +140,7 @@ impl Converter {
         Ok(())
     }
 
-    fn write(&mut self, frame: &Encoded) -> Result<(), Problem> {
+    fn write(&mut self, frame: &Frame) -> Result<(), Problem> {
         let Some(Active { run, input, progress, started, .. }) = &mut self.active else { return Ok(()) };
         progress.input(started.elapsed(), frame.pts)?;
         run.write(input.write(frame))
@@ -156,11 +157,13 @@ impl Converter {
     fn report(&mut self, state: Conversion) {
         let is_new = std::mem::replace(&mut self.state, state) != state;
         match (&self.session, state) {
-            (Some(session), _) => session.probe.with(|inspector, _| inspector.conversions.ingest[self.track] = state),
+            (Some(session), _) if self.track.is_main() => {
+                session.probe.with(|inspector, _| inspector.conversions.ingest[self.track.kind] = state)
+            }
             (None, Conversion::Impossible(problem)) if is_new => {
                 tracing::warn!(stream.id = %self.stream, ?problem, "cannot run ffmpeg for the audio of WHEP viewers");
             }
-            (None, _) => {}
+            _ => {}
         }
     }
 
@@ -172,8 +175,8 @@ impl Converter {
         }
     }
 
-    /// The next converted tag and its time, if there is one.
-    pub(crate) fn try_next(&mut self) -> Option<(MediaTime, Tag)> {
+    /// The next converted frame, if there is one.
+    pub(crate) fn try_next(&mut self) -> Option<Frame> {
         loop {
             let item = match self.active.as_mut()?.run.output.try_recv() {
                 Err(TryRecvError::Empty) => return None,
@@ -185,8 +188,8 @@ impl Converter {
         }
     }
 
-    /// Waits for the next converted tag. Cancel safe.
-    pub(crate) async fn next(&mut self) -> (MediaTime, Tag) {
+    /// Waits for the next converted frame. Cancel safe.
+    pub(crate) async fn next(&mut self) -> Frame {
         while let Some(active) = &mut self.active {
             let item = active.run.output.recv().await;
             if let Some(converted) = self.accept(item) {
@@ -196,7 +199,7 @@ impl Converter {
         std::future::pending().await
     }
 
-    fn accept(&mut self, item: Option<Item>) -> Option<(MediaTime, Tag)> {
+    fn accept(&mut self, item: Option<Item>) -> Option<Frame> {
         let active = self.active.as_mut()?;
         let Some(Ok((_, tag))) = item else {
             if active.finishing {
@@ -206,25 +209,16 @@ impl Converter {
             }
             return None;
         };
-        let packet = tag.packet()?;
-        let time = match packet.content {
-            Content::EndOfSequence => return None,
-            Content::SequenceHeader => {
-                if let Some(Revision::Size(cost)) = active.meter.as_mut().and_then(|meter| meter.push(&tag)) {
-                    self.cost = cost;
-                }
-                self.position.unwrap_or(active.start)
-            }
-            Content::Frame { .. } => {
-                let time = active.input.restore(&tag);
-                active.progress.output(active.started.elapsed(), time);
-                // The AAC encoder starts with a frame that precedes its input.
-                if time < active.start {
-                    return None;
-                }
-                *self.position.insert(self.position.map_or(time, |position| position.max(time)))
-            }
-        };
-        Some((time, Tag { timestamp: time.wrapping_ticks(1_000), ..tag }))
+        if let Some(Revision::Size(cost)) = active.meter.as_mut().and_then(|meter| meter.push(&tag)) {
+            self.cost = cost;
+        }
+        let frame = active.input.read(0, tag)?;
+        active.progress.output(active.started.elapsed(), frame.dts);
+        // The AAC encoder starts with a frame that precedes its input.
+        if frame.dts.millis() < active.start.millis() {
+            return None;
+        }
+        let time = *self.position.insert(self.position.map_or(frame.dts, |position| position.max(frame.dts)));
+        Some(frame.at(time).with_format(|track| (track.id, track.language) = (self.track, self.language)))
     }
 }

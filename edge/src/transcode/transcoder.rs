@@ -87,7 +87,7 @@ impl Run {
     }
 
     /// Lets ffmpeg write the frames that it holds, and exit.
-    pub(super) fn close_input(&mut self) {
+    pub(crate) fn close_input(&mut self) {
         self.input = None;
     }
 }

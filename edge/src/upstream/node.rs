@@ -11,6 +11,10 @@ use crate::{
     cluster::{nodes::NodeAddress, srs::SrsError},
     upstream::Target,
 };
+use media::{
+    Frame,
+    format::flv::{Muxer, Tag},
+};
 use proto::{
     StreamId,
     session::Role,
@@ -70,16 +74,39 @@ pub(crate) struct Opened {
     pub(crate) first: Option<Message>,
     /// The stream's name with its ticket.
     pub(crate) name: String,
+    muxer: Muxer,
 }
 
 impl Opened {
+    /// Queues a frame of a push.
+    pub(crate) fn send(&mut self, frame: &Frame) {
+        let mut tags = Vec::new();
+        self.muxer.push(frame, &mut tags);
+        tags.iter().for_each(|tag| self.peer.send_tag(tag));
+    }
+
+    /// The next media or metadata of a pull; `None` when the connection has ended. Cancel safe.
+    pub(crate) async fn next_tag(&mut self) -> Option<Tag> {
+        loop {
+            let Message { header, payload } = self.next_message().await?;
+            let body = match header.kind {
+                kind::AUDIO | kind::VIDEO => Some(payload),
+                kind::DATA => message::metadata(kind::DATA, &payload),
+                _ => None,
+            };
+            if let Some(body) = body {
+                return Some(Tag::new(header.kind, header.timestamp, body));
+            }
+        }
+    }
+
     /// Makes SRS send what it has queued for a pull. Repeating the chunk size changes nothing and needs no response.
     pub(crate) fn request_flush(&mut self) {
         self.peer.add(|out| message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, out));
     }
 
     /// The next message of a pull; `None` when the connection has ended. Cancel safe.
-    pub(crate) async fn next_message(&mut self) -> Option<Message> {
+    async fn next_message(&mut self) -> Option<Message> {
         if let Some(first) = self.first.take() {
             return Some(first);
         }
@@ -144,7 +171,7 @@ async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Open
     let plan = Plan { role, name: name.clone(), connect: client };
     let (peer, first) =
         timeout_at(deadline, ask(socket, plan, silence_max)).await.unwrap_or(Err(SrsError::TimedOut))?;
-    Ok(Opened { peer, first, name })
+    Ok(Opened { peer, first, name, muxer: Muxer::absolute() })
 }
 
 async fn connect(host: &str) -> io::Result<TcpStream> {

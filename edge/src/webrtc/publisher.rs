@@ -9,10 +9,10 @@ use crate::{
     webrtc::gateway::{Gateway, PublisherUpdate, SidePacket},
 };
 use media::{
-    MediaTime, TrackKind,
-    format::flv::{Demuxer, Tag},
+    Frame, MediaTime, Track, TrackId, TrackKind,
+    codec::Codec,
     rtp::{Clock, Depacketizer, VideoCodec},
-    transcode::{Encoded, Message, VideoFrame},
+    transcode::{Message, VideoFrame},
 };
 use proto::api::{Rendition, RenditionInfo};
 use std::{
@@ -48,7 +48,6 @@ struct Video {
     /// The converter of VP8, and the source that it is for. Another source has other timestamps.
     converter: Option<(u32, Converter)>,
     vp8_size: bytes::Bytes,
-    demuxer: Demuxer,
 }
 
 /// Runs until the publisher's connection has closed.
@@ -81,11 +80,9 @@ async fn receive_video(
 ) {
     // Most publishers send one layer of H.264, and never a packet here.
     let Some(first) = packets.recv().await else { return };
-    let (sources, converter, vp8_size, demuxer) = Default::default();
-    let (mut video, mut ticks) = (
-        Video { transcoder, gateway, stream, session, sources, converter, vp8_size, demuxer },
-        interval(TICK_INTERVAL),
-    );
+    let (sources, converter, vp8_size) = Default::default();
+    let (mut video, mut ticks) =
+        (Video { transcoder, gateway, stream, session, sources, converter, vp8_size }, interval(TICK_INTERVAL));
     video.receive(codec, &first);
     loop {
         let converted = async {
@@ -95,7 +92,7 @@ async fn receive_video(
             }
         };
         tokio::select! {
-            (time, tag) = converted => video.forward(time, tag),
+            frame = converted => video.forward(&frame),
             packet = packets.recv() => match packet {
                 Some(packet) => video.receive(codec, &packet),
                 None => return,
@@ -149,21 +146,22 @@ impl Video {
 
     fn convert(&mut self, ssrc: u32, time: MediaTime, VideoFrame { keyframe, data, .. }: VideoFrame) {
         self.session.activity.media_received();
-        self.session.probe.with(|inspector, now| inspector.unsupported(now, TrackKind::Video, "VP8", time, data.len()));
         // Browsers change the size with their bandwidth, and each needs a new process. A keyframe has it at this offset (RFC 6386, section 9.1).
         if let Some(size) = data.get(6..10).filter(|_| keyframe) {
             self.vp8_size = size.to_vec().into();
         }
-        let mut frame = Encoded::in_band(TrackKind::Video, "VP8", (time, time), data);
-        (frame.keyframe, frame.config) = (keyframe, self.vp8_size.clone());
+        let frame =
+            Frame::new(&Track::new(TrackId::VIDEO, Codec::Vp8, self.vp8_size.clone()), (time, time), keyframe, data);
+        self.session.probe.with(|inspector, now| inspector.push(now, &frame));
         self.converter.take_if(|(source, _)| *source != ssrc);
         let new =
-            || (ssrc, Converter::new(self.transcoder.clone(), &self.stream, self.session.clone(), TrackKind::Video));
+            || (ssrc, Converter::new(self.transcoder.clone(), &self.stream, self.session.clone(), TrackId::VIDEO));
         self.converter.get_or_insert_with(new).1.push(&frame);
     }
 
-    fn forward(&mut self, time: MediaTime, tag: Tag) {
-        if let Some(frame) = self.demuxer.push(tag).as_ref().and_then(VideoFrame::from_frame) {
+    fn forward(&self, frame: &Frame) {
+        let time = frame.pts;
+        if let Some(frame) = VideoFrame::from_frame(frame) {
             self.gateway
                 .update_publisher(&self.session, PublisherUpdate::Converted(time.wrapping_ticks(CLOCK_RATE), frame));
         }

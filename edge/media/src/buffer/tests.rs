@@ -23,7 +23,13 @@ fn buffer() -> Buffer<Size> {
 
 /// Video has a keyframe every second.
 fn frame(track: TrackKind, at: i64, size: usize) -> Frame<Size> {
-    Frame { track, dts: ms(at), pts: ms(at), keyframe: track == Video && at % 1_000 == 0, payload: Size(size) }
+    Frame {
+        track: TrackId::main(track),
+        dts: ms(at),
+        pts: ms(at),
+        keyframe: track == Video && at % 1_000 == 0,
+        payload: Size(size),
+    }
 }
 
 fn fill(buffer: &mut Buffer<Size>, track: TrackKind, millis: std::ops::Range<i64>) {

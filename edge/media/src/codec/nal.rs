@@ -140,3 +140,8 @@ impl Syntax {
         }
     }
 }
+
+/// Whether `data` begins with an Annex B start code.
+pub(crate) fn starts_with_code(data: &[u8]) -> bool {
+    data.iter().position(|byte| *byte != 0).is_some_and(|at| at >= 2 && data.get(at) == Some(&1))
+}

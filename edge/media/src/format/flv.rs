@@ -1,17 +1,12 @@
 //! FLV tags, which are also the payloads of RTMP media messages (FLV specification 10.1, annex E; Enhanced RTMP v2).
 
 mod demuxer;
-mod history;
+mod enhanced;
 mod muxer;
-mod receiver;
-mod silence;
 mod tag;
 
-pub use demuxer::Demuxer;
-pub use history::History;
-pub use muxer::Muxer;
-pub use receiver::{Dropped, Receiver};
-pub use silence::GapFiller;
+pub use demuxer::{Demuxer, Parser, read_file};
+pub use muxer::{Body, Muxer};
 pub use tag::{Tag, file_header};
 
 use crate::{
@@ -96,7 +91,9 @@ type Split<'a> = (Codec, u8, &'a [u8]);
 fn legacy_audio(format: u8, rest: &[u8]) -> Option<Split<'_>> {
     let name = match format {
         10 => return rest.split_first().map(|(packet_type, data)| (Codec::Aac, *packet_type, data)),
-        2 | 14 if mp3::Header::parse_any_layer(rest).is_some_and(|(_, is_layer_3)| !is_layer_3) => "MP2",
+        2 | 14 if mp3::Header::parse_any_layer(rest).is_some_and(|(_, is_layer_3)| !is_layer_3) => {
+            return Some((Codec::Mp2, 1, rest));
+        }
         2 => return Some((Codec::Mp3, 1, rest)),
         0 | 3 => "PCM",
         1 => "ADPCM",
@@ -104,24 +101,24 @@ fn legacy_audio(format: u8, rest: &[u8]) -> Option<Split<'_>> {
         7 => "G.711 A-law",
         8 => "G.711 mu-law",
         11 => "Speex",
-        13 => "Opus",
+        13 => return Some((Codec::Opus, 1, rest)),
         14 => "MP3 at 8 kHz",
-        _ => "an unknown codec",
+        _ => return Some((Codec::UNKNOWN, 1, rest)),
     };
-    Some((Codec::Unsupported(name), 1, rest))
+    Some((Codec::Flash(name), 1, rest))
 }
 
 fn legacy_video(id: u8, rest: &[u8]) -> Option<Split<'_>> {
     let codec = match id {
         7 => Codec::H264,
-        2 => Codec::Unsupported("Sorenson Spark (FLV1)"),
-        3 | 6 => Codec::Unsupported("Screen Video"),
-        4 | 5 => Codec::Unsupported("VP6"),
+        2 => Codec::Flash("Sorenson Spark (FLV1)"),
+        3 | 6 => Codec::Flash("Screen Video"),
+        4 | 5 => Codec::Flash("VP6"),
         // The remaining IDs are conventions outside the specification.
-        8 => Codec::Unsupported("H.263"),
-        9 => Codec::Unsupported("MPEG-4 Part 2"),
-        12 => Codec::HEVC,
-        13 => Codec::Unsupported("AV1"),
+        8 => Codec::Flash("H.263"),
+        9 => Codec::Mpeg4,
+        12 => Codec::Hevc,
+        13 => Codec::Av1,
         _ => Codec::UNKNOWN,
     };
     if !matches!(id, 7 | 9 | 12 | 13) {
@@ -133,22 +130,19 @@ fn legacy_video(id: u8, rest: &[u8]) -> Option<Split<'_>> {
 
 fn enhanced(packet_type: u8, rest: &[u8]) -> Option<Split<'_>> {
     let (four_cc, data) = rest.split_first_chunk::<4>()?;
-    let name = match four_cc {
+    let codec = match four_cc {
         // Packet type 1 starts with a composition time.
-        b"hvc1" => return Some((Codec::HEVC, packet_type, if packet_type == 1 { data.get(3..)? } else { data })),
-        b"av01" => "AV1",
-        b"vp08" => "VP8",
-        b"vp09" => "VP9",
-        b"Opus" => "Opus",
-        b"fLaC" => "FLAC",
-        b"ac-3" => "AC-3",
-        b"ec-3" => "E-AC-3",
-        b"avc1" => "H.264 in Enhanced RTMP",
-        b"mp4a" => "AAC in Enhanced RTMP",
-        b".mp3" => "MP3 in Enhanced RTMP",
-        _ => "an unknown codec",
+        b"hvc1" => return Some((Codec::Hevc, packet_type, if packet_type == 1 { data.get(3..)? } else { data })),
+        b"av01" => Codec::Av1,
+        b"vp08" => Codec::Vp8,
+        b"vp09" => Codec::Vp9,
+        b"Opus" => Codec::Opus,
+        b"fLaC" => Codec::Flac,
+        b"ac-3" => Codec::Ac3,
+        b"ec-3" => Codec::Eac3,
+        _ => Codec::UNKNOWN,
     };
-    Some((Codec::Unsupported(name), packet_type, data))
+    Some((codec, packet_type, data))
 }
 
 #[cfg(test)]

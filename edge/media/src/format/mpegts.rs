@@ -14,7 +14,8 @@ mod tables;
 mod writer;
 
 pub use aligner::{Aligner, NotTransportStream};
-pub use demuxer::{Demuxed, Demuxer};
+pub use audio::AudioFramer;
+pub use demuxer::Demuxer;
 pub(crate) use framing::Framing;
 pub use live::LiveMuxer;
 pub(crate) use muxer::{AccessUnit, mux};

@@ -1,50 +1,76 @@
 //! Brings what an encoder sends into the one form that everything after ingest relies on.
 //!
-//! Video has NAL units with 4-byte lengths, a sequence header before its first frame, and keyframe flags that follow the bitstream. AAC has one raw
-//! frame per tag, after a configuration that matches it. A tag that already has this form is passed on unchanged.
+//! Video has NAL units with 4-byte lengths, a configuration from its first frame on, and keyframe flags that follow the bitstream. AAC has raw
+//! frames with a configuration that matches them. Bytes that already have this form are not copied.
 
 mod aac;
-mod enhanced;
 mod video;
 
-pub(crate) use video::Video;
+use crate::{Demuxed, Frame, Track, TrackId, codec::Codec};
+use aac::Aac;
+use std::collections::BTreeMap;
+use video::Video;
 
-use crate::{
-    codec::{Codec, nal::Syntax},
-    format::flv::Tag,
-};
+/// A longer configuration is ignored. Every reader gets it again with each change of the catalog.
+const CONFIG_LEN_MAX: usize = 32 * 1024;
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Normalized {
-    Tag(Tag),
-    /// A frame that cannot be decoded, because it is damaged or its configuration is missing.
-    Unusable(Tag),
-    /// Media of a further track.
-    OtherTrack,
+#[derive(Debug)]
+enum Repair {
+    Nal(Box<Video>),
+    Aac(Aac),
+    None,
 }
 
-/// Normalizes the tags of one RTMP publisher.
+impl Repair {
+    fn new(codec: Codec) -> Self {
+        match codec.syntax() {
+            Some(syntax) => Self::Nal(Box::new(Video::new(syntax))),
+            None if codec == Codec::Aac => Self::Aac(Aac::default()),
+            None => Self::None,
+        }
+    }
+}
+
+/// Normalizes the tracks of one publisher.
 #[derive(Debug, Default)]
 pub struct Normalizer {
-    tracks: enhanced::Tracks,
-    video: Option<Video>,
-    aac: aac::Aac,
+    /// Each track as the encoder has described it.
+    tracks: BTreeMap<TrackId, (Track, Repair)>,
 }
 
 impl Normalizer {
-    pub fn push(&mut self, tag: Tag, out: &mut Vec<Normalized>) {
-        let Some(tag) = self.tracks.unwrap(tag, out) else { return };
-        let syntax = match tag.packet().map(|packet| packet.codec) {
-            Some(Codec::H264) => Syntax::H264,
-            Some(Codec::HEVC) => Syntax::H265,
-            Some(Codec::Aac) => return self.aac.push(tag, out),
-            _ => {
-                // A converter announces its own configuration, which the next H.264 must replace.
-                self.video.take_if(|_| tag.packet().is_some_and(|packet| packet.track == crate::TrackKind::Video));
-                return out.push(Normalized::Tag(tag));
+    pub fn push(&mut self, item: Demuxed, out: &mut Vec<Demuxed>) {
+        match item {
+            Demuxed::Track(Track { id, .. }) | Demuxed::Frame(Frame { track: id, .. }) if !id.is_published() => {
+                out.push(Demuxed::OtherTrack)
             }
-        };
-        self.video.take_if(|video| video.syntax != syntax);
-        self.video.get_or_insert_with(|| Video::new(syntax)).push_tag(tag, out);
+            Demuxed::Track(track) => self.configure(track, out),
+            Demuxed::Frame(frame) => self.frame(frame, out),
+            Demuxed::Metadata(_) | Demuxed::Unusable(_) | Demuxed::Loss | Demuxed::OtherTrack => out.push(item),
+        }
+    }
+
+    fn configure(&mut self, track: Track, out: &mut Vec<Demuxed>) {
+        let known = self.tracks.remove(&track.id).filter(|(known, _)| known.codec == track.codec);
+        let mut repair = known.map_or_else(|| Repair::new(track.codec), |(_, repair)| repair);
+        match &mut repair {
+            _ if track.config.len() > CONFIG_LEN_MAX => {}
+            Repair::Nal(video) => video.configure(&track, out),
+            Repair::Aac(aac) => aac.configure(&track, out),
+            Repair::None => {}
+        }
+        self.tracks.insert(track.id, (track, repair));
+    }
+
+    fn frame(&mut self, frame: Frame, out: &mut Vec<Demuxed>) {
+        let known = self.tracks.get(&frame.track).map(|(track, _)| track);
+        if let Some(track) = frame.format().filter(|track| Some(*track) != known) {
+            self.configure(track.clone(), out);
+        }
+        match self.tracks.get_mut(&frame.track) {
+            Some((track, Repair::Nal(video))) => video.push(track, frame, out),
+            Some((track, Repair::Aac(aac))) => aac.push(track, frame, out),
+            Some((_, Repair::None)) | None => out.push(Demuxed::Frame(frame)),
+        }
     }
 }

@@ -87,7 +87,7 @@ impl Segmenter {
 
     /// Adds a frame that arrived at `unix_ms`. Codecs that HLS does not carry, and video before the first keyframe, are left out.
     pub fn push(&mut self, unix_ms: u64, epoch: u64, frame: &Frame, events: &mut Vec<Event>) {
-        match frame.track {
+        match frame.kind() {
             TrackKind::Audio => self.audio.read(frame).into_iter().for_each(|sample| self.add(unix_ms, sample, events)),
             TrackKind::Video => match self.video.read(frame) {
                 Some(video::Read::Frame(sample)) => self.add(unix_ms, sample, events),
@@ -121,7 +121,7 @@ impl Segmenter {
         let shift = Shift { from: frame.pts, offset: self.tracks.offset, reordering: self.reordering };
         let is_new =
             self.shifts.back().is_none_or(|last| (last.offset, last.reordering) != (shift.offset, shift.reordering));
-        if is_new && frame.track == TrackKind::Video && self.probe.is_none() {
+        if is_new && frame.kind() == TrackKind::Video && self.probe.is_none() {
             self.shifts.drain(..self.shifts.len().saturating_sub(SHIFTS_MAX - 1));
             self.shifts.push_back(shift);
         }
@@ -188,8 +188,8 @@ impl Segmenter {
         let Some(probe) = &self.probe else { return false };
         let Some((first, newest)) = probe.first().zip(self.newest()) else { return true };
         let other = first.format.kind().other();
-        let timeout = match frame.payload.catalog.tracks[other].as_ref().map(|track| track.codec) {
-            Some(Codec::H264 | Codec::HEVC) => TRACK_TIMEOUT,
+        let timeout = match frame.payload.catalog.main(other).map(|track| track.codec) {
+            Some(Codec::H264 | Codec::Hevc) => TRACK_TIMEOUT,
             Some(Codec::Aac | Codec::Mp3) => PROBE_TIMEOUT.video,
             None if self.expected[other] => PROBE_TIMEOUT[other],
             _ => return false,

@@ -2,7 +2,7 @@
 
 use super::{Packets, retimer::Retimer};
 use crate::{
-    Frame, MediaTime, TrackKind,
+    Frame, MediaTime, TrackId,
     codec::{
         Codec,
         h264::{DecoderConfig, Nal, is_idr, unit_type},
@@ -40,14 +40,14 @@ impl Bridge {
         // A keyframe that the encoder did not mark has no date, and must not start a viewer who needs one.
         payload.received = Some(received.unwrap_or(MediaTime::MIN));
         let (dts, pts) = self.retimer.video(now, frame.dts, frame.pts);
-        Some(Frame { track: TrackKind::Video, dts, pts, keyframe, payload })
+        Some(Frame { track: TrackId::VIDEO, dts, pts, keyframe, payload })
     }
 
     /// Takes 20 ms of Opus on the video's timeline. `None` if it is dropped to catch up.
     pub fn audio(&mut self, now: Duration, time: MediaTime, packet: &[u8]) -> Option<Frame<Packets>> {
         let time = self.retimer.audio(now, time, OPUS_DURATION)?;
         let payload = Packets::from_opus(packet, now);
-        Some(Frame { track: TrackKind::Audio, dts: time, pts: time, keyframe: false, payload })
+        Some(Frame { track: TrackId::AUDIO, dts: time, pts: time, keyframe: false, payload })
     }
 }
 

@@ -5,12 +5,11 @@ use super::{
     stream::{START_AGE_MAX, START_BYTES_MAX},
 };
 use crate::{
-    Frame, Payload as _, TrackKind,
+    Frame, Payload as _, TrackId,
     codec::{
         Codec,
         h264::{DecoderConfig, Nal, is_idr},
     },
-    format::flv::{Demuxer, Tag},
 };
 
 /// Why WebRTC viewers cannot start with the cached GOP, and wait for the next keyframe.
@@ -27,17 +26,16 @@ pub enum Unusable {
 /// Packetizes the video of an RTMP pull.
 #[derive(Debug, Default)]
 pub struct CachedGop {
-    demuxer: Demuxer,
     frames: Vec<Frame<Packets>>,
     size: usize,
 }
 
 impl CachedGop {
-    /// Returns whether the tag added a frame.
-    pub fn push(&mut self, tag: Tag) -> Result<bool, Unusable> {
-        let Some(frame) = self.demuxer.push(tag).filter(|frame| frame.track == TrackKind::Video) else {
+    /// Returns whether the frame was added.
+    pub fn push(&mut self, frame: &Frame) -> Result<bool, Unusable> {
+        if frame.track != TrackId::VIDEO {
             return Ok(false);
-        };
+        }
         let format = frame.format().filter(|format| format.codec == Codec::H264);
         let config = format.and_then(|format| DecoderConfig::parse(&format.config)).ok_or(Unusable::NotH264)?;
         if config.units(frame.data(), false).any(|unit| Nal::parse(unit) == Some(Nal::BSlice)) {

@@ -1,7 +1,7 @@
 //! The RTP packets of a frame.
 
 use crate::{
-    Frame, MediaTime, Payload, TrackKind,
+    Frame, MediaTime, Payload, TrackId, TrackKind,
     codec::h264::is_first_slice,
     format::rtp::{ends_h264_slice, h264_slice_data, packetize_h264},
     frame::{FINGERPRINT_LEN, fingerprint},
@@ -226,6 +226,6 @@ impl Assembly {
         if data.track == TrackKind::Video && data.marker {
             data.pad_last_packet();
         }
-        Frame { track: data.track, dts: time, pts: time, keyframe, payload: Packets::new(first, data) }
+        Frame { track: TrackId::main(data.track), dts: time, pts: time, keyframe, payload: Packets::new(first, data) }
     }
 }

@@ -255,14 +255,14 @@ fn start_with_cached_gop(
     let mut splice = splicer.follow_cached(&stream.cached_gop)?;
     let (common, _) = splice.common.take()?;
     for mut frame in std::mem::take(&mut stream.cached_gop).into_iter().take_while(|frame| frame.dts < common.dts) {
-        frame.payload.first = stream.next_sequence(frame.track);
+        frame.payload.first = stream.next_sequence(frame.kind());
         out.frames.push((frame.clone(), stream.push(frame)));
     }
     Some(splice)
 }
 
 fn write(link: &Link, mut frame: Frame<Packets>, stream: &mut Stream, out: &mut Output) {
-    if link.generation != stream.generations[frame.track] {
+    if link.generation != stream.generations[frame.kind()] {
         out.discarded += frame.payload.count();
         return;
     }

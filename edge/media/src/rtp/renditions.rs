@@ -1,7 +1,9 @@
 //! The renditions of a stream's video, beside the original that comes from the media node.
 
 use super::{Packet, Packets, Stream, receiver::FIRST_SEQUENCE};
-use crate::{Frame, MediaTime, Share, TrackKind, select::Choice, time::ms, timeline::STEP_MIN, transcode::VideoFrame};
+use crate::{
+    Frame, MediaTime, Share, TrackId, TrackKind, select::Choice, time::ms, timeline::STEP_MIN, transcode::VideoFrame,
+};
 use proto::api::Rendition;
 use std::time::Duration;
 
@@ -43,7 +45,7 @@ impl Packetizer {
         self.previous = Some((frame.timestamp, time, arrival));
         payload.first = FIRST_SEQUENCE + self.packets;
         self.packets += payload.count();
-        Some(Frame { track: TrackKind::Video, dts: time, pts: time, keyframe: frame.keyframe, payload })
+        Some(Frame { track: TrackId::VIDEO, dts: time, pts: time, keyframe: frame.keyframe, payload })
     }
 }
 

@@ -114,7 +114,7 @@ impl Stream {
 
     /// Adds a frame that has the stream's sequence numbers and timestamp.
     pub fn push(&mut self, mut frame: Frame<Packets>) -> Pushed {
-        let (track, sequences) = (frame.track, frame.payload.sequences());
+        let (track, sequences) = (frame.kind(), frame.payload.sequences());
         let index = &self.indexes[track];
         if sequences.start < index.first {
             return Pushed::Expired;
@@ -147,7 +147,7 @@ impl Stream {
 
     /// Adds a frame of a [`Bridge`](super::Bridge), which takes the track over from any receiver. Returns it with the stream's numbers.
     pub fn append(&mut self, mut frame: Frame<Packets>) -> (Frame<Packets>, Pushed) {
-        let (track, newest) = (frame.track, self.buffer.newest(frame.track));
+        let (track, newest) = (frame.kind(), self.buffer.newest(frame.kind()));
         let current = self.timeline_offsets[track].filter(|offset| Some(frame.dts + *offset) > newest);
         let offset = current.unwrap_or_else(|| {
             self.generations[track] += 1;

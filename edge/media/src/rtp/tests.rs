@@ -3,7 +3,10 @@ use crate::{
     Budget,
     TrackKind::{self, Audio, Video},
     codec::h264::annex_b_to_sample,
-    format::{flv::Tag, rtp::h264_slice_data},
+    format::{
+        flv::{Demuxer, Tag},
+        rtp::h264_slice_data,
+    },
     time::ms,
 };
 use proptest::{prelude::*, test_runner::RngSeed};
@@ -91,11 +94,12 @@ impl Rig {
 
 fn cached(clip: Clip, frames: Range<u32>) -> Result<CachedGop, Unusable> {
     let mut gop = CachedGop::default();
-    gop.push(Tag::avc_config(ms(0), AVC_RECORD))?;
+    let mut demuxer = Demuxer::default();
+    demuxer.push(Tag::avc_config(ms(0), AVC_RECORD));
     for n in frames {
         let (dts, sample) =
             (ms((n * 40).into()), annex_b_to_sample(&[&[0, 0, 1, 6, 5, 0, 0, 1], &clip(n)[..]].concat()));
-        gop.push(Tag::avc_frame(dts, dts, n == 0, &sample))?;
+        gop.push(&demuxer.push(Tag::avc_frame(dts, dts, n == 0, &sample)).unwrap())?;
     }
     Ok(gop)
 }
@@ -240,7 +244,10 @@ fn cold_start_falls_back_to_the_next_keyframe() {
     assert_eq!(cached(MOVING, 3..9).err(), Some(Unusable::NoIdrFrame));
     assert_eq!(cached(|n| slice(n.min(1), n), 0..52).err(), Some(Unusable::TooLong));
     assert_eq!(cached(|n| if n == 2 { vec![0x01, 0x9E] } else { MOVING(n) }, 0..9).err(), Some(Unusable::BFrames));
-    assert_eq!(CachedGop::default().push(Tag::new(9, 0, vec![0x1C, 1, 0, 0, 0])), Err(Unusable::NotH264));
+    assert_eq!(
+        CachedGop::default().push(&Demuxer::default().push(Tag::new(9, 0, vec![0x1C, 1, 0, 0, 0])).unwrap()),
+        Err(Unusable::NotH264)
+    );
     let mut rig = Rig::new(Receiver::from_node(Video));
     rig.stream.offer_cached_gop(cached(OTHER, 0..20).unwrap().frames().to_vec());
     rig.send(MOVING, 54..90, 40);

@@ -124,28 +124,31 @@ fn assert_playable(played: &[(Sent, i64)]) {
 }
 
 fn play_by_rtmp(sent: &[Sent], period: i64) -> Vec<(Sent, i64)> {
-    let (mut receiver, mut buffer) = (flv::Receiver::default(), Buffer::new(Budget::new(1 << 30).share(1 << 30)));
+    let (mut receiver, mut buffer) = (crate::Receiver::default(), Buffer::new(Budget::new(1 << 30).share(1 << 30)));
     let (mut cursor, mut muxer, mut tags, mut node) = (buffer.cursor(), Muxer::default(), Vec::new(), 0);
+    let (mut parser, mut items) = (flv::Parser::default(), Vec::new());
     for frame in sent {
         if std::mem::replace(&mut node, frame.node) != node {
             receiver.switch_source();
         }
         if frame.is_keyframe() {
-            receiver.push(frame.now(), Tag::avc_config(ms(0), &[frame.config]), &mut buffer);
-            receiver.push(frame.now(), Tag::aac_config(ms(0), &[frame.config]), &mut buffer);
+            parser.push(Tag::avc_config(ms(0), &[frame.config]), &mut items);
+            parser.push(Tag::aac_config(ms(0), &[frame.config]), &mut items);
         }
         let dts = ms(frame.timestamp.rem_euclid(period));
         let tag = match frame.track {
             Audio => Tag::aac_frame(dts, &frame.data()),
             Video => Tag::avc_frame(dts, dts, frame.is_keyframe(), &frame.data()),
         };
-        receiver.push(frame.now(), tag, &mut buffer);
+        parser.push(tag, &mut items);
+        items.drain(..).for_each(|item| receiver.push(frame.now(), item, &mut buffer));
         while let Some(frame) = buffer.read(&mut cursor) {
             muxer.push(frame, &mut tags);
         }
     }
     let (lookup, mut configs, mut played) = (lookup(sent), PerTrack::<u8>::default(), Vec::new());
     for tag in tags {
+        let tag: Tag = tag.into();
         let packet = tag.packet().unwrap();
         if tag.is_header() {
             assert!(std::mem::replace(&mut configs[packet.track], packet.data[0]) < packet.data[0], "repeated header");
@@ -240,7 +243,13 @@ fn a_new_encoder_is_presented_after_the_reordered_frames_of_the_old_one() {
         }
     }
 
-    let frame = |dts, pts, keyframe| Frame { track: Video, dts: ms(dts), pts: ms(pts), keyframe, payload: Opaque };
+    let frame = |dts, pts, keyframe| Frame {
+        track: crate::TrackId::VIDEO,
+        dts: ms(dts),
+        pts: ms(pts),
+        keyframe,
+        payload: Opaque,
+    };
     let mut buffer = Buffer::new(Budget::new(1 << 20).share(1 << 20));
     for old in [frame(0, 80, true), frame(40, 240, false), frame(80, 160, false)] {
         buffer.push(old);

@@ -3,7 +3,7 @@
 
 use media::{
     Inspector, TrackKind,
-    format::flv::{Packet, Tag},
+    format::flv::{Demuxer, Tag, read_file},
     health::{Vantage, assess},
 };
 use proto::api::{HealthStatus, LiveMedia, StreamHealth};
@@ -18,13 +18,10 @@ fn inspect(options: &str, arrival: impl Fn(u32) -> u32) -> Inspector {
     let arguments = format!("-v error -f lavfi -i testsrc2=s=64x36:r=30 -f lavfi -i sine -t 9 {options} -f flv -");
     let output = Command::new("ffmpeg").args(arguments.split_whitespace()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let (mut inspector, mut tags) = (Inspector::default(), &output.stdout[13..]);
-    while let Some(tag) = Tag::take(&mut tags) {
-        if let Some(packet) = Packet::parse(tag.tag_type, tag.body) {
-            inspector.flv(Duration::from_millis(arrival(tag.timestamp).into()), tag.timestamp, packet);
-        }
+    let mut inspector = Inspector::default();
+    for frame in read_file(&output.stdout) {
+        inspector.push(Duration::from_millis(arrival(frame.dts.wrapping_ticks(1_000)).into()), &frame);
     }
-    assert!(tags.is_empty());
     inspector
 }
 
@@ -147,7 +144,7 @@ fn captions_are_reported_once_seen() {
     let has_captions = |inspector: &Inspector| assess(inspector, END, Vantage::Ingest).unwrap().1.captions;
     assert!(!has_captions(&inspector));
     let sei = b"\x27\x01\0\0\0\0\0\0\x12\x06\x04\x0e\xb5\0\x31GA94\x03\xc1\xff\xfc\x94\x20\xff\x80";
-    inspector.flv(END, 9_000, Packet::parse(9, sei).unwrap());
+    inspector.push(END, &Demuxer::default().push(Tag::new(9, 9_000, sei.to_vec())).unwrap());
     assert!(has_captions(&inspector));
 }
 
@@ -159,7 +156,10 @@ fn a_track_that_stops_is_named_and_has_no_rate() {
         let mut continue_until = |range: std::ops::Range<u32>| {
             let (end, tag_type) = (Duration::from_millis(range.end.into()), if track == "audio" { 9 } else { 8 });
             for at in range.step_by(40) {
-                inspector.flv(Duration::from_millis(at.into()), at, Packet::parse(tag_type, &tag).unwrap());
+                inspector.push(
+                    Duration::from_millis(at.into()),
+                    &Demuxer::default().push(Tag::new(tag_type, at, tag.to_vec())).unwrap(),
+                );
             }
             assess(&inspector, end, Vantage::Ingest).unwrap().0
         };

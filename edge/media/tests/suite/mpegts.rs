@@ -2,10 +2,11 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 use media::{
-    Budget, Buffer, TrackKind,
+    Budget, Buffer, Cataloger, Demuxed, Frame, TrackKind,
     format::{
         flv::{self, Tag},
-        mpegts::{Aligner, Demuxed, Demuxer, LiveMuxer, NotTransportStream, PACKET_LEN, Slicer},
+        mpegts::{Aligner, Demuxer, LiveMuxer, NotTransportStream, PACKET_LEN, Slicer},
+        normalize::Normalizer,
     },
 };
 use proptest::{prelude::*, test_runner::RngSeed};
@@ -58,8 +59,18 @@ fn demux(stream: &[u8]) -> Vec<Demuxed> {
     demux_with(TrackSelection::default(), stream.chunks(1_316))
 }
 
-fn tags(demuxed: &[Demuxed]) -> impl Iterator<Item = &Tag> {
-    demuxed.iter().filter_map(|item| if let Demuxed::Tag(tag) = item { Some(tag) } else { None })
+/// As in a stream's buffer, all tracks are known before the first frame is read.
+fn normalized(demuxed: &[Demuxed]) -> Vec<Frame> {
+    let (mut normalizer, mut cataloger, mut items) = (Normalizer::default(), Cataloger::default(), Vec::new());
+    demuxed.iter().for_each(|item| normalizer.push(item.clone(), &mut items));
+    items.iter().filter_map(|item| item.frame()?.format()).for_each(|track| cataloger.announce(track));
+    items.into_iter().filter_map(|item| cataloger.push(item)).collect()
+}
+
+fn tags(demuxed: &[Demuxed]) -> impl Iterator<Item = Tag> {
+    let (mut muxer, mut tags) = (flv::Muxer::absolute(), Vec::new());
+    normalized(demuxed).iter().for_each(|frame| _ = muxer.push(frame, &mut tags));
+    tags.into_iter().map(Into::into)
 }
 
 fn timestamps(demuxed: &[Demuxed], track: TrackKind) -> Vec<u32> {
@@ -73,10 +84,8 @@ fn to_flv(demuxed: &[Demuxed]) -> Vec<u8> {
 }
 
 fn remux(demuxed: &[Demuxed]) -> Vec<u8> {
-    let (mut demuxer, mut muxer, mut out) = (flv::Demuxer::default(), LiveMuxer::default(), Vec::new());
-    // As in a stream's buffer, both tracks are known before the first frame is read.
-    let (headers, media): (Vec<_>, Vec<_>) = tags(demuxed).cloned().partition(Tag::is_header);
-    headers.into_iter().chain(media).filter_map(|tag| demuxer.push(tag)).for_each(|frame| muxer.push(&frame, &mut out));
+    let (mut muxer, mut out) = (LiveMuxer::default(), Vec::new());
+    normalized(demuxed).iter().for_each(|frame| muxer.push(frame, &mut out));
     out
 }
 
@@ -187,7 +196,7 @@ fn other_codecs_are_named() {
         ("-map 0 -map 1 -c:v mpeg4 -c:a ac3 -mpegts_flags system_b", ["AC-3", "MPEG-4 Part 2"]),
         ("-map 0 -map 1 -c:a libopus", ["MPEG-2", "Opus"]),
     ] {
-        let name = |item| if let Demuxed::Unsupported(frame) = &item { frame.codec } else { panic!("{item:?}") };
+        let name = |item: Demuxed| item.frame().unwrap().codec().name();
         let names: std::collections::BTreeSet<_> = demux(&encode(options)).into_iter().map(name).collect();
         assert!(names.into_iter().eq(expected), "{options}");
     }
@@ -198,7 +207,7 @@ fn changed_program_map_is_followed() {
     let moved = encode(&format!("{H264_AAC} -s 96x64 -mpegts_start_pid 0x200 -tables_version 1 -output_ts_offset 3"));
     let demuxed = demux(&[&CLIP[..], &moved].concat());
     assert_eq!(timestamps(&demuxed, TrackKind::Video).len(), 150);
-    assert_eq!(tags(&demuxed).filter(|tag| tag.is_header()).count(), 4);
+    assert_eq!(tags(&demuxed).filter(Tag::is_header).count(), 3, "only the video has a new configuration");
 }
 
 #[test]
@@ -268,7 +277,7 @@ proptest! {
         for (packet, offset, value) in damage {
             stream[packet * PACKET_LEN + offset] = value;
         }
-        let bodies = |demuxed: &[Demuxed]| -> Vec<_> { tags(demuxed).map(|tag| tag.body.clone()).collect() };
+        let bodies = |demuxed: &[Demuxed]| -> Vec<_> { tags(demuxed).map(|tag| tag.body).collect() };
         let (damaged, intact) = (bodies(&demux(&stream)), bodies(&demux(&CLIP)));
         prop_assert!(damaged.ends_with(&intact[intact.len() - 50..]));
     }

@@ -3,10 +3,10 @@
 
 use bytes::BytesMut;
 use media::{
-    Frame, MediaTime, TrackKind,
+    Demuxed, Frame, MediaTime, TrackKind,
     codec::{Codec, h264::DecoderConfig},
-    format::{flv, mpegts},
-    transcode::{Encoded, Input, Job, VideoProfile, ladder},
+    format::{flv, mpegts, normalize::Normalizer},
+    transcode::{Input, Job, VideoProfile, ladder},
 };
 use proto::{api::Rendition, wire::srt::TrackSelection};
 use std::{
@@ -35,32 +35,27 @@ fn tags(file: &[u8]) -> impl Iterator<Item = flv::Tag> {
     std::iter::from_fn(move || flv::Tag::split_from(&mut input))
 }
 
-fn from_tags(tags: impl Iterator<Item = flv::Tag>) -> Vec<Encoded> {
+fn from_tags(tags: impl Iterator<Item = flv::Tag>) -> Vec<Frame> {
     let mut demuxer = flv::Demuxer::default();
-    tags.filter_map(|tag| Encoded::from_frame(&demuxer.push(tag)?)).collect()
+    tags.filter_map(|tag| demuxer.push(tag)).collect()
 }
 
-fn from_flv(options: &str) -> Vec<Encoded> {
+fn from_flv(options: &str) -> Vec<Frame> {
     from_tags(tags(&ffmpeg(&format!("{options} -f flv -"), Vec::new())))
 }
 
-fn from_mpegts(options: &str) -> Vec<Encoded> {
+fn from_mpegts(options: &str) -> Vec<Frame> {
     let (mut demuxer, mut items) = (mpegts::Demuxer::new(TrackSelection::default()), Vec::new());
     demuxer.push(Duration::ZERO, &ffmpeg(&format!("{options} -f mpegts -"), Vec::new()), &mut items);
     demuxer.finish(&mut items);
-    let (mut tags, mut frames) = (Vec::new(), Vec::new());
-    for item in items {
-        match item {
-            mpegts::Demuxed::Tag(tag) => tags.push(tag),
-            mpegts::Demuxed::Unsupported(frame) => frames.push(frame),
-            mpegts::Demuxed::Loss | mpegts::Demuxed::Unusable(_) => unreachable!("the stream is whole"),
-        }
-    }
-    [frames, from_tags(tags.into_iter())].concat()
+    let (mut normalizer, mut normalized) = (Normalizer::default(), Vec::new());
+    items.into_iter().for_each(|item| normalizer.push(item, &mut normalized));
+    assert!(!normalized.iter().any(|item| matches!(item, Demuxed::Loss | Demuxed::Unusable(_))));
+    normalized.iter().filter_map(Demuxed::frame).cloned().collect()
 }
 
 /// Debian 12's FFmpeg cannot write Enhanced RTMP, so the frames of an IVF file are wrapped here.
-fn from_enhanced_rtmp(options: &str, four_cc: &[u8]) -> Vec<Encoded> {
+fn from_enhanced_rtmp(options: &str, four_cc: &[u8]) -> Vec<Frame> {
     let file = ffmpeg(&format!("{VIDEO} {options} -f ivf -"), Vec::new());
     let mut rest = &file[32..];
     from_tags((0..).map_while(|index| {
@@ -70,14 +65,13 @@ fn from_enhanced_rtmp(options: &str, four_cc: &[u8]) -> Vec<Encoded> {
     }))
 }
 
-fn run(frames: &[Encoded], job: impl FnOnce(&Input) -> Job) -> Vec<Frame> {
+fn run(frames: &[Frame], job: impl FnOnce(&Input) -> Job) -> Vec<Frame> {
     let (mut input, header) = Input::new(&frames[0], 25);
     let (job, mut bytes) = (job(&input), header.to_vec());
     frames.iter().for_each(|frame| bytes.extend(input.write(frame)));
     let [before, after] = [Job::input_arguments(), job.output_arguments("libx264", 1)].map(|words| words.join(" "));
     let output = ffmpeg(&format!("{before} -f {} -i - {after}", job.container().demuxer()), bytes);
-    let mut demuxer = flv::Demuxer::default();
-    tags(&output).filter_map(|tag| Some(demuxer.push(tag.clone())?.at(input.restore(&tag)))).collect()
+    tags(&output).filter_map(|tag| input.read(0, tag)).collect()
 }
 
 fn times(times: impl Iterator<Item = MediaTime>) -> Vec<i64> {
@@ -102,9 +96,11 @@ fn video_keeps_every_frame_and_timestamp() {
         (from_enhanced_rtmp("-c:v libaom-av1 -usage realtime -cpu-used 8", b"av01"), (176, 144)),
     ];
     for (frames, expected) in sources {
-        let (codec, output) = (frames[0].codec, run(&frames, |_| frames[0].conversion().unwrap()));
+        let (codec, output) = (frames[0].codec().name(), run(&frames, |_| Job::conversion(&frames[0]).unwrap()));
         assert_eq!(times(output.iter().map(|frame| frame.pts)), times(frames.iter().map(|frame| frame.pts)), "{codec}");
-        let Some(Job::Video { size: input_size, .. }) = frames[0].conversion() else { panic!("{codec} is not video") };
+        let Some(Job::Video { size: input_size, .. }) = Job::conversion(&frames[0]) else {
+            panic!("{codec} is not video")
+        };
         assert_eq!(input_size, (codec == "HEVC").then_some((176, 144)), "{codec}");
         let keyframes: Vec<_> = (0..output.len()).filter(|index| output[*index].keyframe).collect();
         assert_eq!((keyframes, size(&output[0])), (vec![0, 25, 50], expected), "{codec}");
@@ -123,9 +119,9 @@ fn audio_becomes_continuous_aac_at_the_same_time() {
     let by_srt = ["mp2", "ac3 -ac 6", "eac3", "libopus", "aac -mpegts_flags latm"];
     let by_rtmp = by_rtmp.map(|codec| from_flv(&format!("{AUDIO} -c:a {codec}")));
     for frames in by_rtmp.into_iter().chain(by_srt.map(|codec| from_mpegts(&format!("{AUDIO} -c:a {codec}")))) {
-        let (codec, output) = (frames[0].codec, run(&frames, |_| frames[0].conversion().unwrap()));
+        let (codec, output) = (frames[0].codec().name(), run(&frames, |_| Job::conversion(&frames[0]).unwrap()));
         assert!(
-            output.iter().all(|frame| frame.track == TrackKind::Audio && frame.format().unwrap().codec == Codec::Aac)
+            output.iter().all(|frame| frame.kind() == TrackKind::Audio && frame.format().unwrap().codec == Codec::Aac)
         );
         // The encoder's first frame precedes the input.
         let start = (output[1].pts - frames[0].pts).millis();

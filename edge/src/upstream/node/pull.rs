@@ -13,17 +13,11 @@ use crate::{
 use bytes::BytesMut;
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use media::{
-    format::flv::{Packet, Tag},
+    format::flv::{Demuxer, Parser, Tag},
     source::Instance,
 };
 use parking_lot::Mutex;
-use proto::{
-    session::Protocol,
-    wire::rtmp::{
-        chunk::Message,
-        message::{self, kind},
-    },
-};
+use proto::session::Protocol;
 use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::watch,
@@ -96,6 +90,7 @@ impl Child for RtmpPull {
             intake,
             metrics,
             input: None,
+            parser: Parser::default(),
             is_cut_off: &self.is_cut_off,
             failing_since: None,
         };
@@ -121,10 +116,10 @@ enum Input {
 
 impl Input {
     /// `None` when the connection has ended. Cancel safe.
-    async fn next_tag(&mut self, metrics: &MediaMetrics) -> Option<Tag> {
+    async fn next_tag(&mut self) -> Option<Tag> {
         loop {
             let tag = match self {
-                Self::Node(node, _) => to_tag(node.next_message().await?, metrics),
+                Self::Node(node, _) => return node.next_tag().await,
                 Self::Edge(subscription, bytes) => {
                     let tag = Tag::split_from(bytes);
                     if tag.is_none() {
@@ -140,25 +135,13 @@ impl Input {
     }
 }
 
-fn to_tag(Message { header, payload }: Message, metrics: &MediaMetrics) -> Option<Tag> {
-    let body = match header.kind {
-        kind::AUDIO | kind::VIDEO if payload.is_empty() => {
-            metrics.dropped(DropReason::Malformed, 1);
-            None
-        }
-        kind::AUDIO | kind::VIDEO => Some(payload),
-        kind::DATA => message::metadata(kind::DATA, &payload),
-        _ => None,
-    };
-    Some(Tag::new(header.kind, header.timestamp, body?))
-}
-
 struct Receiver<'a> {
     upstream: &'a Upstream,
     stream: &'a Stream,
     intake: &'a Mutex<Intake>,
     metrics: MediaMetrics,
     input: Option<Input>,
+    parser: Parser,
     is_cut_off: &'a watch::Sender<bool>,
     failing_since: Option<Instant>,
 }
@@ -187,8 +170,14 @@ impl Transport for Receiver<'_> {
         loop {
             let splicing = self.intake.lock().is_splicing();
             let wait = if splicing { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL };
-            match timeout(wait, input.next_tag(&self.metrics)).await {
-                Ok(Some(tag)) => self.intake.lock().push_tag(tag),
+            match timeout(wait, input.next_tag()).await {
+                Ok(Some(tag)) => {
+                    let mut items = Vec::new();
+                    if !self.parser.push(tag, &mut items) {
+                        self.metrics.dropped(DropReason::Malformed, 1);
+                    }
+                    items.into_iter().for_each(|item| self.intake.lock().push(item));
+                }
                 Ok(None) => break,
                 Err(_) => {
                     match input {
@@ -234,9 +223,10 @@ pub(crate) async fn inspect(cluster: &Cluster, session: &Session) {
         match open().await {
             Ok(mut connection) => {
                 session.probe.start();
-                while let Some(Message { header, payload }) = connection.next_message().await {
-                    if let Some(packet) = Packet::parse(header.kind, &payload) {
-                        session.probe.flv(header.timestamp, packet);
+                let mut demuxer = Demuxer::default();
+                while let Some(tag) = connection.next_tag().await {
+                    if let Some(frame) = demuxer.push(tag) {
+                        session.probe.with(|inspector, now| inspector.push(now, &frame));
                     }
                 }
             }

@@ -106,13 +106,13 @@ impl Feed {
             self.rate = u64::try_from(u128::from(self.window_bytes) * 1_000 / elapsed.as_millis()).unwrap_or(u64::MAX);
             (self.window_start, self.window_bytes) = (now, 0);
         }
-        if frame.track == TrackKind::Video {
+        if frame.kind() == TrackKind::Video {
             self.renditions.measure_original(now, frame);
         }
         if pushed == Pushed::Late {
-            self.late.push((frame.track, frame.payload.sequences()));
+            self.late.push((frame.kind(), frame.payload.sequences()));
         }
-        if frame.track == TrackKind::Audio && pushed != Pushed::Late && self.members.len() >= CROWD_MIN {
+        if frame.kind() == TrackKind::Audio && pushed != Pushed::Late && self.members.len() >= CROWD_MIN {
             self.again_at.get_or_insert(now + AUDIO_HOLD);
         } else {
             self.fresh = true;

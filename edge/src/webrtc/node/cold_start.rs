@@ -6,11 +6,11 @@ use crate::{
     webrtc::{Webrtc, gateway::FeedId},
 };
 use media::{
-    format::flv::Tag,
+    format::flv::Demuxer,
     rtp::{CachedGop, Unusable},
     source::Instance,
 };
-use proto::{StreamId, session::Protocol, wire::rtmp::chunk::Message};
+use proto::{StreamId, session::Protocol};
 use std::time::Duration;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -53,11 +53,11 @@ async fn offer(
     started: &CancellationToken,
 ) -> Result<(), Error> {
     let mut connection = Target::for_pull(&webrtc.upstream.cluster, stream, node, Protocol::Rtmp)?.play_rtmp().await?;
-    let (mut gop, mut changed) = (CachedGop::default(), false);
+    let (mut demuxer, mut gop, mut changed) = (Demuxer::default(), CachedGop::default(), false);
     loop {
-        if let Ok(message) = timeout(DRAINED_TIMEOUT, connection.next_message()).await {
-            let Message { header, payload } = message.ok_or(SrsError::HungUp)?;
-            changed |= gop.push(Tag::new(header.kind, header.timestamp, payload)).map_err(Error::Gop)?;
+        if let Ok(tag) = timeout(DRAINED_TIMEOUT, connection.next_tag()).await {
+            let Some(frame) = demuxer.push(tag.ok_or(SrsError::HungUp)?) else { continue };
+            changed |= gop.push(&frame).map_err(Error::Gop)?;
         } else {
             if std::mem::take(&mut changed) {
                 webrtc.gateway.offer_cached_gop(feed, gop.frames().to_vec(), started.clone());

@@ -29,7 +29,7 @@ pub(super) async fn run(Webrtc { upstream, gateway }: &Webrtc, stream: &Stream, 
         loop {
             frames.extend(packets.drain(..).filter_map(|packet| bridge.audio(now, packet.time, &packet.data)));
             let Some((frame, received_ms)) = input.next() else { break };
-            match frame.track {
+            match frame.kind() {
                 TrackKind::Video => frames.extend(bridge.video(now, &frame, received_ms.map(on_gateway_clock))),
                 TrackKind::Audio if is_stale(&frame) => {}
                 TrackKind::Audio => opus.push(&frame, &mut packets),

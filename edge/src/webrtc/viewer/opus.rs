@@ -14,8 +14,6 @@ use media::{
         Codec,
         aac::{Core, NoCore},
     },
-    format::flv::Demuxer,
-    transcode::Encoded,
 };
 use std::sync::Arc;
 
@@ -23,7 +21,6 @@ use std::sync::Arc;
 struct Ffmpeg {
     config: Bytes,
     converter: Converter,
-    demuxer: Demuxer,
 }
 
 pub(super) struct Opus {
@@ -47,12 +44,10 @@ impl Opus {
         self.ffmpeg.take_if(|ffmpeg| Some(&ffmpeg.config) != aac);
         if let Some(config) = aac.filter(|config| self.ffmpeg.is_none() && needs_ffmpeg(config, frame)) {
             let converter = Converter::for_viewers(self.transcoder.clone(), &self.stream);
-            self.ffmpeg = Some(Ffmpeg { config: config.clone(), converter, demuxer: Demuxer::default() });
+            self.ffmpeg = Some(Ffmpeg { config: config.clone(), converter });
         }
-        let to_ffmpeg =
-            |ffmpeg: &mut Ffmpeg| Encoded::from_frame(frame).is_some_and(|frame| ffmpeg.converter.push(&frame));
         // Without ffmpeg, HE-AAC still has its core.
-        if !self.ffmpeg.as_mut().is_some_and(to_ffmpeg) {
+        if !self.ffmpeg.as_mut().is_some_and(|ffmpeg| ffmpeg.converter.push(frame)) {
             self.convert(frame, out);
         }
     }
@@ -60,10 +55,8 @@ impl Opus {
     /// Waits for ffmpeg's next output, and appends its packets. Cancel safe.
     pub(super) async fn receive_converted(&mut self, out: &mut Vec<Packet>) {
         let Some(ffmpeg) = &mut self.ffmpeg else { return std::future::pending().await };
-        let (time, tag) = ffmpeg.converter.next().await;
-        if let Some(frame) = ffmpeg.demuxer.push(tag) {
-            self.convert(&frame.at(time), out);
-        }
+        let frame = ffmpeg.converter.next().await;
+        self.convert(&frame, out);
     }
 
     fn convert(&mut self, frame: &Frame, out: &mut Vec<Packet>) {

@@ -1,75 +1,93 @@
 //! Turns FLV tags into frames.
 
-use super::{Content, Tag};
+use super::{Content, Packet, Tag, enhanced, file_header};
 use crate::{
-    Catalog, Frame, MediaTime, PerTrack, Sample, Track, TrackKind, buffer::TRACK_TIMEOUT, codec::Codec, time::ms,
+    Cataloger, Demuxed, Frame, MediaTime, PerTrack, Track, TrackId, TrackKind,
+    codec::{Codec, nal::starts_with_code},
+    time::ms,
 };
-use std::sync::Arc;
+use bytes::Bytes;
+use std::collections::BTreeMap;
 
-/// Collects metadata and sequence headers in a [`Catalog`], and attaches it to each frame.
+/// Yields the frames of all tracks, each with its latest sequence header.
 #[derive(Debug, Default)]
-pub struct Demuxer {
-    catalog: Arc<Catalog>,
-    /// No frame refers to the catalog yet.
-    changed: bool,
-    /// Tracks that have timed out. They resume without a new sequence header.
-    ended: PerTrack<Option<Track>>,
-    active_at: PerTrack<Option<MediaTime>>,
+pub struct Parser {
+    /// The codec and configuration by the encoder's track ID. The lowest ID is the main track.
+    formats: PerTrack<BTreeMap<u8, (Codec, Bytes)>>,
     previous: Option<MediaTime>,
 }
 
-impl Demuxer {
-    pub const fn catalog(&self) -> &Arc<Catalog> {
-        &self.catalog
+impl Parser {
+    /// Returns false for a malformed tag. An end of sequence is ignored, because the stream continues when the encoder reconnects.
+    pub fn push(&mut self, tag: Tag, out: &mut Vec<Demuxed>) -> bool {
+        if tag.track().is_none() {
+            out.push(Demuxed::Metadata(tag.body));
+            return true;
+        }
+        enhanced::unwrap(&tag, |number, tag| out.extend(self.read(number, tag))).is_some()
     }
 
-    /// The timestamps of the following tags are unrelated to the earlier ones.
-    pub fn reset_clock(&mut self) {
-        (self.active_at, self.previous) = Default::default();
-    }
-
-    /// The frame in a tag. An end of sequence is ignored, because the stream continues when the encoder reconnects.
-    pub fn push(&mut self, tag: Tag) -> Option<Frame> {
-        let Some(track) = tag.track() else {
-            self.edit().metadata = Some(tag.body);
-            return None;
+    fn read(&mut self, number: u8, tag: &Tag) -> Option<Demuxed> {
+        let Packet { track: kind, codec, content, data } = tag.packet()?;
+        let keyframe = match content {
+            Content::EndOfSequence => return None,
+            // Parameter sets with start codes may be followed by a slice.
+            Content::SequenceHeader => (codec.syntax().is_some() && starts_with_code(data)).then_some(true),
+            Content::Frame { keyframe } => Some(keyframe),
         };
-        if tag.is_header() {
-            self.edit().tracks[track] = Some(Track::from_sequence_header(&tag));
-            self.active_at[track] = None;
-            return None;
+        let formats = &mut self.formats[kind];
+        let id = TrackId { kind, index: formats.range(..number).count().try_into().ok()? };
+        if !id.is_published() {
+            return Some(Demuxed::OtherTrack);
         }
-        let packet = tag.packet();
-        if packet.is_some_and(|packet| packet.content == Content::EndOfSequence) {
-            return None;
+        let config = match (codec, keyframe) {
+            (Codec::Flash(_), _) if kind == TrackKind::Video => vec![tag.body.first()? & 0x0F].into(),
+            (Codec::Flash(_), _) => vec![*tag.body.first()?].into(),
+            (_, None) => tag.body.slice_ref(data),
+            (_, Some(_)) => {
+                formats.get(&number).filter(|known| known.0 == codec).map_or_else(Bytes::new, |known| known.1.clone())
+            }
+        };
+        formats.insert(number, (codec, config.clone()));
+        if formats.len() > TrackId::PUBLISHED_MAX[kind].into() {
+            formats.pop_last();
         }
+        let track = Track::new(id, codec, config);
+        let Some(keyframe) = keyframe else { return Some(Demuxed::Track(track)) };
+        let dts = self.time(tag);
+        Some(Demuxed::Frame(Frame::new(
+            &track,
+            (dts, dts + tag.composition_time()),
+            keyframe,
+            tag.body.slice_ref(data),
+        )))
+    }
+
+    /// The timestamp without wraps.
+    fn time(&mut self, tag: &Tag) -> MediaTime {
         let timestamp = ms(tag.timestamp.into());
-        let dts = *self.previous.insert(timestamp.unwrap_near(self.previous.unwrap_or(timestamp), ms(1 << 32)));
-        let codec = packet.map(|packet| packet.codec);
-        self.update_tracks(track, codec, dts);
-        let header_len = tag.body.len() - packet.map_or(0, |packet| packet.data.len());
-        let pts = dts + tag.composition_time();
-        let catalog_size = if std::mem::take(&mut self.changed) { self.catalog.size() } else { 0 };
-        let keyframe = tag.is_keyframe();
-        let payload = Sample { catalog: self.catalog.clone(), body: tag.body, header_len, catalog_size };
-        Some(Frame { track, dts, pts, keyframe, payload })
+        *self.previous.insert(timestamp.unwrap_near(self.previous.unwrap_or(timestamp), ms(1 << 32)))
     }
+}
 
-    fn update_tracks(&mut self, kind: TrackKind, codec: Option<Codec>, dts: MediaTime) {
-        let fits = |track: &Track| track.codec == Codec::UNKNOWN || codec.is_none_or(|codec| codec == track.codec);
-        if !self.catalog.tracks[kind].as_ref().is_some_and(fits) {
-            let resumed = self.ended[kind].take().filter(fits);
-            self.edit().tracks[kind] = resumed.or(Some(Track::without_config(codec.unwrap_or(Codec::UNKNOWN))));
-        }
-        self.active_at[kind] = Some(dts);
-        let other = kind.other();
-        if self.catalog.tracks[other].is_some() && dts - *self.active_at[other].get_or_insert(dts) > TRACK_TIMEOUT {
-            self.ended[other] = self.edit().tracks[other].take();
-        }
-    }
+/// For FLV that needs no repair and has one frame per tag, such as ffmpeg's. Each frame has the whole catalog.
+#[derive(Debug, Default)]
+pub struct Demuxer {
+    parser: Parser,
+    cataloger: Cataloger,
+}
 
-    fn edit(&mut self) -> &mut Catalog {
-        self.changed = true;
-        Arc::make_mut(&mut self.catalog)
+impl Demuxer {
+    pub fn push(&mut self, tag: Tag) -> Option<Frame> {
+        let mut items = Vec::new();
+        self.parser.push(tag, &mut items);
+        items.into_iter().find_map(|item| self.cataloger.push(item))
     }
+}
+
+/// The frames of such a file.
+pub fn read_file(file: &[u8]) -> Vec<Frame> {
+    let (mut demuxer, mut rest) = (Demuxer::default(), file.get(file_header(true, true).len()..).unwrap_or_default());
+    let tags = std::iter::from_fn(|| Tag::take(&mut rest));
+    tags.filter_map(|tag| demuxer.push(Tag::new(tag.tag_type, tag.timestamp, tag.body.to_vec()))).collect()
 }

@@ -1,12 +1,94 @@
 //! Turns frames into the FLV tags of one receiver.
 
 use super::Tag;
-use crate::{Catalog, Frame, MediaTime, PerTrack, TrackKind};
-use bytes::Bytes;
+use crate::{Catalog, Frame, MediaTime, PerTrack, Track, TrackKind, codec::Codec};
+use bytes::{Buf, Bytes};
 use proto::wire::rtmp::message::kind;
 use std::sync::Arc;
 
-/// Writes metadata and sequence headers before the first frame and whenever they change. By default, timestamps start at zero.
+/// The body of a tag. It shares its frame's bytes, so a viewer costs no copy.
+#[derive(Debug, Clone, Default)]
+pub struct Body {
+    /// The last `header_len` bytes precede `data`.
+    header: [u8; 8],
+    header_len: usize,
+    data: Bytes,
+}
+
+impl Body {
+    fn new(header: &[u8], data: Bytes) -> Self {
+        let mut body = Self { header_len: header.len(), data, ..Self::default() };
+        body.header.iter_mut().rev().zip(header.iter().rev()).for_each(|(to, from)| *to = *from);
+        body
+    }
+
+    /// The header and the codec's bytes.
+    pub fn parts(&self) -> (&[u8], &Bytes) {
+        (self.header.split_at(self.header.len() - self.header_len).1, &self.data)
+    }
+
+    /// `None` for a codec that is not written to FLV. Decoders take the format of audio from its bitstream.
+    fn of(frame: &Frame) -> Option<Self> {
+        let [.., high, middle, low] = (frame.pts.millis() - frame.dts.millis()).to_be_bytes();
+        let frame_type = if frame.keyframe { 0x10 } else { 0x20 };
+        let header: &[u8] = match (frame.codec(), four_cc(frame.codec())) {
+            (Codec::H264, _) => &[frame_type | 7, 1, high, middle, low],
+            (Codec::Aac, _) => &[0xAF, 1],
+            (Codec::Mp3, _) => &[0x2F],
+            (Codec::Hevc, Some([a, b, c, d])) => &[frame_type | 0x81, a, b, c, d, high, middle, low],
+            (_, Some([a, b, c, d])) => &[frame_type | 0x81, a, b, c, d],
+            (_, None) => return None,
+        };
+        Some(Self::new(header, frame.shared_data()))
+    }
+
+    fn sequence_header(track: &Track) -> Option<Bytes> {
+        let header: &[u8] = match (track.codec, four_cc(track.codec)) {
+            _ if track.config.is_empty() => return None,
+            (Codec::H264, _) => &[0x17, 0, 0, 0, 0],
+            (Codec::Aac, _) => &[0xAF, 0],
+            // Its record starts with a version and flags.
+            (Codec::Vp9, Some([a, b, c, d])) => &[0x90, a, b, c, d, 1, 0, 0, 0],
+            (_, Some([a, b, c, d])) => &[0x90, a, b, c, d],
+            (_, None) => return None,
+        };
+        Some([header, &track.config].concat().into())
+    }
+}
+
+fn four_cc(codec: Codec) -> Option<[u8; 4]> {
+    let all = [(Codec::Hevc, b"hvc1"), (Codec::Av1, b"av01"), (Codec::Vp9, b"vp09")];
+    all.into_iter().find_map(|(known, four_cc)| (known == codec).then_some(*four_cc))
+}
+
+impl Buf for Body {
+    fn remaining(&self) -> usize {
+        self.header_len + self.data.len()
+    }
+
+    fn chunk(&self) -> &[u8] {
+        if self.header_len > 0 { self.parts().0 } else { &self.data }
+    }
+
+    fn advance(&mut self, count: usize) {
+        self.data.advance(count.saturating_sub(self.header_len));
+        self.header_len = self.header_len.saturating_sub(count);
+    }
+}
+
+impl From<Tag> for Tag<Body> {
+    fn from(Tag { tag_type, timestamp, body }: Tag) -> Self {
+        Self { tag_type, timestamp, body: Body::new(&[], body) }
+    }
+}
+
+impl From<Tag<Body>> for Tag {
+    fn from(Tag { tag_type, timestamp, mut body }: Tag<Body>) -> Self {
+        Self { tag_type, timestamp, body: body.copy_to_bytes(body.remaining()) }
+    }
+}
+
+/// Writes the main tracks, with metadata and sequence headers before the first frame and whenever they change. By default, timestamps start at zero.
 #[derive(Debug, Default)]
 pub struct Muxer {
     /// The stream time that is written as zero.
@@ -27,7 +109,8 @@ impl Muxer {
     ///
     /// That applies to audio that arrives after video with a later timestamp, and to video before the first sequence header or keyframe, which makes
     /// players reject the stream.
-    pub fn push(&mut self, frame: &Frame, out: &mut impl Extend<Tag>) -> bool {
+    pub fn push(&mut self, frame: &Frame, out: &mut impl Extend<Tag<Body>>) -> bool {
+        let Some(body) = Body::of(frame).filter(|_| frame.track.is_main()) else { return false };
         let time = frame.dts - *self.origin.get_or_insert(frame.dts);
         if time < MediaTime::ZERO {
             return false;
@@ -37,13 +120,13 @@ impl Muxer {
         if !frame.is_independent() && self.positions.video.is_none() {
             return false;
         }
-        self.positions[frame.track] = Some(timestamp);
-        out.extend([Tag::new(tag_type(frame.track), timestamp, frame.payload.body.clone())]);
+        self.positions[frame.kind()] = Some(timestamp);
+        out.extend([Tag { tag_type: tag_type(frame.kind()), timestamp, body }]);
         true
     }
 
     /// Writes the parts of `catalog` that the receiver lacks.
-    pub fn announce(&mut self, catalog: &Arc<Catalog>, timestamp: u32, out: &mut impl Extend<Tag>) {
+    fn announce(&mut self, catalog: &Arc<Catalog>, timestamp: u32, out: &mut impl Extend<Tag<Body>>) {
         if Arc::ptr_eq(&self.catalog, catalog) {
             return;
         }
@@ -51,14 +134,14 @@ impl Muxer {
         if catalog.metadata != known.metadata {
             // FFmpeg adds a subtitle stream for an update with any timestamp but zero.
             let timestamp = if self.positions.video.or(self.positions.audio).is_some() { 0 } else { timestamp };
-            out.extend(catalog.metadata.clone().map(|body| Tag::new(kind::DATA, timestamp, body)));
+            out.extend(catalog.metadata.clone().map(|body| Tag::new(kind::DATA, timestamp, body).into()));
         }
-        for track in TrackKind::ALL.into_iter().filter(|track| catalog.tracks[*track] != known.tracks[*track]) {
+        for track in TrackKind::ALL.into_iter().filter(|track| catalog.main(*track) != known.main(*track)) {
             let Some(body) = self.sequence_header(track) else { continue };
             // `timestamp` may be ahead of the next frame of a running track.
-            let timestamp = self.positions[track].filter(|_| known.tracks[track].is_some()).unwrap_or(timestamp);
+            let timestamp = self.positions[track].filter(|_| known.main(track).is_some()).unwrap_or(timestamp);
             self.positions[track] = Some(timestamp);
-            out.extend([Tag::new(tag_type(track), timestamp, body)]);
+            out.extend([Tag::new(tag_type(track), timestamp, body).into()]);
         }
     }
 
@@ -75,7 +158,7 @@ impl Muxer {
     }
 
     fn sequence_header(&self, track: TrackKind) -> Option<Bytes> {
-        self.catalog.tracks[track].as_ref()?.sequence_header.clone()
+        Body::sequence_header(self.catalog.main(track)?)
     }
 }
 

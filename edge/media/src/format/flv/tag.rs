@@ -1,13 +1,9 @@
 //! The FLV tag and file header (FLV specification 10.1, E.2 to E.4).
 
 use super::Packet;
-use crate::{
-    MediaTime, Timeline, TrackKind,
-    codec::{Codec, nal::Syntax},
-};
-use bytes::{Buf as _, Bytes, BytesMut};
+use crate::{MediaTime, TrackKind, codec::Codec};
+use bytes::{Buf, BufMut as _, Bytes, BytesMut};
 use proto::wire::rtmp::{media::Frame as FrameType, message::kind};
-use std::time::Duration;
 
 const HEADER_LEN: u32 = 11;
 
@@ -46,53 +42,13 @@ impl Tag {
 
     /// The sequence header with an `AVCDecoderConfigurationRecord`.
     pub fn avc_config(dts: MediaTime, record: &[u8]) -> Self {
-        Self::video_config(Syntax::H264, dts, record)
+        Self::from_parts(kind::VIDEO, dts, &[0x17, 0, 0, 0, 0], record)
     }
 
     /// An H.264 frame of length-prefixed NAL units.
     pub fn avc_frame(dts: MediaTime, pts: MediaTime, keyframe: bool, sample: &[u8]) -> Self {
-        Self::video_frame(Syntax::H264, dts, pts, keyframe, sample)
-    }
-
-    /// The sequence header of H.264, HEVC or AAC.
-    pub fn config(codec: Codec, dts: MediaTime, config: &[u8]) -> Option<Self> {
-        match codec {
-            Codec::Aac => Some(Self::aac_config(dts, config)),
-            Codec::H264 | Codec::Mp3 | Codec::Opus | Codec::Unsupported(_) => {
-                syntax(codec).map(|syntax| Self::video_config(syntax, dts, config))
-            }
-        }
-    }
-
-    /// A frame of one of those or of MP3, in the form that MP4 stores.
-    pub fn frame(codec: Codec, (dts, pts): (MediaTime, MediaTime), keyframe: bool, data: &[u8]) -> Option<Self> {
-        match codec {
-            Codec::Aac => Some(Self::aac_frame(dts, data)),
-            Codec::Mp3 => Some(Self::mp3_frame(dts, data)),
-            Codec::H264 | Codec::Opus | Codec::Unsupported(_) => {
-                syntax(codec).map(|syntax| Self::video_frame(syntax, dts, pts, keyframe, data))
-            }
-        }
-    }
-
-    /// G.711 at 8 kHz in mono.
-    pub fn g711(is_a_law: bool, dts: MediaTime, samples: &[u8]) -> Self {
-        Self::from_parts(kind::AUDIO, dts, &[if is_a_law { 0x72 } else { 0x82 }], samples)
-    }
-
-    pub(crate) fn video_config(syntax: Syntax, dts: MediaTime, record: &[u8]) -> Self {
-        Self::from_parts(kind::VIDEO, dts, &[0x10 | codec_id(syntax), 0, 0, 0, 0], record)
-    }
-
-    pub(crate) fn video_frame(syntax: Syntax, dts: MediaTime, pts: MediaTime, keyframe: bool, sample: &[u8]) -> Self {
         let [.., high, middle, low] = (pts.millis() - dts.millis()).to_be_bytes();
-        let first = if keyframe { 0x10 } else { 0x20 } | codec_id(syntax);
-        Self::from_parts(kind::VIDEO, dts, &[first, 1, high, middle, low], sample)
-    }
-
-    /// Decoders take the format from the frame, not from the tag.
-    pub(crate) fn mp3_frame(dts: MediaTime, frame: &[u8]) -> Self {
-        Self::from_parts(kind::AUDIO, dts, &[0x2F], frame)
+        Self::from_parts(kind::VIDEO, dts, &[if keyframe { 0x17 } else { 0x27 }, 1, high, middle, low], sample)
     }
 
     /// The sequence header with an `AudioSpecificConfig`.
@@ -120,7 +76,7 @@ impl Tag {
 
     /// The presentation timestamp minus the decode timestamp.
     pub(crate) fn composition_time(&self) -> MediaTime {
-        let packet = self.packet().filter(|packet| matches!(packet.codec, Codec::H264 | Codec::HEVC));
+        let packet = self.packet().filter(|packet| matches!(packet.codec, Codec::H264 | Codec::Hevc));
         match packet.and_then(|packet| self.body.get(..self.body.len() - packet.data.len())) {
             // A legacy header, or an enhanced one that continues after its FourCC.
             Some(&[0..0x80, _, high, middle, low] | &[_, _, _, _, _, high, middle, low]) => {
@@ -138,38 +94,16 @@ impl Tag {
     pub fn is_keyframe(&self) -> bool {
         FrameType::of(self.tag_type, &self.body) == FrameType::Keyframe
     }
+}
 
-    /// Maps the timestamp of a tag that arrived at `now`. Headers, which encoders often leave at zero, get the current position.
-    pub fn rebase(self, now: Duration, timeline: &mut Timeline) -> Self {
-        let time = match self.track() {
-            Some(track) if !self.is_header() => timeline.map(now, track, MediaTime::from_millis(self.timestamp.into())),
-            track => track.and_then(|track| timeline.position(track)).or(timeline.newest()).unwrap_or_default(),
-        };
-        Self { timestamp: time.wrapping_ticks(1_000), ..self }
-    }
-
+impl<B: Buf + Clone> Tag<B> {
     /// Appends the tag and its trailing size field. The body must be shorter than 16 MiB, as every RTMP message is.
     pub fn write(&self, out: &mut Vec<u8>) {
-        let len = u32::try_from(self.body.len()).unwrap_or(u32::MAX);
+        let len = u32::try_from(self.body.remaining()).unwrap_or(u32::MAX);
         let ([_, s2, s1, s0], [t3, t2, t1, t0]) = (len.to_be_bytes(), self.timestamp.to_be_bytes());
         out.extend_from_slice(&[self.tag_type, s2, s1, s0, t2, t1, t0, t3, 0, 0, 0]);
-        out.extend_from_slice(&self.body);
+        out.put(self.body.clone());
         out.extend_from_slice(&len.saturating_add(HEADER_LEN).to_be_bytes());
-    }
-}
-
-/// HEVC gets the ID that SRS uses for it.
-fn syntax(codec: Codec) -> Option<Syntax> {
-    [(Codec::H264, Syntax::H264), (Codec::HEVC, Syntax::H265)]
-        .into_iter()
-        .find(|(known, _)| known.name() == codec.name() || (*known == Codec::HEVC && codec == Codec::HEVC))
-        .map(|(_, syntax)| syntax)
-}
-
-const fn codec_id(syntax: Syntax) -> u8 {
-    match syntax {
-        Syntax::H264 => 7,
-        Syntax::H265 => 12,
     }
 }
 

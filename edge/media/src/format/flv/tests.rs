@@ -1,7 +1,7 @@
 //! Tags of successive connections, through the buffer, to a reader.
 
 use super::*;
-use crate::{Budget, Buffer, Cursor, time::ms};
+use crate::{Budget, Buffer, Cursor, Dropped, Frame, History, Receiver, time::ms};
 use std::{ops::Range, time::Duration};
 
 type Body = (u8, &'static [u8]);
@@ -28,6 +28,7 @@ fn media(millis: Range<i64>, origin: i64) -> impl Iterator<Item = Tag> {
 struct Pull {
     now: Duration,
     receiver: Receiver,
+    parser: Parser,
     buffer: Buffer,
 }
 
@@ -36,13 +37,16 @@ impl Pull {
         Self {
             now: Duration::ZERO,
             receiver: Receiver::default(),
+            parser: Parser::default(),
             buffer: Buffer::new(Budget::new(1 << 30).share(1 << 30)),
         }
     }
 
     /// A burst, and then 100 ms of silence.
     fn push(&mut self, tags: impl IntoIterator<Item = Tag>) {
-        tags.into_iter().for_each(|tag| self.receiver.push(self.now, tag, &mut self.buffer));
+        let mut items = Vec::new();
+        tags.into_iter().for_each(|tag| assert!(self.parser.push(tag, &mut items)));
+        items.into_iter().for_each(|item| self.receiver.push(self.now, item, &mut self.buffer));
         self.now += Duration::from_millis(100);
         self.receiver.poll(self.now, &mut self.buffer);
     }
@@ -56,7 +60,7 @@ impl Pull {
         while let Some(frame) = self.buffer.read(cursor) {
             muxer.push(frame, &mut tags);
         }
-        tags
+        tags.into_iter().map(Into::into).collect()
     }
 }
 
@@ -96,7 +100,7 @@ fn timestamps_continue_past_31_and_32_bits() {
         assert_eq!((frame.dts, frame.pts - frame.dts, frame.data()), (ms(step << 27), ms(-40), &[9][..]));
         muxer.push(&frame, &mut written);
     }
-    assert_eq!(written, sent);
+    assert_eq!(written.into_iter().map(Into::into).collect::<Vec<Tag>>(), sent);
 }
 
 #[test]
@@ -169,7 +173,7 @@ fn replay_that_pauses_is_not_played_again() {
     pull.push(media(1_600..2_200, 0));
     (0..12).for_each(|_| pull.push([]));
     pull.push(media(2_200..3_000, 0));
-    let video = pull.buffer.frames_from(0).filter(|frame| frame.track == TrackKind::Video);
+    let video = pull.buffer.frames_from(0).filter(|frame| frame.kind() == TrackKind::Video);
     assert!(video.map(|frame| frame.data().to_vec()).eq((2_000..3_000_i64).step_by(40).map(i64::to_be_bytes)));
 }
 
@@ -196,24 +200,34 @@ fn audio_only_source_can_follow_one_with_video() {
     }
 }
 
+fn history(millis: Range<i64>) -> History {
+    let (mut history, mut demuxer) = (History::new(Budget::new(1 << 30).share(1 << 30)), Demuxer::default());
+    let sent = tags(&[(0, AVC_HEADER)]).into_iter().chain(media(millis, 0));
+    sent.filter_map(|tag| demuxer.push(tag)).for_each(|frame| history.push(frame));
+    history
+}
+
+fn pushed(frames: &[Frame]) -> Vec<Tag> {
+    let (mut muxer, mut tags) = (Muxer::absolute(), Vec::new());
+    frames.iter().for_each(|frame| assert!(muxer.push(frame, &mut tags)));
+    tags.into_iter().map(Into::into).collect()
+}
+
 #[test]
 fn history_replays_what_the_last_node_may_not_have_forwarded() {
-    let mut history = History::new(Budget::new(1 << 30).share(1 << 30));
-    history.push(tags(&[(0, AVC_HEADER)]).remove(0));
-    assert_eq!(history.replay(ms(0)), tags(&[(0, AVC_HEADER)]));
-    media(0..3_040, 0).for_each(|tag| history.push(tag));
+    assert_eq!(history(0..0).replay(ms(0)), []);
+    let history = history(0..3_040);
     let from = |start: u32| [tags(&[(start, AVC_HEADER)]), media(start.into()..3_040, 0).collect()].concat();
-    assert_eq!([3_000, 2_900, 0].map(|alive_at| history.replay(ms(alive_at))), [2_000, 1_000, 0].map(from));
+    assert_eq!([3_000, 2_900, 0].map(|alive_at| pushed(&history.replay(ms(alive_at)))), [2_000, 1_000, 0].map(from));
 }
 
 #[test]
 fn takeover_passes_the_newest_gop_in_fast_motion() {
-    let mut history = History::new(Budget::new(1 << 30).share(1 << 30));
-    tags(&[(0, AVC_HEADER)]).into_iter().chain(media(0..3_980, 0)).for_each(|tag| history.push(tag));
+    let history = history(0..3_980);
     let video = |tags: Vec<Tag>| {
         tags.into_iter().filter(|tag| tag.track() == Some(crate::TrackKind::Video) && !tag.is_header())
     };
-    let (sent, end) = (history.newest_gop(), history.end().wrapping_ticks(1_000));
+    let (sent, end) = (pushed(&history.newest_gop()), history.end().wrapping_ticks(1_000));
     assert!(sent.iter().all(|tag| (end - 62..=end).contains(&tag.timestamp)), "{sent:?}");
     assert!(video(sent.clone()).is_sorted_by(|one, next| one.timestamp < next.timestamp));
     assert!(video(sent).map(|tag| tag.body).eq(video(media(3_000..3_980, 0).collect()).map(|tag| tag.body)));

@@ -1,36 +1,28 @@
-//! Splits ADTS and MPEG audio into FLV tags. A PES packet may hold many frames, and a frame may continue in the next packet.
+//! Splits ADTS and MPEG audio into frames. A PES packet may hold many frames, and a frame may continue in the next packet.
 //! The frames decide which of the two a track has, because multiplexers confuse their stream types.
 
-use super::demuxer::Demuxed;
 use crate::{
-    MediaTime, TrackKind,
-    codec::{aac::AdtsHeader, mp3},
-    encoded::Encoded,
-    format::flv::Tag,
+    Demuxed, Frame, MediaTime, Track,
+    codec::{Codec, aac::AdtsHeader, mp3},
 };
 
-pub(super) const S302M: &str = "PCM (SMPTE 302M)";
 /// The longest frame header.
 const HEADER_LEN: usize = 7;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Format {
-    Aac { config: [u8; 2] },
-    Mp3,
-    Unsupported(&'static str),
-}
+/// A codec, and the configuration of AAC.
+type Format = (Codec, Option<[u8; 2]>);
 
 #[derive(Debug, Clone, Copy)]
 struct Header {
     format: Format,
-    /// The bytes that FLV leaves out.
+    /// The bytes that precede the raw frame.
     skipped: usize,
     frame_len: usize,
     duration: MediaTime,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct AudioFramer {
+pub struct AudioFramer {
     /// The start of an incomplete frame.
     rest: Vec<u8>,
     /// The timestamp of the next frame.
@@ -45,10 +37,10 @@ impl AudioFramer {
         (self.rest, self.next, self.in_sync) = (Vec::new(), None, false);
     }
 
-    /// `pts` belongs to the first frame that starts in `data`.
-    pub(super) fn push(&mut self, mut pts: Option<MediaTime>, data: &[u8], out: &mut Vec<Demuxed>) {
+    /// `pts` belongs to the first frame that starts in `data`. `track` gives the frames their ID and language.
+    pub fn push(&mut self, track: &Track, mut pts: Option<MediaTime>, data: &[u8], out: &mut Vec<Demuxed>) {
         if let (false, Some(pts), [0x56, 0xE0..=0xFF, ..]) = (self.format.is_some(), pts, data) {
-            return out.push(unsupported("AAC in LATM", pts, data));
+            return out.push(frame(track, (Codec::AacLatm, None), pts, data));
         }
         let buffer = [self.rest.as_slice(), data].concat();
         let mut input = buffer.as_slice();
@@ -60,9 +52,14 @@ impl AudioFramer {
             if input.len() <= data.len() {
                 self.next = pts.take().or(self.next);
             }
-            let Some((frame, rest)) = input.split_at_checked(header.frame_len) else { break };
+            let Some((whole, rest)) = input.split_at_checked(header.frame_len) else { break };
             if let Some(dts) = self.next {
-                self.emit(&header, dts, frame, out);
+                out.push(frame(
+                    track,
+                    *self.format.insert(header.format),
+                    dts,
+                    whole.get(header.skipped..).unwrap_or_default(),
+                ));
                 self.next = Some(dts + header.duration);
             }
             (input, self.in_sync) = (rest, true);
@@ -73,7 +70,7 @@ impl AudioFramer {
     /// Sync words also occur inside frames. Unless it continues the stream, a header needs a matching one after its frame.
     fn is_plausible(&self, header: &Header, input: &[u8]) -> bool {
         let following = input.get(header.frame_len..).filter(|rest| rest.len() >= HEADER_LEN);
-        let is_adts = |format| !matches!(format, Format::Mp3 | Format::Unsupported("MP2"));
+        let is_adts = |(codec, _): Format| matches!(codec, Codec::Aac | Codec::AacAdts);
         let is_expected = || self.format.is_none_or(|format| is_adts(format) == is_adts(header.format));
         (self.in_sync && self.format == Some(header.format))
             || following
@@ -82,38 +79,23 @@ impl AudioFramer {
 
     fn header(input: &[u8]) -> Option<Header> {
         if let Some(AdtsHeader { config, len, frame_len, duration }) = AdtsHeader::parse(input) {
-            let format =
-                config.map_or(Format::Unsupported("AAC in an unusual layout"), |config| Format::Aac { config });
+            let format = (config.map_or(Codec::AacAdts, |_| Codec::Aac), config);
             // A converter needs the ADTS header.
             return Some(Header { format, skipped: config.map_or(0, |_| len), frame_len, duration });
         }
         let (header, is_layer_3) = mp3::Header::parse_any_layer(input)?;
-        let format = if is_layer_3 { Format::Mp3 } else { Format::Unsupported("MP2") };
+        let format = (if is_layer_3 { Codec::Mp3 } else { Codec::Mp2 }, None);
         Some(Header { format, skipped: 0, frame_len: header.frame_len, duration: header.frame_duration })
-    }
-
-    fn emit(&mut self, header: &Header, dts: MediaTime, frame: &[u8], out: &mut Vec<Demuxed>) {
-        let (is_new, data) = (self.format.replace(header.format) != Some(header.format), frame.get(header.skipped..));
-        let data = data.unwrap_or_default();
-        match header.format {
-            Format::Aac { config } => {
-                out.extend(is_new.then(|| Demuxed::Tag(Tag::aac_config(dts, &config))));
-                out.push(Demuxed::Tag(Tag::aac_frame(dts, data)));
-            }
-            Format::Mp3 => out.push(Demuxed::Tag(Tag::mp3_frame(dts, data))),
-            Format::Unsupported(codec) => {
-                out.push(unsupported(codec, dts, data));
-            }
-        }
     }
 }
 
-fn unsupported(codec: &'static str, dts: MediaTime, data: &[u8]) -> Demuxed {
-    Demuxed::Unsupported(Encoded::in_band(TrackKind::Audio, codec, (dts, dts), data.to_vec().into()))
+fn frame(track: &Track, (codec, config): Format, dts: MediaTime, data: &[u8]) -> Demuxed {
+    let track = Track { codec, ..track.with_config(config.map(Vec::from).unwrap_or_default()) };
+    Demuxed::Frame(Frame::new(&track, (dts, dts), false, data.to_vec()))
 }
 
 /// The first two channels of SMPTE 302M as 16-bit little-endian samples. Its words have their lowest bit first, and four flags after them.
-pub(super) fn unpack_302m(pts: MediaTime, data: &[u8]) -> Option<Demuxed> {
+pub(super) fn unpack_302m(track: &Track, pts: MediaTime, data: &[u8]) -> Option<Demuxed> {
     let ([_, _, channels, depth], words) = data.split_first_chunk()?;
     let (pairs, bits) = (usize::from(channels >> 6) + 1, 16 + 4 * usize::from(depth >> 4 & 3));
     let pair_len = bits / 4 + 1;
@@ -122,13 +104,13 @@ pub(super) fn unpack_302m(pts: MediaTime, data: &[u8]) -> Option<Demuxed> {
         let [[a, b, ..], [c, d, ..]] = [bits - 16, 2 * bits - 12].map(|shift| (pair >> shift).to_le_bytes());
         [a, b, c, d]
     });
-    Some(unsupported(S302M, pts, &samples.collect::<Vec<_>>()))
+    Some(frame(track, (Codec::S302m, None), pts, &samples.collect::<Vec<_>>()))
 }
 
 /// Splits a PES packet into Opus packets.
-pub(super) fn split_opus(mut pts: MediaTime, mut data: &[u8], out: &mut Vec<Demuxed>) {
+pub(super) fn split_opus(track: &Track, mut pts: MediaTime, mut data: &[u8], out: &mut Vec<Demuxed>) {
     while let Some((packet, duration)) = take_opus(&mut data) {
-        out.push(unsupported("Opus", pts, packet));
+        out.push(frame(track, (Codec::Opus, None), pts, packet));
         pts = pts + duration;
     }
 }

@@ -1,19 +1,13 @@
-//! Turns a live transport stream into the FLV tags of one video and one audio track.
+//! Turns a live transport stream into frames, which have yet to be normalized.
 
 use super::{
-    Codec, PACKET_LEN, Packet, TIMESCALE, TIMESTAMP_RANGE,
-    audio::{AudioFramer, S302M, split_opus, unpack_302m},
+    PACKET_LEN, Packet, TIMESCALE, TIMESTAMP_RANGE,
+    audio::{AudioFramer, split_opus, unpack_302m},
     payload, pid, read_timestamp,
-    tables::{Entry, MPEG2, Tables},
+    tables::{Entry, Tables},
 };
-use crate::{
-    MediaTime, PerTrack, TrackKind,
-    codec::nal::Syntax,
-    encoded::Encoded,
-    format::flv::Tag,
-    format::normalize::{Normalized, Video},
-    time::ms,
-};
+use crate::{Demuxed, Frame, MediaTime, PerTrack, TrackId, TrackKind, codec::Codec, time::ms};
+use bytes::Bytes;
 use proto::wire::srt::TrackSelection;
 use std::time::Duration;
 
@@ -26,28 +20,10 @@ const REORDERING_MAX: MediaTime = ms(60_000);
 /// A video frame normally ends where the next one starts. After this pause, one that looks complete is taken as it is.
 const FRAME_END_TIMEOUT: Duration = Duration::from_millis(100);
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Demuxed {
-    Tag(Tag),
-    /// Media in a codec that nodes cannot carry.
-    Unsupported(Encoded),
-    /// A frame whose parameter sets have not arrived.
-    Unusable(Tag),
-    /// Packets of a selected track are missing.
-    Loss,
-}
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Timestamps {
     dts: MediaTime,
     pts: MediaTime,
-}
-
-#[derive(Debug)]
-enum Framer {
-    Video(Box<Video>),
-    Audio(AudioFramer),
-    Unsupported(&'static str),
 }
 
 /// The payload of a PES packet. For video, it includes later packets of the same frame.
@@ -65,7 +41,8 @@ struct Unit {
 struct Track {
     kind: TrackKind,
     entry: Entry,
-    framer: Framer,
+    format: crate::Track,
+    framer: AudioFramer,
     previous: Option<Packet>,
     unit: Option<Unit>,
     /// The video frame before `unit`, until its end is found. PES packets need not start with a frame.
@@ -97,9 +74,11 @@ impl Demuxer {
         self.tables.has_other_tracks
     }
 
-    /// The selected tracks whose stream type media nodes can carry.
+    /// The selected tracks that may need no conversion.
     pub fn tracks(&self) -> PerTrack<bool> {
-        PerTrack::from_fn(|kind| self.tables.tracks[kind].is_some_and(|entry| entry.codec.is_ok()))
+        PerTrack::from_fn(|kind| {
+            self.tables.tracks[kind].is_some_and(|entry| entry.codec.is_universal() || entry.codec == Codec::Hevc)
+        })
     }
 
     /// Reads the output of an [`Aligner`](super::Aligner). Call it during pauses too, without packets.
@@ -128,6 +107,11 @@ impl Demuxer {
         }
     }
 
+    /// The following packets are of another HLS segment, whose continuity counters may start again.
+    pub fn next_segment(&mut self) {
+        [&mut self.tracks.video, &mut self.tracks.audio].into_iter().flatten().for_each(|track| track.previous = None);
+    }
+
     /// Emits the frames that were waiting for their end.
     pub fn finish(&mut self, out: &mut Vec<Demuxed>) {
         for track in [&mut self.tracks.video, &mut self.tracks.audio].into_iter().flatten() {
@@ -148,13 +132,8 @@ impl Demuxer {
 
 impl Track {
     fn new(kind: TrackKind, entry: Entry) -> Self {
-        let framer = match entry.codec {
-            Ok(Codec::H264) => Framer::Video(Box::new(Video::new(Syntax::H264))),
-            Ok(Codec::H265) => Framer::Video(Box::new(Video::new(Syntax::H265))),
-            Ok(Codec::Aac | Codec::Mp3) => Framer::Audio(AudioFramer::default()),
-            Err(name) => Framer::Unsupported(name),
-        };
-        Self { kind, entry, framer, previous: None, unit: None, held: None, is_unaligned: false }
+        let (format, framer) = (crate::Track::new(TrackId::main(kind), entry.codec, ""), AudioFramer::default());
+        Self { kind, entry, format, framer, previous: None, unit: None, held: None, is_unaligned: false }
     }
 
     fn push(&mut self, now: Duration, packet: &Packet, clock: &mut Option<MediaTime>, out: &mut Vec<Demuxed>) {
@@ -233,9 +212,7 @@ impl Track {
     fn finish(&mut self, out: &mut Vec<Demuxed>) {
         self.unit.take_if(|unit| self.kind == TrackKind::Video && unit.ended_at.is_none());
         self.emit(out);
-        if let Framer::Audio(framer) = &mut self.framer {
-            framer.reset();
-        }
+        self.framer.reset();
     }
 
     fn emit(&mut self, out: &mut Vec<Demuxed>) {
@@ -245,36 +222,32 @@ impl Track {
     }
 
     fn emit_unit(&mut self, Unit { timestamps, data, .. }: Unit, out: &mut Vec<Demuxed>) {
-        match (&mut self.framer, timestamps) {
-            (Framer::Audio(framer), _) => framer.push(timestamps.map(|at| at.pts), &data, out),
-            (Framer::Video(video), Some(Timestamps { dts, pts })) => {
-                let mut normalized = Vec::new();
-                video.push_annex_b(dts, pts.clamp(dts, dts + REORDERING_MAX), &data, &mut normalized);
-                out.extend(normalized.into_iter().filter_map(|item| match item {
-                    Normalized::Tag(tag) => Some(Demuxed::Tag(tag)),
-                    Normalized::Unusable(tag) => Some(Demuxed::Unusable(tag)),
-                    Normalized::OtherTrack => None,
-                }));
+        match (self.entry.codec, timestamps) {
+            (Codec::Aac | Codec::Mp3, _) => self.framer.push(&self.format, timestamps.map(|at| at.pts), &data, out),
+            (Codec::S302m, Some(at)) => out.extend(unpack_302m(&self.format, at.pts, &data)),
+            (Codec::Opus, Some(at)) => split_opus(&self.format, at.pts, &data, out),
+            (codec, Some(Timestamps { dts, pts })) => {
+                // Normalization finds the keyframes among NAL units, and a converter's decoder those of other codecs.
+                let has_units = codec.syntax().is_some();
+                let start = if has_units { data.windows(3).position(|code| code == [0, 0, 1]) } else { Some(0) };
+                let (times, data) = ((dts, pts.clamp(dts, dts + REORDERING_MAX)), Bytes::from(data));
+                out.extend(
+                    start.map(|start| Demuxed::Frame(Frame::new(&self.format, times, !has_units, data.slice(start..)))),
+                );
             }
-            (Framer::Unsupported(S302M), Some(at)) => out.extend(unpack_302m(at.pts, &data)),
-            (Framer::Unsupported("Opus"), Some(at)) => split_opus(at.pts, &data, out),
-            (Framer::Unsupported(codec), Some(at)) => {
-                out.push(Demuxed::Unsupported(Encoded::in_band(self.kind, codec, (at.dts, at.pts), data.into())));
-            }
-            (Framer::Video(_) | Framer::Unsupported(_), None) => {}
+            (_, None) => {}
         }
     }
 }
 
 /// Whether `bytes` can be the start of a frame, and not a further slice or filler data.
-fn starts_frame(codec: Result<Codec, &str>, bytes: &[u8]) -> bool {
+fn starts_frame(codec: Codec, bytes: &[u8]) -> bool {
     const MPEG2_SLICES: std::ops::RangeInclusive<u8> = 0x01..=0xAF;
-    let is_first = |syntax: Syntax, unit| syntax.starts_frame(unit) != Some(false) && !syntax.is_filler(unit);
-    match (codec, bytes.strip_prefix(&[0, 0, 1])) {
-        (Ok(Codec::H264), unit) => unit.is_some_and(|unit| is_first(Syntax::H264, unit)),
-        (Ok(Codec::H265), unit) => unit.is_some_and(|unit| is_first(Syntax::H265, unit)),
-        (Err(MPEG2), unit) => unit.and_then(<[u8]>::first).is_some_and(|code| !MPEG2_SLICES.contains(code)),
-        (Ok(Codec::Aac | Codec::Mp3) | Err(_), _) => true,
+    let unit = bytes.strip_prefix(&[0, 0, 1]);
+    match codec.syntax() {
+        Some(syntax) => unit.is_some_and(|unit| syntax.starts_frame(unit) != Some(false) && !syntax.is_filler(unit)),
+        None if codec == Codec::Mpeg2 => unit.and_then(<[u8]>::first).is_some_and(|code| !MPEG2_SLICES.contains(code)),
+        None => true,
     }
 }
 

@@ -19,15 +19,15 @@ pub struct LiveMuxer {
 }
 
 impl LiveMuxer {
-    /// Appends a frame. Video before the first keyframe, and codecs that MPEG-TS does not carry here, are left out.
+    /// Appends a frame of a main track. Video before the first keyframe, and codecs that MPEG-TS does not carry here, are left out.
     pub fn push(&mut self, frame: &Frame, out: &mut Vec<u8>) {
         if !Arc::ptr_eq(&self.catalog, &frame.payload.catalog) {
             self.catalog = frame.payload.catalog.clone();
-            self.tracks = PerTrack::from_fn(|kind| self.catalog.tracks[kind].as_ref().and_then(framing));
+            self.tracks = PerTrack::from_fn(|kind| self.catalog.main(kind).and_then(framing));
             self.tables_at = None;
         }
         self.has_keyframe |= frame.keyframe;
-        let track = self.tracks[frame.track].as_ref().filter(|_| self.has_keyframe || frame.is_independent());
+        let track = self.tracks[frame.kind()].as_ref().filter(|_| self.has_keyframe || frame.is_independent());
         let Some((codec, framing)) = track else { return };
         let Some(data) = framing.apply(frame.data(), frame.keyframe) else { return };
         let codecs: Vec<_> =
@@ -44,12 +44,12 @@ impl LiveMuxer {
 }
 
 fn framing(track: &Track) -> Option<(Codec, Framing)> {
-    let codec = match track.codec {
-        codec::Codec::H264 => Codec::H264,
-        codec::Codec::HEVC => Codec::H265,
-        codec::Codec::Aac => Codec::Aac,
-        codec::Codec::Mp3 => Codec::Mp3,
-        codec::Codec::Opus | codec::Codec::Unsupported(_) => return None,
-    };
+    let all = [
+        (codec::Codec::H264, Codec::H264),
+        (codec::Codec::Hevc, Codec::H265),
+        (codec::Codec::Aac, Codec::Aac),
+        (codec::Codec::Mp3, Codec::Mp3),
+    ];
+    let (_, codec) = all.into_iter().find(|(known, _)| *known == track.codec)?;
     Some((codec, Framing::new(codec, &track.config)?))
 }

@@ -1,7 +1,7 @@
 //! Cuts a transport stream into chunks for a [`Buffer`](crate::Buffer), without changing it. This works for any codec and any number of tracks.
 
 use super::{PACKET_LEN, Packet, payload, pid, tables::PMT};
-use crate::{Frame, MediaTime, Payload, TrackKind, time::ms};
+use crate::{Frame, MediaTime, Payload, TrackId, time::ms};
 use bytes::Bytes;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -57,7 +57,7 @@ impl Slicer {
             let (keyframe, packets) = (tables.is_some(), packets.split_off(start));
             if !packets.is_empty() {
                 let payload = Chunk { tables: tables.unwrap_or_default(), packets };
-                chunks.push(Frame { track: TrackKind::Video, dts: now, pts: now, keyframe, payload });
+                chunks.push(Frame { track: TrackId::VIDEO, dts: now, pts: now, keyframe, payload });
             }
         }
         chunks.reverse();

@@ -1,11 +1,10 @@
 //! Follows the program tables, and selects one video and one audio track (ISO/IEC 13818-1, 2.4.4).
 
-use super::{Codec, audio::S302M, length, pid, writer::crc32};
-use crate::{PerTrack, TrackKind};
+use super::{length, pid, writer::crc32};
+use crate::{PerTrack, TrackKind, codec::Codec};
 use proto::wire::srt::TrackSelection;
 use std::collections::BTreeMap;
 
-pub(super) const MPEG2: &str = "MPEG-2";
 const PAT: u8 = 0;
 pub(super) const PMT: u8 = 2;
 const STUFFING: u8 = 0xff;
@@ -17,8 +16,7 @@ const CARRIED_PACKETS_MIN: u8 = 10;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Entry {
     pub(super) pid: u16,
-    /// The display name of a codec that media nodes cannot carry.
-    pub(super) codec: Result<Codec, &'static str>,
+    pub(super) codec: Codec,
 }
 
 /// Reassembles the sections of one PID.
@@ -158,7 +156,7 @@ impl Tables {
         let is_settled = found.audio.iter().any(|entry| packets(entry) >= CARRIED_PACKETS_MIN);
         let mut carried = found.audio.iter().filter(|entry| !is_settled || packets(entry) > 0);
         // Broadcast feeds often put MP2 or AC-3 before AAC.
-        let first_aac = carried.clone().find(|entry| entry.codec == Ok(Codec::Aac));
+        let first_aac = carried.clone().find(|entry| entry.codec == Codec::Aac);
         let audio = match self.selection.audio {
             Some(number) => found.audio.get(usize::from(number.get()) - 1),
             None => first_aac.or_else(|| carried.next()),
@@ -194,39 +192,40 @@ impl Program {
 }
 
 /// `None` for data, subtitles and unknown types.
-fn identify(stream_type: u8, descriptors: &[u8]) -> Option<(TrackKind, Result<Codec, &'static str>)> {
+fn identify(stream_type: u8, descriptors: &[u8]) -> Option<(TrackKind, Codec)> {
     use TrackKind::{Audio, Video};
-    if let Some(codec) = Codec::from_stream_type(stream_type) {
-        return Some((if codec.is_video() { Video } else { Audio }, Ok(codec)));
-    }
-    let (kind, name) = match stream_type {
-        0x01 | 0x02 => (Video, MPEG2),
-        0x10 => (Video, "MPEG-4 Part 2"),
-        0x33 => (Video, "VVC"),
-        0x11 => (Audio, "AAC in LATM"),
-        0x81 => (Audio, "AC-3"),
-        0x84 | 0x87 => (Audio, "E-AC-3"),
+    let (kind, codec) = match stream_type {
+        0x1b => (Video, Codec::H264),
+        0x24 => (Video, Codec::Hevc),
+        0x0f => (Audio, Codec::Aac),
+        0x03 | 0x04 => (Audio, Codec::Mp3),
+        0x01 | 0x02 => (Video, Codec::Mpeg2),
+        0x10 => (Video, Codec::Mpeg4),
+        0x33 => (Video, Codec::Other("VVC")),
+        0x11 => (Audio, Codec::AacLatm),
+        0x81 => (Audio, Codec::Ac3),
+        0x84 | 0x87 => (Audio, Codec::Eac3),
         // Cable networks use 0x82 for subtitles, which have a language.
-        0x82 if descriptors.is_empty() => (Audio, "DTS"),
-        0x85 | 0x88 | 0x8a => (Audio, "DTS"),
+        0x82 if descriptors.is_empty() => (Audio, Codec::Dts),
+        0x85 | 0x88 | 0x8a => (Audio, Codec::Dts),
         0x06 | 0x80.. => identify_private(descriptors)?,
         _ => return None,
     };
-    Some((kind, Err(name)))
+    Some((kind, codec))
 }
 
 /// Private data names its format in a DVB or registration descriptor.
-fn identify_private(mut descriptors: &[u8]) -> Option<(TrackKind, &'static str)> {
+fn identify_private(mut descriptors: &[u8]) -> Option<(TrackKind, Codec)> {
     while let [tag, len, rest @ ..] = descriptors {
         let (body, rest) = rest.split_at_checked(usize::from(*len))?;
         match (tag, body.first_chunk::<4>()) {
-            (0x6a, _) | (0x05, Some(b"AC-3")) => return Some((TrackKind::Audio, "AC-3")),
-            (0x7a, _) | (0x05, Some(b"EAC3")) => return Some((TrackKind::Audio, "E-AC-3")),
-            (0x7b, _) | (0x05, Some([b'D', b'T', b'S', _])) => return Some((TrackKind::Audio, "DTS")),
-            (0x05, Some(b"AC-4")) => return Some((TrackKind::Audio, "AC-4")),
-            (0x05, Some(b"Opus")) => return Some((TrackKind::Audio, "Opus")),
-            (0x05, Some(b"BSSD")) => return Some((TrackKind::Audio, S302M)),
-            (0x05, Some(b"AV01")) => return Some((TrackKind::Video, "AV1 in MPEG-TS")),
+            (0x6a, _) | (0x05, Some(b"AC-3")) => return Some((TrackKind::Audio, Codec::Ac3)),
+            (0x7a, _) | (0x05, Some(b"EAC3")) => return Some((TrackKind::Audio, Codec::Eac3)),
+            (0x7b, _) | (0x05, Some([b'D', b'T', b'S', _])) => return Some((TrackKind::Audio, Codec::Dts)),
+            (0x05, Some(b"AC-4")) => return Some((TrackKind::Audio, Codec::Other("AC-4"))),
+            (0x05, Some(b"Opus")) => return Some((TrackKind::Audio, Codec::Opus)),
+            (0x05, Some(b"BSSD")) => return Some((TrackKind::Audio, Codec::S302m)),
+            (0x05, Some(b"AV01")) => return Some((TrackKind::Video, Codec::Other("AV1 in MPEG-TS"))),
             _ => descriptors = rest,
         }
     }

@@ -1,18 +1,16 @@
-//! H.264 and H.265, from FLV or MPEG-TS.
+//! H.264 and H.265, with lengths or start codes.
 
-use super::Normalized;
+use super::CONFIG_LEN_MAX;
 use crate::{
-    MediaTime,
+    Demuxed, Frame, MediaTime, Track,
     codec::{
         h264::{self, Nal, annex_b_units, length_prefixed, write_length_prefixed},
-        nal::{ParameterSets, Syntax},
+        nal::{ParameterSets, Syntax, starts_with_code},
     },
-    format::{
-        cmaf::Format,
-        flv::{Content, Tag},
-    },
+    format::cmaf::Format,
     time::ms,
 };
+use bytes::Bytes;
 
 const LENGTH_SIZE: usize = 4;
 const FRAME_UNITS_MAX: usize = 8_192;
@@ -20,16 +18,17 @@ const PREFIX_LEN_MAX: usize = 64 * 1024;
 /// Intra frames become keyframes in a stream that has had no IDR frame or recovery point for this long.
 const RANDOM_ACCESS_TIMEOUT: MediaTime = ms(5_000);
 
-/// The sequence header that was passed on last.
+/// The configuration that was passed on last.
 #[derive(Debug)]
 struct Announced {
+    record: Bytes,
     sets: ParameterSets,
     format: Option<Format>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Video {
-    pub(super) syntax: Syntax,
+pub(super) struct Video {
+    syntax: Syntax,
     /// The size of lengths that the encoder has announced.
     length_size: usize,
     sets: ParameterSets,
@@ -42,78 +41,59 @@ pub(crate) struct Video {
     random_access: Option<(MediaTime, bool)>,
 }
 
-/// A frame as it arrived.
-struct Input<'a> {
-    dts: MediaTime,
-    pts: MediaTime,
-    is_flagged: bool,
-    units: Vec<&'a [u8]>,
-    /// Its tag, if that has exactly these units with 4-byte lengths.
-    tag: Option<&'a Tag>,
-}
-
 impl Video {
-    pub(crate) fn new(syntax: Syntax) -> Self {
+    pub(super) fn new(syntax: Syntax) -> Self {
         let (sets, has_new_sets, announced, prefix, random_access) = Default::default();
         Self { syntax, length_size: LENGTH_SIZE, sets, has_new_sets, announced, prefix, random_access }
     }
 
-    /// Takes an access unit of a transport stream.
-    pub(crate) fn push_annex_b(&mut self, dts: MediaTime, pts: MediaTime, frame: &[u8], out: &mut Vec<Normalized>) {
-        let units = self.split_annex_b(frame);
-        self.frame(Input { dts, pts, is_flagged: false, units, tag: None }, out);
-    }
-
-    pub(super) fn push_tag(&mut self, tag: Tag, out: &mut Vec<Normalized>) {
-        let (Some(packet), dts) = (tag.packet(), ms(tag.timestamp.into())) else { return };
-        let is_flagged = match packet.content {
-            Content::EndOfSequence => return out.push(Normalized::Tag(tag)),
-            Content::SequenceHeader if !starts_with_code(packet.data) => return self.configure(&tag, packet.data, out),
-            Content::SequenceHeader => true,
-            Content::Frame { keyframe } => keyframe,
-        };
-        let Some(units) = self.split(packet.data) else {
+    pub(super) fn push(&mut self, track: &Track, frame: Frame, out: &mut Vec<Demuxed>) {
+        let data = frame.data();
+        let Some(units) = self.split(data) else {
             // Some encoders label their record as a frame. Nodes ignore frames before a sequence header, but hang up on a damaged one after it.
-            return match self.syntax.read_record(packet.data).filter(|(_, sets)| self.are_complete(sets)) {
-                Some(_) => self.configure(&Tag::video_config(self.syntax, dts, packet.data), packet.data, out),
-                None if self.announced.is_none() => out.push(Normalized::Tag(tag)),
-                None => out.push(Normalized::Unusable(tag)),
+            let is_record = |(_, sets): (_, Vec<_>)| data.len() <= CONFIG_LEN_MAX && self.are_complete(&sets);
+            return match self.syntax.read_record(data).is_some_and(is_record) {
+                true => self.configure(&track.with_config(frame.shared_data()), out),
+                false if self.announced.is_none() => {
+                    out.push(Demuxed::Frame(frame.with_format(|track| track.config.clear())))
+                }
+                false => out.push(Demuxed::Unusable(frame)),
             };
         };
         let is_same = |(a, b): (&[u8], &&[u8])| std::ptr::eq(a, *b);
-        let is_normal = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum::<usize>() == packet.data.len()
-            && length_prefixed(packet.data, LENGTH_SIZE).zip(&units).filter(|pair| is_same(*pair)).count()
-                == units.len();
-        let pts = dts + tag.composition_time();
-        self.frame(Input { dts, pts, is_flagged, units, tag: is_normal.then_some(&tag) }, out);
+        let is_normal = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum::<usize>() == data.len()
+            && length_prefixed(data, LENGTH_SIZE).zip(&units).filter(|pair| is_same(*pair)).count() == units.len();
+        self.frame(track, &frame, (&units, is_normal), out);
     }
 
-    /// A record that lacks its parameter sets is left out, because frames may have them.
-    fn configure(&mut self, tag: &Tag, record: &[u8], out: &mut Vec<Normalized>) {
-        let Some((length_size, sets)) = self.syntax.read_record(record) else { return };
-        self.length_size = length_size;
+    /// Takes a record, or parameter sets with start codes. Incomplete ones are left out, because frames may have them.
+    pub(super) fn configure(&mut self, track: &Track, out: &mut Vec<Demuxed>) {
+        let (record, sets) = if starts_with_code(&track.config) {
+            let sets = annex_b_units(&track.config).filter(|unit| self.syntax.is_parameter_set(unit));
+            (None, sets.map(<[u8]>::to_vec).collect())
+        } else {
+            let Some((length_size, sets)) = self.syntax.read_record(&track.config) else { return };
+            self.length_size = length_size;
+            ((length_size == LENGTH_SIZE).then(|| track.config.clone()), sets)
+        };
         if !self.are_complete(&sets) {
             return;
         }
         self.sets = ParameterSets::default();
         self.sets.update(self.syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
         self.has_new_sets = false;
-        let original = (length_size == LENGTH_SIZE).then(|| tag.clone());
-        self.announce(ms(tag.timestamp.into()), original, out);
+        self.announce(track, record, out);
     }
 
     fn are_complete(&self, sets: &[Vec<u8>]) -> bool {
         sets.iter().any(|set| self.syntax.is_sps(set)) && sets.iter().any(|set| self.syntax.is_pps(set))
     }
 
-    fn announce(&mut self, dts: MediaTime, original: Option<Tag>, out: &mut Vec<Normalized>) {
+    fn announce(&mut self, track: &Track, original: Option<Bytes>, out: &mut Vec<Demuxed>) {
         let (syntax, sets) = (self.syntax, self.sets.units());
-        let Some(header) = original.or_else(|| Some(Tag::video_config(syntax, dts, &syntax.write_record(&sets)?)))
-        else {
-            return;
-        };
-        self.announced = Some(Announced { sets: self.sets.clone(), format: Format::video(syntax, &sets) });
-        out.push(Normalized::Tag(header));
+        let Some(record) = original.or_else(|| Some(syntax.write_record(&sets)?.into())) else { return };
+        out.push(Demuxed::Track(track.with_config(record.clone())));
+        self.announced = Some(Announced { record, sets: self.sets.clone(), format: Format::video(syntax, &sets) });
     }
 
     /// Only a new format gets a new sequence header. Players and converters restart at one, and some encoders change their sets in every GOP.
@@ -123,12 +103,14 @@ impl Video {
         format.is_none_or(|format| announced.format.as_ref().is_some_and(|known| known.is_similar(&format)))
     }
 
-    /// The NAL units of a tag's data, in whichever framing fits.
+    /// The NAL units of a frame, in whichever framing fits.
     fn split<'a>(&self, data: &'a [u8]) -> Option<Vec<&'a [u8]>> {
         let with_lengths = |size| self.split_lengths(data, size);
         let with_codes = || starts_with_code(data).then(|| self.split_annex_b(data));
         let units = with_lengths(self.length_size).or_else(|| with_lengths(LENGTH_SIZE)).or_else(with_codes);
-        units.filter(|units| !units.is_empty() && units.iter().all(|unit| self.syntax.is_valid(unit)))
+        units.filter(|units| {
+            (!units.is_empty() || starts_with_code(data)) && units.iter().all(|unit| self.syntax.is_valid(unit))
+        })
     }
 
     /// Android's encoders output start codes, which some libraries leave inside their lengths.
@@ -152,8 +134,9 @@ impl Video {
         annex_b_units(data).filter(is_needed).take(FRAME_UNITS_MAX).collect()
     }
 
-    fn frame(&mut self, Input { dts, pts, is_flagged, units, tag }: Input<'_>, out: &mut Vec<Normalized>) {
-        let syntax = self.syntax;
+    /// `is_normal`: the frame's data has exactly these units, with 4-byte lengths.
+    fn frame(&mut self, track: &Track, frame: &Frame, (units, is_normal): (&[&[u8]], bool), out: &mut Vec<Demuxed>) {
+        let (syntax, &Frame { dts, pts, keyframe: is_flagged, .. }) = (self.syntax, frame);
         let own_sets: Vec<_> = units.iter().copied().filter(|unit| syntax.is_parameter_set(unit)).collect();
         let Some(first_slice) = units.iter().position(|unit| syntax.starts_frame(unit).is_some()) else {
             self.has_new_sets |= self.sets.update(syntax, &own_sets, true);
@@ -166,17 +149,19 @@ impl Video {
             prefix.iter().map(Vec::as_slice).chain(units.iter().copied()).any(|unit| syntax.is_random_access(unit));
         let had_new_sets = std::mem::take(&mut self.has_new_sets);
         let has_sps = had_new_sets || own_sets.iter().any(|set| syntax.is_sps(set));
-        let is_intra = self.starts_at_intra_frame(dts, &units, is_random_access, (is_flagged, has_sps));
+        let is_intra = self.starts_at_intra_frame(dts, units, is_random_access, (is_flagged, has_sps));
         let keyframe = is_random_access || is_intra || (is_flagged && syntax == Syntax::H265);
         if (self.sets.update(syntax, &own_sets, keyframe) || had_new_sets) && !self.is_announced() {
-            self.announce(dts, None, out);
+            self.announce(track, None, out);
         }
         // A viewer who starts at this frame knows only the sequence header.
         let is_known =
             |set: &&[u8]| own_sets.contains(set) || self.announced.iter().any(|known| known.sets.contains(set));
         let needs_sets = (keyframe || had_new_sets) && !self.sets.units().iter().all(is_known);
-        let is_unchanged = keyframe == is_flagged && !is_intra && !needs_sets && prefix.is_empty();
-        let tag = tag.filter(|_| is_unchanged).cloned().unwrap_or_else(|| {
+        let is_unchanged = is_normal && !is_intra && !needs_sets && prefix.is_empty();
+        let data = if is_unchanged {
+            frame.shared_data()
+        } else {
             let (head, slices) = units.split_at(first_slice);
             let is_replaced = |unit: &&[u8]| syntax.is_delimiter(unit) || (needs_sets && syntax.is_parameter_set(unit));
             let sets = if needs_sets { self.sets.units() } else { Vec::new() };
@@ -184,9 +169,14 @@ impl Video {
             let head = sets.into_iter().chain(head).chain(is_intra.then_some(h264::IMMEDIATE_RECOVERY));
             let mut sample = Vec::with_capacity(units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum());
             write_length_prefixed(&mut sample, head.chain(slices.iter().copied()));
-            Tag::video_frame(syntax, dts, pts, keyframe, &sample)
+            sample.into()
+        };
+        out.push(match &self.announced {
+            Some(known) => {
+                Demuxed::Frame(Frame::new(&track.with_config(known.record.clone()), (dts, pts), keyframe, data))
+            }
+            None => Demuxed::Unusable(frame.clone()),
         });
-        out.push(if self.announced.is_some() { Normalized::Tag(tag) } else { Normalized::Unusable(tag) });
     }
 
     /// Whether an H.264 frame needs a recovery point, without which browsers do not start at it.
@@ -209,8 +199,4 @@ impl Video {
             && slices.next() == Some((true, Some(Nal::ISlice)))
             && slices.take_while(|(starts, _)| !starts).all(|(_, nal)| nal == Some(Nal::ISlice))
     }
-}
-
-fn starts_with_code(data: &[u8]) -> bool {
-    data.iter().position(|byte| *byte != 0).is_some_and(|at| at >= 2 && data.get(at) == Some(&1))
 }

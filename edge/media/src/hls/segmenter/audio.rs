@@ -29,7 +29,7 @@ impl Reader {
             let (format, duration, len) = match track.codec {
                 Codec::Aac => self.read_aac(&track.config, &data)?,
                 Codec::Mp3 => self.read_mp3(&data)?,
-                Codec::H264 | Codec::Opus | Codec::Unsupported(_) => return None,
+                _ => return None,
             };
             let (composition_offset, parameter_sets) = Default::default();
             let sample = Sample {

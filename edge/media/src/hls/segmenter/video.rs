@@ -96,8 +96,8 @@ impl Reader {
         let track = frame.format()?;
         let syntax = match track.codec {
             Codec::H264 => Syntax::H264,
-            Codec::HEVC => Syntax::H265,
-            Codec::Aac | Codec::Mp3 | Codec::Opus | Codec::Unsupported(_) => return None,
+            Codec::Hevc => Syntax::H265,
+            _ => return None,
         };
         match &self.record {
             Some((known, _)) if *known != syntax => *self = Self::default(),

@@ -1,6 +1,6 @@
 use super::*;
 use crate::{
-    Budget,
+    Budget, TrackKind,
     codec::h264::write_length_prefixed,
     format::flv::{Demuxer, Tag},
     rtp::{Output, Packet, Receiver, Renditions, Sender, SenderOptions, Stream, Video},

@@ -6,9 +6,9 @@ use super::{
     source::{Tags, ms},
 };
 use media::{
-    StillFiller, TrackKind,
+    Cataloger, Demuxed, StillFiller, TrackKind,
     codec::h264::{DecoderConfig, annex_b_units},
-    format::normalize::{Normalized, Normalizer},
+    format::normalize::Normalizer,
     format::{
         flv::{self, Demuxer, Tag},
         mpegts::LiveMuxer,
@@ -23,19 +23,32 @@ static CLIP: LazyLock<Vec<u8>> =
     LazyLock::new(|| encode("-t 2 -c:v libx264 -g 20 -bf 0 -slices 2 -c:a aac -aac_coder fast -ac 2"));
 static DECODED: LazyLock<[Vec<String>; 2]> = LazyLock::new(|| decode(&CLIP));
 
-fn normalize(input: Tags) -> Tags {
-    let (mut normalizer, mut stills, mut output) = (Normalizer::default(), StillFiller::default(), Vec::new());
+/// The main tracks as a node gets them. `repair` takes each item with its arrival time.
+fn remux(input: Tags, mut repair: impl FnMut(Duration, Demuxed) -> Vec<Demuxed>) -> Tags {
+    let (mut parser, mut cataloger, mut muxer) = (flv::Parser::default(), Cataloger::default(), flv::Muxer::absolute());
+    let mut output = Vec::new();
     for (at, tag) in input {
-        let (mut normalized, mut tags) = (Vec::new(), Vec::new());
-        normalizer.push(tag, &mut normalized);
-        for item in normalized {
-            if let Normalized::Tag(tag) = item {
-                stills.push(Duration::from_millis(at.cast_unsigned()), tag, false, &mut tags);
-            }
-        }
-        output.extend(tags.into_iter().map(|tag| (at, tag)));
+        let (mut items, mut tags) = (Vec::new(), Vec::new());
+        parser.push(tag, &mut items);
+        let repaired = items.into_iter().flat_map(|item| repair(Duration::from_millis(at.cast_unsigned()), item));
+        repaired.filter_map(|item| cataloger.push(item)).for_each(|frame| _ = muxer.push(&frame, &mut tags));
+        output.extend(tags.into_iter().map(|tag| (at, tag.into())));
     }
     output
+}
+
+fn unrepaired(input: Tags) -> Tags {
+    remux(input, |_, item| vec![item])
+}
+
+fn normalize(input: Tags) -> Tags {
+    let (mut normalizer, mut stills) = (Normalizer::default(), StillFiller::default());
+    remux(input, |now, item| {
+        let (mut items, mut frames) = (Vec::new(), Vec::new());
+        normalizer.push(item, &mut items);
+        items.iter().filter_map(Demuxed::frame).for_each(|frame| stills.push(now, frame.clone(), false, &mut frames));
+        items.into_iter().filter(|item| item.frame().is_none()).chain(frames.into_iter().map(Demuxed::Frame)).collect()
+    })
 }
 
 fn to_flv(tags: &Tags) -> Vec<u8> {
@@ -203,7 +216,7 @@ proptest! {
 
 #[test]
 fn normal_tags_stay_as_they_are_and_a_damaged_frame_is_dropped() {
-    let original = tags(&CLIP, 0);
+    let original = unrepaired(tags(&CLIP, 0));
     assert_eq!(normalize(original.clone()), original);
     let (mut damaged, at) = (original.clone(), original.iter().rposition(|(_, tag)| tag.is_keyframe()).unwrap());
     damaged[at].1.body.truncate(100);
@@ -280,16 +293,16 @@ fn slow_or_late_video_is_no_still_screen() {
     let mut late = tags(&flv, 0);
     late.iter_mut().filter(|(_, tag)| tag.track() == Some(TrackKind::Video)).for_each(|(at, _)| *at += 1_500);
     late.sort_by_key(|(at, _)| *at);
-    assert_eq!(normalize(late.clone()), late);
+    assert_eq!(normalize(late.clone()), unrepaired(late));
     let mut bursts = tags(&flv, 0);
     let is_video = |tag: &Tag| tag.track() == Some(TrackKind::Video);
     bursts.iter_mut().filter(|(at, tag)| is_video(tag) && *at > 0).for_each(|(at, _)| *at += 1_000 - *at % 1_000);
     bursts.sort_by_key(|(at, _)| *at);
     let after_first = |tags: Tags| tags.into_iter().filter(|(at, _)| *at > 2_000).collect::<Vec<_>>();
-    assert_eq!(after_first(normalize(bursts.clone())), after_first(bursts));
+    assert_eq!(after_first(normalize(bursts.clone())), after_first(unrepaired(bursts)));
     let slow = tags(&encode("-t 8 -r 1 -c:v libx264 -bf 0 -c:a aac"), 0);
     let after_start = |tags: Tags| tags.into_iter().filter(|(at, _)| *at > 2_500).collect::<Vec<_>>();
-    assert_eq!(after_start(normalize(slow.clone())), after_start(slow));
+    assert_eq!(after_start(normalize(slow.clone())), after_start(unrepaired(slow)));
 }
 
 #[test]

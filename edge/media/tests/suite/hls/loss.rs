@@ -7,7 +7,8 @@ use super::{
 use media::{
     Inspector, PerTrack,
     TrackKind::{self, Audio, Video},
-    format::flv::Tag,
+    codec::Codec,
+    format::flv::{Demuxer, Tag},
     loss::Packaged,
 };
 use std::{collections::BTreeMap, ops::Range, time::Duration};
@@ -39,6 +40,7 @@ fn holes(tags: &Tags, content: [Content; 2], is_lost: impl Fn(TrackKind, i64) ->
         packager.recording[compared..].iter().for_each(|segment| inspector.loss.packaged(&Packaged::list(segment)));
         compared = packager.recording.len();
     };
+    let mut demuxer = Demuxer::default();
     for (arrival, tag) in tags {
         let (now, track, at) =
             (Duration::from_millis(arrival.cast_unsigned()), tag.track().unwrap(), tag.timestamp.into());
@@ -47,10 +49,12 @@ fn holes(tags: &Tags, content: [Content; 2], is_lost: impl Fn(TrackKind, i64) ->
             Audio => Tag::aac_frame(ms(at), b"repeated"),
             Video => Tag { timestamp: tag.timestamp, ..frame(0, tag.is_keyframe(), &[]) },
         };
-        match content[track] {
-            Converted if tag.is_header() => {}
-            Converted => inspector.unsupported(now, track, "other", ms(at), 1),
-            Unique | Repeated => inspector.flv(now, tag.timestamp, tag.packet().unwrap()),
+        match (demuxer.push(tag.clone()), content[track]) {
+            (None, _) => {}
+            (Some(frame), Converted) => {
+                inspector.push(now, &frame.with_format(|track| track.codec = Codec::Other("other")))
+            }
+            (Some(frame), Unique | Repeated) => inspector.push(now, &frame),
         }
         if tag.is_header() || !is_lost(track, at) {
             packager.push(vec![(*arrival, tag)]);

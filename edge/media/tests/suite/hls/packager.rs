@@ -71,7 +71,7 @@ impl Packager {
             if arrival - std::mem::replace(&mut self.now, arrival) >= 2_000 {
                 self.flush();
             }
-            self.sent[frame.track].extend(stamp(frame.data()));
+            self.sent[frame.kind()].extend(stamp(frame.data()));
             let mut events = Vec::new();
             self.segmenter.push(START_MS + arrival.cast_unsigned(), self.run.into(), &frame, &mut events);
             self.apply(events);

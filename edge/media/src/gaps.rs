@@ -3,9 +3,8 @@
 //! A player that derives time from the sample count would shift audio against video by each gap. So would SRS with `rtmp_to_rtc`, which corrects
 //! its Opus timestamps only when they are off by a second.
 
-use super::{Content, Tag};
 use crate::{
-    MediaTime, TrackKind,
+    Frame, MediaTime,
     codec::{Codec, audio::AudioConfig},
     time::ms,
 };
@@ -18,39 +17,38 @@ const GAP_MAX: MediaTime = ms(1_000);
 
 #[derive(Debug, Default)]
 pub struct GapFiller {
-    /// The body of a silent tag and its duration, if the audio format has one.
+    config: Vec<u8>,
+    /// A silent frame and its duration, if that configuration has one.
     silence: Option<(Bytes, MediaTime)>,
-    previous: Option<u32>,
+    previous: Option<MediaTime>,
     /// How far timestamps are ahead of the sample count.
     missing: MediaTime,
 }
 
 impl GapFiller {
-    /// The silent frames to send before a [rebased](Tag::rebase) tag.
-    pub fn fill(&mut self, tag: &Tag) -> Vec<Tag> {
-        let Some(packet) = tag.packet().filter(|packet| packet.track == TrackKind::Audio) else { return Vec::new() };
-        if packet.codec != Codec::Aac {
+    /// The silent frames to send before the next frame of one audio track.
+    pub fn fill(&mut self, frame: &Frame) -> Vec<Frame> {
+        if frame.codec() != Codec::Aac {
             *self = Self::default();
-        } else if packet.content == Content::SequenceHeader {
-            self.silence = AudioConfig::from_aac(packet.data).and_then(|config| {
-                let body = Tag::aac_frame(MediaTime::ZERO, &config.silent_aac_frame()?).body;
-                Some((body, MediaTime::from_ticks(SAMPLES_PER_FRAME, config.sample_rate)))
+        } else if frame.config() != self.config {
+            self.config = frame.config().to_vec();
+            self.silence = AudioConfig::from_aac(&self.config).and_then(|config| {
+                Some((config.silent_aac_frame()?.into(), MediaTime::from_ticks(SAMPLES_PER_FRAME, config.sample_rate)))
             });
-            return Vec::new();
         }
-        let (Some(previous), Some((body, duration))) = (self.previous.replace(tag.timestamp), &self.silence) else {
+        let (Some(previous), Some((silence, duration))) = (self.previous.replace(frame.dts), &self.silence) else {
             return Vec::new();
         };
-        let (step, duration) = (ms(tag.timestamp.wrapping_sub(previous).into()), *duration);
+        let (step, duration) = (frame.dts - previous, *duration);
         self.missing =
             Some(self.missing + step - duration).filter(|missing| missing.abs() <= GAP_MAX).unwrap_or_default();
-        let (mut tags, mut offset, is_gap) = (Vec::new(), duration, self.missing >= GAP_MIN);
-        // Timestamps are rounded to milliseconds.
+        let (mut frames, mut offset, is_gap) = (Vec::new(), duration, self.missing >= GAP_MIN);
+        // Timestamps may be rounded to milliseconds.
         while is_gap && self.missing.min(step - offset) + ms(1) >= duration {
-            tags.push(Tag::new(tag.tag_type, previous.wrapping_add(offset.wrapping_ticks(1_000)), body.clone()));
+            frames.push(frame.with_data(silence.clone()).at(previous + offset));
             (offset, self.missing) = (offset + duration, self.missing - duration);
         }
-        tags
+        frames
     }
 }
 
@@ -60,13 +58,13 @@ mod tests {
 
     const LC_STEREO: &[u8] = &[0x11, 0x90];
 
-    fn filled(config: &[u8], timestamps: impl IntoIterator<Item = i64>) -> Vec<u32> {
+    fn filled(config: &[u8], timestamps: impl IntoIterator<Item = i64>) -> Vec<i64> {
         let mut filler = GapFiller::default();
-        filler.fill(&Tag::aac_config(ms(0), config));
+        let track = crate::Track::new(crate::TrackId::AUDIO, Codec::Aac, config.to_vec());
         timestamps
             .into_iter()
-            .flat_map(|at| filler.fill(&Tag::aac_frame(ms(at), &[1])))
-            .map(|tag| tag.timestamp)
+            .flat_map(|at| filler.fill(&Frame::new(&track, (ms(at), ms(at)), false, vec![1])))
+            .map(|frame| frame.dts.millis())
             .collect()
     }
 

@@ -1,11 +1,10 @@
-//! Writes successive RTMP connections into one buffer: timeline, demuxer, splicer.
+//! Writes successive connections into one buffer: timeline, catalog, splicer.
 
-use super::{Demuxer, Tag};
 use crate::{
-    Buffer, Frame, MediaTime, PerTrack, Sample, Timeline, TrackKind, Transport,
+    Buffer, Cataloger, Demuxed, Frame, MediaTime, Sample, Timeline, TrackId, Transport,
     splice::{Mapping, Playout, ROUNDING, Splicer},
 };
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// How far a failover's replay may start behind the previous node, in milliseconds.
 const REPLAY_LEN_MAX: u32 = 30_000;
@@ -24,11 +23,11 @@ pub struct Dropped {
 pub struct Receiver {
     /// Removes discontinuities within one connection, which outlives a reconnect of the encoder.
     timeline: Timeline,
-    demuxer: Demuxer,
+    cataloger: Cataloger,
     splicer: Option<Splicer<Sample>>,
     mapping: Mapping,
     /// Up to these timestamps, the connection repeats the previous one.
-    repeated: PerTrack<Option<MediaTime>>,
+    repeated: BTreeMap<TrackId, MediaTime>,
     /// The newest video timestamp, as the connection sent it.
     received: Option<u32>,
     /// That of the previous node of the same publisher, until the new node has reached it.
@@ -41,35 +40,36 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    /// The following tags come from a new connection.
+    /// The following frames come from a new connection.
     pub fn switch_source(&mut self) {
         self.timeline = Timeline::new(Transport::Rtmp);
-        self.demuxer.reset_clock();
+        self.cataloger.switch_source();
         self.splicer = self.written_at.map(|_| Splicer::new(Playout::Buffered, true));
         (self.replay_until, self.first_frame_at) = (None, None);
     }
 
-    /// The following tags come straight from a new publisher. None of them repeats an earlier one, even if it sends the same file again.
+    /// The following frames come straight from a new publisher. None of them repeats an earlier one, even if it sends the same file again.
     pub fn append_source(&mut self) {
         self.switch_source();
         self.splicer.iter_mut().for_each(|splicer| *splicer = Splicer::new(Playout::Buffered, false));
     }
 
-    /// The following tags come from the same publisher through another node, which keeps its timestamps.
+    /// The following frames come from the same publisher through another node, which keeps its timestamps.
     pub fn fail_over(&mut self) {
         let written = self.replay_until.or(self.received);
         self.switch_source();
         self.replay_until = written.filter(|_| self.splicer.is_some());
     }
 
-    pub fn push(&mut self, now: Duration, tag: Tag, buffer: &mut Buffer) {
-        if !tag.is_header() && std::mem::take(&mut self.is_interrupted) {
+    pub fn push(&mut self, now: Duration, item: Demuxed, buffer: &mut Buffer) {
+        let Demuxed::Frame(frame) = item else { return drop(self.cataloger.push(item)) };
+        if std::mem::take(&mut self.is_interrupted) {
             self.append_source();
         }
-        let timestamp = tag.timestamp;
-        let Some(frame) = self.demuxer.push(tag.rebase(now, &mut self.timeline)) else { return };
+        let timestamp = frame.dts.wrapping_ticks(1_000);
+        let frame = self.cataloger.attach(self.timeline.place(now, frame));
         self.first_frame_at.get_or_insert(now);
-        if frame.track == TrackKind::Video {
+        if frame.track == TrackId::VIDEO {
             self.received = Some(timestamp);
             self.replay_until.take_if(|until| !(1..=REPLAY_LEN_MAX).contains(&until.wrapping_sub(timestamp)));
         }
@@ -107,7 +107,7 @@ impl Receiver {
         self.dropped.before_keyframe += splicer.take_discarded().len() as u64;
         let Some(splice) = splice else { return };
         (self.splicer, self.mapping) = (None, splice.mapping);
-        self.repeated = PerTrack::from_fn(|track| buffer.newest(track));
+        self.repeated = buffer.track_ends().collect();
         buffer.evict();
         splice.frames.into_iter().for_each(|frame| self.write(now, frame, buffer));
     }
@@ -118,7 +118,7 @@ impl Receiver {
 
     fn write(&mut self, now: Duration, frame: Frame, buffer: &mut Buffer) {
         let dts = self.mapping.apply(frame.dts);
-        if self.repeated[frame.track].is_some_and(|last| dts <= last + ROUNDING) {
+        if self.repeated.get(&frame.track).is_some_and(|last| dts <= *last + ROUNDING) {
             self.dropped.duplicate += 1;
         } else {
             self.written_at = Some(now);

@@ -1,0 +1,54 @@
+//! A publisher's recent media, from which a push to a media node can start.
+
+use crate::{Buffer, Frame, MediaTime, Share, TrackKind, time::ms};
+
+/// A node has forwarded a keyframe that was this old when the node was last alive.
+const FORWARDING_DELAY_MAX: MediaTime = ms(1_000);
+/// Frames of 60 fps video stay a millisecond apart at this speed.
+const CATCH_UP_SPEED: i64 = 16;
+
+#[derive(Debug)]
+pub struct History {
+    buffer: Buffer,
+}
+
+impl History {
+    pub fn new(share: Share) -> Self {
+        Self { buffer: Buffer::new(share) }
+    }
+
+    pub fn push(&mut self, frame: Frame) {
+        self.buffer.push(frame);
+    }
+
+    /// The newest timestamp.
+    pub fn end(&self) -> MediaTime {
+        self.buffer.end().unwrap_or_default()
+    }
+
+    /// What the next node needs after a failover, so that it overlaps what viewers got from a node that was last alive at `alive_at`.
+    pub fn replay(&self, alive_at: MediaTime) -> Vec<Frame> {
+        let forwarded = self.buffer.entry_points().rfind(|(_, frame)| alive_at - frame.dts >= FORWARDING_DELAY_MAX);
+        self.frames_from(forwarded.or_else(|| self.buffer.entry_points().next())).cloned().collect()
+    }
+
+    /// What a node needs when this publisher takes over: the frames since the newest keyframe.
+    ///
+    /// Viewers have seen that time from the previous encoder, and players that do not catch up would stay behind by it. So it passes in fast motion.
+    pub fn newest_gop(&self) -> Vec<Frame> {
+        let (end, keyframe) = (self.end(), self.buffer.entry_points().next_back());
+        let hurry = |time: MediaTime| time.max(end - ms((end - time).millis().div_euclid(CATCH_UP_SPEED)));
+        let Some(start) = keyframe.filter(|(_, frame)| frame.keyframe).map(|(_, frame)| hurry(frame.dts)) else {
+            return self.frames_from(keyframe).cloned().collect();
+        };
+        let retime = |frame: &Frame| match frame.kind() {
+            TrackKind::Audio => (frame.dts >= start).then(|| frame.clone()),
+            TrackKind::Video => Some(Frame { dts: hurry(frame.dts), pts: hurry(frame.pts), ..frame.clone() }),
+        };
+        self.frames_from(keyframe).filter_map(retime).collect()
+    }
+
+    fn frames_from(&self, entry_point: Option<(u64, &Frame)>) -> impl Iterator<Item = &Frame> {
+        entry_point.map(|(position, _)| position).into_iter().flat_map(|position| self.buffer.frames_from(position))
+    }
+}

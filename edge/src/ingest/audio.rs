@@ -1,0 +1,59 @@
+//! Checks and repairs one audio track of a publisher.
+
+use bytes::Bytes;
+use media::{
+    Fault, Frame, GapFiller, Track,
+    codec::{
+        Codec,
+        aac::{ChannelGuard, Core, Verdict},
+    },
+};
+
+#[derive(Debug, Default)]
+pub(super) struct AudioTrack {
+    guard: ChannelGuard,
+    gaps: GapFiller,
+    /// The configuration of the encoder's AAC, and whether that is converted.
+    received: (Bytes, bool),
+    /// The configuration of the audio that is passed on.
+    forwarded: Vec<u8>,
+    /// That is AAC, but neither AAC-LC nor HE-AAC.
+    pub(super) is_unusual_aac: bool,
+}
+
+impl AudioTrack {
+    /// Whether this format needs no conversion.
+    pub(super) fn is_carried(&mut self, track: &Track) -> bool {
+        if track.codec != Codec::Aac {
+            return track.codec.is_universal();
+        }
+        if self.received.0 != track.config {
+            self.received = (track.config.clone(), self.guard.needs_conversion(&track.config));
+        }
+        !self.received.1
+    }
+
+    pub(super) const fn conversion_channels(&self) -> u8 {
+        self.guard.conversion_channels()
+    }
+
+    /// What to send for a frame of AAC or MP3. Gaps and damaged frames become silence, and what could crash a node is dropped.
+    pub(super) fn repair(&mut self, frame: Frame) -> (Vec<Frame>, Option<Fault>) {
+        let is_aac = frame.codec() == Codec::Aac;
+        if self.forwarded != frame.config() {
+            self.forwarded = frame.config().to_vec();
+            self.guard.configure(&self.forwarded);
+            self.is_unusual_aac = is_aac && !Core::is_expected(&self.forwarded);
+        }
+        let (frame, fault) = match is_aac.then(|| self.guard.check(frame.data())) {
+            None if self.guard.accepts_mp3(frame.data()) => (frame, None),
+            Some(Verdict::Pass) => (frame, None),
+            Some(Verdict::Damaged(Some(silence))) => (frame.with_data(silence), Some(Fault::DamagedAudio)),
+            Some(Verdict::Damaged(None)) => return (Vec::new(), Some(Fault::DamagedAudio)),
+            Some(Verdict::Refuse) | None => return (Vec::new(), Some(Fault::InvalidAudio)),
+        };
+        let mut frames = self.gaps.fill(&frame);
+        frames.push(frame);
+        (frames, fault)
+    }
+}
