@@ -1,54 +1,16 @@
-//! Bridges a publisher to viewers of the other protocol. Video is only repackaged; audio is transcoded.
+//! Bridges a WebRTC publisher to RTMP viewers. Video is only repackaged; audio is transcoded.
 
-use super::{
-    frame::{self, Frame},
-    mp4,
-    transcode::{Conversion, Transcoder},
-};
-use bytes::Bytes;
+use super::{frame::Frame, mp4, transcode::Transcoder};
 use media::{
     MediaTime, PerTrack, TrackKind,
     codec::h264::{DecoderConfig, annex_b_to_sample},
-    format::flv::{Tag, file_header},
+    format::flv::Tag,
 };
 use std::time::Duration;
 
 /// AAC-LC, 48 kHz, stereo.
 const AAC_CONFIG: &[u8] = &[0x11, 0x90];
 const SAMPLE_RATE: u32 = TrackKind::Audio.clock_rate();
-
-/// The audio of an RTMP publisher as Opus, while it has WebRTC viewers.
-#[derive(Debug)]
-pub(crate) struct RtmpToRtc {
-    sequence_header: Bytes,
-    audio: Transcoder,
-}
-
-impl RtmpToRtc {
-    pub(crate) fn new() -> Self {
-        let audio = Transcoder::new(Conversion::FlvToOpus, file_header(true, false).to_vec());
-        Self { sequence_header: Bytes::new(), audio }
-    }
-
-    pub(crate) fn push(&mut self, tag: &Tag, has_viewers: bool, now: Duration) -> Vec<Frame> {
-        if tag.is_header() {
-            if tag.body != self.sequence_header {
-                let mut header = file_header(true, false).to_vec();
-                tag.write(&mut header);
-                (self.sequence_header, self.audio) = (tag.body.clone(), Transcoder::new(Conversion::FlvToOpus, header));
-            }
-            return Vec::new();
-        }
-        if !has_viewers {
-            self.audio.stop();
-            return Vec::new();
-        }
-        let mut input = Vec::new();
-        tag.write(&mut input);
-        let packets = self.audio.push(tag.timestamp.into(), input, now).into_iter();
-        packets.map(|packet| frame::from_rtp(TrackKind::Audio, packet.timestamp, false, packet.data.into())).collect()
-    }
-}
 
 /// The frames of a WebRTC publisher as FLV tags with H.264 and AAC.
 ///
@@ -65,7 +27,7 @@ pub(crate) struct RtcToRtmp {
 
 impl RtcToRtmp {
     pub(crate) fn new(now: Duration) -> Self {
-        let audio = Transcoder::new(Conversion::Mp4ToAac, mp4::init_segment());
+        let audio = Transcoder::new(mp4::init_segment());
         Self { started: now, offsets: PerTrack::default(), video_config: Vec::new(), audio }
     }
 
@@ -108,7 +70,7 @@ mod tests {
     fn late_track_starts_at_its_arrival_and_ignores_jitter() {
         let mut bridge = RtcToRtmp { video_config: vec![1], ..RtcToRtmp::new(Duration::ZERO) };
         let timestamps = [(480_000, 500), (483_600, 900)].map(|(timestamp, arrival_ms)| {
-            let frame = frame::from_rtp(TrackKind::Video, timestamp, false, [].into());
+            let frame = crate::frame::from_rtp(TrackKind::Video, timestamp, false, [].into());
             bridge.push(&frame, Duration::from_millis(arrival_ms))[0].timestamp
         });
         assert_eq!(timestamps, [500, 540]);

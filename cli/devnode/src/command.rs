@@ -1,7 +1,5 @@
 //! Commands for the media task.
 
-use super::frame::Frame;
-use media::format::flv::Tag;
 use proto::session::Role;
 use str0m::Rtc;
 use tokio::sync::oneshot;
@@ -15,22 +13,6 @@ pub(crate) enum Command {
     Leave {
         client_id: String,
         done: oneshot::Sender<()>,
-    },
-    FeedBegin {
-        url: String,
-    },
-    /// An RTMP publisher ended; its pictures are shown to nobody who comes later.
-    FeedEnd {
-        url: String,
-    },
-    /// A video frame of an RTMP publisher.
-    Feed {
-        url: String,
-        frame: Frame,
-    },
-    FeedAudio {
-        url: String,
-        tag: Tag,
     },
 }
 

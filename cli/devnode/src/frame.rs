@@ -1,9 +1,6 @@
 //! Frames in the form that str0m reads and writes.
 
-use media::{
-    Budget, Buffer, MediaTime, Payload, TrackId, TrackKind,
-    codec::{Codec, h264::DecoderConfig},
-};
+use media::{Budget, Buffer, MediaTime, Payload, TrackId, TrackKind};
 use std::sync::Arc;
 
 /// Per stream and protocol.
@@ -30,14 +27,6 @@ impl Payload for Bitstream {
 pub(crate) fn from_rtp(track: TrackKind, timestamp: u64, keyframe: bool, data: Arc<[u8]>) -> Frame {
     let pts = MediaTime::from_ticks(timestamp.cast_signed(), track.clock_rate());
     Frame { track: TrackId::main(track), dts: pts, pts, keyframe, payload: Bitstream(data) }
-}
-
-/// `None` unless the frame is H.264.
-pub(crate) fn from_flv(frame: &media::Frame) -> Option<Frame> {
-    let format = frame.format().filter(|format| format.codec == Codec::H264)?;
-    let &media::Frame { track, dts, pts, keyframe, .. } = frame;
-    let data = DecoderConfig::parse(&format.config)?.to_annex_b(frame.data(), keyframe).into();
-    Some(Frame { track, dts, pts, keyframe, payload: Bitstream(data) })
 }
 
 pub(crate) fn buffer<P: Payload>() -> Buffer<P> {

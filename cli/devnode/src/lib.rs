@@ -8,7 +8,7 @@
 //! What it lacks, on purpose or not:
 //! - SRT, HLS, HTTP-FLV, HTTP-TS, DVR, forward, edge and origin clusters, HTTPS, Basic auth, CORS;
 //! - video codecs other than H.264;
-//! - B-frames over WHEP (the stream is then not shown there), simulcast, TURN, ICE-TCP, trickle ICE and ICE restart;
+//! - WHEP of an RTMP publisher, which edges serve themselves, simulcast, TURN, ICE-TCP, trickle ICE and ICE restart;
 //! - the JSON API `/rtc/v1/publish/` and `/play/`, more candidates (`eip`), virtual hosts other than the default;
 //! - one publish per RTMP connection; a refused WHIP never carries media here, at SRS it can.
 //!

@@ -1,13 +1,10 @@
-//! RTMP in and out: hooks in SRS's order, H.264 to the media task, H.264 and AAC to RTMP players.
+//! RTMP in and out: hooks in SRS's order, and media to RTMP players.
 //!
 //! Publish: connect, publish (asked), the name is taken, ..., unpublish, close. A busy name therefore ends with close
 //! alone, as at SRS. Play: connect, the client is told that it plays, play (asked), ..., stop, close. A viewer of a
-//! stream that nobody publishes waits. Audio is converted to Opus for WebRTC; a stream with B-frames is not
-//! shown over WHEP. A refusal is a closed connection.
+//! stream that nobody publishes waits. A refusal is a closed connection.
 
 use super::{
-    command::Command as ToMedia,
-    frame,
     http::accept,
     query::stream_url,
     registry::{Client, Kind, Subject, Traffic},
@@ -69,8 +66,7 @@ struct Known {
 async fn finish(node: &Node, known: &Known) {
     let subject = &known.subject;
     if known.due == Some(Action::OnUnpublish) {
-        // Before the name is free, so that it cannot clear the next publisher's pictures. A media task that ended has none.
-        node.sfu.send(ToMedia::FeedEnd { url: subject.url.clone() }).await.ok();
+        // Before the name is free, so that it cannot clear the next publisher's pictures.
         node.taps.end(&subject.url);
     }
     node.registry().remove(&subject.client_id);
@@ -146,9 +142,8 @@ impl Session {
         }
         self.owes(Action::OnUnpublish);
         self.node.taps.begin(&subject.url);
-        self.node.sfu.send(ToMedia::FeedBegin { url: subject.url.clone() }).await.map_err(|_| Fault::Refused)?;
         wire.begin(&["NetStream.Publish.Start"]);
-        let (mut patience, mut reordered) = (FIRST_MESSAGE_TIMEOUT, false);
+        let mut patience = FIRST_MESSAGE_TIMEOUT;
         loop {
             wire.flush().await?;
             let message = timeout(patience, wire.next()).await??;
@@ -160,19 +155,7 @@ impl Session {
             let Some(tag) = tag_of(message) else { continue };
             patience = MESSAGE_TIMEOUT;
             traffic.received(received);
-            if tag.tag_type == kind::AUDIO {
-                let audio = ToMedia::FeedAudio { url: subject.url.clone(), tag: tag.clone() };
-                self.node.sfu.send(audio).await.map_err(|_| Fault::Refused)?;
-            }
-            let Some(sample) = self.node.taps.push(&subject.url, tag) else { continue };
-            let Some(frame) = frame::from_flv(&sample) else { continue };
-            if frame.pts != frame.dts && !std::mem::replace(&mut reordered, true) {
-                tracing::warn!(stream = %subject.url, "B-frames: this stream is not shown over WHEP");
-            }
-            if !reordered {
-                let feed = ToMedia::Feed { url: subject.url.clone(), frame };
-                self.node.sfu.send(feed).await.map_err(|_| Fault::Refused)?;
-            }
+            self.node.taps.push(&subject.url, tag);
         }
     }
 

@@ -1,12 +1,12 @@
 //! The media task: every WebRTC session of the node on one UDP socket.
 //!
 //! One task owns all sessions; nothing is locked while a packet is handled. Frames go through whole: a publisher's
-//! packets are put together, and packed again for each viewer with that viewer's payload type and SSRC. RTMP
-//! publishers feed frames in by command. Bounds: the command queue, the sessions (the registry's limit), the frame
+//! packets are put together, and packed again for each viewer with that viewer's payload type and SSRC.
+//! Bounds: the command queue, the sessions (the registry's limit), the frame
 //! cache of each stream, and str0m's own send queues.
 
 use super::{
-    bridge::{RtcToRtmp, RtmpToRtc},
+    bridge::RtcToRtmp,
     command::{Command, Joining},
     fanout::Fanout,
     frame::Frame,
@@ -26,7 +26,7 @@ use str0m::{
 };
 use tokio::{net::UdpSocket, sync::mpsc};
 
-/// Commands waiting; RTMP publishers wait when it is full.
+/// Commands waiting.
 pub(crate) const COMMANDS_MAX: usize = 512;
 /// Largest datagram taken, bytes.
 const DATAGRAM_BYTES_MAX: usize = 2_000;
@@ -62,12 +62,11 @@ struct Stream {
     keyframe_asked: Option<Instant>,
     last_keyframe: Duration,
     to_rtmp: Option<RtcToRtmp>,
-    to_rtc: Option<RtmpToRtc>,
 }
 
 impl Stream {
     fn unpublish(&mut self) {
-        (self.publisher, self.to_rtmp, self.to_rtc) = (None, None, None);
+        (self.publisher, self.to_rtmp) = (None, None);
         self.fanout.begin();
     }
 }
@@ -110,19 +109,6 @@ impl Sfu {
                 self.forget(&client_id);
                 // Whoever asked may have gone.
                 done.send(()).ok();
-            }
-            Command::FeedBegin { url } => {
-                let stream = self.streams.entry(url).or_default();
-                stream.unpublish();
-                stream.to_rtc = Some(RtmpToRtc::new());
-            }
-            Command::FeedEnd { url } => self.tidy(&url, Stream::unpublish),
-            Command::Feed { url, frame } => self.fan_out(&url, frame),
-            Command::FeedAudio { url, tag } => {
-                let Some(Stream { to_rtc: Some(bridge), viewers, .. }) = self.streams.get_mut(&url) else { return };
-                for frame in bridge.push(&tag, !viewers.is_empty(), self.node.now()) {
-                    self.fan_out(&url, frame);
-                }
             }
         }
     }

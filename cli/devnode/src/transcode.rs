@@ -1,4 +1,4 @@
-//! Audio transcoding by an ffmpeg child process. Input and output are pipes, and the caller never waits.
+//! Converts Opus to AAC in an ffmpeg child process. Input and output are pipes, and the caller never waits.
 
 use std::{io, process::Stdio, time::Duration};
 use tokio::{
@@ -12,54 +12,24 @@ use tokio_util::task::AbortOnDropHandle;
 const QUEUE_PACKETS_MAX: usize = 256;
 /// ffmpeg fills shorter input gaps with silence. A larger timestamp jump restarts it.
 const GAP_MS_MAX: u64 = 2_000;
-/// Least time between two starts of ffmpeg, unless it was stopped in between.
+/// Least time between two starts of ffmpeg.
 const RESTART_INTERVAL: Duration = Duration::from_secs(2);
 /// Output is always 48 kHz stereo.
 const SAMPLES_PER_MS: u64 = 48;
-/// 20 ms at a constant 96 kbit/s. Packets of one size need no container.
-const OPUS_PACKET_BYTES: usize = 240;
+const SAMPLES_PER_PACKET: u64 = 1_024;
 /// ISO/IEC 14496-3 1.A.2.2, without CRC.
 const ADTS_HEADER_BYTES: usize = 7;
 
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Conversion {
-    FlvToOpus,
-    Mp4ToAac,
-}
+const ARGUMENTS: &str = "-v error -nostdin -probesize 32 -analyzeduration 1 -f mp4 -i pipe:0 -map 0:a \
+    -af aresample=48000:async=1 -ac 2 -c:a aac -aac_coder fast -b:a 128k -f adts -flush_packets 1 pipe:1";
 
-impl Conversion {
-    fn arguments(self) -> String {
-        let (input, output) = match self {
-            Self::FlvToOpus => ("flv", "libopus -b:a 96k -vbr off -frame_duration 20 -compression_level 3 -f data"),
-            Self::Mp4ToAac => ("mp4", "aac -aac_coder fast -b:a 128k -f adts"),
-        };
-        format!(
-            "-v error -nostdin -probesize 32 -analyzeduration 1 -f {input} -i pipe:0 -map 0:a \
-             -af aresample=48000:async=1 -ac 2 -c:a {output} -flush_packets 1 pipe:1"
-        )
-    }
-
-    fn samples_per_packet(self) -> u64 {
-        match self {
-            Self::FlvToOpus => 960,
-            Self::Mp4ToAac => 1_024,
-        }
-    }
-
-    async fn read_packet(self, output: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
-        let length = match self {
-            Self::FlvToOpus => OPUS_PACKET_BYTES,
-            Self::Mp4ToAac => {
-                let mut header = [0; ADTS_HEADER_BYTES];
-                output.read_exact(&mut header).await?;
-                let [_, _, _, high, middle, low, _] = header.map(usize::from);
-                ((high & 3) << 11 | middle << 3 | low >> 5).saturating_sub(ADTS_HEADER_BYTES)
-            }
-        };
-        let mut packet = vec![0; length];
-        output.read_exact(&mut packet).await?;
-        Ok(packet)
-    }
+async fn read_packet(output: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
+    let mut header = [0; ADTS_HEADER_BYTES];
+    output.read_exact(&mut header).await?;
+    let [_, _, _, high, middle, low, _] = header.map(usize::from);
+    let mut packet = vec![0; ((high & 3) << 11 | middle << 3 | low >> 5).saturating_sub(ADTS_HEADER_BYTES)];
+    output.read_exact(&mut packet).await?;
+    Ok(packet)
 }
 
 /// An encoded packet on the input's timeline.
@@ -73,7 +43,6 @@ pub(crate) struct Packet {
 /// Starts ffmpeg with the first input, and restarts it after a failure or a timestamp jump.
 #[derive(Debug)]
 pub(crate) struct Transcoder {
-    conversion: Conversion,
     /// The container header that each process reads first.
     header: Vec<u8>,
     process: Option<Process>,
@@ -90,13 +59,8 @@ struct Process {
 }
 
 impl Transcoder {
-    pub(crate) fn new(conversion: Conversion, header: Vec<u8>) -> Self {
-        Self { conversion, header, process: None, earliest_start: Duration::ZERO }
-    }
-
-    /// Ends ffmpeg until the next input.
-    pub(crate) fn stop(&mut self) {
-        (self.process, self.earliest_start) = (None, Duration::ZERO);
+    pub(crate) fn new(header: Vec<u8>) -> Self {
+        Self { header, process: None, earliest_start: Duration::ZERO }
     }
 
     /// Queues one packet in its container framing, and returns the output that is ready.
@@ -110,7 +74,7 @@ impl Transcoder {
         let mut packets = Vec::new();
         while let Ok(data) = process.output.try_recv() {
             packets.push(Packet { timestamp: process.next_timestamp, data });
-            process.next_timestamp += self.conversion.samples_per_packet();
+            process.next_timestamp += SAMPLES_PER_PACKET;
         }
         if process.input.try_send(input).is_err() {
             tracing::warn!("ffmpeg exited or is too slow; restarting audio conversion");
@@ -122,7 +86,7 @@ impl Transcoder {
     fn start(&self, timestamp_ms: u64) -> Process {
         let ((input, from_caller), (to_caller, output)) =
             (mpsc::channel(QUEUE_PACKETS_MAX), mpsc::channel(QUEUE_PACKETS_MAX));
-        let ffmpeg = run(self.conversion, self.header.clone(), from_caller, to_caller);
+        let ffmpeg = run(self.header.clone(), from_caller, to_caller);
         let task = tokio::spawn(async move {
             if let Err(error) = ffmpeg.await {
                 tracing::warn!(%error, "audio conversion by ffmpeg failed");
@@ -133,14 +97,9 @@ impl Transcoder {
     }
 }
 
-async fn run(
-    conversion: Conversion,
-    header: Vec<u8>,
-    mut input: mpsc::Receiver<Vec<u8>>,
-    output: mpsc::Sender<Vec<u8>>,
-) -> io::Result<()> {
+async fn run(header: Vec<u8>, mut input: mpsc::Receiver<Vec<u8>>, output: mpsc::Sender<Vec<u8>>) -> io::Result<()> {
     let mut child = Command::new("ffmpeg")
-        .args(conversion.arguments().split(' '))
+        .args(ARGUMENTS.split(' '))
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .kill_on_drop(true)
@@ -155,7 +114,7 @@ async fn run(
     };
     let read = async {
         let mut stdout = BufReader::new(stdout);
-        while output.send(conversion.read_packet(&mut stdout).await?).await.is_ok() {}
+        while output.send(read_packet(&mut stdout).await?).await.is_ok() {}
         Ok(())
     };
     tokio::select! {
@@ -171,7 +130,7 @@ mod tests {
     /// Nothing is awaited, so the task that would start ffmpeg never runs.
     #[tokio::test]
     async fn timestamp_jump_restarts_at_a_limited_rate() {
-        let mut transcoder = Transcoder::new(Conversion::FlvToOpus, Vec::new());
+        let mut transcoder = Transcoder::new(Vec::new());
         let mut origin_ms = |timestamp_ms, now| {
             transcoder.push(timestamp_ms, Vec::new(), now);
             transcoder.process.as_ref().map(|process| process.next_timestamp / SAMPLES_PER_MS)

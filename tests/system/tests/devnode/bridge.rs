@@ -1,4 +1,4 @@
-//! Conversion between RTMP and WebRTC.
+//! Conversion from WebRTC to RTMP.
 
 use crate::{
     play::{enough, probe},
@@ -9,7 +9,7 @@ use tokio::{
     process::{Child, Command},
     time::timeout,
 };
-use trials::media::{self, PlayOptions, PublishOptions};
+use trials::media::{self, PublishOptions};
 
 fn rtmp_url(node: &DevNode) -> String {
     format!("rtmp://{}/live/cam", node.endpoints().rtmp)
@@ -36,20 +36,6 @@ async fn whip_plays_by_rtmp_with_the_same_tone() {
     let hz = last_second.windows(2).filter(|pair| pair[0].cast_signed() < 0 && pair[1].cast_signed() >= 0).count();
     assert!(hz.abs_diff(440) < 20, "{hz} Hz");
     publisher.stop().await.unwrap();
-}
-
-#[tokio::test]
-async fn audio_only_rtmp_plays_by_whep_for_successive_viewers() {
-    for source in ["sine=r=22050 -c:a aac", "sine=r=44100 -c:a libmp3lame"] {
-        let node = devnode::start(DevNodeConfig::local("node-a")).await.unwrap();
-        let _encoder = publish(&node, source);
-        for _ in 0..2 {
-            let url = format!("{}/rtc/v1/whep/?app=live&stream=cam", node.api_url());
-            let viewer = media::play(PlayOptions { url, ..Default::default() }).await.unwrap();
-            viewer.until(PATIENCE, |stats| stats.frames_audio >= 25).await.expect(source);
-            viewer.stop().await.unwrap();
-        }
-    }
 }
 
 #[tokio::test]

@@ -1,9 +1,9 @@
-//! RTMP into the built-in media node: H.264 over WHEP, hooks in SRS's order.
+//! RTMP into the built-in media node: hooks in SRS's order.
 
+use crate::play::{enough, probe};
 use crate::support::hooks::HookServer;
 use crate::support::{PATIENCE, encoder, eventually};
 use devnode::{DevNode, DevNodeConfig};
-use trials::media::{self, PlayOptions};
 
 async fn node(hooks: &HookServer) -> DevNode {
     let mut config = DevNodeConfig::local("node-a");
@@ -16,21 +16,15 @@ fn rtmp(node: &DevNode) -> String {
 }
 
 #[tokio::test]
-async fn rtmp_plays_by_whep() {
+async fn an_rtmp_publisher_is_counted_and_its_hooks_come_in_order() {
     let hooks = HookServer::yes().await;
     let node = node(&hooks).await;
     let mut encoder = encoder(&rtmp(&node), "cam?token=T&x=1");
     let publish = hooks.until("on_publish", |body| body["action"] == "on_publish").await;
     assert_eq!((&publish["param"], &publish["stream"]), (&"?token=T&x=1".into(), &"cam".into()));
 
-    let viewer = format!("{}/rtc/v1/whep/?app=live&stream=cam", node.api_url());
-    let viewer = media::play(PlayOptions { url: viewer, ..Default::default() }).await.unwrap();
-    let seen = viewer
-        .until(PATIENCE, |stats| stats.frames_video >= 45 && stats.keyframes >= 2 && stats.frames_audio >= 50)
-        .await
-        .unwrap();
-    println!("whep viewer of rtmp: {seen:?}");
-    assert_eq!(seen.frames_bad, 0);
+    let found = tokio::time::timeout(PATIENCE, probe(&format!("{}/cam", rtmp(&node)))).await.unwrap();
+    enough(&found, "h264", 45);
 
     let stream: serde_json::Value =
         reqwest::get(format!("{}/api/v1/streams", node.api_url())).await.unwrap().json().await.unwrap();
@@ -38,12 +32,11 @@ async fn rtmp_plays_by_whep() {
     assert!(stream["recv_bytes"].as_u64().unwrap() > 10_000, "{stream}");
 
     encoder.start_kill().unwrap();
-    hooks.until("on_close", |body| body["action"] == "on_close").await;
+    hooks.until("on_close", |body| body["action"] == "on_close" && body["client_id"] == publish["client_id"]).await;
     let publisher = publish["client_id"].clone();
     let own: Vec<_> = hooks.bodies().into_iter().filter(|body| body["client_id"] == publisher).collect();
     let actions: Vec<_> = own.iter().map(|body| body["action"].as_str().unwrap()).collect();
     assert_eq!(actions, ["on_connect", "on_publish", "on_unpublish", "on_close"]);
-    viewer.stop().await.unwrap();
 }
 
 #[tokio::test]
