@@ -3,7 +3,6 @@
 //! [`gather`] asks stores, services, nodes and addresses, and decides nothing; [`judge`] decides, and asks nobody. What could not be asked is
 //! told as skipped, never as well.
 
-pub mod certificate;
 pub mod facts;
 mod gather;
 pub mod judge;

@@ -31,7 +31,9 @@ pub(super) async fn certificate(http: &reqwest::Client, origin: &str) -> Answer<
     let answer = http.get(origin).send().await.map_err(|error| root_cause(&error))?;
     let info = answer.extensions().get::<reqwest::tls::TlsInfo>();
     let der = info.and_then(reqwest::tls::TlsInfo::peer_certificate).ok_or("the server sent no certificate")?;
-    let not_after = super::certificate::not_after(der).ok_or("cannot parse the certificate")?;
+    let parsed: x509_cert::Certificate =
+        x509_cert::der::Decode::from_der(der).map_err(|_| "cannot parse the certificate")?;
+    let not_after = parsed.tbs_certificate.validity.not_after.to_unix_duration().as_secs().cast_signed();
     Ok(Certificate { not_after })
 }
 
