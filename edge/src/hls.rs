@@ -9,12 +9,15 @@
 //! | [`supervisor`] | whether this edge packages a stream or follows another, by [`media::hls::election`] |
 //! | [`packager`], [`peers`] | the two ways to fill a window |
 //! | [`access`], [`viewer`] | authorization and sessions |
+//! | [`choice`], [`copy`] | which variants a player gets, and the demand for the H.264 copy |
 //! | [`playlist`], [`serve`], [`blocked`], [`thumbnail`] | responses |
 
 mod access;
 mod blocked;
 mod channel;
 mod channels;
+mod choice;
+mod copy;
 mod gzip;
 mod packager;
 mod peers;
@@ -26,10 +29,11 @@ mod viewer;
 
 pub(crate) use channel::Recorded;
 pub(crate) use channels::Channels;
+pub(crate) use choice::Format;
 pub(crate) use gzip::gzip;
 pub(crate) use peers::{KeyframeQuery, PEER_PATH};
-pub(crate) use playlist::{parse_layout, split_rendition};
-pub(crate) use serve::{Directives, Format, Freshness};
+pub(crate) use playlist::parse_layout;
+pub(crate) use serve::{Directives, Freshness};
 pub(crate) use thumbnail::{Jpeg, KEPT_FOR};
 
 use crate::{
@@ -41,6 +45,7 @@ use crate::{
     config::Config,
     error::ApiError,
     metrics::gauge,
+    transcode::{Policy, Transcoder},
 };
 use access::Lookups;
 use proto::{SessionId, StreamId, fleet::Placement, secret::sha256_hex};
@@ -56,7 +61,7 @@ const fn remuxed_bytes(config: &Config) -> u64 {
 }
 
 /// An entity tag of content, with its quotes.
-fn etag(bytes: &[u8]) -> String {
+pub(crate) fn etag(bytes: &[u8]) -> String {
     format!("\"{:.20}\"", sha256_hex(bytes))
 }
 
@@ -116,6 +121,12 @@ impl Hls {
     /// Keeps the stream's window at this edge current.
     pub(crate) fn subscribe(&self, stream: &StreamId) -> Result<Recorded, ApiError> {
         self.channels.open(stream).map(Recorded::new)
+    }
+
+    /// What a conversion of the stream's recordings needs.
+    pub(crate) fn transcoder(&self, stream: &StreamId) -> Result<(Arc<Transcoder>, Policy), ApiError> {
+        let transcoder = &self.channels.upstream.transcoder;
+        Ok((transcoder.clone(), transcoder.policy(&self.channels.streams.get(stream)?)))
     }
 
     /// Where a stream is live now.

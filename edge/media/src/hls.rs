@@ -4,19 +4,26 @@
 
 pub mod election;
 mod event;
+mod ladder;
 mod layout;
 mod multivariant;
 mod name;
 mod playlist;
+mod presentation;
 mod segmenter;
+mod variant;
 mod window;
 
 pub use event::Event;
+pub use ladder::{Ladder, Plan};
 pub use layout::Layout;
+pub use multivariant::Choice;
 pub use name::Name;
 pub use playlist::PlaylistOptions;
+pub use presentation::{AudioRequest, Presentation};
+pub use segmenter::Segmenter;
 pub(crate) use segmenter::silent_frame;
-pub use segmenter::{RenditionSegmenter, Segmenter};
+pub use variant::Variant;
 pub use window::{Assembly, Found, Reload, Window};
 
 use crate::{MediaTime, format::cmaf, time::ms};

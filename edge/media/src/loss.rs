@@ -72,22 +72,20 @@ pub struct Packaged {
 impl Packaged {
     /// The samples of a segment in decoding order. A damaged segment has none.
     pub fn list(segment: &hls::Segment) -> Vec<Self> {
-        let describe = |sample: cmaf::SampleInfo| {
-            let (track, data) = (segment.init.tracks[sample.track].as_ref()?, segment.data.get(sample.range)?);
-            let duration = MediaTime::from_ticks(sample.duration.into(), track.timescale);
-            Some(Self {
-                track: sample.track,
-                time: MediaTime::from_ticks(sample.dts.cast_signed(), track.timescale),
-                duration,
-                fingerprint: fingerprint(data),
-                is_filler: match sample.track {
-                    TrackKind::Audio => hls::silent_frame(&track.format, data).is_some_and(|silent| silent == data),
-                    TrackKind::Video => duration < REPLAYED_DURATION_MAX || h264::is_repeat(data),
-                },
-            })
+        let describe = |cmaf::Sample { format, dts, duration, data, .. }| Self {
+            track: format.kind(),
+            time: dts,
+            duration,
+            fingerprint: fingerprint(&data),
+            is_filler: match format.kind() {
+                TrackKind::Audio => hls::silent_frame(&format, &data).is_some_and(|silent| silent == data),
+                TrackKind::Video => {
+                    duration < REPLAYED_DURATION_MAX || (format.codec == Codec::H264 && h264::is_repeat(&data))
+                }
+            },
         };
-        let samples = cmaf::samples(&segment.init, &segment.data).unwrap_or_default();
-        let mut all: Vec<Self> = samples.into_iter().filter_map(describe).collect();
+        let samples = cmaf::Selection::Stored.received(&segment.init, &segment.data).unwrap_or_default();
+        let mut all: Vec<Self> = samples.video.into_iter().chain(samples.audio).map(describe).collect();
         all.sort_by_key(|sample| sample.time);
         all
     }

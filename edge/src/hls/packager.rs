@@ -3,15 +3,14 @@
 use super::channel::Channel;
 use crate::{
     buffer::Frames,
-    cluster::peers::Peers,
     renditions::Ladder,
     stream::{Demand, Origin, Stream},
     transcode::Policy,
     upstream::{Upstream, node},
 };
-use media::hls::{Error, Event, RenditionSegmenter, Segmenter};
-use proto::{SessionId, api::Rendition};
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use media::hls::{self, Error, Event, Plan, Segmenter};
+use proto::SessionId;
+use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 /// A target duration. After this long without a frame, players get the frames that the segmenter still holds, and then a gap each time.
@@ -24,7 +23,6 @@ pub(super) struct Input {
     frames: Frames,
     ladder: Ladder,
     policy: Policy,
-    peers: Arc<Peers>,
     _demand: Demand,
 }
 
@@ -36,7 +34,6 @@ impl Input {
             frames: buffer.tap(),
             ladder: Ladder::open(upstream, stream, origin),
             policy: upstream.transcoder.policy(stream),
-            peers: upstream.cluster.peers.clone(),
             _demand: demand,
         }
     }
@@ -48,9 +45,7 @@ pub(super) struct Packager<'a> {
     segmenter: Segmenter,
     events: Vec<Event>,
     publisher: Option<SessionId>,
-    ladder: BTreeMap<Rendition, RenditionSegmenter>,
-    /// The size of the ladder that the window knows.
-    announced: u8,
+    ladder: hls::Ladder,
 }
 
 impl<'a> Packager<'a> {
@@ -58,24 +53,30 @@ impl<'a> Packager<'a> {
         let mut segmenter = channel.read(|state| Segmenter::new(new_run(), &state.window));
         let published_ms = channel.read(|state| state.placement.as_ref().map_or(0, |at| at.since_ms));
         segmenter.expect_cached_gop(kit::clock::unix_ms(), published_ms);
-        Self { channel, input, segmenter, events: Vec::new(), publisher: None, ladder: BTreeMap::new(), announced: 0 }
+        Self { channel, input, segmenter, events: Vec::new(), publisher: None, ladder: hls::Ladder::default() }
     }
 
     /// Packages until the input closes, or delivers a publisher that is not `ours`. Cancel safe.
     pub(super) async fn run(&mut self, ours: impl Fn(SessionId) -> bool) -> Result<(), Error> {
-        let mut batch = Vec::new();
+        let (mut batch, demand) = (Vec::new(), &self.channel.copy);
+        self.update_plan(self.ladder.plan.is_copy_wanted);
+        let mut demand_changed = pin!(demand.becomes(!self.ladder.plan.is_copy_wanted));
         loop {
             tokio::select! {
                 biased;
                 Some((name, frame)) = self.input.ladder.frames.recv() => {
-                    self.ladder.entry(name).or_insert_with(|| RenditionSegmenter::new(name, new_run())).push(&frame);
+                    let Some(track) = frame.format().cloned() else { continue };
+                    let track = media::Track { id: media::TrackId::video(1), rendition: Some(name), derived_from: Some(track.id), ..track };
+                    self.ladder.push(&media::Frame::new(&track, (frame.dts, frame.pts), frame.keyframe, frame.data().to_vec()), new_run);
                 }
-                Ok(()) = self.input.ladder.status.changed() => {}
+                Ok(()) = self.input.ladder.status.changed() => self.update_plan(self.ladder.plan.is_copy_wanted),
+                () = &mut demand_changed => {
+                    self.update_plan(!self.ladder.plan.is_copy_wanted);
+                    demand_changed.set(demand.becomes(!self.ladder.plan.is_copy_wanted));
+                }
                 received = timeout(IDLE_TIMEOUT, self.input.frames.recv_many(&mut batch, BATCH_FRAMES_MAX)) => match received {
                     Ok(0) => return Ok(()),
                     Ok(_) => {}
-                    // Edges of the previous release would number the playlist without the gaps.
-                    Err(_) if self.input.peers.has_previous_release() => self.segmenter.flush(&mut self.events),
                     Err(_) => self.segmenter.idle(&mut self.events),
                 },
             }
@@ -90,6 +91,7 @@ impl<'a> Packager<'a> {
                     self.publisher = Some(publish.session);
                 }
                 self.segmenter.push(now_ms, publish.epoch, &frame, &mut self.events);
+                self.ladder.push(&frame, new_run);
             }
             self.publish()?;
         }
@@ -110,20 +112,21 @@ impl<'a> Packager<'a> {
         let latency = self.input.policy.borrow().latency;
         let latency = latency.filter(|latency| *latency != self.channel.read(|state| state.window.latency()));
         self.events.extend(latency.map(Event::Latency));
-        let status = self.input.ladder.status.borrow();
-        let removed = self.ladder.extract_if(.., |name, _| !status.wanted.contains(name));
-        self.events.extend(removed.map(|(name, _)| Event::Rendition { name, event: Box::new(Event::Withdraw) }));
-        let announced = u8::try_from(status.running.len()).unwrap_or(u8::MAX);
-        if std::mem::replace(&mut self.announced, announced) != announced {
-            self.events.push(Event::Announce { renditions: announced });
-            self.ladder.retain(|name, _| status.running.iter().any(|info| info.name == *name));
-        }
-        drop(status);
+        self.channel.read(|state| self.ladder.announce(&state.window, &mut self.events));
         self.apply()?;
-        for rendition in self.ladder.values_mut() {
-            self.channel.read(|state| rendition.write(&self.segmenter, &state.window, &mut self.events));
-        }
+        self.channel.read(|state| self.ladder.write(&self.segmenter, &state.window, &mut self.events));
         self.apply()
+    }
+
+    /// Tells the transcoder what players want, and the ladder what it makes.
+    fn update_plan(&mut self, is_copy_wanted: bool) {
+        let status = self.input.ladder.status.borrow();
+        self.ladder.plan = Plan {
+            running: status.running.iter().map(|info| info.name).collect(),
+            wanted: status.wanted.clone(),
+            copy_offer: None,
+            is_copy_wanted,
+        };
     }
 
     fn apply(&mut self) -> Result<(), Error> {

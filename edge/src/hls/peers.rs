@@ -5,7 +5,11 @@
 //! | `/{stream}/status` | a [`Status`] as JSON |
 //! | `/{stream}/keyframe` | an MP4 for a thumbnail |
 
-use super::{channel::Channel, channels::Channels};
+use super::{
+    channel::Channel,
+    channels::Channels,
+    copy::{RENEWAL_INTERVAL, RENEWAL_TIMEOUT},
+};
 use crate::{
     cluster::{
         peers::{
@@ -51,6 +55,8 @@ pub(crate) struct StatusQuery {
     pub(super) takeover: Option<u64>,
     /// The stream has no packager, and the callee is first in line.
     pub(super) assign: bool,
+    /// The caller has viewers of the H.264 copy.
+    pub(super) copy: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
@@ -93,6 +99,9 @@ impl Channels {
             self.open(stream)?;
         }
         let Some(channel) = self.get(stream) else { return Ok(Status { has_publisher, ..Status::default() }) };
+        if query.copy {
+            channel.copy.renew(RENEWAL_TIMEOUT);
+        }
         let caller = query.takeover.map(|epoch| Term { epoch, at_ingest: true });
         let superseded = channel.read(|state| {
             state.packaging.as_ref().filter(|own| Some(own.term) < caller).map(|own| own.superseded.clone())
@@ -147,8 +156,22 @@ impl Channels {
     }
 
     pub(super) async fn assign(&self, edge: &EdgeId, stream: &StreamId) -> anyhow::Result<()> {
-        self.status_of(&self.peer(edge)?, stream, StatusQuery { assign: true, takeover: None }).await?;
+        self.status_of(&self.peer(edge)?, stream, StatusQuery { assign: true, ..StatusQuery::default() }).await?;
         Ok(())
+    }
+
+    /// Tells the packager whenever this edge has viewers of the copy. Never returns.
+    pub(super) async fn forward_copy_demand(&self, edge: &EdgeId, channel: &Channel) {
+        let query = StatusQuery { copy: true, ..StatusQuery::default() };
+        loop {
+            channel.copy.becomes(true).await;
+            if let Ok(peer) = self.peer(edge)
+                && let Err(error) = self.status_of(&peer, &channel.stream, query).await
+            {
+                tracing::debug!(stream.id = %channel.stream, peer = %edge, ?error, "cannot request the H.264 copy");
+            }
+            tokio::time::sleep(RENEWAL_INTERVAL).await;
+        }
     }
 
     async fn status_of(&self, peer: &Peer, stream: &StreamId, query: StatusQuery) -> Result<Status, SrsError> {

@@ -5,11 +5,11 @@ use super::{
     gzip::{GzipTemplate, gzip},
 };
 use bytes::Bytes;
-use media::hls::{Container, Layout, PlaylistOptions, Window};
-use parking_lot::Mutex;
-use proto::{StreamId, api::Rendition, stream::Latency, viewer};
+use media::hls::{Container, Layout, PlaylistOptions, Variant, Window};
+use parking_lot::{Mutex, RwLock};
+use proto::{StreamId, stream::Latency, viewer};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashMap},
     sync::{Arc, OnceLock},
 };
 
@@ -45,19 +45,8 @@ fn index(layout: Layout) -> usize {
     FILES.iter().position(|(_, known)| *known == Layout { latency, ..layout }).unwrap_or_default()
 }
 
-pub(super) fn uri(stream: &StreamId, (rendition, layout): (Rendition, Layout), value: Option<&str>) -> String {
-    format!("{}{}{}", prefix(stream, rendition), FILES[index(layout)].0, query(value))
-}
-
-/// What the names of a rendition's playlists and segments start with, such as `cam.480p.`.
-fn prefix(stream: &StreamId, rendition: Rendition) -> String {
-    if rendition == Rendition::Source { format!("{stream}.") } else { format!("{stream}.{}.", rendition.as_str()) }
-}
-
-/// Splits what follows the stream id and its dot.
-pub(crate) fn split_rendition(file: &str) -> (Rendition, &str) {
-    let named = file.split_once('.').and_then(|(name, rest)| Some((Rendition::parse(name)?, rest)));
-    named.filter(|(name, _)| *name != Rendition::Source).unwrap_or((Rendition::Source, file))
+pub(super) fn uri(stream: &StreamId, (variant, layout): (Variant, Layout), value: Option<&str>) -> String {
+    format!("{stream}.{variant}{}{}", FILES[index(layout)].0, query(value))
 }
 
 fn query(value: Option<&str>) -> String {
@@ -72,11 +61,11 @@ fn tagged(body: Bytes) -> Playlist {
     (body, tag)
 }
 
-/// The playlists of one state of a window, by rendition, by layout and by whether they are delta updates.
+/// The playlists of one state of a window, by variant, by layout and by whether they are delta updates.
 #[derive(Debug, Default)]
-pub(super) struct Playlists([[[Rendered; 2]; LAYOUTS]; Rendition::ALL.len()]);
+pub(super) struct Playlists(RwLock<HashMap<Key, Option<Arc<Template>>>>);
 
-type Rendered = OnceLock<Option<Arc<Template>>>;
+type Key = (Variant, usize, bool);
 
 #[derive(Debug)]
 pub(super) struct Template {
@@ -135,19 +124,21 @@ impl Playlists {
         &self,
         window: &Window,
         stream: &StreamId,
-        (rendition, layout): (Rendition, Layout),
+        (variant, layout): (Variant, Layout),
         skip: bool,
     ) -> Option<Arc<Template>> {
         let render = || {
             let uri = &|other| uri(stream, (other, layout), None) + PLAYLIST_PLACEHOLDER;
             let options =
-                PlaylistOptions { prefix: &prefix(stream, rendition), suffix: PLACEHOLDER, layout, skip, uri };
-            let text = window.media_playlist(rendition, &options)?;
+                PlaylistOptions { prefix: &format!("{stream}.{variant}"), suffix: PLACEHOLDER, layout, skip, uri };
+            let text = window.media_playlist(variant, &options)?;
             let anonymous = tagged(text.replace(PLACEHOLDER, "").replace(PLAYLIST_PLACEHOLDER, "").into());
             let ((anonymous_gzip, personal), names_playlists) =
                 (Default::default(), text.contains(PLAYLIST_PLACEHOLDER));
             Some(Arc::new(Template { text, names_playlists, anonymous, anonymous_gzip, personal }))
         };
-        self.0[rendition as usize][index(layout)][usize::from(skip)].get_or_init(render).clone()
+        let key = (variant, index(layout), skip);
+        let known = self.0.read().get(&key).cloned();
+        known.unwrap_or_else(|| self.0.write().entry(key).or_insert_with(render).clone())
     }
 }

@@ -4,7 +4,9 @@ use super::{
     Ask, Hls,
     access::Right,
     channel::{Channel, State},
-    playlist::{self, Playlist, split_rendition},
+    choice::{Format, NO_COPY},
+    copy::COPY_IDLE_TIMEOUT,
+    playlist::{self, Playlist},
 };
 use crate::{
     error::ApiError,
@@ -12,9 +14,12 @@ use crate::{
     stream::Held,
 };
 use bytes::Bytes;
-use media::hls::{Assembly, Container, Found, Layout, Name, Reload, Window};
+use media::{
+    format::cmaf::Selection,
+    hls::{Assembly, Container, Found, Layout, Name, Reload, Variant, Window},
+};
 use moka::{policy::EvictionPolicy, sync::Cache};
-use proto::{StreamId, api::Rendition, session::Role, stream::Latency};
+use proto::{StreamId, api::Rendition, session::Role};
 use std::{sync::Arc, time::Duration};
 
 /// How long a request waits for a stream's first media.
@@ -25,7 +30,7 @@ const BLOCK_TARGET_DURATIONS: u32 = 3;
 const POLL_TARGET_DURATIONS: u32 = 2;
 const REMUXED_TIMEOUT: Duration = Duration::from_secs(20);
 
-pub(super) type Remuxed = Cache<(StreamId, Rendition, Name), Bytes>;
+pub(super) type Remuxed = Cache<(StreamId, Variant, Name), Bytes>;
 
 pub(super) fn remux_cache(bytes: u64) -> Remuxed {
     Cache::builder()
@@ -34,20 +39,6 @@ pub(super) fn remux_cache(bytes: u64) -> Remuxed {
         .eviction_policy(EvictionPolicy::lru())
         .time_to_live(REMUXED_TIMEOUT)
         .build()
-}
-
-/// What a request says about the layout.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Format {
-    pub(crate) requested: Option<Container>,
-    /// The one that suits its User-Agent.
-    pub(crate) preferred: Option<Container>,
-    /// Replaces the stream's setting.
-    pub(crate) latency: Option<Latency>,
-    /// The player can start within a GOP of several segments.
-    pub(crate) short_segments: bool,
-    /// The request is from Chromium's built-in player.
-    pub(crate) is_chromium: bool,
 }
 
 /// The delivery directives of RFC 8216bis, section 6.2.5.
@@ -139,31 +130,30 @@ impl Hls {
         format: Format,
         value: Option<&str>,
     ) -> Result<String, ApiError> {
-        // The viewer's next request may reach any edge.
         let has_previous_release = self.cluster.peers.has_previous_release();
         let render = |_: &State, window: &Window| {
-            let container = format.requested.or(format.preferred).unwrap_or_else(|| window.container());
-            let mut layout =
-                if has_previous_release { Layout::short(container) } else { window.layout(container, format.latency) };
-            layout.whole_gops &= !format.short_segments;
-            let is_ready = window.is_playable(layout) && !window.is_ended() && !window.awaits_renditions(layout);
-            let uri = |rendition| playlist::uri(&channel.stream, (rendition, layout), value);
-            is_ready.then(|| window.multivariant_playlist(uri, layout))
+            Some(format.choose(window, has_previous_release)?.map(|(layout, choice)| {
+                window.multivariant_playlist(
+                    |variant| playlist::uri(&channel.stream, (variant, layout), value),
+                    layout,
+                    choice,
+                )
+            }))
         };
         let short = Layout::short(Container::Fmp4);
-        let text = self.block("playlist", (channel, short), right, &render).await?.ok_or(ApiError::StreamNotLive)?;
+        let text = self.block("playlist", (channel, short), right, &render).await?.ok_or(ApiError::StreamNotLive)??;
         if !format.is_chromium {
             return Ok(text);
         }
         let can_start = |_: &State, window: &Window| (window.can_start_chromium() || window.is_ended()).then_some(());
         self.block("playlist", (channel, Layout { whole_gops: true, ..short }), right, can_start).await?;
-        self.block("playlist", (channel, short), right, &render).await?.ok_or(ApiError::StreamNotLive)
+        self.block("playlist", (channel, short), right, &render).await?.ok_or(ApiError::StreamNotLive)?
     }
 
     pub(crate) async fn media_playlist(
         &self,
         stream: &StreamId,
-        (rendition, layout): (Rendition, Layout),
+        (variant, layout): (Variant, Layout),
         ask: &Ask,
         directives: Directives,
     ) -> Result<Served<(Playlist, Freshness)>, ApiError> {
@@ -172,19 +162,20 @@ impl Hls {
             return Err(ApiError::SessionNotFound);
         }
         let channel = self.channels.open(stream)?;
+        if variant.is_copy() {
+            channel.copy.renew(COPY_IDLE_TIMEOUT.max(target_duration(layout) * BLOCK_TARGET_DURATIONS));
+        }
         let block_until = directives.block_until.filter(|_| layout.has_parts());
-        let reload = |state: &State, window: &Window| {
-            self.reload(stream, state.settled, window, (rendition, layout), block_until)
-        };
+        let reload =
+            |state: &State, window: &Window| self.reload(stream, state.settled, window, (variant, layout), block_until);
         let reached = self.block("playlist", (&channel, layout), right, reload).await?.transpose()?.is_some();
         // Players give up after a few errors, so a request that outlasts an encoder's dropout gets the unchanged playlist instead of 503.
         let current = channel.read(|state| {
             state.view(right.from_ms, |window, playlists| {
                 window.position().ok_or(ApiError::StreamNotLive)?;
-                let has_ladder =
-                    Rendition::ALL.into_iter().filter(|name| window.rendition(*name).is_some()).count() > 1;
-                let template = playlists.get(window, stream, (rendition, layout), directives.skip);
-                Ok::<_, ApiError>((template.ok_or(ApiError::SegmentNotFound)?, has_ladder))
+                let template = playlists.get(window, stream, (variant, layout), directives.skip);
+                let missing = if variant.is_copy() && !window.is_ended() { NO_COPY } else { ApiError::SegmentNotFound };
+                Ok::<_, ApiError>((template.ok_or(missing)?, window.has_ladder()))
             })
         });
         let (template, has_ladder) = current?;
@@ -196,8 +187,8 @@ impl Hls {
             });
         };
         viewer.polling.seen(self.cluster.replica.sessions.now_ms(), target_duration(layout) * POLL_TARGET_DURATIONS);
-        if has_ladder {
-            viewer.traffic.watching(rendition);
+        if has_ladder && !matches!(variant.tracks, Selection::Audio(_)) {
+            viewer.traffic.watching(variant.rendition.unwrap_or(Rendition::Source));
         }
         let playlist = template.fill(ask.viewer.as_deref(), right.token.is_some(), directives.compressed);
         Ok(Served { content: (playlist, Freshness::Private), viewer: Some(viewer) })
@@ -209,7 +200,7 @@ impl Hls {
         stream: &StreamId,
         settled: bool,
         source: &Window,
-        (rendition, layout): (Rendition, Layout),
+        (variant, layout): (Variant, Layout),
         block_until: Option<(u64, Option<u32>)>,
     ) -> Option<Result<(), ApiError>> {
         if !source.is_playable(layout) && !source.is_ended() {
@@ -220,7 +211,10 @@ impl Hls {
         if source.is_ended() && self.cluster.replica.placements(|all| all.get(stream).is_some()) {
             return None;
         }
-        let Some(window) = source.rendition(rendition) else { return Some(Err(ApiError::SegmentNotFound)) };
+        let Some(window) = source.variant(variant) else {
+            let is_starting = variant.is_copy() && source.copy_offer().is_some() && !source.is_ended();
+            return (!is_starting).then_some(Ok(()));
+        };
         if !window.is_playable(layout) && !window.is_ended() {
             return None;
         }
@@ -247,9 +241,11 @@ impl Hls {
         ask: &Ask,
     ) -> Result<Served<(Bytes, &'static str)>, ApiError> {
         let (right, viewer) = self.live_viewer(stream, ask).await?;
-        let (rendition, name) = split_rendition(file);
+        let (variant, name) = Variant::split(file);
         let name = Name::parse(name).ok_or(ApiError::SegmentNotFound)?;
-        let find_in = |window: &Window| window.rendition(rendition).map_or(Found::Absent, |window| window.find(&name));
+        let find_in = |window: &Window| {
+            window.variant(variant).map_or(Found::Absent, |window| window.find_tracks(&name, variant.tracks))
+        };
         let find = |state: &State, permitted: &Window| match find_in(&state.window) {
             Found::Ready(_) | Found::Assemble(_) => Some(find_in(permitted)),
             Found::Pending | Found::Absent if !state.settled => None,
@@ -261,7 +257,7 @@ impl Hls {
             .await?
         {
             Some(Found::Ready(body)) => body,
-            Some(Found::Assemble(assembly)) => self.assemble(stream, rendition, name, &assembly)?,
+            Some(Found::Assemble(assembly)) => self.assemble(stream, variant, name, &assembly)?,
             Some(Found::Pending | Found::Absent) | None => return Err(ApiError::SegmentNotFound),
         };
         Ok(Served { content: (body, name.content_type()), viewer })
@@ -270,12 +266,12 @@ impl Hls {
     fn assemble(
         &self,
         stream: &StreamId,
-        rendition: Rendition,
+        variant: Variant,
         name: Name,
         assembly: &Assembly,
     ) -> Result<Bytes, ApiError> {
-        self.remuxed.try_get_with((stream.clone(), rendition, name), || assembly.build()).map_err(|error| {
-            tracing::error!(stream.id = %stream, %error, "cannot remux a segment to MPEG-TS");
+        self.remuxed.try_get_with((stream.clone(), variant, name), || assembly.build()).map_err(|error| {
+            tracing::error!(stream.id = %stream, %error, "cannot remux a segment");
             ApiError::Internal
         })
     }

@@ -77,7 +77,7 @@ impl<'a> Supervisor<'a> {
         // Frames queue up during the survey, so that a slow edge does not cost the start of the stream.
         let open = |origin| Input::open(&channels.upstream, stream, origin);
         let input = takeover.and(state.ingest).map(open);
-        let query = StatusQuery { takeover, assign: false };
+        let query = StatusQuery { takeover, ..StatusQuery::default() };
         let survey = channels.survey(stream.id(), state.live().map(AsRef::as_ref), query).await;
         channel.update(|state| state.placement = state.placement.take().or_else(|| survey.placement().cloned()));
         self.orphaned_since = term.map(|_| self.orphaned_since.unwrap_or_else(Instant::now));
@@ -130,7 +130,9 @@ impl<'a> Supervisor<'a> {
         let publisher =
             || channel.read(|state| state.placement.as_ref().map(|at| at.session)).filter(|_| term.at_ingest);
         self.followed = publisher();
+        let channels = self.channels;
         let result = tokio::select! {
+            () = channels.forward_copy_demand(edge, channel) => Ok(()),
             result = follower.follow(channel) => result,
             () = self.wait_until(|now| claim(now).is_some_and(|(_, own)| own.at_ingest && own > term)) => Ok(()),
             // The packager learns of a recording from the request, so a change needs a new one.

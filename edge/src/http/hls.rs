@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     error::ApiError,
-    hls::{Ask, Directives, Format, Freshness, parse_layout, split_rendition},
+    hls::{Ask, Directives, Format, Freshness, parse_layout},
     sessions::Session,
 };
 use actix_web::{
@@ -23,8 +23,8 @@ use actix_web::{
     },
     web,
 };
-use media::hls::{Container, Layout};
-use proto::{StreamId, api::Rendition, stream::Latency};
+use media::hls::{AudioRequest, Container, Layout, Variant};
+use proto::{StreamId, api::VideoMode, stream::Latency};
 use std::{str::FromStr, sync::Arc};
 
 /// Players that get MPEG-TS, by a part of their User-Agent. FFmpeg, the players that use it and VLC ignore every initialization section after the first.
@@ -52,6 +52,16 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         Some("short") => true,
         Some(_) => return Err(ApiError::BadRequest("segments must be short".into())),
     };
+    let video = match request::value(req.query_string(), "video").as_deref() {
+        None => None,
+        Some("original") => Some(VideoMode::Original),
+        Some("h264") => Some(VideoMode::H264),
+        Some(_) => return Err(ApiError::BadRequest("video must be original or h264".into())),
+    };
+    let audio = request::value(req.query_string(), "audio").map(|text| {
+        AudioRequest::parse(&text)
+            .ok_or(ApiError::BadRequest("audio must be a language, a track's index or all".into()))
+    });
     let agent = req.headers().get(header::USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
     let needs_ts = TS_AGENTS.iter().any(|name| agent.contains(name));
     Ok(Format {
@@ -59,6 +69,8 @@ pub(super) fn format(req: &HttpRequest) -> Result<Format, ApiError> {
         preferred: needs_ts.then_some(Container::Ts),
         latency: latency.transpose()?,
         short_segments,
+        video,
+        audio: audio.transpose()?,
         // A media element asks for a range of the playlist, which players that run in a page do not.
         is_chromium: agent.contains("Chrome/") && req.headers().contains_key(header::RANGE),
     })
@@ -97,17 +109,17 @@ fn ask_without_token(req: &HttpRequest, services: &Services) -> Result<Ask, ApiE
 
 pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> Result<HttpResponse, Refused> {
     let ((stream, file), ask) = (target(&req).ok_or(ApiError::StreamNotFound)?, ask_without_token(&req, &services)?);
-    let (rendition, layout) = match split_rendition(file) {
-        (Rendition::Source, "m3u8") if ask.viewer.is_none() => {
+    let (variant, layout) = match Variant::split(file) {
+        (Variant::ORIGINAL, "m3u8") if ask.viewer.is_none() => {
             return Ok(Box::pin(multivariant(&req, &services, &stream)).await?);
         }
         // With a viewer value, this is the URL of a media playlist of 0.1.
-        (Rendition::Source, "m3u8") => (Rendition::Source, Layout::short(Container::Ts)),
-        (rendition, file) => (rendition, parse_layout(file).ok_or(ApiError::StreamNotFound)?),
+        (Variant::ORIGINAL, "m3u8") => (Variant::ORIGINAL, Layout::short(Container::Ts)),
+        (variant, file) => (variant, parse_layout(file).ok_or(ApiError::StreamNotFound)?),
     };
     let compressed = request::accepts_gzip(&req);
     let directives = directives(req.query_string(), compressed)?;
-    let served = services.hls.media_playlist(&stream, (rendition, layout), &ask, directives).await?;
+    let served = services.hls.media_playlist(&stream, (variant, layout), &ask, directives).await?;
     let ((body, etag), freshness) = served.content;
     let (mut response, sent) = file::answer(&req, body, &etag, PLAYLIST, cache_control(freshness).into());
     response.headers_mut().insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));

@@ -6,11 +6,10 @@ use super::{
 };
 use bytes::Bytes;
 use media::{
-    Demuxed, Frame, MediaTime, PerTrack, Track, TrackId,
-    codec::Codec,
+    Demuxed, MediaTime, PerTrack, TrackId,
     format::{
         cmaf::{self, Init},
-        mpegts::{self, Aligner, Demuxer},
+        mpegts::{Aligner, Demuxer},
     },
     pulled::Playout,
 };
@@ -77,27 +76,9 @@ impl TransportStream {
 
 /// The frames of a segment in decoding order, after their configurations if `is_first`.
 pub(super) fn fmp4(init: &Init, data: &Bytes, is_first: bool) -> Result<Vec<Item>, Error> {
-    let samples = cmaf::samples(init, data).map_err(|_| Error::Unsupported("this kind of fragmented MP4"))?;
-    let (mut tracks, mut frames) = (Vec::new(), Vec::new());
-    for track in init.iter() {
-        let codec = match track.format.codec {
-            mpegts::Codec::H264 => Codec::H264,
-            mpegts::Codec::H265 => Codec::Hevc,
-            mpegts::Codec::Aac => Codec::Aac,
-            mpegts::Codec::Mp3 => Codec::Mp3,
-        };
-        let format = Track::new(TrackId::main(track.format.kind()), codec, track.format.config.to_vec());
-        tracks.extend(is_first.then(|| Demuxed::Track(format.clone())));
-        let time = |ticks: u64, offset: i32| {
-            MediaTime::from_ticks(ticks.cast_signed().saturating_add(offset.into()), track.timescale)
-        };
-        for sample in samples.iter().filter(|sample| sample.track == track.format.kind()) {
-            let (dts, pts) = (time(sample.dts, 0), time(sample.dts, sample.composition_offset));
-            let data = data.get(sample.range.clone()).unwrap_or_default();
-            frames.push(Frame::new(&format, (dts, pts), sample.keyframe, data.to_vec()));
-        }
-    }
-    frames.sort_by_key(|frame| frame.dts);
+    let frames = cmaf::frames(init, data).map_err(|_| Error::Unsupported("this kind of fragmented MP4"))?;
+    let announce = |track: &cmaf::Track| Demuxed::Track(track.format.to_track(TrackId::main(track.format.kind())));
+    let tracks: Vec<_> = init.iter().filter(|_| is_first).map(announce).collect();
     Ok(tracks.into_iter().chain(frames.into_iter().map(Demuxed::Frame)).map(Item::Demuxed).collect())
 }
 

@@ -7,7 +7,8 @@ mod parse;
 
 pub use parse::{Part, Playlist, Segment};
 
-use parse::attributes;
+use parse::{Attributes, attributes};
+use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{source_section}: {rule}\n{text}")]
@@ -34,14 +35,24 @@ const MULTIVARIANT: &[Rule<Holds>] = &[
         list.variants.iter().all(|(variant, _)| variant.contains_key("CODECS"))
     }),
     ("Apple 9.2", "video has a RESOLUTION", |list| {
-        let is_video = |codecs: &String| codecs.contains("avc1") || codecs.contains("hvc1");
+        let is_video = |codecs: &String| ["avc1", "hvc1", "av01", "vp09"].iter().any(|name| codecs.contains(name));
         list.variants
             .iter()
             .all(|(variant, _)| variant.get("CODECS").is_some_and(is_video) == variant.contains_key("RESOLUTION"))
     }),
-    ("4.4.6.2, Apple 4.4", "captions have a group with a LANGUAGE", |list| {
-        let group = list.attribute("MEDIA", "GROUP-ID").filter(|_| list.attribute("MEDIA", "LANGUAGE").is_some());
-        list.variants.iter().all(|(variant, _)| variant.get("CLOSED-CAPTIONS") == group.as_ref())
+    ("4.4.6.2, Apple 4.4", "captions and alternative audio have a group with a LANGUAGE", |list| {
+        ["CLOSED-CAPTIONS", "AUDIO"].into_iter().all(|kind| {
+            let tags = renditions(list, kind);
+            let group = tags.first().and_then(|tag| tag.get("GROUP-ID"));
+            tags.iter().all(|tag| tag.contains_key("LANGUAGE"))
+                && list.variants.iter().all(|(variant, _)| variant.get(kind) == group)
+        })
+    }),
+    ("4.4.6.1.1", "the audio renditions have different names and at most one default", |list| {
+        let tags = renditions(list, "AUDIO");
+        let defaults = tags.iter().filter(|tag| tag.get("DEFAULT").is_some_and(|value| value == "YES"));
+        defaults.count() <= 1
+            && tags.iter().filter_map(|tag| tag.get("NAME")).collect::<BTreeSet<_>>().len() == tags.len()
     }),
 ];
 
@@ -136,6 +147,15 @@ const SHORT_TARGET: i64 = 2_000;
 
 fn starts_with_mark(list: &Playlist) -> bool {
     list.text.starts_with("#EXTM3U\n")
+}
+
+/// The attributes of the `EXT-X-MEDIA` tags of one type.
+fn renditions(list: &Playlist, kind: &str) -> Vec<Attributes> {
+    list.values("MEDIA")
+        .iter()
+        .map(|tag| attributes(tag))
+        .filter(|tag| tag.get("TYPE").is_some_and(|own| own == kind))
+        .collect()
 }
 
 fn is_low_latency(list: &Playlist) -> bool {

@@ -33,7 +33,7 @@ pub struct Playlist {
     /// By media sequence number.
     pub segments: BTreeMap<u64, Segment>,
     /// The variants' attributes and URIs.
-    pub(crate) variants: Vec<(Attributes, String)>,
+    pub variants: Vec<(Attributes, String)>,
 }
 
 impl Playlist {
@@ -82,7 +82,7 @@ impl Playlist {
         self.tags.contains_key(tag)
     }
 
-    pub(crate) fn values(&self, tag: &str) -> &[String] {
+    pub fn values(&self, tag: &str) -> &[String] {
         self.tags.get(tag).map_or(&[], Vec::as_slice)
     }
 

@@ -114,7 +114,7 @@ pub(crate) fn write_length_prefixed<'a>(out: &mut Vec<u8>, units: impl Iterator<
 }
 
 /// Splits NAL units that each follow a big-endian length of `length_size` bytes. Stops at a truncated unit.
-pub(crate) fn length_prefixed(mut data: &[u8], length_size: usize) -> impl Iterator<Item = &[u8]> {
+pub fn length_prefixed(mut data: &[u8], length_size: usize) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let (length, rest) = data.split_at_checked(length_size)?;
         let (nal, rest) = rest.split_at_checked(length.iter().fold(0, |sum, byte| sum << 8 | usize::from(*byte)))?;

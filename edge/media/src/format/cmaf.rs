@@ -1,14 +1,21 @@
-//! Fragmented MP4 (ISO/IEC 14496-12) with at most one audio and one video track, and its conversion to MPEG-TS.
+//! Fragmented MP4 (ISO/IEC 14496-12) and its conversion to MPEG-TS.
+//!
+//! Players see at most one audio and one video track. Any other audio is embedded in boxes that they skip, and a [`Selection`] extracts it.
 
+mod embedded;
 mod fragment;
 mod init;
 mod remux;
+mod selection;
 mod track;
 
-pub(crate) use fragment::{Sample, fragment};
+pub use embedded::{EmbeddedAudio, embedded_audio};
+pub(crate) use embedded::{copy_embedded, embed};
+pub(crate) use fragment::{Sample, fragment, read};
 pub use fragment::{SampleInfo, samples};
 pub use init::Init;
-pub use remux::to_mpegts;
+pub use remux::{frames, to_mpegts, with_video};
+pub use selection::Selection;
 pub use track::{Format, Track};
 
 #[derive(Debug, thiserror::Error)]

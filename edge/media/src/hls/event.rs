@@ -2,7 +2,10 @@
 //!
 //! An event is a 32-bit length, a kind and big-endian fields. Decoders skip unknown kinds and trailing fields, so later versions can add both.
 
-use super::{Error, PART_SIZE_MAX};
+use super::{
+    Error, PART_SIZE_MAX,
+    variant::{parse_rendition, rendition_label},
+};
 use crate::{MediaTime, format::cmaf::Init, time::ms};
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use proto::{api::Rendition, stream::Latency};
@@ -18,6 +21,7 @@ const WITHDRAW: u8 = 7;
 const LATENCY: u8 = 8;
 const BITRATE: u8 = 9;
 const GAPS: u8 = 10;
+const COPY_OFFER: u8 = 11;
 const LENGTH_LEN: usize = 4;
 const EVENT_LEN_MAX: usize = PART_SIZE_MAX + 128 * 1024;
 /// Counters and milliseconds are far below this, so sums of them cannot overflow.
@@ -33,7 +37,7 @@ pub enum Event {
     End,
     /// The state in a snapshot that depends on expired segments.
     Restore { listed_from: u64, keyframe: Bytes, keyframe_ms: u64 },
-    /// An event for the window of a rendition.
+    /// An event for the window of a rendition. [`Rendition::Source`] is the H.264 copy.
     Rendition { name: Rendition, event: Box<Self> },
     /// How many renditions are being made.
     Announce { renditions: u8 },
@@ -45,6 +49,8 @@ pub enum Event {
     Bitrate { kbps: u32 },
     /// Playlists grow by gaps while no media arrives, until they have had this many. Gaps take sequence numbers in playlists only.
     Gaps { total: u64 },
+    /// The width and height of the H.264 copy, if a request would start one.
+    CopyOffer(Option<(u32, u32)>),
 }
 
 /// What is known about a segment when it starts.
@@ -117,7 +123,7 @@ impl Event {
             }
             Self::Rendition { name, event } => {
                 out.put_u8(RENDITION);
-                put_bytes(out, name.as_str().as_bytes());
+                put_bytes(out, rendition_label(*name).as_bytes());
                 event.write(out);
             }
             Self::Announce { renditions } => out.extend([ANNOUNCE, *renditions]),
@@ -129,6 +135,10 @@ impl Event {
             Self::Gaps { total } => {
                 out.push(GAPS);
                 out.put_u64(*total);
+            }
+            Self::CopyOffer(size) => {
+                out.push(COPY_OFFER);
+                <[u32; 2]>::from(size.unwrap_or_default()).into_iter().for_each(|side| out.put_u32(side));
             }
             Self::Bitrate { kbps } => {
                 out.push(BITRATE);
@@ -158,20 +168,17 @@ impl Event {
 
     fn read_rendition(body: &mut Bytes) -> Result<Option<Self>, Error> {
         body.try_get_u8()?;
-        let name = std::str::from_utf8(&bytes(body)?).ok().and_then(Rendition::parse);
+        let name = std::str::from_utf8(&bytes(body)?).ok().and_then(parse_rendition);
         Ok(name.zip(Self::read(body)?).map(|(name, event)| Self::Rendition { name, event: Box::new(event) }))
     }
 
     fn read_part(body: &mut Bytes) -> Result<Self, Error> {
         let (last, mut header) = (flag(body)?, flag(body)?.then(|| Header::read(body)).transpose()?);
         let part = Part { number: number(body)?, duration: time(body)?, independent: flag(body)?, data: bytes(body)? };
-        let date_jumps = body.has_remaining() && flag(body)?;
+        let date_jumps = flag(body)?;
         if let Some(header) = &mut header {
-            header.date_jumps = date_jumps;
-            header.received_ms = trailing_number(body)?.unwrap_or(header.unix_ms);
-            header.gop = trailing_number(body)?.unwrap_or(header.sequence);
-            header.gop_start = trailing_number(body)?.map_or(header.start, |millis| ms(millis.cast_signed()));
-            header.gaps = trailing_number(body)?.unwrap_or(0);
+            (header.date_jumps, header.received_ms) = (date_jumps, number(body)?);
+            (header.gop, header.gop_start, header.gaps) = (number(body)?, time(body)?, number(body)?);
         }
         Ok(Self::Part { header, part, last })
     }
@@ -182,14 +189,15 @@ impl Event {
             Ok(PART) => Self::read_part(body)?,
             Ok(COMPLETE) => Self::Complete,
             Ok(END) => Self::End,
-            Ok(RESTORE) => Self::Restore {
-                listed_from: number(body)?,
-                keyframe: detached(body)?,
-                keyframe_ms: trailing_number(body)?.unwrap_or(0),
-            },
+            Ok(RESTORE) => {
+                Self::Restore { listed_from: number(body)?, keyframe: detached(body)?, keyframe_ms: number(body)? }
+            }
             Ok(WITHDRAW) => Self::Withdraw,
             Ok(LATENCY) => {
                 return Ok(std::str::from_utf8(&bytes(body)?).ok().and_then(Latency::parse).map(Self::Latency));
+            }
+            Ok(COPY_OFFER) => {
+                Self::CopyOffer(Some((body.try_get_u32()?, body.try_get_u32()?)).filter(|size| *size != (0, 0)))
             }
             Ok(GAPS) => Self::Gaps { total: number(body)? },
             Ok(BITRATE) => Self::Bitrate { kbps: body.try_get_u32()? },
@@ -252,11 +260,6 @@ fn flag(body: &mut Bytes) -> Result<bool, Error> {
 
 fn number(body: &mut Bytes) -> Result<u64, Error> {
     Some(body.try_get_u64()?).filter(|number| *number <= NUMBER_MAX).ok_or(Error::Malformed)
-}
-
-/// A field that 0.2.0 does not send.
-fn trailing_number(body: &mut Bytes) -> Result<Option<u64>, Error> {
-    body.has_remaining().then(|| number(body)).transpose()
 }
 
 fn time(body: &mut Bytes) -> Result<MediaTime, Error> {

@@ -1,14 +1,16 @@
 //! Writes a window's multivariant playlist.
 
-use super::{Container, Layout, Segment, Window, layout::Unit};
+use super::{Container, Layout, Presentation, Segment, Variant, Window, layout::Unit};
 use crate::{
     MediaTime, TrackKind,
-    codec::{h264::length_prefixed, nal::Syntax},
-    format::{cmaf, mpegts::Codec},
+    codec::{Codec, h264::length_prefixed, nal::Syntax},
+    format::cmaf::{self, Init, Selection},
     time::ms,
 };
-use proto::api::Rendition;
+use proto::api::{Rendition, VideoMode};
 
+/// H.264 needs about this many times the bitrate of newer codecs. Players that decode both thus have no reason to start the copy.
+const COPY_BITRATE_FACTOR: u64 = 2;
 /// The peak bitrate is that of at least half a target duration (4.1).
 const PEAK_DURATION_MIN: MediaTime = ms(1_000);
 /// What MPEG-TS adds: a share for packet headers, and bits per second for tables, PES headers and stuffing.
@@ -17,23 +19,52 @@ const TS_OVERHEAD: u64 = 120_000;
 /// CEA-608 does not name its language.
 const CAPTIONS: &str = "#EXT-X-MEDIA:TYPE=CLOSED-CAPTIONS,GROUP-ID=\"cc\",NAME=\"CC1\",LANGUAGE=\"und\",INSTREAM-ID=\"CC1\",AUTOSELECT=YES\n";
 
+/// What a multivariant playlist lists.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Choice {
+    /// `None` lists both the original and the H.264 copy.
+    pub video: Option<VideoMode>,
+    /// The tracks of the variants, as [`Presentation`] selects them.
+    pub tracks: Selection,
+}
+
 impl Window {
-    /// Lists the source and its renditions. `uri` gives the URI of each one's media playlist.
-    pub fn multivariant_playlist(&self, uri: impl Fn(Rendition) -> String, layout: Layout) -> String {
+    /// `uri` gives the URI of each media playlist.
+    pub fn multivariant_playlist(&self, uri: impl Fn(Variant) -> String, layout: Layout, choice: Choice) -> String {
         let (mut text, has_captions) = (String::from("#EXTM3U\n"), self.recent_video().is_some_and(|(_, found)| found));
+        let is_independent = |(_, window): (_, &Self)| {
+            window.listed_units(layout.whole_gops).iter().all(|unit| unit.first.segment.independent)
+        };
         // A single segment does not show where the next keyframe is.
-        let units = self.listed_units(layout.whole_gops);
-        if units.len() > 1 && units.iter().all(|unit| unit.first.segment.independent) {
+        if self.listed_units(layout.whole_gops).len() > 1 && self.variants(layout).all(is_independent) {
             text += "#EXT-X-INDEPENDENT-SEGMENTS\n";
         }
         if has_captions {
             text += CAPTIONS;
         }
+        text += &Presentation::new(self.init()).audio_group(choice.tracks, &uri);
         let captions = if has_captions { ",CLOSED-CAPTIONS=\"cc\"" } else { "" };
-        text.extend(self.variants(layout).map(|(name, window)| {
-            format!("#EXT-X-STREAM-INF:{}{captions}\n{}\n", window.attributes(layout), uri(name))
-        }));
+        for rendition in self.offered(layout, choice.video) {
+            let variant = Variant { rendition, tracks: choice.tracks };
+            // The copy is described by its source, because it may not run yet.
+            let window = self.variant(variant).filter(|_| !variant.is_copy()).unwrap_or(self);
+            text += &format!("#EXT-X-STREAM-INF:{}{captions}\n{}\n", window.attributes(layout, variant), uri(variant));
+        }
         text
+    }
+
+    /// The [`Variant::rendition`] of each variant in the multivariant playlist. There may be none for H.264 or MPEG-TS.
+    pub fn offered(&self, layout: Layout, video: Option<VideoMode>) -> Vec<Option<Rendition>> {
+        let (wants_h264, is_ts) = (video == Some(VideoMode::H264), layout.container == Container::Ts);
+        let needs_copy = self.init().is_some_and(Init::needs_copy) || (wants_h264 && !is_ts && self.lacks_idr());
+        let has_copy = needs_copy && video != Some(VideoMode::Original) && self.copy_offer().is_some();
+        let is_unfit = |init: &Init| (wants_h264 && init.needs_copy()) || (is_ts && !init.fits_mpegts());
+        let fitting = self.variants(layout).filter(|(_, window)| !window.init().is_some_and(is_unfit));
+        let mut offered: Vec<_> = fitting.map(|(name, _)| name).collect();
+        offered.retain(|name| name.map_or(!(wants_h264 && has_copy), |name| name != Rendition::Source));
+        offered.extend(has_copy.then_some(Variant::COPY.rendition));
+        offered.sort();
+        offered
     }
 
     fn recent_video(&self) -> Option<(f64, bool)> {
@@ -42,7 +73,7 @@ impl Window {
 
     /// Describes the newest format, with the bitrates of the listed segments. Players keep the peak, and a broadcast often starts with a still image,
     /// so that is at least what the encoder has announced.
-    fn attributes(&self, layout: Layout) -> String {
+    fn attributes(&self, layout: Layout, variant: Variant) -> String {
         let mut listed = self.listed_units(layout.whole_gops);
         listed.retain(|unit| unit.is_complete);
         let duration = |units: &[Unit<'_>]| units.iter().fold(MediaTime::ZERO, |sum, unit| sum + unit.duration());
@@ -54,14 +85,12 @@ impl Window {
         let peak = spans.map(bitrate).fold(bitrate(&listed).max(u64::from(self.announced_kbps) * 1_000), u64::max);
         let overhead =
             |rate| if layout.container == Container::Ts { rate * TS_OVERHEAD_PERCENT / 100 + TS_OVERHEAD } else { 0 };
-        let [peak, average] = [peak, bitrate(&listed)].map(|rate| rate + overhead(rate));
-        let mut attributes = format!("BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}");
-        if let Some(init) = self.newest().map(|entry| &entry.header.init) {
-            attributes += &format!(",CODECS=\"{}\"", init.codecs());
-            if let Some((width, height)) = init.iter().find_map(|track| track.format.display_size()) {
-                attributes += &format!(",RESOLUTION={width}x{height}");
-            }
-        }
+        let factor = if variant.is_copy() { COPY_BITRATE_FACTOR } else { 1 };
+        let [peak, average] = [peak, bitrate(&listed)].map(|rate| factor * (rate + overhead(rate)));
+        let mut presentation = Presentation::new(self.init());
+        presentation.size = self.copy_offer().filter(|_| variant.is_copy()).or(presentation.size);
+        let mut attributes =
+            format!("BANDWIDTH={peak},AVERAGE-BANDWIDTH={average}{}", presentation.attributes(variant));
         if let Some((frame_rate, _)) = self.recent_video() {
             attributes += &format!(",FRAME-RATE={frame_rate:.3}");
         }
@@ -77,6 +106,7 @@ fn inspect_video(segment: &Segment) -> Option<(f64, bool)> {
     samples.retain(|sample| sample.track == TrackKind::Video);
     let ticks: f64 = samples.iter().map(|sample| f64::from(sample.duration)).sum();
     let frames = samples.iter().filter_map(|sample| segment.data.get(sample.range.clone()));
-    let has_captions = frames.flat_map(|frame| length_prefixed(frame, 4)).any(|unit| syntax.has_captions(unit));
+    let has_captions = matches!(track.format.codec, Codec::H264 | Codec::Hevc)
+        && frames.flat_map(|frame| length_prefixed(frame, 4)).any(|unit| syntax.has_captions(unit));
     (ticks > 0.0).then(|| (samples.len() as f64 * f64::from(track.timescale) / ticks, has_captions))
 }

@@ -1,13 +1,13 @@
 //! Writes a window's media playlists.
 
 use super::{
-    Container, Layout, Name, PART_TARGET, TARGET_DURATION, Window,
+    Container, Layout, Name, PART_TARGET, TARGET_DURATION, Variant, Window,
     layout::Unit,
     name::{GAP, Kind},
     window::GAPS_MAX,
 };
-use crate::{MediaTime, time::ms};
-use proto::{api::Rendition, stream::Latency};
+use crate::{MediaTime, format::cmaf::Selection, time::ms};
+use proto::stream::Latency;
 use std::fmt::{self, Display, Formatter};
 use time::OffsetDateTime;
 
@@ -29,7 +29,7 @@ pub struct PlaylistOptions<'a> {
     /// Asks for a delta update, which only playlists with parts have.
     pub skip: bool,
     /// The URI of each media playlist, as the multivariant playlist has it.
-    pub uri: &'a dyn Fn(Rendition) -> String,
+    pub uri: &'a dyn Fn(Variant) -> String,
 }
 
 impl fmt::Debug for PlaylistOptions<'_> {
@@ -40,11 +40,11 @@ impl fmt::Debug for PlaylistOptions<'_> {
 
 impl Window {
     /// `None` if there is no such rendition.
-    pub fn media_playlist(&self, rendition: Rendition, options: &PlaylistOptions<'_>) -> Option<String> {
-        let (window, layout) = (self.rendition(rendition)?, options.layout);
+    pub fn media_playlist(&self, variant: Variant, options: &PlaylistOptions<'_>) -> Option<String> {
+        let (window, layout) = (self.variant(variant)?, options.layout);
         let mut units = window.listed_units(layout.whole_gops);
         // A rendition can start at any segment of a broadcast.
-        let may_start_late = rendition != Rendition::Source && !layout.whole_gops;
+        let may_start_late = variant.rendition.is_some() && !layout.whole_gops;
         let first = units.first().filter(|unit| {
             (may_start_late
                 || unit.first.starts_broadcast()
@@ -64,18 +64,31 @@ impl Window {
         });
         units.pop_if(|unit| !unit.is_complete && (!layout.has_parts() || unit.parts(layout).is_empty()));
         let end = units.last().map_or(MediaTime::ZERO, Unit::end);
-        let mut text = MediaPlaylist { window, options, layout, units, gaps, end }.to_string();
+        let is_audio = matches!(variant.tracks, Selection::Audio(_));
+        let mut text = MediaPlaylist { window, options, layout, units, gaps, end, is_audio }.to_string();
         if window.is_ended() {
             text += "#EXT-X-ENDLIST\n";
         } else if let Some(name) = next_part.filter(|_| layout.has_parts()) {
             text += &format!("#EXT-X-PRELOAD-HINT:TYPE=PART,URI=\"{}{name}{}\"\n", options.prefix, options.suffix);
-            text.extend(self.variants(layout).filter(|(name, _)| *name != rendition).filter_map(|(name, other)| {
+            text.extend(self.siblings(variant, layout).filter_map(|(name, other)| {
                 let (sequence, part) = other.last_part(layout)?;
                 let part = part.map(|part| format!(",LAST-PART={part}")).unwrap_or_default();
                 Some(format!("#EXT-X-RENDITION-REPORT:URI=\"{}\",LAST-MSN={sequence}{part}\n", (options.uri)(name)))
             }));
         }
         Some(text)
+    }
+
+    /// The other media playlists that a player of `variant` can switch to.
+    fn siblings(&self, variant: Variant, layout: Layout) -> impl Iterator<Item = (Variant, &Self)> {
+        let is_demuxed = variant.tracks.is_demuxed();
+        let tracks = if is_demuxed { Selection::Video } else { variant.tracks };
+        let video =
+            self.variants(layout).filter(move |(_, window)| window.init().is_some_and(|init| !tracks.is_empty(init)));
+        let audio = self.init().filter(|_| is_demuxed).into_iter().flat_map(|init| init.audio());
+        let all = video.map(move |(rendition, window)| (Variant { rendition, tracks }, window));
+        all.chain(audio.map(move |(index, _)| (Variant::audio(index), self)))
+            .filter(move |(other, _)| *other != variant)
     }
 
     /// The last sequence number, and the last part unless that is a gap.
@@ -87,6 +100,7 @@ impl Window {
 }
 
 struct MediaPlaylist<'a> {
+    is_audio: bool,
     window: &'a Window,
     options: &'a PlaylistOptions<'a>,
     layout: Layout,
@@ -201,7 +215,7 @@ impl MediaPlaylist<'_> {
                 let duration =
                     run.iter().fold(MediaTime::ZERO, |sum, part| sum + part.duration).min(self.layout.part_target());
                 let uri = self.uri(self.layout.part_kind(), unit, first.number);
-                let independent = if first.independent { ",INDEPENDENT=YES" } else { "" };
+                let independent = if first.independent || self.is_audio { ",INDEPENDENT=YES" } else { "" };
                 writeln!(f, "#EXT-X-PART:DURATION={},URI=\"{uri}\"{independent}", seconds(duration))?;
             }
         }

@@ -6,17 +6,19 @@
 mod audio;
 mod clock;
 mod cut;
+mod deferral;
 mod output;
 mod rendition;
+mod shifts;
 mod tracks;
 mod video;
 
 pub(crate) use audio::silent_frame;
-pub use rendition::RenditionSegmenter;
+pub(super) use rendition::RenditionSegmenter;
 
 use super::{Event, Window};
 use crate::{
-    Frame, MediaTime, PerTrack, TrackKind,
+    Frame, MediaTime, PerTrack, Track, TrackKind,
     buffer::TRACK_TIMEOUT,
     codec::Codec,
     format::{cmaf::Sample, flv},
@@ -25,7 +27,8 @@ use crate::{
 use bytes::Bytes;
 use clock::WallClock;
 use output::Output;
-use std::collections::VecDeque;
+use shifts::Shifts;
+use std::collections::{BTreeMap, VecDeque};
 use tracks::{FRAME_DURATION_MAX, Tracks};
 
 /// How long the start waits for a track, because browsers cannot add one later. Video by WebRTC begins only at the next keyframe.
@@ -35,20 +38,16 @@ const REWIND_MAX: MediaTime = ms(500);
 /// Above these limits, everything that is held is written without waiting.
 const HELD_BYTES_MAX: usize = 32 * 1024 * 1024;
 const HELD_SAMPLES_MAX: usize = 4_096;
-const SHIFTS_MAX: usize = 16;
-
-/// How the source's video timestamps map to the playlist's, from one presentation time on.
-#[derive(Debug, Clone, Copy)]
-struct Shift {
-    from: MediaTime,
-    offset: MediaTime,
-    /// The composition offset of keyframes.
-    reordering: MediaTime,
-}
+/// Further audio waits until the main tracks are this close, because they decide how a gap is closed. At the end it may exceed them by more.
+const FURTHER_LEAD_MAX: MediaTime = ms(100);
+const FURTHER_TAIL_MAX: MediaTime = ms(1_000);
 
 #[derive(Debug)]
 pub struct Segmenter {
-    audio: audio::Reader,
+    /// By index.
+    audio: BTreeMap<u8, audio::Reader>,
+    /// Samples of further audio tracks that wait for the main ones.
+    further: VecDeque<(u8, Sample)>,
     video: video::Reader,
     /// The first samples, until it is known which tracks the stream has.
     probe: Option<Vec<Sample>>,
@@ -60,8 +59,7 @@ pub struct Segmenter {
     tracks: Tracks,
     clock: WallClock,
     output: Output,
-    reordering: MediaTime,
-    shifts: VecDeque<Shift>,
+    shifts: Shifts,
     metadata: Option<Bytes>,
 }
 
@@ -70,7 +68,8 @@ impl Segmenter {
     pub fn new(run: u32, window: &Window) -> Self {
         let continued = window.newest().filter(|_| !window.is_ended());
         Self {
-            audio: audio::Reader::default(),
+            audio: BTreeMap::new(),
+            further: VecDeque::new(),
             video: video::Reader::default(),
             probe: Some(Vec::new()),
             expected: PerTrack::from_fn(|kind| continued.is_none_or(|entry| entry.header.init.tracks[kind].is_some())),
@@ -79,18 +78,34 @@ impl Segmenter {
             tracks: Tracks::default(),
             clock: WallClock::default(),
             output: Output::new(run, window),
-            reordering: MediaTime::ZERO,
-            shifts: VecDeque::new(),
+            shifts: Shifts::default(),
             metadata: None,
         }
     }
 
     /// Adds a frame that arrived at `unix_ms`. Codecs that HLS does not carry, and video before the first keyframe, are left out.
+    ///
+    /// Further video tracks need a [`Ladder`](super::Ladder).
     pub fn push(&mut self, unix_ms: u64, epoch: u64, frame: &Frame, events: &mut Vec<Event>) {
+        let index = frame.track.index;
         match frame.kind() {
-            TrackKind::Audio => self.audio.read(frame).into_iter().for_each(|sample| self.add(unix_ms, sample, events)),
+            TrackKind::Audio => {
+                for sample in self.audio.entry(index).or_default().read(frame) {
+                    if index == 0 {
+                        self.add(unix_ms, sample, events);
+                    } else {
+                        self.further.drain(..self.further.len().saturating_sub(HELD_SAMPLES_MAX - 1));
+                        self.further.push_back((index, sample));
+                    }
+                }
+            }
+            TrackKind::Video if index > 0 => return,
             TrackKind::Video => match self.video.read(frame) {
-                Some(video::Read::Frame(sample)) => self.add(unix_ms, sample, events),
+                Some(video::Read::Frame(sample)) => {
+                    let times = (sample.dts, sample.pts(), sample.keyframe);
+                    self.add(unix_ms, sample, events);
+                    self.shifts.note(times, self.tracks.offset);
+                }
                 Some(video::Read::Slices(data)) => self.extend_frame(&data),
                 None => {}
             },
@@ -102,44 +117,34 @@ impl Segmenter {
             events.push(Event::Bitrate { kbps: metadata.as_deref().map_or(0, flv::announced_kbps) });
         }
         let held = self.probe.iter().flatten().chain(&self.tracks.queues.audio).chain(&self.tracks.queues.video);
+        let held = held.chain(self.tracks.further.values().flat_map(|track| &track.queue));
         let (count, bytes) = held.fold((0, 0), |(count, bytes), sample| (count + 1, bytes + sample.size()));
         if count > HELD_SAMPLES_MAX || bytes > HELD_BYTES_MAX {
             self.flush(events);
         } else if !self.awaits_track(frame) {
             self.end_probe();
+            self.release_further(FURTHER_LEAD_MAX);
             if self.clock.is_settled() {
                 self.output.write(&mut self.tracks, &self.clock, events);
             }
         }
-        self.note_shift(frame);
     }
 
-    fn note_shift(&mut self, frame: &Frame) {
-        if frame.keyframe {
-            self.reordering = frame.pts - frame.dts;
-        }
-        let shift = Shift { from: frame.pts, offset: self.tracks.offset, reordering: self.reordering };
-        let is_new =
-            self.shifts.back().is_none_or(|last| (last.offset, last.reordering) != (shift.offset, shift.reordering));
-        if is_new && frame.kind() == TrackKind::Video && self.probe.is_none() {
-            self.shifts.drain(..self.shifts.len().saturating_sub(SHIFTS_MAX - 1));
-            self.shifts.push_back(shift);
-        }
-    }
-
-    /// Gives a rendition's frame the playlist's times. It gets the source's reordering delay, so that their keyframes have the same decode time.
-    fn place(&self, sample: &Sample) -> Option<Sample> {
-        let shift = self.shifts.iter().rfind(|shift| shift.from <= sample.dts).or(self.shifts.front())?;
-        Some(Sample {
-            dts: sample.dts + shift.offset - shift.reordering,
-            composition_offset: shift.reordering,
-            ..sample.clone()
-        })
+    /// Queues the further audio that is at most `lead` ahead of the main tracks, and drops any that is on another clock.
+    fn release_further(&mut self, lead: MediaTime) {
+        let Some(newest) = self.newest().filter(|_| self.probe.is_none() && !self.tracks.finished) else { return };
+        self.further.retain(|(index, sample)| {
+            if (newest - TRACK_TIMEOUT..=newest + lead).contains(&sample.dts) {
+                self.tracks.push_further(*index, sample.clone(), self.output.position());
+            }
+            sample.dts > newest + lead
+        });
     }
 
     /// Writes all frames that are held and completes the segment. More frames may follow.
     pub fn flush(&mut self, events: &mut Vec<Event>) {
         self.end_probe();
+        self.release_further(FURTHER_TAIL_MAX);
         self.tracks.finish();
         self.output.write(&mut self.tracks, &self.clock, events);
     }
@@ -174,9 +179,7 @@ impl Segmenter {
     fn extend_frame(&mut self, slices: &[u8]) {
         let mut held = self.probe.iter_mut().flatten().chain(&mut self.tracks.queues.video);
         if let Some(sample) = held.rfind(|sample| sample.format.kind() == TrackKind::Video) {
-            let mut data = Vec::from(std::mem::take(&mut sample.data));
-            data.extend_from_slice(slices);
-            sample.data = data.into();
+            sample.extend(slices);
         }
     }
 
@@ -187,19 +190,26 @@ impl Segmenter {
     fn awaits_track(&self, frame: &Frame) -> bool {
         let Some(probe) = &self.probe else { return false };
         let Some((first, newest)) = probe.first().zip(self.newest()) else { return true };
-        let other = first.format.kind().other();
-        let timeout = match frame.payload.catalog.main(other).map(|track| track.codec) {
-            Some(Codec::H264 | Codec::Hevc) => TRACK_TIMEOUT,
-            Some(Codec::Aac | Codec::Mp3) => PROBE_TIMEOUT.video,
-            None if self.expected[other] => PROBE_TIMEOUT[other],
-            _ => return false,
+        let (other, waited, catalog) = (first.format.kind().other(), newest - first.dts, &frame.payload.catalog);
+        let is_missing =
+            |track: &Track| matches!(track.codec, Codec::Aac | Codec::Mp3) && !self.audio.contains_key(&track.id.index);
+        // Nobody can play before the first segment is complete, so waiting until then delays nothing.
+        let has_segment = || probe.iter().skip(1).any(|sample| sample.keyframe);
+        let timeout = match catalog.main(other).map(|track| track.codec) {
+            Some(Codec::H264 | Codec::Hevc | Codec::Av1 | Codec::Vp9) => TRACK_TIMEOUT,
+            None if !self.expected[other] => MediaTime::ZERO,
+            None if !has_segment() || catalog.announces_audio() => PROBE_TIMEOUT.video,
+            None => PROBE_TIMEOUT[other],
+            Some(_) => MediaTime::ZERO,
         };
-        self.positions[other].is_none() && newest - first.dts < timeout
+        (self.positions[other].is_none() && waited < timeout)
+            || (catalog.tracks().any(is_missing) && waited < PROBE_TIMEOUT.video)
     }
 
     fn end_probe(&mut self) {
         if let Some(samples) = self.probe.take_if(|samples| !samples.is_empty()) {
             self.tracks.start(samples, self.output.position(), self.continues_playlist);
+            self.shifts.start(self.tracks.offset);
         }
     }
 }

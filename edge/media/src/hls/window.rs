@@ -12,11 +12,7 @@ use super::{
     Segment, TARGET_DURATION,
     event::{Header, Part},
 };
-use crate::{
-    MediaTime,
-    format::{cmaf, mpegts::Codec},
-    time::ms,
-};
+use crate::{MediaTime, codec::Codec, format::cmaf, time::ms};
 use bytes::Bytes;
 use proto::{api::Rendition, stream::Latency};
 use std::{
@@ -112,6 +108,7 @@ pub struct Window {
     expired_keyframe_ms: u64,
     renditions: BTreeMap<Rendition, Self>,
     announced: u8,
+    copy_offer: Option<(u32, u32)>,
     /// How many gaps its playlists have had.
     pub(super) gaps: u64,
     /// The segment with which a restricted copy starts.
@@ -144,6 +141,7 @@ impl Window {
             }
             Event::Rendition { name, event } => self.apply_to_rendition(name, *event)?,
             Event::Announce { renditions } => self.announced = renditions,
+            Event::CopyOffer(size) => self.copy_offer = size,
             Event::Gaps { total } => {
                 let newest = self.newest().filter(|_| !self.ended).ok_or(Error::OutOfOrder)?;
                 self.gaps = total.clamp(newest.header.gaps, newest.header.gaps + GAPS_MAX);
@@ -313,8 +311,13 @@ impl Window {
 
     /// The container in which browsers play the stream's codecs. Chromium does not accept MP3 in MP4.
     pub fn container(&self) -> Container {
-        let has_mp3 = |entry: &Entry| entry.header.init.iter().any(|track| track.format.codec == Codec::Mp3);
+        let has_mp3 = |entry: &Entry| entry.header.init.audio().any(|(_, format)| format.codec == Codec::Mp3);
         if self.newest().is_some_and(has_mp3) { Container::Ts } else { Container::Fmp4 }
+    }
+
+    /// The newest initialization section.
+    pub fn init(&self) -> Option<&cmaf::Init> {
+        Some(&self.newest()?.header.init)
     }
 
     /// The bytes of media that it holds.

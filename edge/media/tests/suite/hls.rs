@@ -1,8 +1,10 @@
 //! HLS packaging, from FLV tags to playlists and segments.
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
+mod codecs;
 mod decoding;
 mod ingest;
+mod ladders;
 mod layouts;
 mod loss;
 mod packager;
@@ -10,4 +12,5 @@ mod properties;
 mod rules;
 mod source;
 mod timing;
+mod tracks;
 mod window;

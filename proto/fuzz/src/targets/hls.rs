@@ -3,18 +3,19 @@
 use super::any;
 use data_encoding::BASE64URL_NOPAD;
 use media::{
+    codec::{av1, h265, vp9},
     format::{
         cmaf,
         flv::{Demuxer, Tag},
     },
-    hls::{Container, Event, Layout, Name, PlaylistOptions, Segmenter, Window},
+    hls::{Choice, Container, Event, Layout, Name, PlaylistOptions, Segmenter, Variant, Window},
 };
 use proto::{
     StreamId,
     secret::{ClusterSecret, Keyring, Purpose, mac},
+    stream::Latency,
     viewer::Viewer,
 };
-use proto::{api::Rendition, stream::Latency};
 use std::sync::LazyLock;
 
 static STREAM: LazyLock<StreamId> = LazyLock::new(|| StreamId::parse("cam").expect("a name"));
@@ -39,7 +40,8 @@ pub(crate) fn segmenter(mut data: &[u8]) {
         events.drain(..).for_each(|event| window.apply(event).expect("a valid event"));
     }
     for segment in window.segments() {
-        cmaf::to_mpegts(&segment.init, &segment.data).expect("a valid segment");
+        cmaf::frames(&segment.init, &segment.data).expect("a valid segment");
+        assert_eq!(cmaf::to_mpegts(&segment.init, &segment.data).is_ok(), segment.init.fits_mpegts());
     }
     serve(&window);
 }
@@ -61,8 +63,8 @@ fn serve(window: &Window) {
         for layout in [false, true].map(|whole_gops| Layout { container, latency, whole_gops }) {
             let options = PlaylistOptions { prefix: "", suffix: "", layout, skip: true, uri: &|_| String::new() };
             any((
-                window.media_playlist(Rendition::Source, &options),
-                window.multivariant_playlist(options.uri, layout),
+                window.media_playlist(Variant::ORIGINAL, &options),
+                window.multivariant_playlist(options.uri, layout, Choice::default()),
             ));
             any(window.reload(layout, u64::MAX, Some(u32::MAX)));
         }
@@ -70,11 +72,13 @@ fn serve(window: &Window) {
     any((window.keyframe(), window.snapshot(), Segmenter::new(0, window)));
 }
 
-/// Reads the input as an initialization section followed by fragments.
+/// Reads the input as an initialization section followed by fragments, and as the codec headers in them.
 pub(crate) fn fragments(data: &[u8]) {
     const INIT_LEN_MAX: usize = 4_096;
+    any((av1::config(data), av1::is_keyframe(data), vp9::config(data), h265::codec_string(data)));
     let Ok(init) = cmaf::Init::parse(data.iter().copied().take(INIT_LEN_MAX).collect()) else { return };
     assert!(cmaf::samples(&init, data).into_iter().flatten().all(|sample| data.get(sample.range).is_some()));
+    any(cmaf::Selection::Muxed(1).fmp4(&init, &data.to_vec().into()));
     if let Ok(stream) = cmaf::to_mpegts(&init, &data.to_vec().into()) {
         assert!(stream.chunks(188).all(|packet| packet.len() == 188 && packet.starts_with(&[0x47])));
     }

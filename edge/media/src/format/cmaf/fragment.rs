@@ -1,7 +1,7 @@
 //! Movie fragments: a `moof` box and the `mdat` box with its samples.
 
 use super::{Error, Format, Init, Track, take_box};
-use crate::{MediaTime, PerTrack, TrackKind};
+use crate::{Frame, MediaTime, PerTrack, TrackKind, time::ms};
 use bytes::Bytes;
 use mp4_atom::{Atom as _, Encode as _, Header, Mdat, Mfhd, Moof, Tfdt, Tfhd, Traf, Trun, TrunEntry};
 use std::{ops::Range, sync::Arc};
@@ -31,6 +31,27 @@ pub(crate) struct Sample {
 }
 
 impl Sample {
+    /// Timestamps are rounded down to the resolution of playlists. The duration is left open.
+    pub(crate) fn video(format: Arc<Format>, frame: &Frame, data: Bytes) -> Self {
+        let ([dts, pts], (duration, parameter_sets)) =
+            ([frame.dts, frame.pts].map(|time| ms(time.millis())), Default::default());
+        Self { format, dts, duration, composition_offset: pts - dts, keyframe: frame.keyframe, parameter_sets, data }
+    }
+
+    pub(crate) fn extend(&mut self, slices: &[u8]) {
+        let mut data = Vec::from(std::mem::take(&mut self.data));
+        data.extend_from_slice(slices);
+        self.data = data.into();
+    }
+
+    pub(crate) fn pts(&self) -> MediaTime {
+        self.dts + self.composition_offset
+    }
+
+    pub(crate) fn middle(&self) -> MediaTime {
+        self.dts + ms(self.duration.millis() / 2)
+    }
+
     pub(crate) fn end(&self) -> MediaTime {
         self.dts + self.duration
     }
@@ -52,8 +73,13 @@ pub struct SampleInfo {
     pub range: Range<usize>,
 }
 
-/// Writes one fragment into an allocation of exactly its size.
-pub(crate) fn fragment(init: &Init, number: u64, samples: &PerTrack<Vec<Sample>>) -> Result<Bytes, Error> {
+/// Writes one fragment and the `embedded` boxes into an allocation of exactly its size.
+pub(crate) fn fragment(
+    init: &Init,
+    number: u64,
+    samples: &PerTrack<Vec<Sample>>,
+    embedded: &[u8],
+) -> Result<Bytes, Error> {
     let runs = || init.iter().map(|track| (track, &samples[track.format.kind()])).filter(|(_, run)| !run.is_empty());
     let traf = runs().map(|(track, run)| traf(track, run)).collect::<Option<_>>().ok_or(OUT_OF_RANGE)?;
     let sequence_number = u32::try_from(number % u64::from(u32::MAX)).unwrap_or_default() + 1;
@@ -65,25 +91,26 @@ pub(crate) fn fragment(init: &Init, number: u64, samples: &PerTrack<Vec<Sample>>
         trun.data_offset = Some(len.try_into().map_err(|_| OUT_OF_RANGE)?);
         len += run.iter().map(Sample::size).sum::<usize>();
     }
-    let mut out = Vec::with_capacity(len);
+    let mut out = Vec::with_capacity(len + embedded.len());
     moof.encode(&mut out)?;
     Header { kind: Mdat::KIND, size: Some(len - data_start) }.encode(&mut out)?;
     for sample in runs().flat_map(|(_, run)| run) {
         out.extend_from_slice(&sample.parameter_sets);
         out.extend_from_slice(&sample.data);
     }
+    out.extend_from_slice(embedded);
     Ok(out.into())
 }
 
 fn traf(track: &Track, run: &[Sample]) -> Option<Traf> {
-    let (ticks, is_video) = (|time: MediaTime| time.ticks(track.timescale), track.format.codec.is_video());
+    let (ticks, is_video) = (|time: MediaTime| time.ticks(track.timescale), track.format.kind() == TrackKind::Video);
     let ends = run.iter().skip(1).map(|next| next.dts).chain(run.last().map(Sample::end));
     let entry = |(sample, end): (&Sample, MediaTime)| {
         Some(TrunEntry {
             duration: Some((ticks(end) - ticks(sample.dts)).try_into().ok()?),
             size: Some(sample.size().try_into().ok()?),
             flags: is_video.then_some(if sample.keyframe { INDEPENDENT } else { DEPENDENT | NON_SYNC }),
-            cts: is_video.then(|| ticks(sample.dts + sample.composition_offset) - ticks(sample.dts)),
+            cts: is_video.then(|| ticks(sample.pts()) - ticks(sample.dts)),
         })
     };
     let entries: Vec<_> = run.iter().zip(ends).map(entry).collect::<Option<_>>()?;
@@ -112,6 +139,25 @@ pub fn samples(init: &Init, data: &[u8]) -> Result<Vec<SampleInfo>, Error> {
         }
     }
     Ok(samples)
+}
+
+/// The same samples by track, ready to be written again.
+pub(crate) fn read(init: &Init, data: &Bytes) -> Result<PerTrack<Vec<Sample>>, Error> {
+    let stored = samples(init, data)?;
+    Ok(PerTrack::from_fn(|kind| {
+        let Some(track) = &init.tracks[kind] else { return Vec::new() };
+        let (format, time) = (Arc::new(track.format.clone()), |ticks| MediaTime::from_ticks(ticks, track.timescale));
+        let sample = |info: &SampleInfo| Sample {
+            format: format.clone(),
+            dts: time(info.dts.cast_signed()),
+            duration: time(info.duration.into()),
+            composition_offset: time(info.composition_offset.into()),
+            keyframe: info.keyframe,
+            parameter_sets: Bytes::new(),
+            data: data.slice(info.range.clone()),
+        };
+        stored.iter().filter(|info| info.track == kind).map(sample).collect()
+    }))
 }
 
 /// `bounds` reaches from the start of the `moof` box to the end of the data.

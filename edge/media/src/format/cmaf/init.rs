@@ -1,9 +1,10 @@
 //! The initialization section.
 
-use super::{Error, Format, Track, take_box};
-use crate::{PerTrack, TrackKind};
+use super::{Error, Format, Track, embedded, take_box};
+use crate::{Language, PerTrack, TrackKind, codec::Codec};
 use bytes::Bytes;
 use mp4_atom::{Atom as _, Encode as _, Ftyp, Hdlr, Mdhd, Mdia, Minf, Moov, Mvex, Mvhd, Tkhd, Trak, Trex, Url};
+use std::collections::BTreeMap;
 
 const SIZE_MAX: usize = 64 * 1024;
 const VIDEO_ONLY_TIMESCALE: u32 = 90_000;
@@ -14,11 +15,16 @@ const TRACK_IDS: PerTrack<u32> = PerTrack { video: 1, audio: 2 };
 pub struct Init {
     pub data: Bytes,
     pub tracks: PerTrack<Option<Track>>,
+    /// The embedded sections of the audio tracks after the main one, by index.
+    pub further_audio: BTreeMap<u8, Self>,
 }
 
 impl Init {
     /// Both tracks count in audio samples. With two timescales, hls.js shifts its timeline at every part that lacks a track.
-    pub(crate) fn new(formats: PerTrack<Option<&Format>>) -> Result<Self, Error> {
+    pub(crate) fn new<'a>(
+        formats: PerTrack<Option<&Format>>,
+        further_audio: impl IntoIterator<Item = (u8, &'a Format)>,
+    ) -> Result<Self, Error> {
         let timescale = formats.audio.and_then(|audio| audio.sample_rate).unwrap_or(VIDEO_ONLY_TIMESCALE);
         let trak: Vec<_> = formats.video.iter().chain(&formats.audio).map(|format| trak(format, timescale)).collect();
         let trex =
@@ -29,10 +35,27 @@ impl Init {
         let mut data = Vec::new();
         Ftyp { major_brand: b"iso6".into(), minor_version: 0, compatible_brands }.encode(&mut data)?;
         Moov { mvhd, mvex, trak, ..Moov::default() }.encode(&mut data)?;
+        for (index, format) in further_audio {
+            embedded::write_box(&mut data, index, &Self::new(PerTrack { audio: Some(format), video: None }, [])?.data)?;
+        }
         Self::parse(data.into())
     }
 
     pub fn parse(data: Bytes) -> Result<Self, Error> {
+        let mut init = Self::parse_tracks(data)?;
+        for (index, content) in embedded::boxes(&init.data).filter(|(index, _)| *index > 0) {
+            init.further_audio.insert(index, Self::parse_audio(content)?);
+        }
+        Ok(init)
+    }
+
+    pub(super) fn parse_audio(data: Bytes) -> Result<Self, Error> {
+        Some(Self::parse_tracks(data)?)
+            .filter(|init| init.tracks.video.is_none())
+            .ok_or(Error::Invalid("embedded video"))
+    }
+
+    fn parse_tracks(data: Bytes) -> Result<Self, Error> {
         if data.len() > SIZE_MAX {
             return Err(Error::Invalid("initialization section too large"));
         }
@@ -47,6 +70,7 @@ impl Init {
         for Trak { tkhd, mdia, .. } in moov.trak {
             let entry = mdia.minf.stbl.stsd.codecs.into_iter().next();
             let format = entry.and_then(Format::from_entry).ok_or(Error::Invalid("unsupported codec"))?;
+            let format = Format { language: Language::parse(&mdia.mdhd.language), ..format };
             let (id, timescale, kind) = (tkhd.track_id, mdia.mdhd.timescale, format.kind());
             let defaults = trex.iter().find(|trex| trex.track_id == id).cloned().unwrap_or_default();
             if timescale == 0 {
@@ -59,12 +83,27 @@ impl Init {
         if tracks == PerTrack::default() {
             return Err(Error::Invalid("no tracks"));
         }
-        Ok(Self { data, tracks })
+        Ok(Self { data, tracks, further_audio: BTreeMap::new() })
     }
 
     /// The tracks that are present, video first.
     pub fn iter(&self) -> impl Iterator<Item = &Track> {
         self.tracks.video.iter().chain(&self.tracks.audio)
+    }
+
+    /// All audio tracks and their indexes.
+    pub fn audio(&self) -> impl Iterator<Item = (u8, &Format)> {
+        let sections = [(&0, self)].into_iter().chain(&self.further_audio);
+        sections.filter_map(|(index, init)| Some((*index, &init.tracks.audio.as_ref()?.format)))
+    }
+
+    /// Whether it has video that is not H.264.
+    pub fn needs_copy(&self) -> bool {
+        self.tracks.video.as_ref().is_some_and(|track| track.format.codec != Codec::H264)
+    }
+
+    pub fn fits_mpegts(&self) -> bool {
+        self.iter().all(|track| track.format.fits_mpegts())
     }
 
     /// The value of the `CODECS` attribute.
@@ -89,7 +128,11 @@ fn trak(format: &Format, timescale: u32) -> Trak {
     minf.dinf.dref.entries.push(Url::default().into());
     minf.stbl.stsd.codecs.push(format.entry.clone());
     minf.stbl.stco = Some(Default::default());
-    let mdhd = Mdhd { timescale, language: "und".into(), ..Mdhd::default() };
+    let mdhd = Mdhd {
+        timescale,
+        language: format.language.as_ref().map_or("und", Language::iso639_2).into(),
+        ..Mdhd::default()
+    };
     let (handler, name) = if is_video { (b"vide", "Video") } else { (b"soun", "Audio") };
     let hdlr = Hdlr { handler: handler.into(), name: name.into() };
     Trak { tkhd, mdia: Mdia { mdhd, hdlr, minf }, ..Trak::default() }

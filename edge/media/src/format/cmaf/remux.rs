@@ -1,29 +1,90 @@
-//! Converts a segment to MPEG-TS.
+//! Converts a segment to MPEG-TS or to frames.
 
-use super::{Error, Init, SampleInfo, Track, samples};
-use crate::format::mpegts::{self, AccessUnit, Framing};
+use super::{Error, Format, Init, Sample, Selection};
+use crate::{
+    Frame, MediaTime, PerTrack, Track, TrackId,
+    codec::{Codec, nal::Syntax},
+    format::mpegts::{self, AccessUnit, Framing},
+};
 use bytes::Bytes;
+use std::sync::Arc;
 
-/// The same frames with the same timestamps. Consecutive segments join to a valid transport stream, although each is converted on its own.
+const UNFIT: Error = Error::Invalid("sample does not fit MPEG-TS");
+
+/// The main tracks with the same timestamps. Consecutive segments join to a valid transport stream, although each is converted on its own.
 pub fn to_mpegts(init: &Init, data: &Bytes) -> Result<Bytes, Error> {
-    let (samples, mut units) = (samples(init, data)?, Vec::new());
-    for track in init.iter() {
-        let framing = Framing::new(track.format.codec, &track.format.config)
-            .ok_or(Error::Invalid("unreadable decoder configuration"))?;
-        for (index, sample) in samples.iter().filter(|sample| sample.track == track.format.kind()).enumerate() {
-            let data = framing.apply(data.get(sample.range.clone()).unwrap_or_default(), index == 0);
-            units.push(access_unit(track, sample, data).ok_or(Error::Invalid("sample does not fit MPEG-TS"))?);
-        }
-    }
-    units.sort_by_key(|unit| unit.dts);
-    Ok(mpegts::mux(&init.iter().map(|track| track.format.codec).collect::<Vec<_>>(), &units))
+    Selection::Stored.mpegts(init, data)
 }
 
-fn access_unit(track: &Track, sample: &SampleInfo, data: Option<Vec<u8>>) -> Option<AccessUnit> {
-    let rescale = |offset: i32| {
-        let ticks = i128::from(sample.dts) + i128::from(offset);
-        i64::try_from(ticks * i128::from(mpegts::TIMESCALE) / i128::from(track.timescale)).ok()
-    };
-    let (dts, pts) = (rescale(0)?, rescale(sample.composition_offset)?);
-    Some(AccessUnit { codec: track.format.codec, dts, pts, keyframe: sample.keyframe, data: data? })
+/// The frames of all tracks in decoding order, as the packager received them.
+pub fn frames(init: &Init, data: &Bytes) -> Result<Vec<Frame>, Error> {
+    let PerTrack { audio, video } = Selection::Stored.received(init, data)?;
+    let (mut tracks, mut frames) = (vec![(TrackId::VIDEO, video), (TrackId::AUDIO, audio)], Vec::new());
+    for index in init.further_audio.keys() {
+        tracks.push((TrackId::audio(*index), Selection::Audio(*index).received(init, data)?.audio));
+    }
+    for (id, samples) in tracks {
+        frames.extend(samples.into_iter().map(|sample| {
+            // A frame must not keep its whole segment allocated.
+            let (track, data) = (sample.format.to_track(id), sample.data.to_vec());
+            Frame::new(&track, (sample.dts, sample.pts()), sample.keyframe && id == TrackId::VIDEO, data)
+        }));
+    }
+    frames.sort_by_key(|frame| frame.dts);
+    Ok(frames)
+}
+
+/// A segment as MPEG-TS, with H.264 frames of one configuration in place of its video.
+pub fn with_video(init: &Init, data: &Bytes, tracks: Selection, video: &[Frame]) -> Result<Bytes, Error> {
+    let format = video.first().and_then(|frame| {
+        let (_, sets) = Syntax::H264.read_record(&frame.format()?.config)?;
+        Format::video(Syntax::H264, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>()).map(Arc::new)
+    });
+    let sample = |frame: &Frame| Some(Sample::video(format.clone()?, frame, frame.shared_data()));
+    let video = video.iter().map(sample).collect::<Option<_>>().ok_or(UNFIT)?;
+    let codecs = PerTrack { audio: tracks.formats(init).audio.map(|format| format.codec), video: Some(Codec::H264) };
+    mux(codecs, &PerTrack { video, ..tracks.declared(init, data)? })
+}
+
+impl Format {
+    pub fn to_track(&self, id: TrackId) -> Track {
+        Track { language: self.language, ..Track::new(id, self.codec, self.config.clone()) }
+    }
+
+    pub const fn fits_mpegts(&self) -> bool {
+        stream_codec(self.codec).is_some()
+    }
+}
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "HLS defines MPEG-TS for no other codec that is carried")]
+const fn stream_codec(codec: Codec) -> Option<mpegts::Codec> {
+    match codec {
+        Codec::H264 => Some(mpegts::Codec::H264),
+        Codec::Hevc => Some(mpegts::Codec::H265),
+        Codec::Aac => Some(mpegts::Codec::Aac),
+        Codec::Mp3 => Some(mpegts::Codec::Mp3),
+        _ => None,
+    }
+}
+
+pub(super) fn mux(codecs: PerTrack<Option<Codec>>, samples: &PerTrack<Vec<Sample>>) -> Result<Bytes, Error> {
+    let codecs: Option<Vec<_>> = codecs.video.into_iter().chain(codecs.audio).map(stream_codec).collect();
+    let (tracks, mut units) = ([&samples.video, &samples.audio].into_iter(), Vec::new());
+    for run in tracks.flat_map(|track| track.chunk_by(|a, b| Arc::ptr_eq(&a.format, &b.format))) {
+        write_run(run, &mut units).ok_or(UNFIT)?;
+    }
+    units.sort_by_key(|unit| unit.dts);
+    Ok(mpegts::mux(&codecs.filter(|codecs| !codecs.is_empty()).ok_or(UNFIT)?, &units))
+}
+
+fn write_run(run: &[Sample], units: &mut Vec<AccessUnit>) -> Option<()> {
+    let format = &run.first()?.format;
+    let codec = stream_codec(format.codec)?;
+    let framing = Framing::new(codec, &format.config)?;
+    for (index, sample) in run.iter().enumerate() {
+        let [dts, pts] = [sample.dts, sample.pts()].map(|time: MediaTime| time.ticks(mpegts::TIMESCALE));
+        let data = framing.apply(&sample.data, index == 0)?;
+        units.push(AccessUnit { codec, dts, pts, keyframe: sample.keyframe, data });
+    }
+    Some(())
 }

@@ -1,12 +1,11 @@
 //! Sample entries of the codecs that HLS carries.
 
 use crate::{
-    TrackKind,
-    codec::{aac, audio::AudioConfig, h264, h265, nal::Syntax},
-    format::mpegts::Codec,
+    Language, TrackKind,
+    codec::{Codec, aac, audio::AudioConfig, av1, h264, h265, nal::Syntax, vp9},
 };
 use bytes::Bytes;
-use mp4_atom::{Atom as _, Audio, Avc1, Avcc, Codec as Entry, Esds, Hvc1, Mp4a, Pasp, Visual, esds};
+use mp4_atom::{Atom as _, Audio, Av01, Avc1, Avcc, Codec as Entry, Esds, Hvc1, Mp4a, Pasp, Visual, Vp09, esds};
 
 /// Object type indications (ISO/IEC 14496-1, table 5).
 const AAC: u8 = 0x40;
@@ -37,11 +36,12 @@ pub struct Format {
     pub sample_rate: Option<u32>,
     /// As in the `CODECS` attribute (RFC 6381).
     pub codec_string: String,
+    pub language: Option<Language>,
 }
 
 impl Format {
     pub const fn kind(&self) -> TrackKind {
-        if self.codec.is_video() { TrackKind::Video } else { TrackKind::Audio }
+        if self.dimensions.is_some() { TrackKind::Video } else { TrackKind::Audio }
     }
 
     pub(crate) fn video(syntax: Syntax, sets: &[&[u8]]) -> Option<Self> {
@@ -55,6 +55,21 @@ impl Format {
         Self::from_entry(Avc1 { visual: visual((sps.width, sps.height))?, avcc, pasp, ..Avc1::default() }.into())
     }
 
+    /// From OBUs that include a sequence header.
+    pub(crate) fn av1(obus: &[u8]) -> Option<Self> {
+        let (av1c, dimensions) = av1::describe(obus)?;
+        Self::from_entry(Av01 { visual: visual(dimensions)?, av1c, ..Av01::default() }.into())
+    }
+
+    /// Only the encoder's `config` has the transfer function, which HDR needs.
+    pub(crate) fn vp9(keyframe: &[u8], config: &[u8]) -> Option<Self> {
+        let (mut vpcc, dimensions) = vp9::describe(keyframe)?;
+        if let [_, _, _, primaries @ 1..=u8::MAX, transfer @ 1..=u8::MAX, _, 0, 0] = *config {
+            (vpcc.color_primaries, vpcc.transfer_characteristics) = (primaries, transfer);
+        }
+        Self::from_entry(Vp09 { visual: visual(dimensions)?, vpcc, ..Vp09::default() }.into())
+    }
+
     /// Whether a decoder that was set up for this video follows the other by its in-band parameter sets.
     pub(crate) fn is_similar(&self, other: &Self) -> bool {
         (self.dimensions, self.display_size(), &self.codec_string)
@@ -62,7 +77,7 @@ impl Format {
     }
 
     /// Width and height of video in square pixels.
-    pub(crate) fn display_size(&self) -> Option<(u16, u16)> {
+    pub fn display_size(&self) -> Option<(u16, u16)> {
         let (width, height) = self.dimensions?;
         let Entry::Avc1(Avc1 { pasp: Some(pasp), .. }) = &self.entry else { return self.dimensions };
         let pixel_aspect = pasp.h_spacing.try_into().ok().zip(pasp.v_spacing.try_into().ok());
@@ -106,7 +121,15 @@ impl Format {
         } else if let Entry::Hvc1(Hvc1 { visual, hvcc, .. }) = &entry {
             hvcc.encode_body(&mut config).ok()?;
             dimensions = Some((visual.width, visual.height));
-            (Codec::H265, h265::codec_string(&config)?)
+            (Codec::Hevc, h265::codec_string(&config)?)
+        } else if let Entry::Av01(Av01 { visual, av1c, .. }) = &entry {
+            av1c.encode_body(&mut config).ok()?;
+            dimensions = Some((visual.width, visual.height));
+            (Codec::Av1, av1::codec_string(&config)?)
+        } else if let Entry::Vp09(Vp09 { visual, vpcc, .. }) = &entry {
+            config = vp9::write_record(vpcc)?;
+            dimensions = Some((visual.width, visual.height));
+            (Codec::Vp9, vp9::codec_string(&config)?)
         } else if let Entry::Mp4a(Mp4a { audio, esds, .. }) = &entry {
             match (esds.es_desc.dec_config.object_type_indication, &esds.es_desc.dec_config.dec_specific) {
                 (AAC, Some(specific)) => {
@@ -123,7 +146,7 @@ impl Format {
         } else {
             return None;
         };
-        Some(Self { codec, config: config.into(), entry, dimensions, sample_rate, codec_string })
+        Some(Self { codec, config: config.into(), entry, dimensions, sample_rate, codec_string, language: None })
     }
 }
 

@@ -1,12 +1,9 @@
 //! Makes samples of AAC and MP3 frames.
 
 use crate::{
-    Frame, MediaTime,
+    Frame, Language, MediaTime,
     codec::{Codec, aac, audio::AudioConfig, mp3},
-    format::{
-        cmaf::{Format, Sample},
-        mpegts,
-    },
+    format::cmaf::{Format, Sample},
 };
 use bytes::Bytes;
 use std::sync::Arc;
@@ -17,6 +14,7 @@ const MESSAGE_FRAMES_MAX: usize = 256;
 /// Keeps the current format, so that its samples share it.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
+    language: Option<Language>,
     aac: Option<(Arc<Format>, MediaTime)>,
     mp3: Option<(Arc<Format>, AudioConfig)>,
 }
@@ -26,6 +24,10 @@ impl Reader {
         let (mut data, mut dts) = (frame.shared_data(), frame.dts);
         let next = || {
             let track = frame.format().filter(|_| !data.is_empty())?;
+            if self.language != track.language {
+                *self = Self { language: track.language, ..Self::default() };
+            }
+            #[expect(clippy::wildcard_enum_match_arm, reason = "HLS carries no other audio")]
             let (format, duration, len) = match track.codec {
                 Codec::Aac => self.read_aac(&track.config, &data)?,
                 Codec::Mp3 => self.read_mp3(&data)?,
@@ -50,7 +52,7 @@ impl Reader {
     fn read_aac(&mut self, config: &Bytes, data: &[u8]) -> Option<(Arc<Format>, MediaTime, usize)> {
         if self.aac.as_ref().is_none_or(|(format, _)| format.config != config) {
             let duration = aac::Config::parse(config)?.frame_duration;
-            self.aac = Some((Arc::new(Format::aac(config)?), duration));
+            self.aac = Some((Arc::new(Format { language: self.language, ..Format::aac(config)? }), duration));
         }
         let (format, duration) = self.aac.clone()?;
         (data.len() <= aac::FRAME_LEN_MAX).then_some((format, duration, data.len()))
@@ -59,7 +61,8 @@ impl Reader {
     fn read_mp3(&mut self, data: &[u8]) -> Option<(Arc<Format>, MediaTime, usize)> {
         let header = mp3::Header::parse(data).filter(|header| header.frame_len <= data.len())?;
         if self.mp3.as_ref().is_none_or(|(_, config)| *config != header.config) {
-            self.mp3 = Some((Arc::new(Format::mp3(header.config)?), header.config));
+            self.mp3 =
+                Some((Arc::new(Format { language: self.language, ..Format::mp3(header.config)? }), header.config));
         }
         Some((self.mp3.clone()?.0, header.frame_duration, header.frame_len))
     }
@@ -72,7 +75,7 @@ pub(super) fn silence(sample: &Sample) -> Option<Bytes> {
 
 /// The same for a `frame` of `format`.
 pub(crate) fn silent_frame(format: &Format, frame: &[u8]) -> Option<Vec<u8>> {
-    if format.codec == mpegts::Codec::Mp3 {
+    if format.codec == Codec::Mp3 {
         return Some(mp3::Header::parse(frame)?.silent_frame());
     }
     aac::Config::parse(&format.config)?.silent_frame()

@@ -11,7 +11,10 @@ use crate::{
     time::ms,
     timeline::STEP_MIN,
 };
-use std::sync::Arc;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+};
 
 /// A part ends at the first frame boundary from here on.
 const PART_DURATION: MediaTime = ms(190);
@@ -20,7 +23,19 @@ const SEGMENT_DURATION_MIN: MediaTime = ms(950);
 /// Format changes of both tracks within this time share one discontinuity.
 const CHANGE_SKEW_MAX: MediaTime = ms(150);
 
-pub(super) type Formats = PerTrack<Option<Arc<Format>>>;
+/// What an initialization section declares.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Formats {
+    pub(super) main: PerTrack<Option<Arc<Format>>>,
+    pub(super) further: BTreeMap<u8, Arc<Format>>,
+}
+
+/// The samples of a part. Audio is by index.
+#[derive(Debug)]
+pub(super) struct Samples {
+    pub(super) video: Vec<Sample>,
+    pub(super) audio: BTreeMap<u8, Vec<Sample>>,
+}
 
 /// The segment that the next part belongs to.
 #[derive(Debug, Clone)]
@@ -39,18 +54,33 @@ pub(super) struct Cut {
 }
 
 impl Draft {
-    pub(super) fn new(start: MediaTime, previous: &Formats, tracks: &Tracks) -> Self {
-        let is_near = |sample: &&Sample| sample.dts < start + CHANGE_SKEW_MAX || tracks.audio_start == Some(sample.dts);
-        let first = |kind| tracks.queues[kind].front().filter(is_near);
-        let mut formats =
-            PerTrack::from_fn(|kind| first(kind).map(|sample| &sample.format).or(previous[kind].as_ref()).cloned());
-        formats.video.take_if(|_| !tracks.has_video());
-        Self { start, formats, independent: first(TrackKind::Video).is_some_and(|sample| sample.keyframe) }
+    /// Players reset their decoders at a new initialization section. So if it `may_defer`, a change of the audio is declared only at a keyframe.
+    pub(super) fn new(start: MediaTime, previous: &Formats, tracks: &Tracks, may_defer: bool) -> Self {
+        let next_frame = tracks.queues.video.front();
+        let first = next_frame.filter(|sample| sample.dts < start + CHANGE_SKEW_MAX);
+        let video = first.map(|sample| &sample.format).or(previous.main.video.as_ref()).filter(|_| tracks.has_video());
+        let continues_gop = next_frame.is_some_and(|sample| !sample.keyframe && sample.dts < start + TARGET_DURATION);
+        if may_defer && continues_gop && video == previous.main.video.as_ref() && video.is_some() {
+            return Self { start, formats: previous.clone(), independent: false };
+        }
+        let limit = start.max(tracks.audio_start.unwrap_or_default()) + CHANGE_SKEW_MAX;
+        let format = |queue: &VecDeque<Sample>, previous: Option<&Arc<Format>>| {
+            let mut near = queue.iter().take_while(|sample| sample.dts < limit).map(|sample| &sample.format);
+            if video.is_some() { near.last() } else { near.next() }.or(previous).cloned()
+        };
+        let further = tracks.further.iter();
+        let formats = Formats {
+            main: PerTrack { audio: format(&tracks.queues.audio, previous.main.audio.as_ref()), video: video.cloned() },
+            further: further
+                .filter_map(|(index, track)| Some((*index, format(&track.queue, previous.further.get(index))?)))
+                .collect(),
+        };
+        Self { start, formats, independent: first.is_some_and(|sample| sample.keyframe) }
     }
 
     /// Whether it can be decoded without the previous segment.
     pub(super) const fn is_decodable(&self) -> bool {
-        self.independent || self.formats.video.is_none()
+        self.independent || self.formats.main.video.is_none()
     }
 
     /// Where the part that starts at `position` ends. `None` until enough samples are queued. An end at `position` only completes the segment.
@@ -75,7 +105,9 @@ impl Draft {
         }
         let cut = cut_at(boundary(PART_DURATION_MIN).unwrap_or(position + PART_DURATION));
         let remaining = TrackKind::ALL.map(|kind| tracks.queues[kind].get(self.count(kind, cut, tracks)));
-        let next = remaining.into_iter().flatten().map(|sample| whole_ms(sample.dts)).fold(segment_end, MediaTime::min);
+        let declared =
+            remaining.into_iter().flatten().filter(|sample| self.formats.main[sample.format.kind()].is_some());
+        let next = declared.map(|sample| whole_ms(sample.dts)).fold(segment_end, MediaTime::min);
         if next < segment_end.min(cut.end + PART_DURATION_MIN) {
             // The duration of the next sample decides whether it still fits the segment.
             return is_known(limit.max(next) + STEP_MIN).then_some(cut);
@@ -97,16 +129,27 @@ impl Draft {
                     || (sample.end() > limit && elapsed >= CHANGE_SKEW_MAX)
             }
         };
-        let changes = TrackKind::ALL.map(|kind| tracks.queues[kind].iter().find(|sample| !self.accepts(sample)));
+        let [audio, video] = TrackKind::ALL.map(|kind| tracks.queues[kind].iter().find(|sample| !self.accepts(sample)));
+        let audio = audio.and_then(|change| {
+            let earliest = (change.dts - CHANGE_SKEW_MAX).max(self.start + CHANGE_SKEW_MAX);
+            let keyframe = tracks.queues.video.iter().find(|sample| sample.keyframe && sample.dts > earliest);
+            if self.leading_track() == TrackKind::Audio { Some(change) } else { keyframe }
+        });
         let next = tracks.queues[self.leading_track()].iter().find(starts_next);
-        let ends = changes.into_iter().flatten().chain(next).map(|sample| whole_ms(sample.dts));
+        let ends = [audio, video, next].into_iter().flatten().map(|sample| whole_ms(sample.dts));
         ends.chain(tracks.finished.then(|| tracks.horizon())).fold(limit, MediaTime::min)
     }
 
     /// Removes a part's samples from the queues.
-    pub(super) fn take(&self, cut: Cut, tracks: &mut Tracks) -> PerTrack<Vec<Sample>> {
+    pub(super) fn take(&self, cut: Cut, tracks: &mut Tracks) -> Samples {
         let counts = PerTrack::from_fn(|kind| self.count(kind, cut, tracks));
-        PerTrack::from_fn(|kind| tracks.queues[kind].drain(..counts[kind]).collect())
+        let [main, video] = TrackKind::ALL.map(|kind| tracks.queues[kind].drain(..counts[kind]).collect());
+        let is_final = tracks.finished && tracks.queues.audio.is_empty() && tracks.queues.video.is_empty();
+        let further = tracks.further.iter_mut().map(|(index, track)| {
+            let count = track.queue.partition_point(|sample| is_final || sample.dts < cut.end);
+            (*index, track.queue.drain(..count).collect())
+        });
+        Samples { video, audio: further.chain([(0, main)]).collect() }
     }
 
     /// How many of a track's queued samples belong to the part.
@@ -115,7 +158,16 @@ impl Draft {
         let count = queue.partition_point(|sample| sample.dts < cut.end);
         if cut.last {
             let mut near = queue.iter().take_while(|sample| sample.dts < cut.end + CHANGE_SKEW_MAX);
-            return near.position(|sample| !self.accepts(sample)).unwrap_or(count);
+            let change = near.position(|sample| !self.accepts(sample)).unwrap_or(count);
+            // Audio that changes just before a keyframe is left to the segment that declares it.
+            let is_left = |sample: &Sample| {
+                let mut frames = tracks.queues.video.iter().skip(1);
+                sample.dts + CHANGE_SKEW_MAX > cut.end && frames.any(|frame| frame.keyframe && frame.dts == cut.end)
+            };
+            let is_deferred = kind == TrackKind::Audio
+                && self.formats.main.video.is_some()
+                && !queue.get(change).is_some_and(is_left);
+            return if is_deferred { change.max(count) } else { change };
         }
         // A sample that extends into the next part is left to it, because that part may be too short to have another.
         let leaves_video = !tracks.finished && tracks.queues.video.get(1).is_some_and(|sample| sample.dts <= cut.end);
@@ -124,10 +176,10 @@ impl Draft {
     }
 
     const fn leading_track(&self) -> TrackKind {
-        if self.formats.video.is_some() { TrackKind::Video } else { TrackKind::Audio }
+        if self.formats.main.video.is_some() { TrackKind::Video } else { TrackKind::Audio }
     }
 
     fn accepts(&self, sample: &Sample) -> bool {
-        self.formats[sample.format.kind()].as_ref() == Some(&sample.format)
+        self.formats.main[sample.format.kind()].as_ref() == Some(&sample.format)
     }
 }

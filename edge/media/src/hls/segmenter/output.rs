@@ -3,13 +3,14 @@
 use super::{
     Segmenter,
     clock::WallClock,
-    cut::{Cut, Draft, Formats},
+    cut::{Cut, Draft, Formats, Samples},
+    deferral::Deferral,
     tracks::Tracks,
 };
 use crate::{
     MediaTime, PerTrack,
     buffer::cached_gop_ms,
-    format::cmaf::{self, Init, Sample},
+    format::cmaf::{self, Init},
     hls::{
         Event, PART_DURATION_MIN, TARGET_DURATION, Window,
         event::{Header, Part},
@@ -41,6 +42,7 @@ pub(super) struct Output {
     end_unix_ms: Option<u64>,
     /// The formats of this run's newest segment.
     formats: Formats,
+    deferral: Deferral,
     open: Option<Draft>,
     segment_size: usize,
     segment_has_video: bool,
@@ -70,6 +72,7 @@ impl Output {
             header: newest.map(|entry| entry.header.clone()),
             end_unix_ms: newest.map(|entry| entry.segment.unix_ms + entry.segment.duration.millis().cast_unsigned()),
             formats: Formats::default(),
+            deferral: Deferral::default(),
             open: None,
             segment_size: 0,
             segment_has_video: false,
@@ -96,7 +99,9 @@ impl Output {
     /// Writes the parts whose samples are all queued.
     pub(super) fn write(&mut self, tracks: &mut Tracks, clock: &WallClock, events: &mut Vec<Event>) {
         while self.open.is_some() || !tracks.queues.audio.is_empty() || !tracks.queues.video.is_empty() {
-            let draft = self.open.clone().unwrap_or_else(|| Draft::new(self.position, &self.formats, tracks));
+            let may_defer = !self.deferral.is_overdue(self.position);
+            let draft =
+                self.open.clone().unwrap_or_else(|| Draft::new(self.position, &self.formats, tracks, may_defer));
             let Some(cut) = draft.cut(self.position, tracks) else { return };
             let is_full = self.open.is_some() && self.segment_size >= SEGMENT_SIZE_MAX;
             let event = if cut.end == self.position || is_full {
@@ -154,6 +159,7 @@ impl Output {
                 ..previous.clone()
             });
         }
+        let further = draft.formats.further.iter().map(|(index, format)| (*index, &**format));
         Ok(Header {
             run,
             epoch,
@@ -168,7 +174,7 @@ impl Output {
             gop: next_gop.0,
             gop_start: start,
             gaps: self.gaps,
-            init: Arc::new(Init::new(PerTrack::from_fn(|kind| draft.formats[kind].as_deref()))?),
+            init: Arc::new(Init::new(PerTrack::from_fn(|kind| draft.formats.main[kind].as_deref()), further)?),
         })
     }
 
@@ -177,7 +183,7 @@ impl Output {
         draft: &Draft,
         header: Option<Header>,
         cut: Cut,
-        mut samples: PerTrack<Vec<Sample>>,
+        mut samples: Samples,
     ) -> Result<Event, cmaf::Error> {
         self.segment_has_video &= header.is_none();
         // FFmpeg reads only the first initialization section, and needs parameter sets in whichever segment it starts with.
@@ -187,11 +193,12 @@ impl Output {
             }
         }
         let init = &header.as_ref().or(self.header.as_ref()).ok_or(cmaf::Error::Invalid("no tracks"))?.init;
+        let (audio, embedded) = self.deferral.arrange(init, self.position..cut.end, samples.audio)?;
         let part = Part {
             number: self.next_part,
             duration: cut.end - self.position,
             independent: samples.video.first().map_or(init.tracks.video.is_none(), |sample| sample.keyframe),
-            data: cmaf::fragment(init, self.next_part, &samples)?,
+            data: cmaf::fragment(init, self.next_part, &PerTrack { audio, video: samples.video }, &embedded)?,
         };
         if let Some(header) = &header {
             (self.first_epoch, self.end_unix_ms) = (Some(header.first_epoch), Some(header.unix_ms));

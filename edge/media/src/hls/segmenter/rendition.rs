@@ -2,9 +2,13 @@
 //!
 //! Each part of the parent is written again with the same audio, times and numbers, and the rendition's video. Players can therefore switch anywhere.
 
-use super::{Segmenter, video};
+use super::{
+    Segmenter,
+    shifts::{Placed, Shifts, TOLERANCE},
+    video,
+};
 use crate::{
-    Frame, MediaTime, PerTrack, TrackKind,
+    Frame, MediaTime, PerTrack,
     format::cmaf::{self, Format, Init, Sample},
     hls::{
         Event, Window,
@@ -14,21 +18,22 @@ use crate::{
     time::ms,
     timeline::STEP_MIN,
 };
-use bytes::Bytes;
 use proto::api::Rendition;
 use std::{collections::VecDeque, sync::Arc};
 
-/// Timestamps of the same frame differ by rounding.
-const TOLERANCE: MediaTime = ms(4);
+/// More than the leading frames of an open GOP last.
+const MOVE_MAX: MediaTime = ms(500);
 const QUEUE_FRAMES_MAX: usize = 1_024;
 
 #[derive(Debug)]
-pub struct RenditionSegmenter {
+pub(crate) struct RenditionSegmenter {
     name: Rendition,
     run: u32,
     reader: video::Reader,
     /// Frames with the source's timestamps.
     queue: VecDeque<Sample>,
+    /// The newest format, and the least composition offset of its keyframes.
+    reordering: Option<(Arc<Format>, MediaTime)>,
     /// The number of the parent's next part, once the rendition has started.
     next_part: Option<u64>,
     /// The number and content of the initialization section in use, and its video format.
@@ -36,15 +41,35 @@ pub struct RenditionSegmenter {
 }
 
 impl RenditionSegmenter {
-    /// `run` must be random.
-    pub fn new(name: Rendition, run: u32) -> Self {
-        Self { name, run, reader: video::Reader::default(), queue: VecDeque::new(), next_part: None, init: None }
+    /// [`Rendition::Source`] names the H.264 copy. `run` must be random.
+    pub(crate) fn new(name: Rendition, run: u32) -> Self {
+        Self {
+            name,
+            run,
+            reader: video::Reader::default(),
+            queue: VecDeque::new(),
+            reordering: None,
+            next_part: None,
+            init: None,
+        }
     }
 
-    /// Takes a frame without reordering that has the presentation time of its source frame.
-    pub fn push(&mut self, frame: &Frame) {
-        if let Some(video::Read::Frame(sample)) = self.reader.read(frame) {
-            self.queue.push_back(sample);
+    /// Takes a frame that has the presentation time of the same image in the main video.
+    pub(crate) fn push(&mut self, frame: &Frame) {
+        match self.reader.read(frame) {
+            Some(video::Read::Frame(sample)) => {
+                if sample.keyframe {
+                    let known = self.reordering.take().filter(|(format, _)| *format == sample.format);
+                    let least =
+                        known.into_iter().map(|(_, delay)| delay).fold(sample.composition_offset, MediaTime::min);
+                    self.reordering = Some((sample.format.clone(), least));
+                }
+                self.queue.push_back(sample);
+            }
+            Some(video::Read::Slices(slices)) => {
+                self.queue.back_mut().into_iter().for_each(|last| last.extend(&slices))
+            }
+            None => {}
         }
         if self.queue.len() > QUEUE_FRAMES_MAX {
             self.queue.clear();
@@ -58,7 +83,7 @@ impl RenditionSegmenter {
     }
 
     /// Writes the parts of `window` for which it has the frames. `parent` is the segmenter that fills the window.
-    pub fn write(&mut self, parent: &Segmenter, window: &Window, events: &mut Vec<Event>) {
+    pub(crate) fn write(&mut self, parent: &Segmenter, window: &Window, events: &mut Vec<Event>) {
         while let Some(number) = self.next_part.or_else(|| self.start(parent, window)) {
             let Some(entry) = window.entries().find(|entry| entry.next_part() > number) else { return };
             let Some(index) = entry.parts.iter().position(|part| part.number == number) else { return self.restart() };
@@ -77,12 +102,19 @@ impl RenditionSegmenter {
     /// Finds the first segment that the queued frames cover.
     fn start(&mut self, parent: &Segmenter, window: &Window) -> Option<u64> {
         while self.queue.pop_front_if(|sample| !sample.keyframe).is_some() {}
-        let first = parent.place(self.queue.front()?)?.dts;
-        let (entry, start) = window.entries().filter(|entry| entry.segment.end() > first).find_map(|entry| {
-            let start = samples(&entry.header.init, &entry.parts.first()?.data, TrackKind::Video).ok()?.first()?.dts;
-            (start + TOLERANCE >= first).then_some((entry, start))
+        let own = self.reordering.as_ref()?.1;
+        let first = parent.shifts.place(self.queue.front()?, own)?;
+        // The keyframe of an open GOP is decoded early, so only its presentation time identifies it.
+        let distance = |placed: Placed, start: &Sample| {
+            if start.keyframe { placed.pts - start.pts() } else { placed.dts - start.dts }
+        };
+        let (entry, start) = window.entries().filter(|entry| entry.segment.end() > first.dts).find_map(|entry| {
+            let start = cmaf::read(&entry.header.init, &entry.parts.first()?.data).ok()?.video.into_iter().next()?;
+            (distance(first, &start) <= TOLERANCE).then_some((entry, start))
         })?;
-        let is_early = |sample: &Sample| parent.place(sample).is_none_or(|sample| sample.dts + TOLERANCE < start);
+        let is_early = |sample: &Sample| {
+            parent.shifts.place(sample, own).is_none_or(|placed| distance(placed, &start) + TOLERANCE < MediaTime::ZERO)
+        };
         if self.queue.back().is_none_or(is_early) {
             return None;
         }
@@ -100,45 +132,55 @@ impl RenditionSegmenter {
         index: usize,
     ) -> Result<Option<Event>, cmaf::Error> {
         let original = entry.parts.get(index).ok_or(cmaf::Error::Invalid("no such part"))?;
-        let of_parent = |kind| samples(&entry.header.init, &original.data, kind);
-        let Some(mut video) = self.take(parent, &of_parent(TrackKind::Video)?) else { return Ok(None) };
+        let of_parent = cmaf::read(&entry.header.init, &original.data)?;
+        let Some(mut video) = self.take(&parent.shifts, &of_parent.video) else { return Ok(None) };
         let header = (index == 0).then(|| self.header(&entry.header, video.first())).transpose()?;
         let (_, init, format) = self.init.as_ref().ok_or(cmaf::Error::Invalid("no tracks"))?;
         for (position, sample) in video.iter_mut().enumerate() {
-            if sample.format.dimensions != format.dimensions {
-                return Err(cmaf::Error::Invalid("the size changed within a segment"));
+            if (sample.format.codec, sample.format.dimensions) != (format.codec, format.dimensions) {
+                return Err(cmaf::Error::Invalid("the format changed within a segment"));
             }
             if !sample.keyframe && index + position > 0 {
                 sample.parameter_sets.clear();
             }
         }
         let independent = video.first().is_some_and(|sample| sample.keyframe);
-        let data = cmaf::fragment(init, original.number, &PerTrack { audio: of_parent(TrackKind::Audio)?, video })?;
+        let embedded = cmaf::copy_embedded(&original.data)?;
+        let data = cmaf::fragment(init, original.number, &PerTrack { audio: of_parent.audio, video }, &embedded)?;
         let is_open = window.open.as_ref().is_some_and(|open| open.header.sequence == entry.header.sequence);
         let last = !is_open && index + 1 == entry.parts.len();
         Ok(Some(Event::Part { header, part: Part { independent, data, ..original.clone() }, last }))
     }
 
-    /// The frames that replace `original`. They cover exactly the same time, even if the transcoder has dropped some.
-    fn take(&mut self, parent: &Segmenter, original: &[Sample]) -> Option<Vec<Sample>> {
+    /// The frames that replace `original`. They cover the same time, even if they are fewer.
+    fn take(&mut self, shifts: &Shifts, original: &[Sample]) -> Option<Vec<Sample>> {
         let Some((first, last)) = original.first().zip(original.last()) else { return Some(Vec::new()) };
-        if parent.place(self.queue.back()?)?.dts + TOLERANCE < last.dts {
+        let own = self.reordering.as_ref()?.1;
+        let (newest, keyframe) = (shifts.place(self.queue.back()?, own)?, shifts.keyframe_at(last.end()));
+        // Frames that follow the keyframe of an open GOP in the main video may precede it here.
+        let leading = keyframe.map_or(MediaTime::ZERO, |pts| pts - last.end() - newest.reordering);
+        let limit = last.dts + leading.max(MediaTime::ZERO);
+        if newest.dts + TOLERANCE < limit {
             return None;
         }
-        let mut taken: Vec<Sample> = Vec::new();
-        while let Some(mut sample) = self.queue.front().and_then(|sample| parent.place(sample)) {
-            match taken.last_mut() {
-                None => sample.dts = first.dts,
-                Some(_) if sample.dts > last.dts + TOLERANCE => break,
-                Some(previous) => {
-                    sample.dts = sample.dts.max(previous.dts + STEP_MIN);
-                    previous.duration = sample.dts - previous.dts;
-                }
+        // With more reordering than the main video, it must be decoded earlier.
+        let (early, mut taken) = ((own - newest.reordering).max(MediaTime::ZERO), Vec::<Sample>::new());
+        while let Some((sample, placed)) =
+            self.queue.front().and_then(|sample| Some((sample, shifts.place(sample, own)?)))
+        {
+            let starts_next = sample.keyframe && keyframe.is_some_and(|pts| (placed.pts - pts).abs() <= TOLERANCE);
+            if starts_next || (placed.dts > limit + TOLERANCE && !taken.is_empty()) {
+                break;
             }
-            sample.duration = (last.end() - sample.dts).max(STEP_MIN);
-            taken.push(sample);
+            let dts =
+                taken.last().map_or(first.dts - early, |previous| (placed.dts - early).max(previous.dts + STEP_MIN));
+            // A frame that stands in for missing ones is also presented at their time.
+            let is_moved = (placed.dts - early - dts).abs() > MOVE_MAX;
+            let composition_offset = placed.pts - if is_moved { placed.dts - early } else { dts };
+            taken.push(Sample { dts, composition_offset: composition_offset.max(MediaTime::ZERO), ..sample.clone() });
             self.queue.pop_front();
         }
+        fit(&mut taken, last.end() - early);
         Some(taken)
     }
 
@@ -150,27 +192,26 @@ impl RenditionSegmenter {
                 let format =
                     format.filter(|_| parent.init.tracks.video.is_some()).ok_or(cmaf::Error::Invalid("no video"))?;
                 let audio = parent.init.tracks.audio.as_ref().map(|track| &track.format);
-                (parent.init_number, Arc::new(Init::new(PerTrack { audio, video: Some(&*format) })?), format)
+                let further = parent.init.audio().filter(|(index, _)| *index > 0);
+                (parent.init_number, Arc::new(Init::new(PerTrack { audio, video: Some(&*format) }, further)?), format)
             }
         };
         Ok(Header { run: self.run, init: self.init.insert(init).1.clone(), ..parent.clone() })
     }
 }
 
-/// The samples of one track in a fragment.
-fn samples(init: &Init, data: &Bytes, kind: TrackKind) -> Result<Vec<Sample>, cmaf::Error> {
-    let Some(track) = &init.tracks[kind] else { return Ok(Vec::new()) };
-    let (format, time) =
-        (Arc::new(track.format.clone()), |ticks: u64| MediaTime::from_ticks(ticks.cast_signed(), track.timescale));
-    let stored = cmaf::samples(init, data)?.into_iter().filter(|sample| sample.track == kind);
-    let sample = |info: cmaf::SampleInfo| Sample {
-        format: format.clone(),
-        dts: time(info.dts),
-        duration: time(info.duration.into()),
-        composition_offset: MediaTime::ZERO,
-        keyframe: info.keyframe,
-        parameter_sets: Bytes::new(),
-        data: data.slice(info.range),
-    };
-    Ok(stored.map(sample).collect())
+/// Sets the durations so that the last frame lasts until `end`. If it is due later, all are decoded at even intervals, and presented as before.
+fn fit(samples: &mut [Sample], mut end: MediaTime) {
+    if let [first, .., last] = &*samples
+        && last.dts + TOLERANCE >= end
+    {
+        let step = ms((end - first.dts).millis() / i64::try_from(samples.len()).unwrap_or(i64::MAX)).max(STEP_MIN);
+        let times = std::iter::successors(Some(first.dts), |dts| Some(*dts + step));
+        for (sample, dts) in samples.iter_mut().zip(times) {
+            (sample.dts, sample.composition_offset) = (dts, (sample.pts() - dts).max(MediaTime::ZERO));
+        }
+    }
+    for sample in samples.iter_mut().rev() {
+        sample.duration = (std::mem::replace(&mut end, sample.dts) - sample.dts).max(STEP_MIN);
+    }
 }

@@ -1,13 +1,13 @@
 //! Queues samples on a timeline without gaps or overlaps, which browsers need.
 //!
 //! A video frame lasts until the next one. Audio is timed by its sample count: if that falls behind the timestamps, silence is inserted, and if it
-//! runs ahead, video is delayed to match. No frame is dropped for either.
+//! runs ahead, video is delayed to match. No frame is dropped for either. Further audio tracks follow that timeline, and lose a frame if they run ahead of it.
 
 use super::{audio::silence, whole_ms};
 use crate::{
     MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, format::cmaf::Sample, time::ms, timeline::STEP_MIN,
 };
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Video has paused when the stream advances this far without it.
 pub(super) const FRAME_DURATION_MAX: MediaTime = ms(2_200);
@@ -36,9 +36,17 @@ pub(super) struct Tracks {
     pub(super) finished: bool,
     /// The timestamp of the first audio frame, if no silence precedes it. It belongs to the first segment.
     pub(super) audio_start: Option<MediaTime>,
+    /// The audio tracks after the main one, by index.
+    pub(super) further: BTreeMap<u8, Further>,
     newest: MediaTime,
     audio: Option<Audio>,
     video: Option<Video>,
+}
+
+#[derive(Debug)]
+pub(super) struct Further {
+    pub(super) queue: VecDeque<Sample>,
+    audio: Audio,
 }
 
 #[derive(Debug)]
@@ -86,11 +94,7 @@ impl Tracks {
                 self.audio_start = Some(first.dts);
                 return;
             }
-            let mut silent = silence(first).map(|data| Sample { data, ..first.clone() });
-            while let Some(sample) = silent.as_mut().filter(|sample| sample.dts - sample.duration >= position) {
-                sample.dts = sample.dts - sample.duration;
-                self.queues.audio.push_front(sample.clone());
-            }
+            pad_start(&mut self.queues.audio, position);
         }
     }
 
@@ -111,10 +115,38 @@ impl Tracks {
         } else if sample.keyframe || self.video.is_some() {
             self.push_video(sample, dts);
             if let Some(audio) = &mut self.audio {
-                audio
-                    .fill(audio.previous.end() + (self.newest - audio.seen_at) - AUDIO_TIMEOUT, &mut self.queues.audio);
+                audio.fill_pause(self.newest, &mut self.queues.audio);
             }
         }
+        self.further.retain(|_, track| {
+            track.audio.fill_pause(self.newest, &mut track.queue);
+            self.newest - track.audio.seen_at <= TRACK_TIMEOUT
+        });
+    }
+
+    pub(super) fn push_further(&mut self, index: u8, mut sample: Sample, position: MediaTime) {
+        sample.dts = (sample.dts + self.offset).max(MediaTime::ZERO);
+        let Some(Further { queue, audio }) = self.further.get_mut(&index) else {
+            let (mut queue, start) =
+                (VecDeque::from([sample.clone()]), position.max(self.audio_start.unwrap_or_default()));
+            if sample.dts - start >= GAP_MIN {
+                pad_start(&mut queue, start);
+            }
+            self.further.insert(index, Further { queue, audio: Audio::after(&sample, self.newest) });
+            return;
+        };
+        let (error, mut late) = (audio.error(&sample), MediaTime::ZERO);
+        if error > MediaTime::ZERO {
+            audio.fill(audio.end + error + DRIFT_MAX, queue);
+        } else if audio.is_late_batch(&sample) {
+            late = audio.late + sample.duration;
+        } else if error.abs() >= GAP_MIN {
+            audio.seen_at = self.newest;
+            return;
+        }
+        sample.dts = audio.end;
+        *audio = Audio { drift: audio.drift, late, ..Audio::after(&sample, self.newest) };
+        queue.push_back(sample);
     }
 
     fn push_audio(&mut self, mut sample: Sample) {
@@ -134,7 +166,7 @@ impl Tracks {
         self.newest = self.newest.max(sample.dts);
         // The delay advances video, which must not look like a pause of the audio.
         let seen_at = self.audio.as_ref().map_or(self.newest, |audio| audio.seen_at.max(self.newest)) + delay;
-        self.audio = Some(Audio { previous: sample.clone(), seen_at, end: sample.end(), drift, late });
+        self.audio = Some(Audio { drift, late, ..Audio::after(&sample, seen_at) });
         self.queues.audio.push_back(sample);
     }
 
@@ -184,6 +216,12 @@ impl Tracks {
             }
         }
         self.finished = true;
+        let end = self.horizon();
+        for Further { queue, audio } in
+            self.further.values_mut().filter(|track| track.audio.end > track.audio.previous.end())
+        {
+            audio.fill(end, queue);
+        }
     }
 
     /// Audio never ends while there is video: silence continues it.
@@ -199,11 +237,31 @@ impl Tracks {
             .and_then(|video| video.end.or_else(pending))
             .into_iter()
             .chain(self.audio.as_ref().map(|audio| audio.end));
-        whole_ms(if self.finished { ends.max() } else { ends.min() }.unwrap_or_default())
+        let further = self.further.values().map(|track| track.audio.end);
+        whole_ms(if self.finished { ends.max() } else { ends.chain(further).min() }.unwrap_or_default())
+    }
+}
+
+/// Inserts silence between `start` and the first frame.
+fn pad_start(queue: &mut VecDeque<Sample>, start: MediaTime) {
+    let mut silent = queue.front().and_then(|first| Some(Sample { data: silence(first)?, ..first.clone() }));
+    while let Some(sample) = silent.as_mut().filter(|sample| sample.dts - sample.duration >= start) {
+        sample.dts = sample.dts - sample.duration;
+        queue.push_front(sample.clone());
     }
 }
 
 impl Audio {
+    fn after(sample: &Sample, seen_at: MediaTime) -> Self {
+        let (drift, late) = Default::default();
+        Self { previous: sample.clone(), seen_at, end: sample.end(), drift, late }
+    }
+
+    /// Continues the track with silence if the stream has reached `newest` without it.
+    fn fill_pause(&mut self, newest: MediaTime, queue: &mut VecDeque<Sample>) {
+        self.fill(self.previous.end() + (newest - self.seen_at) - AUDIO_TIMEOUT, queue);
+    }
+
     /// How far the timestamps are ahead of the sample count. Zero while that may be jitter.
     fn error(&mut self, sample: &Sample) -> MediaTime {
         let (error, (count, least)) = (sample.dts - self.end, std::mem::take(&mut self.drift));

@@ -1,11 +1,11 @@
-//! Makes samples of H.264 and H.265 frames, and tracks their parameter sets.
+//! Makes samples of video frames, and tracks their format.
 
-use super::whole_ms;
 use crate::{
     Frame, MediaTime,
     codec::{
-        Codec,
+        Codec, av1,
         h264::{self, length_prefixed, write_length_prefixed},
+        h265,
         nal::{ParameterSets, Syntax},
     },
     format::cmaf::{Format, Sample},
@@ -26,8 +26,9 @@ pub(super) enum Read {
 
 #[derive(Debug, Default)]
 pub(super) struct Reader {
+    codec: Option<Codec>,
     /// The sequence header in effect, and the size of lengths that it announces.
-    record: Option<(Syntax, Bytes)>,
+    record: Option<Bytes>,
     length_size: usize,
     sets: ParameterSets,
     /// The same with length prefixes.
@@ -42,11 +43,46 @@ pub(super) struct Reader {
     /// Units that arrived without a slice, such as SEI. They belong to the next frame.
     prefix: Vec<u8>,
     previous_dts: Option<MediaTime>,
+    /// The frames before the newest keyframe are in the same format, so an open GOP can refer to them.
+    has_previous_gop: bool,
 }
 
 impl Reader {
     pub(super) fn read(&mut self, frame: &Frame) -> Option<Read> {
-        let syntax = self.configure(frame)?;
+        let track = frame.format()?;
+        if self.codec != Some(track.codec) {
+            *self = Self { codec: Some(track.codec), ..Self::default() };
+        }
+        #[expect(clippy::wildcard_enum_match_arm, reason = "HLS carries no other video")]
+        match track.codec {
+            Codec::H264 => self.read_units(Syntax::H264, &track.config, frame),
+            Codec::Hevc => self.read_units(Syntax::H265, &track.config, frame),
+            Codec::Av1 => {
+                let mut data = frame.shared_data().slice_ref(av1::without_delimiter(frame.data()));
+                // A sync sample must have the sequence header (AV1-ISOBMFF, 2.4).
+                if frame.keyframe && av1::describe(&data).is_none() {
+                    data = [av1::config_obus(&track.config), &data].concat().into();
+                }
+                self.read_whole(frame, data, Format::av1)
+            }
+            Codec::Vp9 => self.read_whole(frame, frame.shared_data(), |data| Format::vp9(data, &track.config)),
+            _ => None,
+        }
+    }
+
+    /// For codecs whose keyframes describe the format.
+    fn read_whole(&mut self, frame: &Frame, data: Bytes, describe: impl Fn(&[u8]) -> Option<Format>) -> Option<Read> {
+        let described = frame.keyframe.then(|| describe(&data)).flatten();
+        let keyframe = described.is_some();
+        if described.as_ref().is_some_and(|new| self.format.as_deref() != Some(new)) {
+            self.format = described.map(Arc::new);
+        }
+        let format = self.format.clone().filter(|_| !data.is_empty())?;
+        Some(Read::Frame(Sample { keyframe, ..Sample::video(format, frame, data) }))
+    }
+
+    fn read_units(&mut self, syntax: Syntax, record: &Bytes, frame: &Frame) -> Option<Read> {
+        self.configure(syntax, record);
         let units = length_prefixed(frame.data(), self.length_size).take(FRAME_UNITS_MAX);
         let (sets, mut units): (Vec<_>, Vec<_>) = units
             .filter(|unit| !unit.is_empty() && !syntax.is_delimiter(unit))
@@ -64,14 +100,19 @@ impl Reader {
             }
             return None;
         };
+        if syntax == Syntax::H265 && !self.has_previous_gop && h265::is_leading(&data) {
+            return None;
+        }
         if self.previous_dts.replace(frame.dts) == Some(frame.dts) && !starts_frame {
             return self.format.as_ref().map(|_| Read::Slices(data));
         }
         if keyframe {
+            let previous = self.format.clone();
             let is_in_band = !std::mem::take(&mut self.has_new_record) || !sets.is_empty();
             if std::mem::take(&mut self.undescribed) {
                 self.describe(syntax, is_in_band);
             }
+            self.has_previous_gop = previous == self.format;
         }
         if !self.prefix.is_empty() {
             data = [&std::mem::take(&mut self.prefix), &*data].concat().into();
@@ -80,38 +121,16 @@ impl Reader {
         if std::mem::take(&mut self.unsent) && !keyframe {
             data = [std::mem::take(&mut parameter_sets), data].concat().into();
         }
-        let (format, dts, composition_offset) = (self.format.clone()?, whole_ms(frame.dts), frame.pts - frame.dts);
-        Some(Read::Frame(Sample {
-            format,
-            dts,
-            duration: MediaTime::ZERO,
-            composition_offset,
-            keyframe,
-            parameter_sets,
-            data,
-        }))
+        Some(Read::Frame(Sample { keyframe, parameter_sets, ..Sample::video(self.format.clone()?, frame, data) }))
     }
 
-    fn configure(&mut self, frame: &Frame) -> Option<Syntax> {
-        let track = frame.format()?;
-        let syntax = match track.codec {
-            Codec::H264 => Syntax::H264,
-            Codec::Hevc => Syntax::H265,
-            _ => return None,
-        };
-        match &self.record {
-            Some((known, _)) if *known != syntax => *self = Self::default(),
-            Some((_, record)) if std::ptr::eq(&**record, &*track.config) => return Some(syntax),
-            _ => {}
-        }
-        let record = Some((syntax, track.config.clone()));
-        if std::mem::replace(&mut self.record, record) != self.record {
+    fn configure(&mut self, syntax: Syntax, record: &Bytes) {
+        if self.record.as_ref().is_none_or(|known| known != record) {
             // Without a usable sequence header, keyframes may still have the parameter sets.
-            let (length_size, sets) = syntax.read_record(&track.config).unwrap_or((LENGTH_SIZE, Vec::new()));
-            (self.length_size, self.has_new_record) = (length_size, true);
+            let (length_size, sets) = syntax.read_record(record).unwrap_or((LENGTH_SIZE, Vec::new()));
+            (self.record, self.length_size, self.has_new_record) = (Some(record.clone()), length_size, true);
             self.update_sets(syntax, &sets.iter().map(Vec::as_slice).collect::<Vec<_>>(), true);
         }
-        Some(syntax)
     }
 
     fn update_sets(&mut self, syntax: Syntax, new: &[&[u8]], keyframe: bool) {

@@ -1,7 +1,10 @@
 //! The part of a window that a thumbnail is made from.
 
 use super::{Entry, Window, concat};
-use crate::{TrackKind, codec::h264, format::mpegts::Codec};
+use crate::{
+    TrackKind,
+    codec::{Codec, h264},
+};
 use bytes::Bytes;
 
 /// The most segment data that is handed to a decoder for one frame.
@@ -22,6 +25,11 @@ impl Entry {
 }
 
 impl Window {
+    /// Whether the newest keyframe is H.264 but no IDR frame. Some browsers cannot start there.
+    pub(in crate::hls) fn lacks_idr(&self) -> bool {
+        self.entries().rfind(|entry| entry.starts_with_keyframe()).is_some_and(Entry::needs_recovery)
+    }
+
     /// An MP4 file whose first decodable frame is recent and complete. `None` without video.
     pub fn keyframe(&self) -> Option<Bytes> {
         self.newest()?.header.init.tracks.video.as_ref()?;

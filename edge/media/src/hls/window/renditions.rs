@@ -1,33 +1,53 @@
 //! The windows of a stream's renditions. They live in the parent's window, so they are replicated and expire with it.
 
 use super::{Error, Event, Layout, Window};
+use crate::{format::cmaf::Init, hls::Variant};
 use proto::api::Rendition;
 
 /// A rendition is removed when its parent is this many segments ahead. Its players then get an error, and switch to another.
 const LAG_SEGMENTS_MAX: u64 = 4;
 /// New players wait for the announced renditions until the parent has this many segments.
 const AWAIT_SEGMENTS_MAX: usize = 3;
+/// The same for the offer of an H.264 copy, which may never come.
+const AWAIT_OFFER_SEGMENTS_MAX: usize = 2;
 
 impl Window {
-    /// [`Rendition::Source`] is this window itself.
-    pub fn rendition(&self, name: Rendition) -> Option<&Self> {
-        if name == Rendition::Source { Some(self) } else { self.renditions.get(&name) }
+    /// The window that a variant's files come from.
+    pub fn variant(&self, variant: Variant) -> Option<&Self> {
+        variant.rendition.map_or(Some(self), |name| self.renditions.get(&name))
     }
 
-    /// The source and the renditions that a new player can switch to, largest first.
-    pub(in crate::hls) fn variants(&self, layout: Layout) -> impl Iterator<Item = (Rendition, &Self)> {
+    /// The width and height of the H.264 copy, if it runs or a request would start it.
+    pub const fn copy_offer(&self) -> Option<(u32, u32)> {
+        self.copy_offer
+    }
+
+    pub fn has_ladder(&self) -> bool {
+        self.renditions.keys().any(|name| *name != Rendition::Source)
+    }
+
+    /// The main video, and the copy and renditions that a player can switch to now, largest first.
+    pub(in crate::hls) fn variants(&self, layout: Layout) -> impl Iterator<Item = (Option<Rendition>, &Self)> {
         let is_usable = move |(_, window): &(_, &Self)| window.is_playable(layout) && window.ended == self.ended;
-        let renditions = self.renditions.iter().map(|(name, window)| (*name, window)).filter(is_usable);
-        std::iter::once((Rendition::Source, self)).chain(renditions)
+        let renditions = self.renditions.iter().map(|(name, window)| (Some(*name), window)).filter(is_usable);
+        std::iter::once((None, self)).chain(renditions)
     }
 
     /// Whether a multivariant playlist would lack renditions that are about to start. Players load it only once.
     pub fn awaits_renditions(&self, layout: Layout) -> bool {
-        self.listed().count() < AWAIT_SEGMENTS_MAX && self.variants(layout).count() <= self.announced.into()
+        let ready = self.variants(layout).filter(|(name, _)| *name > Some(Rendition::Source));
+        self.listed().count() < AWAIT_SEGMENTS_MAX && ready.count() < self.announced.into()
+    }
+
+    /// The same for the H.264 copy.
+    pub fn awaits_copy_offer(&self) -> bool {
+        self.listed().count() < AWAIT_OFFER_SEGMENTS_MAX
+            && self.copy_offer.is_none()
+            && self.init().is_some_and(Init::needs_copy)
     }
 
     pub(super) fn apply_to_rendition(&mut self, name: Rendition, event: Event) -> Result<(), Error> {
-        if name == Rendition::Source || matches!(event, Event::Rendition { .. }) {
+        if matches!(event, Event::Rendition { .. }) {
             return Err(Error::Malformed);
         }
         let mut window = self.renditions.remove(&name);
@@ -58,6 +78,8 @@ impl Window {
         let windows = self.renditions.iter().flat_map(|(name, window)| {
             window.snapshot().into_iter().map(|event| Event::Rendition { name: *name, event: Box::new(event) })
         });
-        windows.chain((self.announced > 0).then_some(Event::Announce { renditions: self.announced }))
+        windows
+            .chain(self.copy_offer.map(|size| Event::CopyOffer(Some(size))))
+            .chain((self.announced > 0).then_some(Event::Announce { renditions: self.announced }))
     }
 }

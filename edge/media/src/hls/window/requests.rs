@@ -1,8 +1,8 @@
 //! Answers requests for a window's files, and blocking playlist reloads.
 
-use super::{Window, concat};
+use super::{Entry, Window, concat};
 use crate::{
-    format::cmaf,
+    format::cmaf::{self, Selection},
     hls::{
         Container, Layout, Name,
         event::Part,
@@ -37,15 +37,21 @@ pub enum Found {
 /// A file that costs a copy, so that it is worth caching.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assembly {
+    /// Empty for an initialization section.
     fragments: Vec<Bytes>,
-    /// Present if the file is MPEG-TS.
-    init: Option<Arc<cmaf::Init>>,
+    init: Arc<cmaf::Init>,
+    container: Container,
+    tracks: Selection,
 }
 
 impl Assembly {
     pub fn build(&self) -> Result<Bytes, cmaf::Error> {
         let data = concat(self.fragments.iter().map(|data| &**data));
-        self.init.as_ref().map_or_else(|| Ok(data.clone()), |init| cmaf::to_mpegts(init, &data))
+        match self.container {
+            Container::Fmp4 if self.fragments.is_empty() => Ok(self.tracks.init(&self.init)?.data),
+            Container::Fmp4 => self.tracks.fmp4(&self.init, &data),
+            Container::Ts => self.tracks.mpegts(&self.init, &data),
+        }
     }
 }
 
@@ -59,32 +65,50 @@ pub enum Reload {
 
 impl Window {
     pub fn find(&self, name: &Name) -> Found {
+        self.find_tracks(name, Selection::Stored)
+    }
+
+    pub fn find_tracks(&self, name: &Name, tracks: Selection) -> Found {
         let Name { kind, run, number } = *name;
         let units = |whole_gops| self.units(whole_gops).into_iter().filter(move |unit| unit.first.header.run == run);
-        let assemble = |parts: &mut dyn Iterator<Item = &Part>, init| {
-            Found::Assemble(Assembly { fragments: parts.map(|part| part.data.clone()).collect(), init })
+        let container = if matches!(kind, Kind::TsSegment | Kind::TsGop) { Container::Ts } else { Container::Fmp4 };
+        let assemble = |entry: &Entry, parts: &mut dyn Iterator<Item = &Part>| {
+            let init = entry.header.init.clone();
+            if tracks.is_empty(&init) || (container == Container::Ts && !tracks.fits_mpegts(&init)) {
+                return Found::Absent;
+            }
+            Found::Assemble(Assembly {
+                fragments: parts.map(|part| part.data.clone()).collect(),
+                init,
+                container,
+                tracks,
+            })
+        };
+        let stored = |entry: &Entry, data: &Bytes, parts: &[Part]| {
+            if tracks == Selection::Stored { Found::Ready(data.clone()) } else { assemble(entry, &mut parts.iter()) }
         };
         let mut of_run = self.entries().rev().filter(|entry| entry.header.run == run);
-        let segment = || self.segments().rfind(|segment| (segment.run, segment.sequence) == (run, number));
-        let ready = |data: &Bytes| Found::Ready(data.clone());
         let found = match kind {
             // Chromium and FFmpeg load gaps, and Chromium fails on an error. These are padding, which parsers skip.
             Kind::Segment | Kind::Gop if (run, number) == GAP => Some(Found::Ready(Bytes::from_static(FREE_BOX))),
             Kind::TsSegment | Kind::TsGop if (run, number) == GAP => {
                 Some(Found::Ready([&NULL_PACKET_HEADER[..], &[0xFF; NULL_PAYLOAD_LEN]].concat().into()))
             }
-            Kind::Init => {
-                of_run.find(|entry| entry.header.init_number == number).map(|entry| ready(&entry.header.init.data))
+            Kind::Init => of_run
+                .find(|entry| entry.header.init_number == number)
+                .map(|entry| stored(entry, &entry.header.init.data, &[])),
+            Kind::Part => of_run.find_map(|entry| {
+                let part = entry.parts.iter().find(|part| part.number == number)?;
+                Some(stored(entry, &part.data, std::slice::from_ref(part)))
+            }),
+            Kind::Segment => {
+                let entry =
+                    self.complete.iter().rfind(|entry| (entry.header.run, entry.header.sequence) == (run, number));
+                entry.map(|entry| stored(entry, &entry.segment.data, &entry.parts))
             }
-            Kind::Part => {
-                of_run.flat_map(|entry| &entry.parts).find(|part| part.number == number).map(|part| ready(&part.data))
-            }
-            Kind::Segment => segment().map(|segment| ready(&segment.data)),
             Kind::TsSegment | Kind::Gop | Kind::TsGop => {
                 let unit = units(kind != Kind::TsSegment).find(|unit| unit.number == number && unit.is_complete);
-                unit.map(|unit| {
-                    assemble(&mut unit.all_parts(), (kind != Kind::Gop).then(|| unit.first.header.init.clone()))
-                })
+                unit.map(|unit| assemble(unit.first, &mut unit.all_parts()))
             }
             Kind::LongPart | Kind::LongGopPart => {
                 let layout = Layout {
@@ -95,7 +119,7 @@ impl Window {
                 let unit = units(layout.whole_gops).find(|unit| unit.all_parts().any(|part| part.number == number));
                 let is_wanted = |run: &Vec<&Part>| run.first().is_some_and(|part| part.number == number);
                 unit.and_then(|unit| match unit.parts(layout).into_iter().find(is_wanted) {
-                    Some(run) => Some(assemble(&mut run.into_iter(), None)),
+                    Some(run) => Some(assemble(unit.first, &mut run.into_iter())),
                     None => (!unit.is_complete).then_some(Found::Pending),
                 })
             }

@@ -7,7 +7,7 @@ use super::{
 use media::{
     TrackKind,
     format::{cmaf, flv::Tag},
-    hls::Container,
+    hls::{Choice, Container},
 };
 use std::{
     io::Write as _,
@@ -140,7 +140,12 @@ fn hevc_in_legacy_and_enhanced_tags() {
         let packager = assert_decodes_like(&mp4, tags, "hvc1.1.6.L30.90");
         let stored = cmaf::samples(&packager.recording[0].init, &files(&packager)[0]).unwrap();
         assert!(stored.iter().map(|sample| i64::from(sample.composition_offset) / 90).eq(offsets.iter().copied()));
-        assert!(packager.window.multivariant_playlist(|_| String::new(), OPTIONS.layout).contains("RESOLUTION=96x54"));
+        assert!(
+            packager
+                .window
+                .multivariant_playlist(|_| String::new(), OPTIONS.layout, Choice::default())
+                .contains("RESOLUTION=96x54")
+        );
     }
 }
 

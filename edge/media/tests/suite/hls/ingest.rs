@@ -13,7 +13,7 @@ use media::{
         flv::{self, Demuxer, Tag},
         mpegts::LiveMuxer,
     },
-    hls::{Container, Layout},
+    hls::{Choice, Container, Layout},
     rtp::Bridge,
 };
 use proptest::{prelude::*, sample::select, test_runner::RngSeed};
@@ -308,7 +308,8 @@ fn slow_or_late_video_is_no_still_screen() {
 #[test]
 fn non_square_pixels_keep_their_shape() {
     let packager = Packager::record(tags(&encode("-an -s 96x72 -aspect 16:9 -c:v libx264"), 0));
-    let multivariant = packager.window.multivariant_playlist(|_| "m".into(), Layout::short(Container::Fmp4));
+    let multivariant =
+        packager.window.multivariant_playlist(|_| "m".into(), Layout::short(Container::Fmp4), Choice::default());
     assert!(multivariant.contains("RESOLUTION=128x72"), "{multivariant}");
     assert!(packager.recording[0].init.data.windows(12).any(|bytes| bytes == b"pasp\0\0\0\x04\0\0\0\x03"));
 }

@@ -8,7 +8,7 @@ use super::{
 use media::{
     TrackKind,
     format::{cmaf, flv::Tag},
-    hls::{Container, Event, Layout, PlaylistOptions, Reload, Window},
+    hls::{Choice, Container, Event, Layout, PlaylistOptions, Reload, Variant, Window},
 };
 use playlists::Playlist;
 use proto::{api::Rendition, stream::Latency};
@@ -50,8 +50,12 @@ fn long_gops_become_segments_that_start_with_a_keyframe() {
         assert!(samples.len() == 50 && samples[0].keyframe && samples[0].track == TrackKind::Video);
         assert_eq!(fetch(window, &uri.replace(".m4s", ".ts"))[0], 0x47);
     }
-    assert!(window.multivariant_playlist(|_| "m".into(), GOPS).contains("#EXT-X-INDEPENDENT-SEGMENTS"));
-    assert!(!window.multivariant_playlist(|_| "m".into(), SHORT).contains("#EXT-X-INDEPENDENT-SEGMENTS"));
+    assert!(
+        window.multivariant_playlist(|_| "m".into(), GOPS, Choice::default()).contains("#EXT-X-INDEPENDENT-SEGMENTS")
+    );
+    assert!(
+        !window.multivariant_playlist(|_| "m".into(), SHORT, Choice::default()).contains("#EXT-X-INDEPENDENT-SEGMENTS")
+    );
 }
 
 #[test]
@@ -96,13 +100,12 @@ fn playlists_grow_through_a_dropout_and_recordings_get_no_gap() {
 
 #[test]
 fn each_variant_reports_the_others() {
-    let (mut window, uri) =
-        (Packager::new(both(0..2_500, 50)).window, &|name: Rendition| format!("{}?v=1", name.as_str()));
+    let (mut window, uri) = (Packager::new(both(0..2_500, 50)).window, &|name: Variant| format!("{name}m3u8?v=1"));
     for event in window.snapshot() {
         window.apply(Event::Rendition { name: Rendition::P240, event: Box::new(event) }).unwrap();
     }
-    let multivariant = playlists::check(&window.multivariant_playlist(uri, SHORT)).unwrap();
-    for name in [Rendition::Source, Rendition::P240] {
+    let multivariant = playlists::check(&window.multivariant_playlist(uri, SHORT, Choice::default())).unwrap();
+    for name in [Variant::ORIGINAL, Variant::of(Rendition::P240)] {
         let media =
             playlists::check(&window.media_playlist(name, &PlaylistOptions { uri, ..OPTIONS }).unwrap()).unwrap();
         playlists::check_reports(&multivariant, &uri(name), &media).unwrap();
@@ -120,7 +123,7 @@ fn a_rendition_that_starts_late_has_enough_segments() {
     for event in snapshot.into_iter().skip(second).filter(|event| matches!(event, Event::Part { .. })) {
         window.apply(Event::Rendition { name: Rendition::P240, event: Box::new(event) }).unwrap();
     }
-    playlists::check(&window.media_playlist(Rendition::P240, &OPTIONS).unwrap()).unwrap();
+    playlists::check(&window.media_playlist(Variant::of(Rendition::P240), &OPTIONS).unwrap()).unwrap();
 }
 
 #[test]
@@ -128,5 +131,10 @@ fn the_bandwidth_is_at_least_what_the_encoder_announced() {
     let metadata =
         [&b"\0\x0dvideodatarate\0"[..], &2_500_f64.to_be_bytes(), b"\0\x0daudiodatarate\0", &160_f64.to_be_bytes()];
     let tags = [vec![(0, Tag::new(18, 0, metadata.concat()))], both(0..2_100, 50)].concat();
-    assert!(Packager::new(tags).window.multivariant_playlist(|_| "m".into(), SHORT).contains(":BANDWIDTH=2660000,"));
+    assert!(
+        Packager::new(tags)
+            .window
+            .multivariant_playlist(|_| "m".into(), SHORT, Choice::default())
+            .contains(":BANDWIDTH=2660000,")
+    );
 }

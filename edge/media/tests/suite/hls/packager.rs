@@ -1,16 +1,15 @@
 //! Runs a segmenter as an edge does, and checks the playlist and a replica after every event.
 
 use super::{
-    rules::Rules,
+    rules::{Rules, fetch_tracks},
     source::{Tags, stamp},
 };
 use bytes::BytesMut;
 use media::{
-    MediaTime, PerTrack, TrackKind,
+    Frame, MediaTime, PerTrack, TrackId, TrackKind,
     format::{cmaf, flv::Demuxer},
-    hls::{Container, Event, Layout, PlaylistOptions, Segment, Segmenter, Window},
+    hls::{Choice, Container, Event, Ladder, Layout, PlaylistOptions, Segment, Segmenter, Variant, Window},
 };
-use proto::api::Rendition;
 
 /// 2027-01-15T08:00:00Z.
 pub(crate) const START_MS: u64 = 1_800_000_000_000;
@@ -23,7 +22,7 @@ pub(crate) const OPTIONS: PlaylistOptions<'_> = PlaylistOptions {
 };
 
 pub(crate) fn playlist(window: &Window, options: &PlaylistOptions<'_>) -> String {
-    window.media_playlist(Rendition::Source, options).unwrap()
+    window.media_playlist(Variant::ORIGINAL, options).unwrap()
 }
 
 pub(crate) struct Packager {
@@ -31,6 +30,7 @@ pub(crate) struct Packager {
     /// Every complete segment so far.
     pub(crate) recording: Vec<Segment>,
     pub(crate) segmenter: Segmenter,
+    pub(crate) ladder: Ladder,
     demuxer: Demuxer,
     replica: Window,
     pub(crate) rules: Vec<Rules>,
@@ -52,7 +52,18 @@ impl Packager {
     pub(crate) fn new(tags: Tags) -> Self {
         let ((window, recording, demuxer, replica, sent), rules) = (Default::default(), vec![Rules::default()]);
         let segmenter = Segmenter::new(1, &window);
-        let mut packager = Self { window, recording, segmenter, demuxer, replica, rules, run: 1, now: 0, sent };
+        let mut packager = Self {
+            window,
+            recording,
+            segmenter,
+            ladder: Ladder::default(),
+            demuxer,
+            replica,
+            rules,
+            run: 1,
+            now: 0,
+            sent,
+        };
         packager.push(tags);
         packager
     }
@@ -67,21 +78,68 @@ impl Packager {
 
     pub(crate) fn push(&mut self, tags: Tags) {
         for (arrival, tag) in tags {
-            let Some(frame) = self.demuxer.push(tag) else { continue };
-            if arrival - std::mem::replace(&mut self.now, arrival) >= 2_000 {
-                self.flush();
+            if let Some(frame) = self.demuxer.push(tag) {
+                self.push_frame(arrival, &frame);
             }
-            self.sent[frame.kind()].extend(stamp(frame.data()));
-            let mut events = Vec::new();
-            self.segmenter.push(START_MS + arrival.cast_unsigned(), self.run.into(), &frame, &mut events);
-            self.apply(events);
         }
+    }
+
+    /// Takes tracks whose frames arrive so many milliseconds after their timestamps.
+    pub(crate) fn push_tracks(&mut self, tracks: &[(&[Frame], i64)]) {
+        let arrivals =
+            tracks.iter().flat_map(|(frames, delay)| frames.iter().map(move |one| (one.dts.millis() + delay, one)));
+        let mut arrivals: Vec<_> = arrivals.collect();
+        arrivals.sort_by_key(|(arrival, _)| *arrival);
+        arrivals.into_iter().for_each(|(arrival, frame)| self.push_frame(arrival, frame));
+    }
+
+    pub(crate) fn record_tracks(tracks: &[(&[Frame], i64)]) -> Self {
+        let mut packager = Self::new(Vec::new());
+        packager.push_tracks(tracks);
+        packager.end();
+        packager.resubscribe();
+        packager
+    }
+
+    fn push_frame(&mut self, arrival: i64, frame: &Frame) {
+        if arrival - std::mem::replace(&mut self.now, arrival) >= 2_000 {
+            self.flush();
+        }
+        self.sent[frame.kind()].extend(stamp(frame.data()).filter(|_| frame.track.is_main()));
+        let mut events = Vec::new();
+        self.segmenter.push(START_MS + arrival.cast_unsigned(), self.run.into(), frame, &mut events);
+        self.ladder.push(frame, || 77);
+        self.apply(events);
+        self.write_ladder();
+    }
+
+    fn write_ladder(&mut self) {
+        let mut events = Vec::new();
+        self.ladder.announce(&self.window, &mut events);
+        self.ladder.write(&self.segmenter, &self.window, &mut events);
+        self.apply(events);
+    }
+
+    pub(crate) fn multivariant(&self, layout: Layout, choice: Choice) -> playlists::Playlist {
+        let text = self.window.multivariant_playlist(|variant| format!("{variant}m3u8"), layout, choice);
+        playlists::check(&text).unwrap_or_else(|violation| panic!("{violation}"))
+    }
+
+    /// What a player of the variant loads: one file for each initialization section.
+    pub(crate) fn play(&self, variant: Variant, container: Container) -> Vec<Vec<u8>> {
+        let options = PlaylistOptions { layout: Layout::short(container), ..OPTIONS };
+        let list = playlists::check(&self.window.media_playlist(variant, &options).unwrap()).unwrap();
+        let fetch = |uri: &String| fetch_tracks(self.window.variant(variant).unwrap(), uri, variant.tracks);
+        let segments: Vec<_> = list.segments.values().filter(|segment| !segment.is_gap).collect();
+        let runs = segments.chunk_by(|a, b| a.map == b.map);
+        runs.map(|run| run[0].map.iter().chain(run.iter().flat_map(|one| &one.uri)).flat_map(fetch).collect()).collect()
     }
 
     pub(crate) fn flush(&mut self) {
         let mut events = Vec::new();
         self.segmenter.flush(&mut events);
         self.apply(events);
+        self.write_ladder();
         assert!(self.window.open_segment().is_none_or(|open| open.run != self.run));
     }
 
@@ -144,7 +202,9 @@ impl Packager {
     }
 
     fn stamps(&self, track: TrackKind) -> Vec<i64> {
-        self.stored(track).iter().filter_map(|frame| frame.stamp).collect()
+        let open = self.window.open_segment();
+        let frames = self.recording.iter().chain(&open).flat_map(|one| cmaf::frames(&one.init, &one.data).unwrap());
+        frames.filter(|frame| frame.track == TrackId::main(track)).filter_map(|frame| stamp(frame.data())).collect()
     }
 
     /// Every frame is stored once and in order, and none follows a step after which browsers would drop it.

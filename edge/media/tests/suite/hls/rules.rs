@@ -1,7 +1,10 @@
 //! Checks each version of a window's playlists against the rules, and that the window has what they list.
 
 use super::packager::{OPTIONS, playlist};
-use media::hls::{Container, Found, Layout, Name, PlaylistOptions, Window};
+use media::{
+    format::cmaf::Selection,
+    hls::{Container, Found, Layout, Name, PlaylistOptions, Window},
+};
 use playlists::Playlist;
 use proto::stream::Latency;
 
@@ -18,7 +21,11 @@ impl Default for Rules {
 }
 
 pub(crate) fn fetch(window: &Window, uri: &str) -> Vec<u8> {
-    match window.find(&Name::parse(uri).unwrap()) {
+    fetch_tracks(window, uri, Selection::Stored)
+}
+
+pub(crate) fn fetch_tracks(window: &Window, uri: &str, tracks: Selection) -> Vec<u8> {
+    match window.find_tracks(&Name::parse(uri).unwrap(), tracks) {
         Found::Ready(data) => data.into(),
         Found::Assemble(assembly) => assembly.build().unwrap().into(),
         Found::Pending | Found::Absent => panic!("{uri} is not available"),

@@ -8,7 +8,7 @@ use bytes::BytesMut;
 use media::{
     codec::h264::annex_b_to_sample,
     format::flv::Tag,
-    hls::{Error, Event, Found, Name, PlaylistOptions, Reload, Window},
+    hls::{Choice, Error, Event, Found, Name, PlaylistOptions, Reload, Variant, Window},
 };
 
 fn find(window: &Window, name: &str) -> Found {
@@ -94,7 +94,7 @@ fn a_restricted_window_starts_at_a_keyframe_that_was_received_late_enough() {
     assert!(window.has_media_before(START_MS + 1));
     assert_eq!(starts(&window.since(START_MS + 4_000))[0], 4_000);
     assert_eq!(starts(&window.since(START_MS + 4_001))[0], 8_000);
-    assert_eq!(starts(window.since(START_MS + 4_001).rendition(name).unwrap())[0], 8_000);
+    assert_eq!(starts(window.since(START_MS + 4_001).variant(Variant::of(name)).unwrap())[0], 8_000);
     let empty = window.since(START_MS + 16_001);
     assert_eq!((empty.size(), empty.keyframe()), (0, None));
 
@@ -123,10 +123,11 @@ fn the_multivariant_playlist_is_measured_and_declares_captions() {
         "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH={rate},AVERAGE-BANDWIDTH={rate},CODECS=\"avc1.42c01e,mp4a.40.2\",\
          RESOLUTION=640x360,FRAME-RATE=25.000\nmedia.m3u8\n"
     );
-    assert_eq!(window.multivariant_playlist(|_| "media.m3u8".into(), OPTIONS.layout), expected);
+    assert_eq!(window.multivariant_playlist(|_| "media.m3u8".into(), OPTIONS.layout, Choice::default()), expected);
     let sei = annex_b_to_sample(b"\0\0\x01\x06\x04\x0e\xb5\0\x31GA94\x03\xc1\xff\xfc\x94\x20\xff\x80");
     tags.insert(1, (0, Tag::avc_frame(ms(0), ms(0), false, &sei)));
-    let playlist = Packager::new(tags).window.multivariant_playlist(|_| String::new(), OPTIONS.layout);
+    let playlist =
+        Packager::new(tags).window.multivariant_playlist(|_| String::new(), OPTIONS.layout, Choice::default());
     assert!(
         playlist.contains("INSTREAM-ID=\"CC1\"") && playlist.contains("25.000,CLOSED-CAPTIONS=\"cc\""),
         "{playlist}"

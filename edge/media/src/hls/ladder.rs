@@ -1,0 +1,92 @@
+//! Packages a stream's further video tracks: the encoder's, the transcoder's, and the H.264 copy.
+
+use super::{Event, Segmenter, Window, segmenter::RenditionSegmenter};
+use crate::{Frame, MediaTime, TrackId, codec::Codec, time::ms};
+use proto::api::Rendition;
+use std::collections::BTreeMap;
+
+/// A track of the encoder has ended when the main video advances this far without it.
+const ENCODER_TRACK_TIMEOUT: MediaTime = ms(5_000);
+/// The same for a copy that no player asks for. Viewers of other protocols may keep it running.
+const COPY_TIMEOUT: MediaTime = ms(1_000);
+
+/// What the transcoder makes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Plan {
+    pub running: Vec<Rendition>,
+    /// Those in the stream's settings. Their windows outlast a failed job.
+    pub wanted: Vec<Rendition>,
+    /// The width and height of the copy, if it runs or could start.
+    pub copy_offer: Option<(u32, u32)>,
+    pub is_copy_wanted: bool,
+}
+
+#[derive(Debug)]
+struct Rung {
+    segmenter: RenditionSegmenter,
+    is_derived: bool,
+    /// Its newest timestamp, and that of the main video when it arrived.
+    dts: MediaTime,
+    seen_at: Option<MediaTime>,
+}
+
+#[derive(Debug, Default)]
+pub struct Ladder {
+    pub plan: Plan,
+    rungs: BTreeMap<Rendition, Rung>,
+    /// The newest timestamp of the main video, and its codec.
+    main: Option<(MediaTime, Codec)>,
+    /// The number of renditions that the window expects.
+    announced: u8,
+}
+
+impl Ladder {
+    /// Takes the frames of all tracks. `new_run` must return a random number.
+    pub fn push(&mut self, frame: &Frame, new_run: impl Fn() -> u32) {
+        let Some(track) = frame.format() else { return };
+        if frame.track == TrackId::VIDEO {
+            self.main = Some((frame.dts, track.codec));
+            return self.rungs.values_mut().for_each(|rung| rung.seen_at = rung.seen_at.or(Some(frame.dts)));
+        }
+        // A copy of H.264 is usually for WebRTC alone.
+        let needs_copy = self.plan.is_copy_wanted || self.main.is_some_and(|(_, codec)| codec != Codec::H264);
+        let Some(name) = track.rendition.filter(|name| *name != Rendition::Source || needs_copy) else { return };
+        let is_derived = track.derived_from.is_some();
+        let new =
+            || Rung { segmenter: RenditionSegmenter::new(name, new_run()), is_derived, dts: frame.dts, seen_at: None };
+        let rung = self.rungs.entry(name).or_insert_with(new);
+        // A new job starts with frames that may have been packaged already.
+        if rung.is_derived != is_derived || (is_derived && frame.dts < rung.dts) {
+            *rung = new();
+        }
+        (rung.dts, rung.seen_at) = (frame.dts, None);
+        rung.segmenter.push(frame);
+    }
+
+    /// Tells the window which renditions there are.
+    pub fn announce(&mut self, window: &Window, events: &mut Vec<Event>) {
+        let (plan, main) = (&self.plan, self.main);
+        let ended = self.rungs.extract_if(.., |name, rung| {
+            let idle = main.zip(rung.seen_at).map_or(MediaTime::ZERO, |((newest, _), seen_at)| newest - seen_at);
+            match (*name == Rendition::Source, rung.is_derived) {
+                (true, _) => idle > COPY_TIMEOUT && !(plan.is_copy_wanted && plan.copy_offer.is_some()),
+                (false, true) => !plan.wanted.contains(name),
+                (false, false) => idle > ENCODER_TRACK_TIMEOUT,
+            }
+        });
+        events.extend(ended.map(|(name, _)| Event::Rendition { name, event: Box::new(Event::Withdraw) }));
+        let count = plan.running.len() + self.rungs.values().filter(|rung| !rung.is_derived).count();
+        let renditions = u8::try_from(count).unwrap_or(u8::MAX);
+        if std::mem::replace(&mut self.announced, renditions) != renditions {
+            events.push(Event::Announce { renditions });
+            self.rungs
+                .retain(|name, rung| !rung.is_derived || *name == Rendition::Source || plan.running.contains(name));
+        }
+        events.extend((plan.copy_offer != window.copy_offer()).then_some(Event::CopyOffer(plan.copy_offer)));
+    }
+
+    /// Writes the parts of `window` for which it has the frames. `parent` is the segmenter that fills the window.
+    pub fn write(&mut self, parent: &Segmenter, window: &Window, events: &mut Vec<Event>) {
+        self.rungs.values_mut().for_each(|rung| rung.segmenter.write(parent, window, events));
+    }
+}

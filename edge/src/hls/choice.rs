@@ -1,0 +1,73 @@
+//! Chooses the layout and variants of a new player. No I/O.
+
+use crate::error::ApiError;
+use media::{
+    format::cmaf::{Init, Selection},
+    hls::{AudioRequest, Choice, Container, Layout, Presentation, Variant, Window},
+};
+use proto::{api::VideoMode, stream::Latency};
+
+pub(super) const NO_COPY: ApiError =
+    ApiError::ConversionUnavailable { reason: "no transcoder is available for this stream" };
+
+/// What a request says about the layout and tracks.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Format {
+    pub(crate) requested: Option<Container>,
+    /// The one that suits its User-Agent.
+    pub(crate) preferred: Option<Container>,
+    /// Replaces the stream's setting.
+    pub(crate) latency: Option<Latency>,
+    /// The player can start within a GOP of several segments.
+    pub(crate) short_segments: bool,
+    /// The request is from Chromium's built-in player.
+    pub(crate) is_chromium: bool,
+    pub(crate) video: Option<VideoMode>,
+    pub(crate) audio: Option<AudioRequest>,
+}
+
+impl Format {
+    /// `None` while the request has to wait. The player's next request may reach an edge of the previous release, which has only stored files.
+    pub(super) fn choose(
+        self,
+        window: &Window,
+        has_previous_release: bool,
+    ) -> Option<Result<(Layout, Choice), ApiError>> {
+        let init = window.init()?;
+        let (container, video) = self.container_and_video(window, init);
+        let mut layout = window.layout(container, self.latency);
+        // The copy has no past, so its first whole GOP would take too long.
+        layout.whole_gops &=
+            !self.short_segments && window.offered(layout, video).first() != Some(&Variant::COPY.rendition);
+        let awaits_offer = self.video != Some(VideoMode::Original) && window.awaits_copy_offer();
+        if !window.is_playable(layout) || window.is_ended() || window.awaits_renditions(layout) || awaits_offer {
+            return None;
+        }
+        let tracks =
+            if has_previous_release { Selection::Stored } else { Presentation::new([init]).select(self.audio) };
+        Some(match (window.offered(layout, video).is_empty(), self.video) {
+            (false, _) => Ok((layout, Choice { video, tracks })),
+            (true, Some(VideoMode::Original)) => Err(Self::unfit_for_mpegts()),
+            (true, Some(VideoMode::H264) | None) => Err(NO_COPY),
+        })
+    }
+
+    fn container_and_video(self, window: &Window, init: &Init) -> (Container, Option<VideoMode>) {
+        let container = self.requested.or(self.preferred).unwrap_or_else(|| window.container());
+        let has_h264 = || !window.offered(Layout::short(Container::Fmp4), Some(VideoMode::H264)).is_empty();
+        let video = match self.video {
+            None if container == Container::Ts && has_h264() => Some(VideoMode::H264),
+            // FFmpeg opens every variant, and would start a copy that it does not need.
+            None if self.preferred.is_some() => Some(VideoMode::Original),
+            requested => requested,
+        };
+        // Without a transcoder, HEVC is served as MPEG-TS too.
+        let needs_mp4 =
+            video != Some(VideoMode::H264) && init.needs_copy() && (self.video.is_some() || !init.fits_mpegts());
+        (self.requested.unwrap_or(if needs_mp4 { Container::Fmp4 } else { container }), video)
+    }
+
+    pub(crate) fn unfit_for_mpegts() -> ApiError {
+        ApiError::BadRequest("MPEG-TS cannot carry the original video; use format=fmp4 or video=h264".into())
+    }
+}

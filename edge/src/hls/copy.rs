@@ -1,0 +1,37 @@
+//! The demand for a stream's H.264 copy. Requests for its playlist renew it, and followers pass it on to the packager.
+
+use std::time::Duration;
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep_until},
+};
+
+/// How long the copy runs after a request, at least.
+pub(super) const COPY_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often a follower renews its demand at the packager, and how long that lasts.
+pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const RENEWAL_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// When it expires. Only its start is signalled.
+#[derive(Debug, Default)]
+pub(super) struct CopyDemand(watch::Sender<Option<Instant>>);
+
+impl CopyDemand {
+    pub(super) fn renew(&self, duration: Duration) {
+        let now = Instant::now();
+        self.0.send_if_modified(|until| std::mem::replace(until, (*until).max(Some(now + duration))) <= Some(now));
+    }
+
+    /// Returns when the copy is `wanted`, or no longer so. Cancel safe.
+    pub(super) async fn becomes(&self, wanted: bool) {
+        let mut changes = self.0.subscribe();
+        loop {
+            let until = changes.borrow_and_update().filter(|until| *until > Instant::now());
+            match until {
+                _ if until.is_some() == wanted => return,
+                Some(until) => sleep_until(until).await,
+                None => drop(changes.changed().await),
+            }
+        }
+    }
+}
