@@ -1,14 +1,23 @@
 //! The sample index: the size and timing of every frame, from which an MP4 header is built without reading any media. No I/O.
 //!
 //! Each segment has one comment line in a partial playlist. It holds LEB128 integers in base64: per sample its size and flags, then the values that
-//! the previous sample of its track does not predict.
+//! the previous sample of its track does not predict. Embedded audio has a further line per track, which 0.3 ignores.
 
 use super::name::SegmentName;
+use bytes::Bytes;
 use data_encoding::BASE64URL_NOPAD;
-use media::{PerTrack, TrackKind, format::cmaf::SampleInfo};
-use std::collections::HashMap;
+use media::{
+    PerTrack, TrackId, TrackKind,
+    format::cmaf::{self, Init, SampleInfo},
+};
+use std::{
+    collections::{BTreeMap, HashMap},
+    fmt::Display,
+};
 
 const COMMENT: &str = "#KEYSTONE-SAMPLES:";
+/// Audio tracks have indexes below this.
+pub(super) const AUDIO_TRACKS_MAX: u8 = TrackId::PUBLISHED_MAX.audio;
 const VIDEO: u64 = 1;
 const KEYFRAME: u64 = 1 << 1;
 const HAS_DTS: u64 = 1 << 2;
@@ -41,7 +50,32 @@ impl From<&SampleInfo> for Sample {
     }
 }
 
-pub(super) fn line(name: SegmentName, samples: impl IntoIterator<Item = Sample>) -> String {
+/// The samples and data of embedded audio, by index. Deferred audio counts only if no silence takes its place.
+pub(super) fn embedded(init: &Init, data: &Bytes) -> Result<BTreeMap<u8, Vec<(Sample, Bytes)>>, cmaf::Error> {
+    let mut tracks = BTreeMap::<_, Vec<_>>::new();
+    for audio in cmaf::embedded_audio(init, data) {
+        let audio = audio?;
+        if !audio.is_deferred || init.audio().all(|(index, _)| index != audio.index) {
+            let samples = cmaf::samples(&audio.init, &audio.data)?.into_iter();
+            tracks
+                .entry(audio.index)
+                .or_default()
+                .extend(samples.map(|info| (Sample::from(&info), audio.data.slice(info.range))));
+        }
+    }
+    Ok(tracks)
+}
+
+/// All lines of a segment.
+pub(super) fn lines(name: SegmentName, init: &Init, data: &Bytes) -> Result<String, cmaf::Error> {
+    let mut text = line(name, cmaf::samples(init, data)?.iter().map(Sample::from));
+    for (index, samples) in embedded(init, data)? {
+        text += &line(format!("{name}/{index}"), samples.into_iter().map(|(sample, _)| sample));
+    }
+    Ok(text)
+}
+
+fn line(name: impl Display, samples: impl IntoIterator<Item = Sample>) -> String {
     let (mut out, mut predicted) = (Vec::new(), PerTrack::<(i64, u32)>::default());
     for Sample { track, dts, duration, composition_offset, keyframe, size } in samples {
         let fields = [
@@ -69,7 +103,16 @@ impl<'a> Index<'a> {
 
     /// `None` if the segment's line is missing or damaged.
     pub(super) fn samples(&self, name: SegmentName) -> Option<Vec<Sample>> {
-        decode(&BASE64URL_NOPAD.decode(self.0.get(name.to_string().as_str())?.as_bytes()).ok()?)
+        self.get(&name.to_string())
+    }
+
+    /// The same for one track of its embedded audio.
+    pub(super) fn embedded(&self, name: SegmentName, index: u8) -> Option<Vec<Sample>> {
+        self.get(&format!("{name}/{index}"))
+    }
+
+    fn get(&self, key: &str) -> Option<Vec<Sample>> {
+        decode(&BASE64URL_NOPAD.decode(self.0.get(key)?.as_bytes()).ok()?)
     }
 }
 

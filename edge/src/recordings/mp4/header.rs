@@ -2,10 +2,10 @@
 
 use super::{
     tables::{Progress, Table, TableWriter, to_bytes},
-    tracks::Tracks,
+    tracks::{SLOTS, Slot, Tracks, VIDEO, audio_slot},
 };
 use bytes::Bytes;
-use media::{MediaTime, PerTrack, TrackKind};
+use media::MediaTime;
 use mp4_atom::{Edts, Elst, ElstEntry, Encode, Ftyp, Mvhd, Trak};
 
 const MOVIE_TIMESCALE: u32 = 90_000;
@@ -14,35 +14,39 @@ const MOVIE_TIMESCALE: u32 = 90_000;
 #[derive(Debug, Clone)]
 pub(super) enum Piece {
     Literal(Bytes),
-    Rows { block: usize, track: TrackKind, table: Table },
+    Rows { block: usize, track: Slot, table: Table },
     Segment(usize),
 }
 
 /// Pieces with their lengths.
 pub(super) type Pieces = Vec<(usize, Piece)>;
 /// The bytes that a block of segments adds to each [`Table`].
-pub(super) type TableLengths = PerTrack<[usize; Table::ALL.len()]>;
+pub(super) type TableLengths = [[usize; Table::ALL.len()]; SLOTS];
 
 /// `None` if there are no samples, or more than a box can list.
 pub(super) fn header(tracks: &Tracks, written: &TableWriter, blocks: &[TableLengths]) -> Option<Pieces> {
-    let start_of = |kind| {
-        let first = written.tracks[kind].first?;
+    let start_of = |slot: Slot| {
+        let first = written.tracks[slot].first?;
         let pts = first.dts.saturating_add(first.composition_offset.max(0).into());
-        Some((kind, MediaTime::from_ticks(pts, tracks.timescale(kind))))
+        Some((slot, MediaTime::from_ticks(pts, tracks.timescale(slot))))
     };
-    let starts: Vec<_> = [TrackKind::Video, TrackKind::Audio].into_iter().filter_map(start_of).collect();
+    let starts: Vec<_> = (0..written.tracks.len()).filter_map(start_of).collect();
     let origin = starts.iter().map(|(_, start)| *start).min()?;
     let mut mvhd =
         Mvhd { timescale: MOVIE_TIMESCALE, rate: 1.into(), volume: 1.into(), next_track_id: 1, ..Mvhd::default() };
     let mut traks = Pieces::new();
-    for (kind, start) in starts {
-        let (mut trak, progress) = (tracks.traks[kind].clone()?, &written.tracks[kind]);
+    for (slot, start) in starts {
+        let (mut trak, progress) = (tracks.trak(slot)?.clone(), &written.tracks[slot]);
         set_timing(&mut trak, progress, start - origin)?;
         trak.tkhd.track_id = mvhd.next_track_id;
+        // Without this, QuickTime plays all languages at once.
+        if slot != VIDEO && written.tracks.len() > audio_slot(1) {
+            (trak.tkhd.alternate_group, trak.tkhd.enabled) = (1, slot == audio_slot(0));
+        }
         mvhd.next_track_id += 1;
         mvhd.duration = mvhd.duration.max(trak.tkhd.duration);
         let Trak { tkhd, edts, mdia, .. } = &trak;
-        let stbl = container(b"stbl", [atom(&mdia.minf.stbl.stsd)?, tables(kind, progress, blocks)?])?;
+        let stbl = container(b"stbl", [atom(&mdia.minf.stbl.stsd)?, tables(slot, progress, blocks)?])?;
         let minf = container(b"minf", [atom(&mdia.minf.vmhd)?, atom(&mdia.minf.smhd)?, atom(&mdia.minf.dinf)?, stbl])?;
         let mdia = container(b"mdia", [atom(&mdia.mdhd)?, atom(&mdia.hdlr)?, minf])?;
         traks.extend(container(b"trak", [atom(tkhd)?, atom(edts)?, mdia])?);
@@ -71,7 +75,7 @@ fn set_timing(trak: &mut Trak, progress: &Progress, delay: MediaTime) -> Option<
     Some(())
 }
 
-fn tables(track: TrackKind, progress: &Progress, blocks: &[TableLengths]) -> Option<Pieces> {
+fn tables(track: Slot, progress: &Progress, blocks: &[TableLengths]) -> Option<Pieces> {
     let mut boxes = Pieces::new();
     for table in Table::ALL {
         let lengths = blocks.iter().map(|lengths| lengths[track][table as usize]);
@@ -84,7 +88,7 @@ fn tables(track: TrackKind, progress: &Progress, blocks: &[TableLengths]) -> Opt
         // The version and flags come first. `stsz` also has a common sample size.
         let head: &[u32] = match table {
             Table::CompositionOffsets if !progress.has_offsets => continue,
-            Table::Keyframes if track == TrackKind::Audio => continue,
+            Table::Keyframes if track != VIDEO => continue,
             Table::CompositionOffsets => &[u32::from(progress.has_negative_offsets) << 24, count],
             Table::Sizes => &[0, 0, count],
             Table::Durations | Table::Keyframes | Table::Chunks | Table::ChunkOffsets => &[0, count],

@@ -11,19 +11,19 @@ use super::{
     tables::{
         Rows, TableWriter, {self},
     },
-    tracks::{SourceTrack, Tracks},
+    tracks::{Method, Slot, SourceTrack, SourceTracks, Tracks, VIDEO, audio_slot, main_slot},
 };
 use crate::{
     error::ApiError,
     recordings::{
-        index::{Index, Sample},
+        index::{self, AUDIO_TRACKS_MAX, Index, Sample},
         name::{FileName, SegmentName},
         reader::{DAMAGED, Reader},
     },
 };
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, stream};
-use media::{MediaTime, PerTrack, TrackKind, format::cmaf};
+use media::{MediaTime, TrackKind, format::cmaf};
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
 /// FFmpeg refuses tracks with more than 1,024 sample entries.
@@ -35,12 +35,17 @@ const CONCURRENT_INDEX_READS: usize = 8;
 struct Source {
     name: SegmentName,
     init: u32,
-    tracks: PerTrack<SourceTrack>,
+    /// The next init section that differs, which declares any deferred audio.
+    next_init: u32,
+    /// A bit for each track of embedded audio that the index lists. An edge of 0.3 has listed none.
+    embedded: u8,
     part: u64,
     /// Added to its timestamps, this gives positions in the recording.
     shift: MediaTime,
     /// Video cannot be decoded before the next keyframe.
     awaits_keyframe: bool,
+    /// The presentation time of the HEVC keyframe at which decoding has started. Its leading pictures lack their references.
+    first_pts: Option<i64>,
 }
 
 /// Consecutive segments whose samples are indexed in the same partial playlist.
@@ -54,6 +59,8 @@ struct Block {
 #[derive(Debug, Default)]
 pub(super) struct Movie {
     tracks: Tracks,
+    /// By checksum.
+    inits: HashMap<u32, SourceTracks>,
     /// Samples before `start` and from `end` on are left out.
     start: Option<MediaTime>,
     end: Option<MediaTime>,
@@ -64,21 +71,25 @@ pub(super) struct Movie {
 }
 
 impl Movie {
-    /// `None` if a segment has no index, or the formats do not fit into one video and one audio track.
+    /// `None` if a segment has no index, or a change of format needs FFmpeg.
     pub(super) async fn open(reader: &Reader, selection: &Selection) -> Result<Option<Self>, ApiError> {
-        let Some(mut sources) = sources(selection) else { return Ok(None) };
+        let Some(sources) = sources(selection) else { return Ok(None) };
         let (mut tracks, mut inits) = (Tracks::default(), HashMap::new());
-        for source in &mut sources {
-            let added = match inits.get(&source.init) {
-                Some(known) => Some(*known),
-                None if inits.len() == INITS_MAX => None,
-                None => tracks.add(&reader.init(source.init).await?.data),
-            };
-            let Some(added) = added else { return Ok(None) };
-            source.tracks = added;
-            inits.insert(source.init, added);
+        let too_varied = ApiError::DownloadFailed {
+            reason: "its formats do not fit one MP4; use `from` and `to` to download each part",
+        };
+        for source in &sources {
+            if inits.len() <= INITS_MAX && !inits.contains_key(&source.init) {
+                let added = tracks.add(&reader.init(source.init).await?).ok_or(DAMAGED)?;
+                inits.insert(source.init, added);
+            }
         }
-        let mut movie = Self { tracks, sources, end: selection.clip.to_ms.map(time), ..Self::default() };
+        match tracks.method(inits.len() > INITS_MAX) {
+            Method::Movie => {}
+            Method::Remux => return Ok(None),
+            Method::Impossible => return Err(too_varied),
+        }
+        let mut movie = Self { tracks, inits, sources, end: selection.clip.to_ms.map(time), ..Self::default() };
         if selection.clip.from_ms > 0 {
             movie.start = Some(movie.find_start(reader, selection.clip.from_ms).await?);
         }
@@ -92,16 +103,23 @@ impl Movie {
 
     /// Roughly the bytes of memory that it holds.
     pub(super) fn size(&self) -> usize {
-        size_of::<Self>() + size_of_val(&*self.sources) + size_of_val(&*self.blocks) + size_of_val(&*self.pieces)
+        let writers: usize = self.blocks.iter().map(|block| size_of_val(&*block.writer.tracks)).sum();
+        size_of::<Self>()
+            + writers
+            + size_of_val(&*self.sources)
+            + size_of_val(&*self.blocks)
+            + size_of_val(&*self.pieces)
     }
 
     /// The last keyframe of the first segment up to `from_ms`, or that time itself if there is none.
     async fn find_start(&self, reader: &Reader, from_ms: u64) -> Result<MediaTime, ApiError> {
         let mut source = *self.sources.first().ok_or(ApiError::RecordingNotFound)?;
         let samples = Index::new(&reader.part(source.part, source.name).await?).samples(source.name).ok_or(DAMAGED)?;
-        let keyframes =
-            samples.into_iter().filter_map(|sample| self.place(&mut source, sample)).filter(|sample| sample.keyframe);
-        let times = keyframes.map(|sample| MediaTime::from_ticks(sample.dts, self.tracks.timescale(sample.track)));
+        let keyframes = samples
+            .into_iter()
+            .filter(|sample| sample.keyframe)
+            .filter_map(|sample| self.place(&mut source, VIDEO, sample));
+        let times = keyframes.map(|sample| MediaTime::from_ticks(sample.dts, self.tracks.timescale(VIDEO)));
         Ok(times.filter(|dts| *dts < time(from_ms + 1)).max().unwrap_or(time(from_ms)))
     }
 
@@ -115,15 +133,15 @@ impl Movie {
         while let Some((count, part)) = parts.next().await {
             let (part, mut rows, sources) = (part?, Rows::default(), media.len()..media.len() + count);
             let index = Index::new(&part);
-            self.blocks.push(Block { sources: sources.clone(), writer });
+            self.blocks.push(Block { sources: sources.clone(), writer: writer.clone() });
             for number in sources {
                 self.sources[number].awaits_keyframe |= awaits_keyframe;
                 let (mut source, offset) = (self.sources[number], writer.offset);
                 self.write_rows(&mut source, &index, &mut writer, &mut rows)?;
-                awaits_keyframe = source.awaits_keyframe;
+                (awaits_keyframe, self.sources[number].embedded) = (source.awaits_keyframe, source.embedded);
                 media.push((usize::try_from(writer.offset - offset).map_err(|_| DAMAGED)?, Piece::Segment(number)));
             }
-            lengths.push(PerTrack::from_fn(|track| rows[track].each_ref().map(|words| size_of_val(&**words))));
+            lengths.push(rows.each_ref().map(|track| track.each_ref().map(|words| size_of_val(&**words))));
             tokio::task::yield_now().await;
         }
         if writer.offset == 0 {
@@ -139,10 +157,14 @@ impl Movie {
         Ok(())
     }
 
+    fn source_track(&self, source: &Source, slot: Slot) -> Option<SourceTrack> {
+        [source.init, source.next_init].iter().find_map(|init| *self.inits.get(init)?.get(slot)?)
+    }
+
     /// The sample as it appears in the movie; `None` if it is left out.
-    fn place(&self, source: &mut Source, mut sample: Sample) -> Option<Sample> {
-        let timescale = self.tracks.timescale(sample.track);
-        let source_timescale = source.tracks[sample.track].timescale;
+    fn place(&self, source: &mut Source, slot: Slot, mut sample: Sample) -> Option<Sample> {
+        let timescale = self.tracks.timescale(slot);
+        let source_timescale = self.source_track(source, slot)?.timescale;
         if source_timescale != timescale {
             let convert = |ticks: i64| MediaTime::from_ticks(ticks, source_timescale).ticks(timescale);
             sample.dts = convert(sample.dts);
@@ -154,8 +176,12 @@ impl Movie {
         if self.start.is_some_and(|start| dts < start) || self.end.is_some_and(|end| dts >= end) {
             return None;
         }
-        source.awaits_keyframe &= !sample.keyframe;
-        (sample.track == TrackKind::Audio || !source.awaits_keyframe).then_some(sample)
+        let pts = sample.dts.saturating_add(sample.composition_offset.into());
+        if sample.keyframe {
+            source.first_pts = (std::mem::take(&mut source.awaits_keyframe) && self.tracks.is_hevc()).then_some(pts);
+        }
+        (sample.track == TrackKind::Audio || (!source.awaits_keyframe && Some(pts) >= source.first_pts))
+            .then_some(sample)
     }
 
     fn write_rows(
@@ -166,9 +192,20 @@ impl Movie {
         rows: &mut Rows,
     ) -> Result<(), ApiError> {
         let samples = index.samples(source.name).ok_or(DAMAGED)?;
-        let samples: Vec<Sample> = samples.into_iter().filter_map(|sample| self.place(source, sample)).collect();
+        let mut write = |source: &mut Source, slot: Slot, chunk: &[Sample]| {
+            let chunk: Vec<_> = chunk.iter().filter_map(|sample| self.place(source, slot, *sample)).collect();
+            if let Some(track) = self.source_track(source, slot) {
+                writer.push_chunk(slot, &chunk, track.sample_entry, rows);
+            }
+        };
         for chunk in samples.chunk_by(|a, b| a.track == b.track) {
-            writer.push_chunk(chunk, source.tracks[chunk[0].track].sample_entry, rows);
+            write(source, main_slot(chunk[0].track), chunk);
+        }
+        for track in (0..AUDIO_TRACKS_MAX).filter(|track| self.tracks.trak(audio_slot(*track)).is_some()) {
+            if let Some(chunk) = index.embedded(source.name, track) {
+                source.embedded |= 1 << track;
+                write(source, audio_slot(track), &chunk);
+            }
         }
         Ok(())
     }
@@ -209,7 +246,7 @@ impl Movie {
     async fn read_rows(&self, reader: &Reader, block: &Block) -> Result<Rows, ApiError> {
         let last = self.sources[block.sources.end - 1];
         let part = reader.part(last.part, last.name).await?;
-        let (index, mut writer, mut rows) = (Index::new(&part), block.writer, Rows::default());
+        let (index, mut writer, mut rows) = (Index::new(&part), block.writer.clone(), Rows::default());
         writer.offset += self.header_len as u64;
         for mut source in self.sources[block.sources.clone()].iter().copied() {
             self.write_rows(&mut source, &index, &mut writer, &mut rows)?;
@@ -221,8 +258,16 @@ impl Movie {
         let (init, data) = (reader.init(source.init).await?, reader.stored(FileName::Segment(source.name)).await?);
         let mut out = Vec::with_capacity(data.len());
         for info in cmaf::samples(&init, &data).map_err(|_| DAMAGED)? {
-            if self.place(&mut source, Sample::from(&info)).is_some() {
+            if self.place(&mut source, main_slot(info.track), Sample::from(&info)).is_some() {
                 out.extend_from_slice(data.get(info.range).ok_or(DAMAGED)?);
+            }
+        }
+        for (track, samples) in index::embedded(&init, &data).map_err(|_| DAMAGED)? {
+            let is_listed = source.embedded.unbounded_shr(track.into()) & 1 == 1;
+            for (sample, bytes) in samples {
+                if is_listed && self.place(&mut source, audio_slot(track), sample).is_some() {
+                    out.extend_from_slice(&bytes);
+                }
             }
         }
         Ok(out.into())
@@ -239,11 +284,18 @@ fn sources(selection: &Selection) -> Option<Vec<Source>> {
         sources.push(Source {
             name: entry.name,
             init: entry.name.init()?,
-            tracks: PerTrack::default(),
+            next_init: entry.name.init()?,
+            embedded: 0,
+            first_pts: None,
             part: entry.part()?,
             shift: time(position) - MediaTime::from_millis(entry.details?.start_ms),
             awaits_keyframe: sources.last().is_none_or(|previous| !entry.name.follows(previous.name)),
         });
+    }
+    let mut next = None;
+    for run in sources.chunk_by_mut(|a, b| a.init == b.init).rev() {
+        let next_init = next.replace(run.first()?.init);
+        run.iter_mut().for_each(|source| source.next_init = next_init.unwrap_or(source.init));
     }
     sources.shrink_to_fit();
     Some(sources)

@@ -1,7 +1,7 @@
 //! Writes the sample tables of an MP4 (ISO/IEC 14496-12, 8.6 and 8.7), a few segments at a time. No I/O.
 
+use super::tracks::{SLOTS, Slot};
 use crate::recordings::index::Sample;
-use media::PerTrack;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Table {
@@ -31,7 +31,7 @@ impl Table {
 }
 
 /// Consecutive rows of each [`Table`], as 32-bit words.
-pub(super) type Rows = PerTrack<[Vec<u32>; Table::ALL.len()]>;
+pub(super) type Rows = [[Vec<u32>; Table::ALL.len()]; SLOTS];
 
 /// What has been written of a track. Times are in its ticks.
 #[derive(Debug, Clone, Copy, Default)]
@@ -49,19 +49,23 @@ pub(super) struct Progress {
 }
 
 /// A copy resumes at the same place, so any rows can be written again later.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct TableWriter {
     /// Where the next sample's data begins.
     pub(super) offset: u64,
-    pub(super) tracks: PerTrack<Progress>,
+    /// By [`Slot`].
+    pub(super) tracks: Vec<Progress>,
 }
 
 impl TableWriter {
     /// Adds samples of one track whose data is contiguous.
-    pub(super) fn push_chunk(&mut self, samples: &[Sample], sample_entry: u32, rows: &mut Rows) {
-        let Some(kind) = samples.first().map(|sample| sample.track) else { return };
+    pub(super) fn push_chunk(&mut self, slot: Slot, samples: &[Sample], sample_entry: u32, rows: &mut Rows) {
+        if samples.is_empty() {
+            return;
+        }
+        self.tracks.resize(self.tracks.len().max(slot + 1), Progress::default());
         let (track, [durations, offsets, keyframes, chunks, sizes, positions]) =
-            (&mut self.tracks[kind], &mut rows[kind]);
+            (&mut self.tracks[slot], &mut rows[slot]);
         track.chunks = track.chunks.saturating_add(1);
         let count = u32::try_from(samples.len()).unwrap_or(u32::MAX);
         if !chunks.ends_with(&[count, sample_entry]) {

@@ -1,45 +1,101 @@
-//! Merges the init sections of a recording into one video and one audio track. No I/O.
+//! Merges the init sections of a recording into one video track and its audio tracks. No I/O.
 
-use media::{PerTrack, TrackKind};
-use mp4_atom::{Moov, ReadUntil as _, Trak};
+use crate::recordings::index::AUDIO_TRACKS_MAX;
+use media::{TrackKind, format::cmaf::Init};
+use mp4_atom::{Codec, Moov, ReadUntil as _, Trak};
 use std::mem::discriminant;
 
+/// A track's position in lists: the video, and then the audio by index.
+pub(super) type Slot = usize;
+pub(super) const VIDEO: Slot = 0;
+pub(super) const SLOTS: usize = audio_slot(AUDIO_TRACKS_MAX);
+
+pub(super) const fn audio_slot(index: u8) -> Slot {
+    1 + index as usize
+}
+
+pub(super) const fn main_slot(kind: TrackKind) -> Slot {
+    if matches!(kind, TrackKind::Video) { VIDEO } else { audio_slot(0) }
+}
+
 /// How the samples of one init section's track are read.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 pub(super) struct SourceTrack {
     pub(super) timescale: u32,
     /// Its number in the merged track, from 1.
     pub(super) sample_entry: u32,
 }
 
+pub(super) type SourceTracks = [Option<SourceTrack>; SLOTS];
+
 #[derive(Debug, Default)]
 pub(super) struct Tracks {
-    /// Each has the sample entries of all init sections, and empty tables.
-    pub(super) traks: PerTrack<Option<Trak>>,
+    /// By [`Slot`]. Each has the sample entries of all init sections, and empty tables.
+    pub(super) traks: Vec<Option<Trak>>,
+    changes_codec: bool,
+    changes_audio: bool,
+    /// MPEG-TS would lose a track.
+    needs_mp4: bool,
+}
+
+/// How a download is made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Method {
+    Movie,
+    Remux,
+    Impossible,
 }
 
 impl Tracks {
-    /// `None` for another audio format or video codec. Browsers read only the first sample entry, and follow other changes of the video by the
-    /// parameter sets in its keyframes.
-    pub(super) fn add(&mut self, mut init: &[u8]) -> Option<PerTrack<SourceTrack>> {
-        let mut sources = PerTrack::<SourceTrack>::default();
-        for trak in Moov::read_until(&mut init).ok()?.trak {
-            let kind = if trak.mdia.minf.vmhd.is_some() { TrackKind::Video } else { TrackKind::Audio };
-            let entry = trak.mdia.minf.stbl.stsd.codecs.first()?;
-            let entries = &mut self.traks[kind].get_or_insert_with(|| trak.clone()).mdia.minf.stbl.stsd.codecs;
-            if kind == TrackKind::Video
-                && discriminant(entry) == discriminant(entries.first()?)
-                && !entries.contains(entry)
-            {
-                entries.push(entry.clone());
+    /// `None` if the section is damaged.
+    pub(super) fn add(&mut self, init: &Init) -> Option<SourceTracks> {
+        let mut sources = SourceTracks::default();
+        self.needs_mp4 |= !init.fits_mpegts() || !init.further_audio.is_empty();
+        for (index, section) in [(&0, init)].into_iter().chain(&init.further_audio) {
+            for trak in Moov::read_until(&mut &*section.data).ok()?.trak {
+                let slot = if trak.mdia.minf.vmhd.is_some() { VIDEO } else { audio_slot(*index) };
+                *sources.get_mut(slot)? = Some(self.merge(slot, &trak)?);
             }
-            let (sample_entry, _) = (1..).zip(entries.iter()).find(|(_, other)| *other == entry)?;
-            sources[kind] = SourceTrack { timescale: trak.mdia.mdhd.timescale, sample_entry };
         }
         Some(sources)
     }
 
-    pub(super) fn timescale(&self, track: TrackKind) -> u32 {
-        self.traks[track].as_ref().map_or(1, |trak| trak.mdia.mdhd.timescale)
+    fn merge(&mut self, slot: Slot, trak: &Trak) -> Option<SourceTrack> {
+        let entry = trak.mdia.minf.stbl.stsd.codecs.first()?;
+        self.traks.resize(self.traks.len().max(slot + 1), None);
+        let entries = &mut self.traks[slot].get_or_insert_with(|| trak.clone()).mdia.minf.stbl.stsd.codecs;
+        if !entries.contains(entry) {
+            self.changes_codec |= !is_same_codec(entry, entries.first()?);
+            self.changes_audio |= slot != VIDEO;
+            entries.push(entry.clone());
+        }
+        let (sample_entry, _) = (1..).zip(entries.iter()).find(|(_, other)| *other == entry)?;
+        Some(SourceTrack { timescale: trak.mdia.mdhd.timescale, sample_entry })
     }
+
+    /// Browsers read only a track's first sample entry. They follow changes of the video by its keyframes, but audio is better encoded again.
+    pub(super) const fn method(&self, has_too_many: bool) -> Method {
+        match (self.needs_mp4, self.changes_codec || has_too_many, self.changes_audio) {
+            (true, true, _) => Method::Impossible,
+            (true, false, _) | (false, false, false) => Method::Movie,
+            (false, ..) => Method::Remux,
+        }
+    }
+
+    pub(super) fn is_hevc(&self) -> bool {
+        matches!(self.trak(VIDEO).and_then(|trak| trak.mdia.minf.stbl.stsd.codecs.first()), Some(Codec::Hvc1(_)))
+    }
+
+    pub(super) fn trak(&self, slot: Slot) -> Option<&Trak> {
+        self.traks.get(slot)?.as_ref()
+    }
+
+    pub(super) fn timescale(&self, slot: Slot) -> u32 {
+        self.trak(slot).map_or(1, |trak| trak.mdia.mdhd.timescale)
+    }
+}
+
+fn is_same_codec(a: &Codec, b: &Codec) -> bool {
+    let (Codec::Mp4a(a), Codec::Mp4a(b)) = (a, b) else { return discriminant(a) == discriminant(b) };
+    a.esds.es_desc.dec_config.object_type_indication == b.esds.es_desc.dec_config.object_type_indication
 }

@@ -1,0 +1,228 @@
+//! Converts a recorded segment to H.264 when a player asks for it. Each is a job of its own within the transcoding budget.
+
+use super::{
+    Playable, Recordings,
+    name::{FileName, SegmentName},
+    reader::{DAMAGED, Reader},
+    segments::{Entry, Segments},
+};
+use crate::{
+    error::ApiError,
+    transcode::{Policy, Transcoder},
+};
+use bytes::Bytes;
+use media::{
+    Frame, MediaTime, TrackId,
+    codec::{Codec, h264},
+    format::cmaf::{self, Init, Selection},
+    transcode::{Input, Job, VideoProfile},
+};
+use moka::{future::Cache, policy::EvictionPolicy};
+use proto::api::TranscodingProblem as Problem;
+use std::{sync::Arc, time::Duration};
+use tokio::{
+    sync::Semaphore,
+    time::{Instant, sleep, timeout},
+};
+
+const CACHE_BYTES: u64 = 64 * 1024 * 1024;
+const CACHE_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+/// Conversions that run or wait, each with its input in memory.
+const CONVERSIONS_MAX: usize = 16;
+const INPUT_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// How far back decoding may start: about a minute.
+const LOOKBACK_SEGMENTS_MAX: usize = 25;
+/// Other viewers' segments take only a moment, so a full budget is worth a wait.
+const BUDGET_TIMEOUT: Duration = Duration::from_secs(4);
+const BUDGET_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+const JOB_TIMEOUT: Duration = Duration::from_secs(30);
+/// A segment must take less time to convert than to play, in thousandths of a core.
+const PREFERRED_COST_MAX: u32 = 700;
+
+#[derive(Debug)]
+pub(super) struct Conversions {
+    /// By folder and segment. All languages share them. `None` if browsers decode the original.
+    frames: Cache<(String, SegmentName), Option<Arc<[Frame]>>>,
+    places: Semaphore,
+}
+
+impl Default for Conversions {
+    fn default() -> Self {
+        let weigh = |key: &(String, _), frames: &Option<Arc<[Frame]>>| {
+            u32::try_from(size_of_val(key) + key.0.len() + frames.as_deref().map_or(0, size)).unwrap_or(u32::MAX)
+        };
+        let frames = Cache::builder().max_capacity(CACHE_BYTES).weigher(weigh).time_to_idle(CACHE_IDLE_TIMEOUT);
+        Self { frames: frames.eviction_policy(EvictionPolicy::lru()).build(), places: Semaphore::new(CONVERSIONS_MAX) }
+    }
+}
+
+impl Recordings {
+    /// A segment as MPEG-TS with H.264.
+    pub(super) async fn as_h264(
+        &self,
+        of: &Playable,
+        init: &Init,
+        name: SegmentName,
+        tracks: Selection,
+    ) -> Result<Bytes, ApiError> {
+        let reader = self.reader(&of.stream, of.id);
+        let data = reader.file(FileName::Segment(name)).await?;
+        let convert = async {
+            let _place = self.conversions.places.try_acquire().map_err(|_| unavailable(Problem::NoCapacity))?;
+            let (transcoder, policy) = self.hls.transcoder(&of.stream)?;
+            let listing = self.lists.get(&reader.folder, None).await?;
+            let Some(work) = Work::read(&reader, &listing.segments, init, name).await? else { return Ok(None) };
+            let frames = work
+                .convert(&transcoder, &policy)
+                .await
+                .inspect_err(|problem| transcoder.count_failure(&of.stream, *problem));
+            Ok(Some(frames.map_err(unavailable)?.into()))
+        };
+        let frames = self.conversions.frames.try_get_with((reader.folder.to_string(), name), Box::pin(convert)).await;
+        let body = match frames.map_err(Arc::<ApiError>::unwrap_or_clone)? {
+            Some(frames) => cmaf::with_video(init, &data, tracks, &frames),
+            None => tracks.mpegts(init, &data),
+        };
+        body.map_err(|_| DAMAGED)
+    }
+}
+
+/// What is decoded for one segment.
+struct Work {
+    /// From a keyframe on. Empty if the segment has no video that can be decoded.
+    frames: Vec<Frame>,
+    /// The presentation times to keep. With B-frames, those of neighbouring segments interleave, so each ends where the next begins.
+    from: MediaTime,
+    until: Option<MediaTime>,
+    source: VideoProfile,
+}
+
+impl Work {
+    /// `None` if the segment needs no conversion.
+    async fn read(
+        reader: &Reader,
+        segments: &Segments,
+        init: &Init,
+        name: SegmentName,
+    ) -> Result<Option<Self>, ApiError> {
+        let Some((width, height)) = init.iter().find_map(|track| track.format.display_size()) else { return Ok(None) };
+        let video = async |name| {
+            let mut frames = cmaf::frames(init, &reader.file(FileName::Segment(name)).await?).map_err(|_| DAMAGED)?;
+            frames.retain(|frame| frame.track == TrackId::VIDEO);
+            Ok::<_, ApiError>(frames)
+        };
+        let ((earlier, next), mut frames) = (neighbours(segments, name), video(name).await?);
+        let (from, frame_rate) = (first_pts(&frames), frame_rate(&frames));
+        // Leading frames refer to the GOP before their keyframe, and an intra refresh is complete only at the next one.
+        let start = |frames: &[Frame]| {
+            let mut keyframes =
+                frames.iter().enumerate().rev().filter(|(_, frame)| frame.keyframe && Some(frame.pts) <= from);
+            keyframes.next().filter(|(_, frame)| !lacks_idr(frame)).or_else(|| keyframes.next()).map(|(index, _)| index)
+        };
+        for name in earlier {
+            if start(&frames).is_some() || from.is_none() {
+                break;
+            }
+            if size(&frames) > INPUT_BYTES_MAX {
+                return Err(ApiError::ConversionUnavailable { reason: "its keyframes are too far apart" });
+            }
+            frames.splice(..0, video(name).await?);
+        }
+        frames.drain(..start(&frames).or(frames.iter().position(|frame| frame.keyframe)).unwrap_or(frames.len()));
+        if !init.needs_copy() && !frames.iter().any(lacks_idr) {
+            return Ok(None);
+        }
+        let until = match next.filter(|next| next.keyframe_ms() != Some(0)) {
+            Some(next) => first_pts(&video(next.name).await?),
+            None => None,
+        };
+        let (width, height) = (width.into(), height.into());
+        // The deinterlacer leaves progressive frames as they are.
+        let source = VideoProfile { width, height, frame_rate, interlaced: !init.needs_copy(), webrtc_safe: false };
+        Ok(Some(Self { frames, from: from.unwrap_or_default(), until, source }))
+    }
+
+    async fn convert(&self, transcoder: &Arc<Transcoder>, policy: &Policy) -> Result<Vec<Frame>, Problem> {
+        let deadline = Instant::now() + BUDGET_TIMEOUT;
+        loop {
+            match timeout(JOB_TIMEOUT, self.run(transcoder, policy)).await.unwrap_or(Err(Problem::TooSlow)) {
+                Err(Problem::NoCapacity) if Instant::now() < deadline => sleep(BUDGET_CHECK_INTERVAL).await,
+                result => return result,
+            }
+        }
+    }
+
+    async fn run(&self, transcoder: &Arc<Transcoder>, policy: &Policy) -> Result<Vec<Frame>, Problem> {
+        let Some(first) = self.frames.first() else { return Ok(Vec::new()) };
+        let (mut input, header) = Input::new(first, self.source.frame_rate);
+        let job = self.choose_job(transcoder, policy, input.millis(self.from).try_into().unwrap_or(0))?;
+        let mut run = transcoder.start(policy, job, 0);
+        run.write(header)?;
+        self.frames.iter().try_for_each(|frame| run.write(input.write(frame)))?;
+        run.close_input();
+        let mut frames = Vec::new();
+        while let Some((output, tag)) = run.output.recv().await.transpose()? {
+            // The policy may arrive after the job has started.
+            policy.borrow().allowed.then_some(()).ok_or(Problem::Quota)?;
+            let is_own = |frame: &Frame| self.until.is_none_or(|until| frame.pts.millis() < until.millis());
+            frames.extend(input.read(output, tag).filter(is_own));
+        }
+        Ok(frames)
+    }
+
+    /// The best copy that fits the budget.
+    fn choose_job(&self, transcoder: &Transcoder, policy: &Policy, start_ms: u32) -> Result<Job, Problem> {
+        let job = |output| Job::Renditions { source: self.source, outputs: vec![output], start_ms };
+        let check = |job: Job| transcoder.check(policy, &job, 0).map(|()| job);
+        let mut jobs = self.source.webrtc_copies().into_iter().map(job);
+        let cheapest = jobs.next_back().ok_or(Problem::Failed)?;
+        jobs.filter(|job| job.cost() <= PREFERRED_COST_MAX)
+            .map(check)
+            .find(Result::is_ok)
+            .unwrap_or_else(|| check(cheapest))
+    }
+}
+
+/// The segments before it, nearest first, and the one after it. They end at a discontinuity.
+fn neighbours(segments: &Segments, name: SegmentName) -> (Vec<SegmentName>, Option<Entry>) {
+    // The cached list may not have the segment yet.
+    let mut later = name;
+    let earlier = segments.all().rev().skip_while(|entry| !name.follows(entry.name)).map(|entry| entry.name);
+    let earlier = earlier.take_while(|earlier| {
+        std::mem::replace(&mut later, *earlier).follows(*earlier) && earlier.init() == name.init()
+    });
+    let next = segments.all().find(|entry| entry.name.follows(name) && entry.name.init() == name.init());
+    (earlier.take(LOOKBACK_SEGMENTS_MAX).collect(), next.copied())
+}
+
+fn lacks_idr(frame: &Frame) -> bool {
+    frame.keyframe
+        && frame.format().is_some_and(|track| track.codec == Codec::H264)
+        && h264::is_idr(h264::length_prefixed(frame.data(), 4)) == Some(false)
+}
+
+fn first_pts(frames: &[Frame]) -> Option<MediaTime> {
+    frames.iter().map(|frame| frame.pts).min()
+}
+
+fn frame_rate(frames: &[Frame]) -> u32 {
+    let [first, .., last] = frames else { return 1 };
+    let millis = (last.dts - first.dts).millis().max(1).cast_unsigned();
+    u32::try_from(((frames.len() as u64 - 1) * 1_000 + millis / 2) / millis).unwrap_or(u32::MAX).max(1)
+}
+
+fn size(frames: &[Frame]) -> usize {
+    size_of_val(frames) + frames.iter().map(|frame| frame.data().len()).sum::<usize>()
+}
+
+const fn unavailable(problem: Problem) -> ApiError {
+    let reason = match problem {
+        Problem::NoCapacity => "the transcoding budget is full; retry later, or raise EDGE_TRANSCODE_CORES",
+        Problem::Off => "transcoding is turned off",
+        Problem::FfmpegMissing => "ffmpeg is not installed",
+        Problem::Quota => "the stream's owner has reached the transcoding quota",
+        Problem::TooSlow => "the transcoder is too slow",
+        Problem::Failed => "the transcoder has failed",
+    };
+    ApiError::ConversionUnavailable { reason }
+}
