@@ -315,7 +315,7 @@ impl Sfu {
     fn tidy(&mut self, url: &str, change: impl FnOnce(&mut Stream)) {
         let Some(stream) = self.streams.get_mut(url) else { return };
         change(stream);
-        if stream.viewers.is_empty() && stream.publisher.is_none() && stream.to_rtc.is_none() {
+        if stream.viewers.is_empty() && stream.publisher.is_none() {
             self.streams.remove(url);
         }
     }
