@@ -1,9 +1,10 @@
 //! Every setting of control-api, its variable, default and unit. Nothing else reads the environment.
 
+mod mail;
 mod oidc;
 mod site;
 
-use crate::domain::account::Email;
+use crate::{domain::account::Email, mail::Mailer};
 use kit::{
     env::{Env, EnvError},
     kv::RedisConfig,
@@ -85,6 +86,7 @@ pub struct Config {
     pub reconnect_window: Duration,
     /// After how many days recordings are deleted. `RECORDING_DAYS`, default never.
     pub recording_days: Option<NonZeroU32>,
+    pub rollover: RolloverPeriods,
     /// For how many days it is kept who watched. `VIEW_DAYS`, default 30; `0` keeps nothing.
     pub view_days: u32,
     /// `SOURCES_FOR_USERS`: every owner of a stream may set its source; default false.
@@ -123,6 +125,10 @@ pub struct Config {
     /// Whose `X-Forwarded-*` is believed. `TRUSTED_PROXIES` (CIDR list), default loopback.
     pub trusted_proxies: TrustedProxies,
     pub site: SiteConfig,
+    /// Origin of the web UI. `SITE_URL`.
+    pub site_url: Option<Url>,
+    /// `SMTP_URL`, `SMTP_FROM`, `SMTP_CA_FILE`; default none.
+    pub mail: Option<Mailer>,
     /// Shape of log lines. `LOG_FORMAT` (`json`, `text`), default `json`.
     pub log_format: LogFormat,
     /// Log filter. `RUST_LOG`, default `info` for our own crates.
@@ -138,7 +144,10 @@ impl Config {
             SecretString::from(env.required("DATABASE_URL", "a URL like postgres://user:password@host:5432/db"));
         let cores = std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
         let urls = base_urls(&mut env);
+        let site = site::read(&mut env);
+        let site_url = env.read("SITE_URL", origin);
         let config = Self {
+            mail: mail::read(&mut env, &site.site.name, site_url.as_ref().or(urls.edge.as_ref())),
             database_url_direct: env.secret("DATABASE_URL_DIRECT").unwrap_or_else(|| database_url.clone()),
             database_url,
             pool_size: env.read("DATABASE_POOL_SIZE", positive).unwrap_or(NonZeroUsize::MIN.saturating_add(15)),
@@ -159,6 +168,7 @@ impl Config {
                 .read("RECONNECT_WINDOW_SECONDS", reconnect_window)
                 .unwrap_or(RECONNECT_WINDOW_DEFAULT),
             recording_days: env.read("RECORDING_DAYS", days),
+            rollover: RolloverPeriods::read(&mut env),
             sources_for_users: env.or("SOURCES_FOR_USERS", false),
             view_days: env.read("VIEW_DAYS", count).unwrap_or(30).min(DAYS_MAX.get()),
             audit_days: env.read("AUDIT_DAYS", days).map(NonZeroU32::get),
@@ -177,7 +187,8 @@ impl Config {
             public_path: env.read("PUBLIC_API_PATH", public_path).unwrap_or_else(|| "/api".to_owned()),
             cors_origins: env.read("CONTROL_API_CORS_ORIGINS", origins).unwrap_or_default(),
             trusted_proxies: env.or("TRUSTED_PROXIES", TrustedProxies::default()),
-            site: site::read(&mut env),
+            site,
+            site_url,
             log_format: env.or("LOG_FORMAT", LogFormat::default()),
             log_filter: env.text("RUST_LOG"),
             otlp: Otlp::read(&mut env, "control-api", false),
@@ -213,6 +224,28 @@ fn count<T: std::str::FromStr>(raw: &str) -> Result<T, String> {
 
 fn positive(raw: &str) -> Result<NonZeroUsize, String> {
     raw.trim().parse().map_err(|_| "must be a whole number of 1 or more".to_owned())
+}
+
+/// The length at which a recording ends and the next one starts.
+#[derive(Debug, Clone, Copy)]
+pub struct RolloverPeriods {
+    /// `RECORDING_SOURCE_ROLLOVER_SECONDS`, for always-on sources.
+    pub source_seconds: u32,
+    /// `RECORDING_ROLLOVER_SECONDS`.
+    pub default_seconds: u32,
+}
+
+impl RolloverPeriods {
+    fn read(env: &mut Env) -> Self {
+        let seconds = |raw: &str| {
+            let seconds = raw.trim().parse().ok().filter(|seconds| (1..=604_800).contains(seconds));
+            seconds.ok_or_else(|| "must be 1 to 604800 seconds, like 3600".to_owned())
+        };
+        Self {
+            source_seconds: env.read("RECORDING_SOURCE_ROLLOVER_SECONDS", seconds).unwrap_or(3_600),
+            default_seconds: env.read("RECORDING_ROLLOVER_SECONDS", seconds).unwrap_or(43_200),
+        }
+    }
 }
 
 fn days(raw: &str) -> Result<NonZeroU32, String> {
@@ -256,11 +289,13 @@ fn rotating(env: &mut Env, current: &'static str, previous: &'static str, bytes_
     Some(read)
 }
 
+fn origin(raw: &str) -> Result<Url, String> {
+    let base = url(raw, &["http", "https"])?;
+    if base.path() == "/" { Ok(base) } else { Err("must be an origin without a path (no /rtc)".to_owned()) }
+}
+
 fn base_urls(env: &mut Env) -> BaseUrls {
-    let edge = env.read("EDGE_BASE_URL", |raw| {
-        let base = url(raw, &["http", "https"])?;
-        if base.path() == "/" { Ok(base) } else { Err("must be an origin without a path (no /rtc)".to_owned()) }
-    });
+    let edge = env.read("EDGE_BASE_URL", origin);
     BaseUrls {
         hls: env.read("HLS_BASE_URL", |raw| url(raw, &["http", "https"])).or_else(|| edge.clone()),
         rtmp: env.read("RTMP_BASE_URL", |raw| url(raw, &["rtmp", "rtmps"])),

@@ -61,6 +61,11 @@ impl AccountQuotas {
         has_space(&limits, &usage).map_err(ApiError::QuotaExceeded)
     }
 
+    pub async fn has_storage(&self, user: UserId) -> StoreResult<bool> {
+        let (limits, usage) = self.measure(&self.pg, user).await?;
+        Ok(has_space(&limits, &usage).is_ok())
+    }
+
     /// Fails if the account has too many restreams, counting the uncommitted changes of `db`.
     pub async fn check_restreams(&self, db: &impl Db, user: UserId) -> Result<(), ApiError> {
         let (limits, usage) = self.measure(db, user).await?;

@@ -12,8 +12,9 @@ use actix_web::{
     middleware::Next,
 };
 
-/// What `<keystone-player>` reads from any site. For a private stream, both need a play token in the query.
-const PLAYER_ROUTES: [&str; 2] = ["/v1/streams/{stream}", "/v1/streams/{stream}/recordings"];
+/// What `<keystone-player>` reads from any site. For a private stream, they need a play token in the query.
+const PLAYER_ROUTES: [&str; 3] =
+    ["/v1/streams/{stream}", "/v1/streams/{stream}/recordings", "/v1/streams/{stream}/timeline"];
 
 /// Seconds for which a browser may keep the answer to a preflight.
 const PREFLIGHT_SECONDS: usize = 3600;

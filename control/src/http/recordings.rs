@@ -1,5 +1,8 @@
 //! `/v1/streams/{stream}/recordings`. What is recorded is at the edges, under the addresses that these answers name.
 
+pub mod retention;
+pub mod timeline;
+
 use super::{
     body::Json,
     caller::{Admin, Anyone, Owner, User},
@@ -37,9 +40,6 @@ use proto::{
 };
 use serde::Deserialize;
 use serde_json::json;
-
-/// Most bytes of what an edge reports at once: [`proto::internal::WORK_ENTRIES_MAX`] entries of less than 1 KiB.
-pub(super) const WORK_BYTES_MAX: usize = 256 * 1024;
 
 /// How long a download URL is valid. Edges add the recording's duration and an allowance for pauses.
 const DOWNLOAD_SECONDS: u64 = 60;
@@ -139,29 +139,43 @@ pub async fn download(
     secrets: Data<SharedSecrets>,
     config: Data<Config>,
 ) -> Result<HttpResponse, ApiError> {
-    let token =
-        downloads::token(&**pg, owner.identity.family, owner.stream.0.owner).await?.ok_or(ApiError::Unauthenticated)?;
-    let found = store::get(&**pg, &owner.stream.0.id, Audience::Owner, recording_in_path(&req)?).await?;
-    let Recording { id, stream, mp4, .. } = shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config);
-    let now = kit::clock::unix();
-    // A play token would also open the live stream, and lose against the API key that clients send along after a redirect.
+    let id = recording_in_path(&req)?;
+    let query = download_query(&owner, id, DOWNLOAD_SECONDS, &pg, &secrets).await?;
+    let found = store::get(&**pg, &owner.stream.0.id, Audience::Owner, id).await?;
+    let mut location = format!("{}?{query}", shown(found.ok_or(ApiError::RecordingNotFound)?, &req, &config).mp4);
+    // The edge checks the range.
+    location.extend(
+        [("from", clip.from), ("to", clip.to)].into_iter().filter_map(|(name, at)| Some(format!("&{name}={}", at?))),
+    );
+    Ok(redirect(location))
+}
+
+/// The credential of a download URL. A play token would also open the live stream, and lose against the API key that clients send along after a redirect.
+async fn download_query(
+    owner: &Owner,
+    id: RecordingId,
+    seconds: u64,
+    pg: &Pg,
+    secrets: &SharedSecrets,
+) -> Result<String, ApiError> {
+    let (stream, now) = (&owner.stream.0.id, kit::clock::unix());
+    let token = downloads::token(pg, owner.identity.family, stream).await?.ok_or(ApiError::Unauthenticated)?;
     let value = Viewer {
         session: playback_id(id),
         token: Some(token),
         client: None,
         edge: EdgeId::parse("control-api").map_err(ApiError::internal)?,
         minted_at: now,
-        expires_at: now + DOWNLOAD_SECONDS,
+        expires_at: now + seconds,
     };
-    let mut location = format!("{mp4}?{}={}", viewer::PARAM, value.seal(&secrets.get()?.keyring.current, &stream));
-    // The edge checks the range.
-    location.extend(
-        [("from", clip.from), ("to", clip.to)].into_iter().filter_map(|(name, at)| Some(format!("&{name}={}", at?))),
-    );
-    Ok(HttpResponse::Found()
+    Ok(format!("{}={}", viewer::PARAM, value.seal(&secrets.get()?.keyring.current, stream)))
+}
+
+fn redirect(location: String) -> HttpResponse {
+    HttpResponse::Found()
         .insert_header((header::LOCATION, location))
         .insert_header((header::CACHE_CONTROL, "no-store"))
-        .finish())
+        .finish()
 }
 
 /// Get a recording
@@ -208,7 +222,7 @@ pub async fn start(
 
 /// Stop a recording
 ///
-/// The stream stays live.
+/// If it has rolled over, the running recording of its series stops. The stream stays live.
 #[utoipa::path(post, path = "/v1/streams/{stream}/recordings/{recording}:stop", tag = "recordings", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
     responses((status = 200, body = Recording), (status = 404, description = "stream-not-found, recording-not-found")))]
@@ -224,7 +238,7 @@ pub async fn stop(
 
 /// Update a recording
 ///
-/// Renames it, publishes it or makes it private.
+/// Renames it, publishes it, makes it private or exempts it from retention.
 #[utoipa::path(patch, path = "/v1/streams/{stream}/recordings/{recording}", tag = "recordings", request_body = UpdateRecording,
     security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"), ("recording" = String, Path, description = "Recording id")),
@@ -239,11 +253,16 @@ pub async fn update(
     config: Data<Config>,
 ) -> Result<web::Json<Recording>, ApiError> {
     let (stream, id) = (&owner.stream.0.id, recording_in_path(&req)?);
-    let title = body.value.title.as_deref().map(title).transpose()?;
+    let changes = UpdateRecording { title: body.value.title.as_deref().map(title).transpose()?, ..body.value };
     let transaction = pg.begin().await?;
-    let found = store::update(&transaction, stream, id, title.as_deref(), body.value.private).await?;
+    let found = store::update(&transaction, stream, id, &changes).await?;
     let recording = found.ok_or(ApiError::RecordingNotFound)?;
-    if let Some(private) = body.value.private {
+    if let Some(keep) = changes.keep {
+        let action = if keep { "recording.keep" } else { "recording.unkeep" };
+        let detail = json!({ "recording": id, "title": recording.title });
+        audit::log(&transaction, Some(&owner.by), action, ("stream", stream), detail).await?;
+    }
+    if let Some(private) = changes.private {
         let action = if private { "recording.unpublish" } else { "recording.publish" };
         let detail = json!({ "recording": id, "title": recording.title });
         audit::commit(transaction, &owner.by, action, ("stream", stream), detail).await?;
@@ -280,8 +299,9 @@ pub async fn delete(
 /// Each edge's spool, and its view of the store.
 #[utoipa::path(get, path = "/v1/recordings/storage", tag = "recordings", security(("bearer" = [])),
     responses((status = 200, body = RecordingStorage)))]
-pub async fn storage(_: Admin, pg: Data<Pg>) -> Result<web::Json<RecordingStorage>, ApiError> {
-    Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await? }))
+pub async fn storage(_: Admin, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<RecordingStorage>, ApiError> {
+    let disk = store::retention::disk(&**pg, config.recording_days).await?;
+    Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await?, disk }))
 }
 
 /// Adopt an edge's recording store

@@ -15,6 +15,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
     results.extend([give_up_kicks(ports).await, refresh::forget_old(pg).await, resets::forget_old(pg).await]);
     for (table, days) in [
         (retention::VIEWS, Some(config.view_days)),
+        (retention::ATTENDANCE, Some(config.view_days)),
         (retention::SAMPLES, Some(config.sample_days)),
         (retention::EVENTS, Some(config.event_days)),
         (retention::TOKENS, Some(config.token_days)),
@@ -27,10 +28,12 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
             results.push(retention::expire(pg, table, days).await);
         }
     }
-    results.extend([retention::delete_empty_totals(pg).await, retention::erase_events(pg, None).await]);
-    if let Some(days) = config.recording_days {
-        results.push(recordings::delete_old(pg, days.get()).await);
-    }
+    results.extend([
+        retention::delete_empty_totals(pg).await,
+        retention::trim_reconnects(pg).await,
+        retention::erase_events(pg, None).await,
+    ]);
+    results.push(recordings::series::delete_old_pauses(pg).await);
     if let Some(days) = config.deleted_stream_days {
         results.push(retention::expire_streams(pg, days).await);
     }

@@ -7,7 +7,10 @@ mod waiting;
 
 use super::pg::{
     Pg, StoreError, StoreResult,
-    recordings::{self, Audience},
+    recordings::{
+        self, Audience,
+        timeline::{self, Excerpt},
+    },
     status::{self, NEWEST_RECORDINGS, Status},
     tokens,
 };
@@ -16,6 +19,7 @@ use moka::{policy::EvictionPolicy, sync::Cache};
 use parking_lot::Mutex;
 use proto::{StreamId, TokenId, api::Recording};
 use std::{
+    ops::Range,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -51,15 +55,23 @@ pub struct Snapshot {
     pub status: Status,
     /// By [`Audience`].
     recordings: [SharedRead<Vec<Recording>>; 3],
+    timelines: [SharedRead<Excerpt>; 3],
 }
 
 impl Snapshot {
     pub async fn read(pg: &Pg, id: &StreamId) -> StoreResult<Option<Arc<Self>>> {
-        Ok(status::get(pg, id).await?.map(|status| Arc::new(Self { status, recordings: Default::default() })))
+        Ok(status::get(pg, id)
+            .await?
+            .map(|status| Arc::new(Self { status, recordings: Default::default(), timelines: Default::default() })))
     }
 
     pub const fn id(&self) -> &StreamId {
         &self.status.stream.0.id
+    }
+
+    /// The timeline of the default range, which only the first caller passes on.
+    pub async fn recent_timeline(&self, pg: &Pg, audience: Audience, range: &Range<u64>) -> StoreResult<&Excerpt> {
+        self.timelines[audience as usize].get(timeline::excerpt(pg, self.id(), audience, range)).await
     }
 
     /// At most [`NEWEST_RECORDINGS`], read on first use.

@@ -1,5 +1,10 @@
 //! Recordings of streams.
 
+mod timeline;
+
+pub use timeline::*;
+
+use super::Trim;
 use crate::ids::{EdgeId, RecordingId, StreamId};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -58,6 +63,24 @@ pub struct Recording {
     /// When it began.
     #[serde(with = "time::serde::rfc3339")]
     pub started_at: OffsetDateTime,
+    /// When the first recording of its series began. A series continues through rollovers, a full disk and an exhausted quota.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub series_started_at: Option<OffsetDateTime>,
+    /// The date of its first stored segment. Absent for recordings of versions before 0.4.
+    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
+    pub media_from: Option<OffsetDateTime>,
+    /// The recording that continues it after a rollover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<RecordingId>,
+    /// Retention never deletes it.
+    #[serde(default)]
+    pub keep: bool,
+    /// Only the stream's managers see it, until it is published.
+    #[serde(default)]
+    pub draft: bool,
+    /// The part that the audience gets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trim: Option<Trim>,
     /// Its length in milliseconds, once it is ready.
     pub duration_ms: u64,
     /// Its size so far.
@@ -83,6 +106,9 @@ pub struct UpdateRecording {
     /// `false` publishes it: whoever may play the stream may then play it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private: Option<bool>,
+    /// `true` exempts it from retention.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep: Option<bool>,
 }
 
 /// `GET /v1/recordings/storage`.
@@ -90,6 +116,8 @@ pub struct UpdateRecording {
 pub struct RecordingStorage {
     /// The edges with a store that reported in the last 15 s.
     pub edges: Vec<EdgeStorage>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk: Option<DiskForecast>,
 }
 
 /// `POST /v1/recordings/storage:adopt`.

@@ -1,7 +1,7 @@
 //! What edges and control-api exchange about recordings. Fields with defaults are absent from older versions.
 
 use crate::{
-    api::StorageProblem,
+    api::{StorageProblem, Trim},
     fleet::Placement,
     ids::{EdgeId, RecordingId, SessionId, StreamId, TokenId},
 };
@@ -18,8 +18,7 @@ pub struct RecordingsRequest {
     /// Those whose files it deleted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deleted: Vec<RecordingId>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status: Option<RecorderStatus>,
+    pub status: RecorderStatus,
 }
 
 /// An edge's capacity, spool and view of the store.
@@ -40,8 +39,19 @@ pub struct RecorderStatus {
     pub problem: Option<StorageProblem>,
     pub segments_waiting: u64,
     pub free_bytes: u64,
+    /// The free space of a folder store, less `RECORDINGS_MIN_FREE_MB`.
+    pub store_room_bytes: Option<u64>,
     pub batches: Vec<BatchReport>,
     pub checks: Vec<PublisherCheck>,
+    pub spans: Vec<StoredSpan>,
+}
+
+/// Continuous media in the store, in Unix milliseconds. It is reported again when it grows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredSpan {
+    pub recording: RecordingId,
+    pub from_ms: u64,
+    pub until_ms: u64,
 }
 
 /// How the segments of one of the edge's publishers compare with what it sent. Times are Unix milliseconds.
@@ -85,6 +95,9 @@ pub struct BatchReport {
     pub late: bool,
     /// Nothing more will be uploaded.
     pub closed: bool,
+    /// Asks for a rollover: the date of the segment that is to start the next recording.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cut_ms: Option<u64>,
 }
 
 /// What a complete recording holds.
@@ -103,20 +116,15 @@ pub struct FinishedRecording {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(untagged)]
-pub enum RecordingsResponse {
-    /// To a request without a status, and from an older control-api.
-    Work(Vec<RecordingWork>),
-    Full {
-        work: Vec<RecordingWork>,
-        /// Reported recordings that were deleted.
-        discard: Vec<RecordingId>,
-        /// The edge's marker is not the cluster's.
-        wrong_store: bool,
-        /// [`RecorderStatus::checks`] were stored. An older control-api ignores them.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        checks_saved: bool,
-    },
+pub struct RecordingsResponse {
+    pub work: Vec<RecordingWork>,
+    /// Reported recordings that were deleted.
+    pub discard: Vec<RecordingId>,
+    /// The edge's marker is not the cluster's.
+    pub wrong_store: bool,
+    /// The request had [`RecorderStatus::checks`], and they were stored.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub checks_saved: bool,
 }
 
 /// A recording that is the edge's for [`super::RECORDING_LEASE_SECONDS`].
@@ -144,6 +152,22 @@ pub struct WorkDetails {
     pub hold: bool,
     /// A publish that ended lately, whose last segments no edge has captured.
     pub ended: Option<EndedPublish>,
+    #[serde(default)]
+    pub bounds: RecordingBounds,
+}
+
+/// Where a recording starts and ends, besides its start and stop. Times are Unix milliseconds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RecordingBounds {
+    /// Media that was received earlier must not be recorded.
+    pub not_before_ms: u64,
+    /// A rollover started it, so its first segment has exactly the date of its start.
+    pub continues: bool,
+    /// When its own rollover is due.
+    pub rollover_ms: Option<u64>,
+    /// The recording that has the segments from its stop on.
+    pub next: Option<RecordingId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -181,6 +205,32 @@ pub struct RecordingAccess {
     /// Unlike Redis, this also covers expired tokens.
     pub token_revoked: bool,
     pub duration_seconds: Option<u64>,
+    /// The only part that the caller may play.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trim: Option<Trim>,
+}
+
+/// A shorter page of [`TimelineEntry`] is the last.
+pub const TIMELINE_PAGE_LEN: usize = 32;
+/// Stands for all recordings of a stream in [`crate::viewer::playback_id`].
+pub const ALL_RECORDINGS: RecordingId = RecordingId::from_bytes([0; 16]);
+
+/// `POST /internal/v1/recordings:timeline`. The response is a page of [`TimelineEntry`], oldest first, whoever may play them.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct TimelineRequest {
+    pub stream: StreamId,
+    /// Recordings that stopped earlier are left out.
+    pub from_ms: u64,
+}
+
+/// Times are Unix milliseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimelineEntry {
+    pub id: RecordingId,
+    pub started_ms: u64,
+    pub stopped_ms: Option<u64>,
+    /// No media of it is later. Absent until it is complete.
+    pub until_ms: Option<u64>,
 }
 
 /// `POST /internal/v1/recordings:list`. The response is the next page of [`InventoryEntry`] by id; the last page is empty.

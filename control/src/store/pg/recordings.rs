@@ -3,11 +3,14 @@
 pub mod checks;
 pub mod leases;
 pub mod reports;
+pub mod retention;
+pub mod series;
+pub mod timeline;
 
 use super::{Db, Pg, Row, StoreResult, column};
 use proto::{
     RecordingId, StreamId, UserId,
-    api::Recording,
+    api::{Recording, UpdateRecording},
     internal::{InventoryEntry, RecordingAccess, RecordingAccessRequest, WORK_ENTRIES_MAX},
 };
 use time::OffsetDateTime;
@@ -15,11 +18,12 @@ use time::OffsetDateTime;
 /// How long a recording waits after a broadcast that an older control-api ended.
 const LEGACY_WINDOW_SECONDS: u64 = 20;
 /// A recording runs at least this long, so that an edge has taken it before it stops.
-const DURATION_SECONDS_MIN: u64 = 2 * OTHERS_FIRST_SECONDS;
-/// How long other edges have to take a recording before the publisher's own does, in seconds: so one that fails seldom has both.
-pub(super) const OTHERS_FIRST_SECONDS: u64 = 4;
+const DURATION_SECONDS_MIN: u64 = 8;
 
-const COLUMNS: &str = "id, stream_id AS stream, title, started_at, duration_ms, bytes, gaps, private,
+const COLUMNS: &str =
+    "id, stream_id AS stream, title, started_at, duration_ms, bytes, gaps, private, keep, draft, next,
+    recording_trim(recordings) AS trim, coalesce(series_started_at, started_at) AS series_started_at,
+    (SELECT ms_to_time(min(from_ms)) FROM recording_spans WHERE recording_id = id) AS media_from,
     (SELECT visibility = 'private' FROM streams WHERE streams.id = stream_id) AS stream_private,
     coalesce(problem, missing_track) AS problem,
     CASE WHEN stopped_at IS NULL AND finished_at IS NULL THEN 'recording' WHEN finished_at IS NULL THEN 'saving'
@@ -29,18 +33,28 @@ const COLUMNS: &str = "id, stream_id AS stream, title, started_at, duration_ms, 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Audience {
     Owner,
-    /// All but failed ones.
+    /// Neither drafts nor failed ones.
     TokenHolder,
-    /// Neither private nor failed ones.
+    /// No private ones either.
     Public,
 }
 
 impl Audience {
+    /// Only managers see the untrimmed length.
+    fn read(self, row: &Row) -> StoreResult<Recording> {
+        let mut recording = recording(row)?;
+        if let Some(trim) = recording.trim.filter(|_| self != Self::Owner) {
+            recording.duration_ms =
+                recording.duration_ms.min(trim.to_ms.unwrap_or(u64::MAX)).saturating_sub(trim.from_ms);
+        }
+        Ok(recording)
+    }
+
     pub(super) const fn condition(self) -> &'static str {
         match self {
             Self::Owner => "deleted_at IS NULL",
-            Self::TokenHolder => "deleted_at IS NULL AND (finished_at IS NULL OR duration_ms > 0)",
-            Self::Public => "deleted_at IS NULL AND (finished_at IS NULL OR duration_ms > 0) AND NOT private",
+            Self::TokenHolder => "deleted_at IS NULL AND recording_is_visible(recordings, 'token')",
+            Self::Public => "deleted_at IS NULL AND recording_is_visible(recordings, 'public')",
         }
     }
 }
@@ -62,6 +76,12 @@ fn recording(row: &Row) -> StoreResult<Recording> {
             stream_private,
             problem,
             started_at,
+            series_started_at,
+            media_from,
+            next,
+            keep,
+            draft,
+            trim,
             duration_ms,
             bytes,
             gaps
@@ -84,7 +104,7 @@ pub async fn list(
          ORDER BY started_at DESC, id DESC LIMIT $4"
     );
     let (at, id) = after.unzip();
-    db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(recording)
+    db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(|row| audience.read(row))
 }
 
 /// The recordings of all of an account's streams, newest first.
@@ -96,7 +116,7 @@ pub async fn of_owner(
 ) -> StoreResult<Vec<Recording>> {
     let sql = format!(
         "SELECT {COLUMNS} FROM recordings
-         WHERE deleted_at IS NULL AND stream_id IN (SELECT id FROM streams WHERE owner_id = $1 AND deleted_at IS NULL)
+         WHERE deleted_at IS NULL AND stream_id IN (SELECT id FROM streams WHERE manages(id, $1) AND deleted_at IS NULL)
            AND ($2::timestamptz IS NULL OR (started_at, id) < ($2, $3))
          ORDER BY started_at DESC, id DESC LIMIT $4"
     );
@@ -111,7 +131,7 @@ pub async fn get(
     id: RecordingId,
 ) -> StoreResult<Option<Recording>> {
     let sql = format!("SELECT {COLUMNS} FROM recordings WHERE stream_id = $1 AND id = $2 AND {}", audience.condition());
-    db.run(&sql, &[stream, &id]).await?.first(recording)
+    db.run(&sql, &[stream, &id]).await?.first(|row| audience.read(row))
 }
 
 /// Begins to record a live stream, unless somebody did; `None` when it is not live.
@@ -124,27 +144,31 @@ pub async fn start(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Record
     db.run(&sql, &[stream]).await?.first(recording)
 }
 
-/// Stops a recording that runs.
+/// Stops a recording and its series.
 pub async fn stop(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreResult<Option<Recording>> {
     let sql = format!(
         "UPDATE recordings SET stopped_at = coalesce(stopped_at, now())
          WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING {COLUMNS}"
     );
-    db.run(&sql, &[stream, &id]).await?.first(recording)
+    let stopped = db.run(&sql, &[stream, &id]).await?.first(recording)?;
+    if stopped.is_some() {
+        series::stop(db, stream, id).await?;
+    }
+    Ok(stopped)
 }
 
 pub async fn update(
     db: &impl Db,
     stream: &StreamId,
     id: RecordingId,
-    title: Option<&str>,
-    private: Option<bool>,
+    UpdateRecording { title, private, keep }: &UpdateRecording,
 ) -> StoreResult<Option<Recording>> {
     let sql = format!(
-        "UPDATE recordings SET title = coalesce($3, title), private = coalesce($4, private)
+        "UPDATE recordings SET title = coalesce($3, title), private = coalesce($4, private), draft = draft AND $4 IS NOT FALSE,
+             keep = coalesce($5, keep)
          WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING {COLUMNS}"
     );
-    db.run(&sql, &[stream, &id, &title, &private]).await?.first(recording)
+    db.run(&sql, &[stream, &id, title, private, keep]).await?.first(recording)
 }
 
 /// Has a recording's files deleted; its title if there is one.
@@ -152,12 +176,6 @@ pub async fn delete(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreRe
     let sql = "UPDATE recordings SET deleted_at = now(), stopped_at = coalesce(stopped_at, now())
                WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING title";
     db.run(sql, &[stream, &id]).await?.first(|row| column(row, "title"))
-}
-
-/// Deletes recordings that have been complete for so many days.
-pub async fn delete_old(pg: &Pg, days: u32) -> StoreResult<()> {
-    let sql = "UPDATE recordings SET deleted_at = now() WHERE deleted_at IS NULL AND finished_at < now() - make_interval(days => $1)";
-    pg.run(sql, &[&days]).await.map(drop)
 }
 
 /// Stops recordings of streams whose reconnect window is over.
@@ -176,13 +194,15 @@ pub async fn forget(db: &impl Db, ids: &[RecordingId]) -> StoreResult<()> {
 
 pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResult<RecordingAccess> {
     let sql = "SELECT r.private, EXISTS (SELECT 1 FROM tokens WHERE id = $3 AND revoked_at IS NOT NULL)
-                   OR EXISTS (SELECT 1 FROM downloads WHERE token = $3 AND NOT may_download(credential, s.owner_id)) AS token_revoked,
+                   OR EXISTS (SELECT 1 FROM downloads WHERE token = $3 AND NOT may_download_stream(credential, s.id)) AS token_revoked,
+                   CASE WHEN token_audience($3) <> 'owner' THEN recording_trim(r) END AS trim,
                    greatest(extract(epoch FROM coalesce(r.stopped_at, now()) - r.started_at), 0)::int8 AS duration_seconds
                FROM recordings r JOIN streams s ON s.id = r.stream_id JOIN users u ON u.id = s.owner_id
-               WHERE r.stream_id = $1 AND r.id = $2 AND r.deleted_at IS NULL AND u.disabled_at IS NULL";
+               WHERE r.stream_id = $1 AND r.id = $2 AND r.deleted_at IS NULL AND u.disabled_at IS NULL
+                 AND (token_audience($3) = 'owner' OR NOT recording_is_withheld(r))";
     let rows = db.run(sql, &[&request.stream, &request.recording, &request.token]).await?;
     let found =
-        rows.first(|row| read!(row, RecordingAccess { exists: true, private, token_revoked, duration_seconds }))?;
+        rows.first(|row| read!(row, RecordingAccess { exists: true, private, token_revoked, duration_seconds, trim }))?;
     Ok(found.unwrap_or_default())
 }
 

@@ -9,7 +9,7 @@ use proto::{
 use serde_json::{Value, json};
 
 /// After so long without a report, an edge is not listed.
-const REPORT_TIMEOUT_SECONDS: u64 = 15;
+pub(super) const REPORT_TIMEOUT_SECONDS: u64 = 15;
 
 /// Stores the state of batches, and returns the recordings among them that were deleted.
 ///
@@ -110,10 +110,13 @@ pub async fn adopt(db: &impl Db, edge: &EdgeId) -> StoreResult<bool> {
 pub async fn status(db: &impl Db, edge: &EdgeId, status: &RecorderStatus) -> StoreResult<()> {
     let sql =
         "WITH expired AS (DELETE FROM recording_edges WHERE edge <> $1 AND reported_at < now() - interval '1 day')
-        INSERT INTO recording_edges (edge, problem, segments_waiting, free_bytes, marker) VALUES ($1, $2, $3, $4, $5)
-        ON CONFLICT (edge) DO UPDATE SET problem = $2, segments_waiting = $3, free_bytes = $4, marker = $5, reported_at = now()";
+        INSERT INTO recording_edges (edge, problem, segments_waiting, free_bytes, marker, store_room_bytes) VALUES ($1, $2, $3, $4, $5, $6)
+        ON CONFLICT (edge) DO UPDATE SET problem = $2, segments_waiting = $3, free_bytes = $4, marker = $5, store_room_bytes = $6,
+            reported_at = now()";
     let (problem, marker) = (status.problem.map(StorageProblem::as_str), status.marker.as_deref());
-    db.run(sql, &[edge, &problem, &status.segments_waiting, &status.free_bytes, &marker]).await.map(drop)
+    db.run(sql, &[edge, &problem, &status.segments_waiting, &status.free_bytes, &marker, &status.store_room_bytes])
+        .await
+        .map(drop)
 }
 
 pub async fn edges(db: &impl Db) -> StoreResult<Vec<EdgeStorage>> {
