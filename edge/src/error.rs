@@ -100,12 +100,18 @@ kit::problems! {
         ThumbnailAbsent = NOT_FOUND "thumbnail-absent" "No thumbnail",
         #[error("this edge has no ffmpeg to make pictures with: see EDGE_FFMPEG")]
         ThumbnailsOff = NOT_FOUND "thumbnails-off" "Thumbnails are off",
+        #[error("nothing that you may play was recorded in this time range")]
+        RangeEmpty = NOT_FOUND "range-empty" "Nothing recorded",
+        #[error("a range may cover at most {limit} {unit}; request a shorter one")]
+        RangeTooLong { limit: u64, unit: &'static str } = UNPROCESSABLE_ENTITY "range-too-long" "Range too long",
         #[error("there is no such recording")]
         RecordingNotFound = NOT_FOUND "recording-not-found" "No such recording",
         #[error("this edge has no ffmpeg to make a download with: see EDGE_FFMPEG")]
         DownloadsOff = NOT_FOUND "downloads-off" "Downloads are off",
         #[error("the recording cannot be downloaded: {reason}")]
         DownloadFailed { reason: &'static str } = INTERNAL_SERVER_ERROR "download-failed" "Download failed",
+        #[error("the video cannot be converted to H.264: {reason}")]
+        ConversionUnavailable { reason: &'static str } = SERVICE_UNAVAILABLE "conversion-unavailable" "Conversion unavailable",
         #[error("the media node accepted the viewer and sent no media in time")]
         MediaLate = GATEWAY_TIMEOUT "media-late" "No media came",
         #[error("this edge holds as many viewers as it can; another one may have room")]
@@ -135,7 +141,7 @@ impl ApiError {
             Self::StreamNotLive | Self::NodeUnavailable | Self::UpstreamRefused | Self::Unavailable { .. } => {
                 Some(RETRY_SECONDS)
             }
-            Self::EdgeFull | Self::MediaLate => Some(RETRY_SECONDS),
+            Self::EdgeFull | Self::MediaLate | Self::ConversionUnavailable { .. } => Some(RETRY_SECONDS),
             _ => None,
         }
     }
@@ -216,6 +222,7 @@ mod tests {
                 Self::DownloadsOff,
                 Self::DownloadFailed { reason: "a segment is missing" },
                 Self::QuotaExceeded { limit: "live streams" },
+                Self::ConversionUnavailable { reason: "transcoding is turned off" },
                 Self::MediaLate,
                 Self::EdgeFull,
                 Self::NodeUnavailable,

@@ -152,6 +152,9 @@ fn is_nested(path: &str) -> bool {
 
 fn recording_routes(config: &mut ServiceConfig) {
     let fetched = |path: &str, name| takes(resource(path).name(name), files::ALLOW, &[]);
+    config.service(read(fetched("/{stream}/timeline.m3u8", "recording-playlist"), recordings::timeline::playlist));
+    config.service(read(fetched("/{stream}/timeline.jpg", "recording-picture"), recordings::timeline::picture));
+    config.service(read(fetched("/{stream}/timeline.mp4", "recording-mp4"), recordings::timeline::mp4));
     config.service(read(fetched("/{stream}/{recording}.m3u8", "recording-playlist"), recordings::playlist));
     config.service(read(fetched("/{stream}/{recording}/{segment}", "recording-segment"), recordings::segment));
     config.service(read(fetched("/{stream}/{recording}.jpg", "recording-picture"), recordings::picture));

@@ -1,7 +1,7 @@
 //! Recordings: this edge saves streams' HLS segments to the object store, and serves what any edge saved.
 //!
 //! The [`scheduler`] gets leases from control-api and runs a [`recorder`] for each. Its [`capture`] writes segments to the [`spool`], from where a
-//! [`batch`] uploads them to the [`store`]. Playback and [`mp4`] downloads go through [`lists`] and the [`reader`].
+//! [`batch`] uploads them to the [`store`]. Playback and [`mp4`] downloads go through [`lists`] and the [`reader`], and the [`timeline`] joins recordings.
 //! [`checks`] report what publishers sent and no segment has. Callers authorize a request before they read anything here.
 
 mod backoff;
@@ -9,9 +9,9 @@ mod batch;
 mod capture;
 mod check;
 mod checks;
+mod convert;
 mod cursor;
 mod index;
-mod legacy;
 mod lists;
 mod metrics;
 mod monitor;
@@ -22,16 +22,22 @@ mod reader;
 mod recorder;
 mod scheduler;
 mod segments;
+mod spans;
 mod spool;
 mod store;
+mod timeline;
 mod upload;
+mod variants;
 mod version;
 
 pub use check::check_recordings;
 pub(crate) use lists::PlaylistRequest;
 pub(crate) use metrics::StorageMetrics;
-pub(crate) use mp4::Clip;
+pub(crate) use mp4::{Clip, Download};
 pub(crate) use name::content_type;
+pub(crate) use playlist::Form;
+pub(crate) use timeline::{End, Range};
+pub(crate) use variants::{Offer, TrackRequest};
 
 pub(crate) use checks::check_publishers;
 
@@ -48,18 +54,29 @@ use lists::Lists;
 use media::hls::Container;
 use moka::future::Cache;
 use monitor::Monitor;
-use mp4::{Download, Downloads};
+use mp4::Downloads;
 use name::{FileName, SegmentName};
-use proto::{RecordingId, StreamId};
+use proto::{RecordingId, StreamId, api::Trim};
 use reader::{FileCache, Reader};
 use scheduler::Scheduler;
 use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
-use store::Store;
-use tokio::sync::broadcast;
+use store::{Listing, Store};
+use tokio::sync::{Notify, broadcast};
 use tokio_util::sync::CancellationToken;
 
 const THUMBNAIL_CACHE_BYTES: u64 = 32 * 1024 * 1024;
 const THUMBNAIL_LIFETIME: Duration = Duration::from_secs(3_600);
+
+/// A recording that a client may play.
+#[derive(Debug, Clone)]
+pub(crate) struct Playable {
+    pub(crate) stream: StreamId,
+    pub(crate) id: RecordingId,
+    /// The viewer value that its files need.
+    pub(crate) value: Option<String>,
+    /// The client gets only this part, as if it were the whole.
+    pub(crate) trim: Option<Trim>,
+}
 
 #[derive(Debug)]
 pub(crate) struct Recordings {
@@ -70,9 +87,13 @@ pub(crate) struct Recordings {
     monitor: Monitor,
     downloads: Downloads,
     spool: PathBuf,
+    /// Makes the scheduler report at once.
+    report_due: Notify,
+    pages: timeline::Pages,
     lists: Lists,
     files: FileCache,
-    thumbnails: Cache<(StreamId, RecordingId, SegmentName), Arc<Jpeg>>,
+    conversions: convert::Conversions,
+    thumbnails: Cache<(String, SegmentName), Arc<Jpeg>>,
 }
 
 impl Recordings {
@@ -93,8 +114,11 @@ impl Recordings {
             storage_metrics,
             monitor: Monitor::new(config),
             spool: config.spool.clone(),
+            report_due: Notify::new(),
+            pages: timeline::Pages::default(),
             lists: Lists::default(),
             files: FileCache::default(),
+            conversions: convert::Conversions::default(),
             thumbnails: Cache::builder()
                 .max_capacity(THUMBNAIL_CACHE_BYTES)
                 .weigher(weigh)
@@ -114,16 +138,45 @@ impl Recordings {
     }
 
     fn reader(&self, stream: &StreamId, id: RecordingId) -> Reader {
-        Reader { folder: self.store.recording(stream, id), cache: self.files.clone() }
+        Reader::new(self.store.recording(stream, id), self.files.clone())
     }
 
+    /// The playlist of a whole recording.
     pub(crate) async fn playlist(
         &self,
         stream: &StreamId,
         id: RecordingId,
         request: PlaylistRequest,
     ) -> Result<Bytes, ApiError> {
-        self.lists.playlist(&self.store.recording(stream, id), id, request).await
+        self.playlist_of(&Playable { stream: stream.clone(), id, value: None, trim: None }, request, Form::Whole).await
+    }
+
+    pub(crate) async fn playlist_of(
+        &self,
+        of: &Playable,
+        request: PlaylistRequest,
+        form: Form,
+    ) -> Result<Bytes, ApiError> {
+        self.lists.playlist(&self.store.recording(&of.stream, of.id), of, request, form).await
+    }
+
+    pub(crate) async fn range_playlist(
+        &self,
+        range: Range,
+        request: PlaylistRequest,
+        form: Form,
+    ) -> Result<Bytes, ApiError> {
+        self.lists.range_playlist(range, request, form).await
+    }
+
+    /// Refuses a segment outside the part that the client may play.
+    pub(crate) async fn check_trim(&self, of: &Playable, file: &str) -> Result<(), ApiError> {
+        if of.trim.is_none() {
+            return Ok(());
+        }
+        let Some(name) = FileName::parse(file).ok_or(ApiError::SegmentNotFound)?.segment() else { return Ok(()) };
+        let listing = self.lists.get(&self.store.recording(&of.stream, of.id), of.trim).await?;
+        if listing.segments.all().any(|entry| entry.name == name) { Ok(()) } else { Err(ApiError::SegmentNotFound) }
     }
 
     /// A segment or init section, by the name in the playlist.
@@ -132,14 +185,21 @@ impl Recordings {
     }
 
     /// A keyframe from before the position or, if there is none, the next one. The flag is false if the position is not recorded yet.
-    pub(crate) async fn thumbnail(
+    pub(crate) async fn thumbnail(&self, of: &Playable, at_ms: u64) -> Result<(Arc<Jpeg>, bool), ApiError> {
+        let reader = self.reader(&of.stream, of.id);
+        self.extract_thumbnail(&reader, &*self.lists.get(&reader.folder, of.trim).await?, at_ms).await
+    }
+
+    pub(crate) async fn range_thumbnail(&self, range: Range) -> Result<Arc<Jpeg>, ApiError> {
+        Ok(self.extract_thumbnail(&range.reader, &range.listing, range.clip.from_ms).await?.0)
+    }
+
+    async fn extract_thumbnail(
         &self,
-        stream: &StreamId,
-        id: RecordingId,
+        reader: &Reader,
+        listing: &Listing,
         at_ms: u64,
     ) -> Result<(Arc<Jpeg>, bool), ApiError> {
-        let reader = self.reader(stream, id);
-        let listing = self.lists.get(&reader.folder).await?;
         let (segments, duration_ms) = (&listing.segments, listing.segments.duration_ms());
         let name = match reader.preceding_keyframe(segments, at_ms.min(duration_ms)).await? {
             Some((_, name)) => name,
@@ -153,19 +213,17 @@ impl Recordings {
             };
             self.hls.extract_frame(input, container).await.map(Arc::new)
         };
-        let jpeg = self.thumbnails.try_get_with((stream.clone(), id, name), Box::pin(extract)).await;
+        let jpeg = self.thumbnails.try_get_with((reader.folder.to_string(), name), Box::pin(extract)).await;
         Ok((jpeg.map_err(Arc::unwrap_or_clone)?, listing.is_complete() || at_ms < duration_ms))
     }
 
-    pub(crate) async fn download(
-        &self,
-        stream: &StreamId,
-        id: RecordingId,
-        clip: Clip,
-        client: IpAddr,
-    ) -> Result<Download<'_>, ApiError> {
-        let reader = self.reader(stream, id);
-        let listing = self.lists.latest(&reader.folder).await?;
+    pub(crate) async fn download(&self, of: &Playable, clip: Clip, client: IpAddr) -> Result<Download<'_>, ApiError> {
+        let reader = self.reader(&of.stream, of.id);
+        let listing = self.lists.latest(&reader.folder, of.trim).await?;
         self.downloads.prepare(reader, listing, clip, client).await
+    }
+
+    pub(crate) async fn range_download(&self, range: Range, client: IpAddr) -> Result<Download<'_>, ApiError> {
+        self.downloads.prepare(range.reader, range.listing, range.clip, client).await
     }
 }

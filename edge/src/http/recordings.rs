@@ -1,19 +1,26 @@
 //! Recordings under `/live/{stream}/`: playlist, segments, pictures, and all of it as one MP4.
 
-use super::{Services, file, hls, media, request};
+pub(super) mod timeline;
+mod tracks;
+
+use super::{Services, file, media, request};
 use crate::{
     error::ApiError,
-    recordings::{Clip, PlaylistRequest, Recordings, content_type},
+    hls,
+    recordings::{Clip, Download, Form, Offer, Playable, PlaylistRequest, Recordings, content_type},
 };
+use ::media::hls::Variant;
 use actix_web::{
     HttpRequest, HttpResponse,
     body::SizedStream,
     http::{Method, header},
     web,
 };
+use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use proto::{RecordingId, StreamId};
 use std::{sync::Arc, time::Duration};
+use tracks::{media_uri, track_request};
 
 type HttpResult = Result<HttpResponse, ApiError>;
 
@@ -21,41 +28,43 @@ type HttpResult = Result<HttpResponse, ApiError>;
 const CACHE_LIFETIME: &str = "max-age=3600, immutable";
 const MP4: &str = "video/mp4";
 
-/// A recording that the client may play.
-struct Admitted {
-    recordings: Arc<Recordings>,
-    stream: StreamId,
-    id: RecordingId,
-    /// Lets it have the files of a private stream.
-    value: Option<String>,
-}
-
 /// Admits the client to the recording in the path. An edge without a store has none.
-async fn admit(req: &HttpRequest, services: &Services) -> Result<Admitted, ApiError> {
+async fn admit(req: &HttpRequest, services: &Services) -> Result<(Arc<Recordings>, Playable), ApiError> {
     let recordings = services.recordings.clone().ok_or(ApiError::RecordingNotFound)?;
     let part = |name| req.match_info().query(name);
     let stream = StreamId::parse(part("stream")).map_err(|_| ApiError::RecordingNotFound)?;
     let id = RecordingId::parse(part("recording")).map_err(|_| ApiError::RecordingNotFound)?;
-    let value = services
-        .hls
-        .authorize_recording(&stream, id, &media::ask(req, services)?, req.method() == Method::HEAD)
-        .await?;
-    Ok(Admitted { recordings, stream, id, value })
-}
-
-impl Admitted {
-    fn cache(&self) -> String {
-        let scope = if self.value.is_some() { "private" } else { "public" };
-        format!("{scope}, {CACHE_LIFETIME}")
+    let ask = media::ask(req, services)?;
+    let playback = services.hls.playback(&stream, &ask).await?;
+    let admitted = playback.admit(id, Duration::ZERO).await;
+    if admitted.is_err() || req.method() == Method::HEAD {
+        playback.release().await;
     }
+    let (value, trim) = admitted?;
+    Ok((recordings, Playable { stream, id, value, trim }))
 }
 
-/// `{recording}.m3u8?format={fmp4|ts}`, which grows while the stream is recorded.
-pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let format = hls::format(&req)?;
-    let (container, gzip) = (format.requested.or(format.preferred), request::accepts_gzip(&req));
-    let Admitted { recordings, stream, id, value } = admit(&req, &services).await?;
-    let body = recordings.playlist(&stream, id, PlaylistRequest { container, viewer: value, gzip }).await?;
+fn cache_control(playable: &Playable) -> String {
+    let scope = if playable.value.is_some() { "private" } else { "public" };
+    format!("{scope}, {CACHE_LIFETIME}")
+}
+
+/// `render` writes a media playlist.
+async fn playlist_response(
+    req: &HttpRequest,
+    offer: Offer,
+    render: impl AsyncFnOnce(PlaylistRequest, Form) -> Result<Bytes, ApiError>,
+) -> HttpResult {
+    let gzip = request::accepts_gzip(req);
+    let skips = matches!(request::value(req.query_string(), "_HLS_skip").as_deref(), Some("YES" | "v2"));
+    let body = match offer {
+        Offer::Multivariant(text) if gzip => hls::gzip(text.as_bytes()),
+        Offer::Multivariant(text) => text.into(),
+        Offer::Media(variant, container) => {
+            let request = PlaylistRequest { container: Some(container), viewer: None, variant, gzip };
+            render(request, if skips { Form::Delta } else { Form::Whole }).await?
+        }
+    };
     let mut response = HttpResponse::Ok();
     response.content_type(media::PLAYLIST).insert_header((header::CACHE_CONTROL, "no-store"));
     if gzip {
@@ -64,30 +73,48 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
     Ok(response.body(body))
 }
 
+/// `{recording}.m3u8`, which grows while the stream is recorded.
+pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
+    let tracks = track_request(&req, &services)?;
+    let (recordings, playable) = admit(&req, &services).await?;
+    let uri = |variant| media_uri(&req, playable.value.as_deref(), variant);
+    let render = async |request, form| {
+        recordings.playlist_of(&playable, PlaylistRequest { viewer: playable.value.clone(), ..request }, form).await
+    };
+    playlist_response(&req, Box::pin(recordings.offer(&playable, tracks, uri)).await?, render).await
+}
+
 /// `{recording}/{file}`: a segment or an init section.
 pub(super) async fn segment(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let admitted = admit(&req, &services).await?;
+    let (recordings, playable) = admit(&req, &services).await?;
     let name = request::last(&req);
-    let body = admitted.recordings.segment(&admitted.stream, admitted.id, name).await?;
-    let etag = format!("\"{}-{name}\"", admitted.id);
-    Ok(file::answer(&req, body, &etag, content_type(name), admitted.cache()).0)
+    let (variant, stored) = Variant::split(name);
+    recordings.check_trim(&playable, stored).await?;
+    let body = recordings.variant_file(&playable, variant, stored).await?;
+    // Two conversions of a segment may differ.
+    let etag = if variant.is_copy() { hls::etag(&body) } else { format!("\"{}-{name}\"", playable.id) };
+    Ok(file::answer(&req, body, &etag, content_type(name), cache_control(&playable)).0)
 }
 
 /// `{recording}.jpg?at={seconds}`: a thumbnail.
 pub(super) async fn picture(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     let at_ms = position_ms(&req, "at")?.unwrap_or(0);
-    let admitted = admit(&req, &services).await?;
-    let (jpeg, is_final) = admitted.recordings.thumbnail(&admitted.stream, admitted.id, at_ms).await?;
-    let cache = if is_final { admitted.cache() } else { "no-store".to_owned() };
+    let (recordings, playable) = admit(&req, &services).await?;
+    let (jpeg, is_final) = recordings.thumbnail(&playable, at_ms).await?;
+    let cache = if is_final { cache_control(&playable) } else { "no-store".to_owned() };
     Ok(file::answer(&req, jpeg.body.clone(), &jpeg.etag, "image/jpeg", cache).0)
 }
 
 /// `{recording}.mp4?from={seconds}&to={seconds}`: a download of what there is now.
 pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    let (clip, is_head) = (clip(&req)?, req.method() == Method::HEAD);
-    let Admitted { recordings, stream, id, .. } = admit(&req, &services).await?;
-    let name = format!("{stream}-{id}{}.mp4", name_suffix(clip));
-    let download = recordings.download(&stream, id, clip, request::client(&req, &services)?).await?;
+    let clip = clip(&req)?;
+    let (recordings, playable) = admit(&req, &services).await?;
+    let name = format!("{}-{}{}.mp4", playable.stream, playable.id, name_suffix(clip));
+    send_download(&req, recordings.download(&playable, clip, request::client(&req, &services)?).await?, &name).await
+}
+
+async fn send_download(req: &HttpRequest, download: Download<'_>, name: &str) -> HttpResult {
+    let is_head = req.method() == Method::HEAD;
     let disposition = (header::CONTENT_DISPOSITION, format!("attachment; filename=\"{name}\""));
     let no_ranges = (header::ACCEPT_RANGES, "none");
     let Some(len) = download.len() else {
@@ -98,7 +125,7 @@ pub(super) async fn mp4(req: HttpRequest, services: web::Data<Services>) -> Http
     };
     // Every new segment moves all offsets, and players do not check that their ranges are of the same file.
     let is_growing = download.is_growing();
-    let part = if is_growing { file::Part::Whole } else { file::part(&req, len, &download.etag) };
+    let part = if is_growing { file::Part::Whole } else { file::part(req, len, &download.etag) };
     let (mut response, range) = file::head(part, len, &download.etag, MP4, "private, no-cache".to_owned());
     let Some(range) = range else { return Ok(response.finish()) };
     if is_growing {

@@ -4,13 +4,14 @@ use super::{
     Recordings,
     backoff::Backoff,
     segments::Entry,
+    spans::Spans,
     spool::{BatchKey, Directory, blocking},
     store::Folder,
     upload::Uploader,
 };
 use anyhow::Context as _;
 use bytes::Bytes;
-use proto::internal::BatchReport;
+use proto::internal::{BatchReport, StoredSpan};
 use std::{
     collections::VecDeque,
     io,
@@ -39,6 +40,8 @@ struct State {
     disk_full: bool,
     late: bool,
     closed: bool,
+    cut_ms: Option<u64>,
+    spans: Spans,
 }
 
 #[derive(Debug)]
@@ -91,20 +94,45 @@ impl Batch {
         self.state.send_modify(|state| state.disk_full = true);
     }
 
+    pub(super) fn set_cut(&self, cut_ms: Option<u64>) {
+        self.state.send_modify(|state| state.cut_ms = cut_ms);
+    }
+
+    pub(super) fn unreported_spans(&self) -> Vec<StoredSpan> {
+        let span = |(from_ms, until_ms)| StoredSpan { recording: self.key.recording, from_ms, until_ms };
+        self.state.borrow().spans.unreported().map(span).collect()
+    }
+
+    pub(super) fn set_reported(&self, spans: &[StoredSpan]) {
+        for span in spans.iter().filter(|span| span.recording == self.key.recording) {
+            self.state.send_modify(|state| state.spans.set_reported(span.from_ms, span.until_ms));
+        }
+    }
+
     pub(super) fn approve(&self) {
         self.state.send_modify(|state| state.approved = true);
     }
 
     pub(super) fn end_capture(&self) {
-        self.state.send_modify(|state| state.capturing = false);
+        self.state.send_modify(|state| (state.capturing, state.cut_ms) = (false, None));
     }
 
     pub(super) fn report(&self) -> BatchReport {
         let state = self.state.borrow();
-        let State { bytes, captured_epoch, disk_full, late, closed, .. } = *state;
+        let State { bytes, captured_epoch, disk_full, late, closed, cut_ms, .. } = *state;
         let overdue = state.queue.partition_point(|(_, since)| !state.capturing || since.elapsed() > BACKLOG_AGE);
         let BatchKey { recording, batch, .. } = self.key;
-        BatchReport { recording, batch, bytes, backlog: overdue as u64, captured_epoch, disk_full, late, closed }
+        BatchReport {
+            recording,
+            batch,
+            bytes,
+            backlog: overdue as u64,
+            captured_epoch,
+            disk_full,
+            late,
+            closed,
+            cut_ms,
+        }
     }
 
     /// Removes the directory, once control-api knows that the batch is closed.
@@ -132,6 +160,11 @@ impl Batch {
                     }
                 }
             }
+            if let Some(uploader) = &uploader
+                && let Err(error) = uploader.close().await
+            {
+                tracing::debug!(%folder, %error, "the last segments stay unlisted until the recording is completed");
+            }
         };
         self.discard.run_until_cancelled(drain).await;
         self.state.send_modify(|state| state.closed = true);
@@ -145,7 +178,7 @@ impl Batch {
             .then(|| state.queue.iter().take(CONCURRENT_UPLOADS).map(|(entry, _)| *entry).collect())
     }
 
-    /// A segment leaves the spool only after the store has both it and a playlist that names it.
+    /// A segment leaves the spool only once any edge can find it in the store.
     async fn upload_entries(
         &self,
         shared: &Recordings,
@@ -156,10 +189,14 @@ impl Batch {
         let directory = self.directory.get().context("the batch has no directory")?;
         let uploader = match uploader {
             Some(uploader) => uploader,
-            None => uploader.insert(Uploader::open(folder.clone()).await?),
+            None => {
+                let (opened, stored) = Uploader::open(folder.clone()).await?;
+                self.state.send_modify(|state| state.spans.add(stored.all()));
+                uploader.insert(opened)
+            }
         };
         let has_lease = self.state.borrow().capturing;
-        uploader.upload(shared, directory, entries, has_lease).await?;
+        let stored = uploader.upload(shared, directory, entries, has_lease).await?;
         for entry in entries {
             if let Err(error) = tokio::fs::remove_file(directory.path_of(entry)).await {
                 tracing::warn!(%folder, %error, "a spooled segment has vanished or cannot be removed");
@@ -167,6 +204,7 @@ impl Batch {
         }
         self.state.send_modify(|state| {
             state.queue.drain(..entries.len());
+            state.spans.add(&stored);
             state.late |= !state.capturing;
         });
         Ok(())

@@ -9,12 +9,8 @@ use super::{
     spool,
 };
 use crate::{error::ApiError, hls::Recorded};
-use media::{
-    MediaTime, TrackKind,
-    format::{cmaf, mpegts::Codec},
-    hls::Segment,
-};
-use proto::internal::{EndedPublish, RecordingTask, RecordingWork};
+use media::{MediaTime, TrackKind, codec::Codec, format::cmaf, hls::Segment};
+use proto::internal::{EndedPublish, RecordingBounds, RecordingTask, RecordingWork};
 use std::{
     io,
     sync::Arc,
@@ -28,6 +24,9 @@ const LAST_SEGMENT_TIMEOUT: Duration = Duration::from_secs(8);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// No live window has media of a recording that stopped this long ago.
 const WINDOW_AGE_MAX_MS: u64 = 120_000;
+/// How long a segment waits for control-api to start the next recording with it. It is then added to this one.
+const CUT_TIMEOUT: Duration = Duration::from_secs(6);
+const CUT_RETRY_INTERVAL: Duration = Duration::from_secs(20);
 
 pub(super) struct Capture {
     shared: Arc<Recordings>,
@@ -40,6 +39,8 @@ pub(super) struct Capture {
     progress: (Option<(u64, u32)>, Instant),
     /// Set when this edge learns of the stop.
     deadline: Option<Instant>,
+    /// When the last rollover was requested.
+    cut_requested_at: Option<Instant>,
     is_complete: bool,
     closing: CancellationToken,
 }
@@ -55,6 +56,7 @@ impl Capture {
             ended: None,
             progress,
             deadline: None,
+            cut_requested_at: None,
             is_complete: false,
             closing,
         }
@@ -85,11 +87,17 @@ impl Capture {
         if let Some(at) = placement.is_none().then(|| subscription.placement()).flatten() {
             self.cursor.observe_publish(at.epoch, at.since_ms);
         }
+        let not_before_ms = self.cursor.bounds.not_before_ms;
         let (mut segments, mut open, position, is_ended) = subscription.read(|window| {
+            let permitted = window.has_media_before(not_before_ms).then(|| window.since(not_before_ms));
+            let window = permitted.as_ref().unwrap_or(window);
             (Vec::from_iter(window.segments().cloned()), window.open_segment(), window.position(), window.is_ended())
         });
         segments.extend(open.take_if(|_| is_overdue));
         self.copy(&segments).await?;
+        if self.batch.report().cut_ms.is_some() {
+            return Ok(());
+        }
 
         if self.progress.0 != position {
             self.progress = (position, Instant::now());
@@ -113,6 +121,10 @@ impl Capture {
     fn update_bounds(&mut self, work: &RecordingWork) {
         if let Some(details) = &work.details {
             self.cursor.started_ms = details.started_ms;
+            // A control-api of 0.3 sends no bounds.
+            if details.bounds != RecordingBounds::default() {
+                self.cursor.bounds = details.bounds;
+            }
             if let Some(ended) = &details.ended {
                 self.cursor.observe_publish(ended.placement.epoch, ended.placement.since_ms);
                 self.cursor.ended_epoch = Some(ended.placement.epoch);
@@ -120,19 +132,39 @@ impl Capture {
             }
         }
         if work.task != RecordingTask::Record && self.deadline.is_none() {
-            // An older control-api, a quota and a full disk give no time. Only an edge that was recording knows that it is now.
+            // A quota and a full disk give no time. Only an edge that was recording knows that it is now.
             let now_ms = kit::clock::unix_ms();
             let reported = work.details.as_ref().and_then(|details| details.stopped_ms);
             let noticed = self.subscription.as_ref().map(|_| now_ms);
             self.cursor.stopped_ms = reported.or(noticed).or(self.ended.as_ref().map(|ended| ended.ended_ms));
             self.is_complete = self.cursor.stopped_ms.is_none_or(|ms| ms + WINDOW_AGE_MAX_MS < now_ms);
+            self.batch.set_cut(None);
             self.deadline = Some(Instant::now() + LAST_SEGMENT_TIMEOUT);
         }
+    }
+
+    /// Asks for a rollover if one is due at this segment, and returns whether the response is still awaited.
+    fn awaits_cut(&mut self, segment: &Segment) -> bool {
+        let is_cut = self.cursor.is_cut(&listed(segment), segment.duration.millis().unsigned_abs())
+            && !self.closing.is_cancelled();
+        let is_new = is_cut && self.cut_requested_at.is_none_or(|at| at.elapsed() >= CUT_RETRY_INTERVAL);
+        if is_new {
+            self.cut_requested_at = Some(Instant::now());
+        }
+        let waits = is_cut && self.cut_requested_at.is_some_and(|at| at.elapsed() < CUT_TIMEOUT);
+        self.batch.set_cut(waits.then_some(segment.unix_ms));
+        if is_new {
+            self.shared.report_due.notify_one();
+        }
+        waits
     }
 
     async fn copy(&mut self, segments: &[Segment]) -> io::Result<()> {
         let window: Vec<Listed> = segments.iter().map(listed).collect();
         while let Some(segment) = self.cursor.next(&window).and_then(|index| segments.get(index)) {
+            if self.awaits_cut(segment) {
+                break;
+            }
             if self.shared.monitor.is_disk_full() {
                 return Err(io::ErrorKind::StorageFull.into());
             }
@@ -164,7 +196,7 @@ fn entry(segment: &Segment, follows_loss: bool) -> Entry {
     let (start_ms, end_ms) = (segment.start.millis(), segment.end().millis());
     let fmp4 = Some(Checksums { init: checksum(&segment.init.data), data: checksum(&segment.data) });
     let keyframe_ms = first_keyframe(segment).map(|dts| (dts.millis() - start_ms).try_into().unwrap_or(0));
-    let prefers_ts = segment.init.iter().any(|track| track.format.codec == Codec::Mp3);
+    let prefers_ts = segment.init.audio().any(|(_, format)| format.codec == Codec::Mp3);
     Entry {
         name: SegmentName { epoch: segment.epoch, number: segment.sequence, fmp4 },
         duration_ms: end_ms.abs_diff(start_ms),

@@ -1,11 +1,15 @@
 //! Decides which segments of a stream's live window belong to a recording. No I/O.
 
+use proto::internal::RecordingBounds;
+
 /// How much a recording includes from before its start. The rule for private recordings looks back 40 s, which leaves room for clock skew.
 const PREROLL_MS: u64 = 24_000;
 /// A publish and the recording that it starts are timed by different clocks.
 const CLOCK_SKEW_MS: u64 = 500;
 /// How long after its start a publish may take to deliver media.
 const FIRST_FRAME_TIMEOUT_MS: u64 = 6_000;
+/// A rollover waits this long for a keyframe. Streams with intra refresh have none.
+const KEYFRAME_TIMEOUT_MS: u64 = 300_000;
 
 /// A segment of the live window, without its media.
 #[derive(Debug, Clone, Copy)]
@@ -31,6 +35,7 @@ pub(super) struct Cursor {
     pub(super) leased_ms: u64,
     pub(super) started_ms: u64,
     pub(super) stopped_ms: Option<u64>,
+    pub(super) bounds: RecordingBounds,
     /// This publish ended before the stop, even if its dates are later because the encoder sent faster than real time.
     pub(super) ended_epoch: Option<u64>,
     /// The epoch and start of the newest publish.
@@ -64,6 +69,9 @@ impl Cursor {
 
     /// The oldest keyframe of the preroll. Without one, as for an edge that takes over, it is the oldest segment of the recording.
     fn first(&self, window: &[Listed]) -> Option<usize> {
+        if self.bounds.continues {
+            return window.iter().position(|segment| segment.unix_ms >= self.started_ms);
+        }
         if self.newest.is_none() && self.stopped_ms.is_none() {
             return None;
         }
@@ -77,12 +85,24 @@ impl Cursor {
 
     /// A recording that is stopped before its publish has delivered a frame still gets the first segment.
     pub(super) fn is_after_stop(&self, segment: &Listed) -> bool {
+        if self.bounds.next.is_some() {
+            return self.stopped_ms.is_some_and(|stopped_ms| segment.unix_ms >= stopped_ms);
+        }
         let is_first = self.last.is_none()
             && self.first_epoch == Some(segment.epoch)
             && segment.unix_ms < self.started_ms + FIRST_FRAME_TIMEOUT_MS;
         !is_first
             && Some(segment.epoch) > self.ended_epoch
             && self.stopped_ms.is_some_and(|stopped_ms| segment.unix_ms >= stopped_ms)
+    }
+
+    /// Whether the next recording should start with this segment. One that ended before the lease may have been saved by the previous edge.
+    pub(super) fn is_cut(&self, segment: &Listed, duration_ms: u64) -> bool {
+        let delay_ms = if segment.independent { 0 } else { KEYFRAME_TIMEOUT_MS };
+        self.stopped_ms.is_none()
+            && self.bounds.rollover_ms.is_some_and(|due_ms| segment.unix_ms >= due_ms + delay_ms)
+            && self.last.is_some_and(|last| last.unix_ms < segment.unix_ms)
+            && segment.unix_ms + duration_ms > self.leased_ms
     }
 
     /// Whether this edge missed media of the recording right before the segment.
@@ -92,6 +112,7 @@ impl Cursor {
         match self.last {
             Some(last) if last.sequence + 1 == segment.sequence => false,
             Some(last) => last.run == segment.run || segment.unix_ms > expected_ms,
+            None if self.bounds.continues => segment.unix_ms > self.started_ms,
             None => segment.unix_ms.min(self.leased_ms) > expected_ms,
         }
     }
@@ -130,6 +151,21 @@ mod tests {
     fn a_recording_starts_at_the_oldest_keyframe_of_the_preroll() {
         assert_eq!(capture(&mut started(100, 1, 0), &window(1, 30..50)), (Vec::from_iter(40..50), false));
         assert_eq!(capture(&mut started(95, 1, 0), &window(1, 46..50)).0, [47, 48, 49], "there is no keyframe");
+    }
+
+    #[test]
+    fn a_rollover_gives_each_segment_to_one_recording() {
+        let (window, mut first) = (window(1, 0..14), started(0, 1, 0));
+        first.bounds.rollover_ms = Some(11_000);
+        capture(&mut first, &window[..1]);
+        let cut = window.iter().find(|segment| first.is_cut(segment, 2_000)).unwrap().unix_ms;
+        first.bounds.next = Some(proto::RecordingId::from_bytes([1; 16]));
+        (first.stopped_ms, first.ended_epoch) = (Some(cut), Some(1));
+        assert_eq!(capture(&mut first, &window), (Vec::from_iter(1..10), false));
+        let mut second = Cursor::new(cut);
+        second.bounds.continues = true;
+        assert_eq!(capture(&mut second.clone(), &window), (Vec::from_iter(10..14), false));
+        assert_eq!(capture(&mut second, &window[11..]), (Vec::from_iter(11..14), true));
     }
 
     #[test]

@@ -1,16 +1,17 @@
 //! Caches the segment lists of recordings, and the playlists made from them.
 
 use super::{
-    playlist::{
-        Options, {self},
-    },
+    Playable,
+    name::SegmentName,
+    playlist::{self, Form, Location, Options},
     store::{Folder, Listing},
+    timeline::Range,
 };
 use crate::{error::ApiError, hls::gzip};
 use bytes::Bytes;
-use media::hls::Container;
+use media::hls::{Container, Variant};
 use moka::{Expiry, future::Cache, policy::EvictionPolicy};
-use proto::{RecordingId, viewer};
+use proto::{RecordingId, api::Trim, viewer};
 use std::{
     sync::Arc,
     time::{Duration, Instant},
@@ -31,11 +32,21 @@ pub(crate) struct PlaylistRequest {
     pub(crate) container: Option<Container>,
     /// The viewer value that segments need.
     pub(crate) viewer: Option<String>,
+    pub(crate) variant: Variant,
     pub(crate) gzip: bool,
+}
+
+impl PlaylistRequest {
+    fn location(&self, first: SegmentName, id: RecordingId, value: Option<&str>) -> Location {
+        let suffix = value.map(|value| format!("?{}={value}", viewer::PARAM)).unwrap_or_default();
+        Location { first, prefix: format!("{id}/{}", self.variant), suffix }
+    }
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct PlaylistKey {
+    trim: Option<Trim>,
+    form: Form,
     folder: String,
     duration_ms: u64,
     complete: bool,
@@ -55,6 +66,8 @@ pub(super) struct Lists {
     current: Cache<String, Arc<Listing>>,
     /// Outlives `current`, so that only the parts that have changed are read again.
     growing: Cache<String, Arc<Listing>>,
+    /// By folder, trim, and the length and completeness of the whole.
+    trimmed: Cache<String, Arc<Listing>>,
     playlists: Cache<PlaylistKey, Bytes>,
     renders: Arc<Semaphore>,
 }
@@ -68,6 +81,7 @@ impl Default for Lists {
         Self {
             current: lists().expire_after(Refresh).build(),
             growing: lists().time_to_live(COMPLETE_INTERVAL).build(),
+            trimmed: lists().time_to_live(COMPLETE_INTERVAL).build(),
             playlists: playlists.eviction_policy(EvictionPolicy::lru()).time_to_idle(COMPLETE_INTERVAL).build(),
             renders: Arc::new(Semaphore::new(CONCURRENT_RENDERS)),
         }
@@ -76,21 +90,29 @@ impl Default for Lists {
 
 impl Lists {
     /// The segments as they were a moment ago.
-    pub(super) async fn get(&self, folder: &Folder) -> Result<Arc<Listing>, ApiError> {
+    pub(super) async fn get(&self, folder: &Folder, trim: Option<Trim>) -> Result<Arc<Listing>, ApiError> {
         let listing = self.current.try_get_with(folder.to_string(), Box::pin(self.read(folder))).await;
-        let listing = listing.map_err(Arc::unwrap_or_clone)?;
+        let mut listing = listing.map_err(Arc::unwrap_or_clone)?;
+        if let Some(trim) = trim {
+            let key = format!("{folder}/{trim:?}/{}/{}", listing.segments.all().len(), listing.is_complete());
+            let trimmed = async {
+                let has_end = trim.to_ms.is_some_and(|to_ms| to_ms <= listing.segments.duration_ms());
+                Arc::new(Listing::of(listing.segments.trimmed(trim), listing.is_complete() || has_end))
+            };
+            listing = Box::pin(self.trimmed.get_with(key, trimmed)).await;
+        }
         if listing.segments.all().len() == 0 { Err(ApiError::RecordingNotFound) } else { Ok(listing) }
     }
 
     /// Notices at once that the recording was completed, so that a download right after `recording.ready` is whole.
-    pub(super) async fn latest(&self, folder: &Folder) -> Result<Arc<Listing>, ApiError> {
+    pub(super) async fn latest(&self, folder: &Folder, trim: Option<Trim>) -> Result<Arc<Listing>, ApiError> {
         let key = folder.to_string();
         if let Some(cached) = self.current.get(&key).await
             && !folder.is_current(&cached).await?
         {
             self.current.invalidate(&key).await;
         }
-        self.get(folder).await
+        self.get(folder, trim).await
     }
 
     async fn read(&self, folder: &Folder) -> Result<Arc<Listing>, ApiError> {
@@ -106,24 +128,44 @@ impl Lists {
     pub(super) async fn playlist(
         &self,
         folder: &Folder,
-        id: RecordingId,
+        &Playable { id, trim, .. }: &Playable,
         request: PlaylistRequest,
+        form: Form,
     ) -> Result<Bytes, ApiError> {
-        let listing = self.get(folder).await?;
+        let listing = self.get(folder, trim).await?;
         let (duration_ms, complete) = (listing.segments.duration_ms(), listing.is_complete());
-        let key = PlaylistKey { folder: folder.to_string(), duration_ms, complete, request: request.clone() };
-        let render = async {
-            let permit = self.renders.clone().acquire_owned().await;
-            tokio::task::spawn_blocking(move || (render(&listing, id, request), permit).0).await
-        };
-        self.playlists.try_get_with(key, render).await.map_err(|_| ApiError::Internal)
+        let key =
+            PlaylistKey { trim, form, folder: folder.to_string(), duration_ms, complete, request: request.clone() };
+        let first = listing.segments.all().next().map(|entry| entry.name);
+        let locations = Vec::from_iter(first.map(|first| request.location(first, id, request.viewer.as_deref())));
+        let render = self.render(listing, locations, request, form);
+        self.playlists.try_get_with(key, render).await.map_err(Arc::unwrap_or_clone)
     }
-}
 
-fn render(listing: &Listing, id: RecordingId, request: PlaylistRequest) -> Bytes {
-    let suffix = request.viewer.map(|value| format!("?{}={value}", viewer::PARAM)).unwrap_or_default();
-    let (prefix, container) = (format!("{id}/"), Some(listing.segments.container(request.container)));
-    let options = Options { prefix: &prefix, suffix: &suffix, container, complete: listing.is_complete() };
-    let text = playlist::render(&listing.segments, options);
-    if request.gzip { gzip(text.as_bytes()) } else { text.into_bytes().into_boxed_slice().into() }
+    pub(super) async fn range_playlist(
+        &self,
+        range: Range,
+        request: PlaylistRequest,
+        form: Form,
+    ) -> Result<Bytes, ApiError> {
+        let locations = range.recordings.iter().map(|(first, of)| request.location(*first, of.id, of.value.as_deref()));
+        self.render(range.listing, locations.collect(), request, form).await
+    }
+
+    async fn render(
+        &self,
+        listing: Arc<Listing>,
+        locations: Vec<Location>,
+        request: PlaylistRequest,
+        form: Form,
+    ) -> Result<Bytes, ApiError> {
+        let permit = self.renders.clone().acquire_owned().await;
+        let render = move || {
+            let (container, complete) = (Some(listing.segments.container(request.container)), listing.is_complete());
+            let options = Options { container, complete, locations: &locations, form, ..Options::default() };
+            let text = playlist::render(&listing.segments, options);
+            if request.gzip { gzip(text.as_bytes()) } else { text.into_bytes().into_boxed_slice().into() }
+        };
+        tokio::task::spawn_blocking(move || (render(), permit).0).await.map_err(|_| ApiError::Internal)
+    }
 }

@@ -19,6 +19,7 @@ const PROBE_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Copy)]
 struct Disk {
     free_bytes: u64,
+    reserve_bytes: u64,
     full: bool,
 }
 
@@ -41,6 +42,10 @@ impl Health {
 
     pub(super) fn free_bytes(&self) -> u64 {
         self.disks().map(|disk| disk.free_bytes).min().unwrap_or(0)
+    }
+
+    pub(super) fn store_room_bytes(&self) -> Option<u64> {
+        self.store_disk.map(|disk| disk.free_bytes.saturating_sub(disk.reserve_bytes))
     }
 
     /// The most serious problem.
@@ -112,10 +117,12 @@ impl Monitor {
         prepare: fn(PathBuf) -> io::Result<()>,
         field: fn(&mut Health) -> &mut Option<Disk>,
     ) {
-        let mut failing = false;
+        let (mut failing, mut was_full) = (false, false);
         loop {
             let (path, min_free_bytes) = (folder.to_owned(), self.config.min_free_bytes);
-            let disk = blocking(move || prepare(path.clone()).and_then(|()| measure(&path, min_free_bytes))).await;
+            let disk =
+                blocking(move || prepare(path.clone()).and_then(|()| measure(&path, min_free_bytes, was_full))).await;
+            was_full = disk.as_ref().is_ok_and(|disk| disk.full);
             if let (false, Err(error)) = (std::mem::replace(&mut failing, disk.is_err()), &disk) {
                 tracing::error!(folder = %folder.display(), %error, "a folder for recordings is not writable");
             }
@@ -146,10 +153,13 @@ impl Monitor {
     }
 }
 
-fn measure(folder: &Path, min_free_bytes: Option<u64>) -> io::Result<Disk> {
+/// A full disk needs a tenth more than its reserve, so that recordings do not stop again right after they resume.
+fn measure(folder: &Path, min_free_bytes: Option<u64>, was_full: bool) -> io::Result<Disk> {
     access(folder, Access::WRITE_OK)?;
     let stats = statvfs(folder)?;
     let (free_bytes, size) =
         (stats.f_bavail.saturating_mul(stats.f_frsize), stats.f_blocks.saturating_mul(stats.f_frsize));
-    Ok(Disk { free_bytes, full: free_bytes < min_free_bytes.unwrap_or(kit::env::default_min_free_bytes(size)) })
+    let reserve_bytes = min_free_bytes.unwrap_or(kit::env::default_min_free_bytes(size));
+    let margin = if was_full { reserve_bytes / 10 } else { 0 };
+    Ok(Disk { free_bytes, reserve_bytes, full: free_bytes < reserve_bytes + margin })
 }

@@ -27,7 +27,7 @@ const REMUXES_PER_ADDRESS_MAX: usize = 3;
 const MOVIE_CACHE_BYTES: u64 = 32 * 1024 * 1024;
 const MOVIE_IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 /// Part of every entity tag. Increase it when the same segments yield other bytes.
-const LAYOUT_VERSION: u64 = 1;
+const LAYOUT_VERSION: u64 = 2;
 
 /// The requested range of a recording's timeline.
 #[derive(Debug, Clone, Copy, Default)]
@@ -114,7 +114,7 @@ impl Downloads {
         let selection = Selection::new(&reader, listing, clip).await?;
         let etag = selection.etag();
         let open = async {
-            let stored = reader.folder.inventory().await?;
+            let stored = reader.inventory().await?;
             if !selection.timeline().all(|(_, entry)| stored.has_files(entry)) {
                 return Err(ApiError::DownloadFailed { reason: "a segment is missing from the store" });
             }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 /// An MPEG-TS name is one integer, with the epoch above this many bits of segment number.
-pub(super) const TS_NUMBER_BITS: u32 = 26;
+const TS_NUMBER_BITS: u32 = 26;
 
 /// The CRC-32 of a fragmented MP4 segment and of its init section. They are part of the name, so a name never changes its content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -37,6 +37,11 @@ impl SegmentName {
         self.fmp4.map(|checksums| checksums.init)
     }
 
+    /// Stands in for the id of a partial playlist while none lists the segment. Real ids are random, and so all but certainly larger.
+    pub(super) fn own_part(self) -> Option<u64> {
+        self.fmp4.map(|checksums| checksums.data.into())
+    }
+
     /// Whether this is the segment right after `previous`. MPEG-TS segments are numbered per epoch.
     pub(super) fn follows(self, previous: Self) -> bool {
         previous.number.checked_add(1) == Some(self.number) && (self.fmp4.is_some() || self.epoch == previous.epoch)
@@ -59,6 +64,13 @@ pub(crate) enum FileName {
 }
 
 impl FileName {
+    pub(super) const fn segment(self) -> Option<SegmentName> {
+        match self {
+            Self::Init(_) => None,
+            Self::Segment(name) | Self::MpegTs(name) => Some(name),
+        }
+    }
+
     /// Accepts only the spelling that `Display` produces.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let (stem, extension) = text.split_once('.')?;

@@ -14,6 +14,24 @@ const DETAILS_COMMENT: &str = "#KEYSTONE-SEGMENT:";
 /// The target duration must not change as a playlist grows (RFC 8216, 6.2.1). MPEG-TS may include the longer segments of a media node.
 const TARGET_SECONDS: u64 = 2;
 const TS_TARGET_SECONDS: u64 = 4;
+/// A delta update lists this many target durations. The specification requires six, and more lets a player with a stale playlist use one.
+const DELTA_TARGETS: u64 = 15;
+
+/// Where the files of a recording are, from one of its segments on.
+#[derive(Debug)]
+pub(super) struct Location {
+    pub(super) first: SegmentName,
+    pub(super) prefix: String,
+    pub(super) suffix: String,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub(crate) enum Form {
+    #[default]
+    Whole,
+    /// A Playlist Delta Update, if the playlist is still growing.
+    Delta,
+}
 
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Options<'a> {
@@ -23,28 +41,61 @@ pub(super) struct Options<'a> {
     /// What a viewer gets. `None` writes a playlist for the store, which [`parse`] reads back.
     pub(super) container: Option<Container>,
     pub(super) complete: bool,
+    /// For a time range. Each replaces `prefix` and `suffix`.
+    pub(super) locations: &'a [Location],
+    pub(super) form: Form,
 }
 
-pub(super) fn render(segments: &Segments, Options { prefix, suffix, container, complete }: Options<'_>) -> String {
-    let (is_ts, is_stored) = (container == Some(Container::Ts), container.is_none());
+/// Also returns how many segments a delta update skips.
+fn header(segments: &Segments, Options { container, complete, form, .. }: Options<'_>) -> (String, usize) {
     let longest = segments.all().map(|entry| entry.duration_ms).max().unwrap_or(0);
     let has_fmp4 = segments.all().any(|entry| entry.name.fmp4.is_some());
     let target = (longest.saturating_add(500) / 1_000).max(if has_fmp4 { TARGET_SECONDS } else { TS_TARGET_SECONDS });
-    let version = if has_fmp4 && !is_ts { 6 } else { 3 };
+    let skip_seconds = DELTA_TARGETS * target;
+    let is_delta = form == Form::Delta && !complete;
+    let boundary_ms = if is_delta { segments.duration_ms().saturating_sub(skip_seconds * 1_000) } else { 0 };
+    let skipped =
+        segments.timeline().take_while(|(position, entry)| position + entry.duration_ms < boundary_ms).count();
+    let version = match skipped {
+        1.. => 9,
+        0 if has_fmp4 && container != Some(Container::Ts) => 6,
+        0 => 3,
+    };
     let kind = if complete { "VOD" } else { "EVENT" };
     let mut out = format!(
         "#EXTM3U\n#EXT-X-VERSION:{version}\n#EXT-X-TARGETDURATION:{target}\n#EXT-X-MEDIA-SEQUENCE:0\n#EXT-X-PLAYLIST-TYPE:{kind}\n"
     );
-    if is_stored {
-        out.push_str(&version::mark());
+    match container {
+        Some(_) => out.push_str(&format!("#EXT-X-SERVER-CONTROL:CAN-SKIP-UNTIL={skip_seconds}.0\n")),
+        None => out.push_str(&version::mark()),
     }
-    for (previous, entry) in segments.with_previous() {
-        if previous.map_or(is_stored && entry.discontinuity, |previous| entry.is_discontinuous(previous)) {
-            out.push_str("#EXT-X-DISCONTINUITY\n");
+    if skipped > 0 {
+        out.push_str(&format!("#EXT-X-SKIP:SKIPPED-SEGMENTS={skipped}\n"));
+    }
+    (out, skipped)
+}
+
+pub(super) fn render(segments: &Segments, options: Options<'_>) -> String {
+    let Options { mut prefix, mut suffix, container, complete, locations, .. } = options;
+    let (is_ts, is_stored) = (container == Some(Container::Ts), container.is_none());
+    let ((mut out, skipped), mut locations) = (header(segments, options), locations.iter().peekable());
+    let (mut map, mut is_map_due) = (String::new(), false);
+    for (number, (previous, entry)) in segments.with_previous().enumerate() {
+        if let Some(location) = locations.next_if(|location| location.first == entry.name) {
+            (prefix, suffix) = (&location.prefix, &location.suffix);
         }
         let previous_init = previous.and_then(|previous| previous.name.init());
         if let Some(init) = entry.name.init().filter(|init| !is_ts && previous_init != Some(*init)) {
-            out.push_str(&format!("#EXT-X-MAP:URI=\"{prefix}{}{suffix}\"\n", FileName::Init(init)));
+            (map, is_map_due) = (format!("#EXT-X-MAP:URI=\"{prefix}{}{suffix}\"\n", FileName::Init(init)), true);
+        }
+        if number < skipped {
+            continue;
+        }
+        if previous.map_or(is_stored && entry.discontinuity, |previous| entry.is_discontinuous(previous)) {
+            out.push_str("#EXT-X-DISCONTINUITY\n");
+        }
+        if std::mem::take(&mut is_map_due) {
+            out.push_str(&map);
         }
         if is_stored && entry.follows_loss {
             out.extend([LOSS_COMMENT, "\n"]);
@@ -102,8 +153,9 @@ mod tests {
     #[test]
     fn a_viewers_playlist_has_dates_and_no_discontinuity_at_a_failover() {
         let segments = Segments::from_iter([Entry { discontinuity: true, ..fmp4(1, 3) }, fmp4(2, 4), fmp4(2, 7)]);
-        let options = Options { prefix: "x/", suffix: "?v=1", container: Some(Container::Fmp4), complete: false };
+        let options = Options { prefix: "x/", suffix: "?v=1", container: Some(Container::Fmp4), ..Options::default() };
         let expected = "#EXTM3U\n#EXT-X-VERSION:6\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:0\n#EXT-X-PLAYLIST-TYPE:EVENT\n\
+            #EXT-X-SERVER-CONTROL:CAN-SKIP-UNTIL=30.0\n\
             #EXT-X-MAP:URI=\"x/init-0000000a.mp4?v=1\"\n\
             #EXT-X-PROGRAM-DATE-TIME:1970-01-01T00:00:06.000Z\n#EXTINF:2.000,\nx/1-3-0000000a-0000000b.m4s?v=1\n\
             #EXT-X-PROGRAM-DATE-TIME:1970-01-01T00:00:08.000Z\n#EXTINF:2.000,\nx/2-4-0000000a-0000000b.m4s?v=1\n\
@@ -112,6 +164,14 @@ mod tests {
         assert_eq!(render(&segments, options), expected);
         let ts = render(&segments, Options { container: Some(Container::Ts), complete: true, ..options });
         assert!(!ts.contains("MAP") && ts.ends_with("0000000b.ts?v=1\n#EXT-X-ENDLIST\n"), "{ts}");
+    }
+
+    #[test]
+    fn a_delta_update_does_not_grow_with_the_recording() {
+        let options = Options { container: Some(Container::Fmp4), form: Form::Delta, ..Options::default() };
+        let text = render(&(0..21_600).map(|number| fmp4(1, number)).collect(), options);
+        assert!(text.contains("VERSION:9\n") && text.contains("SKIPPED-SEGMENTS=21584\n#EXT-X-MAP"), "{text}");
+        assert_eq!(text.matches("#EXTINF").count(), 16);
     }
 
     proptest! {

@@ -3,7 +3,7 @@
 use super::{
     name::{FileName, SegmentName, checksum},
     segments::{Entry, Segments},
-    store::Folder,
+    store::{Folder, Inventory},
 };
 use crate::error::ApiError;
 use bytes::Bytes;
@@ -14,7 +14,7 @@ use media::format::{
     mpegts,
 };
 use moka::future::Cache;
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 /// Memory for segments, init sections and sample indexes that were read lately.
 const CACHE_BYTES: u64 = 64 * 1024 * 1024;
@@ -39,36 +39,67 @@ impl Default for FileCache {
 #[derive(Debug, Clone)]
 pub(super) struct Reader {
     pub(super) folder: Folder,
-    pub(super) cache: FileCache,
+    cache: FileCache,
+    /// For a time range: the recordings after the first, and the position among them of each of their files.
+    others: Arc<(Vec<Folder>, HashMap<FileName, usize>)>,
 }
 
 impl Reader {
+    pub(super) fn new(folder: Folder, cache: FileCache) -> Self {
+        Self { folder, cache, others: Arc::default() }
+    }
+
+    /// Also reads these segments, from another recording.
+    pub(super) fn include<'a>(&mut self, folder: Folder, entries: impl Iterator<Item = &'a Entry>) {
+        let (folders, files) = Arc::make_mut(&mut self.others);
+        for entry in entries {
+            files.insert(FileName::Segment(entry.name), folders.len());
+            files.extend(entry.name.init().map(|init| (FileName::Init(init), folders.len())));
+        }
+        folders.push(folder);
+    }
+
+    fn folder_of(&self, file: FileName) -> &Folder {
+        let (folders, files) = &*self.others;
+        files.get(&file.segment().map_or(file, FileName::Segment)).map_or(&self.folder, |position| &folders[*position])
+    }
+
+    pub(super) async fn inventory(&self) -> Result<Inventory, ApiError> {
+        let mut inventory = self.folder.inventory().await?;
+        for folder in &self.others.0 {
+            inventory.merge(folder.inventory().await?);
+        }
+        Ok(inventory)
+    }
+
+    /// Entries are per recording, so a URL of one never yields a file of another.
     async fn cached(
         &self,
-        key: String,
+        file: FileName,
+        part: Option<u64>,
         read: impl Future<Output = Result<Bytes, ApiError>>,
     ) -> Result<Bytes, ApiError> {
-        let key = format!("{}/{key}", self.folder);
+        let key = format!("{}/{file}/{part:?}", self.folder_of(file));
         Box::pin(self.cache.0.try_get_with(key, read)).await.map_err(Arc::unwrap_or_clone)
     }
 
     /// A file that a playlist names, through the cache.
     pub(super) async fn file(&self, file: FileName) -> Result<Bytes, ApiError> {
         match file {
-            FileName::Init(_) | FileName::Segment(_) => self.cached(file.to_string(), self.stored(file)).await,
-            FileName::MpegTs(name) => self.cached(file.to_string(), self.mpegts(name)).await,
+            FileName::Init(_) | FileName::Segment(_) => self.cached(file, None, self.stored(file)).await,
+            FileName::MpegTs(name) => self.cached(file, None, self.mpegts(name)).await,
         }
     }
 
     /// Reads a file from the store and verifies its checksum.
     pub(super) async fn stored(&self, file: FileName) -> Result<Bytes, ApiError> {
-        let body = self.folder.file(file).await?.ok_or(ApiError::SegmentNotFound)?;
+        let body = self.folder_of(file).file(file).await?.ok_or(ApiError::SegmentNotFound)?;
         let expected = match file {
             FileName::Init(checksum) => Some(checksum),
             FileName::Segment(name) | FileName::MpegTs(name) => name.fmp4.map(|checksums| checksums.data),
         };
         if expected.is_some_and(|expected| expected != checksum(&body)) {
-            tracing::warn!(folder = %self.folder, %file, "a file of a recording is damaged");
+            tracing::warn!(folder = %self.folder_of(file), %file, "a file of a recording is damaged");
             return Err(DAMAGED);
         }
         Ok(body)
@@ -76,19 +107,29 @@ impl Reader {
 
     pub(super) async fn init(&self, checksum: u32) -> Result<Init, ApiError> {
         let file = FileName::Init(checksum);
-        Init::parse(self.cached(file.to_string(), self.stored(file)).await?).map_err(|_| DAMAGED)
+        Init::parse(self.cached(file, None, self.stored(file)).await?).map_err(|_| DAMAGED)
     }
 
     pub(super) async fn mpegts(&self, name: SegmentName) -> Result<Bytes, ApiError> {
         let data = self.stored(FileName::Segment(name)).await?;
         let Some(init) = name.init() else { return Ok(data) };
-        cmaf::to_mpegts(&self.init(init).await?, &data).map_err(|_| DAMAGED)
+        let init = Some(self.init(init).await?).filter(Init::fits_mpegts).ok_or(ApiError::SegmentNotFound)?;
+        cmaf::to_mpegts(&init, &data).map_err(|_| DAMAGED)
     }
 
     /// A version of a partial playlist that reaches at least to `last`.
     pub(super) async fn part(&self, id: u64, last: SegmentName) -> Result<Bytes, ApiError> {
-        let read = async { self.folder.part(id).await?.ok_or(ApiError::SegmentNotFound) };
-        self.cached(format!("{id}/{last}"), read).await
+        let folder = self.folder_of(FileName::Segment(last));
+        let read = async {
+            let is_unlisted = last.own_part() == Some(id);
+            let part = if is_unlisted {
+                folder.read_index_line(last).await?.map(Bytes::from)
+            } else {
+                folder.part(id).await?
+            };
+            part.ok_or(ApiError::SegmentNotFound)
+        };
+        self.cached(FileName::Segment(last), Some(id), read).await
     }
 
     /// The position and name of the segment with the keyframe at or before `ms`. The search ends at a discontinuity.

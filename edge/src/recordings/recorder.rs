@@ -47,7 +47,7 @@ pub(super) async fn run(
         if is_last {
             return None;
         }
-        let delay = match closing.run_until_cancelled(conclude(&folder, &work, capture.as_ref())).await {
+        let delay = match closing.run_until_cancelled(conclude(&shared, &folder, &work, capture.as_ref())).await {
             Some(Ok(Some(outcome))) => return Some(outcome),
             Some(Ok(None)) | None => POLL_INTERVAL,
             Some(Err(error)) => backoff.failed(&shared.metrics, &folder, &error),
@@ -78,7 +78,12 @@ async fn poll(capture: &mut Capture, work: &RecordingWork) -> io::Result<()> {
 }
 
 /// Completes or deletes the recording, if that is the task and no upload is pending on any edge.
-async fn conclude(folder: &Folder, work: &RecordingWork, capture: Option<&Capture>) -> anyhow::Result<Option<Outcome>> {
+async fn conclude(
+    shared: &Recordings,
+    folder: &Folder,
+    work: &RecordingWork,
+    capture: Option<&Capture>,
+) -> anyhow::Result<Option<Outcome>> {
     if work.details.as_ref().is_some_and(|details| details.hold) {
         return Ok(None);
     }
@@ -86,7 +91,9 @@ async fn conclude(folder: &Folder, work: &RecordingWork, capture: Option<&Captur
     match work.task {
         RecordingTask::Finish if !pending => {
             let revision = work.details.as_ref().map(|details| details.revision);
-            let Completed { duration_ms, bytes, gaps, dates_ms } = folder.complete().await?;
+            let rollover = work.details.as_ref().and_then(|details| details.stopped_ms.zip(details.bounds.next));
+            let rollover = rollover.map(|(cut_ms, next)| (cut_ms, shared.store.recording(&work.stream, next)));
+            let Completed { duration_ms, bytes, gaps, dates_ms } = folder.complete(rollover).await?;
             tracing::info!(stream.id = %work.stream, recording = %work.id, duration_ms, gaps, "recording complete");
             Ok(Some(Outcome::Finished(FinishedRecording { id: work.id, duration_ms, bytes, gaps, revision, dates_ms })))
         }

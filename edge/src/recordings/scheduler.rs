@@ -29,7 +29,7 @@ use std::{
 use tokio::{
     sync::{broadcast, watch},
     task::JoinSet,
-    time::{MissedTickBehavior, timeout},
+    time::timeout,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -127,8 +127,7 @@ impl Scheduler {
         if timeout(SYNC_INTERVAL, self.shared.monitor.ready()).await.is_err() {
             tracing::debug!("asking for recordings before the store has responded");
         }
-        let mut ticks = tokio::time::interval(SYNC_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = self.cluster.control.ticks(SYNC_INTERVAL);
         loop {
             tokio::select! {
                 biased;
@@ -138,6 +137,9 @@ impl Scheduler {
                 },
                 Some(done) = self.uploads.join_next() => if let Err(error) = done {
                     tracing::error!(%error, "an upload failed");
+                },
+                () = self.shared.report_due.notified(), if !self.cluster.drain.handover.is_cancelled() => {
+                    self.sync(Intent::Work).await;
                 },
                 _ = ticks.tick() => if self.cluster.drain.handover.is_cancelled() {
                     self.recorders = Workers::default();
@@ -183,9 +185,11 @@ impl Scheduler {
             problem: health.problem(),
             segments_waiting: self.batches.iter().map(|batch| batch.waiting() as u64).sum(),
             free_bytes: health.free_bytes(),
+            store_room_bytes: health.store_room_bytes(),
             marker: health.marker,
             batches: self.batches.iter().take(WORK_ENTRIES_MAX).map(|batch| batch.report()).collect(),
             checks: self.checks.reports(),
+            spans: self.batches.iter().flat_map(|batch| batch.unreported_spans()).take(WORK_ENTRIES_MAX).collect(),
         }
     }
 
@@ -201,20 +205,17 @@ impl Scheduler {
                 Outcome::Deleted(id) => deleted.push(*id),
             }
         }
-        RecordingsRequest { edge: self.cluster.edge.clone(), room, finished, deleted, status: Some(status) }
+        RecordingsRequest { edge: self.cluster.edge.clone(), room, finished, deleted, status }
     }
 
     /// Returns whether control-api saved checks.
     async fn sync(&mut self, intent: Intent) -> bool {
         let status = self.status(intent);
         self.update_metrics(&status);
-        let (reports, checks) = (status.batches.clone(), status.checks.clone());
+        let (reports, checks, spans) = (status.batches.clone(), status.checks.clone(), status.spans.clone());
         let response = self.cluster.control.recordings(&self.request(status, intent)).await;
-        let (work, discard, wrong_store, checks_saved) = match response {
-            Ok(RecordingsResponse::Work(work)) => (work, Vec::new(), false, false),
-            Ok(RecordingsResponse::Full { work, discard, wrong_store, checks_saved }) => {
-                (work, discard, wrong_store, checks_saved)
-            }
+        let RecordingsResponse { work, discard, wrong_store, checks_saved } = match response {
+            Ok(response) => response,
             Err(error) => {
                 // If another edge has taken over meanwhile, both save the same segments.
                 tracing::debug!(%error, "no control-api assigns recordings; continuing");
@@ -240,7 +241,9 @@ impl Scheduler {
             } else if !wrong_store {
                 batch.approve();
             }
-            if report.closed { &mut closed } else { &mut self.batches }.push(batch);
+            batch.set_reported(&spans);
+            if report.closed && batch.unreported_spans().is_empty() { &mut closed } else { &mut self.batches }
+                .push(batch);
         }
         if intent != Intent::Leave {
             self.assign(work);

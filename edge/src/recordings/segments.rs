@@ -2,6 +2,7 @@
 
 use super::name::SegmentName;
 use media::hls::Container;
+use proto::api::Trim;
 use std::{collections::BTreeMap, fmt};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,6 +19,23 @@ pub(crate) struct Entry {
 impl Entry {
     pub(super) fn is_discontinuous(&self, previous: &Self) -> bool {
         self.discontinuity || !self.name.follows(previous.name) || self.name.init() != previous.name.init()
+    }
+
+    pub(super) fn date(&self) -> Option<u64> {
+        self.details.map(|details| details.unix_ms)
+    }
+
+    pub(super) fn keyframe_ms(&self) -> Option<u64> {
+        self.details?.keyframe_ms.map(u64::from)
+    }
+
+    /// No partial playlist has its sample index yet.
+    pub(super) fn is_unlisted(&self) -> bool {
+        self.part().is_some() && self.part() == self.name.own_part()
+    }
+
+    pub(super) fn in_part(self, part: Option<u64>) -> Self {
+        Self { details: self.details.map(|details| Details { part, ..details }), ..self }
     }
 
     /// The partial playlist that holds its sample index.
@@ -119,6 +137,22 @@ impl Segments {
     pub(super) fn timeline(&self) -> impl Iterator<Item = (u64, &Entry)> {
         self.all()
             .scan(0_u64, |end, entry| Some((std::mem::replace(end, end.saturating_add(entry.duration_ms)), entry)))
+    }
+
+    /// The whole segments of a range, from the keyframe at or before its start.
+    pub(super) fn trimmed(&self, Trim { from_ms, to_ms }: Trim) -> Self {
+        let mut keyframe = None;
+        for ((position, entry), (previous, _)) in self.timeline().zip(self.with_previous()) {
+            if entry.keyframe_ms().is_some_and(|offset| position + offset <= from_ms) {
+                keyframe = Some(position);
+            } else if position <= from_ms && previous.is_some_and(|previous| entry.is_discontinuous(previous)) {
+                keyframe = None;
+            }
+        }
+        let (start, end) = (keyframe.unwrap_or(from_ms), to_ms.unwrap_or(u64::MAX));
+        let within =
+            self.timeline().filter(|(position, entry)| position + entry.duration_ms > start && *position < end);
+        within.map(|(_, entry)| *entry).collect()
     }
 
     /// Places where segments are missing, at the start of a publish or within it.

@@ -2,7 +2,7 @@
 //!
 //! | path | holds |
 //! |---|---|
-//! | `{stream}.{recording}.{batch}/lock` | locked by the process that uploads this directory, so edges can share a spool. It holds the [`version`], because release 0.2 would not resume a directory with another file |
+//! | `{stream}.{recording}.{batch}/lock` | locked by the process that uploads this directory, so edges can share a spool. It holds the [`version`] |
 //! | `{stream}.{recording}.{batch}/{duration}-{flags}-{name}@{details}` | a fragmented MP4 segment, after its init section |
 //! | `{stream}.{recording}.{batch}/{duration}-{flags}-{name}` | an MPEG-TS segment |
 
@@ -44,13 +44,13 @@ impl BatchKey {
     }
 }
 
-fn entry_name(entry: &Entry) -> String {
+pub(super) fn entry_name(entry: &Entry) -> String {
     let flags = u8::from(entry.discontinuity) | (u8::from(entry.follows_loss) << 1);
     let details = entry.details.map(|details| format!("@{details}")).unwrap_or_default();
     format!("{}-{flags}-{}{details}", entry.duration_ms, entry.name)
 }
 
-fn parse_entry(name: &str) -> Option<Entry> {
+pub(super) fn parse_entry(name: &str) -> Option<Entry> {
     let (name, details) = match name.split_once('@') {
         Some((name, details)) => (name, Some(Details::parse(details)?)),
         None => (name, None),
@@ -199,7 +199,7 @@ mod tests {
         let path = directory.path.clone();
         drop(directory);
         assert_eq!(fs::read_to_string(path.join(LOCK)).unwrap(), "#KEYSTONE-VERSION:1\n");
-        assert_eq!(fs::read_dir(&path).unwrap().count(), 2, "release 0.2 knows only the lock and segments");
+        assert_eq!(fs::read_dir(&path).unwrap().count(), 2, "older releases know only the lock and segments");
 
         fs::write(path.join(LOCK), "#KEYSTONE-VERSION:2\n").unwrap();
         let Abandoned { batches, unreadable } = abandoned(&spool, 9).unwrap();

@@ -8,15 +8,19 @@
 //! | `.keystone/marker` | random text by which edges tell that they share the store |
 
 mod folder;
+mod part;
+mod tail;
 
-pub(super) use folder::{Completed, Folder, Listing};
+pub(super) use folder::{Completed, Folder, Inventory, Listing};
+pub(super) use part::{Part, index_line};
+pub(super) use tail::{UNLISTED_MAX, is_in_tail};
 
 use super::{name::content_type, version::NewerVersion};
 use crate::{config::RecordingsConfig, error::ApiError};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use object_store::{
-    Attribute, ObjectMeta, ObjectStore, ObjectStoreExt as _, ObjectStoreScheme, PutMode, PutOptions,
+    Attribute, Attributes, ObjectMeta, ObjectStore, ObjectStoreExt as _, ObjectStoreScheme, PutMode, PutOptions,
     local::LocalFileSystem, parse_url_opts, path::Path, prefix::PrefixStore,
 };
 use proto::{RecordingId, StreamId, api::StorageProblem};
@@ -32,6 +36,9 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Listing or deleting a recording takes many requests.
 const BULK_TIMEOUT: Duration = Duration::from_secs(60);
+/// For listing a recording to complete or delete it. One of 0.3 can have millions of segments.
+const INVENTORY_TIMEOUT: Duration = Duration::from_secs(1_800);
+const REMOVED_AT_ONCE: usize = 2_000;
 /// A hung file system keeps a thread per operation, and the spool needs threads too.
 const FOLDER_OPERATIONS_MAX: usize = 64;
 /// No stream id contains a dot.
@@ -122,7 +129,7 @@ impl Store {
         let (path, unavailable) =
             (Path::from_iter([OWN_FOLDER, "probe"]), |error| (StorageProblem::StoreUnavailable, error));
         self.put(path.clone(), "probe".into(), PutMode::Overwrite).await.map_err(unavailable)?;
-        self.list(OWN_FOLDER.into()).await.map_err(unavailable)?;
+        self.list(OWN_FOLDER.into(), BULK_TIMEOUT).await.map_err(unavailable)?;
         self.remove(vec![path]).await.map_err(|error| (StorageProblem::DeleteDenied, error))
     }
 
@@ -152,11 +159,13 @@ impl Store {
         Ok(tokio::time::timeout(timeout, limited).await.map_err(|_| StoreError::Timeout(timeout))??)
     }
 
-    async fn put(&self, path: Path, body: Bytes, mode: PutMode) -> StoreResult<()> {
-        let mut options = PutOptions::from(mode);
+    async fn put(&self, path: Path, body: Bytes, options: impl Into<PutOptions>) -> StoreResult<()> {
+        let mut options = options.into();
         // A folder refuses attributes.
         if self.local.is_none() {
             options.attributes.insert(Attribute::ContentType, content_type(path.as_ref()).into());
+        } else {
+            options.attributes = Attributes::new();
         }
         self.call(WRITE_TIMEOUT, |objects| async move { objects.put_opts(&path, body.into(), options).await.map(drop) })
             .await
@@ -172,8 +181,8 @@ impl Store {
     }
 
     /// Paths and sizes.
-    async fn list(&self, prefix: Path) -> StoreResult<HashMap<Path, u64>> {
-        self.call(BULK_TIMEOUT, |objects| async move {
+    async fn list(&self, prefix: Path, timeout: Duration) -> StoreResult<HashMap<Path, u64>> {
+        self.call(timeout, |objects| async move {
             objects.list(Some(&prefix)).map_ok(|object| (object.location, object.size)).try_collect().await
         })
         .await

@@ -1,8 +1,8 @@
 //! The objects of one recording.
 
-use super::{Store, StoreError, StoreResult};
+use super::{BULK_TIMEOUT, INVENTORY_TIMEOUT, Part, REMOVED_AT_ONCE, Store, StoreError, StoreResult};
 use crate::recordings::{
-    name::{FileName, SegmentName},
+    name::FileName,
     playlist::{
         Options, {self},
     },
@@ -15,9 +15,12 @@ use object_store::{PutMode, path::Path};
 use std::{
     collections::{HashMap, HashSet},
     fmt,
+    time::Duration,
 };
 
 const CONCURRENT_READS: usize = 8;
+const FIRST_SEGMENT_ATTEMPTS: usize = 15;
+const FIRST_SEGMENT_INTERVAL: Duration = Duration::from_secs(1);
 const INDEX: &str = "index.m3u8";
 const PARTS: &str = "parts";
 
@@ -31,6 +34,11 @@ pub(crate) struct Listing {
 }
 
 impl Listing {
+    /// A selection from the listings of one or more recordings.
+    pub(crate) fn of(segments: Segments, is_complete: bool) -> Self {
+        Self { segments, index_len: is_complete.then_some(0), parts: HashMap::new() }
+    }
+
     pub(crate) const fn is_complete(&self) -> bool {
         self.index_len.is_some()
     }
@@ -62,6 +70,11 @@ pub(crate) struct Inventory {
 }
 
 impl Inventory {
+    pub(crate) fn merge(&mut self, other: Self) {
+        self.media.extend(other.media);
+        self.parts.extend(other.parts);
+    }
+
     fn has_media(&self, entry: &Entry) -> bool {
         self.media.contains(&FileName::Segment(entry.name))
             && entry.name.init().is_none_or(|init| self.media.contains(&FileName::Init(init)))
@@ -69,7 +82,7 @@ impl Inventory {
 
     /// Whether it has the segment with its init section and sample index.
     pub(crate) fn has_files(&self, entry: &Entry) -> bool {
-        self.has_media(entry) && entry.part().is_none_or(|part| self.parts.contains(&part))
+        self.has_media(entry) && entry.part().is_none_or(|part| entry.is_unlisted() || self.parts.contains(&part))
     }
 }
 
@@ -86,7 +99,7 @@ impl fmt::Display for Folder {
 }
 
 impl Folder {
-    fn child(&self, name: &str) -> Path {
+    pub(super) fn child(&self, name: &str) -> Path {
         self.path.clone().join(name)
     }
 
@@ -102,18 +115,12 @@ impl Folder {
         self.store.get(self.child(&file.to_string())).await
     }
 
-    pub(crate) async fn save_part(&self, id: u64, text: String) -> StoreResult<()> {
-        self.store.put(self.part_path(id), text.into(), PutMode::Overwrite).await
+    pub(crate) async fn save_part(&self, part: &Part) -> StoreResult<()> {
+        self.store.put(self.part_path(part.id), part.render().into(), PutMode::Overwrite).await
     }
 
     pub(crate) async fn part(&self, id: u64) -> StoreResult<Option<Bytes>> {
         self.store.get(self.part_path(id)).await
-    }
-
-    /// When a segment was stored, in Unix milliseconds.
-    pub(crate) async fn modified_ms(&self, name: SegmentName) -> StoreResult<Option<u64>> {
-        let object = self.store.head(self.child(&name.to_string())).await?;
-        Ok(object.and_then(|object| object.last_modified.timestamp_millis().try_into().ok()))
     }
 
     /// False if the recording was completed, or completed again, after the listing was read.
@@ -127,6 +134,7 @@ impl Folder {
             return Ok(complete);
         }
         self.read_parts(&mut known).await?;
+        self.read_tail(&mut known.segments).await?;
         // It may have been completed, and its parts deleted, in the meantime.
         Ok(self.read_index().await?.unwrap_or(known))
     }
@@ -139,7 +147,7 @@ impl Folder {
     }
 
     async fn read_parts(&self, listing: &mut Listing) -> StoreResult<()> {
-        let sizes = self.store.list(self.child(PARTS)).await?;
+        let sizes = self.store.list(self.child(PARTS), BULK_TIMEOUT).await?;
         let changed: Vec<Path> =
             sizes.keys().filter(|path| listing.parts.get(path) != sizes.get(path)).cloned().collect();
         let mut parts = stream::iter(changed).map(|path| self.store.get(path)).buffer_unordered(CONCURRENT_READS);
@@ -151,8 +159,12 @@ impl Folder {
     }
 
     pub(crate) async fn inventory(&self) -> StoreResult<Inventory> {
+        self.inventory_within(BULK_TIMEOUT).await
+    }
+
+    async fn inventory_within(&self, timeout: Duration) -> StoreResult<Inventory> {
         let mut inventory = Inventory::default();
-        for (path, size) in self.store.list(self.path.clone()).await? {
+        for (path, size) in self.store.list(self.path.clone(), timeout).await? {
             let name = path.filename().unwrap_or_default();
             if let Some(file) = FileName::parse(name) {
                 inventory.media.insert(file);
@@ -164,14 +176,25 @@ impl Folder {
         Ok(inventory)
     }
 
-    /// Merges the parts into the index.
-    pub(crate) async fn complete(&self) -> StoreResult<Completed> {
+    /// Merges the parts into the index. After a rollover, it takes the date of the cut and the next recording.
+    pub(crate) async fn complete(&self, rollover: Option<(u64, Self)>) -> StoreResult<Completed> {
         let mut listing = Listing::default();
         self.read_parts(&mut listing).await?;
         listing.add(self, &self.store.get(self.child(INDEX)).await?.unwrap_or_default())?;
         let Listing { mut segments, parts, .. } = listing;
+        let stored = self.inventory_within(INVENTORY_TIMEOUT).await?;
+        let listed: HashSet<FileName> = segments.all().map(|entry| FileName::Segment(entry.name)).collect();
+        let unlisted = stored.media.difference(&listed).filter_map(|file| file.segment()).collect();
+        self.add_described(&mut segments, unlisted).await?;
+        self.list_unlisted(&mut segments).await?;
+        // An edge that learned of the rollover late has recorded beyond the cut. Only what the next recording lacks stays here.
+        if let Some((cut_ms, next)) = rollover
+            && segments.all().any(|entry| entry.date() >= Some(cut_ms))
+            && let Some(first) = next.first_segment().await?
+        {
+            segments.retain(|entry| entry.order() < first.order());
+        }
         let keeps_parts = segments.all().any(|entry| entry.part().is_some());
-        let stored = self.inventory().await?;
         let end_missing = segments.retain(|entry| stored.has_media(entry));
         if segments.duration_ms() > 0 {
             let index = playlist::render(&segments, Options { complete: true, ..Options::default() });
@@ -186,7 +209,22 @@ impl Folder {
         Ok(Completed { duration_ms: segments.duration_ms(), bytes: stored.media_bytes, gaps, dates_ms })
     }
 
+    /// Waits briefly if the recording has none yet.
+    async fn first_segment(&self) -> StoreResult<Option<Entry>> {
+        for _ in 0..FIRST_SEGMENT_ATTEMPTS {
+            if let Some(first) = self.read(Listing::default()).await?.segments.all().next() {
+                return Ok(Some(*first));
+            }
+            tokio::time::sleep(FIRST_SEGMENT_INTERVAL).await;
+        }
+        Ok(None)
+    }
+
     pub(crate) async fn delete(&self) -> StoreResult<()> {
-        self.store.remove(self.store.list(self.path.clone()).await?.into_keys().collect()).await
+        let paths = Vec::from_iter(self.store.list(self.path.clone(), INVENTORY_TIMEOUT).await?.into_keys());
+        for chunk in paths.chunks(REMOVED_AT_ONCE) {
+            self.store.remove(chunk.to_vec()).await?;
+        }
+        Ok(())
     }
 }

@@ -1,0 +1,159 @@
+//! Joins a stream's recordings into one by clock time. Only the recordings within the range are read, so the stream's age does not matter.
+
+mod picker;
+
+pub(crate) use picker::End;
+
+use super::{Playable, Recordings, mp4::Clip, name::SegmentName, reader::Reader, store::Listing};
+use crate::{cluster::control::Control, error::ApiError};
+use moka::future::Cache;
+use picker::Picker;
+use proto::{
+    RecordingId, StreamId,
+    internal::{TIMELINE_PAGE_LEN, TimelineEntry, TimelineRequest},
+};
+use std::{sync::Arc, time::Duration};
+
+const PAGES_MAX: usize = 32;
+const CACHED_PAGES_MAX: u64 = 2_000;
+const PAGE_LIFETIME: Duration = Duration::from_secs(1);
+/// How long a page is kept for an outage of control-api.
+const STALE_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// Lookups start at multiples of this, so that viewers share them.
+const LOOKUP_STEP_MS: u64 = 300_000;
+/// How far the dates of a recording's media can lie outside its start and stop.
+const MARGIN_MS: u64 = 60_000;
+/// How long a range waits for the last segments of a stopped recording, before it goes on with the next.
+const LAST_SEGMENT_TIMEOUT_MS: u64 = 20_000;
+
+type Page = Arc<[TimelineEntry]>;
+
+#[derive(Debug)]
+pub(super) struct Pages {
+    current: Cache<TimelineRequest, Page>,
+    stale: Cache<TimelineRequest, Page>,
+}
+
+impl Default for Pages {
+    fn default() -> Self {
+        let cache = |lifetime| Cache::builder().max_capacity(CACHED_PAGES_MAX).time_to_live(lifetime).build();
+        Self { current: cache(PAGE_LIFETIME), stale: cache(STALE_TIMEOUT) }
+    }
+}
+
+impl Pages {
+    async fn get(&self, control: &Control, request: TimelineRequest) -> Result<Page, ApiError> {
+        let read = async {
+            let Ok(page) = control.recording_timeline(&request).await.map(Page::from) else {
+                return self.stale.get(&request).await.ok_or(ApiError::Unavailable { dependency: "control-api" });
+            };
+            self.stale.insert(request.clone(), page.clone()).await;
+            Ok(page)
+        };
+        self.current.try_get_with_by_ref(&request, Box::pin(read)).await.map_err(Arc::unwrap_or_clone)
+    }
+}
+
+/// The media of a time range.
+pub(crate) struct Range {
+    pub(super) reader: Reader,
+    pub(super) listing: Arc<Listing>,
+    /// Each with the first of its segments in the range.
+    pub(super) recordings: Vec<(SegmentName, Playable)>,
+    pub(super) clip: Clip,
+}
+
+/// The state of a search through a stream's recordings.
+struct Search {
+    picker: Picker,
+    visited: Vec<Playable>,
+    /// The last visited recording, if it may get more segments.
+    growing: Option<TimelineEntry>,
+}
+
+impl Search {
+    /// Returns whether later recordings are needed.
+    fn visit(&mut self, entry: TimelineEntry, playable: Playable, listing: Option<&Listing>) -> bool {
+        // A playlist may only grow at its end.
+        let is_recent = |stopped_ms| stopped_ms + LAST_SEGMENT_TIMEOUT_MS > kit::clock::unix_ms();
+        if self.growing.is_some_and(|previous| previous.stopped_ms.is_none_or(is_recent))
+            && !listing.is_some_and(|listing| self.picker.joins(&listing.segments))
+        {
+            return false;
+        }
+        if let Some(listing) = listing {
+            self.picker.add(self.visited.len(), entry.started_ms, &listing.segments);
+            self.visited.push(playable);
+        }
+        let is_growing = entry.until_ms.is_none() || listing.is_some_and(|listing| !listing.is_complete());
+        self.growing = is_growing.then_some(entry);
+        !self.picker.is_full
+    }
+}
+
+impl Recordings {
+    /// `admit` gets each recording with its distance from `from_ms`, and returns `None` for one that the client may not play.
+    pub(crate) async fn range(
+        &self,
+        control: &Control,
+        stream: &StreamId,
+        (from_ms, end): (u64, End),
+        admit: impl AsyncFn(RecordingId, Duration) -> Result<Option<Playable>, ApiError>,
+    ) -> Result<Range, ApiError> {
+        let mut search = Search { picker: Picker::new(from_ms, end), visited: Vec::new(), growing: None };
+        let mut page_ms = from_ms.saturating_sub(MARGIN_MS) / LOOKUP_STEP_MS * LOOKUP_STEP_MS;
+        for _ in 0..PAGES_MAX {
+            let page = self.pages.get(control, TimelineRequest { stream: stream.clone(), from_ms: page_ms }).await?;
+            for entry in page.iter().filter(|entry| entry.until_ms.is_none_or(|until_ms| until_ms >= from_ms)) {
+                let distance_ms = match end {
+                    End::At(to_ms) if entry.started_ms > to_ms + MARGIN_MS => return self.join(search, end),
+                    End::At(_) => entry.started_ms.saturating_sub(from_ms),
+                    End::After(_) => 0,
+                };
+                let Some(playable) = admit(entry.id, Duration::from_millis(distance_ms)).await? else { continue };
+                let listing = self.listing_of(entry, &playable).await?;
+                if !search.visit(*entry, playable, listing.as_deref()) {
+                    return self.join(search, end);
+                }
+            }
+            match page.get(TIMELINE_PAGE_LEN - 1).and_then(|last| last.stopped_ms) {
+                Some(stopped_ms) => page_ms = stopped_ms + 1,
+                None => return self.join(search, end),
+            }
+        }
+        Err(ApiError::RangeTooLong { limit: (PAGES_MAX * TIMELINE_PAGE_LEN) as u64, unit: "recordings" })
+    }
+
+    /// `None` if the store has no segment of the recording.
+    async fn listing_of(&self, entry: &TimelineEntry, playable: &Playable) -> Result<Option<Arc<Listing>>, ApiError> {
+        let folder = self.store.recording(&playable.stream, playable.id);
+        let mut listing = self.lists.get(&folder, playable.trim).await;
+        if entry.until_ms.is_some() && !listing.as_ref().is_ok_and(|listing| listing.is_complete()) {
+            listing = self.lists.latest(&folder, playable.trim).await;
+        }
+        match listing {
+            Err(ApiError::RecordingNotFound) => Ok(None),
+            listing => listing.map(Some),
+        }
+    }
+
+    fn join(&self, Search { picker, visited, growing }: Search, end: End) -> Result<Range, ApiError> {
+        let (is_complete, is_empty) = match end {
+            End::At(_) => (picker.is_full || growing.is_none(), picker.media_ms == 0),
+            End::After(_) => (!picker.is_full && growing.is_none(), picker.media_ms == 0 && growing.is_none()),
+        };
+        let (mut reader, mut recordings) = (None::<Reader>, Vec::new());
+        for picked in picker.picked.chunk_by(|a, b| a.recording == b.recording) {
+            let playable = &visited[picked[0].recording];
+            let own = self.reader(&playable.stream, playable.id);
+            match &mut reader {
+                Some(reader) => reader.include(own.folder, picked.iter().map(|picked| &picked.entry)),
+                None => reader = Some(own),
+            }
+            recordings.push((picked[0].entry.name, playable.clone()));
+        }
+        let reader = reader.filter(|_| !is_empty).ok_or(ApiError::RangeEmpty)?;
+        let listing = Arc::new(Listing::of(picker.picked.iter().map(|picked| picked.entry).collect(), is_complete));
+        Ok(Range { reader, listing, recordings, clip: picker.clip() })
+    }
+}
