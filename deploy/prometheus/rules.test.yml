@@ -534,6 +534,24 @@ tests:
         values: '2x80'
     alert_rule_test:
       - { alertname: KeystoneRecordingBacklog, eval_time: 20m }
+  - name: KeystoneRecordingDiskFilling
+    interval: 15s
+    input_series:
+      - series: 'keystone_control_recording_disk_days_left{job="control-api",instance="c0"}'
+        values: '6x80'
+    alert_rule_test:
+      - alertname: KeystoneRecordingDiskFilling
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {"severity": "warning"}
+            exp_annotations: {"summary": "Recordings will fill their disk within 7 days.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneRecordingDiskFilling.html"}
+  - name: KeystoneRecordingDiskFilling in normal operation
+    interval: 15s
+    input_series:
+      - series: 'keystone_control_recording_disk_days_left{job="control-api",instance="c0"}'
+        values: '7x80'
+    alert_rule_test:
+      - { alertname: KeystoneRecordingDiskFilling, eval_time: 20m }
   - name: KeystoneRecordingLoss
     interval: 15s
     input_series:
@@ -588,6 +606,24 @@ tests:
         values: '0x70 1x10'
     alert_rule_test:
       - { alertname: KeystoneRestreamsFailing, eval_time: 20m }
+  - name: KeystoneSourcesFailing
+    interval: 15s
+    input_series:
+      - series: 'keystone_control_sources_failing{job="control-api",instance="c0"}'
+        values: '2x80'
+    alert_rule_test:
+      - alertname: KeystoneSourcesFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {"severity": "warning"}
+            exp_annotations: {"summary": "Cameras or other sources are failing.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneSourcesFailing.html"}
+  - name: KeystoneSourcesFailing in normal operation
+    interval: 15s
+    input_series:
+      - series: 'keystone_control_sources_failing{job="control-api",instance="c0"}'
+        values: '0x70 1x10'
+    alert_rule_test:
+      - { alertname: KeystoneSourcesFailing, eval_time: 20m }
   - name: KeystoneTranscodingUnavailable
     interval: 15s
     input_series:

@@ -254,6 +254,14 @@ groups:
         annotations:
           summary: "Recorded segments are piling up in the spool of an edge."
           runbook_url: https://keystone.example.com/docs/runbooks/KeystoneRecordingBacklog.html
+      - alert: KeystoneRecordingDiskFilling
+        expr: >-
+          min(keystone_control_recording_disk_days_left) < 7
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Recordings will fill their disk within 7 days."
+          runbook_url: https://keystone.example.com/docs/runbooks/KeystoneRecordingDiskFilling.html
       - alert: KeystoneRecordingLoss
         expr: >-
           sum(increase(keystone_edge_recording_segments_lost_total[15m])) > 0
@@ -277,6 +285,14 @@ groups:
         annotations:
           summary: "Restreams to other platforms are failing."
           runbook_url: https://keystone.example.com/docs/runbooks/KeystoneRestreamsFailing.html
+      - alert: KeystoneSourcesFailing
+        expr: >-
+          max(keystone_control_sources_failing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Cameras or other sources are failing."
+          runbook_url: https://keystone.example.com/docs/runbooks/KeystoneSourcesFailing.html
       - alert: KeystoneTranscodingUnavailable
         expr: >-
           sum(keystone_edge_stream_warnings{code="transcoding_unavailable"}) > 0
