@@ -18,6 +18,7 @@ use crate::{
     stream::{Demand, Stream, Streams, Update},
     upstream::{OnAir, Publisher, Standby, Upstream},
 };
+use media::AudioChoice;
 use proto::{
     SessionId, StreamId,
     api::Rendition,
@@ -48,6 +49,10 @@ pub struct SessionRequest {
     pub srt: Option<SrtPort>,
     /// `rendition=`: a WHEP viewer gets this one instead of adapting.
     pub rendition: Option<Rendition>,
+    /// `audio=`: the track that a viewer hears.
+    pub audio: AudioChoice,
+    /// `video=original`: an RTMP or HTTP-FLV viewer takes other codecs than H.264.
+    pub original: bool,
 }
 
 proto::debug_fields!(SessionRequest { role, protocol, stream });
@@ -72,7 +77,15 @@ impl SessionRequest {
             replaces: None,
             srt: None,
             rendition: None,
+            audio: AudioChoice::MAIN,
+            original: false,
         }
+    }
+
+    /// Reads the query parameters that choose tracks. Other values are ignored, because clients of other servers use the same names.
+    pub(crate) fn with_tracks(self, param: impl Fn(&str) -> Option<String>) -> Self {
+        let audio = param("audio").and_then(|text| AudioChoice::parse(&text)).unwrap_or(AudioChoice::MAIN);
+        Self { audio, original: param("video").is_some_and(|video| video == "original"), ..self }
     }
 }
 

@@ -112,9 +112,6 @@ fn table(config: &mut ServiceConfig) {
     config.service(versions.default_service(to(|| refuse("GET, POST"))));
     let track = format!("{}/{{stream}}/{{track}}", subscription::PATH);
     config.service(resource(track).name("subscription").to(peers::subscribe));
-    for (path, name) in subscription::previous::ROUTES {
-        config.service(resource(path).name(name).to(peers::subscribe_previous));
-    }
     config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(peers::hls));
     config.service(resource(JOB_PATH).name("transcode-peer").to(peers::job));
     for prefix in PREFIXES {

@@ -10,10 +10,10 @@ use crate::{
     config::Config,
     metrics::gauge,
     outbound::{self, Outbound},
-    playback::Watched,
-    stream::Origin,
+    playback::Playback,
     workers::Workers,
 };
+use media::AudioChoice;
 use progress::Progress;
 use proto::{
     api::OutputState,
@@ -85,9 +85,9 @@ struct Shared {
 }
 
 impl Shared {
-    fn watch(&self, stream: &proto::StreamId) -> Result<Watched, OutputError> {
+    fn watch(&self, stream: &proto::StreamId) -> Result<Playback, OutputError> {
         let stream = self.broker.streams.get(stream).map_err(|_| OutputError::Overloaded)?;
-        Ok(Watched::new(&self.broker.upstream, &stream, Origin::Node))
+        Ok(Playback::new(&self.broker.upstream, &stream, AudioChoice::MAIN))
     }
 }
 

@@ -1,156 +1,50 @@
-//! Decides which renditions a stream needs, keeps their jobs running, and reports on them. They are made at the publisher's edge, or at the
-//! packager of a publisher that has none.
+//! Decides which tracks to derive from a stream's video: its ladder, and its H.264 copy while that has a reader. They are made at the
+//! publisher's edge, or at the packager of a publisher that has none.
 
+mod derived;
 mod encoding;
-mod hub;
-
-pub(crate) use hub::Hub;
+mod slot;
 
 use crate::{
-    buffer::{Reader, SharedBuffer},
     stream::{Child, Held, Origin, Stream},
-    subscription::Feed,
-    transcode::{Backoff, Policy, Transcoder},
+    subscription::{Feed, Messages, Subscription, Track},
     upstream::{Upstream, node},
 };
-use encoding::Encoding;
-use futures_util::FutureExt as _;
+use derived::Derived;
+use encoding::Context;
 use media::{
-    Conversion, Frame, Inspector, TrackKind,
-    transcode::{
-        Job, Output, VideoProfile, {self},
-    },
+    Conversion, Frame, Inspector, MediaTime, Selection,
+    transcode::{self, VideoProfile},
 };
 use parking_lot::Mutex;
 use proto::{
-    SessionId, StreamId,
-    api::{Rendition, RenditionInfo, TranscodingProblem as Problem},
+    SessionId,
+    api::{Rendition, RenditionInfo},
+    fleet::Placement,
 };
+use slot::Slot;
 use std::{
-    sync::{Arc, Weak, atomic::Ordering::Relaxed},
+    io,
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::{Duration, Instant},
 };
-use tokio::sync::{mpsc, watch};
-use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
+use tokio::{
+    sync::{Notify, watch},
+    time::timeout,
+};
+use tokio_util::sync::CancellationToken;
 
 const UPDATE_INTERVAL: Duration = Duration::from_millis(100);
-const QUEUE_FRAMES_MAX: usize = 1_024;
-
-#[derive(Debug)]
-struct Task {
-    source: VideoProfile,
-    outputs: Vec<Output>,
-    handle: AbortOnDropHandle<Problem>,
-}
-
-impl Task {
-    fn suits(&self, source: &VideoProfile, outputs: &[Output]) -> bool {
-        let shape = |output: &Output| (output.info, output.preset);
-        self.source.is_like(source) && self.outputs.iter().map(shape).eq(outputs.iter().map(shape))
-    }
-}
-
-/// The place of one job.
-#[derive(Debug, Default)]
-struct Slot {
-    task: Option<Task>,
-    backoff: Backoff,
-    /// The cost of the last job that could not keep up. The next one is cheaper, if there is a choice.
-    too_slow_cost: Option<u32>,
-}
-
-/// What both jobs of a stream need.
-struct Context {
-    transcoder: Arc<Transcoder>,
-    buffer: Arc<SharedBuffer>,
-    stream: StreamId,
-    hub: Arc<Hub>,
-    policy: Policy,
-}
-
-fn job(source: VideoProfile, outputs: &[Output]) -> Job {
-    Job::Renditions { source, outputs: outputs.to_vec(), start_ms: 0 }
-}
-
-impl Slot {
-    fn choose(&self, context: &Context, source: VideoProfile, choices: &[Vec<Output>]) -> Result<Vec<Output>, Problem> {
-        let check = |outputs: &Vec<Output>| {
-            context.transcoder.check(&context.policy, &job(source, outputs), 0).map(|()| outputs.clone())
-        };
-        let (cheapest, better) = choices.split_last().ok_or(Problem::Failed)?;
-        let keeps_up =
-            |outputs: &&Vec<Output>| self.too_slow_cost.is_none_or(|cost| job(source, outputs).cost() < cost);
-        better.iter().filter(keeps_up).find_map(|outputs| check(outputs).ok()).map_or_else(|| check(cheapest), Ok)
-    }
-
-    /// While it is `wanted`, runs a job with the first of `choices` that fits the budget.
-    fn update(
-        &mut self,
-        context: &Context,
-        (source, choices): (VideoProfile, &[Vec<Output>]),
-        wanted: bool,
-        packager: Option<&ToPackager>,
-    ) -> Conversion {
-        if let Some(task) = self.task.take_if(|task| task.handle.is_finished()) {
-            let problem = task.handle.now_or_never().and_then(Result::ok).unwrap_or(Problem::Failed);
-            if problem == Problem::TooSlow {
-                self.too_slow_cost = Some(job(task.source, &task.outputs).cost());
-            }
-            self.backoff.failed(problem);
-        }
-        let allowed = context.policy.borrow().allowed;
-        let may_run = wanted && allowed;
-        let stopped = self
-            .task
-            .take_if(|task| !(may_run && choices.iter().any(|outputs| task.suits(&source, outputs))))
-            .is_some();
-        // The replacement starts at the next update, when the old job has returned its part of the budget.
-        let is_replaced = stopped && may_run && !choices.is_empty();
-        if self.task.is_some() || is_replaced {
-            return Conversion::Running;
-        }
-        if choices.is_empty() {
-            return Conversion::Unneeded;
-        }
-        let permitted = if allowed { self.backoff.check() } else { Err(Problem::Quota) };
-        match permitted.and_then(|()| self.choose(context, source, choices)) {
-            Err(problem) => Conversion::Impossible(problem),
-            Ok(_) if !wanted => Conversion::Available,
-            Ok(outputs) => {
-                let encoding = Encoding {
-                    transcoder: context.transcoder.clone(),
-                    buffer: context.buffer.clone(),
-                    stream: context.stream.clone(),
-                    policy: context.policy.clone(),
-                    source,
-                    outputs: outputs.clone(),
-                    hub: context.hub.clone(),
-                    packager: packager.cloned(),
-                };
-                self.task =
-                    Some(Task { source, outputs, handle: AbortOnDropHandle::new(tokio::spawn(encoding.run())) });
-                Conversion::Running
-            }
-        }
-    }
-}
-
-/// The origin of the packager's frames, and its queue.
-type Packager = Option<(Origin, mpsc::Sender<(Rendition, Frame)>)>;
-
-#[derive(Debug, Clone)]
-struct ToPackager(Origin, watch::Receiver<Packager>);
-
-impl ToPackager {
-    /// Frames of another origin have other timestamps than the packager's.
-    async fn send(&self, rendition: Rendition, frame: Frame) {
-        let packager = self.1.borrow().clone();
-        if let Some((_, queue)) = packager.filter(|(origin, _)| *origin == self.0) {
-            // The packager may just have stopped.
-            queue.send((rendition, frame)).await.ok();
-        }
-    }
-}
+/// A publisher's first frames are inspected as they arrive. Later ones are inspected in batches, which saves a wakeup per frame.
+const STARTUP_DURATION: Duration = Duration::from_secs(5);
+const BATCH_INTERVAL: Duration = Duration::from_millis(250);
+/// A ladder starts this far back, so that it covers a new stream's first segment.
+const LADDER_LOOKBACK: MediaTime = MediaTime::from_millis(1_500);
+/// The same for a copy that an HLS player waits for.
+const COPY_LOOKBACK: MediaTime = MediaTime::from_millis(2_500);
 
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct LadderStatus {
@@ -158,11 +52,12 @@ pub(crate) struct LadderStatus {
     pub(crate) running: Vec<RenditionInfo>,
     /// Those in the stream's settings, even if their job has failed.
     pub(crate) wanted: Vec<Rendition>,
+    /// The H.264 copy, if it runs or would start for a reader.
+    pub(crate) copy: Option<RenditionInfo>,
 }
 
-/// The ladder as the HLS packager gets it.
+/// The derived tracks as the HLS packager controls them. Their frames come with those of their source.
 pub(crate) struct Ladder {
-    pub(crate) frames: mpsc::Receiver<(Rendition, Frame)>,
     pub(crate) status: watch::Receiver<LadderStatus>,
     renditions: Held<Renditions>,
 }
@@ -170,14 +65,21 @@ pub(crate) struct Ladder {
 impl Ladder {
     /// A stream has one at a time.
     pub(crate) fn open(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) -> Self {
-        let (renditions, (queue, frames)) = (stream.child::<Renditions>(upstream), mpsc::channel(QUEUE_FRAMES_MAX));
-        renditions.packager.send_replace(Some((origin, queue)));
-        Self { frames, status: renditions.status.subscribe(), renditions }
+        let renditions = stream.child::<Renditions>(upstream);
+        renditions.packager.send_replace(Some(origin));
+        Self { status: renditions.status.subscribe(), renditions }
+    }
+
+    pub(crate) fn set_copy_wanted(&self, wanted: bool) {
+        if self.renditions.hls_wants_copy.swap(wanted, Relaxed) != wanted {
+            self.renditions.demand_changed.notify_one();
+        }
     }
 }
 
 impl Drop for Ladder {
     fn drop(&mut self) {
+        self.set_copy_wanted(false);
         self.renditions.packager.send_replace(None);
     }
 }
@@ -185,9 +87,12 @@ impl Drop for Ladder {
 #[derive(Debug, Default)]
 pub(crate) struct Renditions {
     /// It exists while this edge makes them.
-    hub: Mutex<Weak<Hub>>,
-    packager: watch::Sender<Packager>,
+    derived: Mutex<Weak<Derived>>,
+    /// The origin of the packager's frames.
+    packager: watch::Sender<Option<Origin>>,
     status: watch::Sender<LadderStatus>,
+    hls_wants_copy: AtomicBool,
+    demand_changed: Notify,
 }
 
 impl Child for Renditions {
@@ -201,7 +106,7 @@ impl Child for Renditions {
     async fn run(&self, upstream: Arc<Upstream>, stream: Stream, stop: CancellationToken) {
         let (mut state, mut packager) = (stream.state(), self.packager.subscribe());
         let mut origin_after = async |current: Option<Origin>| loop {
-            let packaged = packager.borrow_and_update().as_ref().map(|(origin, _)| *origin);
+            let packaged = *packager.borrow_and_update();
             let origin = state.borrow_and_update().ingest.or(packaged);
             if origin != current {
                 return origin;
@@ -224,74 +129,110 @@ impl Child for Renditions {
 }
 
 impl Renditions {
-    pub(crate) fn hub(stream: &Stream) -> Option<Arc<Hub>> {
-        stream.find::<Self>()?.hub.lock().upgrade()
+    /// Where a WHIP publisher's simulcast layers go, while they have viewers. A ladder takes their place.
+    pub(crate) fn for_layers(stream: &Stream) -> Option<impl Fn(Frame) + use<>> {
+        let renditions = stream.find::<Self>().filter(|renditions| renditions.status.borrow().running.is_empty())?;
+        let derived = renditions.derived.lock().upgrade().filter(|derived| !derived.webrtc.is_closed())?;
+        Some(move |frame| derived.add(frame))
     }
 
-    /// The track of renditions, if this edge makes them.
-    pub(crate) fn serve(stream: &Stream) -> Option<Feed> {
-        Some(Feed::new(Vec::new(), Self::hub(stream)?.follow()))
+    /// [`Track::Renditions`] or [`Track::H264`], if this edge makes the derived tracks.
+    pub(crate) fn serve(stream: &Stream, track: Track) -> Option<Feed> {
+        let renditions = stream.find::<Self>()?;
+        let derived = renditions.derived.lock().upgrade()?;
+        let feed = if track == Track::H264 { derived.h264_feed() } else { derived.renditions_feed() };
+        renditions.demand_changed.notify_one();
+        Some(feed)
+    }
+
+    /// The same from whichever edge makes them.
+    pub(crate) async fn subscribe(
+        upstream: &Upstream,
+        stream: &Stream,
+        at: &Placement,
+        track: Track,
+    ) -> io::Result<Messages> {
+        match Self::serve(stream, track) {
+            Some(own) => Ok(Messages::new(own)),
+            None => Subscription::find(&upstream.cluster, at, track).await.map(Messages::new),
+        }
     }
 
     /// Inspects the source's video, and keeps the jobs that it needs running. Never returns.
     async fn make(&self, upstream: &Arc<Upstream>, stream: &Stream, origin: Option<Origin>) {
         let Some(origin) = origin else { return std::future::pending().await };
         let ((buffer, _demand), transcoder) = (node::source(upstream, stream, origin), upstream.transcoder.clone());
-        let mut reader = Reader::new(buffer.clone(), &upstream.cluster.metrics);
-        let (hub, policy) = (Arc::default(), transcoder.policy(stream));
-        *self.hub.lock() = Arc::downgrade(&hub);
-        let mut policy_changes = policy.subscribe();
-        let context = Context { transcoder, buffer, stream: stream.id().clone(), hub, policy };
-        let (packager, mut slots) = (ToPackager(origin, self.packager.subscribe()), <[Slot; 2]>::default());
-        let (mut inspected, mut inspector) = (None, Box::<Inspector>::default());
-        let (started, mut updated_at) = (Instant::now(), Duration::ZERO);
+        let (derived, policy) = (Arc::new(Derived::new(upstream.cluster.clone(), buffer)), transcoder.policy(stream));
+        *self.derived.lock() = Arc::downgrade(&derived);
+        let (mut reader, mut policy_changes) = (derived.reader(Selection::MainVideo), policy.subscribe());
+        let (context, mut slots) =
+            (Context { transcoder, derived, stream: stream.id().clone(), policy }, <[Slot; 2]>::default());
+        let (mut inspected, mut inspector, mut has_own_ladder) = (None, Box::<Inspector>::default(), false);
+        let (mut started, mut updated_at) = (Instant::now(), Instant::now());
         loop {
-            // A stream whose frames have paused must also lose a ladder that is removed or over its quota.
-            let has_new_policy = tokio::select! {
-                () = reader.ready() => false,
+            let batch = async {
+                if started.elapsed() >= STARTUP_DURATION {
+                    tokio::time::sleep(BATCH_INTERVAL).await;
+                }
+                // A stream whose frames have paused must also lose a job that is no longer wanted.
+                timeout(BATCH_INTERVAL, reader.ready()).await
+            };
+            let is_urgent = tokio::select! {
+                _ = batch => false,
+                () = self.demand_changed.notified() => true,
                 Ok(()) = policy_changes.changed() => true,
             };
             let Some((publisher, frames)) = reader.current_frames() else { continue };
             if inspected.replace(publisher) != Some(publisher) {
-                *inspector = Inspector::default();
+                (*inspector, started) = (Inspector::default(), Instant::now());
             }
-            let now = started.elapsed();
-            for frame in frames.iter().filter(|frame| frame.kind() == TrackKind::Video) {
-                inspector.push(now, frame);
+            for frame in &frames {
+                inspector.push(started.elapsed(), frame);
+                has_own_ladder = frame.payload.catalog.tracks().any(|track| track.rendition.is_some());
             }
-            if (has_new_policy || now >= updated_at + UPDATE_INTERVAL)
+            if (is_urgent || updated_at.elapsed() >= UPDATE_INTERVAL)
                 && let Some(source) = inspector.video_profile()
             {
-                updated_at = now;
-                self.update(&context, &mut slots, &packager, (publisher, source));
+                updated_at = Instant::now();
+                self.update(&context, &mut slots, (publisher, source), has_own_ladder);
             }
         }
     }
 
+    /// `has_own_ladder`: the encoder sends renditions, which take the place of the stream's ladder.
     fn update(
         &self,
         context: &Context,
-        [webrtc_copy, ladder]: &mut [Slot; 2],
-        packager: &ToPackager,
+        [copy, ladder]: &mut [Slot; 2],
         (publisher, source): (SessionId, VideoProfile),
+        has_own_ladder: bool,
     ) {
+        let Derived { webrtc, h264, .. } = &*context.derived;
         let copies = if source.webrtc_safe { Vec::new() } else { source.webrtc_copies() };
         let copies: Vec<_> = copies.into_iter().map(|copy| vec![copy]).collect();
-        let webrtc = webrtc_copy.update(context, (source, &copies), context.hub.is_watched(), None);
-        let wanted = context.policy.borrow().ladder.clone();
+        let has_reader = !webrtc.is_closed() || (source.needs_copy && !h264.is_closed());
+        let lookback =
+            self.hls_wants_copy.load(Relaxed).then_some(COPY_LOOKBACK).or(has_reader.then_some(MediaTime::ZERO));
+        let copied = copy.update(context, (source, &copies), lookback);
+        let wanted = if has_own_ladder { Vec::new() } else { context.policy.borrow().ladder.clone() };
         let rungs = Some(transcode::ladder(&source, &wanted)).filter(|rungs| !rungs.is_empty());
-        let state = ladder.update(context, (source, rungs.as_slice()), true, Some(packager));
-        context.hub.set_converting(webrtc.is_offered());
-        context.hub.has_ladder.store(state == Conversion::Running, Relaxed);
-        let running: Vec<_> = ladder.task.iter().flat_map(|task| &task.outputs).map(|output| output.info).collect();
+        let state = ladder.update(context, (source, rungs.as_slice()), Some(LADDER_LOOKBACK));
+        set(webrtc, copied.is_offered());
+        set(h264, !matches!(copied, Conversion::Impossible(_)));
+        let running: Vec<_> = ladder.outputs.iter().filter(|_| ladder.is_running()).map(|output| output.info).collect();
         if let Some(session) = context.transcoder.cluster.replica.sessions.get(&publisher) {
             let top = RenditionInfo { name: Rendition::Source, width: source.width, height: source.height };
-            let renditions = ladder.task.iter().map(|_| top).chain(running.iter().copied()).collect();
+            let renditions = ladder.is_running().then_some(top).into_iter().chain(running.iter().copied()).collect();
             session.probe.with(|inspector, _| {
                 let conversions = &mut inspector.conversions;
-                (conversions.webrtc, conversions.ladder, conversions.renditions) = (Some(webrtc), state, renditions);
+                (conversions.webrtc, conversions.ladder, conversions.renditions) = (Some(copied), state, renditions);
             });
         }
-        self.status.send_if_modified(|status| std::mem::replace(status, LadderStatus { running, wanted }) != *status);
+        set(&self.status, LadderStatus { running, wanted, copy: copy.outputs.first().map(|output| output.info) });
     }
+}
+
+/// Notifies receivers only of a change.
+fn set<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
+    sender.send_if_modified(|known| std::mem::replace(known, value) != *known);
 }

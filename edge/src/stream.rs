@@ -4,10 +4,11 @@
 //! |---|---|---|
 //! | `buffer::LocalSource` | buffers the frames of this edge's publishers | RTMP and SRT publishers |
 //! | `upstream::node::RtmpPull` | buffers the frames from the node | RTMP and HTTP-FLV viewers, restreams and other children |
+//! | `playback::CopyPull` | buffers the H.264 copy and its audio | the same viewers and restreams, if the video has another codec |
 //! | `webrtc::WhepFeed` | fills the data threads' feed | WHEP viewers |
 //! | `srt::OwnFeeds`, `srt::FeedCopy` | buffer the original transport stream | SRT publishers and viewers |
 //! | `hls::Channel` | packages HLS, or follows the edge that does | the publisher, HLS viewers and recordings |
-//! | `renditions::Renditions` | runs the ladder and the WebRTC copy | the publisher and the packager |
+//! | `renditions::Renditions` | runs the ladder and the H.264 copy | the publisher and the packager |
 //! | `transcode::Policy` | holds the ladder and quota from control-api | transcoding jobs |
 //!
 //! An actor starts with the first admitted request and stops when the stream has been unused for a while. Frames never cross its mailbox.

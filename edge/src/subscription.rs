@@ -1,14 +1,16 @@
-//! The one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version=1`.
+//! The one way in which media flows between edges: `GET {PATH}/{stream}/{track}?version={version}`.
 //!
 //! The response is a sequence of chunks, each after its length as 4 bytes in network order. An empty chunk is a keepalive. The chunks form one
 //! byte stream in the [`Track`]'s format, whose first [`BACKLOG_HEADER`] bytes were there before the request. Between regions the same
 //! chunks go by a [`link`], and enter each region through a [`relay`].
 
 pub(crate) mod link;
+mod messages;
 pub(crate) mod previous;
 mod relay;
 mod subscriber;
 
+pub(crate) use messages::Messages;
 pub(crate) use subscriber::Subscriber;
 
 use crate::{
@@ -29,7 +31,6 @@ use tokio_util::codec::{Decoder as _, LengthDelimitedCodec};
 
 pub(crate) const PATH: &str = "/internal/v1/subscriptions";
 pub(crate) const BACKLOG_HEADER: &str = "x-keystone-snapshot-length";
-const VERSION: u32 = 1;
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(500);
 /// The longest wait for the response, and for its next bytes.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -38,12 +39,16 @@ pub(crate) const RELAY_TIMEOUT: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Track {
-    /// FLV tags, from the newest keyframe on.
+    /// The publisher's tracks, from the newest keyframe on. This and the next two are [`Messages`].
     Frames,
+    /// Derived tracks and simulcast layers, from now on.
+    Renditions,
+    /// The audio tracks, and the main video or its H.264 copy, from the newest keyframe on.
+    H264,
+    /// Version 1 of the frames or the renditions.
+    Previous { renditions: bool },
     /// The window of HLS segments, and then its events. `recorded`: it must keep enough for the successor of the subscriber's recording.
     Hls { recorded: bool },
-    /// [`media::transcode::Message`]s.
-    Renditions,
     /// The original transport stream of this SRT publisher.
     Mpegts(SessionId),
     /// One MP4 for a thumbnail, of a keyframe that was received at this Unix time in milliseconds or later.
@@ -65,17 +70,23 @@ impl Track {
     /// `None` for a track or version that this edge does not know.
     pub(crate) fn parse(name: &str, query: Query) -> Option<Self> {
         let Query { version, recorded, publisher, from_ms, .. } = query;
-        let mut all = [Self::Frames, Self::Hls { recorded }, Self::Renditions, Self::Keyframe { from_ms }]
-            .into_iter()
-            .chain(publisher.map(Self::Mpegts));
-        all.find(|track| version == VERSION && track.name() == name)
+        let frames =
+            [Self::Frames, Self::Renditions, Self::H264].into_iter().flat_map(|track| [track, track.previous()]);
+        let mut all =
+            frames.chain([Self::Hls { recorded }, Self::Keyframe { from_ms }]).chain(publisher.map(Self::Mpegts));
+        all.find(|track| (track.query().version, track.name()) == (version, name))
+    }
+
+    const fn has_messages(self) -> bool {
+        matches!(self, Self::Frames | Self::Renditions | Self::H264)
     }
 
     const fn name(self) -> &'static str {
         match self {
-            Self::Frames => "frames",
+            Self::Frames | Self::Previous { renditions: false } => "frames",
+            Self::H264 => "h264",
             Self::Hls { .. } => "hls",
-            Self::Renditions => "renditions",
+            Self::Renditions | Self::Previous { renditions: true } => "renditions",
             Self::Mpegts(_) => "mpegts",
             Self::Keyframe { .. } => "keyframe",
         }
@@ -84,7 +95,13 @@ impl Track {
     fn query(self) -> Query {
         let publisher = if let Self::Mpegts(publisher) = self { Some(publisher) } else { None };
         let from_ms = if let Self::Keyframe { from_ms } = self { from_ms } else { 0 };
-        Query { version: VERSION, recorded: self == Self::Hls { recorded: true }, publisher, from_ms, relay: false }
+        Query {
+            version: if self.has_messages() { 2 } else { 1 },
+            recorded: self == Self::Hls { recorded: true },
+            publisher,
+            from_ms,
+            relay: false,
+        }
     }
 }
 
@@ -99,19 +116,18 @@ impl Feed {
         Self { backlog_len: backlog.iter().map(Bytes::len).sum(), chunks: stream::iter(backlog).chain(live).boxed() }
     }
 
-    /// The response body.
-    pub(crate) fn into_body(self) -> impl Stream<Item = Bytes> {
-        self.with_keepalive(Bytes::new()).flat_map(|chunk| {
-            // A chunk of 4 GiB would be refused by the subscriber anyway.
-            let len = Bytes::copy_from_slice(&u32::try_from(chunk.len()).unwrap_or(u32::MAX).to_be_bytes());
-            stream::iter([len, chunk].into_iter().filter(|bytes| !bytes.is_empty()))
+    fn with_keepalive(self) -> impl Stream<Item = Bytes> {
+        stream::unfold(self.chunks, async |mut chunks| {
+            Some((timeout(KEEPALIVE_INTERVAL, chunks.next()).await.unwrap_or(Some(Bytes::new()))?, chunks))
         })
     }
 
-    fn with_keepalive(self, keepalive: Bytes) -> impl Stream<Item = Bytes> {
-        stream::unfold((self.chunks, keepalive), async |(mut chunks, keepalive)| {
-            let next = timeout(KEEPALIVE_INTERVAL, chunks.next()).await.unwrap_or_else(|_| Some(keepalive.clone()));
-            Some((next?, (chunks, keepalive)))
+    /// The response body.
+    pub(crate) fn into_body(self) -> impl Stream<Item = Bytes> {
+        self.with_keepalive().flat_map(|chunk| {
+            // A chunk of 4 GiB would be refused by the subscriber anyway.
+            let len = Bytes::copy_from_slice(&u32::try_from(chunk.len()).unwrap_or(u32::MAX).to_be_bytes());
+            stream::iter([len, chunk].into_iter().filter(|bytes| !bytes.is_empty()))
         })
     }
 }
@@ -160,27 +176,23 @@ impl Subscription {
         stream: &StreamId,
         track: Track,
     ) -> io::Result<Self> {
-        let (peers, query) = (&cluster.peers, Query { relay, ..track.query() });
-        let result = if previous::is_run_by(peer) {
-            previous::open(peers, peer, stream, track).await
-        } else if peers.is_far(peer) {
-            link::open(cluster, peer, (stream, track.name(), query)).await
+        let asked = if peer.is_previous_release() { track.previous() } else { track };
+        let (peers, query) = (&cluster.peers, Query { relay, ..asked.query() });
+        let result = if peers.is_far(peer) {
+            link::open(cluster, peer, (stream, asked.name(), query)).await
         } else {
-            let request = peers.get(peer, &format!("{PATH}/{stream}/{}", track.name())).query(&query);
+            let request = peers.get(peer, &format!("{PATH}/{stream}/{}", asked.name())).query(&query);
             let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
-            Self::request(request, [fetching + READ_TIMEOUT, READ_TIMEOUT]).await.map(Self::unframed)
+            Self::request(request, fetching + READ_TIMEOUT).await.map(Self::unframed)
         };
         if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
             peers.suspect(&peer.id);
         }
-        result
+        result.map(|subscription| if asked == track { subscription } else { previous::upgrade(subscription) })
     }
 
     /// The response body as it is. A refusal is [`io::ErrorKind::NotFound`].
-    async fn request(
-        request: reqwest::RequestBuilder,
-        [response_timeout, read_timeout]: [Duration; 2],
-    ) -> io::Result<Self> {
+    async fn request(request: reqwest::RequestBuilder, response_timeout: Duration) -> io::Result<Self> {
         let response = timeout(response_timeout, request.send()).await?.map_err(io::Error::other)?;
         let response = response.error_for_status().map_err(|error| io::Error::new(io::ErrorKind::NotFound, error))?;
         let backlog_len = match response.headers().get(BACKLOG_HEADER) {
@@ -188,7 +200,7 @@ impl Subscription {
             None => 0,
         };
         let chunks = stream::try_unfold(response, move |mut response| async move {
-            let chunk = timeout(read_timeout, response.chunk()).await?.map_err(io::Error::other)?;
+            let chunk = timeout(READ_TIMEOUT, response.chunk()).await?.map_err(io::Error::other)?;
             Ok(chunk.map(|chunk| (chunk, response)))
         });
         Ok(Self { backlog_len, chunks: chunks.boxed() })
@@ -225,9 +237,16 @@ mod tests {
     #[test]
     fn a_track_survives_its_url_and_another_version_is_refused() {
         let publisher = SessionId::from_bytes([7; 16]);
-        for track in [Track::Frames, Track::Hls { recorded: true }, Track::Renditions, Track::Mpegts(publisher)] {
+        for track in [
+            Track::Frames,
+            Track::H264,
+            Track::Renditions.previous(),
+            Track::Hls { recorded: true },
+            Track::Renditions,
+            Track::Mpegts(publisher),
+        ] {
             assert_eq!(Track::parse(track.name(), track.query()), Some(track));
-            assert_eq!(Track::parse(track.name(), Query { version: 2, ..track.query() }), None);
+            assert_eq!(Track::parse(track.name(), Query { version: 3, ..track.query() }), None);
         }
     }
 

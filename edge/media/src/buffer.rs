@@ -111,6 +111,11 @@ impl<P: Payload> Buffer<P> {
         self.now_ms = unix_ms;
     }
 
+    /// Moves that time back, for frames that are later than the publisher's.
+    pub fn backdate(&mut self, delay: std::time::Duration) {
+        self.now_ms = self.now_ms.saturating_sub(delay.as_millis().try_into().unwrap_or(u64::MAX));
+    }
+
     /// The following frames come from a new connection, which starts with a cached GOP of a publish that began at `published_ms`.
     pub const fn expect_cached_gop(&mut self, published_ms: u64) {
         self.source = Some((published_ms, None));

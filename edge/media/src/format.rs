@@ -6,3 +6,4 @@ pub(crate) mod matroska;
 pub mod mpegts;
 pub mod normalize;
 pub mod rtp;
+pub mod wire;

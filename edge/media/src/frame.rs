@@ -1,6 +1,13 @@
 //! The unit of media that is buffered, spliced and sent.
 
-use crate::{Catalog, MediaTime, Track, TrackId, TrackKind, codec::Codec};
+use crate::{
+    Catalog, MediaTime, Track, TrackId, TrackKind,
+    codec::{
+        Codec, av1,
+        h264::{self, DecoderConfig},
+        h265, vp9,
+    },
+};
 use bytes::Bytes;
 use std::sync::Arc;
 
@@ -94,6 +101,31 @@ impl Frame {
 
     pub fn config(&self) -> &[u8] {
         self.format().map_or(&[], |format| &format.config)
+    }
+
+    /// H.264 whose parameter sets are among its NAL units.
+    pub fn from_h264<'a>(time: MediaTime, keyframe: bool, units: impl Iterator<Item = &'a [u8]>) -> Self {
+        let mut data = Vec::new();
+        h264::write_length_prefixed(&mut data, units);
+        Self::new(&Track::new(TrackId::VIDEO, Codec::H264, ""), (time, time), keyframe, data)
+    }
+
+    /// The NAL units of H.264. Those of a keyframe include its parameter sets.
+    pub fn h264_units(&self) -> impl Iterator<Item = &[u8]> {
+        let config = self.keyframe.then(|| DecoderConfig::parse(self.config())).flatten();
+        let sets: Vec<_> = config.iter().flat_map(|config| config.units(&[], true)).collect();
+        sets.into_iter().chain(h264::length_prefixed(self.data(), 4))
+    }
+
+    /// The width and height of a keyframe in a codec that is carried.
+    pub fn dimensions(&self) -> Option<(u32, u32)> {
+        match (self.keyframe, self.codec()) {
+            (true, Codec::H264) => DecoderConfig::from_sets(&self.h264_units().collect::<Vec<_>>()).dimensions(),
+            (true, Codec::Hevc) => h265::size(self.config()),
+            (true, Codec::Av1) => av1::size(self.config()),
+            (true, Codec::Vp9) => vp9::size(self.data()),
+            _ => None,
+        }
     }
 
     pub fn with_data(&self, data: impl Into<Bytes>) -> Self {

@@ -155,6 +155,7 @@ impl Inspector {
             frame_rate,
             interlaced: sps.interlaced,
             webrtc_safe: sps.unusual_format().is_none() && self.gop.suits_webrtc(),
+            needs_copy: false,
         })
     }
 

@@ -9,6 +9,9 @@ use bytes::Bytes;
 use proto::api::Rendition;
 use std::ops::{Index, IndexMut};
 
+const FIRST_DERIVED: u8 = 16;
+const FIRST_LAYER: u8 = 32;
+
 /// What a track carries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TrackKind {
@@ -99,6 +102,20 @@ impl TrackId {
         Self { kind, index: 0 }
     }
 
+    /// The track of a rendition that a transcoder makes. That of [`Rendition::Source`] is the H.264 copy.
+    pub const fn derived(name: Rendition) -> Self {
+        Self::video(FIRST_DERIVED + name as u8)
+    }
+
+    /// The track of a WHIP publisher's simulcast layer. Its timestamps are unrelated to those of other tracks.
+    pub const fn layer(name: Rendition) -> Self {
+        Self::video(FIRST_LAYER + name as u8)
+    }
+
+    pub const fn is_layer(self) -> bool {
+        self.index >= FIRST_LAYER
+    }
+
     pub const fn is_main(self) -> bool {
         self.index == 0
     }
@@ -161,6 +178,11 @@ impl Catalog {
 
     pub fn main(&self, kind: TrackKind) -> Option<&Track> {
         self.get(TrackId::main(kind))
+    }
+
+    /// Whether receivers that take only H.264 need a copy of the video.
+    pub fn needs_copy(&self) -> bool {
+        self.get(TrackId::VIDEO).is_some_and(|track| track.codec != Codec::H264)
     }
 
     /// Adds a track, or replaces the one with its ID.

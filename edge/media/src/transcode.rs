@@ -6,18 +6,15 @@
 //! | [`cost`], [`budget`] | the CPU that a job needs, and which jobs yield to it |
 //! | [`input`] | frames to ffmpeg's input, and its timestamps back |
 //! | [`progress`] | whether ffmpeg keeps up |
-//! | [`feed`] | renditions between edges |
 
 mod budget;
 mod cost;
-mod feed;
 mod input;
 mod job;
 mod progress;
 
 pub use budget::make_room;
 pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Preset, Revision, break_even_viewers};
-pub use feed::{Message, VideoFrame};
 pub use input::Input;
 pub(crate) use job::encode;
 pub use job::{Container, Job, Output, VideoProfile, ladder};

@@ -1,6 +1,6 @@
 //! Writes the pulls or local publishers of a stream, one after the other, into its buffer.
 
-use super::SharedBuffer;
+use super::{EVICT_INTERVAL, SharedBuffer};
 use crate::metrics::{DropReason, MediaMetrics};
 use media::{Buffer, Demuxed, Dropped, Frame, Receiver};
 use proto::SessionId;
@@ -8,6 +8,8 @@ use std::{
     sync::Arc,
     time::{Duration, Instant},
 };
+
+const SPLICE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug)]
 pub(crate) struct Intake {
@@ -43,7 +45,12 @@ impl Intake {
         self.receiver.append_source();
     }
 
-    /// Whether frames are held back, so that [`Self::poll`] is due every few tens of milliseconds.
+    /// How long to wait for input before [`Self::poll`].
+    pub(crate) fn poll_interval(&self) -> Duration {
+        if self.is_splicing() { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL }
+    }
+
+    /// Whether frames are held back.
     pub(crate) fn is_splicing(&self) -> bool {
         self.receiver.is_splicing()
     }
@@ -54,10 +61,18 @@ impl Intake {
     }
 
     pub(crate) fn push(&mut self, item: Demuxed) {
+        self.push_delayed(item, Duration::ZERO);
+    }
+
+    /// Takes what the cluster received `delay` ago.
+    pub(crate) fn push_delayed(&mut self, item: Demuxed, delay: Duration) {
         if item.frame().is_some() {
             self.received_at = Instant::now();
         }
-        self.write(|receiver, now, buffer| receiver.push(now, item, buffer));
+        self.write(|receiver, now, buffer| {
+            buffer.backdate(delay);
+            receiver.push(now, item, buffer);
+        });
     }
 
     pub(super) fn push_slate(&mut self, frame: Frame) {

@@ -1,7 +1,7 @@
-//! Shares a buffer between one writing task and readers on any thread. No lock is held during I/O.
+//! Shares a buffer between its writers and readers on any thread. No lock is held during I/O.
 
 use super::tap::{Frames, Publish, Tap};
-use media::{Budget, Buffer};
+use media::{Budget, Buffer, Frame};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
@@ -40,6 +40,11 @@ impl SharedBuffer {
         }
         self.changed.notify_waiters();
         self.read(|buffer| self.tap.lock().forward(buffer))
+    }
+
+    /// Adds a frame of a track that does not come through the [`Intake`](super::Intake). Returns as [`Self::write`] does.
+    pub(crate) fn add(&self, frame: Frame) -> u64 {
+        self.write(|buffer| _ = buffer.push(frame))
     }
 
     /// Names the source of the following frames.

@@ -1,4 +1,5 @@
-//! Hands every frame of a buffer to the HLS packager as it is written, so that a burst cannot evict frames that were not read yet.
+//! Hands every frame of a buffer to the HLS packager as it is written, so that a burst cannot evict frames that were not read yet. Simulcast layers
+//! are left out.
 
 use media::{Buffer, Frame};
 use proto::{SessionId, fleet::Placement};
@@ -61,7 +62,10 @@ impl Tap {
             let Some((entry_point, _)) = buffer.entry_points().next() else { return 0 };
             skipped = entry_point - std::mem::replace(&mut self.next, entry_point);
         }
-        while buffer.get(self.next).is_some_and(|frame| output.try_send((publish, frame.clone())).is_ok()) {
+        while buffer
+            .get(self.next)
+            .is_some_and(|frame| frame.track.is_layer() || output.try_send((publish, frame.clone())).is_ok())
+        {
             self.next += 1;
         }
         skipped

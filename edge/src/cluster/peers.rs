@@ -59,6 +59,11 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
+    /// An edge of 0.3 knows only one H.264 and one audio track.
+    pub(crate) fn is_previous_release(&self) -> bool {
+        self.version.starts_with("0.3.")
+    }
+
     pub(crate) const fn is_unreachable(&self) -> bool {
         self.failed_probes >= UNREACHABLE_PROBES
     }
@@ -131,9 +136,9 @@ impl Peers {
             .collect()
     }
 
-    /// Whether another edge is of release 0.2, which has only the short HLS layouts.
+    /// Whether another edge is of the previous release.
     pub(crate) fn has_previous_release(&self) -> bool {
-        self.known.read().values().any(|peer| peer.version.starts_with("0.2."))
+        self.known.read().values().any(Peer::is_previous_release)
     }
 
     /// Whether a placement names another edge, and that is reachable.

@@ -64,11 +64,6 @@ impl<'a> Packager<'a> {
         loop {
             tokio::select! {
                 biased;
-                Some((name, frame)) = self.input.ladder.frames.recv() => {
-                    let Some(track) = frame.format().cloned() else { continue };
-                    let track = media::Track { id: media::TrackId::video(1), rendition: Some(name), derived_from: Some(track.id), ..track };
-                    self.ladder.push(&media::Frame::new(&track, (frame.dts, frame.pts), frame.keyframe, frame.data().to_vec()), new_run);
-                }
                 Ok(()) = self.input.ladder.status.changed() => self.update_plan(self.ladder.plan.is_copy_wanted),
                 () = &mut demand_changed => {
                     self.update_plan(!self.ladder.plan.is_copy_wanted);
@@ -120,11 +115,12 @@ impl<'a> Packager<'a> {
 
     /// Tells the transcoder what players want, and the ladder what it makes.
     fn update_plan(&mut self, is_copy_wanted: bool) {
+        self.input.ladder.set_copy_wanted(is_copy_wanted);
         let status = self.input.ladder.status.borrow();
         self.ladder.plan = Plan {
             running: status.running.iter().map(|info| info.name).collect(),
             wanted: status.wanted.clone(),
-            copy_offer: None,
+            copy_offer: status.copy.map(|copy| (copy.width, copy.height)),
             is_copy_wanted,
         };
     }

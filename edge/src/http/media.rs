@@ -11,7 +11,7 @@ use crate::{
     broker::SessionRequest,
     error::ApiError,
     hls::{Ask, KEPT_FOR},
-    playback::Watched,
+    playback::FlvPlayback,
     sessions::Lease,
 };
 use actix_web::{
@@ -72,10 +72,11 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
         services.hls.may_watch(&stream, &ask).await?;
         return Ok(answer.no_chunking(0).finish());
     }
-    let wanted = SessionRequest::new(Role::Play, Protocol::HttpFlv, stream, ask.credential, ask.client);
+    let wanted = SessionRequest::new(Role::Play, Protocol::HttpFlv, stream, ask.credential, ask.client)
+        .with_tracks(|name| request::value(req.query_string(), name));
     let (lease, watched) = crate::playback::open_viewer(services.broker.grant(wanted).await?);
     let withheld = Duration::from_millis(lease.session.bounds.not_before_ms.saturating_sub(kit::clock::unix_ms()));
-    if tokio::time::timeout(FIRST_WITHIN + withheld, watched.media.ready()).await.is_err() {
+    if tokio::time::timeout(FIRST_WITHIN + withheld, watched.ready()).await.is_err() {
         return Err(ApiError::MediaLate.into());
     }
     let (give, take) = mpsc::channel(PIECES_MAX);
@@ -84,16 +85,20 @@ pub(super) async fn flv(req: HttpRequest, services: web::Data<Services>) -> Resu
 }
 
 /// Passes media on until the client or the cluster ends it.
-async fn pump(lease: Lease, mut watched: Watched, give: mpsc::Sender<Bytes>) {
-    let mut next = Some(watched.media.flv_header().await);
+async fn pump(lease: Lease, mut watched: FlvPlayback, give: mpsc::Sender<Bytes>) {
+    let mut next = tokio::select! {
+        header = watched.header() => Some(header),
+        () = lease.session.ended.cancelled() => return,
+        () = give.closed() => return,
+    };
     loop {
-        let Some(piece) = next.take().or_else(|| watched.media.flv()) else {
+        let Some(piece) = next.take().or_else(|| watched.chunk()) else {
             tokio::select! {
                 biased;
                 () = lease.session.ended.cancelled() => return,
                 () = give.closed() => return,
-                () = watched.media.ready() => {}
-                () = tokio::time::sleep(KEEPALIVE_INTERVAL) => next = watched.media.flv_keepalive(),
+                () = watched.ready() => {}
+                () = tokio::time::sleep(KEEPALIVE_INTERVAL) => next = watched.keepalive(),
             }
             continue;
         };

@@ -35,7 +35,11 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay
     match track {
         Track::Frames => node::serve_frames(&services.broker.upstream, &stream, relay),
         Track::Hls { recorded } => channels.serve_events(id, recorded, relay).await,
-        Track::Renditions => Renditions::serve(&stream),
+        Track::Renditions | Track::H264 => Renditions::serve(&stream, track),
+        Track::Previous { renditions: true } => Renditions::serve(&stream, Track::Renditions).map(previous::downgrade),
+        Track::Previous { renditions: false } => {
+            node::serve_frames(&services.broker.upstream, &stream, relay).map(previous::downgrade)
+        }
         Track::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
         Track::Keyframe { from_ms } => {
             Some(Feed::new(vec![channels.keyframe(id, from_ms)?], futures_util::stream::empty()))
@@ -54,15 +58,6 @@ pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -
     let track = track.ok_or_else(|| ApiError::BadRequest("unknown track or version".into()))?;
     let feed = feed(&services, &stream(&req)?, track, query.relay).await.ok_or(ApiError::StreamNotLive)?;
     Ok(respond(feed.backlog_len, feed.into_body()))
-}
-
-pub(super) async fn subscribe_previous(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
-    authorize(&Method::GET, &req, &services)?;
-    let (path, sessions) = (req.match_info(), &services.cluster.replica.sessions);
-    let (stream, track) = previous::parse(path.query("track"), path.query("key"), query(&req)?, sessions)
-        .ok_or(ApiError::StreamNotLive)?;
-    let feed = feed(&services, &stream, track, false).await.ok_or(ApiError::StreamNotLive)?;
-    Ok(respond(feed.backlog_len, previous::body(feed, track)))
 }
 
 /// The packager's election, and thumbnails.

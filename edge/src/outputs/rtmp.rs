@@ -3,6 +3,7 @@
 use super::{END_WITHIN, OutputError, Shared};
 use crate::{
     outbound::{Outbound, Socket},
+    playback::FlvPlayback,
     rtmp::{
         Event, Peer,
         client::{self, Refusal, shown},
@@ -80,14 +81,15 @@ pub(super) async fn send(
         changed = work.changed() => return Ok(changed.is_ok()),
     };
     tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
-    let mut watched = shared.watch(&item.stream)?;
+    let watched = shared.watch(&item.stream)?;
+    let mut watched = FlvPlayback::from(watched);
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));
     let mut has_started = false;
     loop {
         while has_started
             && peer.has_room()
-            && let Some(tag) = watched.media.next()
+            && let Some(tag) = watched.next()
         {
             let tag: Tag = tag.into();
             if tag.tag_type != kind::DATA {
@@ -98,9 +100,9 @@ pub(super) async fn send(
         let has_room = peer.has_room();
         let ready = async {
             if has_started {
-                watched.media.ready().await;
+                watched.ready().await;
             } else {
-                watched.media.ensure_audio().await;
+                watched.ensure_audio().await;
             }
         };
         tokio::select! {

@@ -24,7 +24,7 @@ pub(super) async fn send(
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));
     let connected = async {
-        watched.media.ready().await;
+        watched.ready().await;
         connect(shared, item).await
     };
     let socket = tokio::select! {
@@ -35,7 +35,7 @@ pub(super) async fn send(
     tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
     let mut sender = Sender::new(socket, |len| _ = sent.fetch_add(len, Ordering::Relaxed));
     let changed = tokio::select! {
-        Err(_) = sender.remux(&mut watched.media) => return Err(OutputError::Closed),
+        Err(_) = sender.remux(&mut watched) => return Err(OutputError::Closed),
         error = stalled => return Err(error),
         changed = work.changed() => changed,
     };

@@ -1,14 +1,13 @@
-//! Feeds a stream's video to one ffmpeg, and hands out the renditions that it makes.
+//! Feeds a stream's video to one ffmpeg, and adds the tracks that it derives to the same buffer.
 
-use super::{Hub, ToPackager};
+use super::Derived;
 use crate::{
-    buffer::{Reader, SharedBuffer},
+    buffer::Reader,
     transcode::{Policy, Transcoder},
 };
 use media::{
-    Frame, MediaTime, TrackKind,
-    rtp::Clock,
-    transcode::{Input, Job, Message, Output, Progress, VideoFrame, VideoProfile},
+    Frame, MediaTime, Selection, TrackId,
+    transcode::{Input, Job, Output, Progress, VideoProfile},
 };
 use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{
@@ -18,27 +17,28 @@ use std::{
 
 /// A process that crashes after this long is replaced at once, and continues where it stopped.
 const STABLE_DURATION: Duration = Duration::from_secs(5);
-/// A ladder starts this far back, so that it covers a new stream's first segment.
-const LADDER_LOOKBACK: MediaTime = MediaTime::from_millis(1_500);
 const STEP: MediaTime = MediaTime::from_millis(1);
 
-pub(super) struct Encoding {
+/// What the jobs of a stream share.
+#[derive(Clone)]
+pub(super) struct Context {
     pub(super) transcoder: Arc<Transcoder>,
-    pub(super) buffer: Arc<SharedBuffer>,
+    pub(super) derived: Arc<Derived>,
     pub(super) stream: StreamId,
     pub(super) policy: Policy,
+}
+
+pub(super) struct Encoding {
+    pub(super) context: Context,
     pub(super) source: VideoProfile,
     pub(super) outputs: Vec<Output>,
-    pub(super) hub: Arc<Hub>,
-    /// Where the frames of a ladder go for HLS.
-    pub(super) packager: Option<ToPackager>,
+    /// How much of the current GOP is encoded, besides its latest frame.
+    pub(super) lookback: MediaTime,
 }
 
 /// What outlasts a process.
 struct State {
     started: Instant,
-    /// When the source's frames arrive.
-    clock: Clock,
     /// The time of each output's newest frame.
     positions: Vec<Option<MediaTime>>,
 }
@@ -46,12 +46,11 @@ struct State {
 impl Encoding {
     /// Returns only when it cannot go on.
     pub(super) async fn run(self) -> Problem {
-        let mut state =
-            State { started: Instant::now(), clock: Clock::default(), positions: vec![None; self.outputs.len()] };
+        let mut state = State { started: Instant::now(), positions: vec![None; self.outputs.len()] };
         loop {
             let started = Instant::now();
             if let Err(problem) = self.run_process(&mut state).await {
-                self.transcoder.count_failure(&self.stream, problem);
+                self.context.transcoder.count_failure(&self.context.stream, problem);
                 if problem != Problem::Failed || started.elapsed() < STABLE_DURATION {
                     return problem;
                 }
@@ -61,15 +60,14 @@ impl Encoding {
 
     /// `Ok` if the source's parameter sets have changed.
     async fn run_process(&self, state: &mut State) -> Result<(), Problem> {
-        let mut reader = Reader::new(self.buffer.clone(), &self.transcoder.cluster.metrics);
+        let mut reader = self.context.derived.reader(Selection::MainVideo);
         let mut frames = next_video(&mut reader).await;
-        let (first, newest) = frames.first().zip(frames.last()).ok_or(Problem::Failed)?;
-        let lookback = if self.packager.is_some() { LADDER_LOOKBACK } else { MediaTime::ZERO };
+        let (first, newest) = frames.first().zip(frames.iter().map(|frame| frame.pts).max()).ok_or(Problem::Failed)?;
         let resume = state.positions.iter().copied().min().flatten().map(|position| position + STEP);
         let (mut input, header) = Input::new(first, self.source.frame_rate);
-        let start_ms = input.millis(resume.unwrap_or(newest.dts - lookback)).try_into().unwrap_or(0);
+        let start_ms = input.millis(resume.unwrap_or(newest - self.lookback)).try_into().unwrap_or(0);
         let job = Job::Renditions { source: self.source, outputs: self.outputs.clone(), start_ms };
-        let mut run = self.transcoder.start(&self.policy, job, 0);
+        let mut run = self.context.transcoder.start(&self.context.policy, job, 0);
         run.write(header)?;
         let mut progress = Progress::default();
         loop {
@@ -77,7 +75,6 @@ impl Encoding {
                 if !input.accepts(&frame) {
                     return Ok(());
                 }
-                state.clock.arrive(state.started.elapsed(), frame.dts);
                 progress.input(state.started.elapsed(), frame.pts)?;
                 run.write(input.write(&frame))?;
             }
@@ -87,7 +84,7 @@ impl Encoding {
                     let (index, tag) = item.unwrap_or(Err(Problem::Failed))?;
                     if let Some(frame) = input.read(index, tag) {
                         progress.output(state.started.elapsed(), frame.pts);
-                        self.deliver(state, index.into(), frame).await;
+                        self.deliver(state, index.into(), frame);
                     }
                 }
                 next = next_video(&mut reader) => frames = next,
@@ -95,16 +92,15 @@ impl Encoding {
         }
     }
 
-    async fn deliver(&self, state: &mut State, index: usize, frame: Frame) {
+    fn deliver(&self, state: &mut State, index: usize, frame: Frame) {
         let Some((output, position)) = self.outputs.get(index).zip(state.positions.get_mut(index)) else { return };
         // A new process starts with a keyframe, which must not be lost even if it repeats a frame.
         let next = position.map_or(frame.dts, |position| frame.dts.max(position + STEP));
-        let (rendition, frame) = (output.info.name, frame.at(*position.insert(next)));
-        let delay = state.clock.age(state.started.elapsed(), frame.pts);
-        self.hub.send(|| Some(Message::Frame { rendition, delay, frame: VideoFrame::from_frame(&frame)? }));
-        if let Some(packager) = &self.packager {
-            packager.send(rendition, frame).await;
-        }
+        let name = output.info.name;
+        self.context.derived.add(frame.at(*position.insert(next)).with_format(|track| {
+            (track.id, track.rendition, track.derived_from) =
+                (TrackId::derived(name), Some(name), Some(TrackId::VIDEO));
+        }));
     }
 }
 
@@ -112,8 +108,7 @@ impl Encoding {
 async fn next_video(reader: &mut Reader) -> Vec<Frame> {
     loop {
         reader.ready().await;
-        let frames = std::iter::repeat_with(|| reader.frames()).take_while(|frames| !frames.is_empty()).flatten();
-        let video: Vec<_> = frames.filter(|frame| frame.kind() == TrackKind::Video).collect();
+        let video = reader.frames();
         if !video.is_empty() {
             return video;
         }

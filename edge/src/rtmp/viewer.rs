@@ -5,7 +5,7 @@ use super::{
     conn::{broken, command},
     socket::Socket,
 };
-use crate::{metrics::Ended, playback::Watched, sessions::Lease};
+use crate::{metrics::Ended, playback::FlvPlayback, sessions::Lease};
 use bytes::Buf as _;
 use proto::{
     session::Role,
@@ -18,11 +18,10 @@ use tokio_util::sync::CancellationToken;
 pub(super) async fn play(
     client: &mut Peer<Socket>,
     lease: &Lease,
-    watched: &mut Watched,
+    media: &mut FlvPlayback,
     stop: &CancellationToken,
 ) -> Ended {
     let (mut ended, mut stopping, mut paused) = (pin!(lease.session.ended.cancelled()), pin!(stop.cancelled()), false);
-    let media = &mut watched.media;
     loop {
         while !paused
             && client.has_room()

@@ -1,7 +1,7 @@
 //! Sends MPEG-TS to an SRT viewer or restream server.
 
 use super::libsrt::{Error, PAYLOAD_LEN, Socket};
-use crate::buffer::Reader;
+use crate::playback::Playback;
 use media::format::mpegts::LiveMuxer;
 use std::convert::Infallible;
 use tokio::time::{Instant, sleep};
@@ -40,12 +40,11 @@ impl<F: Fn(u64)> Sender<F> {
     }
 
     /// Sends a stream's frames until the connection fails.
-    pub(crate) async fn remux(&mut self, media: &mut Reader) -> Result<Infallible, Error> {
+    pub(crate) async fn remux(&mut self, media: &mut Playback) -> Result<Infallible, Error> {
         let (mut muxer, mut packets) = (LiveMuxer::default(), Vec::new());
-        media.ready().await;
-        media.tracks_known().await;
+        media.catalog().await;
         loop {
-            media.frames().iter().for_each(|frame| muxer.push(frame, &mut packets));
+            media.read(|frame| muxer.push(frame, &mut packets));
             self.send(&packets).await?;
             packets.clear();
             media.ready().await;

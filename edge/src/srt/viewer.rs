@@ -6,11 +6,12 @@ use super::{
     sender::Sender,
 };
 use crate::{
-    playback::Watched,
+    playback::Playback,
     sessions::Session,
-    stream::{Origin, State, Stream},
+    stream::{State, Stream},
     upstream::Upstream,
 };
+use media::AudioChoice;
 use proto::{SessionId, session::Protocol};
 use std::{convert::Infallible, sync::Arc, time::Duration};
 use tokio::{sync::watch, time::timeout};
@@ -56,8 +57,8 @@ impl Viewer<'_> {
             drop(feed);
             timeout(REOPEN_DELAY, replaced(&mut state, at.session)).await.ok();
         }
-        let mut watched = Watched::new(self.upstream, self.stream, Origin::Node);
-        watched.media.set_not_before(not_before_ms);
-        sender.remux(&mut watched.media).await
+        let mut watched = Playback::new(self.upstream, self.stream, AudioChoice::MAIN);
+        watched.set_not_before(not_before_ms);
+        sender.remux(&mut watched).await
     }
 }

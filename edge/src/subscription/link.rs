@@ -222,7 +222,7 @@ async fn respond(socket: &Socket, key: &str, feed: Option<Feed>, sent: &IntCount
     write(socket, &salt, sent).await?;
     if let Some(feed) = feed {
         write(socket, &cipher.seal(Record::Accepted, &(feed.backlog_len as u64).to_be_bytes())?, sent).await?;
-        let mut chunks = pin!(feed.with_keepalive(Bytes::new()));
+        let mut chunks = pin!(feed.with_keepalive());
         while let Some(chunk) = chunks.next().await {
             write(socket, &cipher.seal(Record::Chunk, &chunk)?, sent).await?;
         }

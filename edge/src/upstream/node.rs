@@ -12,8 +12,8 @@ use crate::{
     upstream::Target,
 };
 use media::{
-    Frame,
-    format::flv::{Muxer, Tag},
+    Demuxed, Frame,
+    format::flv::{Muxer, Parser, Tag},
 };
 use proto::{
     StreamId,
@@ -75,6 +75,7 @@ pub(crate) struct Opened {
     /// The stream's name with its ticket.
     pub(crate) name: String,
     muxer: Muxer,
+    parser: Parser,
 }
 
 impl Opened {
@@ -85,8 +86,19 @@ impl Opened {
         tags.iter().for_each(|tag| self.peer.send_tag(tag));
     }
 
-    /// The next media or metadata of a pull; `None` when the connection has ended. Cancel safe.
-    pub(crate) async fn next_tag(&mut self) -> Option<Tag> {
+    /// The next frame of a pull; `None` when the connection has ended. Cancel safe.
+    pub(crate) async fn next_frame(&mut self) -> Option<Frame> {
+        let mut items = Vec::new();
+        loop {
+            self.receive(&mut items).await?;
+            if let Some(Demuxed::Frame(frame)) = items.pop() {
+                return Some(frame);
+            }
+        }
+    }
+
+    /// Appends the next media or metadata of a pull, and returns whether it was well-formed. Cancel safe.
+    async fn receive(&mut self, items: &mut Vec<Demuxed>) -> Option<bool> {
         loop {
             let Message { header, payload } = self.next_message().await?;
             let body = match header.kind {
@@ -95,7 +107,7 @@ impl Opened {
                 _ => None,
             };
             if let Some(body) = body {
-                return Some(Tag::new(header.kind, header.timestamp, body));
+                return Some(self.parser.push(Tag::new(header.kind, header.timestamp, body), items));
             }
         }
     }
@@ -171,7 +183,7 @@ async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Open
     let plan = Plan { role, name: name.clone(), connect: client };
     let (peer, first) =
         timeout_at(deadline, ask(socket, plan, silence_max)).await.unwrap_or(Err(SrsError::TimedOut))?;
-    Ok(Opened { peer, first, name, muxer: Muxer::absolute() })
+    Ok(Opened { peer, first, name, muxer: Muxer::absolute(), parser: Parser::default() })
 }
 
 async fn connect(host: &str) -> io::Result<TcpStream> {

@@ -9,17 +9,11 @@ use crate::{
     webrtc::gateway::{Gateway, PublisherUpdate, SidePacket},
 };
 use media::{
-    Frame, MediaTime, Track, TrackId, TrackKind,
-    codec::Codec,
-    rtp::{Clock, Depacketizer, VideoCodec},
-    transcode::{Message, VideoFrame},
+    Frame, TrackId, TrackKind,
+    rtp::{Depacketizer, VideoCodec},
 };
 use proto::api::{Rendition, RenditionInfo};
-use std::{
-    collections::HashMap,
-    sync::{Arc, atomic::Ordering::Relaxed},
-    time::Duration,
-};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::{sync::mpsc, time::interval};
 
 const CLOCK_RATE: u32 = TrackKind::Video.clock_rate();
@@ -31,7 +25,6 @@ const LAYER_TIMEOUT: Duration = Duration::from_secs(3);
 
 struct Source {
     depacketizer: Depacketizer,
-    clock: Clock,
     received_at: Duration,
     keyframe_at: Duration,
     /// Known from its first keyframe on, if it is a simulcast layer.
@@ -92,7 +85,7 @@ async fn receive_video(
             }
         };
         tokio::select! {
-            frame = converted => video.forward(&frame),
+            frame = converted => video.forward(frame),
             packet = packets.recv() => match packet {
                 Some(packet) => video.receive(codec, &packet),
                 None => return,
@@ -105,25 +98,19 @@ async fn receive_video(
 impl Video {
     fn receive(&mut self, codec: VideoCodec, packet: &SidePacket) {
         let now = self.gateway.now();
-        let new = || Source {
-            depacketizer: Depacketizer::new(codec),
-            clock: Clock::default(),
-            received_at: now,
-            keyframe_at: now,
-            info: None,
-        };
+        let new = || Source { depacketizer: Depacketizer::new(codec), received_at: now, keyframe_at: now, info: None };
         let source = self.sources.entry(packet.ssrc).or_insert_with(new);
         source.received_at = now;
         source.depacketizer.push(now, &packet.packet());
-        for (ticks, frame) in std::iter::from_fn(|| source.depacketizer.pop(now)).collect::<Vec<_>>() {
+        for frame in std::iter::from_fn(|| source.depacketizer.pop(now)).collect::<Vec<_>>() {
             match codec {
-                VideoCodec::H264 => self.offer_layer(now, packet.ssrc, MediaTime::from_ticks(ticks, CLOCK_RATE), frame),
-                VideoCodec::Vp8 => self.convert(packet.ssrc, MediaTime::from_ticks(ticks, CLOCK_RATE), frame),
+                VideoCodec::H264 => self.offer_layer(now, packet.ssrc, frame),
+                VideoCodec::Vp8 => self.convert(packet.ssrc, frame),
             }
         }
     }
 
-    fn offer_layer(&mut self, now: Duration, ssrc: u32, time: MediaTime, frame: VideoFrame) {
+    fn offer_layer(&mut self, now: Duration, ssrc: u32, frame: Frame) {
         let taken: Vec<_> = self
             .sources
             .iter()
@@ -131,27 +118,23 @@ impl Video {
             .filter_map(|(_, other)| Some(other.info?.name))
             .collect();
         let Some(source) = self.sources.get_mut(&ssrc) else { return };
-        source.clock.arrive(now, time);
         if frame.keyframe {
             source.keyframe_at = now;
             source.info = frame.dimensions().map(name_layer).filter(|info| !taken.contains(&info.name));
         }
-        let hub = Renditions::hub(&self.stream);
-        if let Some((hub, info)) =
-            hub.filter(|hub| self.session.is_on_air() && !hub.has_ladder.load(Relaxed)).zip(source.info)
-        {
-            hub.send(|| Some(Message::Frame { rendition: info.name, delay: source.clock.age(now, time), frame }));
+        let add = Renditions::for_layers(&self.stream).filter(|_| self.session.is_on_air());
+        if let Some((add, RenditionInfo { name, .. })) = add.zip(source.info) {
+            add(frame.with_format(|track| (track.id, track.rendition) = (TrackId::layer(name), Some(name))));
         }
     }
 
-    fn convert(&mut self, ssrc: u32, time: MediaTime, VideoFrame { keyframe, data, .. }: VideoFrame) {
+    fn convert(&mut self, ssrc: u32, frame: Frame) {
         self.session.activity.media_received();
         // Browsers change the size with their bandwidth, and each needs a new process. A keyframe has it at this offset (RFC 6386, section 9.1).
-        if let Some(size) = data.get(6..10).filter(|_| keyframe) {
+        if let Some(size) = frame.data().get(6..10).filter(|_| frame.keyframe) {
             self.vp8_size = size.to_vec().into();
         }
-        let frame =
-            Frame::new(&Track::new(TrackId::VIDEO, Codec::Vp8, self.vp8_size.clone()), (time, time), keyframe, data);
+        let frame = frame.with_format(|track| track.config = self.vp8_size.clone());
         self.session.probe.with(|inspector, now| inspector.push(now, &frame));
         self.converter.take_if(|(source, _)| *source != ssrc);
         let new =
@@ -159,19 +142,16 @@ impl Video {
         self.converter.get_or_insert_with(new).1.push(&frame);
     }
 
-    fn forward(&self, frame: &Frame) {
-        let time = frame.pts;
-        if let Some(frame) = VideoFrame::from_frame(frame) {
-            self.gateway
-                .update_publisher(&self.session, PublisherUpdate::Converted(time.wrapping_ticks(CLOCK_RATE), frame));
-        }
+    fn forward(&self, frame: Frame) {
+        self.gateway
+            .update_publisher(&self.session, PublisherUpdate::Converted(frame.pts.wrapping_ticks(CLOCK_RATE), frame));
     }
 
     fn tick(&mut self) {
         let now = self.gateway.now();
         self.sources.retain(|_, source| now.saturating_sub(source.received_at) < LAYER_TIMEOUT);
         self.converter.take_if(|(source, _)| !self.sources.contains_key(source));
-        let is_watched = Renditions::hub(&self.stream).is_some_and(|hub| hub.is_watched());
+        let is_watched = Renditions::for_layers(&self.stream).is_some();
         for (ssrc, source) in &self.sources {
             let is_due = match &self.converter {
                 Some((source, converter)) => source == ssrc && !converter.is_running(),

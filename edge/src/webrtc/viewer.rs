@@ -6,11 +6,13 @@ mod renditions;
 
 use super::{Webrtc, gateway::FeedId, node::WebrtcPull};
 use crate::{
-    playback::Watched,
+    buffer::Reader,
     stream::{Child, LINGER, Origin, State, Stream},
-    upstream::Pull,
+    upstream::{Pull, node::source},
 };
+use media::{AudioChoice, Selection};
 use proto::{fleet::Placement, session::Protocol};
+use renditions::RenditionFeed;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
@@ -37,8 +39,8 @@ impl Child for WhepFeed {
     }
 
     async fn run(&self, webrtc: Webrtc, stream: Stream, stop: CancellationToken) {
-        let renditions = stop.run_until_cancelled(renditions::follow(&webrtc, &stream, self.id));
-        tokio::join!(self.fill(&webrtc, &stream, &stop), renditions);
+        let feed = RenditionFeed::new(&webrtc, self.id);
+        tokio::join!(self.fill(&webrtc, &stream, &stop), stop.run_until_cancelled(feed.follow(&stream)));
         // A later write would open it again.
         webrtc.gateway.close_feed(self.id);
     }
@@ -63,13 +65,15 @@ impl WhepFeed {
                     )
                     .await;
                 }
-                let mut watched = Watched::new(&webrtc.upstream, stream, Origin::Node);
+                let (buffer, _demand) = source(&webrtc.upstream, stream, Origin::Node);
+                let selection = Selection::Program { audio: AudioChoice::MAIN, renditions: false };
+                let mut reader = Reader::new(buffer, selection, &webrtc.upstream.cluster.metrics);
                 if is_successor {
                     // Viewers have had the buffered frames of the earlier publisher. The placement's time comes from another host's clock.
                     let latest_ms = kit::clock::unix_ms().saturating_sub(PLACEMENT_DELAY_MAX_MS);
-                    watched.media.set_not_before(at.since_ms.min(latest_ms));
+                    reader.set_not_before(at.since_ms.min(latest_ms));
                 }
-                switch.run_until_cancelled(bridge::run(webrtc, stream, &mut watched.media, self.id)).await;
+                switch.run_until_cancelled(bridge::run(webrtc, stream, &mut reader, self.id)).await;
             };
             let changed = async {
                 switch.run_until_cancelled(state.wait_for(differs)).await;

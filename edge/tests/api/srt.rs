@@ -294,7 +294,10 @@ async fn encryption_can_be_required() {
 #[actix_web::test]
 async fn transport_streams_are_served_only_to_edges() {
     let srt = Srt::start().await;
-    let url = srt.world.url(&format!("/internal/v1/srt/{}", proto::SessionId::from_bytes([9; 16])));
+    let url = srt.world.url(&format!(
+        "/internal/v1/subscriptions/any/mpegts?version=1&publisher={}",
+        proto::SessionId::from_bytes([9; 16])
+    ));
     let response = srt.world.http.get(url).bearer_auth("forged").send().await.unwrap();
     assert_eq!(response.json::<serde_json::Value>().await.unwrap()["code"], "route-not-found");
 }

@@ -2,9 +2,9 @@
 
 use super::Packet;
 use crate::{
-    codec::h264::is_idr,
+    Frame, MediaTime, Track, TrackId,
+    codec::{Codec, h264::is_idr},
     format::rtp::{depacketize_h264, vp8_payload},
-    transcode::VideoFrame,
 };
 use std::{collections::BTreeMap, time::Duration};
 
@@ -58,8 +58,8 @@ impl Depacketizer {
         }
     }
 
-    /// The next frame and its timestamp in ticks without wraps. VP8 data has no length prefixes.
-    pub fn pop(&mut self, now: Duration) -> Option<(i64, VideoFrame)> {
+    /// The next frame. Its timestamp has no wraps.
+    pub fn pop(&mut self, now: Duration) -> Option<Frame> {
         loop {
             let start = self.next.or_else(|| self.skip_to_keyframe())?;
             if self.held.get(&start).is_some_and(|held| held.payload.is_empty()) {
@@ -95,28 +95,25 @@ impl Depacketizer {
         None
     }
 
-    fn assemble(&mut self, packets: &BTreeMap<u64, Held>) -> Option<(i64, VideoFrame)> {
+    fn assemble(&mut self, packets: &BTreeMap<u64, Held>) -> Option<Frame> {
         let Held { timestamp, keyframe, .. } = *packets.values().next()?;
         let ticks = self.clock.map_or(timestamp.into(), |(previous, ticks)| {
             ticks + i64::from(timestamp.wrapping_sub(previous).cast_signed())
         });
         self.clock = Some((timestamp, ticks));
-        let (payloads, millis) = (
-            packets.values().map(|held| &*held.payload),
-            crate::MediaTime::from_ticks(ticks, 90_000).wrapping_ticks(1_000),
-        );
+        let (payloads, time) = (packets.values().map(|held| &*held.payload), MediaTime::from_ticks(ticks, 90_000));
         let frame = match self.codec {
             VideoCodec::H264 => {
                 let units = depacketize_h264(payloads);
                 let units = || units.iter().map(Vec::as_slice);
-                VideoFrame::new(millis, is_idr(units()) == Some(true), units())
+                Frame::from_h264(time, is_idr(units()) == Some(true), units())
             }
             VideoCodec::Vp8 => {
                 let data: Vec<_> = payloads.filter_map(vp8_payload).map(|payload| payload.data).collect();
-                VideoFrame { timestamp: millis, keyframe, data: data.concat().into() }
+                Frame::new(&Track::new(TrackId::VIDEO, Codec::Vp8, ""), (time, time), keyframe, data.concat())
             }
         };
-        Some((ticks, frame))
+        Some(frame)
     }
 }
 
@@ -127,12 +124,12 @@ mod tests {
     use crate::rtp::Packets;
 
     /// Frames of three packets each. Every fifth is a keyframe.
-    fn frame(number: u64) -> (VideoFrame, Vec<(u64, Vec<u8>)>) {
+    fn frame(number: u64) -> (Frame, Vec<(u64, Vec<u8>)>) {
         let keyframe = number.is_multiple_of(5);
         let unit = [&[if keyframe { 0x65 } else { 0x41 }, 0x80][..], &[number as u8; 3_000]].concat();
         let packets = Packets::from_h264([&*unit].into_iter(), None);
         (
-            VideoFrame::new(number as u32 * 40, keyframe, [&*unit].into_iter()),
+            Frame::from_h264(MediaTime::from_millis(number as i64 * 40), keyframe, [&*unit].into_iter()),
             (number * 3..).zip(packets.payloads().map(<[u8]>::to_vec)).collect(),
         )
     }
@@ -150,7 +147,7 @@ mod tests {
                 now,
                 &Packet { sequence, timestamp, marker: sequence % 3 == 2, keyframe, payload: &payload, padding: 0 },
             );
-            frames.extend(std::iter::from_fn(|| depacketizer.pop(now)).map(|(_, frame)| frame));
+            frames.extend(std::iter::from_fn(|| depacketizer.pop(now)));
         }
         assert_eq!(frames, (5..12).chain(15..30).map(|number| frame(number).0).collect::<Vec<_>>());
     }

@@ -7,7 +7,6 @@ use crate::{
     splice::{Mapping, Playout, Splice, Splicer},
     time::ms,
     timeline::STEP_MIN,
-    transcode::VideoFrame,
 };
 use std::time::Duration;
 
@@ -118,15 +117,9 @@ impl Receiver {
     }
 
     /// For a source whose frames come from a transcoder. They are packetized here.
-    pub fn push_frame(
-        &mut self,
-        now: Duration,
-        timestamp: u32,
-        frame: &VideoFrame,
-        stream: &mut Stream,
-        out: &mut Output,
-    ) {
-        let (packets, first) = (Packets::from_h264(frame.units(), None), self.run.map_or(0, |run| run.highest + 1));
+    pub fn push_frame(&mut self, now: Duration, timestamp: u32, frame: &Frame, stream: &mut Stream, out: &mut Output) {
+        let (packets, first) =
+            (Packets::from_h264(frame.h264_units(), None), self.run.map_or(0, |run| run.highest + 1));
         for (sequence, payload) in (first..).zip(packets.payloads()) {
             let (marker, keyframe) = (sequence + 1 == first + packets.count(), frame.keyframe && sequence == first);
             self.push(now, 0, &Packet { sequence, timestamp, marker, keyframe, payload, padding: 0 }, stream, out);

@@ -1,9 +1,7 @@
 //! The renditions of a stream's video, beside the original that comes from the media node.
 
 use super::{Packet, Packets, Stream, receiver::FIRST_SEQUENCE};
-use crate::{
-    Frame, MediaTime, Share, TrackId, TrackKind, select::Choice, time::ms, timeline::STEP_MIN, transcode::VideoFrame,
-};
+use crate::{Frame, MediaTime, Share, TrackId, TrackKind, select::Choice, time::ms, timeline::STEP_MIN};
 use proto::api::Rendition;
 use std::time::Duration;
 
@@ -23,18 +21,18 @@ pub(super) const PACKET_OVERHEAD: usize = 64;
 pub struct Packetizer {
     packets: u64,
     /// The previous frame's own timestamp, its mapped one, and its arrival.
-    previous: Option<(u32, MediaTime, Duration)>,
+    previous: Option<(MediaTime, MediaTime, Duration)>,
 }
 
 impl Packetizer {
     /// `arrival` is when the same frame of the original arrived, so that receivers delay audio to match.
-    pub fn push(&mut self, arrival: Duration, frame: &VideoFrame) -> Option<Frame<Packets>> {
-        let mut payload = Packets::from_h264(frame.units(), Some(arrival));
+    pub fn push(&mut self, arrival: Duration, frame: &Frame) -> Option<Frame<Packets>> {
+        let mut payload = Packets::from_h264(frame.h264_units(), Some(arrival));
         if payload.count() == 0 || (self.previous.is_none() && !frame.keyframe) {
             return None;
         }
         let time = self.previous.map_or(arrival.into(), |(timestamp, time, arrived)| {
-            let step = ms(frame.timestamp.wrapping_sub(timestamp).cast_signed().into());
+            let step = frame.pts - timestamp;
             let elapsed = MediaTime::from(arrival) - arrived.into();
             time + if (step - elapsed).abs() < JUMP_MIN && step > MediaTime::ZERO {
                 step
@@ -42,7 +40,7 @@ impl Packetizer {
                 elapsed.max(STEP_MIN)
             }
         });
-        self.previous = Some((frame.timestamp, time, arrival));
+        self.previous = Some((frame.pts, time, arrival));
         payload.first = FIRST_SEQUENCE + self.packets;
         self.packets += payload.count();
         Some(Frame { track: TrackId::VIDEO, dts: time, pts: time, keyframe: frame.keyframe, payload })

@@ -23,7 +23,7 @@ const COPIES: [(u32, Preset); 6] = [
     (360, Preset::Ultrafast),
 ];
 
-/// H.264 as an encoder sends it.
+/// Video as an encoder sends it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VideoProfile {
     /// In square pixels.
@@ -32,6 +32,9 @@ pub struct VideoProfile {
     pub frame_rate: u32,
     pub interlaced: bool,
     pub webrtc_safe: bool,
+    /// It is not H.264.
+    #[serde(default)]
+    pub needs_copy: bool,
 }
 
 impl VideoProfile {
@@ -246,7 +249,7 @@ mod tests {
     use Rendition::{P240, P480, P720, Source};
 
     fn profile(width: u32, height: u32) -> VideoProfile {
-        VideoProfile { width, height, frame_rate: 30, interlaced: false, webrtc_safe: true }
+        VideoProfile { width, height, frame_rate: 30, interlaced: false, webrtc_safe: true, needs_copy: false }
     }
 
     #[test]

@@ -135,7 +135,14 @@ fn audio_becomes_continuous_aac_at_the_same_time() {
 fn rendition_has_the_keyframes_of_its_source_and_one_each_second() {
     let frames =
         from_flv("-f lavfi -i testsrc2=s=180x320:r=25 -t 4 -c:v libx264 -pix_fmt yuv422p10le -g 60 -sc_threshold 0");
-    let source = VideoProfile { width: 180, height: 320, frame_rate: 25, interlaced: false, webrtc_safe: false };
+    let source = VideoProfile {
+        width: 180,
+        height: 320,
+        frame_rate: 25,
+        interlaced: false,
+        webrtc_safe: false,
+        needs_copy: false,
+    };
     let (start, outputs) = (frames[0].pts + MediaTime::from_millis(400), ladder(&source, &[Rendition::P144]));
     let output =
         run(&frames, |input| Job::Renditions { source, outputs, start_ms: input.millis(start).try_into().unwrap() });

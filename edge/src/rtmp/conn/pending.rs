@@ -5,7 +5,7 @@ use crate::{
     error::ApiError,
     ingest::Publishing,
     metrics::{Ended, Refused},
-    playback::Watched,
+    playback::FlvPlayback,
     rtmp::{
         COMMAND_TIMEOUT, COMMANDS_READ_LEN, EARLY_BYTES_MAX, HANDSHAKE_TIMEOUT, MEDIA_READ_LEN, Peer,
         refusal::REJECTED,
@@ -37,7 +37,7 @@ pub(super) enum Granted {
 /// A stream that a client has got.
 pub(super) enum Stream {
     Publish(Box<Publishing>),
-    Play(Lease, Box<Watched>),
+    Play(Lease, Box<FlvPlayback>),
 }
 
 /// A client that has not got a stream.
@@ -122,7 +122,8 @@ impl PendingClient {
     /// Has the request granted, and opened at a node. The client may send a little meanwhile, and may go.
     pub(super) async fn grant(&mut self, broker: &Arc<Broker>, server: &Server, ask: &Ask, client: IpAddr) -> Granted {
         let (role, stream, credential) = (ask.role, ask.identity.stream.clone(), ask.identity.credential.clone());
-        let wanted = SessionRequest::new(role, Protocol::Rtmp, stream, credential, client);
+        let wanted = SessionRequest::new(role, Protocol::Rtmp, stream, credential, client)
+            .with_tracks(|name| ask.identity.param(name).map(Into::into));
         let wanted = SessionRequest { takeover: ask.identity.takeover, backup: ask.identity.backup, ..wanted };
         // In a box: it is large, and every stream would carry it along.
         let opening = Box::pin(async {

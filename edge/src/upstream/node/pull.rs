@@ -2,20 +2,16 @@
 
 use super::Opened;
 use crate::{
-    buffer::{EVICT_INTERVAL, Intake, Reader, SharedBuffer},
+    buffer::{Intake, Reader, SharedBuffer},
     cluster::{Cluster, srs::SrsError},
     metrics::{DropReason, MediaMetrics},
     sessions::Session,
     stream::{Child, Demand, LINGER, Origin, Stream},
-    subscription::{Feed, Subscription, Track},
+    subscription::{Feed, Messages, Subscription, Track},
     upstream::{Pull, PullTransport, Target, Transport, Upstream},
 };
-use bytes::BytesMut;
 use futures_util::{FutureExt as _, StreamExt as _, stream};
-use media::{
-    format::flv::{Demuxer, Parser, Tag},
-    source::Instance,
-};
+use media::{Demuxed, Selection, format::wire::Message, source::Instance};
 use parking_lot::Mutex;
 use proto::session::Protocol;
 use std::{sync::Arc, time::Duration};
@@ -25,7 +21,6 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-const SPLICE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// A relay then sends its subscribers to its deputy. A publisher that has only just connected must not cause that.
 const RELAY_FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
 const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -59,11 +54,14 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         let pull = relay.then(|| stream.child::<RtmpPull>(upstream)).filter(|pull| !*pull.is_cut_off.borrow())?;
         (pull.buffer.clone(), async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed())
     };
-    let tags = stream::unfold(Reader::new(buffer, &upstream.cluster.metrics), async |mut reader| {
-        reader.ready().await;
-        Some((reader.flv().unwrap_or_default(), reader))
-    });
-    Some(Feed::new(Vec::new(), tags.take_until(over)))
+    let batches =
+        stream::unfold(Reader::new(buffer, Selection::Published, &upstream.cluster.metrics), async |mut reader| {
+            reader.ready().await;
+            let mut batch = Vec::new();
+            reader.read(|frame| batch.push(frame.clone().into()));
+            Some((batch, reader))
+        });
+    Some(Feed::of_messages(batches.take_until(over)))
 }
 
 #[derive(Debug)]
@@ -90,7 +88,7 @@ impl Child for RtmpPull {
             intake,
             metrics,
             input: None,
-            parser: Parser::default(),
+
             is_cut_off: &self.is_cut_off,
             failing_since: None,
         };
@@ -111,25 +109,19 @@ impl Child for RtmpPull {
 #[expect(clippy::large_enum_variant, reason = "a pull has only one")]
 enum Input {
     Node(Opened, Instance),
-    Edge(Subscription, BytesMut),
+    Edge(Messages),
 }
 
 impl Input {
-    /// `None` when the connection has ended. Cancel safe.
-    async fn next_tag(&mut self) -> Option<Tag> {
-        loop {
-            let tag = match self {
-                Self::Node(node, _) => return node.next_tag().await,
-                Self::Edge(subscription, bytes) => {
-                    let tag = Tag::split_from(bytes);
-                    if tag.is_none() {
-                        bytes.extend_from_slice(&subscription.next().await.ok()??);
-                    }
-                    tag
+    /// Appends what arrives next, and returns whether it was well-formed. `None` when the connection has ended. Cancel safe.
+    async fn receive(&mut self, items: &mut Vec<Demuxed>) -> Option<bool> {
+        match self {
+            Self::Node(node, _) => node.receive(items).await,
+            Self::Edge(messages) => {
+                if let Message::Frame { frame, .. } = messages.next().await? {
+                    items.push(Demuxed::Frame(frame));
                 }
-            };
-            if tag.is_some() {
-                return tag;
+                Some(true)
             }
         }
     }
@@ -141,7 +133,7 @@ struct Receiver<'a> {
     intake: &'a Mutex<Intake>,
     metrics: MediaMetrics,
     input: Option<Input>,
-    parser: Parser,
+
     is_cut_off: &'a watch::Sender<bool>,
     failing_since: Option<Instant>,
 }
@@ -167,21 +159,16 @@ impl Transport for Receiver<'_> {
 
     async fn lost(&mut self) {
         let Some(input) = &mut self.input else { return std::future::pending().await };
+        let mut items = Vec::new();
         loop {
-            let splicing = self.intake.lock().is_splicing();
-            let wait = if splicing { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL };
-            match timeout(wait, input.next_tag()).await {
-                Ok(Some(tag)) => {
-                    let mut items = Vec::new();
-                    if !self.parser.push(tag, &mut items) {
-                        self.metrics.dropped(DropReason::Malformed, 1);
-                    }
-                    items.into_iter().for_each(|item| self.intake.lock().push(item));
-                }
+            let wait = self.intake.lock().poll_interval();
+            match timeout(wait, input.receive(&mut items)).await {
+                Ok(Some(true)) => items.drain(..).for_each(|item| self.intake.lock().push(item)),
+                Ok(Some(false)) => self.metrics.dropped(DropReason::Malformed, 1),
                 Ok(None) => break,
                 Err(_) => {
                     match input {
-                        Input::Node(node, _) if splicing => node.request_flush(),
+                        Input::Node(node, _) if self.intake.lock().is_splicing() => node.request_flush(),
                         // The encoder has paused, or packets between this edge and the node are being dropped.
                         Input::Node(_, instance) if self.stream.state().borrow().live().is_some() => {
                             let (prober, instance) = (self.upstream.prober.clone(), instance.clone());
@@ -201,7 +188,7 @@ impl PullTransport for Receiver<'_> {
     const TRACK: Option<Track> = Some(Track::Frames);
 
     fn subscribed(&mut self, subscription: Subscription) {
-        self.switch(Input::Edge(subscription, BytesMut::new()));
+        self.switch(Input::Edge(Messages::new(subscription)));
     }
 
     fn cannot_subscribe(&mut self) {
@@ -223,11 +210,8 @@ pub(crate) async fn inspect(cluster: &Cluster, session: &Session) {
         match open().await {
             Ok(mut connection) => {
                 session.probe.start();
-                let mut demuxer = Demuxer::default();
-                while let Some(tag) = connection.next_tag().await {
-                    if let Some(frame) = demuxer.push(tag) {
-                        session.probe.with(|inspector, now| inspector.push(now, &frame));
-                    }
+                while let Some(frame) = connection.next_frame().await {
+                    session.probe.with(|inspector, now| inspector.push(now, &frame));
                 }
             }
             Err(error) => tracing::warn!(stream.id = %stream, %error, "cannot pull an SRT stream to inspect it"),

@@ -3,7 +3,6 @@
 use media::{
     Frame,
     rtp::{Packet, Packets},
-    transcode::VideoFrame,
 };
 use proto::api::Rendition;
 
@@ -36,7 +35,7 @@ impl SidePacket {
 #[derive(Debug)]
 pub(crate) enum PublisherUpdate {
     /// Converted video and its RTP timestamp.
-    Converted(u32, VideoFrame),
+    Converted(u32, Frame),
     /// Requests a keyframe of this SSRC.
     Keyframe(u32),
     /// The edge has started to read the stream from its node by RTMP, and needs a keyframe.

@@ -6,7 +6,6 @@ use crate::{
     webrtc::{Webrtc, gateway::FeedId},
 };
 use media::{
-    format::flv::Demuxer,
     rtp::{CachedGop, Unusable},
     source::Instance,
 };
@@ -53,11 +52,10 @@ async fn offer(
     started: &CancellationToken,
 ) -> Result<(), Error> {
     let mut connection = Target::for_pull(&webrtc.upstream.cluster, stream, node, Protocol::Rtmp)?.play_rtmp().await?;
-    let (mut demuxer, mut gop, mut changed) = (Demuxer::default(), CachedGop::default(), false);
+    let (mut gop, mut changed) = (CachedGop::default(), false);
     loop {
-        if let Ok(tag) = timeout(DRAINED_TIMEOUT, connection.next_tag()).await {
-            let Some(frame) = demuxer.push(tag.ok_or(SrsError::HungUp)?) else { continue };
-            changed |= gop.push(&frame).map_err(Error::Gop)?;
+        if let Ok(frame) = timeout(DRAINED_TIMEOUT, connection.next_frame()).await {
+            changed |= gop.push(&frame.ok_or(SrsError::HungUp)?).map_err(Error::Gop)?;
         } else {
             if std::mem::take(&mut changed) {
                 webrtc.gateway.offer_cached_gop(feed, gop.frames().to_vec(), started.clone());

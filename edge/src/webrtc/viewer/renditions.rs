@@ -3,45 +3,64 @@
 use crate::{
     renditions::Renditions,
     stream::Stream,
-    subscription::{Subscriber, Subscription, Track},
+    subscription::{Subscriber, Track},
     webrtc::{
         Webrtc,
         gateway::{FeedId, RenditionUpdate},
     },
 };
-use bytes::BytesMut;
-use media::{format::flv::Tag, rtp::Packetizer, transcode::Message};
+use media::{Frame, format::wire::Message, rtp::Packetizer};
+use parking_lot::Mutex;
 use proto::api::Rendition;
-use std::collections::HashMap;
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
 
-/// Never returns.
-pub(super) async fn follow(Webrtc { upstream, gateway }: &Webrtc, stream: &Stream, feed: FeedId) {
-    // They last as long as the feed, so that no sequence number is given twice.
-    let (mut packetizers, mut subscriber) = (HashMap::<Rendition, Packetizer>::new(), Subscriber::new(stream));
-    loop {
-        let at = subscriber.next_attempt().await;
-        let subscription = match Renditions::serve(stream) {
-            Some(own) => Ok(own.into()),
-            None => Subscription::find(&upstream.cluster, &at, Track::Renditions).await,
-        };
-        let Ok(mut subscription) = subscription else { continue };
-        subscriber.connected(&at);
-        let (mut input, mut started) = (BytesMut::new(), Vec::new());
-        while let Ok(Some(chunk)) = subscription.next().await {
-            input.extend_from_slice(&chunk);
-            for message in std::iter::from_fn(|| Tag::split_from(&mut input)).filter_map(|tag| Message::decode(&tag)) {
-                let update = match message {
-                    Message::Status { converting } => Some(RenditionUpdate::Converting(converting)),
-                    Message::Frame { rendition, frame, .. } if !frame.keyframe && !started.contains(&rendition) => None,
-                    Message::Frame { rendition, delay, frame } => {
-                        started.extend((!started.contains(&rendition)).then_some(rendition));
-                        let arrival = gateway.now().saturating_sub(delay);
-                        let frame = packetizers.entry(rendition).or_default().push(arrival, &frame);
-                        frame.map(|frame| RenditionUpdate::Frame(rendition, frame))
+pub(super) struct RenditionFeed<'a> {
+    pub(super) webrtc: &'a Webrtc,
+    pub(super) id: FeedId,
+    /// They last as long as the feed, so that no sequence number is given twice.
+    packetizers: Mutex<HashMap<Rendition, Packetizer>>,
+}
+
+impl<'a> RenditionFeed<'a> {
+    pub(super) fn new(webrtc: &'a Webrtc, id: FeedId) -> Self {
+        Self { webrtc, id, packetizers: Mutex::default() }
+    }
+
+    /// Takes the derived tracks and simulcast layers from the publisher's edge. Never returns.
+    pub(super) async fn follow(&self, stream: &Stream) {
+        let (Webrtc { upstream, gateway }, mut subscriber) = (self.webrtc, Subscriber::new(stream));
+        loop {
+            let at = subscriber.next_attempt().await;
+            let Ok(mut messages) = Renditions::subscribe(upstream, stream, &at, Track::Renditions).await else {
+                continue;
+            };
+            subscriber.connected(&at);
+            let mut started = HashSet::new();
+            while let Some(message) = messages.next().await {
+                match message {
+                    Message::Status { converting } => {
+                        gateway.update_renditions(self.id, RenditionUpdate::Converting(converting))
                     }
-                };
-                update.into_iter().for_each(|update| gateway.update_renditions(feed, update));
+                    Message::Frame { frame, delay } => self.push(&frame, delay, &mut started),
+                }
             }
+        }
+    }
+
+    /// `started` has the renditions of which the caller has passed a keyframe.
+    pub(super) fn push(&self, frame: &Frame, delay: Duration, started: &mut HashSet<Rendition>) {
+        let (Some(name), gateway) = (frame.format().and_then(|track| track.rendition), &self.webrtc.gateway) else {
+            return;
+        };
+        started.extend(frame.keyframe.then_some(name));
+        if started.contains(&name)
+            && let Some(packets) =
+                self.packetizers.lock().entry(name).or_default().push(gateway.now().saturating_sub(delay), frame)
+        {
+            gateway.update_renditions(self.id, RenditionUpdate::Frame(name, packets));
         }
     }
 }

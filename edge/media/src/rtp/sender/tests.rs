@@ -6,7 +6,6 @@ use super::*;
 use crate::{
     Budget,
     rtp::{Packetizer, Renditions},
-    transcode::VideoFrame,
 };
 use Rendition::{P240, P480, Source};
 use proptest::prelude::*;
@@ -85,8 +84,8 @@ impl World {
             let (number, keyframe) = (source_time / FRAME_MS, (source_time / FRAME_MS).is_multiple_of(gop));
             let mut unit = vec![if keyframe { 0x65 } else { 0x41 }; if keyframe { kbps * 20 } else { kbps * 9 / 2 }];
             unit[1..10].copy_from_slice(&[&[index as u8][..], &number.to_be_bytes()].concat());
-            let frame = VideoFrame::new(
-                (source_time as u32).wrapping_sub(index as u32 * 9_000),
+            let frame = crate::Frame::from_h264(
+                ms((source_time as u32).wrapping_sub(index as u32 * 9_000).into()),
                 keyframe,
                 [&*unit].into_iter(),
             );
