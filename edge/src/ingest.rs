@@ -15,7 +15,7 @@ use crate::{
     metrics::{DropReason, MediaMetrics},
     sessions::Session,
     stream::Stream,
-    transcode::Transcoder,
+    transcode::{Policy, Transcoder},
 };
 use audio::AudioTrack;
 use conversion::Conversion;
@@ -33,6 +33,9 @@ use std::{
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// A conversion that is further behind is slow, so its missing video is no pause of the encoder.
 const CONVERSION_LAG_MAX: MediaTime = MediaTime::from_millis(300);
+/// How long, and up to how many bytes, frames wait for the setting that decides whether they are converted.
+const POLICY_TIMEOUT: Duration = Duration::from_secs(3);
+const UNDECIDED_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 pub(crate) struct Ingest {
     pub(crate) session: Arc<Session>,
@@ -48,6 +51,8 @@ pub(crate) struct Ingest {
     /// Present if tracks arrive unevenly, as with MPEG-TS, conversion or a late track. Otherwise frames go straight to `ready`.
     pacer: Option<Box<Pacer>>,
     ready: Vec<Frame>,
+    /// The frames that wait for that setting, and their size.
+    undecided: (Vec<Frame>, usize),
     /// The tracks that the publisher has announced.
     announced: PerTrack<bool>,
     started: Instant,
@@ -60,11 +65,15 @@ impl Ingest {
         session: Arc<Session>,
         metrics: MediaMetrics,
         transcoder: Arc<Transcoder>,
+        policy: Policy,
     ) -> Self {
+        let mut conversion = Box::new(Conversion::new(transcoder, stream, session.clone(), policy));
+        conversion.decide();
         Self {
-            conversion: Box::new(Conversion::new(transcoder, stream, session.clone())),
+            conversion,
             pacer: None,
             ready: Vec::new(),
+            undecided: Default::default(),
             announced: PerTrack::default(),
             finished_at: None,
             session,
@@ -89,7 +98,9 @@ impl Ingest {
 
     /// Whether frames become due without new input, so that [`Self::take`] must be called periodically.
     pub(crate) fn is_paced(&self) -> bool {
-        self.conversion.running() != PerTrack::default() || self.pacer.as_ref().is_some_and(|pacer| !pacer.is_empty())
+        !self.undecided.0.is_empty()
+            || self.conversion.running() != PerTrack::default()
+            || self.pacer.as_ref().is_some_and(|pacer| !pacer.is_empty())
     }
 
     /// How long to wait before more is read, from a publisher that can be slowed down.
@@ -100,6 +111,9 @@ impl Ingest {
 
     /// Appends the frames that are due.
     pub(crate) fn take(&mut self, frames: &mut Vec<Frame>) {
+        if !self.undecided.0.is_empty() && !self.awaits_policy() {
+            std::mem::take(&mut self.undecided.0).into_iter().for_each(|frame| self.route(frame));
+        }
         while let Some(frame) = self.conversion.try_next() {
             self.forward(frame);
         }
@@ -135,7 +149,12 @@ impl Ingest {
                     self.session.activity.media_received();
                     self.session.probe.with(|inspector, now| inspector.push(now, &frame));
                     let frame = self.timeline.place(self.started.elapsed(), frame);
-                    self.route(frame);
+                    if !self.undecided.0.is_empty() || (is_optional(&frame) && self.awaits_policy()) {
+                        self.undecided.1 += size_of::<Frame>() + frame.data().len();
+                        self.undecided.0.push(frame);
+                    } else {
+                        self.route(frame);
+                    }
                 }
                 Demuxed::Metadata(_) => drop(self.cataloger.push(item)),
                 Demuxed::Unusable(frame) => {
@@ -153,16 +172,27 @@ impl Ingest {
         self.session.probe.with(|inspector, now| inspector.fault(now, fault));
     }
 
+    fn awaits_policy(&self) -> bool {
+        self.started.elapsed() < POLICY_TIMEOUT
+            && self.undecided.1 < UNDECIDED_BYTES_MAX
+            && !self.conversion.has_policy()
+    }
+
     /// Whether a track needs no conversion.
     fn is_carried(&mut self, track: &Track) -> bool {
         match track.id.kind {
             TrackKind::Audio => self.audio.entry(track.id).or_default().is_carried(track),
-            TrackKind::Video => track.codec.is_universal(),
+            TrackKind::Video => {
+                track.codec.is_universal() || (track.codec.is_carried() && self.conversion.keeps_original)
+            }
         }
     }
 
     /// Forwards or converts a frame from the timeline.
     fn route(&mut self, frame: Frame) {
+        if frame.keyframe && is_optional(&frame) {
+            self.conversion.decide();
+        }
         if frame.format().is_some_and(|track| self.is_carried(track)) {
             self.conversion.stop(frame.track);
             return self.forward(frame);
@@ -170,7 +200,7 @@ impl Ingest {
         let channels = self.audio.get(&frame.track).map(AudioTrack::conversion_channels);
         if self.conversion.push(&frame, channels) {
             self.expect(self.announced);
-        } else if frame.codec() == Codec::Hevc && !self.conversion.has_output(frame.track) {
+        } else if is_optional(&frame) && self.conversion.is_unavailable(frame.track) {
             // HLS with the original is better than no video.
             self.forward(frame);
         } else if frame.codec() == Codec::Aac {
@@ -196,6 +226,9 @@ impl Ingest {
     }
 
     fn queue(&mut self, frame: Frame) {
+        if frame.track == TrackId::VIDEO && frame.keyframe {
+            self.session.probe.with(|inspector, _| inspector.conversions.keeps_original = is_optional(&frame));
+        }
         if self.pacer.is_none() && self.skew.push(&frame) {
             self.expect(self.announced);
         }
@@ -205,4 +238,9 @@ impl Ingest {
             None => self.ready.push(frame),
         }
     }
+}
+
+/// Whether the stream's setting decides if this frame is converted.
+fn is_optional(frame: &Frame) -> bool {
+    frame.track == TrackId::VIDEO && frame.codec().is_carried() && !frame.codec().is_universal()
 }

@@ -100,6 +100,22 @@ impl Codec {
         matches!(self, Self::H264 | Self::Aac | Self::Mp3)
     }
 
+    /// Whether it can reach HLS and recordings without a conversion.
+    pub const fn is_carried(self) -> bool {
+        self.is_universal() || matches!(self, Self::Hevc | Self::Av1 | Self::Vp9)
+    }
+
+    /// The name by which a player asks its browser about video that is carried, but is not H.264.
+    pub(crate) fn rfc6381(self, config: &[u8]) -> Option<String> {
+        if self == Self::Hevc {
+            h265::codec_string(config)
+        } else if self == Self::Av1 {
+            av1::codec_string(config)
+        } else {
+            (self == Self::Vp9).then(|| vp9::codec_string(config))?
+        }
+    }
+
     /// `None` for a codec without NAL units.
     pub(crate) fn syntax(self) -> Option<Syntax> {
         (self == Self::H264).then_some(Syntax::H264).or((self == Self::Hevc).then_some(Syntax::H265))

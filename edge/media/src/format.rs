@@ -1,6 +1,7 @@
 //! Container and payload formats.
 
 pub mod cmaf;
+pub mod envelope;
 pub mod flv;
 pub(crate) mod matroska;
 pub mod mpegts;

@@ -40,6 +40,7 @@ proto::labels! {
         IgnoredTracks = "ignored_tracks",
         NoOutput = "no_output",
         Reconnected = "reconnected",
+        OriginalCodec = "original_codec",
     }
 }
 
@@ -56,13 +57,13 @@ impl Code {
                 "Turn off intra refresh and open GOP in the encoder, and set its keyframe interval to 2 s."
             }
             Self::UnsupportedVideoCodec | Self::NoPlayableVideo => {
-                "Set the video encoder to H.264 in OBS: Settings > Output. In ffmpeg: -c:v libx264."
+                "Set the encoder or camera to H.264. In OBS: Settings > Output. In ffmpeg: -c:v libx264."
             }
             Self::UnsupportedVideoFormat => {
                 "Send progressive 8-bit 4:2:0 video with square pixels. In OBS: Settings > Advanced, Color Format NV12. In ffmpeg: -pix_fmt yuv420p, and -vf yadif,scale=iw*sar:ih,setsar=1."
             }
             Self::UnsupportedAudioCodec | Self::NoPlayableAudio => {
-                "Set the audio encoder to AAC in OBS: Settings > Output. In ffmpeg: -c:a aac."
+                "Set the encoder or camera to AAC. In OBS: Settings > Output. In ffmpeg: -c:a aac."
             }
             Self::NoVideo => "If this is not intended, add a video source to the encoder.",
             Self::NoAudio => "If this is not intended, add an audio source to the encoder.",
@@ -85,6 +86,7 @@ impl Code {
             Self::Reconnected => {
                 "Check the network between this server and the camera, and how many connections the camera allows."
             }
+            Self::OriginalCodec => "If most viewers need the copy, set the encoder or camera to H.264.",
             Self::NoOutput => "Restart the encoder, and set it to H.264 and AAC with a keyframe interval of 2 s.",
             Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
             Self::TranscodingUnavailable => {
@@ -197,7 +199,9 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         |track: &Track| (inspector.is_playable(track) && !is_dropped) || is_converted(inspector, TrackKind::Audio);
     let audio = inspector.audio.as_ref().map(plays);
     let is_unsafe = inspector.gop.b_frames || access == RandomAccess::OpenGop || unusual_format(inspector).is_some();
-    let needs_hls = is_unsafe && !has_copy && !converted;
+    let original_codec =
+        inspector.original.clone().filter(|_| inspector.conversions.keeps_original).map(|(_, name)| name);
+    let needs_hls = (is_unsafe || original_codec.is_some()) && !has_copy && !converted;
     let lacks_opus = matches!(inspector.conversions.webrtc_audio, Conversion::Impossible(_));
     LiveMedia {
         video: video == Some(true),
@@ -209,7 +213,7 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         captions: inspector.captions,
         renditions: transcoding::renditions(inspector),
         audio_tracks: Vec::new(),
-        original_codec: None,
+        original_codec,
         hls_needs_copy: has_copy && !converted && transcoding::webrtc_from_viewers(inspector).is_none(),
     }
 }
@@ -245,6 +249,17 @@ fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning>
     if !inspector.is_playable(track) {
         let message = format!("The video is {}, which the player does not support.", track.codec.name());
         return vec![Code::UnsupportedVideoCodec.warning(Severity::Error, message)];
+    }
+    if inspector.conversions.keeps_original {
+        let others = if has_webrtc_copy(inspector) { "get a converted copy" } else { "get no video" };
+        let message = format!(
+            "The video is {}. HLS and recordings have it unchanged. Viewers and restreams that need H.264 {others}.",
+            track.codec.name()
+        );
+        return keyframe_warning(inspector)
+            .into_iter()
+            .chain([Code::OriginalCodec.warning(Severity::Info, message)])
+            .collect();
     }
     let mut warnings = Vec::new();
     if let Some(format) = unusual_format(inspector) {
@@ -319,8 +334,8 @@ fn video_track(inspector: &Inspector) -> Option<VideoTrack> {
     Some(VideoTrack {
         codec: track.codec.name().into(),
         profile: config.and_then(|config| config.profile()).map(Into::into),
-        width: config.map(|config| config.width),
-        height: config.map(|config| config.height),
+        width: inspector.video_size().map(|(width, _)| width),
+        height: inspector.video_size().map(|(_, height)| height),
         frame_rate: rate.and_then(|rate| rate.frame_rate()),
         keyframe_interval_ms: inspector.gop.interval_ms(),
         b_frames: inspector.gop.b_frames,

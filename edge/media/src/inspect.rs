@@ -70,7 +70,9 @@ impl Conversion {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Conversions {
     pub ingest: PerTrack<Conversion>,
-    /// `None` until the video has been judged.
+    /// Video that is not H.264 is passed on unchanged.
+    pub keeps_original: bool,
+    /// The H.264 copy. `None` until the video has been judged.
     pub webrtc: Option<Conversion>,
     /// Of AAC that edges cannot turn into Opus without ffmpeg.
     pub webrtc_audio: Conversion,
@@ -95,6 +97,8 @@ pub struct Inspector {
     pub(crate) video: Option<Track>,
     pub(crate) audio: Option<Track>,
     pub(crate) video_config: Option<Sps>,
+    /// The size and RFC 6381 name of HEVC, AV1 or VP9.
+    pub(crate) original: Option<((u32, u32), String)>,
     pub(crate) audio_config: Option<AudioConfig>,
     pub(crate) gop: GopMeter,
     pub(crate) stalls: Stalls,
@@ -127,6 +131,10 @@ impl Inspector {
                     DecoderConfig::parse(&format.config).and_then(|config| config.video()).or(self.video_config);
             }
         }
+        if frame.keyframe {
+            self.original = codec.rfc6381(&format.config).and_then(|name| Some((frame.dimensions()?, name)));
+            self.video_config.take_if(|_| codec != Codec::H264);
+        }
         if codec == Codec::H264 && h264::is_repeat(data) {
             return;
         }
@@ -142,13 +150,23 @@ impl Inspector {
         }
     }
 
-    /// `None` for other codecs than H.264, and until enough video has arrived.
+    /// `None` for a codec that is not carried, and until enough video has arrived.
     pub fn video_profile(&self) -> Option<VideoProfile> {
-        let track = self.video.as_ref().filter(|track| track.codec == Codec::H264)?;
+        let track = self.video.as_ref()?;
         let rate = track.rate.frame_rate().filter(|_| track.rate.span_ms() >= VIDEO_PROBE_MS)?;
-        let sps = self.video_config?;
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "positive, and the cast saturates")]
         let frame_rate = (rate.round() as u32).max(1);
+        if let Some(((width, height), _)) = self.original {
+            return Some(VideoProfile {
+                width,
+                height,
+                frame_rate,
+                interlaced: false,
+                webrtc_safe: false,
+                needs_copy: true,
+            });
+        }
+        let sps = self.video_config?;
         Some(VideoProfile {
             width: if sps.unusual_format().is_some() { sps.display_width() } else { sps.width },
             height: sps.height,
@@ -197,9 +215,15 @@ impl Inspector {
         }
     }
 
+    pub(crate) fn video_size(&self) -> Option<(u32, u32)> {
+        self.video_config.map(|sps| (sps.width, sps.height)).or(self.original.as_ref().map(|(size, _)| *size))
+    }
+
     /// Whether a track plays without a conversion at ingest.
     pub(crate) fn is_playable(&self, track: &Track) -> bool {
-        track.codec.is_universal() || (track.codec == Codec::Opus && self.is_rtp)
+        track.codec.is_universal()
+            || (track.codec.is_carried() && self.conversions.keeps_original)
+            || (track.codec == Codec::Opus && self.is_rtp)
     }
 
     /// Whether enough media has arrived, or enough time has passed, to describe the stream.

@@ -70,10 +70,15 @@ pub struct Format {
 }
 
 impl Format {
-    pub fn of(buffer: &Buffer) -> Self {
+    /// `None` for video that is not H.264, because HLS players do not follow a change of codec.
+    pub fn of(buffer: &Buffer) -> Option<Self> {
+        buffer
+            .frames_from(0)
+            .rfind(|frame| frame.track.is_main())
+            .filter(|frame| !frame.payload.catalog.needs_copy())?;
         let audio = buffer.frames_from(buffer.positions().start).rfind(|frame| frame.track == TrackId::AUDIO);
         let config = |frame: &Frame| frame.format().filter(|it| it.codec == Codec::Aac).map(|it| it.config.clone());
-        Self { video: VideoFormat::of(buffer), audio: audio.map(|frame| config(frame).unwrap_or_default()) }
+        Some(Self { video: VideoFormat::of(buffer), audio: audio.map(|frame| config(frame).unwrap_or_default()) })
     }
 }
 

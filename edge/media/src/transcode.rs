@@ -14,7 +14,7 @@ mod job;
 mod progress;
 
 pub use budget::make_room;
-pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Preset, Revision, break_even_viewers};
+pub use cost::{CostMeter, FRAME_RATE_DEFAULT, Preset, RateMeter, Revision, break_even_viewers};
 pub use input::Input;
 pub(crate) use job::encode;
 pub use job::{Container, Job, Output, VideoProfile, ladder};

@@ -63,7 +63,9 @@ impl Slates {
             if state.borrow().phase != Phase::Interrupted || left_at.elapsed() < START_DELAY / 2 {
                 continue;
             }
-            let (format, Some(end)) = buffer.read(|buffer| (Format::of(buffer), Buffer::end(buffer))) else { continue };
+            let (Some(format), Some(end)) = buffer.read(|buffer| (Format::of(buffer), Buffer::end(buffer))) else {
+                continue;
+            };
             let key = (stream.id().clone(), format.video.clone());
             let gop = self.gops.get_with_by_ref(&key, Box::pin(self.gop(&key.0, key.1.as_ref()))).await;
             let Some(mut slate) = gop.and_then(|gop| Slate::new(&format, read_file(&gop))) else { continue };

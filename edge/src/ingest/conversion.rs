@@ -9,6 +9,7 @@ use media::{
     Frame, MediaTime, PerTrack, TrackId,
     transcode::{Container, Job},
 };
+use proto::api::VideoMode;
 use std::{
     collections::BTreeMap,
     sync::Arc,
@@ -22,13 +23,35 @@ pub(super) struct Conversion {
     stream: Stream,
     session: Arc<Session>,
     converters: BTreeMap<TrackId, Converter>,
-    /// While WHEP viewers need ffmpeg for the audio: the stream's policy, and when to check next that they could get it.
-    webrtc_audio: Option<(Policy, Instant)>,
+    /// While WHEP viewers need ffmpeg for the audio: when to check next that they could get it.
+    webrtc_audio: Option<Instant>,
+    policy: Policy,
+    /// Whether HEVC, AV1 and VP9 pass unchanged. It is decided again at each of their keyframes.
+    pub(super) keeps_original: bool,
 }
 
 impl Conversion {
-    pub(super) fn new(transcoder: Arc<Transcoder>, stream: Stream, session: Arc<Session>) -> Self {
-        Self { transcoder, stream, session, converters: BTreeMap::new(), webrtc_audio: None }
+    pub(super) fn new(transcoder: Arc<Transcoder>, stream: Stream, session: Arc<Session>, policy: Policy) -> Self {
+        Self {
+            transcoder,
+            stream,
+            session,
+            converters: BTreeMap::new(),
+            webrtc_audio: None,
+            policy,
+            keeps_original: false,
+        }
+    }
+
+    /// Whether control-api has named the stream's settings.
+    pub(super) fn has_policy(&self) -> bool {
+        let policy = self.policy.borrow();
+        policy.owner.is_some() || policy.video.is_some()
+    }
+
+    pub(super) fn decide(&mut self) {
+        self.keeps_original = self.policy.borrow().video == Some(VideoMode::Original)
+            && !self.transcoder.cluster.peers.has_previous_release();
     }
 
     /// Returns false if the frame is not converted. `channels` are those that audio gets.
@@ -39,21 +62,20 @@ impl Conversion {
         converter.push(frame)
     }
 
-    pub(super) fn has_output(&self, track: TrackId) -> bool {
-        self.converters.get(&track).is_some_and(Converter::has_output)
+    pub(super) fn is_unavailable(&self, track: TrackId) -> bool {
+        self.converters.get(&track).is_some_and(Converter::is_unavailable)
     }
 
     /// Reports in the stream's health whether WHEP viewers can get audio. `needs_ffmpeg` says whether their edges need that to decode it.
     pub(super) fn check_webrtc_audio(&mut self, needs_ffmpeg: bool) {
         let state = if needs_ffmpeg {
-            let subscribe = || (self.transcoder.policy(&self.stream), Instant::now());
-            let (policy, due) = self.webrtc_audio.get_or_insert_with(subscribe);
+            let due = self.webrtc_audio.get_or_insert_with(Instant::now);
             if Instant::now() < *due {
                 return;
             }
             *due = Instant::now() + CAPACITY_CHECK_INTERVAL;
             let result =
-                self.transcoder.check(policy, &Job::Audio { container: Container::Matroska, surround: None }, 0);
+                self.transcoder.check(&self.policy, &Job::Audio { container: Container::Matroska, surround: None }, 0);
             result.map_or_else(media::Conversion::Impossible, |()| media::Conversion::Available)
         } else if self.webrtc_audio.take().is_some() {
             media::Conversion::Unneeded

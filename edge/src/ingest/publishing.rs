@@ -11,6 +11,7 @@ use crate::{
     metrics::Ended,
     sessions::Lease,
     stream::{Held, Stream},
+    transcode::Policy,
     upstream::{
         Target, Upstream,
         node::{Opened, Reconnect, RtmpPush},
@@ -136,12 +137,17 @@ pub(crate) struct Publishing {
     commands: mpsc::Receiver<Reconnect>,
     /// Since when the encoder has not been read, during backpressure or a failover.
     blocked_at: Option<Instant>,
+    /// No edge is of the previous release, which would play envelopes as H.264.
+    may_wrap: bool,
+    /// It is requested while the push opens, so that ingest seldom waits for it.
+    policy: Policy,
 }
 
 impl Publishing {
     /// Opens the stream at its node, unless the publisher is a standby.
     pub(crate) async fn open(upstream: &Upstream, mut grant: Grant, connect: Connect) -> Result<Self, ApiError> {
         let (mut push, stream, local) = (None, grant.stream.clone(), upstream.local_source(&grant.stream));
+        let policy = upstream.transcoder.policy(&stream);
         while push.is_none() && grant.standby().is_none() {
             match grant.target.publish_rtmp(connect.clone()).await {
                 Ok(opened) => push = Some(Push::new(opened, grant.target.instance.clone(), MediaTime::ZERO)),
@@ -163,6 +169,8 @@ impl Publishing {
             push,
             commands,
             blocked_at: None,
+            may_wrap: !upstream.cluster.peers.has_previous_release(),
+            policy,
         })
     }
 
@@ -177,6 +185,7 @@ impl Publishing {
             self.lease.session.clone(),
             upstream.cluster.metrics.media.clone(),
             upstream.transcoder.clone(),
+            self.policy.clone(),
         )
     }
 
@@ -252,7 +261,10 @@ impl Publishing {
                     None
                 }
                 () = &mut probe => None,
-                _ = ticks.tick() => (!blocked && encoder.idle() >= CLIENT_TIMEOUT).then_some(Ended::Slow),
+                _ = ticks.tick() => {
+                    self.may_wrap = !upstream.cluster.peers.has_previous_release();
+                    (!blocked && encoder.idle() >= CLIENT_TIMEOUT).then_some(Ended::Slow)
+                }
             };
             if let Some(how) = end {
                 return how;
@@ -267,7 +279,7 @@ impl Publishing {
 
     fn send(&mut self, frame: Frame) {
         if let Some(push) = &mut self.push {
-            push.opened.send(&frame);
+            push.opened.send(&frame, self.may_wrap);
             self.local.write(self.lease.session.id(), &frame);
         }
         self.buffer.push(frame);
@@ -279,7 +291,7 @@ impl Publishing {
         let result = target.publish_rtmp(self.connect.clone()).await.map(|mut opened| {
             let acknowledged = self.push.as_ref().map(|push| push.acknowledged);
             let frames = acknowledged.map_or_else(|| self.buffer.newest_gop(), |alive_at| self.buffer.replay(alive_at));
-            frames.iter().for_each(|frame| opened.send(frame));
+            frames.iter().for_each(|frame| opened.send(frame, self.may_wrap));
             self.local.begin(publish(&target));
             // Only a standby's frames are new to the packager.
             if self.push.is_none() {

@@ -8,7 +8,7 @@ use super::{
 use crate::{sessions::Session, stream::Stream};
 use media::{
     Conversion, Frame, Language, MediaTime, TrackId, TrackKind,
-    transcode::{CostMeter, FRAME_RATE_DEFAULT, Input, Job, Progress, Revision},
+    transcode::{CostMeter, FRAME_RATE_DEFAULT, Input, Job, Progress, RateMeter, Revision},
 };
 use proto::{StreamId, api::TranscodingProblem as Problem};
 use std::{
@@ -48,6 +48,9 @@ pub(crate) struct Converter {
     checked: Option<(Instant, Result<(), Problem>)>,
     /// The cost that the video turned out to have.
     cost: u32,
+    rate: RateMeter,
+    /// The highest that the input has had. A job that does not fit at the assumed rate may fit at this one.
+    frame_rate: Option<u32>,
     /// The time of the newest output.
     position: Option<MediaTime>,
     /// The time of the newest input.
@@ -84,6 +87,8 @@ impl Converter {
             backoff: Backoff::default(),
             checked: None,
             cost: 0,
+            rate: RateMeter::default(),
+            frame_rate: None,
             position: None,
             newest: MediaTime::ZERO,
         }
@@ -93,8 +98,9 @@ impl Converter {
         self.active.is_some()
     }
 
-    pub(crate) const fn has_output(&self) -> bool {
-        self.position.is_some()
+    /// Whether it cannot run, and has never had output.
+    pub(crate) const fn is_unavailable(&self) -> bool {
+        self.position.is_none() && matches!(self.state, Conversion::Impossible(_))
     }
 
     /// How far the output is behind the input.
@@ -106,6 +112,10 @@ impl Converter {
     /// Returns false if the frame is not converted.
     pub(crate) fn push(&mut self, frame: &Frame) -> bool {
         (self.newest, self.language) = (frame.dts, frame.format().and_then(|track| track.language));
+        let measured = self.rate.measure(frame.dts.wrapping_ticks(1_000));
+        if measured > self.frame_rate {
+            (self.frame_rate, self.cost) = (measured, 0);
+        }
         self.active.take_if(|active| !active.input.accepts(frame));
         let result = self.permit().and_then(|()| self.start(frame)).and_then(|()| self.write(frame));
         if let Err(problem) = result {
@@ -121,8 +131,10 @@ impl Converter {
 
     fn start(&mut self, frame: &Frame) -> Result<(), Problem> {
         let Some(mut job) = self.active.is_none().then(|| Job::conversion(frame)).flatten() else { return Ok(()) };
-        if let Job::Audio { surround, .. } = &mut job {
-            *surround = self.surround;
+        match &mut job {
+            Job::Audio { surround, .. } => *surround = self.surround,
+            Job::Video { frame_rate, .. } => *frame_rate = self.frame_rate,
+            Job::Renditions { .. } => {}
         }
         self.backoff.check()?;
         if self.checked.is_none_or(|(at, _)| at.elapsed() >= CHECK_INTERVAL) {

@@ -81,7 +81,7 @@ pub(super) async fn run(
 
 /// Converts one frame, with the arguments and limits of a real job. The error is what ffmpeg printed last.
 pub(super) async fn test_encoder(transcoder: &Transcoder) -> Result<(), String> {
-    let job = Job::Video { container: Container::Flv, deinterlace: false, size: None };
+    let job = Job::Video { container: Container::Flv, deinterlace: false, size: None, frame_rate: None };
     let (_child, mut tags, mut stdin, stderr) =
         spawn(transcoder, &job).map_err(|error| format!("cannot start ffmpeg: {error}"))?;
     let write = async move {

@@ -13,7 +13,10 @@ use crate::{
 };
 use media::{
     Demuxed, Frame,
-    format::flv::{Muxer, Parser, Tag},
+    format::{
+        envelope::{Unwrapper, Wrapper},
+        flv::{Muxer, Parser, Tag},
+    },
 };
 use proto::{
     StreamId,
@@ -75,14 +78,17 @@ pub(crate) struct Opened {
     /// The stream's name with its ticket.
     pub(crate) name: String,
     muxer: Muxer,
+    wrapper: Wrapper,
+    unwrapper: Unwrapper,
     parser: Parser,
 }
 
 impl Opened {
-    /// Queues a frame of a push.
-    pub(crate) fn send(&mut self, frame: &Frame) {
+    /// Queues a frame of a push. `may_wrap`: all edges can open envelopes.
+    pub(crate) fn send(&mut self, frame: &Frame, may_wrap: bool) {
+        let Some(frame) = self.wrapper.wrap(frame, may_wrap) else { return };
         let mut tags = Vec::new();
-        self.muxer.push(frame, &mut tags);
+        self.muxer.push(&frame, &mut tags);
         tags.iter().for_each(|tag| self.peer.send_tag(tag));
     }
 
@@ -107,7 +113,10 @@ impl Opened {
                 _ => None,
             };
             if let Some(body) = body {
-                return Some(self.parser.push(Tag::new(header.kind, header.timestamp, body), items));
+                let mut parsed = Vec::new();
+                let is_valid = self.parser.push(Tag::new(header.kind, header.timestamp, body), &mut parsed);
+                items.extend(parsed.into_iter().filter_map(|item| self.unwrapper.unwrap(item)));
+                return Some(is_valid);
             }
         }
     }
@@ -183,7 +192,15 @@ async fn open_within(request: Request<'_>, silence_max: Duration) -> Result<Open
     let plan = Plan { role, name: name.clone(), connect: client };
     let (peer, first) =
         timeout_at(deadline, ask(socket, plan, silence_max)).await.unwrap_or(Err(SrsError::TimedOut))?;
-    Ok(Opened { peer, first, name, muxer: Muxer::absolute(), parser: Parser::default() })
+    Ok(Opened {
+        peer,
+        first,
+        name,
+        muxer: Muxer::absolute(),
+        wrapper: Wrapper::default(),
+        unwrapper: Unwrapper::default(),
+        parser: Parser::default(),
+    })
 }
 
 async fn connect(host: &str) -> io::Result<TcpStream> {

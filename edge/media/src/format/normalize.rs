@@ -1,13 +1,17 @@
 //! Brings what an encoder sends into the one form that everything after ingest relies on.
 //!
-//! Video has NAL units with 4-byte lengths, a configuration from its first frame on, and keyframe flags that follow the bitstream. AAC has raw
+//! NAL units have 4-byte lengths. Video has a configuration from its first frame on, and keyframe flags that follow the bitstream. AAC has raw
 //! frames with a configuration that matches them. Bytes that already have this form are not copied.
 
 mod aac;
 mod video;
 
-use crate::{Demuxed, Frame, Track, TrackId, codec::Codec};
+use crate::{
+    Demuxed, Frame, Track, TrackId,
+    codec::{Codec, av1, vp9},
+};
 use aac::Aac;
+use bytes::Bytes;
 use std::collections::BTreeMap;
 use video::Video;
 
@@ -18,6 +22,8 @@ const CONFIG_LEN_MAX: usize = 32 * 1024;
 enum Repair {
     Nal(Box<Video>),
     Aac(Aac),
+    /// AV1 and VP9, with the configuration of their last keyframe.
+    InBand(Option<Bytes>),
     None,
 }
 
@@ -26,6 +32,7 @@ impl Repair {
         match codec.syntax() {
             Some(syntax) => Self::Nal(Box::new(Video::new(syntax))),
             None if codec == Codec::Aac => Self::Aac(Aac::default()),
+            None if matches!(codec, Codec::Av1 | Codec::Vp9) => Self::InBand(None),
             None => Self::None,
         }
     }
@@ -57,7 +64,11 @@ impl Normalizer {
             _ if track.config.len() > CONFIG_LEN_MAX => {}
             Repair::Nal(video) => video.configure(&track, out),
             Repair::Aac(aac) => aac.configure(&track, out),
-            Repair::None => {}
+            Repair::InBand(config) if track.codec == Codec::Av1 && av1::size(&track.config).is_some() => {
+                *config = Some(track.config.clone());
+                out.push(Demuxed::Track(track.clone()));
+            }
+            Repair::InBand(_) | Repair::None => {}
         }
         self.tracks.insert(track.id, (track, repair));
     }
@@ -70,7 +81,26 @@ impl Normalizer {
         match self.tracks.get_mut(&frame.track) {
             Some((track, Repair::Nal(video))) => video.push(track, frame, out),
             Some((track, Repair::Aac(aac))) => aac.push(track, frame, out),
+            Some((track, Repair::InBand(config))) => out.push(in_band(track, config, frame)),
             Some((_, Repair::None)) | None => out.push(Demuxed::Frame(frame)),
         }
+    }
+}
+
+fn in_band(track: &Track, known: &mut Option<Bytes>, frame: Frame) -> Demuxed {
+    let data = frame.shared_data();
+    let (keyframe, config, sample) = if track.codec == Codec::Av1 {
+        (av1::is_keyframe(&data), av1::config(&data), data.slice_ref(av1::without_delimiter(&data)))
+    } else {
+        (vp9::is_keyframe(&data), vp9::config(&data), data)
+    };
+    if let Some(config) = config.filter(|config| keyframe && config.len() <= CONFIG_LEN_MAX) {
+        *known = Some(config.into());
+    }
+    match known {
+        Some(config) if !sample.is_empty() => {
+            Demuxed::Frame(Frame::new(&track.with_config(config.clone()), (frame.dts, frame.pts), keyframe, sample))
+        }
+        Some(_) | None => Demuxed::Unusable(frame),
     }
 }

@@ -19,7 +19,7 @@ pub(super) fn is_undecided(inspector: &Inspector, now: Duration) -> bool {
 
 /// `None` if some browsers cannot play the original by HLS.
 pub(super) fn webrtc_from_viewers(inspector: &Inspector) -> Option<u32> {
-    let suits_hls = inspector.gop.has_regular_keyframes() && inspector.video_config?.unusual_format().is_none();
+    let suits_hls = inspector.gop.has_regular_keyframes() && super::unusual_format(inspector).is_none();
     let measured = inspector.video_profile().filter(|_| suits_hls)?;
     // Rounded, so that the stream's status does not change with every measurement.
     let frame_rate = FRAME_RATE_DEFAULT * if measured.frame_rate > FRAME_RATE_DEFAULT * 4 / 3 { 2 } else { 1 };
@@ -56,10 +56,11 @@ pub(super) fn warning(problem: TranscodingProblem) -> HealthWarning {
 }
 
 /// The ladder, or else the simulcast layers.
-pub(super) fn renditions(Inspector { conversions, video_config, .. }: &Inspector) -> Vec<RenditionInfo> {
-    match video_config.filter(|_| conversions.renditions.is_empty() && !conversions.layers.is_empty()) {
-        Some(config) => {
-            let source = RenditionInfo { name: Rendition::Source, width: config.width, height: config.height };
+pub(super) fn renditions(inspector: &Inspector) -> Vec<RenditionInfo> {
+    let conversions = &inspector.conversions;
+    match inspector.video_size().filter(|_| conversions.renditions.is_empty() && !conversions.layers.is_empty()) {
+        Some((width, height)) => {
+            let source = RenditionInfo { name: Rendition::Source, width, height };
             std::iter::once(source).chain(conversions.layers.iter().copied()).collect()
         }
         None => conversions.renditions.clone(),

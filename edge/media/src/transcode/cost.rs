@@ -81,13 +81,33 @@ pub struct CostMeter {
     output: Option<Size>,
     /// The highest so far, so that a still screen does not give up the capacity that it needs when it moves again.
     frame_rate: Option<u32>,
+    rate: RateMeter,
+}
+
+#[derive(Debug, Default)]
+pub struct RateMeter {
     /// The timestamp at which the current measurement began, and the frames since.
     interval: Option<(u32, u32)>,
 }
 
+impl RateMeter {
+    /// Takes a timestamp in milliseconds. Returns the frame rate at the end of each measurement.
+    pub fn measure(&mut self, timestamp: u32) -> Option<u32> {
+        let (start, frames) = self.interval.get_or_insert((timestamp, 0));
+        let elapsed = timestamp.wrapping_sub(*start);
+        if elapsed < RATE_INTERVAL_MS {
+            *frames = frames.saturating_add(1);
+            return None;
+        }
+        let rate = frames.saturating_mul(1_000).saturating_add(elapsed / 2) / elapsed;
+        self.interval = Some((timestamp, 1));
+        Some(rate.clamp(1, FRAME_RATE_MAX))
+    }
+}
+
 impl CostMeter {
-    pub(super) const fn new(input: Option<Size>) -> Self {
-        Self { input, output: None, frame_rate: None, interval: None }
+    pub(super) const fn new(input: Option<Size>, frame_rate: Option<u32>) -> Self {
+        Self { input, output: None, frame_rate, rate: RateMeter { interval: None } }
     }
 
     pub fn push(&mut self, tag: &Tag) -> Option<Revision> {
@@ -98,7 +118,7 @@ impl CostMeter {
                 self.cost().map(Revision::Size)
             }
             Content::Frame { .. } => {
-                let measured = self.measure(tag.timestamp)?;
+                let measured = self.rate.measure(tag.timestamp)?;
                 // Measurements of a constant rate differ by a frame or two.
                 if self.frame_rate.is_some_and(|known| measured <= known + known / 5) {
                     return None;
@@ -108,18 +128,6 @@ impl CostMeter {
             }
             Content::EndOfSequence => None,
         }
-    }
-
-    fn measure(&mut self, timestamp: u32) -> Option<u32> {
-        let (start, frames) = self.interval.get_or_insert((timestamp, 0));
-        let elapsed = timestamp.wrapping_sub(*start);
-        if elapsed < RATE_INTERVAL_MS {
-            *frames = frames.saturating_add(1);
-            return None;
-        }
-        let rate = frames.saturating_mul(1_000).saturating_add(elapsed / 2) / elapsed;
-        self.interval = Some((timestamp, 1));
-        Some(rate.clamp(1, FRAME_RATE_MAX))
     }
 
     fn cost(&self) -> Option<u32> {
@@ -138,7 +146,7 @@ mod tests {
 
     /// The revisions while 720p video runs for 5 s at each frame rate.
     fn revisions(rates: &[u32]) -> Vec<Revision> {
-        let mut meter = CostMeter { output: Some((1_280, 720)), ..CostMeter::new(None) };
+        let mut meter = CostMeter { output: Some((1_280, 720)), ..CostMeter::new(None, None) };
         let times =
             (0..).zip(rates).flat_map(|(step, rate)| (0..5 * rate).map(move |n| step * 5_000 + n * 1_000 / rate));
         times.filter_map(|time| meter.push(&Tag::new(9, time, vec![0x27, 1, 0, 0, 0, 0, 0, 0, 1, 1]))).collect()

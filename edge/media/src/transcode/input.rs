@@ -3,7 +3,7 @@
 use super::{Container, Job};
 use crate::{
     Frame, MediaTime, TrackKind,
-    codec::{Codec, h265, nal::Syntax},
+    codec::Codec,
     format::{
         flv::{self, Demuxer, Tag},
         matroska,
@@ -34,15 +34,14 @@ impl Job {
             .or(matches!(codec, Codec::Flash(_)).then_some(Container::Flv))?;
         Some(match frame.kind() {
             TrackKind::Audio => Self::Audio { container, surround: None },
-            TrackKind::Video => Self::Video { container, deinterlace: codec == Codec::Mpeg2, size: hevc_size(frame) },
+            TrackKind::Video => Self::Video {
+                container,
+                deinterlace: codec == Codec::Mpeg2,
+                size: Frame { keyframe: true, ..frame.clone() }.dimensions(),
+                frame_rate: None,
+            },
         })
     }
-}
-
-/// Video above 1080p is usually HEVC. Other codecs are assumed to have the size of their output.
-fn hevc_size(frame: &Frame) -> Option<(u32, u32)> {
-    let (_, sets) = Syntax::H265.read_record(Some(frame.config()).filter(|_| frame.codec() == Codec::Hevc)?)?;
-    h265::describe(&sets.iter().map(Vec::as_slice).collect::<Vec<_>>()).map(|(_, size)| size)
 }
 
 /// The input of one process.

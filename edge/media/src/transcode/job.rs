@@ -107,9 +107,9 @@ impl Container {
 pub enum Job {
     /// Any audio to AAC-LC. `surround` is the number of channels, if it is more than two.
     Audio { container: Container, surround: Option<u8> },
-    /// Any video to H.264. `size` is that of the input, if it is known.
-    Video { container: Container, deinterlace: bool, size: Option<Size> },
-    /// H.264 to renditions. Frames before `start_ms` are only decoded.
+    /// Any video to H.264. `size` and `frame_rate` are those of the input, if they are known.
+    Video { container: Container, deinterlace: bool, size: Option<Size>, frame_rate: Option<u32> },
+    /// Video to H.264 renditions. Frames before `start_ms` are only decoded.
     Renditions { source: VideoProfile, outputs: Vec<Output>, start_ms: u32 },
 }
 
@@ -130,9 +130,10 @@ impl Job {
         }
     }
 
-    /// Whether its track would not play at all without it.
-    pub const fn is_required(&self) -> bool {
-        !matches!(self, Self::Renditions { .. })
+    /// Whether its track would not play at all for its viewers without it.
+    pub fn is_required(&self) -> bool {
+        let Self::Renditions { source, outputs, .. } = self else { return true };
+        source.needs_copy && outputs.iter().all(|output| output.info.name == Rendition::Source)
     }
 
     pub const fn encodes_video(&self) -> bool {
@@ -143,18 +144,20 @@ impl Job {
     pub fn cost(&self) -> u32 {
         match self {
             Self::Audio { .. } | Self::Video { size: None, .. } => COST_MIN,
-            Self::Video { size: Some(size), .. } => {
-                cost(*size, [(fit(*size, SHORT_SIDE_MAX), Preset::default())], FRAME_RATE_DEFAULT)
+            Self::Video { size: Some(size), frame_rate, .. } => {
+                cost(*size, [(fit(*size, SHORT_SIDE_MAX), Preset::default())], frame_rate.unwrap_or(FRAME_RATE_DEFAULT))
             }
             Self::Renditions { source, outputs, .. } => {
                 let sizes = outputs.iter().map(|one| ((one.info.width, one.info.height), one.preset));
-                cost((source.width, source.height), sizes, source.frame_rate)
+                // The other codecs take about half as long again to decode.
+                let width = if source.needs_copy { source.width.saturating_mul(3) / 2 } else { source.width };
+                cost((width, source.height), sizes, source.frame_rate)
             }
         }
     }
 
     pub const fn cost_meter(&self) -> Option<CostMeter> {
-        if let Self::Video { size, .. } = self { Some(CostMeter::new(*size)) } else { None }
+        if let Self::Video { size, frame_rate, .. } = self { Some(CostMeter::new(*size, *frame_rate)) } else { None }
     }
 
     /// The options before `-i`. Probing is off, because it would delay the first frame.
@@ -285,13 +288,32 @@ mod tests {
 
     #[test]
     fn conversion_costs_by_its_input_too() {
-        let cost = |size| Job::Video { container: Container::Matroska, deinterlace: false, size }.cost();
+        let cost =
+            |size| Job::Video { container: Container::Matroska, deinterlace: false, size, frame_rate: None }.cost();
         assert_eq!([None, Some((1_920, 1_080)), Some((3_840, 2_160))].map(cost), [30, 1_350, 2_430]);
+    }
+
+    #[test]
+    fn a_slow_camera_is_charged_at_its_frame_rate_and_a_fast_one_gets_a_copy_that_fits_one_core() {
+        let job = Job::Video {
+            container: Container::Matroska,
+            deinterlace: false,
+            size: Some((2_560, 1_440)),
+            frame_rate: Some(10),
+        };
+        assert_eq!(job.cost(), 543);
+        let source = VideoProfile { needs_copy: true, ..profile(1_920, 1_080) };
+        let job = |copy| Job::Renditions { source, outputs: vec![copy], start_ms: 0 };
+        let copy = source.webrtc_copies().into_iter().find(|copy| job(*copy).cost() <= 1_000).unwrap();
+        assert_eq!((copy.info.height, job(copy).is_required()), (720, true));
     }
 
     #[test]
     fn job_of_an_older_edge_has_no_size() {
         let job = serde_json::from_str(r#"{"video":{"container":"flv","deinterlace":false}}"#);
-        assert_eq!(job.ok(), Some(Job::Video { container: Container::Flv, deinterlace: false, size: None }));
+        assert_eq!(
+            job.ok(),
+            Some(Job::Video { container: Container::Flv, deinterlace: false, size: None, frame_rate: None })
+        );
     }
 }

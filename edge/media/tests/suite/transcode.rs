@@ -101,7 +101,7 @@ fn video_keeps_every_frame_and_timestamp() {
         let Some(Job::Video { size: input_size, .. }) = Job::conversion(&frames[0]) else {
             panic!("{codec} is not video")
         };
-        assert_eq!(input_size, (codec == "HEVC").then_some((176, 144)), "{codec}");
+        assert_eq!(input_size, matches!(codec, "HEVC" | "VP9").then_some((176, 144)), "{codec}");
         let keyframes: Vec<_> = (0..output.len()).filter(|index| output[*index].keyframe).collect();
         assert_eq!((keyframes, size(&output[0])), (vec![0, 25, 50], expected), "{codec}");
     }

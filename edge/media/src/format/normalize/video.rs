@@ -7,7 +7,7 @@ use crate::{
         h264::{self, Nal, annex_b_units, length_prefixed, write_length_prefixed},
         nal::{ParameterSets, Syntax, starts_with_code},
     },
-    format::cmaf::Format,
+    format::{cmaf::Format, envelope},
     time::ms,
 };
 use bytes::Bytes;
@@ -49,7 +49,7 @@ impl Video {
 
     pub(super) fn push(&mut self, track: &Track, frame: Frame, out: &mut Vec<Demuxed>) {
         let data = frame.data();
-        let Some(units) = self.split(data) else {
+        let Some(mut units) = self.split(data) else {
             // Some encoders label their record as a frame. Nodes ignore frames before a sequence header, but hang up on a damaged one after it.
             let is_record = |(_, sets): (_, Vec<_>)| data.len() <= CONFIG_LEN_MAX && self.are_complete(&sets);
             return match self.syntax.read_record(data).is_some_and(is_record) {
@@ -60,6 +60,7 @@ impl Video {
                 false => out.push(Demuxed::Unusable(frame)),
             };
         };
+        units.retain(|unit| self.syntax != Syntax::H264 || h264::unit_type(unit) != envelope::UNIT_TYPE);
         let is_same = |(a, b): (&[u8], &&[u8])| std::ptr::eq(a, *b);
         let is_normal = units.iter().map(|unit| LENGTH_SIZE + unit.len()).sum::<usize>() == data.len()
             && length_prefixed(data, LENGTH_SIZE).zip(&units).filter(|pair| is_same(*pair)).count() == units.len();

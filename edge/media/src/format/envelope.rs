@@ -1,0 +1,165 @@
+//! Takes any track through a media node that reads only one H.264 and one audio track.
+//!
+//! Every other frame becomes [`wire`](super::wire) records in NAL units of the unspecified type 31, which the node forwards as H.264. Only the
+//! push and the pull know this format, and ingest removes that type from encoders' video.
+
+use super::wire::{Message, Reader, Writer};
+use crate::{Catalog, Demuxed, Frame, MediaTime, Track, TrackId, codec::Codec, time::ms};
+use bytes::Bytes;
+use std::sync::Arc;
+
+pub(crate) const UNIT_TYPE: u8 = 31;
+/// A first unit with the format's version. SRS would take a length of 256 to 511 in this place for a start code.
+const PREFIX: [u8; 6] = [0, 0, 0, 2, UNIT_TYPE, 1];
+/// That, and the length and type of the unit with the records.
+const HEADER_LEN: usize = PREFIX.len() + 5;
+/// The configuration of a stream without H.264. SRS logs every video frame that has none.
+const PLACEHOLDER: &[u8] = b"\x01\x42\xc0\x1e\xff\xe1\0\x19\
+    \x67\x42\xc0\x1e\xd9\0\xa0\x2f\xf9\x70\x11\0\0\x03\0\x01\0\0\x03\0\x3c\x0f\x16\x2e\x48\x01\0\x0c\x68\xce\x3c\x80envelope";
+/// The catalog is repeated this often, and wherever the node's cache starts.
+const CATALOG_INTERVAL: MediaTime = ms(1_000);
+
+const fn is_native(track: &Track) -> bool {
+    track.id.is_main() && track.codec.is_universal()
+}
+
+#[derive(Debug, Default)]
+pub struct Wrapper {
+    /// The publisher's catalog, and the node's.
+    catalogs: [Arc<Catalog>; 2],
+    is_enabled: bool,
+    writer: Writer,
+    repeated_at: MediaTime,
+}
+
+impl Wrapper {
+    /// The frame as the node gets it. Unless `is_enabled`, those that need an envelope are left out.
+    pub fn wrap(&mut self, frame: &Frame, is_enabled: bool) -> Option<Frame> {
+        let [source, own] = &mut self.catalogs;
+        if std::mem::replace(&mut self.is_enabled, is_enabled) != is_enabled
+            || !Arc::ptr_eq(source, &frame.payload.catalog)
+        {
+            (*source, *own) = (frame.payload.catalog.clone(), frame.payload.catalog.clone());
+            let own = Arc::make_mut(own);
+            own.retain(is_native);
+            if is_enabled && own.get(TrackId::VIDEO).is_none() && !source.tracks().all(is_native) {
+                own.insert(Track::new(TrackId::VIDEO, Codec::H264, PLACEHOLDER));
+            }
+        }
+        // SRS empties its cache at each keyframe.
+        let keyframe = (frame.track == TrackId::VIDEO && frame.keyframe) || source.get(TrackId::VIDEO).is_none();
+        if keyframe || frame.dts - self.repeated_at >= CATALOG_INTERVAL {
+            (self.writer, self.repeated_at) = (Writer::default(), frame.dts);
+        }
+        let mut wrapped = if is_native(frame.format()?) {
+            frame.clone()
+        } else {
+            let mut data = is_enabled.then(|| [&PREFIX[..], &[0, 0, 0, 0, UNIT_TYPE]].concat())?;
+            self.writer.write(&frame.clone().into(), &mut data);
+            let len = u32::try_from(data.len() - HEADER_LEN + 1).ok()?;
+            *data.get_mut(PREFIX.len()..)?.first_chunk_mut()? = len.to_be_bytes();
+            Frame { track: TrackId::VIDEO, pts: frame.dts, keyframe, ..frame.with_data(data) }
+        };
+        wrapped.payload.catalog = own.clone();
+        Some(wrapped)
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Unwrapper {
+    reader: Reader,
+}
+
+impl Unwrapper {
+    /// What the publisher has sent in place of this item of a node.
+    pub fn unwrap(&mut self, item: Demuxed) -> Option<Demuxed> {
+        let frame = match item {
+            Demuxed::Track(track) if track.config == PLACEHOLDER => return None,
+            Demuxed::Frame(frame) => frame,
+            Demuxed::Track(_) | Demuxed::Metadata(_) | Demuxed::Unusable(_) | Demuxed::Loss | Demuxed::OtherTrack => {
+                return Some(item);
+            }
+        };
+        let Some(records) = records(&frame) else {
+            let language = self.reader.catalog.get(frame.track).and_then(|track| track.language);
+            return Some(Demuxed::Frame(if language.is_some() {
+                frame.with_format(|track| track.language = language)
+            } else {
+                frame
+            }));
+        };
+        let Message::Frame { frame: inner, .. } = self.reader.read(records)? else { return None };
+        // The packets of a WHIP publisher reach the node without ingest.
+        let is_valid =
+            inner.payload.catalog.tracks().all(|track| track.id.is_published() && track.derived_from.is_none());
+        is_valid.then(|| Demuxed::Frame(inner.at(frame.dts)))
+    }
+}
+
+fn records(frame: &Frame) -> Option<Bytes> {
+    let is_envelope =
+        frame.codec() == Codec::H264 && frame.data().starts_with(&PREFIX) && frame.data().len() >= HEADER_LEN;
+    is_envelope.then(|| frame.shared_data().slice(HEADER_LEN..))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        Cataloger, Language,
+        codec::h264::{DecoderConfig, length_prefixed},
+        format::flv::{Muxer, Parser, Tag},
+    };
+
+    fn stream(video: Codec) -> Vec<Frame> {
+        let audio = |index, tag| Track {
+            language: Language::parse(tag),
+            ..Track::new(TrackId::audio(index), Codec::Aac, "config")
+        };
+        let tracks = [
+            Track::new(TrackId::VIDEO, video, "main"),
+            Track::new(TrackId::video(1), video, "small"),
+            audio(0, "en"),
+            audio(1, "de"),
+        ];
+        let mut cataloger = Cataloger::default();
+        tracks.iter().for_each(|track| cataloger.announce(track));
+        let frame = |at: i64, track| Frame::new(track, (ms(at), ms(at)), at % 400 == 0, at.to_string());
+        let frames = (0..800).step_by(40).flat_map(|at| tracks.iter().map(move |track| frame(at, track)));
+        frames.map(|frame| cataloger.attach(frame)).collect()
+    }
+
+    fn push(frames: &[Frame], is_enabled: bool) -> Vec<Tag> {
+        let (mut wrapper, mut muxer, mut tags) = (Wrapper::default(), Muxer::absolute(), Vec::new());
+        frames
+            .iter()
+            .filter_map(|frame| wrapper.wrap(frame, is_enabled))
+            .for_each(|frame| assert!(muxer.push(&frame, &mut tags)));
+        tags.into_iter().map(Into::into).collect()
+    }
+
+    #[test]
+    fn a_pull_that_starts_at_the_cached_gop_gets_every_track_unchanged() {
+        for sent in [Codec::H264, Codec::Hevc, Codec::Av1, Codec::Vp9].map(stream) {
+            let tags = push(&sent, true);
+            assert!(tags.iter().all(|tag| tag.packet().unwrap().codec.is_universal()));
+            let (mut parser, mut unwrapper, mut items) = (Parser::default(), Unwrapper::default(), Vec::new());
+            let cached = &tags[tags.iter().rposition(Tag::is_keyframe).unwrap()..];
+            tags.iter()
+                .filter(|tag| tag.is_header())
+                .chain(cached)
+                .for_each(|tag| assert!(parser.push(tag.clone(), &mut items)));
+            let pulled = items.into_iter().filter_map(|item| unwrapper.unwrap(item)?.frame().cloned());
+            let alone = |frame: Frame| frame.with_format(|_| {});
+            assert!(pulled.map(alone).eq(sent[40..].iter().cloned().map(alone)));
+        }
+    }
+
+    #[test]
+    fn a_node_sees_well_formed_h264_or_none() {
+        assert_eq!(DecoderConfig::parse(PLACEHOLDER).unwrap().dimensions(), Some((640, 360)));
+        let wrapped = Wrapper::default().wrap(&stream(Codec::Hevc)[0], true).unwrap();
+        assert_eq!(length_prefixed(wrapped.data(), 4).map(|unit| 4 + unit.len()).sum::<usize>(), wrapped.data().len());
+        assert!(push(&stream(Codec::Hevc), false).iter().all(|tag| tag.packet().unwrap().codec == Codec::Aac));
+    }
+}
