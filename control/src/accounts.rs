@@ -19,6 +19,7 @@ use crate::{
     oidc::Oidc,
     password::Hasher,
     ports::Ports,
+    quotas::AccountQuotas,
     store::{
         cache::{self, Cache},
         pg::{
@@ -26,10 +27,14 @@ use crate::{
             audit::{self, Actor},
             claims,
             refresh::{self as store, Ended, Found},
-            streams, users,
+            streams, tokens, users,
         },
     },
-    streams::Streams,
+    streams::{
+        Streams,
+        managers::{Departure, Withdrawn, transfer_all},
+    },
+    tokens::announce_revoked,
 };
 use cluster::claims::{Claims, SessionSelector};
 use kit::token::SharedKeys;
@@ -46,9 +51,6 @@ use uuid::Uuid;
 
 /// Successors walked when several tabs refresh at once; more in ten seconds is not two tabs.
 const REPEATS_MAX: usize = 4;
-
-/// Letters of a password that nobody is to know: 36 to the 64th is more than argon2id tells apart.
-const UNKNOWN_LETTERS: usize = 64;
 
 /// Who presents a credential.
 #[derive(Debug, Clone)]
@@ -88,6 +90,7 @@ pub struct Accounts {
     pub(crate) cache: Arc<Cache>,
     pub(crate) claims: Arc<Claims<Ports>>,
     pub(crate) streams: Arc<Streams>,
+    pub(crate) quotas: Arc<AccountQuotas>,
     pub(crate) metrics: Metrics,
     pub(crate) registration_open: bool,
     /// The company's own login, if there is one.
@@ -116,12 +119,11 @@ impl Accounts {
         let email = Email::parse(&body.email)?;
         let name = display_name(body.display_name.as_deref(), &email)?;
         let role = body.role.unwrap_or(UserRole::User);
-        // Nobody knows this one, nor is it kept.
-        let hash = self.hasher.hash(kit::random::letters(UNKNOWN_LETTERS)).await?;
+        let hash = Hasher::unusable();
         let transaction = self.pg.begin().await?;
         let id = UserId::from_bytes(kit::random::bytes());
         let made = users::insert(&transaction, id, &email, &name, role, &hash).await?;
-        let user = made.ok_or(ApiError::EmailTaken)?;
+        let user = users::provision(&transaction, made.ok_or(ApiError::EmailTaken)?.id, body.watch_only).await?;
         let reset = own::put_code(&transaction, id, INVITATION_LIFE).await?.ok_or(ApiError::UserNotFound)?;
         audit::commit(transaction, by, "user.create", ("user", id), json!({ "role": role })).await?;
         Ok(NewUser { user, reset })
@@ -264,15 +266,35 @@ impl Accounts {
             return Err(ApiError::OwnAccount);
         }
         let transaction = self.pg.begin().await?;
-        let user = users::update(&transaction, id, change).await?.ok_or(ApiError::UserNotFound)?;
+        let mut user = users::update(&transaction, id, change).await?.ok_or(ApiError::UserNotFound)?;
+        let mut transferred = Vec::new();
+        if let Some(email) = &change.transfer_to {
+            (transferred, user.streams) = (transfer_all(&transaction, &self.quotas, (id, email), by).await?, None);
+        }
+        let withdrawn = if user.watch_only && change.watch_only.is_some() {
+            if user.streams.is_some() {
+                return Err(ApiError::OwnsStreams);
+            }
+            self.streams.withdraw_all(&transaction, id, Departure::Removed).await?
+        } else if user.disabled_at.is_some() {
+            self.streams.withdraw_all(&transaction, id, Departure::AccountClosed).await?
+        } else {
+            Withdrawn::default()
+        };
         let disabled = change.disabled == Some(true);
         if disabled {
             store::end_all(&transaction, id, None, Ended::Disabled).await?;
         }
         let affected = if change.disabled.is_some() { streams::touch_all(&transaction, id).await? } else { Vec::new() };
-        let detail = json!({ "role": change.role, "disabled": change.disabled });
+        let mut detail = json!({ "role": change.role, "disabled": change.disabled });
+        if let Some(watch_only) = change.watch_only {
+            detail["watch_only"] = watch_only.into();
+        }
         audit::commit(transaction, by, "user.update", ("user", id), detail).await?;
         self.rights_changed(id).await;
+        for stream in &transferred {
+            self.cache.stream_changed(stream).await;
+        }
         for stream in &affected {
             if disabled {
                 self.cache.stream_hidden(stream).await;
@@ -286,7 +308,7 @@ impl Accounts {
                 self.claims.end_sessions(&SessionSelector::Stream(stream), EndReason::Revoked).await?;
             }
         }
-        Ok(user)
+        self.streams.disconnect(withdrawn).await.map(|()| user)
     }
 
     /// Commits what somebody did to their own account. Their event streams end.
@@ -297,8 +319,15 @@ impl Accounts {
     }
 
     /// Ends the event streams of an account whose rights or sign-ins changed. Without Redis they end with their access token.
+    /// Also disconnects it from the streams that it may no longer watch.
     pub async fn rights_changed(&self, user: UserId) {
         self.cache.write("account", vec![cache::account_changed(user)]).await;
+        let revoke = async {
+            announce_revoked(&self.cache, &self.claims, tokens::revoke_lapsed(&self.pg, None, Some(user)).await?).await
+        };
+        if let Err(error) = revoke.await {
+            tracing::warn!(%error, %user, "cannot revoke an account's play tokens; the audience job will");
+        }
     }
 }
 

@@ -286,6 +286,7 @@ fn parts(jobs: Jobs, company: Option<Oidc>, config: Arc<Config>) -> Parts {
         directory: Directory::new(metrics.clone()),
         open_owner: config.open_streams_owner.clone(),
         recordings: config.site.site.recordings,
+        default_video: tokio::sync::OnceCell::new_with(config.site.site.default_video),
     });
     Parts {
         accounts: Data::new(Accounts {
@@ -297,6 +298,7 @@ fn parts(jobs: Jobs, company: Option<Oidc>, config: Arc<Config>) -> Parts {
             claims: Arc::clone(claims),
             streams: Arc::clone(&streams),
             metrics: metrics.clone(),
+            quotas: Arc::clone(&jobs.quotas),
             registration_open: config.registration_open,
             company,
         }),

@@ -2,6 +2,7 @@
 
 pub mod account;
 pub mod api_key;
+pub mod calendar;
 pub mod listing;
 pub mod metadata;
 pub mod output;
@@ -9,6 +10,8 @@ pub mod picture;
 pub mod platform_rules;
 pub mod preview;
 pub mod quota;
+pub mod recordings;
+pub mod settings;
 pub mod source;
 pub mod sso;
 pub mod stream;

@@ -90,6 +90,18 @@ kit::problems! {
         OwnAccount = CONFLICT "own-account" "Own account",
         #[error("you are the only administrator; make somebody else one first")]
         LastAdmin = CONFLICT "last-admin" "Last administrator",
+        #[error("sign in to watch this stream")]
+        SignInNeeded = FORBIDDEN "sign-in-needed" "Sign-in needed",
+        #[error("your account is not in this stream's audience; if your groups have changed, sign in again")]
+        NotInAudience = FORBIDDEN "not-in-audience" "Not in the audience",
+        #[error("this account can only watch; an administrator can change that")]
+        WatchOnly = FORBIDDEN "watch-only" "Account can only watch",
+        #[error("this account owns streams; name their new owner in transfer_to")]
+        OwnsStreams = CONFLICT "owns-streams" "Account owns streams",
+        #[error("a stream may have {limit} managers; remove some")]
+        TooManyManagers { limit: i64 } = CONFLICT "too-many-managers" "Too many managers",
+        #[error("the stream has no start time")]
+        NotScheduled = CONFLICT "not-scheduled" "Stream not scheduled",
         #[error("there is no such account")]
         UserNotFound = NOT_FOUND "user-not-found" "Account not found",
         #[error("there is no such sign-in; it may have ended")]
@@ -142,6 +154,8 @@ kit::problems! {
         SourcesRestricted = FORBIDDEN "sources-restricted" "Sources are restricted",
         #[error("a stream may have {limit} outputs; delete some")]
         TooManyOutputs { limit: i64 } = CONFLICT "too-many-outputs" "Too many outputs",
+        #[error("a range may cover at most {limit} {unit}; request a shorter one")]
+        RangeTooLong { limit: u64, unit: &'static str } = UNPROCESSABLE_ENTITY "range-too-long" "Range too long",
         #[error("there is no such recording")]
         RecordingNotFound = NOT_FOUND "recording-not-found" "Recording not found",
         #[error("this installation does not record streams; an administrator can set RECORDINGS_URL")]

@@ -2,6 +2,7 @@
 
 pub mod account;
 pub mod api_keys;
+pub mod attendance;
 pub mod auth;
 pub mod body;
 pub mod caller;
@@ -22,6 +23,7 @@ pub mod once;
 pub mod openapi;
 pub mod outputs;
 pub mod page;
+pub mod people;
 pub mod pictures;
 pub mod preview;
 pub mod public;
@@ -30,6 +32,8 @@ pub mod query;
 pub mod quotas;
 pub mod recordings;
 pub mod recordings_internal;
+pub mod recovery;
+pub mod schedule;
 pub mod sessions;
 pub mod site;
 pub mod sites;
@@ -39,11 +43,11 @@ pub mod stream_health;
 pub mod streamers;
 pub mod streams;
 pub mod tokens;
-pub mod transcoding;
 pub mod users;
 pub mod views;
 mod visible;
 pub mod webhooks;
+pub mod work;
 
 proto::labels! {
     /// Who may use a route.
@@ -51,7 +55,7 @@ proto::labels! {
     pub enum Right {
         Anyone = "anyone",
         User = "user",
-        /// The owner of the stream or session in the path, and admins.
+        /// The owner and managers of the stream in the path, and admins.
         Owner = "owner",
         Admin = "admin",
         /// The media node in the path, by its secret.

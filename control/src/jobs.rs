@@ -1,7 +1,9 @@
 //! What control-api does without being asked. Every job may run on several control nodes at once without harm; a lease only saves work.
 
+mod audience;
 pub mod events;
 pub mod prune;
+pub mod recordings;
 pub mod samples;
 
 use crate::{
@@ -13,7 +15,7 @@ use crate::{
     quotas::AccountQuotas,
     secrets::{publish, reseal},
     store::{
-        pg::{claims, diagnostics, recordings, retention, streams, views, webhooks},
+        pg::{claims, diagnostics, retention, streams, views, webhooks},
         queue,
     },
     webhooks::Webhooks,
@@ -100,9 +102,13 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(5_000, "homes", |jobs| Box::pin(jobs.reconciler.compare_placements()));
     every(1_000, "rebuild", |jobs| Box::pin(jobs.reconciler.refill_redis()));
     every(5_000, "private", |jobs| Box::pin(end_private_viewers(&jobs.ports, &jobs.claims)));
+    every(2_000, "rehearsals", |jobs| Box::pin(audience::clear_rehearsals(&jobs.ports, &jobs.claims)));
+    every(60_000, "audience", |jobs| Box::pin(audience::revoke_lapsed(&jobs.ports, &jobs.claims)));
     every(10_000, "samples", |jobs| Box::pin(samples::run_once(&jobs.ports)));
     every(5_000, "views", |jobs| Box::pin(store_views(jobs)));
-    every(1_000, "recordings", |jobs| Box::pin(recordings::stop_ended(&jobs.ports.pg).err_into()));
+    every(1_000, "recordings", |jobs| Box::pin(recordings::keep_up(jobs).err_into()));
+    every(5_000, "recording retention", |jobs| Box::pin(recordings::expire(jobs).err_into()));
+    every(60_000, "disk forecast", |jobs| Box::pin(recordings::forecast(jobs).err_into()));
     every(2_000, "node events", |jobs| Box::pin(node_events(&jobs.ports)));
     every(2_000, "quotas", |jobs| Box::pin(enforce_quotas(jobs)));
     every(10_000, "reseal", |jobs| Box::pin(renew_seals(&jobs.ports)));
@@ -258,6 +264,7 @@ async fn measure_backlogs(ports: &Ports) -> Result<(), Failure> {
     metrics.webhook_pending.set(webhooks.pending.try_into()?);
     metrics.webhook_oldest.set(webhooks.oldest_pending_seconds.try_into()?);
     metrics.restreams_failing.set(restreams.failing.try_into()?);
+    metrics.sources_failing.set(crate::store::pg::sources::failing(&ports.pg, 1).await?.1);
     Ok(())
 }
 

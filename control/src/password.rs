@@ -56,6 +56,13 @@ impl Hasher {
         self.in_turn(work).await?.map_err(|error| ApiError::internal(error.to_string()))
     }
 
+    /// A hash that no known password has. It is random, so it costs nothing to make, and the same as any other to check.
+    pub fn unusable() -> String {
+        let encode = |bytes: &[u8]| data_encoding::BASE64_NOPAD.encode(bytes);
+        let (salt, output) = (encode(&kit::random::bytes::<16>()), encode(&kit::random::bytes::<32>()));
+        format!("$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1${salt}${output}")
+    }
+
     /// Whether `password` is the one of `hash`. Without a hash the answer is no, after the same work.
     pub async fn verify(&self, password: String, hash: Option<String>) -> Result<bool, ApiError> {
         let (argon2, nobody) = (self.argon2.clone(), Arc::clone(&self.nobody));
@@ -114,6 +121,7 @@ mod tests {
         assert!(hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hash}");
         assert!(hasher.verify("correct horse".into(), Some(hash.clone())).await.unwrap());
         assert!(!hasher.verify("battery".into(), Some(hash)).await.unwrap());
+        assert!(!hasher.verify("battery".into(), Some(Hasher::unusable())).await.unwrap());
         assert!(!hasher.verify("battery".into(), None).await.unwrap());
     }
 

@@ -15,6 +15,8 @@ use tracing::Instrument as _;
 
 /// How long an answer may take. Stores that hang are found out sooner; hooks answer within their own, shorter limits.
 pub const ANSWER_MAX: Duration = Duration::from_secs(10);
+/// A test waits for a camera's keyframe, and an import creates up to 1,000 streams.
+const SOURCES_TIMEOUT: Duration = Duration::from_secs(55);
 
 pub struct Row {
     pub method: Method,
@@ -37,20 +39,22 @@ where
 {
     // At start, in every test: never in answer to a request.
     assert_eq!(Args::RIGHT, right, "{method} {path}: the table and the handler's guard disagree");
-    let route = web::method(method.clone()).to(move |InOrder(args): InOrder<Args>| answer(handler.clone(), args));
+    let timeout = if path.starts_with("/v1/sources:") { SOURCES_TIMEOUT } else { ANSWER_MAX };
+    let route =
+        web::method(method.clone()).to(move |InOrder(args): InOrder<Args>| answer(handler.clone(), args, timeout));
     Row { route, method, path, right }
 }
 
 /// Does a handler's work in a task of its own: a client that hangs up half-way does not leave a change in Postgres that Redis and live
 /// sessions were never told of.
-async fn answer<H, Args>(handler: H, args: Args) -> Result<H::Output, ApiError>
+async fn answer<H, Args>(handler: H, args: Args, timeout: Duration) -> Result<H::Output, ApiError>
 where
     H: Handler<Args>,
     Args: Guarded + 'static,
     H::Output: Responder + 'static,
 {
     let work = async move { handler.call(args).await }.in_current_span();
-    let done = tokio::time::timeout(ANSWER_MAX, actix_web::rt::spawn(work)).await;
+    let done = tokio::time::timeout(timeout, actix_web::rt::spawn(work)).await;
     done.map_err(|_| ApiError::TimedOut)?.map_err(ApiError::internal)
 }
 
@@ -93,10 +97,13 @@ pub fn table() -> Vec<Row> {
         row(Method::DELETE, "/v1/auth/totp", User, http::account::disable_totp),
         row(Method::POST, "/v1/auth/password", User, http::account::change),
         row(Method::POST, "/v1/auth/password:reset", Anyone, http::account::reset),
+        row(Method::POST, "/v1/auth/password:forgot", Anyone, http::recovery::forgot),
+        row(Method::POST, "/v1/auth/password:check", Anyone, http::recovery::check_code),
         row(Method::GET, "/v1/streams", Anyone, http::streams::list),
         row(Method::POST, "/v1/streams", User, http::streams::create),
         row(Method::POST, "/v1/streams/{stream}:rotate-key", Owner, http::streams::rotate_key),
         row(Method::POST, "/v1/streams/{stream}:end", Owner, http::publishers::end_broadcast),
+        row(Method::POST, "/v1/streams/{stream}:transfer", Owner, http::people::transfer),
         row(Method::GET, "/v1/streams/{stream}", Anyone, http::streams::get),
         row(Method::PATCH, "/v1/streams/{stream}", Owner, http::streams::update),
         row(Method::DELETE, "/v1/streams/{stream}", Owner, http::streams::delete),
@@ -117,6 +124,17 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/streams/{stream}/tokens", Owner, http::tokens::list),
         row(Method::POST, "/v1/streams/{stream}/tokens:open", Anyone, http::tokens::open),
         row(Method::DELETE, "/v1/streams/{stream}/tokens/{token}", Owner, http::tokens::revoke),
+        row(Method::GET, "/v1/streams/{stream}/managers", Owner, http::people::managers),
+        row(Method::POST, "/v1/streams/{stream}/managers", Owner, http::people::add_manager),
+        row(Method::DELETE, "/v1/streams/{stream}/managers/{user}", Owner, http::people::remove_manager),
+        row(Method::GET, "/v1/streams/{stream}/blocked", Owner, http::people::blocked),
+        row(Method::DELETE, "/v1/streams/{stream}/blocked/{user}", Owner, http::people::unblock),
+        row(Method::POST, "/v1/streams/{stream}/tokens:join", User, http::tokens::join),
+        row(Method::POST, "/v1/streams/{stream}/tokens:revoke", Owner, http::tokens::revoke_viewer),
+        row(Method::GET, "/v1/streams/{stream}/calendar.ics", Anyone, http::schedule::calendar_file),
+        row(Method::PUT, "/v1/streams/{stream}/replay", Owner, http::schedule::publish_replay),
+        row(Method::DELETE, "/v1/streams/{stream}/replay", Owner, http::schedule::withdraw_replay),
+        row(Method::GET, "/v1/schedule", Anyone, http::schedule::schedule),
         row(Method::GET, "/v1/streams/{stream}/recordings", Anyone, http::recordings::list),
         row(Method::POST, "/v1/streams/{stream}/recordings", Owner, http::recordings::start),
         row(Method::POST, "/v1/streams/{stream}/recordings/{recording}:stop", Owner, http::recordings::stop),
@@ -124,9 +142,16 @@ pub fn table() -> Vec<Row> {
         row(Method::PATCH, "/v1/streams/{stream}/recordings/{recording}", Owner, http::recordings::update),
         row(Method::DELETE, "/v1/streams/{stream}/recordings/{recording}", Owner, http::recordings::delete),
         row(Method::GET, "/v1/streams/{stream}/recordings/{recording}/download", Owner, http::recordings::download),
+        row(Method::GET, "/v1/streams/{stream}/timeline", Anyone, http::recordings::timeline::get_timeline),
+        row(Method::GET, "/v1/streams/{stream}/timeline/download", Owner, http::recordings::timeline::download_range),
+        row(Method::GET, "/v1/streams/{stream}/retention", Owner, http::recordings::retention::get_retention),
+        row(Method::PUT, "/v1/streams/{stream}/retention", Owner, http::recordings::retention::set_retention),
         row(Method::GET, "/v1/recordings", User, http::recordings::list_own),
         row(Method::GET, "/v1/recordings/storage", Admin, http::recordings::storage),
         row(Method::POST, "/v1/recordings/storage:adopt", Admin, http::recordings::adopt_store),
+        row(Method::GET, "/v1/sources", User, http::sources::list),
+        row(Method::POST, "/v1/sources:test", User, http::sources::test),
+        row(Method::POST, "/v1/sources:import", User, http::sources::import),
         row(Method::GET, "/v1/streams/{stream}/source", Owner, http::sources::get),
         row(Method::PUT, "/v1/streams/{stream}/source", Owner, http::sources::put),
         row(Method::DELETE, "/v1/streams/{stream}/source", Owner, http::sources::delete),
@@ -156,6 +181,9 @@ pub fn table() -> Vec<Row> {
         row(Method::GET, "/v1/streams/{stream}/views", Owner, http::views::list),
         row(Method::GET, "/v1/streams/{stream}/views.csv", Owner, http::views::csv),
         row(Method::GET, "/v1/streams/{stream}/views/summary", Owner, http::views::summary),
+        row(Method::GET, "/v1/streams/{stream}/attendance", Owner, http::attendance::list),
+        row(Method::GET, "/v1/streams/{stream}/attendance.csv", Owner, http::attendance::csv),
+        row(Method::POST, "/v1/streams/{stream}/attendance", Anyone, http::attendance::report),
         row(Method::GET, "/v1/broadcasts", Admin, http::history::all_broadcasts),
         row(Method::GET, "/v1/history", Admin, http::history::day),
         row(Method::GET, "/v1/events", User, http::events::events),
@@ -184,7 +212,7 @@ pub fn table() -> Vec<Row> {
         row(Method::POST, "/internal/v1/claims:release", Internal, http::internal::release),
         row(Method::POST, "/internal/v1/journal", Internal, http::internal::hand_in),
         row(Method::POST, "/internal/v1/health", Internal, http::stream_health::report),
-        row(Method::POST, "/internal/v1/transcoding", Internal, http::transcoding::policies),
+        row(Method::POST, "/internal/v1/transcoding", Internal, http::work::single),
         row(Method::POST, "/internal/v1/keys:verify", Internal, http::internal::verify_key),
         row(Method::GET, "/internal/v1/streams/{stream}", Internal, http::internal::stream),
         row(Method::GET, "/internal/v1/streams/{stream}/srt-passphrase", Internal, http::srt::passphrase),
@@ -196,13 +224,15 @@ pub fn table() -> Vec<Row> {
         row(Method::POST, "/internal/v1/publishers:silence", Internal, http::publishers::silence),
         row(Method::POST, "/internal/v1/publishers:standby", Internal, http::publishers::standby),
         row(Method::POST, "/internal/v1/publishers:node-failed", Internal, http::publishers::node_failed),
-        row(Method::POST, "/internal/v1/sources", Internal, http::sources::work),
+        row(Method::POST, "/internal/v1/work", Internal, http::work::exchange),
+        row(Method::POST, "/internal/v1/sources", Internal, http::work::single),
         row(Method::POST, "/internal/v1/sources:demand", Internal, http::sources::demand),
         row(Method::POST, "/internal/v1/slate", Internal, http::sources::slate),
-        row(Method::POST, "/internal/v1/outputs", Internal, http::outputs::work),
-        row(Method::POST, "/internal/v1/recordings", Internal, http::recordings_internal::work),
+        row(Method::POST, "/internal/v1/outputs", Internal, http::work::single),
+        row(Method::POST, "/internal/v1/recordings", Internal, http::work::single),
         row(Method::POST, "/internal/v1/recordings:access", Internal, http::recordings_internal::access),
         row(Method::POST, "/internal/v1/recordings:list", Internal, http::recordings_internal::inventory),
+        row(Method::POST, "/internal/v1/recordings:timeline", Internal, http::recordings_internal::timeline),
         row(Method::GET, "/internal/v1/sessions/{session}", Internal, http::internal::session),
         row(Method::POST, "/v1/hooks/srs/{node}/{secret}", Node, http::hooks::srs),
         row(Method::POST, "/v1/hooks/heartbeat/{node}/{secret}", Node, http::hooks::beat),

@@ -1,14 +1,16 @@
 //! Streams and their keys: the rules carried out on Postgres, then told to Redis and to live sessions.
 
 pub mod keys;
+pub mod managers;
+mod replay;
 mod srt;
 
 use crate::{
     domain::{
         account::Email,
         listing::Listing,
-        metadata,
-        stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, ladder, sites, starts_at, title},
+        settings::{self, Settings},
+        stream::{Facts, ID_LEN, STREAMS_PER_OWNER_MAX, title},
     },
     error::ApiError,
     metrics::Metrics,
@@ -18,38 +20,40 @@ use crate::{
     store::{
         cache::{self, Cache},
         pg::{
-            Db, Pg, StoreError, StoreResult,
+            Db, Pg, StoreError, StoreResult, Transaction,
             audit::{self, Actor},
             srt_passphrases,
             stream_keys::{self, Which},
             streams::{self as store, StreamRow},
-            tokens, users,
+            tokens, transcoding, users,
         },
     },
+    tokens::announce_revoked,
 };
 use cluster::claims::{Claims, SessionSelector};
 use kit::clock;
 use proto::{
     StreamId, UserId,
-    api::{CreateStream, Stream, Token, UpdateStream},
+    api::{CreateStream, Stream, Token, UpdateStream, VideoMode},
     session::EndReason,
     stream::Visibility,
     stream_key::StreamKey,
 };
 use serde_json::json;
 use std::{
-    collections::BTreeMap,
     future::Future,
     sync::Arc,
     time::{Duration, Instant},
 };
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 
 /// Ids drawn before giving up: two equal ones are less likely than a broken random source.
 const IDS_DRAWN_MAX: usize = 3;
 
 /// Streams in the directory at most: those that went live last.
 const LISTED_MAX: i64 = 100_000;
+/// Every page waits for the site's settings, also while the database is unavailable.
+const DEFAULTS_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub struct Streams {
@@ -62,49 +66,44 @@ pub struct Streams {
     pub(crate) open_owner: Option<Email>,
     /// Whether streams can be recorded.
     pub(crate) recordings: bool,
+    /// `DEFAULT_VIDEO`, or else what the database says.
+    pub(crate) default_video: OnceCell<VideoMode>,
 }
 
 impl Streams {
     /// Creates a stream and its first key.
     pub async fn create(&self, body: &CreateStream, by: &Actor) -> Result<(Stream, StreamKey), ApiError> {
-        let title = title(&body.title)?;
-        let schedule = body.starts_at.map(|at| starts_at(at, crate::clock::now())).transpose()?;
-        let ladder = body.ladder.as_deref().map(ladder).transpose()?;
         let transaction = self.pg.begin().await?;
-        if store::count_of(&transaction, by.user).await?.ok_or(ApiError::Unauthenticated)? >= STREAMS_PER_OWNER_MAX {
-            return Err(ApiError::TooManyStreams { limit: STREAMS_PER_OWNER_MAX });
-        }
-        let id = insert(&transaction, by.user, &title, body).await?;
-        annotate(&transaction, &id, body.description.as_deref(), body.metadata.as_ref()).await?;
-        if let Some(given) = &body.allowed_sites {
-            store::set_sites(&transaction, &id, sites(given)?).await?;
-        }
-        if self.records(body.record)? {
-            store::record(&transaction, &id, true).await?;
-        }
-        if schedule.is_some() {
-            store::schedule(&transaction, &id, schedule).await?;
-        }
-        if ladder.is_some() {
-            store::set_ladder(&transaction, &id, ladder.as_deref()).await?;
-        }
-        if body.slate {
-            store::set_slate(&transaction, &id, true).await?;
-        }
-        if body.real_time {
-            store::set_real_time(&transaction, &id, true).await?;
-        }
-        if body.latency.is_some() {
-            store::set_latency(&transaction, &id, body.latency).await?;
-        }
-        let key = self.draw_key(&id)?;
-        stream_keys::insert(&transaction, &id, &key.hash(), None).await?;
-        let detail = json!({ "title": title, "visibility": body.visibility });
-        audit::log(&transaction, by, "stream.create", ("stream", &id), detail).await?;
-        let made = store::get(&transaction, &id).await?.ok_or(ApiError::StreamNotFound)?;
+        let (made, key) = self.create_in(&transaction, body, by).await?;
         transaction.commit().await?;
         self.cache.stream_changed(&made.facts()).await;
-        Ok((made.0, key))
+        Ok((made.into_stream(), key))
+    }
+
+    /// The caller commits the transaction, and announces the stream.
+    pub(crate) async fn create_in(
+        &self,
+        db: &impl Db,
+        body: &CreateStream,
+        by: &Actor,
+    ) -> Result<(StreamRow, StreamKey), ApiError> {
+        let title = title(&body.title)?;
+        let mut settings = self.check(settings::initial(body).map_err(ApiError::internal)?)?;
+        settings.imply_review(false, false);
+        if store::count_of(db, by.user).await?.ok_or(ApiError::Unauthenticated)? >= STREAMS_PER_OWNER_MAX {
+            return Err(ApiError::TooManyStreams { limit: STREAMS_PER_OWNER_MAX });
+        }
+        if users::get(db, by.user).await?.is_some_and(|user| user.watch_only) {
+            return Err(ApiError::WatchOnly);
+        }
+        let id = insert(db, by.user, &title, body).await?;
+        store::update(db, &id, &settings).await?;
+        let key = self.draw_key(&id)?;
+        stream_keys::insert(db, &id, &key.hash(), None, Some(by.user)).await?;
+        let detail = json!({ "title": title, "visibility": body.visibility });
+        audit::log(db, by, "stream.create", ("stream", &id), detail).await?;
+        let made = store::get(db, &id).await?.ok_or(ApiError::StreamNotFound)?;
+        Ok((made, key))
     }
 
     /// Passes on whether a stream is to be recorded, if that is possible.
@@ -136,54 +135,74 @@ impl Streams {
         Ok(true)
     }
 
-    /// Changes a stream. One that becomes private keeps only viewers whom a token let in.
-    pub async fn update(&self, was: &Facts, body: &UpdateStream, by: &Actor) -> Result<Stream, ApiError> {
-        let id = &was.id;
-        let title = body.title.as_deref().map(title).transpose()?;
-        let schedule = match body.starts_at {
-            Some(Some(at)) => Some(Some(starts_at(at, crate::clock::now())?)),
-            unchanged_or_none => unchanged_or_none,
-        };
-        let ladder = body.ladder.as_ref().map(|own| own.as_deref().map(ladder).transpose()).transpose()?;
-        let transaction = self.pg.begin().await?;
-        if !store::update(&transaction, id, title.as_deref(), body.visibility).await? {
-            return Err(ApiError::StreamNotFound);
-        }
-        annotate(&transaction, id, body.description.as_deref(), body.metadata.as_ref()).await?;
-        if let Some(given) = &body.allowed_sites {
-            store::set_sites(&transaction, id, sites(given)?).await?;
-        }
-        if let Some(at) = schedule {
-            store::schedule(&transaction, id, at).await?;
-        }
-        if let Some(record) = body.record {
-            store::record(&transaction, id, self.records(record)?).await?;
-        }
-        if let Some(ladder) = ladder {
-            store::set_ladder(&transaction, id, ladder.as_deref()).await?;
-        }
-        if let Some(slate) = body.slate {
-            store::set_slate(&transaction, id, slate).await?;
-        }
-        if let Some(real_time) = body.real_time {
-            store::set_real_time(&transaction, id, real_time).await?;
-        }
-        if let Some(latency) = body.latency {
-            store::set_latency(&transaction, id, latency).await?;
-        }
-        let detail = json!({ "title": title, "visibility": body.visibility });
-        audit::log(&transaction, by, "stream.update", ("stream", id), detail).await?;
+    /// Changes a stream, and disconnects the viewers who may no longer watch it.
+    pub async fn update(&self, id: &StreamId, body: &UpdateStream, by: &Actor) -> Result<Stream, ApiError> {
+        let mut settings = self.check(body.clone())?;
+        let (transaction, was) = self.lock(id, by).await?;
+        settings.imply_review(was.0.rehearsal, was.has_audience());
+        store::update(&transaction, id, &settings).await?;
         let changed = store::get(&transaction, id).await?.ok_or(ApiError::StreamNotFound)?;
-        transaction.commit().await?;
+        let action = match (was.0.rehearsal, changed.0.rehearsal) {
+            (false, true) => "stream.rehearse",
+            (true, false) => "stream.go_live",
+            (false, false) | (true, true) => "stream.update",
+        };
+        let became_private = was.0.visibility != Visibility::Private && changed.0.visibility == Visibility::Private;
+        let may_exclude = became_private || body.audience.is_some();
+        let lapsed = if may_exclude { tokens::revoke_lapsed(&transaction, Some(id), None).await? } else { Vec::new() };
+        let (title, fields) = (body.title.as_ref().map(|_| &changed.0.title), Vec::from_iter(settings.names()));
+        let detail = json!({ "title": title, "visibility": body.visibility, "fields": fields });
+        audit::commit(transaction, by, action, ("stream", id), detail).await?;
+        self.announce(&changed).await;
+        announce_revoked(&self.cache, &self.claims, lapsed).await?;
+        if became_private {
+            self.claims.end_sessions(&SessionSelector::Visibility(id.clone()), EndReason::Revoked).await?;
+        }
+        if body.rehearsal == Some(true) {
+            // After this reason, players ask again and then wait for the stream.
+            self.claims.end_sessions(&SessionSelector::Viewers(id.clone()), EndReason::StreamMoved).await?;
+        }
+        Ok(self.with_viewers(vec![changed]).remove(0))
+    }
+
+    fn check(&self, change: UpdateStream) -> Result<Settings, ApiError> {
+        self.records(change.record == Some(true))?;
+        Ok(Settings::check(change, crate::clock::now())?)
+    }
+
+    /// Begins a change. Changes of one stream take turns, so a manager who was just removed makes none.
+    pub(crate) async fn lock(&self, id: &StreamId, by: &Actor) -> Result<(Transaction, StreamRow), ApiError> {
+        let transaction = self.pg.begin().await?;
+        let stream = store::lock(&transaction, id, by.user).await?.ok_or(ApiError::StreamNotFound)?;
+        Ok((transaction, stream))
+    }
+
+    /// Commits a change with its audit entry, and announces it.
+    async fn commit(
+        &self,
+        transaction: Transaction,
+        id: &StreamId,
+        by: &Actor,
+        (action, detail): (&str, serde_json::Value),
+    ) -> Result<Stream, ApiError> {
+        let changed = store::get(&transaction, id).await?.ok_or(ApiError::StreamNotFound)?;
+        audit::commit(transaction, by, action, ("stream", id), detail).await?;
+        self.announce(&changed).await;
+        Ok(self.with_viewers(vec![changed]).remove(0))
+    }
+
+    async fn announce(&self, changed: &StreamRow) {
         if changed.0.owner_disabled {
             self.cache.stream_hidden(&changed.facts()).await;
         } else {
             self.cache.stream_changed(&changed.facts()).await;
         }
-        if was.visibility != Visibility::Private && changed.0.visibility == Visibility::Private {
-            self.claims.end_sessions(&SessionSelector::Visibility(id.clone()), EndReason::Revoked).await?;
-        }
-        Ok(self.with_viewers(vec![changed]).remove(0))
+    }
+
+    /// `None` until the database has answered once.
+    pub async fn default_video(&self) -> Option<VideoMode> {
+        let read = self.default_video.get_or_try_init(|| transcoding::default_video(&self.pg));
+        tokio::time::timeout(DEFAULTS_TIMEOUT, read).await.ok()?.ok().copied()
     }
 
     /// Deletes a stream with its keys and tokens, and ends its sessions.
@@ -214,7 +233,7 @@ impl Streams {
     }
 
     pub fn with_viewers(&self, rows: Vec<StreamRow>) -> Vec<Stream> {
-        let mut streams: Vec<Stream> = rows.into_iter().map(|row| row.0).collect();
+        let mut streams: Vec<Stream> = rows.into_iter().map(StreamRow::into_stream).collect();
         let live: Vec<&StreamId> =
             streams.iter().filter(|stream| stream.live.is_some()).map(|stream| &stream.id).collect();
         let counts = self.sessions.viewers(&live);
@@ -244,21 +263,6 @@ pub async fn delete(db: &impl Db, facts: &Facts, by: &Actor) -> Result<Option<De
     let tokens = tokens::revoke_all(db, &facts.id).await?;
     audit::log(db, by, "stream.delete", ("stream", &facts.id), json!({})).await?;
     Ok(Some(Deleted { facts: facts.clone(), key_hashes: keys.into_iter().map(|key| key.hash).collect(), tokens }))
-}
-
-/// Validates and stores a description and metadata, each if it is given.
-async fn annotate(
-    db: &impl Db,
-    id: &StreamId,
-    description: Option<&str>,
-    data: Option<&BTreeMap<String, String>>,
-) -> Result<(), ApiError> {
-    let description = description.map(metadata::description).transpose()?;
-    data.map(metadata::check).transpose()?;
-    if description.is_some() || data.is_some() {
-        store::annotate(db, id, description.as_deref(), data).await?;
-    }
-    Ok(())
 }
 
 async fn insert(db: &impl Db, owner: UserId, title: &str, body: &CreateStream) -> Result<StreamId, ApiError> {

@@ -1,10 +1,12 @@
 //! Publish and play tokens: signed here, listed in Postgres, valid while Redis names them.
 
+mod viewers;
+
 use crate::{
     domain::{
         metadata::viewer_id,
         stream::key_name,
-        token::{CODE_LEN, OPENED_SECONDS, TOKENS_PER_STREAM_MAX, code_hash, has_code, token_id, ttl_seconds},
+        token::{CODE_LEN, OPENED_SECONDS, TOKENS_PER_STREAM_MAX, code_hash, has_code, lifetime, token_id},
     },
     error::ApiError,
     metrics::Metrics,
@@ -13,7 +15,7 @@ use crate::{
     store::{
         cache::{self, Cache},
         pg::{
-            Pg,
+            Pg, StoreResult,
             audit::{self, Actor},
             tokens as store,
         },
@@ -45,9 +47,9 @@ impl Tokens {
     /// Issues a token. With Redis away it is stored all the same, and valid once Redis is refilled.
     pub async fn issue(&self, of: &Stream, body: &CreateToken, by: &Actor) -> Result<IssuedToken, ApiError> {
         let stream = &of.id;
-        let ttl = ttl_seconds(body.ttl_seconds)?;
-        let code = has_code(body)?.then(|| kit::random::letters(CODE_LEN));
         let now = clock::unix();
+        let ttl = lifetime(body, of.starts_at.map_or(0, cache::unix).saturating_sub(now))?;
+        let code = has_code(body)?.then(|| kit::random::letters(CODE_LEN));
         let info = Token {
             id: token_id(body, kit::random::bytes())?,
             action: body.action,
@@ -60,9 +62,13 @@ impl Tokens {
             expires_at: at(now + ttl)?,
             revoked_at: None,
         };
-        let token = self.sign(stream, &info)?;
+        // Only the code of an invitation lasts.
+        let token =
+            if body.invitation { self.for_viewer(stream, info.clone())?.token } else { self.sign(stream, &info)? };
         let transaction = self.pg.begin().await?;
-        if store::count_valid(&transaction, stream).await? >= TOKENS_PER_STREAM_MAX {
+        if store::count_valid(&transaction, stream, by.user).await?.ok_or(ApiError::StreamNotFound)?
+            >= TOKENS_PER_STREAM_MAX
+        {
             return Err(ApiError::TooManyTokens { limit: TOKENS_PER_STREAM_MAX });
         }
         store::insert(&transaction, stream, by.user, &info, code.as_deref().map(code_hash).as_deref()).await?;
@@ -76,16 +82,22 @@ impl Tokens {
         transaction.commit().await?;
         self.cache.token_issued(&info).await;
         self.metrics.api.tokens.with_label_values(&[info.action.as_str(), "issued"]).inc();
-        Ok(IssuedToken { token, code, info })
+        Ok(IssuedToken { token, code, identified: info.viewer_id.is_some(), info })
     }
 
     /// Exchanges a share link's code for its token, signed anew with a short life. It keeps its id: whoever came by the link is out when it is revoked.
     pub async fn open(&self, stream: &StreamId, code: &str) -> Result<IssuedToken, ApiError> {
         let found = store::by_code(&self.pg, stream, &code_hash(code)).await?.ok_or(ApiError::LinkInvalid)?;
+        self.for_viewer(stream, found)
+    }
+
+    /// Signs a stored token for a few hours, without what its issuer noted about it.
+    fn for_viewer(&self, stream: &StreamId, found: Token) -> Result<IssuedToken, ApiError> {
+        let identified = found.viewer_id.is_some();
         let now = clock::unix();
         let expires_at = found.expires_at.min(at(now + OPENED_SECONDS)?);
         let info = Token { created_at: at(now)?, expires_at, name: None, viewer_id: None, ..found };
-        Ok(IssuedToken { token: self.sign(stream, &info)?, code: None, info })
+        Ok(IssuedToken { token: self.sign(stream, &info)?, code: None, identified, info })
     }
 
     fn sign(&self, stream: &StreamId, token: &Token) -> Result<String, ApiError> {
@@ -98,13 +110,23 @@ impl Tokens {
         let token = store::revoke(&transaction, stream, id).await?.ok_or(ApiError::TokenNotFound)?;
         audit::commit(transaction, by, "token.revoke", ("stream", stream), json!({ "token": id, "link": token.link }))
             .await?;
-        self.claims.degraded.revoke(token.id, cache::unix(token.expires_at), clock::unix());
-        self.cache.token_revoked(&token).await;
         self.metrics.api.tokens.with_label_values(&[token.action.as_str(), "revoked"]).inc();
-        let admitted = SessionSelector::Credential(stream.clone(), Credential::Token { jti: id });
-        self.claims.end_sessions(&admitted, EndReason::Revoked).await?;
-        Ok(())
+        Ok(announce_revoked(&self.cache, &self.claims, vec![(stream.clone(), token)]).await?)
     }
+}
+
+/// Makes edges refuse these tokens, and ends their sessions. Call it once their revocation is committed.
+pub async fn announce_revoked(cache: &Cache, claims: &Claims<Ports>, revoked: store::Revoked) -> StoreResult<()> {
+    for (stream, token) in &revoked {
+        claims.degraded.revoke(token.id, cache::unix(token.expires_at), clock::unix());
+        cache.snapshots.discard(stream);
+        cache.token_revoked(token).await;
+    }
+    for (stream, token) in revoked {
+        let admitted = SessionSelector::Credential(stream, Credential::Token { jti: token.id });
+        claims.end_sessions(&admitted, EndReason::Revoked).await?;
+    }
+    Ok(())
 }
 
 fn at(unix: u64) -> Result<OffsetDateTime, ApiError> {

@@ -11,16 +11,20 @@ macro_rules! hide {
     )*};
 }
 
+mod access;
 mod account;
 mod api_keys;
+mod attendance;
 mod cluster;
 mod diagnostics;
 mod encoders;
 mod health;
+mod keys;
 mod outputs;
 mod patch;
 mod quotas;
 mod recordings;
+mod recovery;
 mod route;
 mod sources;
 mod srt;
@@ -33,11 +37,14 @@ mod views;
 mod webhooks;
 
 pub use crate::fleet::{EncoderTest, TranscodingCapacity, TranscodingJob};
+pub use crate::stream::VideoMode;
+pub use access::{Audience, Colleague, Person, PublishReplay, RevokeViewer, RevokedTokens, Trim};
 pub use account::{
     AccessToken, ChangePassword, CreateUser, DeleteMe, EnableTotp, Login, NewTotp, NewUser, PasswordReset, Refresh,
     Register, Registration, ResetPassword, SignIn, UpdateMe, UpdateUser, User, UserRole,
 };
 pub use api_keys::{ApiKey, CreateApiKey, NewApiKey, Scope};
+pub use attendance::{Attendee, PlayedSpan, ReportAttendance};
 pub use cluster::{
     AuditEntry, ClusterProblem, ClusterTotals, Drain, DrainNode, EnrolNode, NewNode, Node, NodeCheck, Remaining,
     RotateNodeSecret, RotatedNodeSecret, UpdateNode,
@@ -48,19 +55,18 @@ pub use health::{
     AudioChoice, AudioTrack, BroadcastEnd, HealthReport, HealthStatus, HealthWarning, LiveMedia, Severity,
     StreamHealth, VideoTrack,
 };
+pub use keys::{CreateKey, KeyInfo, NewKey, RotateKey, RotatedKey};
 pub use outputs::{CreateOutput, Output, OutputState, UpdateOutput};
 pub use quotas::{AccountQuota, Quota, QuotaExceeded, QuotaOverrides, QuotaUsage, Quotas};
-pub use recordings::{
-    AdoptStore, EdgeStorage, Recording, RecordingProblem, RecordingState, RecordingStorage, StorageProblem,
-    UpdateRecording,
-};
+pub use recordings::*;
+pub use recovery::{CheckResetCode, ForgotPassword, ResetAccount};
 pub use route::{Route, RouteNode, RoutePlacement, RouteRelay, RouteVerdict};
-pub use sources::{PutSource, SkipReason, SkippedRecording, Source, SourceMode, SourceState};
-pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};
-pub use streams::{
-    Broadcast, CreateKey, CreateStream, KeyInfo, Live, NewKey, NewStream, RotateKey, RotatedKey, Sample, Stream,
-    UpdateStream,
+pub use sources::{
+    ImportOutcome, ImportedRow, PutSource, SkipReason, SkippedRecording, Source, SourceFailure, SourceImport,
+    SourceMode, SourceState, SourceStep, SourceSummary, SourceTest, TestSource,
 };
+pub use srt::{SetSrtPassphrase, SrtConnection, SrtPassphrase};
+pub use streams::{Broadcast, CreateStream, Live, NewStream, Sample, Stream, UpdateStream};
 pub use tokens::{CreateToken, IssuedToken, OpenLink, Token};
 pub use transcoding::{Rendition, RenditionInfo, Transcoding, TranscodingProblem};
 pub use urls::{Embed, Ingest, Playback};
@@ -111,6 +117,12 @@ pub struct Site {
     /// Whether people can sign in with an account of their company, at `/v1/auth/oidc`.
     #[serde(default)]
     pub company_login: bool,
+    /// Whether invitations and password reset links are sent by email.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub mail: bool,
+    /// Neither views nor attendance are stored (`VIEW_DAYS=0`).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub views_disabled: bool,
     /// Whether streams can be recorded.
     #[serde(default)]
     pub recordings: bool,
@@ -123,6 +135,9 @@ pub struct Site {
     /// Address of a page that is shown beside the player, such as a chat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub panel: Option<String>,
+    /// The `video` of streams that have none of their own. It can be absent while the database is unavailable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default_video: Option<VideoMode>,
 }
 
 /// A session with what it carries, `GET /v1/sessions`.

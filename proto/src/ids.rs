@@ -180,6 +180,8 @@ random_id!(
 const FOREIGN: [u8; 8] = [0; 8];
 /// The prefix of preview tokens' ids. The id is the only part of a token that every session record and HLS URL carries.
 const PREVIEW: [u8; 7] = *b"preview";
+/// The prefix of the ids of invitations and of an audience's tokens.
+const GUEST: [u8; 5] = *b"guest";
 
 impl TokenId {
     /// The id of a token of another issuer, by its SHA-256. No list has it, and nobody can revoke it.
@@ -196,6 +198,16 @@ impl TokenId {
     pub fn preview(mut random: [u8; RANDOM_ID_BYTES]) -> Self {
         random.iter_mut().zip(PREVIEW).for_each(|(byte, prefix)| *byte = prefix);
         Self::from_bytes(random)
+    }
+
+    /// The id of a token that an edge refuses while it cannot find out whether the stream is in rehearsal.
+    pub fn guest(mut random: [u8; RANDOM_ID_BYTES]) -> Self {
+        random.iter_mut().zip(GUEST).for_each(|(byte, prefix)| *byte = prefix);
+        Self::from_bytes(random)
+    }
+
+    pub fn is_guest(&self) -> bool {
+        self.as_bytes().starts_with(&GUEST)
     }
 
     pub fn is_preview(&self) -> bool {

@@ -4,15 +4,17 @@ mod publishers;
 mod recordings;
 mod sources;
 mod transcoding;
+mod work;
 
 pub use crate::session::Credential;
 pub use publishers::*;
 pub use recordings::*;
 pub use sources::{
-    Cover, SOURCES_INTERVAL, SOURCES_MAX, Schedule, SourceAddress, SourceInput, SourceReport, SourceWork,
-    SourcesRequest, source_credential, source_hash,
+    Cover, SOURCE_TEST_PATH, SOURCES_INTERVAL, SOURCES_MAX, Schedule, SourceAddress, SourceInput, SourceReport,
+    SourceWork, SourcesRequest, source_credential, source_hash,
 };
 pub use transcoding::*;
+pub use work::*;
 
 use crate::{
     api::OutputState,
@@ -217,6 +219,9 @@ pub struct OutputWork {
     pub passphrase: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency_ms: Option<u32>,
+    /// Media that was received earlier belongs to a rehearsal. Unix milliseconds.
+    #[serde(default)]
+    pub not_before_ms: u64,
 }
 
 crate::debug_fields!(OutputWork { id, stream });

@@ -44,3 +44,21 @@ impl Latency {
         Self::ALL.into_iter().find(|one| one.as_str() == name)
     }
 }
+
+crate::labels! {
+    /// Which video is recorded when a publisher sends another codec than H.264.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum VideoMode {
+        /// The publisher's own.
+        Original = "original",
+        /// A conversion to H.264.
+        H264 = "h264",
+    }
+}
+
+impl VideoMode {
+    pub fn parse(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|one| one.as_str() == name)
+    }
+}

@@ -1,29 +1,25 @@
 //! Accounts of people who sign in with the company's account.
 
-use super::{Accounts, Client, Granted, UNKNOWN_LETTERS, takeover};
+use super::{Accounts, Client, Granted, takeover};
 use crate::{
     domain::{
         account::{display_name, is_last_admin},
         sso::Identity,
     },
     error::ApiError,
-    store::{
-        cache,
-        pg::{
-            Transaction,
-            audit::{self, Actor},
-            refresh::{self, Ended},
-            users,
-        },
+    password::Hasher,
+    store::pg::{
+        Transaction,
+        audit::{self, Actor},
+        refresh::{self, Ended},
+        users,
     },
+    tokens::announce_revoked,
 };
-use cluster::claims::SessionSelector;
 use proto::{
     StreamId, UserId,
     api::{Token, UpdateUser, User, UserRole},
-    internal::Credential,
     secret::sha256_hex,
-    session::EndReason,
 };
 use serde_json::json;
 
@@ -31,33 +27,26 @@ impl Accounts {
     /// Signs in an SSO identity: to its linked account, else to the account of its verified email, else to a new one.
     pub async fn sign_in_as(&self, who: &Identity, client: &Client) -> Result<Granted, ApiError> {
         let subject = sha256_hex(who.subject.as_bytes());
-        // Of an account that is new or linked now; nobody knows it.
-        let hash = self.hasher.hash(kit::random::letters(UNKNOWN_LETTERS)).await?;
+        let _turn = self.limits.queue().await?;
         let transaction = self.pg.begin().await?;
         let linked = users::by_subject(&transaction, &who.issuer, &subject).await?;
         let before = linked.as_ref().map(|user| user.role);
         let (user, revoked) = match linked {
             Some(known) => (known, Vec::new()),
-            None => self.link(&transaction, who, &subject, &hash, client).await?,
+            None => self.link(&transaction, who, &subject, &Hasher::unusable(), client).await?,
         };
         if user.disabled_at.is_some() {
             return Err(ApiError::AccountDisabled);
         }
         users::note_verification(&transaction, user.id, who.email_verified.then_some(&who.email)).await?;
+        let regrouped = users::set_groups(&transaction, user.id, &who.groups).await?;
         let user = with_role(&transaction, User { sso: true, ..user }, who.admin).await?;
         let hash = users::password_hash(&transaction, user.id).await?.ok_or(ApiError::Unauthenticated)?;
         let granted = self.grant(transaction, user, &hash, client).await?;
-        if before != Some(granted.user.role) {
+        if regrouped || before != Some(granted.user.role) {
             self.rights_changed(granted.user.id).await;
         }
-        for (_, token) in &revoked {
-            self.claims.degraded.revoke(token.id, cache::unix(token.expires_at), kit::clock::unix());
-            self.cache.token_revoked(token).await;
-        }
-        for (stream, token) in revoked {
-            let admitted = SessionSelector::Credential(stream, Credential::Token { jti: token.id });
-            self.claims.end_sessions(&admitted, EndReason::Revoked).await?;
-        }
+        announce_revoked(&self.cache, &self.claims, revoked).await?;
         Ok(granted)
     }
 
@@ -87,7 +76,7 @@ impl Accounts {
                 let name = display_name(who.name.as_deref(), &who.email)?;
                 let id = UserId::from_bytes(kit::random::bytes());
                 let made = users::insert(transaction, id, &who.email, &name, UserRole::User, hash).await?;
-                (made.ok_or(ApiError::EmailTaken)?, Vec::new())
+                (users::provision(transaction, made.ok_or(ApiError::EmailTaken)?.id, who.watch_only).await?, Vec::new())
             }
         };
         if !users::link(transaction, user.id, &who.issuer, subject).await? {
@@ -124,6 +113,6 @@ async fn with_role(transaction: &Transaction, user: User, admin: Option<bool>) -
     if role == user.role || role == UserRole::User && is_last_admin(user.id, &users::lock_admins(transaction).await?) {
         return Ok(user);
     }
-    let change = UpdateUser { role: Some(role), disabled: None };
+    let change = UpdateUser { role: Some(role), ..UpdateUser::default() };
     users::update(transaction, user.id, &change).await?.ok_or(ApiError::UserNotFound)
 }

@@ -12,7 +12,7 @@ use crate::{
         refusal, resets, streams,
         users::{self, OwnChange},
     },
-    streams::delete,
+    streams::{delete, managers::Departure},
 };
 use cluster::Invalid;
 use proto::{
@@ -72,6 +72,7 @@ impl Accounts {
         if role == UserRole::Admin && is_last_admin(by.user, &users::lock_admins(&transaction).await?) {
             return Err(ApiError::LastAdmin);
         }
+        let withdrawn = self.streams.withdraw_all(&transaction, by.user, Departure::AccountClosed).await?;
         if !users::delete(&transaction, by.user, &known).await? {
             return Err(ApiError::WrongPassword);
         }
@@ -83,7 +84,7 @@ impl Accounts {
         for stream in &deleted {
             self.streams.end_deleted(stream).await?;
         }
-        Ok(())
+        self.streams.disconnect(withdrawn).await
     }
 
     /// Changes a password and ends all sign-ins but `family`. Nothing changes when the password became another, or the sign-in ended, since it was checked.
@@ -135,16 +136,38 @@ impl Accounts {
         Ok(made)
     }
 
+    /// Makes a code for a forgotten password. SSO accounts get none, because a password would outlast their access at the provider.
+    pub async fn request_reset_code(
+        &self,
+        email: &Email,
+        ip: IpAddr,
+    ) -> Result<Option<(User, PasswordReset)>, ApiError> {
+        let found = users::by_email(&self.pg, email).await?;
+        let Some((user, _)) = found.filter(|(user, _)| !user.sso && user.disabled_at.is_none()) else {
+            return Ok(None);
+        };
+        let transaction = self.pg.begin().await?;
+        let reset = put_code(&transaction, user.id, RESET_LIFE).await?;
+        resets::mark_self_service(&transaction, user.id).await?;
+        audit::commit(transaction, None, "user.reset_code", ("user", user.id), json!({ "requested_from": ip })).await?;
+        Ok(reset.map(|reset| (user, reset)))
+    }
+
     /// Sets the password of the account that a code is for, and ends all its sign-ins.
     pub async fn reset_password(&self, body: ResetPassword, ip: IpAddr) -> Result<(), ApiError> {
         check_password(&body.password)?;
         let code = ResetCode::parse(&body.code).ok_or(ApiError::ResetInvalid)?;
         // A hash takes long: nobody gets one for a code that is none.
-        let user = resets::find(&self.pg, &code).await?.ok_or(ApiError::ResetInvalid)?;
+        let resets::Found { user_id: user, self_service } =
+            resets::find(&self.pg, &code).await?.ok_or(ApiError::ResetInvalid)?;
         let hash = self.hasher.hash(body.password).await?;
         let transaction = self.pg.begin().await?;
         // The account's row first, as whoever changes the password does: else the two could wait for each other.
-        users::set_password(&transaction, user, None, &hash).await?;
+        // Naming the current hash keeps two-factor authentication on.
+        let current = if self_service { users::password_hash(&transaction, user).await? } else { None };
+        if !users::set_password(&transaction, user, current.as_deref(), &hash).await? {
+            return Err(ApiError::ResetInvalid);
+        }
         // Of two at once one gets it.
         if !resets::take(&transaction, &code).await? {
             return Err(ApiError::ResetInvalid);
@@ -174,7 +197,7 @@ pub(super) async fn put_code(db: &impl Db, of: UserId, life: Duration) -> StoreR
     let code = ResetCode::from_bytes(kit::random::bytes());
     let expires_at = crate::clock::now() + life;
     let put = resets::put(db, of, &code, expires_at).await?;
-    Ok(put.then(|| PasswordReset { code: code.expose(), expires_at }))
+    Ok(put.then(|| PasswordReset { code: code.expose(), url: None, mailed: None, expires_at }))
 }
 
 pub(super) fn password_missing() -> ApiError {

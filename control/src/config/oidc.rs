@@ -15,7 +15,7 @@ pub struct OidcConfig {
     pub client_secret: SecretString,
     /// `OIDC_SCOPES`, separated by spaces.
     pub scopes: String,
-    /// `OIDC_ALLOWED_DOMAINS`, `OIDC_REQUIRED_GROUP`, `OIDC_ADMIN_GROUP`, `OIDC_GROUPS_CLAIM`.
+    /// `OIDC_ALLOWED_DOMAINS`, `OIDC_REQUIRED_GROUP`, `OIDC_ADMIN_GROUP`, `OIDC_GROUPS_CLAIM`, `OIDC_WATCH_ONLY`.
     pub policy: Policy,
 }
 
@@ -30,6 +30,9 @@ pub(super) fn read(env: &mut Env) -> Option<OidcConfig> {
         scopes: scopes(env.text("OIDC_SCOPES").as_deref().unwrap_or("email profile")),
         policy: Policy {
             allowed_domains: env.read("OIDC_ALLOWED_DOMAINS", domains).unwrap_or_default(),
+            expects_groups: env.text("OIDC_GROUPS_CLAIM").is_some()
+                || env.text("OIDC_SCOPES").is_some_and(|scopes| items(&scopes).any(|scope| scope == "groups")),
+            watch_only: env.or("OIDC_WATCH_ONLY", false),
             required_group: env.text("OIDC_REQUIRED_GROUP"),
             admin_group: env.text("OIDC_ADMIN_GROUP"),
             groups_claim: env.text("OIDC_GROUPS_CLAIM").unwrap_or_else(|| "groups".to_owned()),

@@ -114,32 +114,12 @@ mod tests {
             health: None,
             stalled: false,
         };
-        Stream {
-            ended: None,
-            reconnecting: None,
-            record: false,
-            ladder: None,
-            latency: None,
-            slate: false,
-            real_time: false,
-            on_demand: false,
-            recordings_version: None,
-            description: None,
-            metadata: None,
-            allowed_sites: None,
-            id: StreamId::parse(id).unwrap(),
-            title: title.to_owned(),
-            visibility: Visibility::Public,
-            owner: UserId::from_bytes([1; 16]),
-            owner_name: owner.to_owned(),
-            owner_handle: owner.to_lowercase(),
-            owner_disabled: false,
-            starts_at: None,
-            picture: None,
-            created_at: at,
-            updated_at: at,
-            live: Some(live),
-        }
+        let created_at = "2026-01-01T00:00:00Z";
+        let stream = serde_json::json!({
+            "id": StreamId::parse(id).unwrap(), "title": title, "visibility": Visibility::Public, "created_at": created_at, "updated_at": created_at,
+            "owner": UserId::from_bytes([1; 16]), "owner_name": owner, "owner_handle": owner.to_lowercase(), "live": live,
+        });
+        serde_json::from_value(stream).unwrap()
     }
 
     fn listing() -> Listing {

@@ -6,17 +6,26 @@ use proto::{api::CreateToken, session::Role, token::VIEWER_ID_CHARS_MAX};
 use std::collections::BTreeMap;
 
 const DESCRIPTION_CHARS_MAX: usize = 1_000;
+const SUMMARY_CHARS_MAX: usize = 2_000;
 const KEYS_MAX: usize = 20;
 const KEY_LEN_MAX: usize = 40;
 /// All keys and values together.
 const BYTES_MAX: usize = 4_096;
 
-/// Checks and trims a description. It may be empty, and may have several lines.
-pub fn description(text: &str) -> Result<String, Invalid> {
+/// Checks and trims a text that may be empty, and may have several lines.
+fn paragraphs(text: &str, chars_max: usize) -> Option<String> {
     let text = text.trim().replace("\r\n", "\n");
-    let valid = text.chars().count() <= DESCRIPTION_CHARS_MAX && !text.contains(|c| c != '\n' && is_forbidden(c));
+    (text.chars().count() <= chars_max && !text.contains(|c| c != '\n' && is_forbidden(c))).then_some(text)
+}
+
+pub fn description(text: &str) -> Result<String, Invalid> {
     let rule = "must have at most 1000 characters, without control or text direction characters";
-    valid.then_some(text).ok_or(Invalid { field: "description", rule })
+    paragraphs(text, DESCRIPTION_CHARS_MAX).ok_or(Invalid { field: "description", rule })
+}
+
+pub fn summary(text: &str) -> Result<String, Invalid> {
+    let rule = "must have at most 2000 characters, without control or text direction characters";
+    paragraphs(text, SUMMARY_CHARS_MAX).ok_or(Invalid { field: "summary", rule })
 }
 
 pub fn check(metadata: &BTreeMap<String, String>) -> Result<(), Invalid> {

@@ -2,7 +2,7 @@
 
 use super::{
     account::{DISPLAY_NAME_CHARS_MAX, Email},
-    text,
+    settings, text,
 };
 use serde_json::{Map, Value};
 
@@ -29,6 +29,10 @@ pub struct Policy {
     pub admin_group: Option<String>,
     /// A claim's name, or a dotted path such as `realm_access.roles`.
     pub groups_claim: String,
+    /// The operator has asked the provider for groups, so they are looked for in userinfo too.
+    pub expects_groups: bool,
+    /// New accounts can only watch.
+    pub watch_only: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,6 +47,9 @@ pub struct Identity {
     pub admin: Option<bool>,
     /// The issuer, domain or group shows membership of the organisation, which overrides closed registration.
     pub member: bool,
+    pub groups: Vec<String>,
+    /// Applies if this sign-in creates the account.
+    pub watch_only: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -99,7 +106,7 @@ impl Policy {
     pub fn needs_userinfo(&self, claims: &Claims) -> bool {
         string(claims, "email").is_none()
             || verified(claims).is_none()
-            || self.uses_groups() && self.groups(claims).is_none()
+            || (self.uses_groups() || self.expects_groups) && self.groups(claims).is_none()
     }
 
     pub fn identify(&self, issuer: &str, claims: &Claims) -> Result<Identity, Refusal> {
@@ -143,6 +150,8 @@ impl Policy {
             email,
             email_verified,
             name: text::name(&name.take(DISPLAY_NAME_CHARS_MAX).collect::<String>(), DISPLAY_NAME_CHARS_MAX),
+            groups: groups.unwrap_or_default().iter().filter_map(|name| settings::group(name.as_str()?)).collect(),
+            watch_only: self.watch_only,
             admin: self.admin_group.as_ref().map(is_in),
             member: !PUBLIC_ISSUERS.contains(&issuer)
                 || !self.allowed_domains.is_empty()

@@ -4,7 +4,7 @@ use super::text::name;
 use cluster::{Invalid, claims::records::Present};
 use proto::{
     StreamId, UserId,
-    access::StreamAccess,
+    access::{Rehearsal, StreamAccess},
     api::{Rendition, UserRole},
     fleet::StreamCache,
     stream::Visibility,
@@ -77,6 +77,7 @@ pub struct Facts {
     /// See [`StreamAccess::private_media_ms`].
     pub private_media_ms: Option<u64>,
     pub allowed_sites: Option<Vec<String>>,
+    pub rehearsal: Rehearsal,
 }
 
 impl Facts {
@@ -87,19 +88,25 @@ impl Facts {
             visibility: present.visibility,
             private_media_ms: present.private_media_ms,
             allowed_sites: present.allowed_sites.clone(),
+            rehearsal: present.rehearsal,
         }
     }
 
     /// What edges need for admission.
     pub fn for_edges(&self) -> StreamAccess {
         let stream = StreamCache { visibility: self.visibility, owner: self.owner };
-        StreamAccess { stream, private_media_ms: self.private_media_ms, allowed_sites: self.allowed_sites.clone() }
+        StreamAccess {
+            stream,
+            private_media_ms: self.private_media_ms,
+            allowed_sites: self.allowed_sites.clone(),
+            rehearsal: self.rehearsal,
+        }
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Everything: its owner, or an admin.
+    /// Run it: its owner, a manager or an administrator.
     Full,
     /// See that it is there, and play it.
     See,
@@ -116,7 +123,7 @@ pub fn access(stream: &Facts, who: Option<(UserId, UserRole)>) -> Access {
     }
 }
 
-/// Whether a caller may see a session, its address included, and end it: the owner of its stream, or an admin.
+/// Whether the caller is this owner or an administrator.
 pub fn may(owner: Option<UserId>, caller: (UserId, UserRole)) -> bool {
     match caller.1 {
         UserRole::Admin => true,
@@ -178,6 +185,7 @@ mod tests {
             visibility,
             private_media_ms: None,
             allowed_sites: None,
+            rehearsal: Rehearsal::default(),
         };
         assert_eq!(access(&stream(Visibility::Private), None), Access::Nothing);
         assert_eq!(access(&stream(Visibility::Private), Some((other, UserRole::User))), Access::Nothing);

@@ -2,7 +2,7 @@
 
 use cluster::Invalid;
 use proto::{
-    TokenId,
+    TokenId, UserId,
     api::CreateToken,
     secret::sha256_hex,
     session::Role,
@@ -16,20 +16,45 @@ pub const CODE_LEN: usize = 16;
 /// How long a token lives that a share link was exchanged for, in seconds: an evening, because players of HLS show it with every playlist.
 pub const OPENED_SECONDS: u64 = 4 * 3600;
 
+/// How long an invitation lasts after the event's start, in seconds.
+const INVITATION_SECONDS: u64 = 366 * 24 * 3600;
+/// The `viewer_id` of a signed-in viewer is this and the account's id.
+pub const ACCOUNT_PREFIX: &str = "user:";
+
+pub fn account_of(viewer_id: &str) -> Option<UserId> {
+    UserId::parse(viewer_id.strip_prefix(ACCOUNT_PREFIX)?).ok()
+}
+
+/// The lifetime of a new token, for a stream that starts in so many seconds.
+pub fn lifetime(asked: &CreateToken, starts_in: u64) -> Result<u64, Invalid> {
+    match (asked.invitation, asked.ttl_seconds) {
+        (false, seconds) => ttl_seconds(seconds),
+        (true, None) => Ok(starts_in + INVITATION_SECONDS),
+        (true, Some(_)) => Err(Invalid { field: "ttl_seconds", rule: "cannot be combined with invitation" }),
+    }
+}
+
 /// Whether the token is to have a code. Whoever has a link comes again, and does not publish.
 pub fn has_code(asked: &CreateToken) -> Result<bool, Invalid> {
-    if asked.link && (asked.action != Role::Play || asked.single_use) {
+    let is_link = asked.link || asked.invitation;
+    if is_link && (asked.action != Role::Play || asked.single_use) {
         return Err(Invalid { field: "link", rule: "needs a play token that is not for a single use" });
     }
-    Ok(asked.link)
+    Ok(is_link)
 }
 
 /// The id of a new token.
 pub fn token_id(asked: &CreateToken, random: [u8; 16]) -> Result<TokenId, Invalid> {
-    if asked.preview && (asked.action != Role::Play || asked.link) {
+    if asked.preview && (asked.action != Role::Play || asked.link || asked.invitation) {
         return Err(Invalid { field: "preview", rule: "needs a play token that is not a link" });
     }
-    Ok(if asked.preview { TokenId::preview(random) } else { TokenId::from_bytes(random) })
+    Ok(if asked.preview {
+        TokenId::preview(random)
+    } else if asked.invitation {
+        TokenId::guest(random)
+    } else {
+        TokenId::from_bytes(random)
+    })
 }
 
 /// What is stored of a code. It has too many bits to be found by trying, so that a plain hash will do.
@@ -38,7 +63,7 @@ pub fn code_hash(code: &str) -> String {
 }
 
 /// The life asked for, or the default.
-pub fn ttl_seconds(asked: Option<u64>) -> Result<u64, Invalid> {
+fn ttl_seconds(asked: Option<u64>) -> Result<u64, Invalid> {
     match asked.unwrap_or(TTL_DEFAULT_SECONDS) {
         ttl @ 1..=TTL_MAX_SECONDS => Ok(ttl),
         _ => Err(Invalid { field: "ttl_seconds", rule: "must be 1 to 2592000 (30 days)" }),

@@ -3,10 +3,7 @@
 use super::Right;
 use crate::{
     config::Config,
-    domain::{
-        api_key,
-        stream::{Access, access},
-    },
+    domain::{api_key, stream::Access},
     error::ApiError,
     limits::{self, Limits},
     metrics::Metrics,
@@ -16,7 +13,7 @@ use crate::{
         Pg,
         api_keys::{self, Holder},
         audit::Actor,
-        refresh,
+        people, refresh,
         streams::{self, StreamRow},
         users,
     },
@@ -29,7 +26,7 @@ use kit::{
     token::{SharedKeys, TokenError},
 };
 use proto::{
-    EdgeId, NodeId, StreamId, UserId,
+    EdgeId, NodeId, RecordingId, StreamId, UserId,
     api::UserRole,
     internal::open_bearer,
     secret::{same, sha256_hex},
@@ -143,7 +140,7 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// For [`access`].
+    /// For [`StreamRow::access`].
     pub const fn who(&self) -> (UserId, UserRole) {
         (self.user, self.role)
     }
@@ -259,7 +256,7 @@ impl Guard for Admin {
     }
 }
 
-/// The owner of the stream named by `{stream}` in the path, or an admin.
+/// The owner or a manager of the stream named by `{stream}` in the path, or an admin.
 #[derive(Debug)]
 pub struct Owner {
     pub by: Actor,
@@ -268,12 +265,25 @@ pub struct Owner {
     pub stream: StreamRow,
 }
 
+impl Owner {
+    /// Refuses a manager.
+    pub fn check_owner(&self) -> Result<(), ApiError> {
+        if self.is_admin || self.by.user == self.stream.0.owner { Ok(()) } else { Err(ApiError::Forbidden) }
+    }
+
+    /// Refuses a manager the recordings of the owner's other streams.
+    pub async fn check_recordings(&self, pg: &Pg, ids: &[RecordingId]) -> Result<(), ApiError> {
+        let is_allowed = self.check_owner().is_ok() || people::manages_recordings(pg, ids, self.by.user).await?;
+        if is_allowed { Ok(()) } else { Err(ApiError::Forbidden) }
+    }
+}
+
 impl Guard for Owner {
     const RIGHT: Right = Right::Owner;
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let User { by, identity } = User::check(req).await?;
         let stream = stream_in_path(req).await?;
-        match access(&stream.facts(), Some(identity.who())) {
+        match stream.access(Some(identity.who())) {
             Access::Full => Ok(Self { by, is_admin: identity.is_admin(), identity, stream }),
             Access::See => Err(ApiError::Forbidden),
             Access::Nothing => Err(ApiError::StreamNotFound),

@@ -12,7 +12,7 @@ use crate::{
     error::ApiError,
     event_bus::{BusEvent, EventBus, Item, Permit},
     metrics::Metrics,
-    store::pg::{Pg, refresh},
+    store::pg::{Pg, people, refresh},
 };
 use actix_web::{HttpResponse, http::header, web::Data};
 use bytes::Bytes;
@@ -20,7 +20,7 @@ use futures_util::{Stream, StreamExt as _, stream};
 use kit::clock;
 use proto::{StreamId, UserId, api::UserRole, event::Event};
 use serde::Deserialize;
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 use tokio::{
     sync::broadcast::{Receiver, error::RecvError},
     time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
@@ -45,6 +45,8 @@ struct Listener {
     events: Receiver<Item>,
     who: (UserId, UserRole),
     only: Option<StreamId>,
+    /// The streams that the account owned or managed when this began.
+    managed: HashSet<StreamId>,
     comments: Interval,
     until: Instant,
     metrics: Data<Metrics>,
@@ -55,7 +57,7 @@ struct Listener {
 
 /// Open an event stream
 ///
-/// Owners get the events of their streams, and administrators all events. Reconnect when it ends: it closes when the access token expires, or
+/// Owners and managers get the events of their streams, and administrators all events. Reconnect when it ends: it closes when the access token expires, or
 /// the account's rights or sign-ins change.
 #[utoipa::path(get, path = "/v1/events", tag = "events", security(("bearer" = [])), params(EventsQuery),
     responses((status = 200, content_type = "text/event-stream", body = String), (status = 409, description = "too-many-event-streams"), (status = 503, description = "too-many-listeners")))]
@@ -78,9 +80,11 @@ pub async fn events(
     let mut comments = interval(COMMENT_EVERY);
     comments.set_missed_tick_behavior(MissedTickBehavior::Delay);
     comments.reset();
+    let managed = people::streams_of(&**pg, identity.user).await?.into_iter().collect();
     let who = (identity.user, role);
     let until = Instant::now() + left;
-    let listener = Listener { events, who, only, comments, until, metrics, stopping, over: false, _permit: permit };
+    let listener =
+        Listener { events, who, only, managed, comments, until, metrics, stopping, over: false, _permit: permit };
     let hello = stream::once(async { Ok::<_, std::convert::Infallible>(Bytes::from_static(HELLO)) });
     Ok(HttpResponse::Ok()
         .insert_header((header::CONTENT_TYPE, "text/event-stream"))
@@ -145,7 +149,9 @@ impl Listener {
             | Event::StreamEnded { owner, .. }
             | Event::SessionOpened { owner, .. }
             | Event::SessionClosed { owner, .. }
-            | Event::StreamChanged { owner, .. } => may(*owner, self.who),
+            | Event::StreamChanged { owner, .. } => {
+                may(*owner, self.who) || stream.is_some_and(|id| self.managed.contains(id))
+            }
         }
     }
 }

@@ -7,11 +7,10 @@ use super::{
     query::Query,
 };
 use crate::{
-    domain::stream::may,
     error::ApiError,
     ports::Ports,
     sessions::{Filter, Known, SessionTable, traffic},
-    store::pg::{Pg, audit, broadcasts, claims::standby_stream, streams},
+    store::pg::{Pg, audit, broadcasts, claims::standby_stream, people, streams},
 };
 use actix_web::{
     HttpResponse,
@@ -119,11 +118,10 @@ pub async fn of_stream(
     listed(&sessions, (&pg, &kv), filter, PageQuery { cursor: query.cursor, limit: query.limit }).await
 }
 
-/// The session of the path, if the caller owns its stream or is an admin. To others it is not there.
-async fn seen(user: &User, sessions: &SessionTable, path: &str) -> Result<Known, ApiError> {
-    let id = SessionId::parse(path).map_err(|_| ApiError::SessionNotFound)?;
-    let known = sessions.get(id).await;
-    known.filter(|known| may(known.owner, user.identity.who())).ok_or(ApiError::SessionNotFound)
+/// Sessions are hidden from all but their stream's managers. A session's own `owner` is out of date after a transfer.
+async fn check_manager(user: &User, pg: &Pg, stream: &StreamId) -> Result<(), ApiError> {
+    let is_allowed = user.identity.is_admin() || people::manages(pg, stream, user.by.user).await?;
+    if is_allowed { Ok(()) } else { Err(ApiError::SessionNotFound) }
 }
 
 /// Get a session
@@ -138,7 +136,9 @@ pub async fn get(
     kv: Data<Kv>,
     sessions: Data<SessionTable>,
 ) -> Result<web::Json<SessionRead>, ApiError> {
-    let known = seen(&user, &sessions, &path).await?;
+    let id = SessionId::parse(&path).map_err(|_| ApiError::SessionNotFound)?;
+    let known = sessions.get(id).await.ok_or(ApiError::SessionNotFound)?;
+    check_manager(&user, &pg, &known.session.stream).await?;
     let shown = traffic::shown(&pg, &kv, vec![known]).await.pop();
     shown.map(web::Json).ok_or(ApiError::SessionNotFound)
 }
@@ -156,15 +156,13 @@ pub async fn kick(
     sessions: Data<SessionTable>,
 ) -> Result<HttpResponse, ApiError> {
     let id = SessionId::parse(&path).map_err(|_| ApiError::SessionNotFound)?;
-    let (owner, detail) = if let Some(Known { session, owner, .. }) = sessions.get(id).await {
-        (owner, json!({ "stream": session.stream, "role": session.role, "node": session.node }))
+    let (detail, stream) = if let Some(Known { session, .. }) = sessions.get(id).await {
+        (json!({ "stream": session.stream, "role": session.role, "node": session.node }), session.stream)
     } else {
-        let (stream, owner) = standby_stream(&pg, id).await?.ok_or(ApiError::SessionNotFound)?;
-        (Some(owner), json!({ "stream": stream, "role": Role::Publish }))
+        let (stream, _) = standby_stream(&pg, id).await?.ok_or(ApiError::SessionNotFound)?;
+        (json!({ "stream": stream, "role": Role::Publish }), stream)
     };
-    if !may(owner, user.identity.who()) {
-        return Err(ApiError::SessionNotFound);
-    }
+    check_manager(&user, &pg, &stream).await?;
     claims.end_sessions(&SessionSelector::Session(id), EndReason::Kicked).await?;
     broadcasts::kicked(&pg, id).await?;
     audit::log(&**pg, &user.by, "session.kick", ("session", id), detail).await?;

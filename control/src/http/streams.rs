@@ -53,7 +53,7 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ListQuery {
-    /// Absent: live public streams of everybody. `me`: one's own. `all`: every stream (admins).
+    /// Absent: live public streams of everybody. `me`: those that you own or manage. `all`: every stream (admins).
     #[param(inline)]
     owner: Option<OwnerFilter>,
     /// `KEY:VALUE`: only streams with this entry in their `metadata`. Without `owner`, it searches your own streams.
@@ -152,9 +152,10 @@ pub async fn create(
 
 /// Get a stream
 ///
-/// Another account's private stream gets 404.
+/// A private stream that you may not watch gets 404, or 403 if it has an audience.
 #[utoipa::path(get, path = "/v1/streams/{stream}", tag = "streams", params(("stream" = String, Path, description = "Stream id"), TokenQuery),
-    responses((status = 200, body = Stream), (status = 404, description = "stream-not-found")))]
+    responses((status = 200, body = Stream), (status = 403, description = "sign-in-needed, not-in-audience"),
+        (status = 404, description = "stream-not-found")))]
 pub async fn get(anyone: Anyone, req: HttpRequest, streams: Data<Streams>) -> Result<web::Json<Stream>, ApiError> {
     let (snapshot, audience) = visible(anyone, &req).await?;
     let (row, snapshots) = (snapshot.status.stream.clone(), &streams.cache.snapshots);
@@ -182,16 +183,17 @@ pub async fn update(
     body: Json<UpdateStream>,
     streams: Data<Streams>,
 ) -> Result<web::Json<Stream>, ApiError> {
-    streams.update(&owner.stream.facts(), &body.value, &owner.by).await.map(web::Json)
+    streams.update(&owner.stream.0.id, &body.value, &owner.by).await.map(web::Json)
 }
 
 /// Delete a stream
 ///
-/// Also revokes its keys and tokens, and disconnects its sessions.
+/// Also revokes its keys and tokens, and disconnects its sessions. Managers cannot do this.
 #[utoipa::path(delete, path = "/v1/streams/{stream}", tag = "streams", security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 204), (status = 404, description = "stream-not-found")))]
 pub async fn delete(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse, ApiError> {
+    owner.check_owner()?;
     streams.delete(&owner.stream.facts(), &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -2,7 +2,7 @@
 
 use super::{
     body::Json,
-    caller::{Anyone, Owner},
+    caller::{Anyone, Owner, User},
     once::{Answer, Idempotency},
     page::{ByTime, PageQuery, page},
     query::Query,
@@ -10,6 +10,7 @@ use super::{
 use crate::{
     error::ApiError,
     limits::Limits,
+    ports::Ports,
     store::pg::{Pg, tokens as store},
     tokens::Tokens,
 };
@@ -20,7 +21,7 @@ use actix_web::{
 };
 use proto::{
     StreamId, TokenId,
-    api::{CreateToken, IssuedToken, OpenLink, Page, Token},
+    api::{CreateToken, IssuedToken, OpenLink, Page, RevokeViewer, RevokedTokens, Token},
 };
 
 /// Issue a token
@@ -85,4 +86,46 @@ pub async fn revoke(owner: Owner, req: HttpRequest, tokens: Data<Tokens>) -> Res
     let id = TokenId::parse(req.match_info().query("token")).map_err(|_| ApiError::TokenNotFound)?;
     tokens.revoke(&owner.stream.0.id, id, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+/// Join a stream's audience
+///
+/// Returns a play token for your own account, valid for 4 hours. The stream's managers see your name.
+#[utoipa::path(post, path = "/v1/streams/{stream}/tokens:join", tag = "tokens", security(("bearer" = [])),
+    params(("stream" = String, Path, description = "Stream id")),
+    responses((status = 200, body = IssuedToken),
+        (status = 403, description = "not-in-audience"),
+        (status = 404, description = "stream-not-found")))]
+pub async fn join(
+    user: User,
+    path: web::Path<String>,
+    limits: Data<Limits>,
+    tokens: Data<Tokens>,
+) -> Result<HttpResponse, ApiError> {
+    let id = StreamId::parse(&path).map_err(|_| ApiError::StreamNotFound)?;
+    let found = tokens.cache.snapshots.get(&tokens.pg, &id).await?;
+    let (snapshot, _) = found.filter(|(it, _)| !it.status.stream.0.owner_disabled).ok_or(ApiError::StreamNotFound)?;
+    let refusal =
+        if snapshot.status.stream.has_audience() { ApiError::NotInAudience } else { ApiError::StreamNotFound };
+    let _turn = limits.queue().await?;
+    let token = tokens.join(&id, user.by.user).await?.ok_or(refusal)?;
+    Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(token))
+}
+
+/// Revoke a viewer's access
+///
+/// Revokes the tokens and share links with this `viewer_id`, and disconnects their sessions. A signed-in viewer is also blocked.
+#[utoipa::path(post, path = "/v1/streams/{stream}/tokens:revoke", tag = "tokens", request_body = RevokeViewer, security(("bearer" = [])),
+    params(("stream" = String, Path, description = "Stream id")),
+    responses((status = 200, body = RevokedTokens),
+        (status = 404, description = "stream-not-found"),
+        (status = 422, description = "invalid-value")))]
+pub async fn revoke_viewer(
+    owner: Owner,
+    body: Json<RevokeViewer>,
+    ports: Data<Ports>,
+    tokens: Data<Tokens>,
+) -> Result<web::Json<RevokedTokens>, ApiError> {
+    let revoked = tokens.revoke_viewer(&ports, &owner.stream.0.id, &body.value.viewer_id, &owner.by).await?;
+    Ok(web::Json(RevokedTokens { revoked }))
 }

@@ -6,7 +6,10 @@ use kit::net::subnet;
 use moka::sync::Cache;
 use proto::{StreamId, UserId, keys};
 use std::{net::IpAddr, sync::Arc, time::Duration};
-use tokio::{sync::Semaphore, time::timeout};
+use tokio::{
+    sync::{Semaphore, SemaphorePermit},
+    time::timeout,
+};
 
 /// The limits of one address for a kind of credential that is too long to guess.
 #[derive(Debug, Clone, Copy)]
@@ -37,10 +40,13 @@ const TYPO_CREDIT: Rule = Rule { name: "login_credit", burst: 1, every_ms: 86_40
 /// A sign-in counts as failed until it succeeds, so this must be well below the burst of [`LOGIN_BY_ADDRESS`].
 const CONCURRENT_SIGN_INS_MAX: usize = 4;
 const SIGN_IN_QUEUE_TIMEOUT: Duration = Duration::from_secs(8);
+/// See [`Limits::queue`].
+const CONCURRENT_ARRIVALS_MAX: usize = 6;
 const ENTRIES_MAX: u64 = 10_000;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2 * 3_600);
 
 pub(super) struct State {
+    arrivals: Semaphore,
     sign_in_queues: Cache<IpAddr, Arc<Semaphore>>,
     /// The hashes of links that were valid when they were last opened.
     valid_links: Cache<(StreamId, String), ()>,
@@ -49,6 +55,7 @@ pub(super) struct State {
 impl Default for State {
     fn default() -> Self {
         Self {
+            arrivals: Semaphore::new(CONCURRENT_ARRIVALS_MAX),
             sign_in_queues: Cache::builder().max_capacity(ENTRIES_MAX).time_to_idle(IDLE_TIMEOUT).build(),
             valid_links: Cache::builder().max_capacity(ENTRIES_MAX).time_to_idle(IDLE_TIMEOUT).build(),
         }
@@ -61,6 +68,15 @@ fn has_failed<T>(result: &Result<T, ApiError>) -> bool {
 }
 
 impl Limits {
+    /// A crowd that arrives together waits here instead of for database connections, which hooks and publishers need too.
+    pub async fn queue(&self) -> Result<SemaphorePermit<'_>, ApiError> {
+        timeout(SIGN_IN_QUEUE_TIMEOUT, self.attempts.arrivals.acquire())
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .ok_or(ApiError::Busy)
+    }
+
     /// Runs `check` unless the address is over one of the limits.
     pub async fn attempt<T>(
         &self,

@@ -52,6 +52,12 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V45__programmes", include_str!("../../migrations/0045_programmes.sql")),
     ("V48__revoked_tokens", include_str!("../../migrations/0048_revoked_tokens.sql")),
     ("V49__real_time", include_str!("../../migrations/0049_real_time.sql")),
+    ("V50__video", include_str!("../../migrations/0050_video.sql")),
+    ("V51__managers_audience", include_str!("../../migrations/0051_managers_audience.sql")),
+    ("V52__rehearsal_replay", include_str!("../../migrations/0052_rehearsal_replay.sql")),
+    ("V53__attendance", include_str!("../../migrations/0053_attendance.sql")),
+    ("V54__forgotten_passwords", include_str!("../../migrations/0054_forgotten_passwords.sql")),
+    ("V55__timeline", include_str!("../../migrations/0055_timeline.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -15,6 +15,7 @@ macro_rules! read {
 }
 
 pub mod api_keys;
+pub mod attendance;
 pub mod audit;
 pub mod broadcasts;
 pub mod claims;
@@ -23,13 +24,16 @@ pub mod diagnostics;
 pub mod downloads;
 mod failover;
 pub mod kicks;
+pub mod leases;
 pub mod node_failures;
 pub mod nodes;
 pub mod outputs;
+pub mod people;
 pub mod pictures;
 pub mod quotas;
 pub mod recordings;
 pub mod refresh;
+pub mod replays;
 pub mod resets;
 pub mod retention;
 pub mod samples;

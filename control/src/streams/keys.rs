@@ -9,7 +9,6 @@ use crate::{
         pg::{
             audit::{self, Actor},
             stream_keys::{self, Retired, Which},
-            streams as store,
         },
     },
 };
@@ -34,15 +33,11 @@ impl Streams {
     pub async fn create_key(&self, id: &StreamId, body: &CreateKey, by: &Actor) -> Result<NewKey, ApiError> {
         let name = key_name(&body.name)?;
         let key = self.draw_key(id)?;
-        let transaction = self.pg.begin().await?;
-        // Touching the stream's row makes two requests at once take turns.
-        if !store::update(&transaction, id, None, None).await? {
-            return Err(ApiError::StreamNotFound);
-        }
+        let (transaction, _) = self.lock(id, by).await?;
         if stream_keys::count_named(&transaction, id).await? >= KEYS_PER_STREAM_MAX {
             return Err(ApiError::TooManyKeys { limit: KEYS_PER_STREAM_MAX });
         }
-        let info = stream_keys::insert(&transaction, id, &key.hash(), Some(&name)).await?;
+        let info = stream_keys::insert(&transaction, id, &key.hash(), Some(&name), Some(by.user)).await?;
         let detail = json!({ "key": info.id, "name": name });
         audit::commit(transaction, by, "stream.create_key", ("stream", id), detail).await?;
         Ok(NewKey { stream_key: key.expose().to_owned(), info })
@@ -63,13 +58,9 @@ impl Streams {
     pub async fn rotate_key(&self, id: &StreamId, overlap_seconds: u32, by: &Actor) -> Result<RotatedKey, ApiError> {
         let overlap_seconds = key_overlap(overlap_seconds)?;
         let key = self.draw_key(id)?;
-        let transaction = self.pg.begin().await?;
-        // Touching the stream's row makes two rotations at once take turns.
-        if !store::update(&transaction, id, None, None).await? {
-            return Err(ApiError::StreamNotFound);
-        }
+        let (transaction, _) = self.lock(id, by).await?;
         let retired = stream_keys::retire(&transaction, id, Which::Main, overlap_seconds).await?;
-        stream_keys::insert(&transaction, id, &key.hash(), None).await?;
+        stream_keys::insert(&transaction, id, &key.hash(), None, Some(by.user)).await?;
         let detail = json!({ "overlap_seconds": overlap_seconds });
         audit::commit(transaction, by, "stream.rotate_key", ("stream", id), detail).await?;
         self.tell_retired(id, &retired, overlap_seconds == 0).await?;
@@ -77,7 +68,7 @@ impl Streams {
         Ok(RotatedKey { stream_key: key.expose().to_owned(), previous_valid_until: until })
     }
 
-    async fn tell_retired(&self, id: &StreamId, retired: &[Retired], at_once: bool) -> Result<(), ApiError> {
+    pub(super) async fn tell_retired(&self, id: &StreamId, retired: &[Retired], at_once: bool) -> Result<(), ApiError> {
         if !at_once {
             for key in retired {
                 self.cache.key_retired(id, &key.hash, cache::unix(key.until)).await;

@@ -120,6 +120,12 @@ pub struct User {
     /// Since when it may not sign in and its streams may not be published; absent for all others.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub disabled_at: Option<OffsetDateTime>,
+    /// The account can neither own nor manage streams. Administrators are never limited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub watch_only: bool,
+    /// How many streams it owns; absent if none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub streams: Option<u64>,
 }
 
 /// `POST /v1/users`.
@@ -135,6 +141,9 @@ pub struct CreateUser {
     /// Rights; `user` when absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<UserRole>,
+    /// The account can neither own nor manage streams. Administrators are never limited.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub watch_only: bool,
 }
 
 /// Answer of `POST /v1/users`.
@@ -156,6 +165,12 @@ pub struct UpdateUser {
     /// `true`: every sign-in ends, the sessions of its streams too, and neither can begin again until it is `false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<bool>,
+    /// The account can neither own nor manage streams. Administrators are never limited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch_only: Option<bool>,
+    /// First transfers all its streams to the account with this email.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub transfer_to: Option<String>,
 }
 
 /// `POST /v1/auth/password`.
@@ -226,6 +241,12 @@ pub struct SignIn {
 pub struct PasswordReset {
     /// Sets a new password, once; shown only now. The page takes it as `/reset#CODE`.
     pub code: String,
+    /// The link that opens that page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    /// Whether the mail server accepted a message with the link. Absent without `SMTP_URL`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mailed: Option<bool>,
     /// Until when it is good.
     #[serde(with = "time::serde::rfc3339")]
     pub expires_at: OffsetDateTime,
@@ -235,7 +256,7 @@ pub struct PasswordReset {
 #[derive(Clone, Deserialize, Serialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ResetPassword {
-    /// From an admin.
+    /// From an invitation or a reset link.
     pub code: String,
     /// The new password, 10 to 256 characters.
     #[schema(min_length = 10, max_length = 256)]

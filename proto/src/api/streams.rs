@@ -1,8 +1,10 @@
-//! Streams, their keys and their history.
+//! Streams and their history.
 
-use super::{BroadcastEnd, HealthStatus, Ingest, IssuedToken, LiveMedia, Playback, Reconnecting, Rendition};
+use super::{
+    Audience, BroadcastEnd, HealthStatus, Ingest, IssuedToken, LiveMedia, Playback, Reconnecting, Rendition, VideoMode,
+};
 use crate::{
-    ids::{BroadcastId, NodeId, SessionId, StreamId, UserId},
+    ids::{BroadcastId, NodeId, RecordingId, SessionId, StreamId, UserId},
     session::{EndReason, Protocol},
     stream::{Latency, Visibility},
 };
@@ -18,13 +20,13 @@ pub struct CreateStream {
     /// 1 to 120 characters.
     #[schema(min_length = 1, max_length = 120)]
     pub title: String,
-    /// Up to 1,000 characters, for its owner and administrators only.
+    /// Up to 1,000 characters, for its managers only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes.
+    /// Your own data, for its managers only: up to 20 keys and 4,096 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<String, String>>,
-    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its owner and administrators see them.
+    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its managers see them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allowed_sites: Option<Vec<String>>,
     /// Who may play it; `private` when absent.
@@ -48,6 +50,24 @@ pub struct CreateStream {
     /// The player uses WebRTC even if that needs a transcoder for a small audience.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub real_time: bool,
+    /// The video codec of its recordings. Absent or null for the installation's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub video: Option<VideoMode>,
+    /// Up to 2,000 characters for viewers, on the watch page and in the calendar file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
+    /// The planned length for the calendar file, 1 to 10,080.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duration_minutes: Option<u32>,
+    /// The accounts that may watch it while it is private.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub audience: Option<Audience>,
+    /// Only preview tokens play it, and it is neither recorded nor restreamed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rehearsal: bool,
+    /// New recordings are drafts until a manager publishes them. Default: true with `audience` or `rehearsal`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub review_recordings: Option<bool>,
 }
 
 /// `PATCH /v1/streams/{id}`: what is absent stays.
@@ -58,13 +78,13 @@ pub struct UpdateStream {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(min_length = 1, max_length = 120)]
     pub title: Option<String>,
-    /// Up to 1,000 characters, for its owner and administrators only. An empty text removes it.
+    /// Up to 1,000 characters, for its managers only. An empty text removes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes. Replaces all keys.
+    /// Your own data, for its managers only: up to 20 keys and 4,096 bytes. Replaces all keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<String, String>>,
-    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its owner and administrators see them.
+    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its managers see them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allowed_sites: Option<Vec<String>>,
     /// Who may play it.
@@ -91,6 +111,27 @@ pub struct UpdateStream {
     /// Whether the player uses WebRTC even if that needs a transcoder for a small audience.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_time: Option<bool>,
+    /// The video codec of its recordings; null for the installation's default.
+    #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<VideoMode>)]
+    pub video: Option<Option<VideoMode>>,
+    /// Up to 2,000 characters for viewers, on the watch page and in the calendar file. An empty text removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
+    /// The planned length for the calendar file, 1 to 10,080. Null removes it.
+    #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u32>)]
+    pub duration_minutes: Option<Option<u32>>,
+    /// The accounts that may watch it while it is private. Null for none. Those who no longer belong are disconnected.
+    #[serde(default, deserialize_with = "super::patch::nullable", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Audience>)]
+    pub audience: Option<Option<Audience>>,
+    /// Only preview tokens play it, and it is neither recorded nor restreamed. `false` goes live.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearsal: Option<bool>,
+    /// New recordings are drafts until a manager publishes them. Adding an audience or starting a rehearsal turns it on by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub review_recordings: Option<bool>,
 }
 
 /// A stream.
@@ -100,13 +141,13 @@ pub struct Stream {
     pub id: StreamId,
     /// Title.
     pub title: String,
-    /// Up to 1,000 characters, for its owner and administrators only.
+    /// Up to 1,000 characters, for its managers only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// Your own data, for its owner and administrators only: up to 20 keys and 4,096 bytes.
+    /// Your own data, for its managers only: up to 20 keys and 4,096 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<String, String>>,
-    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its owner and administrators see them.
+    /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its managers see them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allowed_sites: Option<Vec<String>>,
     /// Who may play it.
@@ -163,6 +204,30 @@ pub struct Stream {
     /// How the last broadcast ended; present for 5 minutes after it, while the stream is offline.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<BroadcastEnd>,
+    /// The video codec of its recordings. Absent if it uses `default_video` of `GET /v1/site`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub video: Option<VideoMode>,
+    /// Up to 2,000 characters for viewers, on the watch page and in the calendar file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub summary: Option<String>,
+    /// The planned length.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duration_minutes: Option<u32>,
+    /// The accounts that may watch it while it is private. For its managers only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub audience: Option<Audience>,
+    /// Only preview tokens play it, and it is neither recorded nor restreamed. To others than its managers, it is offline.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rehearsal: bool,
+    /// New recordings are drafts until a manager publishes them. For its managers only.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub review_recordings: bool,
+    /// The recording that is published as its replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replay: Option<RecordingId>,
+    /// The caller is its owner, one of its managers, or an administrator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub can_manage: bool,
 }
 
 /// A stream being published.
@@ -216,65 +281,6 @@ pub struct NewStream {
     pub play_token: Option<IssuedToken>,
 }
 
-/// `POST /v1/streams/{id}/keys`.
-#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CreateKey {
-    /// What uses it, as `Office encoder`; 1 to 60 characters.
-    #[schema(min_length = 1, max_length = 60)]
-    pub name: String,
-}
-
-/// A valid stream key as listed.
-#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct KeyInfo {
-    #[schema(value_type = String)]
-    pub id: Uuid,
-    /// Absent for the main key, which `:rotate-key` replaces, and for those it replaced.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    #[serde(with = "time::serde::rfc3339")]
-    pub created_at: OffsetDateTime,
-    /// When a replaced key expires. An expired key is listed while an encoder that connected with it is on air.
-    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
-    pub expires_at: Option<OffsetDateTime>,
-    /// Whether somebody publishes with it now.
-    pub in_use: bool,
-    /// When somebody last published with it; absent if nobody has.
-    #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
-    pub last_used_at: Option<OffsetDateTime>,
-}
-
-/// Answer of `POST .../keys`: the only time the key itself is shown.
-#[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct NewKey {
-    /// The key.
-    pub stream_key: String,
-    /// What is listed of it.
-    #[serde(flatten)]
-    pub info: KeyInfo,
-}
-
-/// `POST /v1/streams/{id}:rotate-key`.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RotateKey {
-    /// Seconds for which the old key goes on working, 0 to 604800; 0 when absent, which disconnects the encoders of every replaced key.
-    #[serde(default)]
-    #[schema(maximum = 604_800)]
-    pub overlap_seconds: u32,
-}
-
-/// Answer of `:rotate-key`.
-#[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct RotatedKey {
-    /// The new key, shown only now.
-    pub stream_key: String,
-    /// When the old key ends.
-    #[serde(with = "time::serde::rfc3339")]
-    pub previous_valid_until: OffsetDateTime,
-}
-
 /// A stream from going live to its end, including reconnects and changes of encoder.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Broadcast {
@@ -319,4 +325,4 @@ pub struct Sample {
     pub kbps_out: i64,
 }
 
-hide!(NewStream, NewKey, RotatedKey);
+hide!(NewStream);

@@ -26,6 +26,7 @@ pub struct CreateToken {
     #[serde(default)]
     pub link: bool,
     /// For monitoring: sessions with this play token are not listed, and count neither as viewers nor as views. Sessions through the SRT relay still count.
+    /// It also plays a rehearsal, and draft and untrimmed recordings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub preview: bool,
     /// A name for the list of tokens, 1 to 60 characters.
@@ -34,6 +35,9 @@ pub struct CreateToken {
     /// Your own id of the viewer, 1 to 128 characters, for play tokens. It is repeated in sessions, views and webhooks, and is not in the token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub viewer_id: Option<String>,
+    /// Creates a share link that lasts through the event and its replay: until a year after the stream's `starts_at`. Excludes `ttl_seconds`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub invitation: bool,
 }
 
 impl CreateToken {
@@ -45,6 +49,7 @@ impl CreateToken {
             single_use: false,
             ip: None,
             link: false,
+            invitation: false,
             preview: false,
             name: None,
             viewer_id: None,
@@ -103,6 +108,9 @@ pub struct IssuedToken {
     pub code: Option<String>,
     #[serde(flatten)]
     pub info: Token,
+    /// The token has a `viewer_id`, so the stream's managers see who watches with it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub identified: bool,
 }
 
 hide!(IssuedToken, OpenLink);

@@ -1,6 +1,10 @@
 //! `POST /internal/v1/transcoding`: an edge asks what its live streams may have transcoded.
 
-use crate::{StreamId, UserId, api::Rendition, stream::Latency};
+use crate::{
+    StreamId, UserId,
+    api::Rendition,
+    stream::{Latency, VideoMode},
+};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,4 +30,7 @@ pub struct TranscodingPolicy {
     /// The stream's own setting, or else the installation's. A control-api of version 0.2 leaves this out.
     #[serde(default)]
     pub latency: Option<Latency>,
+    /// The stream's own setting, or else the installation's. A control-api of version 0.3 leaves this out.
+    #[serde(default)]
+    pub video: Option<VideoMode>,
 }

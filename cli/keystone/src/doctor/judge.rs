@@ -11,7 +11,7 @@ mod turn;
 use super::facts::{Answer, Facts};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
-pub const MIGRATION: i32 = 49;
+pub const MIGRATION: i32 = 55;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
 /// Days before a certificate's end at which somebody should look.
 const CERTIFICATE_DAYS: i64 = 14;

@@ -135,6 +135,8 @@ pub enum SessionSelector {
     Credential(StreamId, Credential),
     /// Viewers whom no token is known to have let in: their stream became private. Edges refuse viewers by HLS at their next request.
     Visibility(StreamId),
+    /// All viewers but previews: their stream is in rehearsal.
+    Viewers(StreamId),
 }
 
 impl SessionSelector {
@@ -143,7 +145,7 @@ impl SessionSelector {
             Self::Session(id) => Some(Target::Session(*id)),
             Self::Stream(stream) | Self::Encoders(stream) => Some(Target::Stream(stream)),
             Self::Credential(stream, credential) => Some(Target::Credential(stream, credential)),
-            Self::Visibility(_) => None,
+            Self::Visibility(_) | Self::Viewers(_) => None,
         }
     }
 }
@@ -186,6 +188,13 @@ impl<P: Ports> Claims<P> {
             }
             SessionSelector::Stream(stream) => self.ports.viewers(stream),
             SessionSelector::Encoders(_) => Vec::new(),
+            SessionSelector::Viewers(stream) => {
+                let mut found = self.ports.viewers(stream);
+                found.retain(|known| {
+                    known.credential.as_ref().and_then(Credential::token).is_none_or(|id| !id.is_preview())
+                });
+                found
+            }
             SessionSelector::Credential(stream, credential) => {
                 let mut found = self.ports.viewers(stream);
                 found.retain(|known| known.credential.as_ref() == Some(credential));

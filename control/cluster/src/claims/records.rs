@@ -247,5 +247,6 @@ pub struct Present {
     /// See [`proto::access::StreamAccess::private_media_ms`].
     pub private_media_ms: Option<u64>,
     pub allowed_sites: Option<Vec<String>>,
+    pub rehearsal: proto::access::Rehearsal,
     pub live: Option<Held>,
 }

@@ -9,6 +9,7 @@ use super::{
 use crate::{claims::homes::Hold, connection::ConnectionId, sessions::viewer};
 use proto::{
     StreamId, UserId,
+    access::Rehearsal,
     fleet::Placement,
     internal::Credential,
     session::{Known, Protocol, Role, Session},
@@ -17,7 +18,11 @@ use proto::{
     ticket::{Scope, Ticket},
 };
 
+/// A node starts a client at its last keyframe, which is assumed to be at most this old.
+const GOP_CACHE_MS: u64 = 30_000;
+
 struct Facts {
+    rehearsal: Rehearsal,
     owner: Option<UserId>,
     /// `None` while nobody can be asked.
     visibility: Option<Visibility>,
@@ -62,6 +67,7 @@ impl<P: HookPorts> Hooks<P> {
         if facts.visibility == Some(Visibility::Private) && ticket.credential == Some(Credential::Open) {
             return Err(Refusal::Private);
         }
+        self.check_rehearsal(&facts, ticket.credential.as_ref())?;
         let session = self.session(hook, from, stream, Some(&ticket), facts.placement.epoch);
         self.open(Known { session, owner: facts.owner, credential: ticket.credential }).await
     }
@@ -84,7 +90,20 @@ impl<P: HookPorts> Hooks<P> {
             Err(refusal) if facts.visibility.unwrap_or_default() == Visibility::Private => return Err(refusal),
             credential => credential.unwrap_or(Credential::Open),
         };
+        if let Err(refusal) = self.check_rehearsal(&facts, Some(&credential)) {
+            if let Some(token) = credential.token() {
+                self.ports.return_token(&token, session.id).await;
+            }
+            return Err(refusal);
+        }
         self.open(Known { session, owner: facts.owner, credential: Some(credential) }).await
+    }
+
+    /// A node cannot withhold older media, so its own viewers wait until it has none of the rehearsal left.
+    fn check_rehearsal(&self, facts: &Facts, credential: Option<&Credential>) -> Result<(), Refusal> {
+        let from_ms = facts.rehearsal.not_before_ms(credential.and_then(Credential::token)).ok_or(Refusal::NotLive)?;
+        let oldest_ms = self.ports.unix_ms().saturating_sub(GOP_CACHE_MS).max(facts.placement.since_ms);
+        if oldest_ms >= from_ms { Ok(()) } else { Err(Refusal::NotLive) }
     }
 
     /// A viewer's session as its hook describes it. Where an edge admitted the viewer, its ticket knows better.
@@ -114,7 +133,13 @@ impl<P: HookPorts> Hooks<P> {
         let Playing { placement, stream: known, session } =
             self.ports.playing(stream, ticket.map(|ticket| ticket.session)).await;
         if let (Some(placement), Some(known)) = (placement, known) {
-            return Ok(Facts { owner: Some(known.owner), visibility: Some(known.visibility), placement, session });
+            return Ok(Facts {
+                rehearsal: known.rehearsal,
+                owner: Some(known.stream.owner),
+                visibility: Some(known.stream.visibility),
+                placement,
+                session,
+            });
         }
         let Some(present) = self.claims.of_stream(stream).await? else {
             return self.facts_from_memory(from, stream, ticket, session);
@@ -122,7 +147,13 @@ impl<P: HookPorts> Hooks<P> {
         let present = present.ok_or(Refusal::NoStream)?;
         self.ports.cache_stream(stream, &present).await;
         let placement = present.live.ok_or(Refusal::NotLive)?.placement();
-        Ok(Facts { owner: Some(present.owner), visibility: Some(present.visibility), placement, session })
+        Ok(Facts {
+            rehearsal: present.rehearsal,
+            owner: Some(present.owner),
+            visibility: Some(present.visibility),
+            placement,
+            session,
+        })
     }
 
     /// Both stores are unavailable: the last homes say where the stream is; where they do not know it, the ticket does, which is for this node and run only.
@@ -150,6 +181,12 @@ impl<P: HookPorts> Hooks<P> {
             since_ms: self.ports.unix_ms(),
             edge: None,
         };
-        Ok(Facts { owner: home.and_then(|home| home.owner), visibility: None, placement, session: known })
+        Ok(Facts {
+            rehearsal: Rehearsal::default(),
+            owner: home.and_then(|home| home.owner),
+            visibility: None,
+            placement,
+            session: known,
+        })
     }
 }

@@ -7,7 +7,8 @@ use crate::claims::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    fleet::{KeyCache, Placement, StreamCache},
+    access::StreamAccess,
+    fleet::{KeyCache, Placement},
     internal::Credential,
     session::Known,
     stream_key::StreamKey,
@@ -31,7 +32,7 @@ pub enum TokenState {
 pub struct Playing {
     pub placement: Option<Placement>,
     /// Whose it is, and who may watch.
-    pub stream: Option<StreamCache>,
+    pub stream: Option<StreamAccess>,
     pub session: Option<Known>,
 }
 

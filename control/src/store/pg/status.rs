@@ -34,7 +34,7 @@ impl Status {
 pub async fn get(db: &impl Db, id: &StreamId) -> StoreResult<Option<Status>> {
     let [public, private] = [Audience::Public, Audience::TokenHolder].map(|audience| {
         format!(
-            "ARRAY(SELECT concat(id, private, stopped_at IS NULL, finished_at IS NULL, title) FROM recordings
+            "ARRAY(SELECT concat(id, private, draft, recording_trim(recordings), stopped_at IS NULL, finished_at IS NULL, title) FROM recordings
                    WHERE stream_id = $1 AND {} ORDER BY started_at DESC, id DESC LIMIT {NEWEST_RECORDINGS})::text",
             audience.condition()
         )

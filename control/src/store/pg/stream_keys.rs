@@ -1,7 +1,7 @@
 //! Stream keys, by the hash of their text.
 
 use super::{Db, Row, StoreResult, column};
-use proto::{StreamId, api::KeyInfo, fleet::KeyCache};
+use proto::{StreamId, UserId, api::KeyInfo, fleet::KeyCache};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -9,10 +9,16 @@ use uuid::Uuid;
 const LISTED_MAX: i64 = 200;
 
 /// Stores a new key. Without a name it is the stream's main key, and the one before must have been retired.
-pub async fn insert(db: &impl Db, stream: &StreamId, hash: &str, name: Option<&str>) -> StoreResult<KeyInfo> {
-    let sql = "INSERT INTO stream_keys (hash, stream_id, name) VALUES ($1, $2, $3)
+pub async fn insert(
+    db: &impl Db,
+    stream: &StreamId,
+    hash: &str,
+    name: Option<&str>,
+    by: Option<UserId>,
+) -> StoreResult<KeyInfo> {
+    let sql = "INSERT INTO stream_keys (hash, stream_id, name, made_by) VALUES ($1, $2, $3, $4)
                RETURNING id, name, created_at, expires_at, false AS in_use, NULL::timestamptz AS last_used_at";
-    db.run(sql, &[&hash, stream, &name]).await?.one(info)
+    db.run(sql, &[&hash, stream, &name, &by]).await?.one(info)
 }
 
 fn info(row: &Row) -> StoreResult<KeyInfo> {
@@ -34,6 +40,11 @@ pub async fn list(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<KeyInfo>> 
     db.run(sql, &[stream, &LISTED_MAX]).await?.all(info)
 }
 
+pub async fn has_main(db: &impl Db, stream: &StreamId) -> StoreResult<bool> {
+    let sql = "SELECT 1 FROM stream_keys WHERE stream_id = $1 AND name IS NULL AND expires_at IS NULL";
+    Ok(db.run(sql, &[stream]).await?.changed == 1)
+}
+
 pub async fn count_named(db: &impl Db, stream: &StreamId) -> StoreResult<i64> {
     let sql = "SELECT count(*) AS n FROM stream_keys WHERE stream_id = $1 AND name IS NOT NULL AND expires_at IS NULL";
     db.run(sql, &[stream]).await?.one(|row| column(row, "n"))
@@ -52,6 +63,7 @@ pub enum Which {
     /// The main key, and those it replaced.
     Main,
     One(Uuid),
+    MadeBy(UserId),
     All,
 }
 
@@ -61,10 +73,11 @@ pub async fn retire(db: &impl Db, stream: &StreamId, which: Which, overlap_secon
                WHERE stream_id = $1 AND (expires_at IS NULL OR expires_at > now() OR hash IN (
                      SELECT credential FROM claims WHERE stream_id = $1 AND state <> 'free'
                      UNION ALL SELECT credential FROM standbys WHERE stream_id = $1))
-                 AND (NOT $3 OR name IS NULL) AND ($4::uuid IS NULL OR id = $4)
+                 AND (NOT $3 OR name IS NULL) AND ($4::uuid IS NULL OR id = $4) AND ($5::uuid IS NULL OR made_by = $5)
                RETURNING hash, expires_at AS until";
     let id = if let Which::One(id) = which { Some(id) } else { None };
-    let answer = db.run(sql, &[stream, &i64::from(overlap_seconds), &(which == Which::Main), &id]).await?;
+    let maker = if let Which::MadeBy(user) = which { Some(user) } else { None };
+    let answer = db.run(sql, &[stream, &i64::from(overlap_seconds), &(which == Which::Main), &id, &maker]).await?;
     answer.all(|row| read!(row, Retired { hash, until }))
 }
 

@@ -50,7 +50,7 @@ pub async fn find(db: &impl Db, handle: &str) -> StoreResult<Option<(UserId, Str
 pub async fn present(db: &impl Db, owner: UserId, rows_max: i64) -> StoreResult<Vec<StreamRow>> {
     let sql = format!(
         "{SELECT} WHERE s.owner_id = $1 AND s.visibility = 'public' AND s.deleted_at IS NULL
-           AND (c.stream_id IS NOT NULL OR s.starts_at > now())
+           AND (c.stream_id IS NOT NULL AND NOT s.rehearsal OR s.starts_at > now())
          ORDER BY c.since DESC NULLS LAST, s.starts_at, s.id LIMIT $2"
     );
     db.run(&sql, &[&owner, &rows_max]).await?.all(stream)

@@ -1,21 +1,36 @@
 //! Streams, with who publishes them now.
 
 use super::{Db, Row, StoreResult, column};
-use crate::domain::stream::Facts;
+use crate::domain::{
+    settings::Settings,
+    stream::{Access, Facts, access},
+};
 use proto::{
     StreamId, UserId,
-    api::{Live, Rendition, Stream},
-    stream::{Latency, Visibility},
+    access::Rehearsal,
+    api::{Audience, Live, Stream, UserRole},
+    stream::Visibility,
 };
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 use time::OffsetDateTime;
 
 /// The columns of [`Facts`].
-const FACTS: &str = "id, owner_id AS owner, visibility, allowed_sites, (extract(epoch FROM private_media_at) * 1000)::int8 AS private_media_ms";
+const FACTS: &str = "id, owner_id AS owner, visibility, allowed_sites, rehearsal_of(streams) AS rehearsal,
+    (extract(epoch FROM private_media_at) * 1000)::int8 AS private_media_ms";
 
-/// A stream as stored, and its [`Facts::private_media_ms`]. Viewers are not stored, so `live` has 0 of them.
+/// A stream as stored. Viewers are not stored, so `live` has 0 of them.
 #[derive(Debug, Clone)]
-pub struct StreamRow(pub Stream, Option<u64>);
+pub struct StreamRow(pub Stream, Arc<Rights>);
+
+/// Shared, so that a viewer's poll does not copy the audience.
+#[derive(Debug)]
+struct Rights {
+    private_media_ms: Option<u64>,
+    rehearsal: Rehearsal,
+    rehearsal_media_at: Option<OffsetDateTime>,
+    managers: Vec<UserId>,
+    audience: Option<Audience>,
+}
 
 impl StreamRow {
     pub fn facts(&self) -> Facts {
@@ -23,16 +38,40 @@ impl StreamRow {
             id: self.0.id.clone(),
             owner: self.0.owner,
             visibility: self.0.visibility,
-            private_media_ms: self.1,
+            private_media_ms: self.1.private_media_ms,
+            rehearsal: self.1.rehearsal,
             allowed_sites: self.0.allowed_sites.clone(),
         }
     }
 
-    /// Without what only its owner and admins may know.
+    pub fn access(&self, who: Option<(UserId, UserRole)>) -> Access {
+        if who.is_some_and(|(user, _)| self.1.managers.contains(&user)) {
+            Access::Full
+        } else {
+            access(&self.facts(), who)
+        }
+    }
+
+    pub fn has_audience(&self) -> bool {
+        self.1.audience.is_some()
+    }
+
+    pub fn into_stream(self) -> Stream {
+        Stream { audience: self.1.audience.as_ref().filter(|_| self.0.can_manage).cloned(), ..self.0 }
+    }
+
+    /// Without what only its managers may know, which includes every trace of a rehearsal.
     pub fn for_strangers(mut self) -> Self {
-        (self.0.description, self.0.metadata, self.0.allowed_sites) = (None, None, None);
-        if let Some(live) = &mut self.0.live {
+        let (stream, rehearsed_until) = (&mut self.0, self.1.rehearsal_media_at);
+        (stream.description, stream.metadata, stream.allowed_sites) = (None, None, None);
+        (stream.can_manage, stream.review_recordings) = (false, false);
+        if std::mem::take(&mut stream.rehearsal) {
+            (stream.live, stream.reconnecting, stream.ended, stream.on_demand) = (None, None, None, false);
+        }
+        stream.ended.take_if(|ended| Some(ended.at) <= rehearsed_until);
+        if let Some(live) = &mut stream.live {
             (live.node, live.session, live.health) = (None, None, None);
+            live.since = rehearsed_until.map_or(live.since, |at| at.max(live.since));
         }
         self
     }
@@ -42,6 +81,9 @@ pub(super) const SELECT: &str =
     "SELECT s.id, s.title, s.visibility, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
         s.slate, s.real_time, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
         s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
+        s.video, s.summary, s.duration_minutes, s.audience, s.rehearsal, rehearsal_of(s), s.rehearsal_media_at, s.review_recordings,
+        (SELECT id FROM recordings WHERE id = s.replay_id AND deleted_at IS NULL AND NOT draft AND NOT private) AS replay,
+        ARRAY(SELECT m.id FROM stream_managers JOIN users m ON m.id = user_id WHERE stream_id = s.id AND m.disabled_at IS NULL) AS managers,
         u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
         coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
         (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
@@ -69,6 +111,14 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
         Stream {
             live: live,
             recordings_version: None,
+            audience: None,
+            can_manage: true,
+            video,
+            summary,
+            duration_minutes,
+            rehearsal,
+            review_recordings,
+            replay,
             reconnecting,
             ended,
             id,
@@ -93,11 +143,13 @@ pub(super) fn stream(row: &Row) -> StoreResult<StreamRow> {
             on_demand
         }
     );
-    Ok(StreamRow(stream?, column(row, "private_media_ms")?))
+    let rehearsal = column(row, "rehearsal_of")?;
+    let rights = read!(row, Rights { rehearsal: rehearsal, private_media_ms, rehearsal_media_at, managers, audience });
+    Ok(StreamRow(stream?, Arc::new(rights?)))
 }
 
 fn facts(row: &Row) -> StoreResult<Facts> {
-    read!(row, Facts { id, owner, visibility, private_media_ms, allowed_sites })
+    read!(row, Facts { id, owner, visibility, private_media_ms, allowed_sites, rehearsal })
 }
 
 /// A stream that was not deleted.
@@ -109,6 +161,14 @@ pub async fn get(db: &impl Db, id: &StreamId) -> StoreResult<Option<StreamRow>> 
 pub async fn private_of(db: &impl Db, ids: &[StreamId]) -> StoreResult<Vec<Facts>> {
     let sql = format!("SELECT {FACTS} FROM streams WHERE id = ANY ($1) AND visibility = 'private'");
     db.run(&sql, &[&ids]).await?.all(facts)
+}
+
+/// Streams in rehearsal that have a publisher.
+pub async fn rehearsing(db: &impl Db) -> StoreResult<Vec<Facts>> {
+    let sql = format!(
+        "SELECT {FACTS} FROM streams WHERE rehearsal AND id IN (SELECT stream_id FROM claims WHERE state = 'live')"
+    );
+    db.run(&sql, &[]).await?.all(facts)
 }
 
 /// Streams that changed in the last 2 minutes, twice as long as a cache of them is believed, and whether each is deleted or hidden.
@@ -154,69 +214,34 @@ pub async fn insert(
     Ok(db.run(sql, &[id, &owner, &title, &visibility]).await?.changed == 1)
 }
 
-/// Changes what is given; false when there is no such stream.
-pub async fn update(
-    db: &impl Db,
-    id: &StreamId,
-    title: Option<&str>,
-    visibility: Option<Visibility>,
-) -> StoreResult<bool> {
-    let sql =
-        "UPDATE streams SET title = coalesce($2, title), visibility = coalesce($3, visibility), updated_at = now()
-               WHERE id = $1 AND deleted_at IS NULL";
-    Ok(db.run(sql, &[id, &title, &visibility]).await?.changed == 1)
+/// Changes the given settings, and the time of the last change.
+pub async fn update(db: &impl Db, id: &StreamId, settings: &Settings) -> StoreResult<()> {
+    let columns: String = settings.names().flat_map(|name| [name, ", "]).collect();
+    let sql = format!(
+        "UPDATE streams s SET ({columns}updated_at) = (SELECT {columns}now() FROM jsonb_populate_record(s, $2)) WHERE id = $1"
+    );
+    db.run(&sql, &[id, &settings.to_json()]).await.map(drop)
 }
 
-/// Changes what is given. An empty description removes it.
-pub async fn annotate(
-    db: &impl Db,
-    id: &StreamId,
-    description: Option<&str>,
-    metadata: Option<&BTreeMap<String, String>>,
-) -> StoreResult<()> {
-    let sql = "UPDATE streams SET description = nullif(coalesce($2, description), ''), metadata = coalesce($3, metadata) WHERE id = $1";
-    db.run(sql, &[id, &description, &metadata]).await.map(drop)
-}
-
-/// An empty list allows any site.
-pub async fn set_sites(db: &impl Db, id: &StreamId, sites: Vec<String>) -> StoreResult<()> {
-    db.run("UPDATE streams SET allowed_sites = nullif($2, '{}') WHERE id = $1", &[id, &sites]).await.map(drop)
-}
-
-pub async fn schedule(db: &impl Db, id: &StreamId, starts_at: Option<OffsetDateTime>) -> StoreResult<()> {
-    db.run("UPDATE streams SET starts_at = $2 WHERE id = $1", &[id, &starts_at]).await.map(drop)
-}
-
-/// Sets whether its broadcasts are recorded.
-pub async fn record(db: &impl Db, id: &StreamId, record: bool) -> StoreResult<()> {
-    db.run("UPDATE streams SET record = $2 WHERE id = $1", &[id, &record]).await.map(drop)
-}
-
-/// `None` selects the installation's default.
-pub async fn set_ladder(db: &impl Db, id: &StreamId, ladder: Option<&[Rendition]>) -> StoreResult<()> {
-    db.run("UPDATE streams SET ladder = $2 WHERE id = $1", &[id, &ladder]).await.map(drop)
-}
-
-pub async fn set_slate(db: &impl Db, id: &StreamId, slate: bool) -> StoreResult<()> {
-    db.run("UPDATE streams SET slate = $2 WHERE id = $1", &[id, &slate]).await.map(drop)
-}
-
-pub async fn set_real_time(db: &impl Db, id: &StreamId, real_time: bool) -> StoreResult<()> {
-    db.run("UPDATE streams SET real_time = $2 WHERE id = $1", &[id, &real_time]).await.map(drop)
-}
-
-/// `None` selects the installation's default.
-pub async fn set_latency(db: &impl Db, id: &StreamId, latency: Option<Latency>) -> StoreResult<()> {
-    db.run("UPDATE streams SET latency = $2 WHERE id = $1", &[id, &latency]).await.map(drop)
+/// Locks a stream until the transaction ends, and reads it. `None` if it is gone, or the account may no longer manage it.
+pub async fn lock(db: &impl Db, id: &StreamId, by: UserId) -> StoreResult<Option<StreamRow>> {
+    db.run("SELECT 1 FROM streams WHERE id = $1 FOR NO KEY UPDATE", &[id]).await?;
+    // A statement of its own sees what was committed while this transaction waited for the lock.
+    let sql = format!(
+        "{SELECT} WHERE s.id = $1 AND s.deleted_at IS NULL
+           AND EXISTS (SELECT 1 FROM users WHERE id = $2 AND disabled_at IS NULL AND (role = 'admin' OR manages($1, $2)))"
+    );
+    db.run(&sql, &[id, &by]).await?.first(stream)
 }
 
 /// Deletes a stream; false when it is gone already. Its row stays, for history.
 pub async fn delete(db: &impl Db, id: &StreamId) -> StoreResult<bool> {
-    let sql = "UPDATE streams SET deleted_at = now(), updated_at = now() WHERE id = $1 AND deleted_at IS NULL";
+    let sql = "UPDATE streams SET deleted_at = now(), updated_at = now(), summary = NULL, audience = NULL
+               WHERE id = $1 AND deleted_at IS NULL";
     Ok(db.run(sql, &[id]).await?.changed == 1)
 }
 
-/// Streams of one owner, or of all, newest first.
+/// The streams that an account owns or manages, or all, newest first.
 pub async fn list(
     db: &impl Db,
     owner: Option<UserId>,
@@ -225,7 +250,8 @@ pub async fn list(
     rows_max: i64,
 ) -> StoreResult<Vec<StreamRow>> {
     let sql = format!(
-        "{SELECT} WHERE s.deleted_at IS NULL AND ($1::uuid IS NULL OR s.owner_id = $1) AND ($5::jsonb IS NULL OR s.metadata @> $5)
+        "{SELECT} WHERE s.deleted_at IS NULL AND ($5::jsonb IS NULL OR s.metadata @> $5)
+           AND ($1::uuid IS NULL OR s.owner_id = $1 OR s.id = ANY (ARRAY(SELECT stream_id FROM stream_managers WHERE user_id = $1)))
            AND ($2::timestamptz IS NULL OR (s.created_at, s.id) < ($2, $3))
          ORDER BY s.created_at DESC, s.id DESC LIMIT $4"
     );
@@ -236,8 +262,23 @@ pub async fn list(
 /// Live public streams, latest start first.
 pub async fn directory(db: &impl Db, rows_max: i64) -> StoreResult<Vec<StreamRow>> {
     let sql = format!(
-        "{SELECT} WHERE c.stream_id IS NOT NULL AND s.deleted_at IS NULL AND s.visibility = 'public'
+        "{SELECT} WHERE c.stream_id IS NOT NULL AND s.deleted_at IS NULL AND s.visibility = 'public' AND NOT s.rehearsal
          ORDER BY c.since DESC, c.stream_id DESC LIMIT $1"
     );
     db.run(&sql, &[&rows_max]).await?.all(stream)
+}
+
+/// Public streams that are scheduled, and private ones with this account in their audience that are live, scheduled or have a replay.
+/// An event that starts late stays listed for its planned length.
+pub async fn schedule(db: &impl Db, viewer: Option<UserId>, rows_max: i64) -> StoreResult<Vec<StreamRow>> {
+    let sql = format!(
+        "{SELECT} CROSS JOIN LATERAL (SELECT c.stream_id IS NOT NULL AND NOT s.rehearsal AS is_live,
+             s.starts_at + make_interval(mins => coalesce(s.duration_minutes, $3)) > now() AS is_due) phase
+         WHERE s.deleted_at IS NULL AND u.disabled_at IS NULL AND (
+             s.visibility = 'public' AND s.starts_at IS NOT NULL AND is_due AND NOT is_live
+             OR s.visibility = 'private' AND s.audience IS NOT NULL AND $1::uuid IS NOT NULL AND may_watch(s.id, $1) AND (is_live OR is_due
+                OR EXISTS (SELECT 1 FROM recordings WHERE id = s.replay_id AND deleted_at IS NULL AND NOT draft AND NOT private)))
+         ORDER BY is_live DESC, CASE WHEN is_due THEN s.starts_at END, s.updated_at DESC, s.id LIMIT $2"
+    );
+    db.run(&sql, &[&viewer, &rows_max, &crate::domain::calendar::DEFAULT_MINUTES]).await?.all(stream)
 }

@@ -1,6 +1,7 @@
 //! Publish and play tokens. The token itself is not stored: its signature makes it.
 
-use super::{Db, Row, StoreResult, column};
+use super::{Db, Param, Row, StoreResult, column};
+use crate::domain::token::ACCOUNT_PREFIX;
 use proto::{StreamId, TokenId, UserId, api::Token};
 use std::collections::HashMap;
 use time::OffsetDateTime;
@@ -29,14 +30,74 @@ pub async fn insert(
         .map(drop)
 }
 
-/// Locks the stream until the transaction ends and counts its valid tokens, so that two requests at once cannot pass the limit.
-pub async fn count_valid(db: &impl Db, stream: &StreamId) -> StoreResult<i64> {
+/// Locks the stream until the transaction ends and counts the valid tokens that its managers issued. `None` if the account is no longer one.
+pub async fn count_valid(db: &impl Db, stream: &StreamId, by: UserId) -> StoreResult<Option<i64>> {
     db.run("SELECT 1 FROM streams WHERE id = $1 FOR UPDATE", &[stream]).await?;
-    let sql = "SELECT count(*) AS n FROM tokens WHERE stream_id = $1 AND revoked_at IS NULL AND expires_at > now()";
-    db.run(sql, &[stream]).await?.one(|row| column(row, "n"))
+    let sql = "SELECT (SELECT count(*) FROM tokens WHERE stream_id = $1 AND user_id IS NULL AND revoked_at IS NULL AND expires_at > now()) AS n
+               FROM users WHERE id = $2 AND disabled_at IS NULL AND (role = 'admin' OR manages($1, $2))";
+    db.run(sql, &[stream, &by]).await?.first(|row| column(row, "n"))
 }
 
-/// A stream's tokens, newest first.
+/// An account's own play token that is valid for at least `seconds`, created with `id` if it has none. `None` if it may not watch.
+/// Changes to the stream and the account wait until the transaction ends, so they find the token.
+pub async fn join(
+    db: &impl Db,
+    stream: &StreamId,
+    user: UserId,
+    id: TokenId,
+    seconds: u64,
+) -> StoreResult<Option<Token>> {
+    db.run("SELECT 1 FROM users u, streams s WHERE s.id = $1 AND u.id = $2 FOR SHARE", &[stream, &user]).await?;
+    let sql = format!(
+        "WITH member AS (
+             SELECT display_name FROM users WHERE id = $2 AND may_watch($1, $2)
+         ), known AS (
+             SELECT {COLUMNS} FROM tokens, member
+             WHERE user_id = $2 AND stream_id = $1 AND revoked_at IS NULL AND expires_at > now() + $4 * interval '1 second' LIMIT 1
+         ), created AS (
+             INSERT INTO tokens (id, stream_id, made_by, user_id, action, single_use, expires_at, name, viewer_id)
+             SELECT $3, $1, $2, $2, 'play', false, now() + interval '1 day', left(display_name, 60), $5::text || id_text($2)
+             FROM member WHERE NOT EXISTS (TABLE known) RETURNING {COLUMNS}
+         ) TABLE known UNION ALL TABLE created"
+    );
+    db.run(&sql, &[stream, &user, &id, &seconds, &ACCOUNT_PREFIX]).await?.first(token)
+}
+
+/// Tokens that were revoked in the database, and have yet to be announced.
+pub type Revoked = Vec<(StreamId, Token)>;
+
+/// Expired tokens are included, because sessions outlast their token.
+async fn revoke_where(db: &impl Db, condition: &str, params: &[&dyn Param]) -> StoreResult<Revoked> {
+    let sql = format!(
+        "UPDATE tokens SET revoked_at = now() WHERE revoked_at IS NULL AND {condition} RETURNING stream_id, {COLUMNS}"
+    );
+    db.run(&sql, params).await?.all(|row| Ok((column(row, "stream_id")?, token(row)?)))
+}
+
+/// Revokes the tokens of accounts that may no longer watch. `None` selects all streams or accounts.
+pub async fn revoke_lapsed(db: &impl Db, stream: Option<&StreamId>, user: Option<UserId>) -> StoreResult<Revoked> {
+    let condition =
+        "user_id IS NOT NULL AND ($1::text IS NULL OR stream_id = $1) AND ($2::uuid IS NULL OR user_id = $2)
+                     AND (num_nonnulls($1, $2) > 0 OR expires_at > now()) AND NOT may_watch(stream_id, user_id)";
+    revoke_where(db, condition, &[&stream, &user]).await
+}
+
+/// Revokes the tokens that an account took for itself.
+pub async fn revoke_own(db: &impl Db, user: UserId) -> StoreResult<Revoked> {
+    revoke_where(db, "user_id = $1", &[&user]).await
+}
+
+/// Revokes the tokens that an account issued as a manager.
+pub async fn revoke_issued(db: &impl Db, stream: &StreamId, user: UserId, with_links: bool) -> StoreResult<Revoked> {
+    let condition = "stream_id = $1 AND made_by = $2 AND user_id IS NULL AND ($3 OR code_hash IS NULL)";
+    revoke_where(db, condition, &[stream, &user, &with_links]).await
+}
+
+pub async fn revoke_viewer(db: &impl Db, stream: &StreamId, viewer_id: &str) -> StoreResult<Revoked> {
+    revoke_where(db, "stream_id = $1 AND viewer_id = $2", &[stream, &viewer_id]).await
+}
+
+/// The tokens that a stream's managers issued, newest first.
 pub async fn list(
     db: &impl Db,
     stream: &StreamId,
@@ -45,7 +106,7 @@ pub async fn list(
 ) -> StoreResult<Vec<Token>> {
     let sql = format!(
         "SELECT {COLUMNS} FROM tokens
-         WHERE stream_id = $1 AND ($2::timestamptz IS NULL OR (created_at, id) < ($2, $3))
+         WHERE stream_id = $1 AND user_id IS NULL AND ($2::timestamptz IS NULL OR (created_at, id) < ($2, $3))
          ORDER BY created_at DESC, id DESC LIMIT $4"
     );
     let (at, id) = after.unzip();

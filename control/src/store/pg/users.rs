@@ -12,11 +12,15 @@ use time::OffsetDateTime;
 pub const EMAIL_UNIQUE: &str = "users_email";
 
 const COLUMNS: &str = "id, email, display_name, role, created_at, disabled_at, totp IS NOT NULL AS two_factor,
-    company_subject IS NOT NULL AS sso,
+    company_subject IS NOT NULL AS sso, watch_only AND role <> 'admin' AS watch_only,
+    (SELECT nullif(count(*), 0) FROM streams WHERE owner_id = users.id AND deleted_at IS NULL) AS streams,
     (SELECT p.id FROM pictures p WHERE p.user_id = users.id) AS picture";
 
 fn user(row: &Row) -> StoreResult<User> {
-    read!(row, User { id, email, display_name, role, created_at, picture, two_factor, sso, disabled_at })
+    read!(
+        row,
+        User { id, email, display_name, role, created_at, picture, two_factor, sso, disabled_at, watch_only, streams }
+    )
 }
 
 /// Makes an account; `None` when the email is taken.
@@ -33,6 +37,18 @@ pub async fn insert(
          ON CONFLICT ((lower(email))) DO NOTHING RETURNING {COLUMNS}"
     );
     db.run(&sql, &[&id, email, &display_name, &role, &password_hash]).await?.first(user)
+}
+
+/// Completes a new account whose email an administrator or the identity provider gave.
+pub async fn provision(db: &impl Db, id: UserId, watch_only: bool) -> StoreResult<User> {
+    let sql = format!("UPDATE users SET email_claimed_at = NULL, watch_only = $2 WHERE id = $1 RETURNING {COLUMNS}");
+    db.run(&sql, &[&id, &watch_only]).await?.one(user)
+}
+
+/// Returns whether the groups changed.
+pub async fn set_groups(db: &impl Db, id: UserId, groups: &[String]) -> StoreResult<bool> {
+    let sql = "UPDATE users SET sso_groups = $2 WHERE id = $1 AND sso_groups <> $2";
+    Ok(db.run(sql, &[&id, &groups.to_vec()]).await?.changed == 1)
 }
 
 pub async fn by_email(db: &impl Db, email: &Email) -> StoreResult<Option<(User, String)>> {
@@ -73,7 +89,7 @@ pub async fn link(db: &impl Db, id: UserId, issuer: &str, subject: &str) -> Stor
 
 /// Records what a sign-in shows about the account's email. `verified` is the identity's email if the provider has verified it.
 pub async fn note_verification(db: &impl Db, id: UserId, verified: Option<&Email>) -> StoreResult<()> {
-    let sql = "UPDATE users SET company_verified = $2::text IS NOT NULL
+    let sql = "UPDATE users SET company_verified = $2::text IS NOT NULL, email_claimed_at = CASE WHEN $2::text IS NULL THEN email_claimed_at END
                WHERE id = $1 AND coalesce(lower(email) = lower($2), company_verified IS NULL)";
     db.run(sql, &[&id, &verified]).await.map(drop)
 }
@@ -154,11 +170,11 @@ pub async fn delete(db: &impl Db, id: UserId, known: &str) -> StoreResult<bool> 
 /// Changes what is given; `None` when there is no such account. One that is disabled already keeps its time.
 pub async fn update(db: &impl Db, id: UserId, change: &UpdateUser) -> StoreResult<Option<User>> {
     let sql = format!(
-        "UPDATE users SET role = coalesce($2, role),
+        "UPDATE users SET role = coalesce($2, role), watch_only = coalesce($4, watch_only),
              disabled_at = CASE WHEN $3 THEN coalesce(disabled_at, now()) WHEN NOT $3 THEN NULL ELSE disabled_at END
          WHERE id = $1 RETURNING {COLUMNS}"
     );
-    db.run(&sql, &[&id, &change.role, &change.disabled]).await?.first(user)
+    db.run(&sql, &[&id, &change.role, &change.disabled, &change.watch_only]).await?.first(user)
 }
 
 /// Makes an account an admin with a new password, and enables it.

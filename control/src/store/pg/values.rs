@@ -4,9 +4,10 @@ use crate::domain::account::Email;
 use bytes::BytesMut;
 use proto::{
     BroadcastId, ClientId, EdgeId, NodeId, RecordingId, ServiceId, SessionId, StreamId, TokenId, UserId,
-    api::{DeliveryState, EventType, Quota, Rendition, UserRole},
+    access::Rehearsal,
+    api::{Audience, DeliveryState, EventType, Quota, Rendition, Trim, UserRole},
     session::{EndReason, Protocol, Role},
-    stream::{Latency, Visibility},
+    stream::{Latency, VideoMode, Visibility},
 };
 use serde::{
     Deserialize as _,
@@ -50,7 +51,7 @@ macro_rules! params {
 
 params! {
     TEXT: StreamId | NodeId | ServiceId | ClientId | EdgeId | Email, |id| id.as_str();
-    TEXT: Role | Protocol | EndReason | Visibility | Latency, |label| label.as_str();
+    TEXT: Role | Protocol | EndReason | Visibility | Latency | VideoMode, |label| label.as_str();
     TEXT: UserRole, |role| if *role == UserRole::Admin { "admin" } else { "user" };
     UUID: SessionId | UserId | TokenId | BroadcastId | RecordingId, |id| id.uuid();
     INT8: u64, |count| i64::try_from(*count).unwrap_or(i64::MAX);
@@ -62,6 +63,7 @@ params! {
     TEXT_ARRAY: &[NodeId] | &[StreamId], |ids| ids.iter().map(|id| id.as_str()).collect::<Vec<_>>();
     TEXT_ARRAY: &[Rendition], |ladder| ladder.iter().map(|rendition| rendition.as_str()).collect::<Vec<_>>();
     UUID_ARRAY: &[RecordingId] | &[TokenId], |ids| ids.iter().map(|id| id.uuid()).collect::<Vec<_>>();
+    UUID_ARRAY: &[Uuid], |ids| ids;
     INT8_ARRAY: Vec<i64> | &[i64], |all| all;
     INT8: i64, |number| number;
     BOOL: bool, |is| is;
@@ -125,13 +127,14 @@ columns! {
     Vec<String>: Vec<String>, |all| Some(all);
     Vec<String>: Vec<Rendition>, |names| names.iter().map(|name| Rendition::parse(name)).collect();
     Vec<Uuid>: Vec<RecordingId>, |ids| Some(ids.into_iter().map(RecordingId::from_uuid).collect());
+    Vec<Uuid>: Vec<UserId>, |ids| Some(ids.into_iter().map(UserId::from_uuid).collect());
     i64: i64, |number| Some(number);
     f64: f64, |number| Some(number);
     bool: bool, |is| Some(is);
     Uuid: Uuid, |id| Some(id);
     IpAddr: IpAddr, |ip| Some(ip);
     Value: Value, |json| Some(json);
-    Value: BTreeMap<String, String>, |json| serde_json::from_value(json).ok();
+    Value: BTreeMap<String, String> | Audience | Rehearsal | Trim, |json| serde_json::from_value(json).ok();
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 
@@ -146,7 +149,8 @@ macro_rules! texts {
         }
     )+};
 }
-texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency);
+texts!(StreamId NodeId ServiceId ClientId EdgeId Role Protocol EndReason Visibility UserRole DeliveryState EventType Quota Rendition Latency VideoMode);
+texts!(proto::api::GapReason);
 texts!(proto::api::RecordingState proto::api::RecordingProblem proto::api::StorageProblem proto::api::EncoderRole);
 texts!(proto::api::SourceMode proto::api::SourceState proto::api::SkipReason);
 

@@ -79,7 +79,12 @@ impl HookPorts for Ports {
     async fn playing(&self, stream: &StreamId, session: Option<SessionId>) -> Playing {
         let read = self.redis(|redis, _| redis.placements.get(stream).cloned()).await;
         Playing {
-            stream: read.is_ok().then_some(StreamCache { visibility: Visibility::Public, owner: crate::pg::OWNER }),
+            stream: read.is_ok().then_some(proto::access::StreamAccess {
+                stream: StreamCache { visibility: Visibility::Public, owner: crate::pg::OWNER },
+                private_media_ms: None,
+                allowed_sites: None,
+                rehearsal: proto::access::Rehearsal::default(),
+            }),
             placement: read.ok().flatten(),
             session: session.and_then(|id| self.sim.w().controls[self.c].table.get(id)),
         }

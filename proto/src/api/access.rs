@@ -1,0 +1,76 @@
+//! Who runs a stream, who may watch it, and its replay (docs/access.md).
+
+use crate::ids::{RecordingId, UserId};
+use serde::{Deserialize, Serialize};
+use time::OffsetDateTime;
+
+/// The accounts that may watch a private stream. Matching one field is enough.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Audience {
+    /// Every account. With open registration, that is anyone.
+    pub signed_in: bool,
+    /// Up to 50 SSO groups, as the provider names them.
+    pub groups: Vec<String>,
+    /// Up to 300 email addresses.
+    pub users: Vec<String>,
+}
+
+/// A manager or a blocked viewer.
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct Person {
+    pub id: UserId,
+    /// Of a manager only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub email: Option<String>,
+    pub display_name: String,
+    /// When the account was put on this list.
+    #[serde(with = "time::serde::rfc3339")]
+    pub added_at: OffsetDateTime,
+}
+
+/// `POST /v1/streams/{stream}/managers` and `POST /v1/streams/{stream}:transfer`.
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Colleague {
+    /// The email of an enabled account that is not limited to watching.
+    pub email: String,
+}
+
+/// `POST /v1/streams/{stream}/tokens:revoke`.
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RevokeViewer {
+    /// As in sessions, views and attendance.
+    pub viewer_id: String,
+}
+
+/// The response to [`RevokeViewer`].
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct RevokedTokens {
+    /// How many tokens were revoked.
+    pub revoked: u64,
+}
+
+/// `PUT /v1/streams/{stream}/replay`.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PublishReplay {
+    /// A recording of this stream that is ready.
+    pub recording: RecordingId,
+    /// Where the replay starts in the recording.
+    #[serde(default)]
+    pub from_ms: u64,
+    /// Where it ends. Default: at the recording's end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to_ms: Option<u64>,
+}
+
+/// The part of a recording that viewers get, as offsets from its start.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct Trim {
+    pub from_ms: u64,
+    /// Absent for the recording's end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to_ms: Option<u64>,
+}
