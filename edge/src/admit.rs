@@ -7,6 +7,8 @@
 //! | token of another issuer | signature, scope | the same |
 //! | nothing | never | public and unlisted streams |
 //!
+//! During a rehearsal, the stream is offline to all but preview tokens.
+//!
 //! A viewer whose right is evident without a store has a generous rate limit, kept in memory, because one address can be a whole company.
 //! Every other request has a strict one, kept in Redis.
 //!
@@ -14,11 +16,13 @@
 //! visibility are asked of control-api (a stream stays as visible as it was while that is unavailable too), limits are kept in memory, and every
 //! such admission is counted.
 
+mod gate;
 mod issuers;
 mod limiter;
 mod rights;
 mod sites;
 
+pub(crate) use gate::Gate;
 pub use issuers::Issuers;
 pub use limiter::Limiter;
 pub use rights::Standing;

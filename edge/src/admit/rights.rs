@@ -1,6 +1,6 @@
 //! What a credential gives the right to, for publishers and viewers.
 
-use super::{Admission, Admitted, Ask, Bounds, Issuers, take};
+use super::{Admission, Admitted, Ask, Bounds, Gate, Issuers, take};
 use crate::{
     cluster::replica::Secrets,
     config::AuthMode,
@@ -13,7 +13,7 @@ use kit::{
 };
 use proto::{
     SessionId, StreamId, TokenId,
-    access::StreamAccess,
+    access::{Rehearsal, StreamAccess},
     fleet::{KeyCache, Placement},
     internal::Credential,
     keys,
@@ -215,6 +215,11 @@ impl Admission {
     /// none is needed too, and so stays when the stream becomes private.
     /// A single-use token is not held after a refusal.
     pub async fn play(&self, ask: Ask<'_>, want_placement: bool) -> Result<Admitted, ApiError> {
+        self.viewer(ask, want_placement, true).await
+    }
+
+    /// Like [`Self::play`], for live media or for recordings.
+    pub(crate) async fn viewer(&self, ask: Ask<'_>, want_placement: bool, is_live: bool) -> Result<Admitted, ApiError> {
         let open = self.mode == AuthMode::Open;
         let asked_at = self.replica.changes();
         let claimed = if open { Err(ApiError::TokenMissing) } else { self.claimed(Role::Play, ask).await };
@@ -239,16 +244,23 @@ impl Admission {
         if open {
             return by(Credential::Open, None, Bounds::default());
         }
-        let access = self.visible(ask.stream, stream.as_ref(), asked_at).await?;
-        match (self.by_token(claimed, token.as_ref(), ask).await, access.map(|access| access.public_from_ms())) {
-            (Ok((MediaClaims { jti, exp, ip, .. }, taken)), _) => {
-                by(Credential::Token { jti }, taken, Bounds { expires_at: Some(exp), client: ip, not_before_ms: 0 })
+        let gate = Gate::of(self.visible(ask.stream, stream.as_ref(), asked_at).await?.as_ref());
+        match self.by_token(claimed, token.as_ref(), ask).await {
+            Ok((MediaClaims { jti, exp, ip, .. }, taken)) => {
+                let from_ms = gate.not_before_ms(Some(jti), is_live);
+                if taken.is_some() && from_ms.is_err() {
+                    self.give_back(jti, ask.session).await;
+                }
+                by(
+                    Credential::Token { jti },
+                    taken,
+                    Bounds { expires_at: Some(exp), client: ip, not_before_ms: from_ms? },
+                )
             }
-            (Err(refusal), Some(None)) => Err(refusal),
-            (Err(_), Some(Some(not_before_ms))) => {
-                by(Credential::Open, None, Bounds { not_before_ms, ..Bounds::default() })
-            }
-            (Err(_), None) => Err(VISIBILITY_UNKNOWN),
+            Err(refusal) => match gate.not_before_ms(None, is_live) {
+                Err(ApiError::TokenMissing) => Err(refusal),
+                from_ms => by(Credential::Open, None, Bounds { not_before_ms: from_ms?, ..Bounds::default() }),
+            },
         }
     }
 
@@ -328,14 +340,13 @@ impl Admission {
         }))
     }
 
-    /// See [`StreamAccess::public_from_ms`].
-    pub async fn public_from_ms(&self, stream: &StreamId) -> Result<Option<u64>, ApiError> {
+    pub(crate) async fn gate(&self, stream: &StreamId) -> Result<Gate, ApiError> {
         if self.mode == AuthMode::Open {
-            return Ok(Some(0));
+            return Ok(Gate::Known { public_from_ms: Some(0), rehearsal: Rehearsal::default() });
         }
         let asked_at = self.replica.changes();
         let reply = self.kv.one(Cmd::get(&keys::stream(stream))).await.ok();
-        Ok(self.visible(stream, reply.as_ref(), asked_at).await?.ok_or(VISIBILITY_UNKNOWN)?.public_from_ms())
+        Ok(Gate::of(self.visible(stream, reply.as_ref(), asked_at).await?.as_ref()))
     }
 }
 

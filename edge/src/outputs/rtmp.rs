@@ -81,8 +81,7 @@ pub(super) async fn send(
         changed = work.changed() => return Ok(changed.is_ok()),
     };
     tracing::info!(stream.id = %item.stream, output = %item.id, "stream is sent to another platform");
-    let watched = shared.watch(&item.stream)?;
-    let mut watched = FlvPlayback::from(watched);
+    let mut watched = FlvPlayback::from(shared.watch(item)?);
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));
     let mut has_started = false;

@@ -20,7 +20,7 @@ pub(super) async fn send(
     item: &OutputWork,
     work: &mut watch::Receiver<OutputWork>,
 ) -> Result<bool, OutputError> {
-    let mut watched = shared.watch(&item.stream)?;
+    let mut watched = shared.watch(item)?;
     let sent = AtomicU64::new(0);
     let mut stalled = pin!(shared.monitor(item, &sent));
     let connected = async {

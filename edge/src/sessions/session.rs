@@ -34,7 +34,7 @@ pub struct Bounds {
     pub expires_at: Option<u64>,
     /// The only address that its token is valid for.
     pub client: Option<IpAddr>,
-    /// The viewer gets no media that was received earlier, in Unix milliseconds. 0 with a token.
+    /// The viewer gets no media that was received earlier, in Unix milliseconds.
     pub not_before_ms: u64,
 }
 

@@ -35,6 +35,7 @@ impl Child for StreamPolicy {
             allowed: true,
             owner: None,
             latency: None,
+            video: None,
         };
         Self { policy: watch::Sender::new(policy), is_due: AtomicBool::new(true) }
     }

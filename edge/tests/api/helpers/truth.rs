@@ -50,6 +50,7 @@ struct Known {
     undecided: bool,
     health: Vec<proto::api::HealthReport>,
     latency: Option<proto::stream::Latency>,
+    video: Option<proto::api::VideoMode>,
     /// What `/route` says, which Redis need not know.
     route: Option<Placement>,
     /// The ladder of every stream, and whether the quota allows it.
@@ -82,6 +83,10 @@ pub(crate) struct Truth {
 impl Truth {
     pub(crate) fn set_transcoding(&self, ladder: &[proto::api::Rendition], allowed: bool) {
         self.known.lock().unwrap().transcoding = Some((ladder.into(), allowed));
+    }
+
+    pub(crate) fn set_video(&self, video: proto::api::VideoMode) {
+        self.known.lock().unwrap().video = Some(video);
     }
 
     pub(crate) fn set_latency(&self, latency: proto::stream::Latency) {
@@ -134,7 +139,12 @@ impl Truth {
         let private_media_ms =
             before.and_then(|was| was.public_from_ms().map_or(Some(kit::clock::unix_ms()), |_| was.private_media_ms));
         let stream = StreamCache { visibility, owner: UserId::from_bytes([7; 16]) };
-        let cache = StreamAccess { stream, private_media_ms, allowed_sites: None };
+        let cache = StreamAccess {
+            stream,
+            private_media_ms,
+            allowed_sites: None,
+            rehearsal: proto::access::Rehearsal::default(),
+        };
         self.redis(&["SET", &keys::stream(&id), &serde_json::to_string(&cache).unwrap()]);
         self.known.lock().unwrap().streams.insert(id.clone(), cache);
         id
@@ -336,6 +346,7 @@ impl Truth {
                         allowed,
                         owner,
                         latency: known.latency,
+                        video: known.video,
                     }
                 };
                 let policies: Vec<_> = asked.streams.into_iter().map(policy).collect();
