@@ -30,6 +30,17 @@ pub enum UsersCommand {
     Disable {
         /// The user's email.
         email: String,
+        /// Transfer their streams, with recordings and invitations, to this account.
+        #[arg(long, value_name = "EMAIL")]
+        transfer_to: Option<String>,
+    },
+    /// Limit a user to watching, or let them run streams again.
+    WatchOnly {
+        /// The user's email.
+        email: String,
+        /// `on` or `off`.
+        #[arg(value_parser = ["on", "off"])]
+        state: String,
     },
     /// Enable a disabled user.
     Enable {

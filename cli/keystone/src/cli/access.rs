@@ -1,0 +1,132 @@
+//! The commands of `keystone streams` for running an event.
+
+use super::ids;
+use clap::{Args, Subcommand};
+use local::args::seconds;
+use std::time::Duration;
+
+#[derive(Debug, Subcommand)]
+pub enum AccessCommand {
+    /// Change a stream's settings.
+    Set {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        #[command(flatten)]
+        settings: StreamSettings,
+    },
+    /// List, add or remove the colleagues who can run a stream.
+    Managers {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// Add this account.
+        #[arg(long, value_name = "EMAIL")]
+        add: Option<String>,
+        /// Remove this account, and revoke the keys, tokens and links that it made.
+        #[arg(long, value_name = "EMAIL")]
+        remove: Option<String>,
+    },
+    /// Hand a stream and its recordings to one of its managers. The previous owner becomes a manager.
+    Transfer {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// The new owner's email.
+        email: String,
+    },
+    /// Show or replace the accounts that may watch a private stream.
+    Audience {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        #[command(flatten)]
+        audience: AudienceArgs,
+    },
+    /// Print a link that lasts through an event and its replay. It is shown only once.
+    Invite {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// The guest's name.
+        #[arg(long)]
+        name: Option<String>,
+        /// Your own id of the guest, for attendance and revocation.
+        #[arg(long, value_name = "ID")]
+        viewer_id: Option<String>,
+    },
+    /// Revoke a viewer's tokens and links, and disconnect them. A signed-in viewer is also blocked.
+    RevokeViewer {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// As in sessions, views and attendance.
+        viewer_id: String,
+    },
+    /// Start a rehearsal, which only managers can watch.
+    Rehearse {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+    },
+    /// End the rehearsal, and open the stream to its viewers.
+    GoLive {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+    },
+    /// Publish a recording as a stream's replay, or withdraw it.
+    Replay {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// The recording's id.
+        #[arg(value_parser = ids::id, required_unless_present = "withdraw")]
+        recording: Option<String>,
+        /// Where the replay starts in the recording, e.g. `90s`.
+        #[arg(long, value_name = "TIME", value_parser = seconds)]
+        from: Option<Duration>,
+        /// Where it ends.
+        #[arg(long, value_name = "TIME", value_parser = seconds)]
+        to: Option<Duration>,
+        /// Make the replay a draft again.
+        #[arg(long, conflicts_with_all = ["recording", "from", "to"])]
+        withdraw: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+#[group(required = true)]
+pub struct StreamSettings {
+    /// Record the publisher's own video codec, or a conversion to H.264.
+    #[arg(long, value_parser = ["original", "h264", "default"])]
+    pub video: Option<String>,
+    /// A text for the watch page and the calendar file.
+    #[arg(long, value_name = "TEXT")]
+    pub summary: Option<String>,
+    /// When it starts, in RFC 3339.
+    #[arg(long, value_name = "TIME")]
+    pub starts_at: Option<String>,
+    /// Its planned length.
+    #[arg(long, value_name = "MINUTES")]
+    pub duration_minutes: Option<u32>,
+    /// Keep new recordings as drafts until they are published.
+    #[arg(long, value_name = "BOOL")]
+    pub review_recordings: Option<bool>,
+}
+
+#[derive(Debug, Args)]
+pub struct AudienceArgs {
+    /// Every account. With open registration, that is anyone.
+    #[arg(long)]
+    pub signed_in: bool,
+    /// The members of this SSO group. Can be repeated.
+    #[arg(long = "group", value_name = "NAME")]
+    pub groups: Vec<String>,
+    /// The accounts with these emails.
+    #[arg(long, value_name = "EMAILS", value_delimiter = ',')]
+    pub users: Vec<String>,
+    /// Remove the audience.
+    #[arg(long, conflicts_with_all = ["signed_in", "groups", "users"])]
+    pub none: bool,
+}

@@ -1,0 +1,117 @@
+//! The commands for managers, audiences, rehearsals and replays.
+
+use super::{client::ApiClient, read::text, shown::Shown, table::Table, users};
+use crate::cli::{AccessCommand, AudienceArgs, StreamSettings};
+use anyhow::{Context as _, Result};
+use serde_json::{Value, json};
+
+fn path(stream: &str, rest: &str) -> String {
+    format!("/v1/streams/{stream}{rest}")
+}
+
+pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Result<Shown> {
+    let (line, response) = match command {
+        AccessCommand::Managers { stream, add, remove } => return managers(client, &stream, add, remove).await,
+        AccessCommand::Audience { stream, audience: args } => return audience(client, &stream, args).await,
+        AccessCommand::Set { stream, settings } => {
+            (format!("{stream} is updated."), client.patch(&path(&stream, ""), &changes(settings)).await?)
+        }
+        AccessCommand::Transfer { stream, email } => {
+            let changed = client.post(&path(&stream, ":transfer"), &json!({ "email": email })).await?;
+            (format!("{stream} belongs to {email}."), changed)
+        }
+        AccessCommand::Invite { stream, name, viewer_id } => {
+            let page = text(&client.get(&path(&stream, "/playback")).await?, &["/watch"]);
+            let body = json!({ "action": "play", "invitation": true, "name": name, "viewer_id": viewer_id });
+            let issued = client.post(&path(&stream, "/tokens"), &body).await?;
+            (format!("{page}?k={}", text(&issued, &["/code"])), issued)
+        }
+        AccessCommand::RevokeViewer { stream, viewer_id } => {
+            let done = client.post(&path(&stream, "/tokens:revoke"), &json!({ "viewer_id": viewer_id })).await?;
+            (format!("Revoked tokens: {}.", done["revoked"]), done)
+        }
+        AccessCommand::Rehearse { stream } => {
+            let changed = client.patch(&path(&stream, ""), &json!({ "rehearsal": true })).await?;
+            (format!("{stream} is in rehearsal. Only its managers can watch."), changed)
+        }
+        AccessCommand::GoLive { stream } => {
+            let changed = client.patch(&path(&stream, ""), &json!({ "rehearsal": false })).await?;
+            (format!("{stream} is open to its viewers."), changed)
+        }
+        AccessCommand::Replay { stream, recording: None, .. } => {
+            client.delete(&path(&stream, "/replay")).await?;
+            (format!("{stream} has no replay."), json!({}))
+        }
+        AccessCommand::Replay { stream, recording: Some(recording), from, to, .. } => {
+            let [from_ms, to_ms] = [from, to].map(|at| at.map(|at| u64::try_from(at.as_millis()).unwrap_or(u64::MAX)));
+            let body = json!({ "recording": recording, "from_ms": from_ms.unwrap_or(0), "to_ms": to_ms });
+            (format!("The replay of {stream} is published."), client.put(&path(&stream, "/replay"), &body).await?)
+        }
+    };
+    Ok(Shown::line(line, response))
+}
+
+fn changes(settings: StreamSettings) -> Value {
+    let fields = [
+        ("video", settings.video.map(|mode| json!(Some(mode).filter(|mode| mode != "default")))),
+        ("summary", settings.summary.map(Value::from)),
+        ("starts_at", settings.starts_at.map(Value::from)),
+        ("duration_minutes", settings.duration_minutes.map(Value::from)),
+        ("review_recordings", settings.review_recordings.map(Value::from)),
+    ];
+    fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+async fn managers(client: &mut ApiClient, stream: &str, add: Option<String>, remove: Option<String>) -> Result<Shown> {
+    let path = path(stream, "/managers");
+    if let Some(email) = add {
+        client.post(&path, &json!({ "email": email })).await?;
+    }
+    let (mut managers, _) = client.all(&path, proto::api::LIMIT_MAX as usize).await?;
+    if let Some(email) = remove {
+        let found = managers.iter().position(|manager| text(manager, &["/email"]).eq_ignore_ascii_case(&email));
+        let manager = managers.remove(found.with_context(|| format!("{email} is not a manager of {stream}"))?);
+        client.delete(&format!("{path}/{}", text(&manager, &["/id"]))).await?;
+    }
+    let mut table = Table::new(&["email", "name", "id"]);
+    for manager in &managers {
+        table.row(["/email", "/display_name", "/id"].map(|field| text(manager, &[field])).to_vec());
+    }
+    Ok(Shown::lines(table.lines(), Value::Array(managers)))
+}
+
+async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Result<Shown> {
+    let AudienceArgs { signed_in, groups, users, none } = args;
+    let stream = if none || signed_in || !groups.is_empty() || !users.is_empty() {
+        let audience = json!({ "signed_in": signed_in, "groups": groups, "users": users });
+        client.patch(&path(id, ""), &json!({ "audience": audience })).await?
+    } else {
+        client.get(&path(id, "")).await?
+    };
+    let audience = &stream["audience"];
+    let lines = ["signed_in", "groups", "users"].map(|field| format!("{field:<10}  {}", text(&audience[field], &[""])));
+    let shown = Shown::lines(lines.to_vec(), audience.clone());
+    Ok(if stream["visibility"] != "private" {
+        shown.noting("The stream is not private, so anyone can watch it.")
+    } else if signed_in && client.get("/v1/auth/register").await?["open"] == true {
+        shown.noting("Registration is open, so anyone can sign in and watch.")
+    } else {
+        shown
+    })
+}
+
+/// `keystone users watch-only`.
+pub(crate) async fn watch_only(client: &mut ApiClient, email: &str, is_on: bool) -> Result<Shown> {
+    let path = format!("/v1/users/{}", users::find(client, email).await?);
+    let user = client.patch(&path, &json!({ "watch_only": is_on })).await?;
+    let right = if user["watch_only"] == true { "can only watch" } else { "can run streams" };
+    Ok(Shown::line(format!("{email} {right}."), user))
+}
+
+/// `keystone users disable --transfer-to`.
+pub(crate) async fn replace_owner(client: &mut ApiClient, email: &str, successor: &str) -> Result<Shown> {
+    let path = format!("/v1/users/{}", users::find(client, email).await?);
+    let user = client.patch(&path, &json!({ "disabled": true, "transfer_to": successor })).await?;
+    let note = "The stream keys that they made are revoked. Give the encoders new ones.";
+    Ok(Shown::line(format!("{email} is disabled, and their streams belong to {successor}."), user).noting(note))
+}
