@@ -29,6 +29,7 @@ nav:
       - Browser: browser.md
       - Phone: phone.md
       - Camera: camera.md
+      - Many cameras: cameras.md
       - Stream health: health.md
       - Reconnects and backup encoders: reconnect.md
       - Transcoding: transcoding.md
@@ -36,7 +37,9 @@ nav:
   - Play and embed:
       - The web player: player.md
       - A private stream in your app: quickstart.md
+      - Managers, audiences and rehearsals: access.md
       - Recordings: recordings.md
+      - Run an event: events.md
       - Viewer analytics: views.md
   - Host:
       - One server: server.md
@@ -44,6 +47,7 @@ nav:
       - Large audiences and CDNs: cdn.md
       - Performance and sizing: performance.md
       - SSO: company-login.md
+      - Mail: mail.md
       - Security: security.md
   - Operate:
       - Operations: operations.md
