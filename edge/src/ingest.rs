@@ -20,9 +20,10 @@ use crate::{
 use audio::AudioTrack;
 use conversion::Conversion;
 use media::{
-    Cataloger, Demuxed, Fault, Frame, MediaTime, Pacer, PerTrack, SkewDetector, StillFiller, Throttle, Timeline, Track,
-    TrackId, TrackKind, Transport, codec::Codec, format::normalize::Normalizer,
+    Cataloger, Demuxed, EncoderLadder, Fault, Frame, MediaTime, Pacer, PerTrack, SkewDetector, StillFiller, Throttle,
+    Timeline, Track, TrackId, TrackKind, Transport, codec::Codec, format::normalize::Normalizer,
 };
+use proto::api::AudioChoice;
 use std::{
     collections::BTreeMap,
     sync::Arc,
@@ -33,6 +34,7 @@ use std::{
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// A conversion that is further behind is slow, so its missing video is no pause of the encoder.
 const CONVERSION_LAG_MAX: MediaTime = MediaTime::from_millis(300);
+const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 /// How long, and up to how many bytes, frames wait for the setting that decides whether they are converted.
 const POLICY_TIMEOUT: Duration = Duration::from_secs(3);
 const UNDECIDED_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -44,6 +46,7 @@ pub(crate) struct Ingest {
     stills: Box<StillFiller>,
     audio: BTreeMap<TrackId, AudioTrack>,
     cataloger: Cataloger,
+    ladder: EncoderLadder,
     timeline: Timeline,
     throttle: Throttle,
     skew: SkewDetector,
@@ -56,6 +59,7 @@ pub(crate) struct Ingest {
     /// The tracks that the publisher has announced.
     announced: PerTrack<bool>,
     started: Instant,
+    reported_at: Duration,
     finished_at: Option<Instant>,
 }
 
@@ -82,10 +86,12 @@ impl Ingest {
             stills: Box::default(),
             audio: BTreeMap::new(),
             cataloger: Cataloger::default(),
+            ladder: EncoderLadder::default(),
             timeline: Timeline::new(Transport::Rtmp),
             throttle: Throttle::default(),
             skew: SkewDetector::default(),
             started: Instant::now(),
+            reported_at: Duration::ZERO,
         }
     }
 
@@ -121,6 +127,10 @@ impl Ingest {
         let (paced, mut due) = (std::iter::from_fn(|| self.pacer.as_mut()?.pop(now)), Vec::new());
         self.ready.drain(..).chain(paced).for_each(|frame| self.stills.push(now, frame, is_delayed, &mut due));
         frames.extend(due.into_iter().map(|frame| self.cataloger.attach(frame)));
+        if now >= self.reported_at + REPORT_INTERVAL && !frames.is_empty() {
+            self.reported_at = now;
+            self.report_tracks();
+        }
     }
 
     /// No more input follows.
@@ -140,11 +150,7 @@ impl Ingest {
         self.normalizer.push(item, &mut normalized);
         for item in normalized {
             match item {
-                Demuxed::Track(Track { id, .. }) | Demuxed::Frame(Frame { track: id, .. }) if !id.is_main() => {
-                    self.fault(Fault::OtherTracks)
-                }
-                Demuxed::Track(track) if self.is_carried(&track) => self.cataloger.announce(&track),
-                Demuxed::Track(_) => {}
+                Demuxed::Track(track) => self.announce(&track),
                 Demuxed::Frame(frame) => {
                     self.session.activity.media_received();
                     self.session.probe.with(|inspector, now| inspector.push(now, &frame));
@@ -172,6 +178,31 @@ impl Ingest {
         self.session.probe.with(|inspector, now| inspector.fault(now, fault));
     }
 
+    fn announce(&mut self, track: &Track) {
+        self.ladder.announce(track);
+        if (track.id.is_main() || track.id.kind == TrackKind::Audio) && self.is_carried(track) {
+            self.cataloger.announce(track);
+        }
+    }
+
+    /// Tells the stream's health which tracks viewers can choose.
+    fn report_tracks(&self) {
+        let tracks = || self.cataloger.catalog().tracks();
+        let choice = |track: &Track| AudioChoice {
+            index: track.id.index,
+            language: track.language.map(|language| language.as_str().into()),
+        };
+        let audio = tracks().filter(|track| track.id.kind == TrackKind::Audio).map(choice).collect();
+        let mut layers: Vec<_> = tracks().filter_map(|track| self.ladder.for_webrtc(track.id)).collect();
+        layers.sort_by_key(|layer| layer.name);
+        if layers.len() < tracks().filter(|track| track.rendition.is_some()).count() {
+            self.fault(Fault::HlsOnlyRendition);
+        }
+        self.session
+            .probe
+            .with(|inspector, _| (inspector.audio_tracks, inspector.conversions.layers) = (audio, layers));
+    }
+
     fn awaits_policy(&self) -> bool {
         self.started.elapsed() < POLICY_TIMEOUT
             && self.undecided.1 < UNDECIDED_BYTES_MAX
@@ -193,7 +224,16 @@ impl Ingest {
         if frame.keyframe && is_optional(&frame) {
             self.conversion.decide();
         }
-        if frame.format().is_some_and(|track| self.is_carried(track)) {
+        let is_carried = frame.format().is_some_and(|track| self.is_carried(track));
+        if frame.kind() == TrackKind::Video && !frame.track.is_main() {
+            // Converted video has other keyframes than the encoder's renditions.
+            return match self.ladder.label(frame).filter(|_| is_carried && !self.conversion.running().video) {
+                Some(frame) => self.queue(frame),
+                None => self.fault(Fault::OtherTracks),
+            };
+        }
+        self.ladder.measure(&frame);
+        if is_carried {
             self.conversion.stop(frame.track);
             return self.forward(frame);
         }
@@ -203,6 +243,8 @@ impl Ingest {
         } else if is_optional(&frame) && self.conversion.is_unavailable(frame.track) {
             // HLS with the original is better than no video.
             self.forward(frame);
+        } else if !frame.track.is_main() {
+            self.fault(Fault::OtherTracks);
         } else if frame.codec() == Codec::Aac {
             self.fault(Fault::InvalidAudio);
             self.metrics.dropped(DropReason::Malformed, 1);

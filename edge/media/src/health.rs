@@ -40,6 +40,7 @@ proto::labels! {
         IgnoredTracks = "ignored_tracks",
         NoOutput = "no_output",
         Reconnected = "reconnected",
+        HlsOnlyRenditions = "hls_only_renditions",
         OriginalCodec = "original_codec",
     }
 }
@@ -81,12 +82,13 @@ impl Code {
                 "Check the encoder's video source, and any link that carries the stream to the encoder."
             }
             Self::IgnoredTracks => {
-                "If this is not intended, send one video and one audio track. With SRT, program= and audio= in the stream ID select others."
+                "If this is not intended, send at most 8 audio tracks and 6 video tracks, the largest first. With SRT, program= and audio= in the stream ID select others."
             }
             Self::Reconnected => {
                 "Check the network between this server and the camera, and how many connections the camera allows."
             }
             Self::OriginalCodec => "If most viewers need the copy, set the encoder or camera to H.264.",
+            Self::HlsOnlyRenditions => "Encode every rendition as H.264 without B-frames.",
             Self::NoOutput => "Restart the encoder, and set it to H.264 and AAC with a keyframe interval of 2 s.",
             Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
             Self::TranscodingUnavailable => {
@@ -180,10 +182,12 @@ fn fault_warning(fault: Fault, count: u64) -> HealthWarning {
             .warning(Severity::Warning, format!("Damaged video frames were dropped: {count} since the encoder connected.")),
         Fault::OtherTracks => Code::IgnoredTracks.warning(
             Severity::Info,
-            "The encoder sends further tracks or programs. Viewers get only one video and one audio track, except by SRT.",
+            "The encoder sends tracks or programs that are left out: too many, or in a size or codec that cannot be carried.",
         ),
         Fault::Reconnected => Code::Reconnected
             .warning(Severity::Warning, "The connection to the source was lost recently, and had to be opened again."),
+        Fault::HlsOnlyRendition => Code::HlsOnlyRenditions
+            .warning(Severity::Info, "Some of the encoder's renditions have B-frames or are not H.264, so only HLS has them."),
         Fault::TrackNotFound => Code::TrackNotFound
             .warning(Severity::Error, "The transport stream does not have the selected program or audio track."),
     }
@@ -212,7 +216,7 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         unplayable_audio: audio == Some(false),
         captions: inspector.captions,
         renditions: transcoding::renditions(inspector),
-        audio_tracks: Vec::new(),
+        audio_tracks: if inspector.audio_tracks.len() > 1 { inspector.audio_tracks.clone() } else { Vec::new() },
         original_codec,
         hls_needs_copy: has_copy && !converted && transcoding::webrtc_from_viewers(inspector).is_none(),
     }

@@ -18,7 +18,7 @@ use crate::{
 use bytes::Bytes;
 use gop::GopMeter;
 use meter::{RateMeter, Stalls};
-use proto::api::{RenditionInfo, SrtConnection, TranscodingProblem};
+use proto::api::{AudioChoice, RenditionInfo, SrtConnection, TranscodingProblem};
 use std::{collections::BTreeMap, time::Duration};
 
 /// Enough video to find B-frames and estimate the frame rate.
@@ -42,8 +42,10 @@ pub enum Fault {
     TrackNotFound,
     /// A video frame was dropped, because its NAL units could not be read.
     DamagedVideo,
-    /// The encoder sends further tracks or programs.
+    /// The encoder sends tracks or programs that are left out.
     OtherTracks,
+    /// One of the encoder's renditions does not suit WebRTC.
+    HlsOnlyRendition,
     /// The connection to a source was lost, and has been opened again.
     Reconnected,
 }
@@ -79,7 +81,7 @@ pub struct Conversions {
     pub ladder: Conversion,
     /// The source and the ladder's renditions, or nothing.
     pub renditions: Vec<RenditionInfo>,
-    /// The smaller simulcast layers.
+    /// The smaller simulcast layers, or the encoder's renditions that suit WebRTC.
     pub layers: Vec<RenditionInfo>,
 }
 
@@ -108,6 +110,7 @@ pub struct Inspector {
     /// The state of an SRT publisher's connection.
     pub srt: Option<SrtConnection>,
     pub conversions: Conversions,
+    pub audio_tracks: Vec<AudioChoice>,
     pub loss: LossDetector,
     /// The decoder configuration of each track's last frame.
     configs: PerTrack<Bytes>,

@@ -14,6 +14,7 @@
 mod buffer;
 mod cataloger;
 pub mod codec;
+mod encoder_ladder;
 pub mod format;
 mod frame;
 mod gaps;
@@ -41,6 +42,7 @@ pub mod transcode;
 
 pub use buffer::{Budget, Buffer, Cursor, Share};
 pub use cataloger::Cataloger;
+pub use encoder_ladder::{EncoderLadder, nearest_rendition};
 pub use frame::{Demuxed, Frame, Payload, Sample};
 pub use gaps::GapFiller;
 pub use history::History;

@@ -1,7 +1,7 @@
 //! WHIP (RFC 9725), WHEP (draft-ietf-wish-whep-04), their session URLs, and both of SRS's own forms of them.
 //!
 //! `/rtc/v1/whip/{stream}` and `/rtc/v1/whep/{stream}`: `?token=` stands for a Bearer, `?takeover=1` ends an own publisher that is still there,
-//! `?backup=1` marks a backup encoder, and `?rendition=` pins a viewer to one rendition.
+//! `?backup=1` marks a backup encoder, `?rendition=` pins a viewer to one rendition, and `?audio=` chooses its audio track.
 //!
 //! `/rtc/v1/whip/?app=live&stream=…`, `/rtc/v1/whep/?…`, `/rtc/v1/whip-play/?…`: the same as clients written for SRS speak it. Of the query only `app`,
 //! `stream` and `token` mean something; what SRS would let a client set beside them (ICE credentials, candidates, encryption, vhost, codec, JSONP) is
@@ -55,6 +55,7 @@ pub(super) async fn post(
     let (stream, token) = (request::stream(&req)?, request::value(req.query_string(), "token"));
     let wanted = wanted(&req, &services, role, stream, token)?;
     let [takeover, backup, defer] = ["takeover", "backup", "defer"].map(|name| request::flag(&req, name));
+    let wanted = wanted.with_tracks(|name| request::value(req.query_string(), name).filter(|_| role == Role::Play));
     let rendition = if role == Role::Play { rendition(&req)? } else { None };
     open(&req, body, &services, SessionRequest { takeover, backup, defer, rendition, ..wanted }).await
 }

@@ -14,6 +14,11 @@ pub(crate) struct FlvInput {
 }
 
 impl FlvInput {
+    /// `languages` are those of the audio tracks in order, separated by commas.
+    pub(crate) fn new(languages: Option<&str>) -> Self {
+        Self { parser: Parser::with_languages(languages.map(Into::into)) }
+    }
+
     pub(crate) fn push(&mut self, whole: Tag, ingest: &mut Ingest) -> Result<(), ChunkError> {
         ingest.session.traffic.received(whole.body.len() as u64);
         if whole.tag_type != kind::AGGREGATE {

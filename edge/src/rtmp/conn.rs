@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     broker::Broker,
-    ingest::{FlvInput, PacedEncoder},
+    ingest::PacedEncoder,
     metrics::{Ended, Refused},
     rtmp::{
         Parts, Peer, {self},
@@ -173,14 +173,14 @@ async fn carry(
     stop: &CancellationToken,
 ) -> Result<PendingClient, Ended> {
     let (role, session) = match &stream {
-        Stream::Publish(publishing) => (Role::Publish, publishing.session()),
+        Stream::Publish(publishing, _) => (Role::Publish, publishing.session()),
         Stream::Play(lease, _) => (Role::Play, lease.session.id()),
     };
     let metrics = &broker.cluster.metrics.rtmp;
     let open = metrics.stream(role);
     let how = match stream {
-        Stream::Publish(publishing) => {
-            let publisher = Publisher { client: &mut client, input: FlvInput::default() };
+        Stream::Publish(publishing, input) => {
+            let publisher = Publisher { client: &mut client, input };
             let mut encoder = Box::new(PacedEncoder::new(publisher, publishing.ingest(&broker.upstream)));
             Box::pin(publishing.run(&broker.upstream, &mut *encoder, stop)).await
         }

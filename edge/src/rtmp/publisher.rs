@@ -15,7 +15,7 @@ use std::time::Duration;
 
 pub(super) struct Publisher<'a> {
     pub(super) client: &'a mut Peer<Socket>,
-    pub(super) input: FlvInput,
+    pub(super) input: Box<FlvInput>,
 }
 
 impl MediaInput for Publisher<'_> {

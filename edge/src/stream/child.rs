@@ -12,13 +12,18 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 /// How long a source of media outlasts its last viewer, so that the next one starts at once.
 pub(crate) const LINGER: Duration = Duration::from_secs(10);
 
-/// A stream has at most one child of each type. [`Stream::child`] starts it, and the actor stops it.
+/// A stream has at most one child of each type and key. [`Stream::child`] starts it, and the actor stops it.
 pub(crate) trait Child: Send + Sync + 'static {
     /// The services that it needs.
     type Context: Clone + Send + 'static;
 
     /// How long it outlasts its last [`Demand`].
     const LINGER: Duration;
+
+    /// Tells children of this type apart.
+    fn key(_context: &Self::Context) -> u8 {
+        0
+    }
 
     /// Must not start or look for another child.
     fn new(context: &Self::Context, stream: &Stream) -> Self;
@@ -53,6 +58,7 @@ impl<T> Deref for Held<T> {
 }
 
 struct Entry {
+    key: u8,
     child: Arc<dyn Any + Send + Sync>,
     demand: Demand,
     linger: Duration,
@@ -68,15 +74,22 @@ impl Children {
         self.0.iter().find(|entry| entry.child.is::<T>())?.child.clone().downcast().ok()
     }
 
-    pub(super) fn hold<T: Child>(&mut self) -> Option<Held<T>> {
-        let entry = self.0.iter_mut().find(|entry| entry.child.is::<T>())?;
+    pub(super) fn hold<T: Child>(&mut self, key: u8) -> Option<Held<T>> {
+        let entry = self.0.iter_mut().find(|entry| entry.key == key && entry.child.is::<T>())?;
         entry.used_at = Instant::now();
         Some(Held { child: entry.child.clone().downcast().ok()?, demand: entry.demand.clone() })
     }
 
-    pub(super) fn insert<T: Child>(&mut self, child: Arc<T>, stop: CancellationToken) -> Held<T> {
+    pub(super) fn insert<T: Child>(&mut self, key: u8, child: Arc<T>, stop: CancellationToken) -> Held<T> {
         let (held, used_at) = (Held { child: child.clone(), demand: Demand::default() }, Instant::now());
-        self.0.push(Entry { child, demand: held.demand.clone(), linger: T::LINGER, used_at, _stop: stop.drop_guard() });
+        self.0.push(Entry {
+            key,
+            child,
+            demand: held.demand.clone(),
+            linger: T::LINGER,
+            used_at,
+            _stop: stop.drop_guard(),
+        });
         held
     }
 

@@ -119,9 +119,10 @@ impl Stream {
     /// Starts the child unless it runs.
     pub(crate) fn child<T: Child>(&self, context: &T::Context) -> Held<T> {
         let mut children = self.0.children.lock();
-        children.hold().unwrap_or_else(|| {
+        children.hold(T::key(context)).unwrap_or_else(|| {
             let (child, stop) = (Arc::new(T::new(context, self)), CancellationToken::new());
-            let (held, context, stream) = (children.insert(child.clone(), stop.clone()), context.clone(), self.clone());
+            let (held, context, stream) =
+                (children.insert(T::key(context), child.clone(), stop.clone()), context.clone(), self.clone());
             self.spawn(async move || child.run(context, stream, stop).await);
             held
         })

@@ -216,6 +216,7 @@ impl Gateway {
             asked_ms: record.opened_ms,
             backup: false,
             rendition: None,
+            audio_track: 0,
             bounds: Bounds::default(),
             fingerprints: offer.fingerprints().to_vec(),
             active: answer.active,

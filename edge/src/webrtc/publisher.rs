@@ -12,7 +12,7 @@ use media::{
     Frame, TrackId, TrackKind,
     rtp::{Depacketizer, VideoCodec},
 };
-use proto::api::{Rendition, RenditionInfo};
+use proto::api::RenditionInfo;
 use std::{collections::HashMap, sync::Arc, time::Duration};
 use tokio::{sync::mpsc, time::interval};
 
@@ -120,6 +120,8 @@ impl Video {
         let Some(source) = self.sources.get_mut(&ssrc) else { return };
         if frame.keyframe {
             source.keyframe_at = now;
+            let name_layer =
+                |(width, height)| RenditionInfo { name: media::nearest_rendition((width, height)), width, height };
             source.info = frame.dimensions().map(name_layer).filter(|info| !taken.contains(&info.name));
         }
         let add = Renditions::for_layers(&self.stream).filter(|_| self.session.is_on_air());
@@ -165,10 +167,4 @@ impl Video {
         layers.sort_by_key(|layer| layer.name);
         self.session.probe.with(|inspector, _| inspector.conversions.layers = layers);
     }
-}
-
-/// A layer goes by the name of the nearest preset.
-fn name_layer((width, height): (u32, u32)) -> RenditionInfo {
-    let distance = |name: &Rendition| name.short_side().map_or(u32::MAX, |side| side.abs_diff(width.min(height)));
-    RenditionInfo { name: Rendition::ALL.into_iter().min_by_key(distance).unwrap_or(Rendition::P144), width, height }
 }

@@ -130,6 +130,7 @@ impl Signaling {
         let sealed = handle.seal(&secrets.keyring.current, kit::random::bytes()).map_err(unanswerable)?;
         let mut description = gateway.describe(sealed.clone(), &grant.record, offer, (&answer, sources), link);
         (description.backup, description.rendition) = (grant.request.backup, grant.request.rendition);
+        description.audio_track = WhepFeed::resolve(&self.webrtc, &grant.stream, grant.request.audio).await;
         description.bounds = grant.bounds;
         self.share(handle.session, &description, &secrets).await;
         let token = grant.commit();
@@ -146,7 +147,7 @@ impl Signaling {
         let ((side, side_packets), codec) = (mpsc::channel(SidePacket::QUEUE_MAX), description.video_codec());
         let (direction, demand) = match role {
             Role::Play => {
-                let feed = actor.child::<WhepFeed>(webrtc);
+                let feed = actor.child::<WhepFeed>(&(webrtc.clone(), description.audio_track));
                 (Direction::Play(feed.id), Some(feed.demand))
             }
             Role::Publish => (Direction::Publish { lost: lost.clone(), side }, None),

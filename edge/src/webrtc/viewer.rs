@@ -1,4 +1,4 @@
-//! The feed of a stream's WHEP viewers. It outlasts a change of publisher, and takes its input by the current one's protocol.
+//! The feed of the WHEP viewers who hear one audio track of a stream. It outlasts a change of publisher, and takes its input by the current one's protocol.
 
 mod bridge;
 mod opus;
@@ -31,23 +31,39 @@ fn is_forwarded(webrtc: &Webrtc, at: &Placement) -> bool {
 }
 
 impl Child for WhepFeed {
-    type Context = Webrtc;
+    /// With the index of the audio track.
+    type Context = (Webrtc, u8);
     const LINGER: Duration = LINGER;
 
-    fn new(webrtc: &Webrtc, stream: &Stream) -> Self {
+    fn key((_, audio): &Self::Context) -> u8 {
+        *audio
+    }
+
+    fn new((webrtc, _): &Self::Context, stream: &Stream) -> Self {
         Self { id: webrtc.gateway.open_feed(stream.id()) }
     }
 
-    async fn run(&self, webrtc: Webrtc, stream: Stream, stop: CancellationToken) {
+    async fn run(&self, (webrtc, audio): Self::Context, stream: Stream, stop: CancellationToken) {
         let feed = RenditionFeed::new(&webrtc, self.id);
-        tokio::join!(self.fill(&webrtc, &stream, &stop), stop.run_until_cancelled(feed.follow(&stream)));
+        tokio::join!(self.fill(&feed, audio, &stream, &stop), stop.run_until_cancelled(feed.follow(&stream)));
         // A later write would open it again.
         webrtc.gateway.close_feed(self.id);
     }
 }
 
 impl WhepFeed {
-    async fn fill(&self, webrtc: &Webrtc, stream: &Stream, stop: &CancellationToken) {
+    /// The index of the track that a viewer has chosen. Only tracks that exist get a feed.
+    pub(super) async fn resolve(Webrtc { upstream, .. }: &Webrtc, stream: &Stream, audio: AudioChoice) -> u8 {
+        if audio == AudioChoice::MAIN {
+            return 0;
+        }
+        let (buffer, _demand) = source(upstream, stream, Origin::Node);
+        let reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics);
+        audio.resolve(&*reader.catalog(|catalog| !audio.resolve(catalog).is_main()).await).index
+    }
+
+    async fn fill(&self, feed: &RenditionFeed<'_>, audio: u8, stream: &Stream, stop: &CancellationToken) {
+        let webrtc = feed.webrtc;
         let (mut state, mut is_successor) = (stream.state(), false);
         loop {
             let live = stop.run_until_cancelled(state.wait_for(|state| state.live().is_some())).await;
@@ -66,14 +82,14 @@ impl WhepFeed {
                     .await;
                 }
                 let (buffer, _demand) = source(&webrtc.upstream, stream, Origin::Node);
-                let selection = Selection::Program { audio: AudioChoice::MAIN, renditions: false };
+                let selection = Selection::Program { audio: AudioChoice::Index(audio), renditions: true };
                 let mut reader = Reader::new(buffer, selection, &webrtc.upstream.cluster.metrics);
                 if is_successor {
                     // Viewers have had the buffered frames of the earlier publisher. The placement's time comes from another host's clock.
                     let latest_ms = kit::clock::unix_ms().saturating_sub(PLACEMENT_DELAY_MAX_MS);
                     reader.set_not_before(at.since_ms.min(latest_ms));
                 }
-                switch.run_until_cancelled(bridge::run(webrtc, stream, &mut reader, self.id)).await;
+                switch.run_until_cancelled(bridge::run(feed, stream, &mut reader)).await;
             };
             let changed = async {
                 switch.run_until_cancelled(state.wait_for(differs)).await;

@@ -22,6 +22,10 @@ pub struct Bridge {
 }
 
 impl Bridge {
+    pub fn is_b_frame(frame: &Frame) -> bool {
+        frame.h264_units().any(|unit| Nal::parse(unit) == Some(Nal::BSlice))
+    }
+
     /// `None` for a frame that WebRTC receivers cannot use: another codec, a B-frame, or one before the first keyframe.
     ///
     /// `received` is the earliest time, on the clock of `now`, at which the cluster can have received a keyframe.
@@ -32,7 +36,7 @@ impl Bridge {
         let keyframe = is_idr(config.units(frame.data(), false))?
             || (frame.keyframe && (has(Nal::ISlice) || has(Nal::RecoveryPoint)));
         self.has_keyframe |= keyframe;
-        if !self.has_keyframe || has(Nal::BSlice) {
+        if !self.has_keyframe || Self::is_b_frame(frame) {
             return None;
         }
         let is_needed = |unit: &&[u8]| !matches!(unit_type(unit), ACCESS_UNIT_DELIMITER | FILLER_DATA);

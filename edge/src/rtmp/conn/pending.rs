@@ -3,7 +3,7 @@
 use crate::{
     broker::{Broker, SessionRequest},
     error::ApiError,
-    ingest::Publishing,
+    ingest::{FlvInput, Publishing},
     metrics::{Ended, Refused},
     playback::FlvPlayback,
     rtmp::{
@@ -36,7 +36,7 @@ pub(super) enum Granted {
 
 /// A stream that a client has got.
 pub(super) enum Stream {
-    Publish(Box<Publishing>),
+    Publish(Box<Publishing>, Box<FlvInput>),
     Play(Lease, Box<FlvPlayback>),
 }
 
@@ -134,7 +134,8 @@ impl PendingClient {
                     Ok(Stream::Play(lease, Box::new(watched)))
                 }
                 Role::Publish => {
-                    Publishing::open(&broker.upstream, grant, server.connect()).await.map(Box::new).map(Stream::Publish)
+                    let publishing = Publishing::open(&broker.upstream, grant, server.connect()).await?;
+                    Ok(Stream::Publish(Box::new(publishing), Box::new(FlvInput::new(ask.identity.param("languages")))))
                 }
             }
         });

@@ -30,6 +30,9 @@ pub(crate) struct Description {
     /// The rendition that a viewer has chosen.
     #[serde(default)]
     pub(crate) rendition: Option<Rendition>,
+    /// The index of its audio track.
+    #[serde(default)]
+    pub(crate) audio_track: u8,
     #[serde(default)]
     pub(crate) bounds: Bounds,
     pub(super) fingerprints: Vec<String>,

@@ -2,11 +2,12 @@
 
 use super::{Content, Packet, Tag, enhanced, file_header};
 use crate::{
-    Cataloger, Demuxed, Frame, MediaTime, PerTrack, Track, TrackId, TrackKind,
+    Cataloger, Demuxed, Frame, Language, MediaTime, PerTrack, Track, TrackId, TrackKind,
     codec::{Codec, nal::starts_with_code},
     time::ms,
 };
 use bytes::Bytes;
+use proto::wire::rtmp::amf0::{self, Value};
 use std::collections::BTreeMap;
 
 /// Yields the frames of all tracks, each with its latest sequence header.
@@ -15,12 +16,24 @@ pub struct Parser {
     /// The codec and configuration by the encoder's track ID. The lowest ID is the main track.
     formats: PerTrack<BTreeMap<u8, (Codec, Bytes)>>,
     previous: Option<MediaTime>,
+    /// The properties of `onMetaData`.
+    metadata: Option<Value>,
+    /// The languages of the audio tracks in order, separated by commas. They override those of the metadata.
+    languages: Option<String>,
+    /// What follows from both, by the encoder's track ID and the track's index.
+    resolved: BTreeMap<(u8, u8), Option<Language>>,
 }
 
 impl Parser {
+    pub fn with_languages(languages: Option<String>) -> Self {
+        Self { languages, ..Self::default() }
+    }
+
     /// Returns false for a malformed tag. An end of sequence is ignored, because the stream continues when the encoder reconnects.
     pub fn push(&mut self, tag: Tag, out: &mut Vec<Demuxed>) -> bool {
         if tag.track().is_none() {
+            self.metadata = amf0::read_first(&tag.body, 2).ok().and_then(|mut values| values.pop());
+            self.resolved.clear();
             out.push(Demuxed::Metadata(tag.body));
             return true;
         }
@@ -52,7 +65,8 @@ impl Parser {
         if formats.len() > TrackId::PUBLISHED_MAX[kind].into() {
             formats.pop_last();
         }
-        let track = Track::new(id, codec, config);
+        let language = (kind == TrackKind::Audio).then(|| self.language(number, id.index)).flatten();
+        let track = Track { language, ..Track::new(id, codec, config) };
         let Some(keyframe) = keyframe else { return Some(Demuxed::Track(track)) };
         let dts = self.time(tag);
         Some(Demuxed::Frame(Frame::new(
@@ -61,6 +75,18 @@ impl Parser {
             keyframe,
             tag.body.slice_ref(data),
         )))
+    }
+
+    fn language(&mut self, number: u8, index: u8) -> Option<Language> {
+        let property = |name| self.metadata.as_ref()?.get(name);
+        let listed =
+            || self.languages.as_deref().or_else(|| property("languages")?.text())?.split(',').nth(index.into());
+        let own = || property("audioTrackIdInfoMap")?.get(&number.to_string())?.get("language")?.text();
+        let default = || property("language").filter(|_| index == 0)?.text();
+        *self
+            .resolved
+            .entry((number, index))
+            .or_insert_with(|| Language::parse(listed().or_else(own).or_else(default)?))
     }
 
     /// The timestamp without wraps.

@@ -9,7 +9,7 @@ use super::{
 use crate::{Demuxed, Frame, MediaTime, PerTrack, TrackId, TrackKind, codec::Codec, time::ms};
 use bytes::Bytes;
 use proto::wire::srt::TrackSelection;
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// A larger frame is dropped as damaged.
 const FRAME_LEN_MAX: usize = 8 * 1024 * 1024;
@@ -54,14 +54,14 @@ struct Track {
 #[derive(Debug)]
 pub struct Demuxer {
     tables: Tables,
-    tracks: PerTrack<Option<Track>>,
+    tracks: BTreeMap<TrackId, Track>,
     /// The latest decode timestamp, without wraps.
     clock: Option<MediaTime>,
 }
 
 impl Demuxer {
     pub fn new(selection: TrackSelection) -> Self {
-        Self { tables: Tables::new(selection), tracks: PerTrack::default(), clock: None }
+        Self { tables: Tables::new(selection), tracks: BTreeMap::new(), clock: None }
     }
 
     /// Whether the stream lacks the program or audio track that was asked for.
@@ -69,7 +69,7 @@ impl Demuxer {
         self.tables.selection_missing
     }
 
-    /// Whether the stream has further programs or tracks, and none was asked for.
+    /// Whether the stream has programs or tracks that are left out, and none was asked for.
     pub const fn has_other_tracks(&self) -> bool {
         self.tables.has_other_tracks
     }
@@ -77,7 +77,10 @@ impl Demuxer {
     /// The selected tracks that may need no conversion.
     pub fn tracks(&self) -> PerTrack<bool> {
         PerTrack::from_fn(|kind| {
-            self.tables.tracks[kind].is_some_and(|entry| entry.codec.is_universal() || entry.codec == Codec::Hevc)
+            self.tables
+                .tracks
+                .get(&TrackId::main(kind))
+                .is_some_and(|entry| entry.codec.is_universal() || entry.codec == Codec::Hevc)
         })
     }
 
@@ -88,8 +91,7 @@ impl Demuxer {
             if packet[1] & 0x40 != 0 && !has_error {
                 self.tables.count(packet_pid);
             }
-            let tracks = [&mut self.tracks.video, &mut self.tracks.audio];
-            let track = tracks.into_iter().flatten().find(|track| track.entry.pid == packet_pid);
+            let track = self.tracks.values_mut().rfind(|track| track.entry.pid == packet_pid);
             match track {
                 _ if has_error => {}
                 Some(track) if packet_pid != 0 => track.push(now, packet, &mut self.clock, out),
@@ -99,7 +101,7 @@ impl Demuxer {
                 }
             }
         }
-        if let Some(track) = &mut self.tracks.video
+        if let Some(track) = self.tracks.get_mut(&TrackId::VIDEO)
             && !track.is_unaligned
             && track.unit.as_ref().and_then(|unit| unit.ended_at).is_some_and(|at| now >= at + FRAME_END_TIMEOUT)
         {
@@ -109,30 +111,31 @@ impl Demuxer {
 
     /// The following packets are of another HLS segment, whose continuity counters may start again.
     pub fn next_segment(&mut self) {
-        [&mut self.tracks.video, &mut self.tracks.audio].into_iter().flatten().for_each(|track| track.previous = None);
+        self.tracks.values_mut().for_each(|track| track.previous = None);
     }
 
     /// Emits the frames that were waiting for their end.
     pub fn finish(&mut self, out: &mut Vec<Demuxed>) {
-        for track in [&mut self.tracks.video, &mut self.tracks.audio].into_iter().flatten() {
+        for track in self.tracks.values_mut() {
             track.finish(out);
         }
     }
 
     fn follow_tables(&mut self, out: &mut Vec<Demuxed>) {
-        for kind in TrackKind::ALL {
-            let (track, entry) = (&mut self.tracks[kind], self.tables.tracks[kind]);
-            if track.as_ref().map(|track| track.entry) != entry {
-                track.iter_mut().for_each(|track| track.finish(out));
-                *track = entry.map(|entry| Track::new(kind, entry));
-            }
+        let listed = &self.tables.tracks;
+        self.tracks
+            .extract_if(.., |id, track| listed.get(id) != Some(&track.entry))
+            .for_each(|(_, mut track)| track.finish(out));
+        for (id, entry) in listed {
+            self.tracks.entry(*id).or_insert_with(|| Track::new(*id, *entry));
         }
     }
 }
 
 impl Track {
-    fn new(kind: TrackKind, entry: Entry) -> Self {
-        let (format, framer) = (crate::Track::new(TrackId::main(kind), entry.codec, ""), AudioFramer::default());
+    fn new(id: TrackId, entry: Entry) -> Self {
+        let format = crate::Track { language: entry.language, ..crate::Track::new(id, entry.codec, "") };
+        let (kind, framer) = (id.kind, AudioFramer::default());
         Self { kind, entry, format, framer, previous: None, unit: None, held: None, is_unaligned: false }
     }
 

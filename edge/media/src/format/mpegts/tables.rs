@@ -1,7 +1,7 @@
-//! Follows the program tables, and selects one video and one audio track (ISO/IEC 13818-1, 2.4.4).
+//! Follows the program tables, and selects a program's video and its audio tracks (ISO/IEC 13818-1, 2.4.4).
 
 use super::{length, pid, writer::crc32};
-use crate::{PerTrack, TrackKind, codec::Codec};
+use crate::{Language, PerTrack, TrackId, TrackKind, codec::Codec};
 use proto::wire::srt::TrackSelection;
 use std::collections::BTreeMap;
 
@@ -17,6 +17,7 @@ const CARRIED_PACKETS_MIN: u8 = 10;
 pub(super) struct Entry {
     pub(super) pid: u16,
     pub(super) codec: Codec,
+    pub(super) language: Option<Language>,
 }
 
 /// Reassembles the sections of one PID.
@@ -75,7 +76,7 @@ pub(super) struct Tables {
     current: Option<u16>,
     /// How many PES packets each PID has had.
     packets: BTreeMap<u16, u8>,
-    pub(super) tracks: PerTrack<Option<Entry>>,
+    pub(super) tracks: BTreeMap<TrackId, Entry>,
     /// The tables lack the program or audio track that was asked for.
     pub(super) selection_missing: bool,
     pub(super) has_other_tracks: bool,
@@ -86,7 +87,7 @@ impl Tables {
         Self { selection, ..Self::default() }
     }
 
-    /// Counts a PES packet. Without a request for one, an audio track is selected among those that are carried.
+    /// Counts a PES packet. Without a request for one, the main audio track is selected among those that are carried.
     pub(super) fn count(&mut self, packet_pid: u16) {
         let count = self.packets.entry(packet_pid).or_default();
         *count = count.saturating_add(1);
@@ -132,7 +133,7 @@ impl Tables {
         if self.programs.is_empty()
             || (is_whole_table && self.selection.program.is_some_and(|wanted| !is_listed(wanted)))
         {
-            (self.tracks, self.selection_missing) = (PerTrack::default(), self.selection.program.is_some());
+            (self.tracks, self.selection_missing) = (BTreeMap::new(), self.selection.program.is_some());
         }
     }
 
@@ -161,13 +162,16 @@ impl Tables {
             Some(number) => found.audio.get(usize::from(number.get()) - 1),
             None => first_aac.or_else(|| carried.next()),
         };
+        let further = found.audio.iter().filter(|entry| self.selection.audio.is_none() && Some(*entry) != audio);
+        let audio_tracks =
+            (0..TrackId::PUBLISHED_MAX.audio).map(TrackId::audio).zip(audio.into_iter().chain(further).copied());
         let has_other_programs = self.programs.iter().filter(|program| program.arrivals > 0).count() > 1;
         (self.current, self.tracks, self.selection_missing, self.has_other_tracks) = (
             Some(*number),
-            PerTrack { audio: audio.copied(), video: found.video.first().copied() },
+            audio_tracks.chain(found.video.first().map(|video| (TrackId::VIDEO, *video))).collect(),
             self.selection.audio.is_some() && audio.is_none(),
             found.video.len() > 1
-                || (found.audio.len() > 1 && self.selection.audio.is_none())
+                || (found.audio.len() > TrackId::PUBLISHED_MAX.audio.into() && self.selection.audio.is_none())
                 || (has_other_programs && self.selection.program.is_none()),
         );
     }
@@ -182,7 +186,7 @@ impl Program {
             && let Some((descriptors, rest)) = rest.split_at_checked(length(*high, *low))
         {
             if let Some((kind, codec)) = identify(*stream_type, descriptors) {
-                found[kind].push(Entry { pid: pid(*pid_high, *pid_low), codec });
+                found[kind].push(Entry { pid: pid(*pid_high, *pid_low), codec, language: language(descriptors) });
             }
             entries = rest;
         }
@@ -214,10 +218,23 @@ fn identify(stream_type: u8, descriptors: &[u8]) -> Option<(TrackKind, Codec)> {
     Some((kind, codec))
 }
 
+/// The tag and body of each descriptor.
+fn split(mut descriptors: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
+    std::iter::from_fn(move || {
+        let &[tag, len] = descriptors.split_off(..2)? else { return None };
+        Some((tag, descriptors.split_off(..usize::from(len))?))
+    })
+}
+
+fn language(descriptors: &[u8]) -> Option<Language> {
+    const ISO_639_LANGUAGE: u8 = 0x0a;
+    let (_, body) = split(descriptors).find(|(tag, _)| *tag == ISO_639_LANGUAGE)?;
+    Language::parse(str::from_utf8(body.get(..3)?).ok()?)
+}
+
 /// Private data names its format in a DVB or registration descriptor.
-fn identify_private(mut descriptors: &[u8]) -> Option<(TrackKind, Codec)> {
-    while let [tag, len, rest @ ..] = descriptors {
-        let (body, rest) = rest.split_at_checked(usize::from(*len))?;
+fn identify_private(descriptors: &[u8]) -> Option<(TrackKind, Codec)> {
+    for (tag, body) in split(descriptors) {
         match (tag, body.first_chunk::<4>()) {
             (0x6a, _) | (0x05, Some(b"AC-3")) => return Some((TrackKind::Audio, Codec::Ac3)),
             (0x7a, _) | (0x05, Some(b"EAC3")) => return Some((TrackKind::Audio, Codec::Eac3)),
@@ -226,7 +243,7 @@ fn identify_private(mut descriptors: &[u8]) -> Option<(TrackKind, Codec)> {
             (0x05, Some(b"Opus")) => return Some((TrackKind::Audio, Codec::Opus)),
             (0x05, Some(b"BSSD")) => return Some((TrackKind::Audio, Codec::S302m)),
             (0x05, Some(b"AV01")) => return Some((TrackKind::Video, Codec::Other("AV1 in MPEG-TS"))),
-            _ => descriptors = rest,
+            _ => {}
         }
     }
     None

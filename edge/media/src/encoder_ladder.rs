@@ -1,0 +1,67 @@
+//! Names an encoder's further video tracks as renditions.
+
+use crate::{Frame, MediaTime, Track, TrackId, codec::Codec};
+use proto::api::{Rendition, RenditionInfo};
+use std::collections::BTreeMap;
+
+type Size = (u32, u32);
+
+/// The preset whose shorter side is nearest to that of a video.
+pub fn nearest_rendition((width, height): Size) -> Rendition {
+    let distance = |name: &Rendition| name.short_side().map_or(u32::MAX, |side| side.abs_diff(width.min(height)));
+    Rendition::ALL.into_iter().min_by_key(distance).unwrap_or(Rendition::P144)
+}
+
+#[derive(Debug, Default)]
+struct Rung {
+    size: Size,
+    /// `None` for the main track, and for one that is not smaller.
+    name: Option<Rendition>,
+    newest: Option<MediaTime>,
+    /// It has B-frames or is not H.264, so WebRTC viewers cannot get it.
+    is_hls_only: bool,
+}
+
+#[derive(Debug, Default)]
+pub struct EncoderLadder {
+    rungs: BTreeMap<TrackId, Rung>,
+}
+
+impl EncoderLadder {
+    /// Takes a video track before its frames. Encoders announce all of them first, so no name has to change later.
+    pub fn announce(&mut self, track: &Track) {
+        self.measure(&Frame::new(track, Default::default(), true, ""));
+    }
+
+    /// Gives the video frame of a further track its rendition. `None` if that track is none.
+    pub fn label(&mut self, frame: Frame) -> Option<Frame> {
+        self.measure(&frame);
+        let rung = self.rungs.get_mut(&frame.track).filter(|rung| rung.name.is_some())?;
+        rung.is_hls_only |= rung.newest.replace(frame.pts) > Some(frame.pts) || frame.codec() != Codec::H264;
+        Some(frame.with_format(|track| track.rendition = rung.name))
+    }
+
+    /// A track's rendition, if WebRTC viewers can get it.
+    pub fn for_webrtc(&self, track: TrackId) -> Option<RenditionInfo> {
+        let Rung { size: (width, height), name, .. } = *self.rungs.get(&track).filter(|rung| !rung.is_hls_only)?;
+        Some(RenditionInfo { name: name?, width, height })
+    }
+
+    /// Takes any frame, and learns the size of video from its keyframes. Names keep the order of sizes, because viewers step down by them.
+    pub fn measure(&mut self, frame: &Frame) {
+        let Some(size) = frame.dimensions() else { return };
+        self.rungs.entry(frame.track).or_default().size = size;
+        let area = |rung: &Rung| u64::from(rung.size.0) * u64::from(rung.size.1);
+        let main = self.rungs.get(&TrackId::VIDEO).map_or(u64::MAX, area);
+        self.rungs.values_mut().for_each(|rung| rung.name = None);
+        let mut smaller: Vec<_> = self.rungs.values_mut().filter(|rung| area(rung) < main).collect();
+        smaller.sort_by_key(|rung| std::cmp::Reverse(area(rung)));
+        let (mut position, mut remaining) = (0, smaller.len());
+        for rung in smaller {
+            position = (nearest_rendition(rung.size) as usize)
+                .min(Rendition::ALL.len().saturating_sub(remaining))
+                .max(position + 1);
+            (rung.name, remaining) = (Rendition::ALL.get(position).copied(), remaining - 1);
+        }
+    }
+}
