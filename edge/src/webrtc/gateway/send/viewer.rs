@@ -57,12 +57,13 @@ pub(in crate::webrtc::gateway) struct ViewerSender {
     /// Requested packets that wait for the pace. A NACK after a burst of loss asks for more than one pass may send.
     requested: VecDeque<(Ssrc, u16)>,
     pace: Pace,
+    not_before: Option<Mono>,
     report_clock: ReportClock,
     reports: ReportTimer,
 }
 
 impl ViewerSender {
-    /// Video starts at a keyframe that arrived at `not_before` or later.
+    /// Video starts at a keyframe that arrived at `not_before` or later, and audio at that time.
     pub(in crate::webrtc::gateway) fn new(
         tracks: PerTrack<Option<(Format, Ssrc)>>,
         pinned: Option<Rendition>,
@@ -82,6 +83,7 @@ impl ViewerSender {
         Self {
             audio,
             video,
+            not_before,
             requested: VecDeque::new(),
             pace: Pace::viewer(),
             report_clock: ReportClock::default(),
@@ -92,7 +94,8 @@ impl ViewerSender {
     /// Audio has the first claim on the pace, and is exempt from the quantum. It is written last, so that it can end the video frame's message.
     pub(super) fn send_new(&mut self, now: Mono, feed: &Feed, share: Share, link: &mut Link<'_>) -> bool {
         self.pace.refill(now, feed.top_rate());
-        let due = self.take_audio(feed, link).unwrap_or_default();
+        let is_withheld = self.not_before.is_some_and(|earliest| now < earliest);
+        let due = if is_withheld { 0..0 } else { self.take_audio(feed, link).unwrap_or_default() };
         self.pace.cap(share.quantum);
         if let Some(video) = self.video.as_mut().filter(|_| share.is_congested) {
             video.selector.shed_backlog(now, feed.video());
