@@ -20,10 +20,22 @@ use proto::{
     session::{Credential, Known, Protocol, Role, Session},
     traffic::{Sample, VIEWER_INTERVAL_MAX_MS},
 };
-use std::collections::{BTreeMap, HashMap};
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::Duration,
+};
+use time::OffsetDateTime;
 
 fn percent(permille: u32) -> f64 {
     f64::from(permille) / 10.0
+}
+
+/// When the viewer left. That is before the session closed if it timed out, or if its edge's report was delayed.
+fn left_at(session: &Session, last_sample: Option<Sample>) -> Option<OffsetDateTime> {
+    let closed_at = session.closed_at?;
+    let since_epoch = last_sample.and_then(|sample| Duration::from_millis(sample.at_ms).try_into().ok());
+    let sampled_at = since_epoch.and_then(|duration| OffsetDateTime::UNIX_EPOCH.checked_add(duration));
+    Some(sampled_at.map_or(closed_at, |at| at.max(session.opened_at).min(closed_at)))
 }
 
 /// What is kept of viewers whose sessions ended. `carried`: by the edge of the only one, which knows it better than Redis.
@@ -44,7 +56,7 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
             edge: session.edge.clone(),
             ip: session.ip,
             started_at: session.opened_at,
-            ended_at: session.closed_at?,
+            ended_at: left_at(session, carried)?,
             reason: session.reason?,
             bytes: own.sent.max(counted.sent).min(u64::MAX / 2),
             first_picture_ms: quality.first_picture_ms.map(u64::from),
@@ -54,6 +66,7 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
             stalled_ms: quality.stalled_ms.map(u64::from),
             rendition: own.rendition.or(counted.rendition),
             viewer_id: token.and_then(|token| issued.get(&token).cloned()),
+            name: None,
             metadata: BTreeMap::new(),
         })
     };

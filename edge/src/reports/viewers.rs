@@ -12,7 +12,7 @@ use proto::{
     keys,
 };
 use std::{
-    collections::HashSet,
+    collections::HashMap,
     sync::{Arc, atomic::Ordering},
     time::Duration,
 };
@@ -23,8 +23,10 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 const CONFIRM_INTERVAL: Duration = Duration::from_secs(SESSIONS_ALIVE_SECONDS);
-/// How long Redis remembers that an edge has served another edge's HLS session.
-const ANNOUNCEMENT_TTL: Duration = Duration::from_secs(12);
+/// How long Redis remembers that an edge has served another edge's HLS session. It outlasts the longest session timeout.
+const ANNOUNCEMENT_TTL: Duration = Duration::from_secs(65);
+/// The shortest timeout of a session that another edge serves. It allows for the delay of announcements.
+const REMOTE_TIMEOUT_MS: u64 = 15_000;
 const KEYS_PER_REQUEST: usize = 500;
 const BATCHES_PER_REPORT: usize = 64;
 
@@ -87,9 +89,13 @@ async fn send(Cluster { control, replica, .. }: &Cluster, request: &SessionsRequ
 
 async fn sweep_hls(cluster: &Cluster) {
     let sessions = &cluster.replica.sessions;
-    let now_ms = sessions.now_ms();
+    let (now_ms, unix_ms) = (sessions.now_ms(), kit::clock::unix_ms());
+    let announcement = |id: &SessionId| {
+        let seen_at = unix_ms.saturating_sub(sessions.get(id)?.polling.idle_ms(now_ms));
+        Some(Cmd::set(&keys::hls_seen(id), seen_at.to_string(), Some(ANNOUNCEMENT_TTL)))
+    };
     for ids in sessions.take_announcements(now_ms).chunks(KEYS_PER_REQUEST) {
-        let writes = ids.iter().map(|id| Cmd::set(&keys::hls_seen(id), "1", Some(ANNOUNCEMENT_TTL))).collect();
+        let writes = ids.iter().filter_map(announcement).collect();
         if let Err(error) = cluster.kv.run(writes).await {
             tracing::debug!(%error, "cannot announce the HLS sessions served for other edges");
         }
@@ -97,23 +103,30 @@ async fn sweep_hls(cluster: &Cluster) {
     let expired = sessions.expired_hls(now_ms);
     let elsewhere = served_elsewhere(cluster, &expired).await;
     for session in expired {
-        if elsewhere.contains(&session.id()) && !session.ended.is_cancelled() {
-            session.polling.seen_ms.store(now_ms, Ordering::Relaxed);
-        } else {
+        let is_active = elsewhere.get(&session.id()).is_some_and(|seen_at| {
+            let idle_ms = unix_ms.saturating_sub(*seen_at);
+            session.polling.seen_ms.fetch_max(now_ms.saturating_sub(idle_ms), Ordering::Relaxed);
+            idle_ms < REMOTE_TIMEOUT_MS || !session.polling.is_expired(now_ms)
+        });
+        if !is_active || session.ended.is_cancelled() {
             sessions.report_departure(&session);
             sessions.remove(&session);
         }
     }
 }
 
-/// The owned sessions that another edge has announced; none while Redis is unavailable.
-async fn served_elsewhere(cluster: &Cluster, sessions: &[Arc<Session>]) -> HashSet<SessionId> {
+/// The owned sessions that another edge has announced, with the Unix milliseconds of their last request there; none while Redis is unavailable.
+async fn served_elsewhere(cluster: &Cluster, sessions: &[Arc<Session>]) -> HashMap<SessionId, u64> {
     let owned: Vec<_> = sessions.iter().filter(|session| session.is_owned()).map(|session| session.id()).collect();
-    let mut found = HashSet::new();
+    let mut found = HashMap::new();
     for ids in owned.chunks(KEYS_PER_REQUEST) {
         let reads = ids.iter().map(|id| Cmd::get(&keys::hls_seen(id))).collect();
         let Ok(replies) = cluster.kv.run(reads).await else { break };
-        found.extend(ids.iter().zip(replies).filter(|(_, reply)| !reply.is_nil()).map(|(id, _)| *id));
+        found.extend(ids.iter().zip(replies).filter_map(|(id, reply)| match reply.text()? {
+            // Edges of 0.3 announce no time.
+            "1" => Some((*id, kit::clock::unix_ms())),
+            time => Some((*id, time.parse().ok()?)),
+        }));
     }
     found
 }

@@ -40,9 +40,14 @@ impl Polling {
         self.target_ms.store(millis(target), Relaxed);
     }
 
-    fn is_expired(&self, now_ms: u64) -> bool {
+    /// The time since the latest request.
+    pub(crate) fn idle_ms(&self, now_ms: u64) -> u64 {
+        now_ms.saturating_sub(self.seen_ms.load(Relaxed))
+    }
+
+    pub(crate) fn is_expired(&self, now_ms: u64) -> bool {
         let timeout = self.target_ms.load(Relaxed).saturating_mul(TIMEOUT_SEGMENTS);
-        now_ms.saturating_sub(self.seen_ms.load(Relaxed)) >= timeout.clamp(TIMEOUT_MIN_MS, TIMEOUT_MAX_MS)
+        self.idle_ms(now_ms) >= timeout.clamp(TIMEOUT_MIN_MS, TIMEOUT_MAX_MS)
     }
 
     fn needs_announcement(&self, now_ms: u64) -> bool {

@@ -69,7 +69,9 @@ impl Sessions {
     pub(crate) fn report_departure(&self, session: &Session) {
         let Reporting { owned, accepted } = &session.reporting;
         if owned.swap(false, Relaxed) && accepted.load(Relaxed) && !session.ended.is_cancelled() {
-            let traffic = Some(session.traffic.sample(kit::clock::unix_ms()));
+            // The sample's time ends the view. An HLS viewer left with the last request, not with the timeout.
+            let idle_ms = if session.is_hls() { session.polling.idle_ms(self.now_ms()) } else { 0 };
+            let traffic = Some(session.traffic.sample(kit::clock::unix_ms().saturating_sub(idle_ms)));
             self.report_end(EndedSession { id: session.id(), reason: EndReason::ClientLeft, traffic });
         }
     }

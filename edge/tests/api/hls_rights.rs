@@ -90,6 +90,28 @@ async fn any_edge_honours_a_value_and_tells_of_the_session_once() {
 }
 
 #[actix_web::test]
+async fn a_view_ends_with_its_last_request_at_any_edge() {
+    let mut world = World::with_segments(1, &[]).await;
+    let other = world.add_edge().await;
+    let mut last_requests = Vec::new();
+    for edge in [0, other] {
+        let own = world.viewer(0, "").await;
+        known_to_control(&world, &own).await;
+        let before = kit::clock::unix_ms();
+        List::of(world.get(edge, &own).await).await;
+        // The edges convert between two clocks, which each round to milliseconds.
+        last_requests.push((session_of(&own), before - 50..kit::clock::unix_ms() + 50));
+    }
+    for (id, requested) in last_requests {
+        let end =
+            || world.truth.session_reports().into_iter().flat_map(|report| report.closed).find(|end| end.id == id);
+        until("the session times out", || async { end().is_some() }).await;
+        let at_ms = end().unwrap().traffic.unwrap().at_ms;
+        assert!(requested.contains(&at_ms), "{at_ms} is not in {requested:?}");
+    }
+}
+
+#[actix_web::test]
 async fn a_kick_ends_a_viewer_at_every_edge() {
     let mut world = World::with_segments(1, &[]).await;
     let other = world.add_edge().await;
