@@ -27,11 +27,13 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
     let mut parts = route.strip_prefix("/v1/")?.split(['/', ':']);
     let (resource, part) = (parts.next()?, parts.nth(1).unwrap_or_default());
     match (resource, part) {
-        ("streams", "tokens") => Some((Scope::TokensRead, Scope::TokensWrite)),
-        ("streams", "sessions" | "end" | "views" | "views.csv") | ("sessions", _) => {
+        // A key must not give away more than its own scopes.
+        ("streams", "managers" | "transfer") => None,
+        ("streams", "tokens" | "blocked") => Some((Scope::TokensRead, Scope::TokensWrite)),
+        ("streams", "sessions" | "end" | "views" | "views.csv" | "attendance" | "attendance.csv") | ("sessions", _) => {
             Some((Scope::SessionsRead, Scope::SessionsWrite))
         }
-        ("streams" | "streamers" | "pictures" | "broadcasts" | "history", _) => {
+        ("streams" | "sources" | "schedule" | "streamers" | "pictures" | "broadcasts" | "history", _) => {
             Some((Scope::StreamsRead, Scope::StreamsWrite))
         }
         ("recordings", _) if route == "/v1/recordings" => Some((Scope::StreamsRead, Scope::StreamsWrite)),
@@ -60,6 +62,8 @@ mod tests {
             ("/v1/streams/{stream}/sessions", "sessions:read"),
             ("/v1/streams/{stream}/views/summary", "sessions:read"),
             ("/v1/streams/{stream}/views.csv", "sessions:read"),
+            ("/v1/streams/{stream}/attendance", "sessions:read"),
+            ("/v1/streams/{stream}/attendance.csv", "sessions:read"),
             ("/v1/sessions/{session}", "sessions:read"),
             ("/v1/nodes/{node}:drain", "nodes:read"),
         ] {

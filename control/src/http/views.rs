@@ -19,7 +19,7 @@ use actix_web::{
     web::{self, Data},
 };
 use proto::{
-    SessionId,
+    SessionId, StreamId,
     api::{Page, View, ViewSummary},
 };
 use serde::Deserialize;
@@ -28,10 +28,10 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use url::form_urlencoded;
 
 /// Most rows of a CSV file.
-const CSV_ROWS_MAX: i64 = 50_000;
+pub(super) const CSV_ROWS_MAX: i64 = 50_000;
 /// Every row repeats the stream's metadata, so a file with much of it has fewer rows.
 const CSV_METADATA_BYTES_MAX: usize = 16 * 1024 * 1024;
-const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms,rendition,viewer_id,metadata\n";
+const CSV_HEAD: &str = "session,protocol,edge,address,started_at,ended_at,reason,bytes,first_picture_ms,round_trip_ms,jitter_ms,loss_percent,stalled_ms,rendition,viewer_id,metadata,name\n";
 
 /// `?from=&to=&poor=&cursor=&limit=`.
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
@@ -92,13 +92,13 @@ pub struct ExportQuery {
     /// Views that ended at this time or later.
     #[serde(default, with = "proto::api::timestamp::option")]
     #[param(value_type = Option<String>, format = DateTime)]
-    from: Option<OffsetDateTime>,
+    pub(super) from: Option<OffsetDateTime>,
     /// Views that started before this time.
     #[serde(default, with = "proto::api::timestamp::option")]
     #[param(value_type = Option<String>, format = DateTime)]
-    to: Option<OffsetDateTime>,
+    pub(super) to: Option<OffsetDateTime>,
     /// From the `Link` header of a truncated export.
-    cursor: Option<String>,
+    pub(super) cursor: Option<String>,
 }
 
 /// Export a stream's views as CSV
@@ -120,29 +120,41 @@ pub async fn csv(
     let rows_max = CSV_ROWS_MAX.min((CSV_METADATA_BYTES_MAX / metadata.len().max(1)).try_into().unwrap_or(i64::MAX));
     let views = store::list(&pg, stream, Wanted { from, to, poor: false }, after, rows_max + 1).await;
     let views = page(views.map_err(ApiError::of_report)?, rows_max, |last| ByTime { at: last.started_at, id: last.id });
+    let mut file = CSV_HEAD.to_owned();
+    file.extend(views.items.iter().map(|view| line(view, &metadata)));
+    Ok(csv_response(&req, stream, "views", views.next_cursor.as_deref(), file))
+}
+
+/// A download of `{list}.csv`, which links to its next part if it has one.
+pub(super) fn csv_response(
+    req: &HttpRequest,
+    stream: &StreamId,
+    list: &str,
+    next_cursor: Option<&str>,
+    file: String,
+) -> HttpResponse {
+    let (cursors, period): (Vec<_>, Vec<_>) =
+        form_urlencoded::parse(req.query_string().as_bytes()).partition(|(name, _)| name == "cursor");
     let mut response = HttpResponse::Ok();
-    if let Some(cursor) = &views.next_cursor {
-        let period = form_urlencoded::parse(req.query_string().as_bytes()).filter(|(name, _)| name != "cursor");
+    if let Some(cursor) = next_cursor {
         let next =
             form_urlencoded::Serializer::new(String::new()).extend_pairs(period).append_pair("cursor", cursor).finish();
         response.insert_header(("x-keystone-truncated", "true"));
-        response.insert_header((header::LINK, format!("<views.csv?{next}>; rel=\"next\"")));
+        response.insert_header((header::LINK, format!("<{list}.csv?{next}>; rel=\"next\"")));
     }
-    let partial = if views.next_cursor.is_some() || after.is_some() { "-partial" } else { "" };
+    let partial = if next_cursor.is_some() || !cursors.is_empty() { "-partial" } else { "" };
     response
-        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-views{partial}.csv\"")));
-    let mut file = CSV_HEAD.to_owned();
-    file.extend(views.items.iter().map(|view| line(view, &metadata)));
-    Ok(response.content_type("text/csv; charset=utf-8").body(file))
+        .insert_header((header::CONTENT_DISPOSITION, format!("attachment; filename=\"{stream}-{list}{partial}.csv\"")));
+    response.content_type("text/csv; charset=utf-8").body(file)
 }
 
 /// A cell of free text. An apostrophe keeps spreadsheets from evaluating it as a formula.
-fn quoted(text: &str) -> String {
+pub(super) fn quoted(text: &str) -> String {
     let guard = if text.starts_with(['=', '+', '-', '@', '\'']) { "'" } else { "" };
     format!("\"{guard}{}\"", text.replace('"', "\"\""))
 }
 
-/// Only the viewer id and `metadata`, which is quoted already, can contain a comma or a quote.
+/// Only the viewer id, the name and `metadata`, which is quoted already, can contain a comma or a quote.
 fn line(view: &View, metadata: &str) -> String {
     fn text(value: Option<impl ToString>) -> String {
         value.map(|value| value.to_string()).unwrap_or_default()
@@ -165,6 +177,7 @@ fn line(view: &View, metadata: &str) -> String {
         text(view.rendition.map(|rendition| rendition.as_str())),
         text(view.viewer_id.as_deref().map(quoted)),
         metadata.to_owned(),
+        text(view.name.as_deref().map(quoted)),
     ];
     columns.join(",") + "\n"
 }

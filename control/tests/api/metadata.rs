@@ -101,6 +101,6 @@ async fn watch_and_find(scene: &Scene, jti: &serde_json::Value, id: &str) {
     assert_eq!(scene.test.database.count(&format!("events WHERE data ->> 'viewer_id' = '{id}'")).await, 2);
     let export = signed(control.request(Method::GET, &scene.path("/views.csv")), owner).send().await.unwrap();
     let csv = export.text().await.unwrap();
-    let cells = r#","'=SUM(1,""2"")","{""course"":""4,2""}""#;
-    assert!(csv.contains(",viewer_id,metadata\n") && csv.trim_end().ends_with(cells), "{csv}");
+    let cells = r#","'=SUM(1,""2"")","{""course"":""4,2""}","#;
+    assert!(csv.contains(",viewer_id,metadata,name\n") && csv.trim_end().ends_with(cells), "{csv}");
 }

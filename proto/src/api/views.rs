@@ -45,6 +45,9 @@ pub struct View {
     /// The `viewer_id` of the token that admitted the viewer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub viewer_id: Option<String>,
+    /// The name of the signed-in viewer, or else of the share link or token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     /// The stream's current `metadata`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,

@@ -7,11 +7,14 @@ use proto::StreamId;
 const BATCH_ROWS: u64 = 5_000;
 /// Deleted streams per run.
 const BATCH_STREAMS: u64 = 200;
+/// Per stream.
+const RECONNECTS_MAX: u64 = 10_000;
 
 /// A growing table, and the column that dates its rows.
 #[derive(Debug, Clone, Copy)]
 pub struct Table(&'static str, &'static str);
 
+pub const ATTENDANCE: Table = Table("attendance", "ended_at");
 pub const AUDIT: Table = Table("audit_log", "at");
 pub const BROADCASTS: Table = Table("broadcasts", "ended_at");
 pub const DOWNLOADS: Table = Table("downloads", "requested_at");
@@ -32,6 +35,13 @@ async fn delete_in_batches(pg: &Pg, table: &str, condition: &str, params: &[&dyn
 
 pub async fn expire(pg: &Pg, Table(table, dated_by): Table, days: u32) -> StoreResult<()> {
     delete_in_batches(pg, table, &format!("{dated_by} < now() - make_interval(days => $1)"), &[&days]).await
+}
+
+/// Reconnects are deleted with their broadcast, but a camera's never ends.
+pub async fn trim_reconnects(pg: &Pg) -> StoreResult<()> {
+    let condition = "id IN (SELECT id FROM (
+        SELECT id, row_number() OVER (PARTITION BY stream_id ORDER BY resumed_at DESC) AS place FROM reconnects) ranked WHERE place > $1)";
+    delete_in_batches(pg, "reconnects", condition, &[&RECONNECTS_MAX]).await
 }
 
 pub async fn delete_empty_totals(pg: &Pg) -> StoreResult<()> {
@@ -62,7 +72,7 @@ pub async fn erase_deleted_streams(pg: &Pg) -> StoreResult<()> {
         return Ok(());
     }
     let ids = ids.as_slice();
-    for table in ["outputs", "sources", "broadcasts", "samples", "views"] {
+    for table in ["outputs", "sources", "broadcasts", "samples", "views", "attendance"] {
         delete_in_batches(pg, table, "stream_id = ANY ($1)", &[&ids]).await?;
     }
     for sql in [

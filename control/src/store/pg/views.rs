@@ -78,14 +78,16 @@ async fn started_events(pg: &Pg, started: &[Viewing]) -> StoreResult<()> {
 async fn insert(pg: &Pg, views: &[Ended]) -> StoreResult<()> {
     let rows = serde_json::to_value(views).unwrap_or_default();
     let sql = "INSERT INTO views AS had (id, stream_id, protocol, edge, ip, started_at, ended_at, reason, bytes,
-                                         first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms, rendition, viewer_id)
+                                         first_picture_ms, round_trip_ms, jitter_ms, loss_percent, stalled_ms, rendition, viewer_id,
+                                         user_id, token_name)
                SELECT DISTINCT ON (v.id) v.id, v.stream, v.protocol, v.edge, v.ip, v.started_at, v.ended_at, v.reason, v.bytes,
                       v.first_picture_ms, v.round_trip_ms, v.jitter_ms, v.loss_percent, v.stalled_ms, v.rendition,
-                      coalesce(v.viewer_id, (SELECT viewer_id FROM tokens WHERE id = v.token))
+                      coalesce(v.viewer_id, t.viewer_id), t.user_id, CASE WHEN t.user_id IS NULL THEN t.name END
                FROM jsonb_to_recordset($1) AS v (id uuid, stream text, protocol text, edge text, ip inet, started_at timestamptz,
                     ended_at timestamptz, reason text, bytes int8, first_picture_ms int8, round_trip_ms int8, jitter_ms int8,
                     loss_percent float8, stalled_ms int8, rendition text, token uuid, viewer_id text)
                JOIN streams ON streams.id = v.stream AND streams.erased_at IS NULL
+               LEFT JOIN tokens t ON t.id = v.token
                WHERE NOT EXISTS (SELECT 1 FROM merged_views WHERE id = v.id)
                ORDER BY v.id, v.ended_at DESC
                ON CONFLICT (id) DO UPDATE SET ended_at = greatest(had.ended_at, excluded.ended_at), reason = excluded.reason,
@@ -105,7 +107,8 @@ pub async fn list(
 ) -> StoreResult<Vec<View>> {
     let sql = format!(
         "SELECT id, stream_id AS stream, protocol, edge, ip, started_at, ended_at, reason, bytes, first_picture_ms, round_trip_ms,
-                jitter_ms, loss_percent, stalled_ms, rendition, viewer_id
+                jitter_ms, loss_percent, stalled_ms, rendition, viewer_id,
+                coalesce((SELECT display_name FROM users WHERE id = user_id), token_name) AS name
          FROM views
          WHERE stream_id = $1 AND ($2::timestamptz IS NULL OR ended_at >= $2) AND ($3::timestamptz IS NULL OR started_at < $3)
            AND (NOT $4 OR {POOR}) AND ($5::timestamptz IS NULL OR (started_at, id) < ($5, $6))
@@ -133,6 +136,7 @@ pub async fn list(
                 stalled_ms,
                 rendition,
                 viewer_id,
+                name,
                 metadata: BTreeMap::new()
             }
         )
