@@ -34,7 +34,7 @@ impl fmt::Display for EnvError {
 impl std::error::Error for EnvError {}
 
 /// Settings that hold a secret. Each can be read from a file instead, whose path is in `NAME_FILE`.
-pub const SECRETS: [&str; 13] = [
+pub const SECRETS: [&str; 14] = [
     "DATABASE_URL",
     "DATABASE_URL_DIRECT",
     "EDGE_SECRET",
@@ -47,6 +47,7 @@ pub const SECRETS: [&str; 13] = [
     "REDIS_PASSWORD",
     "REDIS_SENTINEL_PASSWORD",
     "REDIS_URL",
+    "SMTP_URL",
     "TURN_SECRET",
 ];
 

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// Variables that every child inherits, besides the SSO settings. `keystone up` passes the services more (`settings.rs`).
-pub(crate) const INHERITED: [&str; 34] = [
+pub(crate) const INHERITED: [&str; 37] = [
     "PATH",
     "LD_LIBRARY_PATH",
     "CUDA_VISIBLE_DEVICES",
@@ -30,6 +30,8 @@ pub(crate) const INHERITED: [&str; 34] = [
     "SRS_LOG_LEVEL",
     "TOKEN_ISSUERS",
     "RECORDINGS_MIN_FREE_MB",
+    "RECORDING_ROLLOVER_SECONDS",
+    "RECORDING_SOURCE_ROLLOVER_SECONDS",
     "RECONNECT_WINDOW_SECONDS",
     "EDGE_BANDWIDTH_LIMIT",
     "EDGE_CPU_LIMIT",
@@ -42,6 +44,7 @@ pub(crate) const INHERITED: [&str; 34] = [
     "EDGE_TRANSCODE_ENCODER",
     "DEFAULT_LADDER",
     "DEFAULT_LATENCY",
+    "DEFAULT_VIDEO",
     "SOURCE_NETWORKS",
     "SOURCES_FOR_USERS",
 ];

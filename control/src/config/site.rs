@@ -2,7 +2,7 @@
 
 use crate::domain::stream;
 use kit::env::Env;
-use proto::api::{Rendition, Site};
+use proto::api::{Rendition, Site, VideoMode};
 use proto::stream::Latency;
 use url::Url;
 
@@ -34,6 +34,9 @@ pub(super) fn read(env: &mut Env) -> SiteConfig {
         recordings: env.read("RECORDINGS_URL", recordings).unwrap_or(false),
         default_ladder: env.read("DEFAULT_LADDER", ladder).unwrap_or_default(),
         default_latency: env.read("DEFAULT_LATENCY", latency).unwrap_or_default(),
+        mail: env.text("SMTP_URL").is_some(),
+        views_disabled: false,
+        default_video: env.read("DEFAULT_VIDEO", video),
         logo: None,
     };
     SiteConfig { site, logo: env.read("SITE_LOGO", logo) }
@@ -61,6 +64,10 @@ fn ladder(raw: &str) -> Result<Vec<Rendition>, String> {
 
 fn latency(raw: &str) -> Result<Latency, String> {
     Latency::parse(raw.trim()).ok_or_else(|| "must be low, mobile or standard".to_owned())
+}
+
+fn video(raw: &str) -> Result<VideoMode, String> {
+    VideoMode::parse(raw.trim()).ok_or_else(|| "must be original or h264".to_owned())
 }
 
 fn name(raw: &str) -> Result<String, String> {

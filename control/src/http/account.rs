@@ -10,7 +10,7 @@ use crate::{
     accounts::Accounts,
     config::Config,
     error::ApiError,
-    limits::{self, Limits},
+    limits::Limits,
     store::pg::{Pg, refresh, users},
 };
 use actix_web::{
@@ -95,7 +95,7 @@ pub async fn disable_totp(
 
 /// Reset a password
 ///
-/// Needs a code from an administrator. Ends all sign-ins of the account.
+/// Needs the code of an invitation or a reset link. Ends all sign-ins of the account.
 #[utoipa::path(post, path = "/v1/auth/password:reset", tag = "auth", request_body = ResetPassword,
     responses((status = 204), (status = 403, description = "reset-invalid"), (status = 422, description = "invalid-value"),
         (status = 429, description = "rate-limited")))]
@@ -105,8 +105,8 @@ pub async fn reset(
     accounts: Data<Accounts>,
     limits: Data<Limits>,
 ) -> Result<HttpResponse, ApiError> {
-    limits.take_at(limits::LOGIN_BY_ADDRESS, anyone.ip).await?;
-    accounts.reset_password(body.value, anyone.ip).await?;
+    // Limited like sign-ins, so that a company behind one address can accept its invitations together.
+    limits.attempt_password(anyone.ip, Box::pin(accounts.reset_password(body.value, anyone.ip))).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

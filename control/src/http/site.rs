@@ -1,7 +1,7 @@
 //! What this installation says of itself: `/v1/site`, and the description of its API with its pages under `/docs`.
 
 use super::{caller::Anyone, openapi};
-use crate::{config::Config, error::ApiError};
+use crate::{config::Config, error::ApiError, streams::Streams};
 use actix_web::{
     HttpRequest, HttpResponse,
     http::header,
@@ -14,9 +14,14 @@ use std::sync::Arc;
 ///
 /// The name, color, logo and side panel of this installation.
 #[utoipa::path(get, path = "/v1/site", tag = "site", responses((status = 200, body = Site)))]
-pub async fn site(_: Anyone, config: Data<Config>) -> web::Json<Site> {
+pub async fn site(_: Anyone, config: Data<Config>, streams: Data<Streams>) -> web::Json<Site> {
     let logo = config.site.logo.as_ref().map(|_| format!("{}/v1/site/logo", config.public_path));
-    web::Json(Site { logo, ..config.site.site.clone() })
+    web::Json(Site {
+        logo,
+        default_video: streams.default_video().await,
+        views_disabled: config.view_days == 0,
+        ..config.site.site.clone()
+    })
 }
 
 /// Get the site's logo

@@ -6,11 +6,13 @@ use super::{
     once::{Answer, Idempotency},
     page::{ByTime, PageQuery, page},
     query::Query,
+    recovery::deliver,
 };
 use crate::{
     accounts::Accounts,
     domain::account::Email,
     error::ApiError,
+    mail::Purpose,
     store::pg::{
         Pg,
         audit::{self, Filter},
@@ -59,7 +61,7 @@ pub async fn list(_: Admin, query: Query<UsersQuery>, pg: Data<Pg>) -> Result<we
 
 /// Create an account
 ///
-/// Returns, only once, a code that sets its first password within a week.
+/// Returns, only once, a link that sets its first password within a week. With `SMTP_URL`, the link is also mailed.
 #[utoipa::path(post, path = "/v1/users", tag = "users", request_body = CreateUser, security(("bearer" = [])),
     params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
     responses((status = 201, body = NewUser), (status = 409, description = "email-taken"), (status = 422, description = "invalid-value")))]
@@ -70,7 +72,11 @@ pub async fn create(
     accounts: Data<Accounts>,
     idempotency: Data<Idempotency>,
 ) -> Result<HttpResponse, ApiError> {
-    let work = async { Answer::created(&accounts.create(&body.value, &admin.by).await?, None) };
+    let work = async {
+        let mut created = accounts.create(&body.value, &admin.by).await?;
+        deliver(&req, Purpose::Invitation, &created.user, &mut created.reset).await;
+        Answer::created(&created, None)
+    };
     idempotency.once(&req, admin.by.user, &body.hash, work).await
 }
 
@@ -97,16 +103,20 @@ pub async fn update(
 /// Create a password reset code
 ///
 /// It works once, within a day, and replaces any earlier code. The old password stays valid until it is used.
+/// With `SMTP_URL`, its link is also mailed.
 #[utoipa::path(post, path = "/v1/users/{user}:reset-password", tag = "users", security(("bearer" = [])),
     params(("user" = String, Path, description = "User id")),
     responses((status = 200, body = PasswordReset), (status = 404, description = "user-not-found")))]
 pub async fn reset_password(
     admin: Admin,
+    req: HttpRequest,
     path: web::Path<String>,
     accounts: Data<Accounts>,
 ) -> Result<HttpResponse, ApiError> {
     let id = user_in_path(&path)?;
-    let made = accounts.make_reset_code(id, &admin.by).await?;
+    let user = users::get(&accounts.pg, id).await?.ok_or(ApiError::UserNotFound)?;
+    let mut made = accounts.make_reset_code(id, &admin.by).await?;
+    deliver(&req, Purpose::Reset, &user, &mut made).await;
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(made))
 }
 

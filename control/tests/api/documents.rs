@@ -14,10 +14,10 @@ const ERRORS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/errors.md");
 fn rights() -> String {
     let mut text = String::from(
         "# Who may do what\n\nMade from the route table in `control/src/routes.rs`; a test compares the two.\n\
-         `owner`: the owner of the stream or session in the path, and admins. `node`: the media node in the path, by its secret. `internal`: an\n\
+         `owner`: the owner and [managers](access.md#managers) of the stream in the path, and admins. `node`: the media node in the path, by its secret. `internal`: an\n\
          edge of this cluster. Anyone else gets 401 or 403, or 404 if the existence of the resource is private.\n\n\
          `GET /v1/streams` and `GET /v1/streams/{stream}` tell everybody of public and unlisted streams, without `live.node` and `live.session`: those\n\
-         are for the owner and admins, by `GET /v1/streams/{stream}` or `?owner=`.\n\n\
+         are for managers, by `GET /v1/streams/{stream}` or `?owner=`.\n\n\
          | Method | Path | Who |\n|---|---|---|\n",
     );
     for Row { method, path, right, .. } in table() {
@@ -58,6 +58,7 @@ fn the_errors_page_lists_every_code_with_its_status() {
 fn the_catalog_lists_every_setting() {
     let sources = [
         include_str!("../../src/config.rs"),
+        include_str!("../../src/config/mail.rs"),
         include_str!("../../src/config/oidc.rs"),
         include_str!("../../src/config/site.rs"),
         include_str!("../../../kit/src/kv/redis.rs"),

@@ -79,7 +79,7 @@ async fn a_read_only_database_serves_reads_and_leaves_no_connection_behind() {
 }
 
 /// Writes `{name}.pem` and `{name}.key`.
-fn certificate(folder: &Path, name: &str, options: &str) {
+pub(crate) fn certificate(folder: &Path, name: &str, options: &str) {
     let key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
     let args = format!("req -x509 {key} -subj /CN={name} -keyout {name}.key -out {name}.pem {options}");
     let output = Command::new("openssl").current_dir(folder).args(args.split_whitespace()).output().unwrap();

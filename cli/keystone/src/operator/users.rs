@@ -36,7 +36,7 @@ fn table(users: &[Value], now_ms: u64) -> Table {
 }
 
 /// The account with an email.
-async fn find(client: &mut ApiClient, email: &str) -> Result<String, ClientError> {
+pub(super) async fn find(client: &mut ApiClient, email: &str) -> Result<String, ClientError> {
     let asked: String = url::form_urlencoded::byte_serialize(email.as_bytes()).collect();
     let found = client.get(&format!("/v1/users?email={asked}")).await?;
     found["items"][0]["id"].as_str().map(str::to_owned).ok_or_else(|| ClientError::Refused {
@@ -63,10 +63,25 @@ pub(crate) async fn reset_password(client: &mut ApiClient, email: &str) -> Resul
 }
 
 /// The code alone on standard output, for scripts.
-fn code(client: &ApiClient, email: &str, created: Value) -> Shown {
+fn code(client: &ApiClient, email: &str, mut created: Value) -> Shown {
     let (code, until) = (text(&created, &["/code"]), text(&created, &["/expires_at"]));
-    let link = format!("{}/reset#{code}", client.web_origin().unwrap_or_default());
-    Shown::line(code, created).noting(format!("{email} can set a password at {link} until {until}. Single-use code:"))
+    // A server that is reached directly, and has no public address set, knows only its own port.
+    let is_public = |url: &&str| {
+        url::Url::parse(url).is_ok_and(|url| !matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]")))
+    };
+    let (theirs, ours) = (created["url"].as_str(), client.web_origin().map(|origin| format!("{origin}/reset#{code}")));
+    let link =
+        theirs.filter(is_public).or(ours.as_deref()).or(theirs).map_or_else(|| format!("/reset#{code}"), str::to_owned);
+    let mail = match created["mailed"].as_bool() {
+        Some(true) => " The link was mailed to them.",
+        Some(false) => " The link could not be mailed; see the log of control-api.",
+        None => "",
+    };
+    let note = format!("{email} can set a password at {link} until {until}.{mail} Single-use code:");
+    if let Some(fields) = created.as_object_mut() {
+        fields.insert("url".to_owned(), link.into());
+    }
+    Shown::line(code, created).noting(note)
 }
 
 pub(crate) async fn disable(client: &mut ApiClient, email: &str, disabled: bool) -> Result<Shown, ClientError> {

@@ -1,6 +1,6 @@
 //! Codes that set a new password: hashes only, one an account.
 
-use super::{Db, StoreResult, column};
+use super::{Db, StoreResult};
 use crate::domain::account::ResetCode;
 use proto::UserId;
 use time::OffsetDateTime;
@@ -8,14 +8,25 @@ use time::OffsetDateTime;
 /// Puts a code in the place of the account's one before; false when there is no such account.
 pub async fn put(db: &impl Db, of: UserId, code: &ResetCode, expires_at: OffsetDateTime) -> StoreResult<bool> {
     let sql = "INSERT INTO password_resets (user_id, hash, expires_at) SELECT id, $2, $3 FROM users WHERE id = $1
-               ON CONFLICT (user_id) DO UPDATE SET hash = excluded.hash, expires_at = excluded.expires_at";
+               ON CONFLICT (user_id) DO UPDATE SET hash = excluded.hash, expires_at = excluded.expires_at, self_service = false";
     Ok(db.run(sql, &[&of, &code.hash(), &expires_at]).await?.changed == 1)
 }
 
-/// Whose a code is, if it is good.
-pub async fn find(db: &impl Db, code: &ResetCode) -> StoreResult<Option<UserId>> {
-    let sql = "SELECT user_id FROM password_resets WHERE hash = $1 AND expires_at > now()";
-    db.run(sql, &[&code.hash()]).await?.first(|row| column(row, "user_id"))
+pub async fn mark_self_service(db: &impl Db, of: UserId) -> StoreResult<()> {
+    db.run("UPDATE password_resets SET self_service = true WHERE user_id = $1", &[&of]).await.map(drop)
+}
+
+#[derive(Debug)]
+pub struct Found {
+    pub user_id: UserId,
+    /// It was requested on the sign-in page, not made by an administrator.
+    pub self_service: bool,
+}
+
+/// `None` if the code is unknown or has expired.
+pub async fn find(db: &impl Db, code: &ResetCode) -> StoreResult<Option<Found>> {
+    let sql = "SELECT user_id, self_service FROM password_resets WHERE hash = $1 AND expires_at > now()";
+    db.run(sql, &[&code.hash()]).await?.first(|row| read!(row, Found { user_id, self_service }))
 }
 
 /// Uses a code up; false when it is not good.
