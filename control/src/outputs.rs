@@ -6,18 +6,20 @@ use crate::{
         stream::{Facts, key_name},
     },
     error::ApiError,
+    ports::Ports,
     quotas::AccountQuotas,
     secrets::SharedSecrets,
     store::pg::{
         Pg,
         audit::{self, Actor},
-        outputs as store, sealed,
+        leases, outputs as store, people, sealed,
     },
 };
+use cluster::scheduler::Offer;
 use proto::{
-    StreamId,
+    EdgeId, StreamId,
     api::{CreateOutput, Output, OutputState, UpdateOutput},
-    internal::{OutputReport, OutputWork, OutputsRequest},
+    internal::{OutputReport, OutputWork, OutputsRequest, WORK_ENTRIES_MAX},
 };
 use serde_json::json;
 use std::sync::Arc;
@@ -43,6 +45,7 @@ impl Outputs {
         let transaction = self.pg.begin().await?;
         let made = store::insert(&transaction, (id, stream), (&name, &destination.url), &sealed, OUTPUTS_MAX).await?;
         made.ok_or(ApiError::TooManyOutputs { limit: OUTPUTS_MAX })?;
+        people::set_output_maker(&transaction, id, by.user).await?;
         let made = store::update(&transaction, id, None, None, body.latency_ms.map(latency_ms).transpose()?).await?;
         self.quotas.check_restreams(&transaction, of.owner).await?;
         let detail = json!({ "name": name, "host": host(&made.url) });
@@ -62,6 +65,7 @@ impl Outputs {
             let new = old.updated(change)?;
             if new != old {
                 store::redirect(&transaction, id, &new.url, &self.seal(id, &new)?).await?;
+                people::set_output_maker(&transaction, id, by.user).await?;
             }
         }
         let output = store::update(
@@ -89,7 +93,18 @@ impl Outputs {
     }
 
     /// Takes an edge's reports, and says what it is to send where.
-    pub async fn work(&self, asked: &OutputsRequest) -> Result<Vec<OutputWork>, ApiError> {
+    pub async fn work(
+        &self,
+        ports: &Ports,
+        edge: &EdgeId,
+        asked: &OutputsRequest,
+    ) -> Result<Vec<OutputWork>, ApiError> {
+        if asked.edge != *edge {
+            return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
+        }
+        if asked.reports.len() > WORK_ENTRIES_MAX {
+            return Err(ApiError::bad_request(format!("`reports` may have at most {WORK_ENTRIES_MAX} entries")));
+        }
         for report in &asked.reports {
             store::report(&self.pg, &asked.edge, report).await?;
         }
@@ -97,8 +112,11 @@ impl Outputs {
             store::release(&self.pg, &asked.edge).await?;
             return Ok(Vec::new());
         }
+        ports
+            .schedule(&leases::OUTPUTS, edge, &Offer { room: asked.room, capacity: asked.room, ..Offer::default() })
+            .await?;
         let mut work = Vec::new();
-        for leased in store::lease(&self.pg, &asked.edge, asked.room).await? {
+        for (leased, not_before_ms) in store::of_edge(&self.pg, edge).await? {
             let id = leased.id;
             if let Some(Destination { url, stream_key, passphrase }) = self.open(&leased) {
                 work.push(OutputWork {
@@ -108,6 +126,7 @@ impl Outputs {
                     stream_key,
                     passphrase,
                     latency_ms: leased.latency_ms,
+                    not_before_ms,
                 });
             } else {
                 let report =

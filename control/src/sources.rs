@@ -1,38 +1,43 @@
 //! Sources: their settings, whose addresses are sealed, and the edges' work.
 
+mod import;
+
 use crate::{
-    domain::{source::address, stream::Facts},
+    domain::{
+        source::{self as rules, address},
+        stream::Facts,
+    },
     error::ApiError,
     ports::Ports,
     sessions::traffic,
     store::pg::{
         audit::{self, Actor},
-        pictures, sealed,
+        leases, pictures, sealed,
         sources::{self as store, Leased, Settings},
     },
 };
 use cluster::{
     Invalid,
     claims::{Claims, SessionSelector},
-    sources::{Changes, Puller, assign},
+    scheduler::Offer,
 };
-use kit::kv::Cmd;
 use proto::{
     EdgeId, StreamId,
-    api::{EncoderRole, PutSource, Source, SourceMode, SourceState},
+    api::{EncoderRole, PutSource, Source, SourceFailure, SourceMode, SourceState, SourceStep, SourceTest, TestSource},
     fleet::{EdgeInfo, EdgeState, FLEET_ALIVE_MS},
     internal::{
-        Cover, Schedule, SourceInput, SourceReport, SourceWork, SourcesRequest, source_credential, source_hash,
+        Cover, SOURCE_TEST_PATH, SOURCES_MAX, Schedule, SourceAddress, SourceInput, SourceReport, SourceWork,
+        SourcesRequest, bearer, source_credential, source_hash,
     },
-    keys,
     session::EndReason,
 };
 use serde_json::json;
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 use uuid::Uuid;
 
 const RECORDINGS_MAX: usize = 100;
-const ZONE_LEN_MAX: usize = 64;
+/// An edge waits up to 30 s for a keyframe, and then decodes it.
+const TEST_TIMEOUT: Duration = Duration::from_secs(50);
 
 #[derive(Debug)]
 pub struct Sources {
@@ -44,21 +49,14 @@ impl Sources {
     pub async fn get(&self, stream: &StreamId) -> Result<Source, ApiError> {
         let mut source = store::get(&self.ports.pg, stream).await?.ok_or(ApiError::SourceNotFound)?;
         if source.state == SourceState::Waiting {
-            let is_fit =
-                |edge: &Puller| edge.silent_ms < FLEET_ALIVE_MS && (source.zone.is_none() || edge.zone == source.zone);
-            let zone = source.zone.as_ref().map(|zone| format!(" in the zone {zone}")).unwrap_or_default();
-            let has_edge = self.fleet().await?.iter().any(is_fit);
-            source.error = (!has_edge).then(|| format!("No edge that pulls sources is running{zone}."));
+            source.error = self.edge_in(source.zone.as_deref()).await.err();
         }
         Ok(source)
     }
 
     pub async fn put(&self, of: &Facts, body: &PutSource, by: &Actor) -> Result<Source, ApiError> {
         let invalid = |field, rule| Err(Invalid { field, rule }.into());
-        let zone = body.zone.clone().filter(|zone| !zone.is_empty());
-        if zone.as_ref().is_some_and(|zone| zone.chars().count() > ZONE_LEN_MAX || zone.chars().any(char::is_control)) {
-            return invalid("zone", "must have at most 64 characters and no control characters");
-        }
+        let zone = rules::zone(body.zone.as_deref())?;
         let (stream, backup) = (&of.id, body.role == Some(EncoderRole::Backup));
         if backup && body.mode == SourceMode::OnDemand {
             return invalid("mode", "must be `always` for a backup, which has to be ready");
@@ -66,19 +64,7 @@ impl Sources {
         let transaction = self.ports.pg.begin().await?;
         let stored = store::lock(&transaction, stream).await?;
         let (id, mode) = (stored.as_ref().map_or_else(Uuid::new_v4, |stored| stored.id), body.mode);
-        let empty = Settings {
-            id,
-            server: None,
-            address: None,
-            recordings: Vec::new(),
-            consented: Vec::new(),
-            withdrawn: Vec::new(),
-            start_at: None,
-            repeats: false,
-            mode,
-            backup,
-            zone,
-        };
+        let empty = Settings { id, mode, backup, zone, ..Settings::default() };
         let settings = match (&body.url, &body.recordings, stored) {
             (Some(_), Some(_), _) => return invalid("url", "cannot be combined with `recordings`"),
             (_, None, _) if body.start_at.is_some() || body.repeats || body.allow_private => {
@@ -86,10 +72,7 @@ impl Sources {
             }
             (Some(url), None, _) => {
                 let (address, server) = address(url)?;
-                let plain = serde_json::to_vec(&address).map_err(ApiError::internal)?;
-                let sealed =
-                    self.ports.secrets.sealer.seal(&sealed::SOURCE.purpose(id), &plain).map_err(ApiError::internal)?;
-                Settings { server: Some(server), address: Some(sealed), ..empty }
+                Settings { server: Some(server), address: Some(self.seal(id, &address)?), ..empty }
             }
             (None, Some(ids), _) if !(1..=RECORDINGS_MAX).contains(&ids.len()) => {
                 return invalid("recordings", "must list 1 to 100 recordings");
@@ -113,6 +96,7 @@ impl Sources {
             (None, None, Some(stored)) => Settings { mode, backup, zone: empty.zone, ..stored },
             (None, None, None) => return invalid("url", "or `recordings` is required"),
         };
+        let settings = self.pin(settings, body.fingerprint.as_deref())?;
         store::put(&transaction, stream, &source_hash(stream), &settings).await?;
         let detail = json!({
             "server": settings.server, "recordings": settings.recordings.len(), "private_recordings": settings.consented,
@@ -120,6 +104,54 @@ impl Sources {
         });
         audit::commit(transaction, by, "stream.set_source", ("stream", stream), detail).await?;
         self.get(stream).await
+    }
+
+    fn seal(&self, id: Uuid, address: &SourceAddress) -> Result<Vec<u8>, ApiError> {
+        let plain = serde_json::to_vec(address).map_err(ApiError::internal)?;
+        self.ports.secrets.sealer.seal(&sealed::SOURCE.purpose(id), &plain).map_err(ApiError::internal)
+    }
+
+    fn open(&self, settings: &Settings) -> Option<SourceAddress> {
+        let opened =
+            self.ports.secrets.sealer.open(&sealed::SOURCE.purpose(settings.id), settings.address.as_ref()?).ok()?;
+        serde_json::from_slice(&opened.plain).ok()
+    }
+
+    fn pin(&self, settings: Settings, fingerprint: Option<&str>) -> Result<Settings, ApiError> {
+        let Some(fingerprint) = fingerprint else { return Ok(settings) };
+        let address = self.open(&settings).ok_or(Invalid { field: "fingerprint", rule: "needs `url`" })?;
+        Ok(Settings { address: Some(self.seal(settings.id, &rules::pinned(address, fingerprint)?)?), ..settings })
+    }
+
+    /// An edge that can pull in this zone. The error is for the stream's owner.
+    async fn edge_in(&self, zone: Option<&str>) -> Result<EdgeInfo, String> {
+        let oldest_ms = kit::clock::unix_ms().saturating_sub(FLEET_ALIVE_MS);
+        let is_fit = |edge: &EdgeInfo| edge.seen_at_ms > oldest_ms && (zone.is_none() || edge.zone.as_deref() == zone);
+        let rank = |edge: &EdgeInfo| (edge.version == kit::VERSION, edge.state == EdgeState::Ready, edge.seen_at_ms);
+        let place = zone.map(|zone| format!(" in the zone {zone}")).unwrap_or_default();
+        let best = self.ports.edges().await.into_iter().filter(is_fit).max_by_key(rank);
+        best.ok_or_else(|| format!("No edge that pulls sources is running{place}."))
+    }
+
+    /// Has an edge connect to an address. Nothing is stored.
+    pub async fn test(&self, body: &TestSource) -> Result<SourceTest, ApiError> {
+        let address = rules::pinned(address(&body.url)?.0, body.fingerprint.as_deref().unwrap_or_default())?;
+        let failed = |detail| SourceTest {
+            failure: Some(SourceFailure { step: SourceStep::Connect, detail, fingerprint: None }),
+            ..SourceTest::default()
+        };
+        let edge = match self.edge_in(rules::zone(body.zone.as_deref())?.as_deref()).await {
+            Ok(edge) => edge,
+            Err(detail) => return Ok(failed(detail)),
+        };
+        let bearer = bearer(&self.ports.secrets.get()?.keyring.current, &edge.id, kit::clock::unix());
+        let request = self.ports.srs.http().post(format!("{}{SOURCE_TEST_PATH}", edge.url)).bearer_auth(bearer);
+        let response =
+            async { request.timeout(TEST_TIMEOUT).json(&address).send().await?.error_for_status()?.json().await };
+        Ok(response.await.unwrap_or_else(|error: reqwest::Error| {
+            tracing::warn!(edge = %edge.id, cause = %kit::telemetry::chain(&error), "an edge did not test a source");
+            failed("The test could not run, because the edge is busy or unreachable. Try again.".to_owned())
+        }))
     }
 
     /// Also ends its broadcast, even if its edge cannot hear of this.
@@ -145,26 +177,29 @@ impl Sources {
 
     /// Takes an edge's reports, and returns what it is to pull.
     pub async fn work(&self, edge: &EdgeId, request: &SourcesRequest) -> Result<Vec<SourceWork>, ApiError> {
+        if request.reports.len().max(request.awaited.len()) > SOURCES_MAX {
+            return Err(ApiError::bad_request(format!("a list may have at most {SOURCES_MAX} entries")));
+        }
         let pg = &self.ports.pg;
         for report in &request.reports {
             store::report(pg, edge, report).await?;
         }
         // This comes first, because the demand may have expired while PostgreSQL was unavailable.
-        self.extend_demand(&store::on_demand(pg, edge).await?).await?;
-        let leases = store::renew(pg, edge).await?;
-        if !leases.is_empty() {
-            let fleet = self.fleet().await?;
-            let Changes { take, give_up } = assign(edge, request, &leases, &fleet);
-            let [take, give_up] = [take, give_up].map(|streams| streams.into_iter().cloned().collect::<Vec<_>>());
-            if !take.is_empty() {
-                store::take(pg, edge, &take).await?;
-            }
-            if !give_up.is_empty() {
-                store::give_up(pg, edge, &give_up).await?;
-            }
+        let held = store::held(pg, edge).await?;
+        self.extend_demand(&held).await?;
+        let SourcesRequest { zone, draining, awaited, .. } = request;
+        if !draining {
+            store::take_back(pg, edge).await?;
+        }
+        let room = SOURCES_MAX.saturating_sub(held.len()) as u64;
+        let offer =
+            Offer { zone: zone.as_deref(), room, capacity: room, hands_over: true, is_draining: *draining, awaited };
+        let surplus = self.ports.schedule(&leases::SOURCES, edge, &offer).await?;
+        if !surplus.is_empty() {
+            store::give_up(pg, edge, &surplus).await?;
         }
         let mut work = Vec::new();
-        for source in store::of_edge(pg, edge).await? {
+        for source in store::of_edge(pg, edge, request.draining).await? {
             let (input, Leased { stream, settings, leaving, replaces, revision }) =
                 (self.input(&source).await?, source);
             match input {
@@ -190,10 +225,9 @@ impl Sources {
         &self,
         Leased { stream, settings, .. }: &Leased,
     ) -> Result<Result<SourceInput, &'static str>, ApiError> {
-        if let Some(address) = &settings.address {
-            let opened = self.ports.secrets.sealer.open(&sealed::SOURCE.purpose(settings.id), address).ok();
-            let address = opened.and_then(|opened| serde_json::from_slice(&opened.plain).ok());
-            return Ok(address
+        if settings.address.is_some() {
+            return Ok(self
+                .open(settings)
                 .map(SourceInput::Address)
                 .ok_or("The stored address cannot be decrypted. Enter it again."));
         }
@@ -214,8 +248,9 @@ impl Sources {
     }
 
     /// Viewers behind a CDN have no sessions, but their edges' traffic shows them.
-    async fn extend_demand(&self, streams: &[StreamId]) -> Result<(), ApiError> {
-        let streams: Vec<_> = streams.iter().collect();
+    async fn extend_demand(&self, held: &[(StreamId, SourceMode)]) -> Result<(), ApiError> {
+        let streams: Vec<_> =
+            held.iter().filter(|(_, mode)| *mode == SourceMode::OnDemand).map(|(stream, _)| stream).collect();
         let viewers = self.ports.sessions.viewers(&streams);
         let egress = if viewers.contains(&0) { traffic::egress(&self.ports.kv).await.ok() } else { None };
         let is_sent =
@@ -230,22 +265,5 @@ impl Sources {
             store::demand(&self.ports.pg, &watched).await?;
         }
         Ok(())
-    }
-
-    /// Empty while Redis is unavailable, when leases alone decide.
-    async fn fleet(&self) -> Result<Vec<Puller>, ApiError> {
-        let Ok(entries) = self.ports.kv.one(Cmd::hgetall(keys::EDGES)).await.and_then(kit::kv::Reply::map) else {
-            return Ok(Vec::new());
-        };
-        let (held, now_ms) = (store::held_by_edge(&self.ports.pg).await?, kit::clock::unix_ms());
-        let edges = entries
-            .values()
-            .filter_map(|json| serde_json::from_slice::<EdgeInfo>(json).ok())
-            .filter(|edge| edge.pulls_sources);
-        let puller = |EdgeInfo { id, zone, state, seen_at_ms, .. }| {
-            let held = held.get(&id).map_or(0, |held| usize::try_from(*held).unwrap_or(usize::MAX));
-            Puller { id, zone, is_ready: state == EdgeState::Ready, silent_ms: now_ms.saturating_sub(seen_at_ms), held }
-        };
-        Ok(edges.map(puller).collect())
     }
 }

@@ -31,9 +31,7 @@ use tokio::{sync::watch, time::Instant};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-/// Outputs of one edge at most, and how many it takes at once, so that the others take some, too.
 const OUTPUTS_MAX: u64 = 200;
-const TAKEN_AT_ONCE: u64 = 4;
 /// Between two tries, at first and at most.
 const AGAIN: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 /// An output that lasted is tried again at once.
@@ -43,9 +41,9 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the other side may take to hear of the end.
 const END_WITHIN: Duration = Duration::from_secs(1);
 
-/// An outage of control-api or PostgreSQL lets every edge's leases expire. Afterwards, an edge takes no outputs for this many requests, so
+/// An outage of control-api or PostgreSQL lets every edge's leases expire. Afterwards, an edge takes no outputs for this long, so
 /// that the others can renew theirs and stay connected.
-const RECOVERY_REQUESTS: u8 = 3;
+const RECOVERY_DURATION: Duration = Duration::from_secs(4 * WORK_EVERY_SECONDS);
 
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -85,13 +83,13 @@ struct Shared {
 }
 
 impl Shared {
-    fn watch(&self, stream: &proto::StreamId) -> Result<Playback, OutputError> {
-        let stream = self.broker.streams.get(stream).map_err(|_| OutputError::Overloaded)?;
-        Ok(Playback::new(&self.broker.upstream, &stream, AudioChoice::MAIN))
+    fn watch(&self, item: &OutputWork) -> Result<Playback, OutputError> {
+        let stream = self.broker.streams.get(&item.stream).map_err(|_| OutputError::Overloaded)?;
+        let mut watched = Playback::new(&self.broker.upstream, &stream, AudioChoice::MAIN);
+        watched.set_not_before(item.not_before_ms);
+        Ok(watched)
     }
-}
 
-impl Shared {
     fn report(&self, id: Uuid, state: OutputState, kbps: u64, error: Option<String>) {
         let report = OutputReport { id, state, kbps, error };
         self.reports.lock().unwrap_or_else(PoisonError::into_inner).insert(id, report);
@@ -132,17 +130,16 @@ pub(crate) async fn run(config: Arc<Config>, cluster: Arc<Cluster>, broker: Arc<
     let shared = Arc::new(Shared { cluster, broker, outbound, reports: Mutex::default() });
     let mut workers = Workers::default();
     let forever = async {
-        let mut ticks = tokio::time::interval(Duration::from_secs(WORK_EVERY_SECONDS));
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut ticks = shared.cluster.control.ticks(Duration::from_secs(WORK_EVERY_SECONDS));
         // `None` until the first response.
-        let mut recovery: Option<u8> = None;
+        let mut recovered_at: Option<Instant> = None;
         loop {
             tokio::select! {
-                _ = ticks.tick() => {
-                    let left = recovery.unwrap_or(0);
-                    let renewed = turn(&shared, &mut workers, left == 0).await;
-                    recovery = if renewed { Some(left.saturating_sub(1)) } else { recovery.and(Some(RECOVERY_REQUESTS)) };
-                }
+                () = ticks.tick() => if turn(&shared, &mut workers, recovered_at.is_none_or(|at| at <= Instant::now())).await {
+                    recovered_at.get_or_insert_with(Instant::now);
+                } else {
+                    recovered_at = recovered_at.and(Some(Instant::now() + RECOVERY_DURATION));
+                },
                 ended = workers.next() => if let Err(error) = ended {
                     tracing::error!(%error, "an output failed");
                 },
@@ -176,7 +173,7 @@ async fn turn(shared: &Arc<Shared>, workers: &mut Workers<Uuid, OutputWork, ()>,
     let cluster = &shared.cluster;
     let request = OutputsRequest {
         edge: cluster.edge.clone(),
-        room: if takes_more { OUTPUTS_MAX.saturating_sub(held).min(TAKEN_AT_ONCE) } else { 0 },
+        room: if takes_more { OUTPUTS_MAX.saturating_sub(held) } else { 0 },
         reports: reports.into_values().collect(),
         leaving: false,
     };

@@ -7,8 +7,8 @@ pub mod monitor;
 pub mod nodes;
 pub mod problems;
 pub mod recovery;
+pub mod scheduler;
 pub mod sessions;
-pub mod sources;
 
 /// Why a periodic job did not end well: a store is unavailable. It is tried again at its next turn.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;

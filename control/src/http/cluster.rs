@@ -1,20 +1,25 @@
 //! `GET /v1/cluster`, for admins.
 
 use super::{caller::Admin, nodes::entries};
-use crate::ports::Ports;
+use crate::{ports::Ports, store::pg::sources};
 use actix_web::web::{self, Data};
 use cluster::problems::{is_alive, packet_loss, problems, silent_controls, wrong_control_clock};
 use kit::kv::Cmd;
 use proto::{
-    api::ClusterTotals,
+    api::{ClusterProblem, ClusterTotals},
     fleet::{ControlInfo, EdgeInfo},
     keys,
     session::Role,
 };
+use std::time::Duration;
+
+const NAMED_SOURCES_MAX: i64 = 20;
+/// The totals are also needed while PostgreSQL hangs.
+const SOURCES_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Get the cluster's totals
 ///
-/// Live streams, sessions, outgoing bitrate, and faults of edges.
+/// Live streams, sessions, outgoing bitrate, and faults of edges and sources.
 #[utoipa::path(get, path = "/v1/cluster", tag = "cluster", security(("bearer" = [])),
     responses((status = 200, description = "The current totals.", body = ClusterTotals), (status = 403, description = "forbidden")))]
 pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
@@ -31,6 +36,15 @@ pub async fn totals(_: Admin, ports: Data<Ports>) -> web::Json<ClusterTotals> {
     let url = ports.health.controls.own_url();
     problems.extend(wrong_control_clock(&url, kit::clock::correction_ms()));
     problems.extend(packet_loss(&format!("the control-api at {url}"), &ports.lossy.names()));
+    if let Ok(Ok((named, count))) =
+        tokio::time::timeout(SOURCES_TIMEOUT, sources::failing(&ports.pg, NAMED_SOURCES_MAX)).await
+    {
+        let named = named.into_iter().map(|it| {
+            format!("the source of {:?} ({}) is failing: {}", it.title, it.stream, it.error.unwrap_or_default())
+        });
+        let more = (count > NAMED_SOURCES_MAX).then(|| format!("{count} sources are failing in all"));
+        problems.extend(named.chain(more).map(|detail| ClusterProblem { code: "source_failed".to_owned(), detail }));
+    }
     web::Json(ClusterTotals {
         live_streams: live_streams as u64,
         publishers: count(Role::Publish),

@@ -5,7 +5,7 @@ use crate::{
     config::Config,
     error::ApiError,
     secrets::{SharedSecrets, reseal},
-    store::pg::{Pg, diagnostics},
+    store::pg::{Pg, diagnostics, sources},
 };
 use actix_web::web::{self, Data};
 use proto::api::Diagnostics;
@@ -30,6 +30,7 @@ pub async fn get(
         seals: reseal::scan(&pg, &secrets.sealer, reseal::Mode::Count).await?,
         webhooks: diagnostics::webhooks(&pg).await?,
         restreams: diagnostics::restreams(&pg).await?,
+        sources_failing: sources::failing(&**pg, 1).await?.1.unsigned_abs(),
     }))
 }
 

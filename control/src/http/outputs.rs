@@ -1,10 +1,6 @@
 //! `/v1/streams/{stream}/outputs`: other platforms that a stream is sent to.
 
-use super::{
-    body::{self, Json},
-    caller::{Edge, Owner},
-    recordings::WORK_BYTES_MAX,
-};
+use super::{body::Json, caller::Owner};
 use crate::{
     domain::platform_rules,
     error::ApiError,
@@ -15,10 +11,7 @@ use actix_web::{
     HttpRequest, HttpResponse,
     web::{self, Data},
 };
-use proto::{
-    api::{CreateOutput, Output, Page, UpdateOutput},
-    internal::{OutputWork, OutputsRequest, WORK_ENTRIES_MAX},
-};
+use proto::api::{CreateOutput, Output, Page, UpdateOutput};
 use uuid::Uuid;
 
 fn output_in_path(req: &HttpRequest) -> Result<Uuid, ApiError> {
@@ -72,20 +65,4 @@ pub async fn update(
 pub async fn delete(owner: Owner, req: HttpRequest, outputs: Data<Outputs>) -> Result<HttpResponse, ApiError> {
     outputs.delete(&owner.stream.0.id, output_in_path(&req)?, &owner.by).await?;
     Ok(HttpResponse::NoContent().finish())
-}
-
-/// `POST /internal/v1/outputs`: gives an edge outputs to send streams to.
-pub async fn work(
-    edge: Edge,
-    payload: web::Payload,
-    outputs: Data<Outputs>,
-) -> Result<web::Json<Vec<OutputWork>>, ApiError> {
-    let asked: OutputsRequest = body::parse(&body::read(payload, WORK_BYTES_MAX).await?)?;
-    if asked.edge != edge.edge {
-        return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
-    }
-    if asked.reports.len() > WORK_ENTRIES_MAX {
-        return Err(ApiError::bad_request(format!("`reports` may have at most {WORK_ENTRIES_MAX} entries")));
-    }
-    outputs.work(&asked).await.map(web::Json)
 }

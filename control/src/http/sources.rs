@@ -1,19 +1,27 @@
-//! `/v1/streams/{stream}/source`, and what edges ask about sources.
+//! `/v1/sources`, `/v1/streams/{stream}/source`, and what edges ask about sources.
 
 use super::{
     body::{self, Json},
-    caller::{Edge, Owner},
-    recordings::WORK_BYTES_MAX,
+    caller::{Edge, Owner, User},
+    page::{PageQuery, page},
+    query::Query,
 };
-use crate::{config::Config, error::ApiError, sources::Sources};
+use crate::{
+    config::Config,
+    domain::source::list,
+    error::ApiError,
+    sources::Sources,
+    store::pg::{Pg, sources as store},
+    streams::Streams,
+};
 use actix_web::{
     HttpResponse,
     web::{self, Data},
 };
 use proto::{
     StreamId,
-    api::{PutSource, Source},
-    internal::{Cover, SOURCES_MAX, SourceWork, SourcesRequest},
+    api::{Page, PutSource, Source, SourceImport, SourceSummary, SourceTest, TestSource},
+    internal::Cover,
 };
 
 /// Get a stream's source
@@ -37,9 +45,8 @@ pub async fn put(
     sources: Data<Sources>,
     config: Data<Config>,
 ) -> Result<web::Json<Source>, ApiError> {
-    if !owner.is_admin && !config.sources_for_users {
-        return Err(ApiError::SourcesRestricted);
-    }
+    may_pull(owner.is_admin, &config)?;
+    owner.check_recordings(&sources.ports.pg, body.value.recordings.as_deref().unwrap_or_default()).await?;
     sources.put(&owner.stream.facts(), &body.value, &owner.by).await.map(web::Json)
 }
 
@@ -54,17 +61,70 @@ pub async fn delete(owner: Owner, sources: Data<Sources>) -> Result<HttpResponse
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// `POST /internal/v1/sources`.
-pub async fn work(
-    edge: Edge,
+const fn may_pull(is_admin: bool, config: &Config) -> Result<(), ApiError> {
+    if is_admin || config.sources_for_users { Ok(()) } else { Err(ApiError::SourcesRestricted) }
+}
+
+/// List your sources
+///
+/// Ordered by stream id.
+#[utoipa::path(get, path = "/v1/sources", tag = "sources", params(PageQuery), security(("bearer" = [])),
+    responses((status = 200, body = Page<SourceSummary>)))]
+pub async fn list(
+    user: User,
+    query: Query<PageQuery>,
+    pg: Data<Pg>,
+) -> Result<web::Json<Page<SourceSummary>>, ApiError> {
+    let limit = query.limit()?;
+    let found = store::list(&**pg, user.by.user, query.after()?, limit + 1).await?;
+    Ok(web::Json(page(found, limit, |last| last.stream.clone())))
+}
+
+/// Test a source
+///
+/// An edge connects and returns the first keyframe, or the step that failed. This can take 50 s, and stores nothing.
+#[utoipa::path(post, path = "/v1/sources:test", tag = "sources", request_body = TestSource, security(("bearer" = [])),
+    responses((status = 200, body = SourceTest), (status = 403, description = "sources-restricted"), (status = 422, description = "invalid-value")))]
+pub async fn test(
+    user: User,
+    body: Json<TestSource>,
+    sources: Data<Sources>,
+    config: Data<Config>,
+) -> Result<web::Json<SourceTest>, ApiError> {
+    may_pull(user.identity.is_admin(), &config)?;
+    sources.test(&body.value).await.map(web::Json)
+}
+
+#[derive(Debug, serde::Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ImportQuery {
+    /// Only reports what would happen to each row.
+    #[serde(default)]
+    dry_run: bool,
+}
+
+/// Import cameras
+///
+/// Creates a stream with a source for each row of a CSV file with the columns `name` and `url`, unless one of your streams has that address.
+/// If any row is invalid, nothing changes.
+#[utoipa::path(post, path = "/v1/sources:import", tag = "sources", params(ImportQuery), security(("bearer" = [])),
+    request_body(content = String, content_type = "text/csv"),
+    responses((status = 200, body = SourceImport), (status = 400, description = "bad-request"), (status = 403, description = "sources-restricted"),
+        (status = 409, description = "too-many-streams")))]
+pub async fn import(
+    user: User,
+    query: Query<ImportQuery>,
     payload: web::Payload,
     sources: Data<Sources>,
-) -> Result<web::Json<Vec<SourceWork>>, ApiError> {
-    let request: SourcesRequest = body::parse(&body::read(payload, WORK_BYTES_MAX).await?)?;
-    if request.reports.len().max(request.awaited.len()) > SOURCES_MAX {
-        return Err(ApiError::bad_request(format!("a list may have at most {SOURCES_MAX} entries")));
-    }
-    sources.work(&edge.edge, &request).await.map(web::Json)
+    streams: Data<Streams>,
+    config: Data<Config>,
+) -> Result<web::Json<SourceImport>, ApiError> {
+    may_pull(user.identity.is_admin(), &config)?;
+    let bytes = body::read(payload, list::BYTES_MAX).await?;
+    let list = web::block(move || list::parse(&bytes)).await.map_err(ApiError::internal)?;
+    let list = list.map_err(|error| ApiError::bad_request(error.to_string()))?;
+    sources.import(&streams, list, query.dry_run, &user.by).await.map(web::Json)
 }
 
 /// `POST /internal/v1/sources:demand`: an authorized viewer waits for this stream. The response says whether a source is being started.

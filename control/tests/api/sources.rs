@@ -1,5 +1,6 @@
 //! Who may set a source, and that only edges learn its address.
 
+mod cameras;
 mod programmes;
 
 use super::{edge::Edge, helpers::until, media::Scene};

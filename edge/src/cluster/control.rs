@@ -4,6 +4,7 @@
 //! last is asked first.
 
 mod sources;
+mod work;
 
 use crate::{
     cluster::{replica::Replica, srs},
@@ -19,7 +20,7 @@ use proto::{
         EndedSession, InventoryEntry, InventoryRequest, NodeFailure, OutputWork, OutputsRequest, RecordingAccess,
         RecordingAccessRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest, Reservation, ReserveRequest,
         RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport, StandbyAnswer, StandbyRequest,
-        TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
+        TimelineEntry, TimelineRequest, TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
     },
     journal::JournalRequest,
     node::NodeReport,
@@ -102,6 +103,9 @@ pub struct Control {
     preferred: Arc<AtomicUsize>,
     /// An attempt has failed since the last check of [`Self::is_unreachable`] that succeeded.
     has_failed: Arc<AtomicBool>,
+    started: tokio::time::Instant,
+    /// The exchange that parts can still join.
+    batch: Arc<parking_lot::Mutex<Arc<work::Batch>>>,
 }
 
 fn http_client(margin: Duration) -> reqwest::Result<reqwest::Client> {
@@ -125,6 +129,8 @@ impl Control {
             metrics,
             preferred: Arc::default(),
             has_failed: Arc::default(),
+            started: tokio::time::Instant::now(),
+            batch: Arc::default(),
         })
     }
 
@@ -182,8 +188,7 @@ impl Control {
 
     /// Asks for the ladder and quota of live streams.
     pub async fn transcoding(&self, request: &TranscodingRequest) -> Result<Vec<TranscodingPolicy>, ControlError> {
-        // An older control-api lacks the route, and has no ladders.
-        found(self.post("/internal/v1/transcoding", request, LOOKUP_MAX).await).map(Option::unwrap_or_default)
+        self.exchange(("/internal/v1/transcoding", request), |all| &mut all.transcoding, |all| &all.transcoding).await
     }
 
     /// Tells why a publisher's session is about to end.
@@ -204,11 +209,15 @@ impl Control {
 
     /// Tells what became of recordings, and asks for those to work on.
     pub async fn recordings(&self, request: &RecordingsRequest) -> Result<RecordingsResponse, ControlError> {
-        self.post("/internal/v1/recordings", request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
+        self.exchange(("/internal/v1/recordings", request), |all| &mut all.recordings, |all| &all.recordings).await
     }
 
     pub async fn recording_access(&self, request: &RecordingAccessRequest) -> Result<RecordingAccess, ControlError> {
         self.post("/internal/v1/recordings:access", request, LOOKUP_MAX).await?.ok_or(ControlError::Unavailable)
+    }
+
+    pub async fn recording_timeline(&self, request: &TimelineRequest) -> Result<Vec<TimelineEntry>, ControlError> {
+        self.post("/internal/v1/recordings:timeline", request, LOOKUP_MAX).await?.ok_or(ControlError::Unavailable)
     }
 
     /// The next page of all recordings; empty after the last.
@@ -219,7 +228,7 @@ impl Control {
 
     /// Tells how outputs do, and asks where to send streams.
     pub async fn outputs(&self, request: &OutputsRequest) -> Result<Vec<OutputWork>, ControlError> {
-        self.post("/internal/v1/outputs", request, LOOKUP_MAX).await?.ok_or(ControlError::Unavailable)
+        self.exchange(("/internal/v1/outputs", request), |all| &mut all.outputs, |all| &all.outputs).await
     }
 
     /// Tells what was met at a media node; what still lasts is told again.

@@ -68,6 +68,8 @@ pub struct Replica {
     closed: moka::sync::Cache<SessionId, Option<EndReason>>,
     visibility: moka::sync::Cache<StreamId, StreamAccess>,
     changes: Arc<AtomicU64>,
+    /// Signals that a stream has started, ended or changed.
+    pub(crate) stream_events: tokio::sync::watch::Sender<()>,
     /// Sessions whose media passes this edge.
     pub sessions: Sessions,
 }
@@ -88,6 +90,7 @@ impl Replica {
             closed,
             visibility,
             changes: Arc::default(),
+            stream_events: Default::default(),
             sessions: Sessions::default(),
         }
     }
@@ -269,6 +272,7 @@ pub(crate) mod tests {
         StreamAccess {
             stream: StreamCache { visibility, owner: UserId::from_bytes([1; 16]) },
             private_media_ms: None,
+            rehearsal: proto::access::Rehearsal::default(),
             allowed_sites: None,
         }
     }

@@ -53,6 +53,7 @@ impl Restream {
         let shared = control.clone();
         let address = wire::serve(move |request| {
             let mut control = shared.lock().unwrap();
+            // As in version 0.3, `/internal/v1/work` does not exist.
             if request.path != "/internal/v1/outputs" {
                 return control.truth.as_ref().map_or(Reply::json(200, &json!({})), |truth| truth.answer(request));
             }

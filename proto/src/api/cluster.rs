@@ -28,7 +28,7 @@ pub struct ClusterTotals {
 /// A fault in the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ClusterProblem {
-    /// `edge_lost`, `control_lost`, `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss` or `clock_wrong`. Later versions may add codes.
+    /// `edge_lost`, `control_lost`, `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss`, `clock_wrong` or `source_failed`. Later versions may add codes.
     pub code: String,
     pub detail: String,
 }

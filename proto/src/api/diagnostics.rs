@@ -15,6 +15,9 @@ pub struct Diagnostics {
     pub seals: SealCounts,
     pub webhooks: WebhookCounts,
     pub restreams: RestreamCounts,
+    /// Sources that have failed, or that no edge takes.
+    #[serde(default)]
+    pub sources_failing: u64,
 }
 
 /// Stored values that are not sealed under `JWT_SECRET`.

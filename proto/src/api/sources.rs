@@ -1,7 +1,7 @@
 //! Cameras, other servers and recordings that an edge pulls and publishes as a stream.
 
 use super::EncoderRole;
-use crate::ids::{EdgeId, RecordingId};
+use crate::ids::{EdgeId, RecordingId, StreamId};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
@@ -37,9 +37,12 @@ crate::labels! {
 #[derive(Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutSource {
-    /// `rtsp://`, `srt://`, `rtmp://`, `rtmps://`, or the `http://` or `https://` address of an HLS playlist. It may contain credentials.
+    /// `rtsp://`, `rtsps://`, `srt://`, `rtmp://`, `rtmps://`, `http://`, `https://`, or `udp://` with a multicast group. It may contain credentials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
+    /// The SHA-256 of the only TLS certificate to accept, in hexadecimal. Without `url`, it applies to the stored address; empty removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
     /// Up to 100 finished recordings of the stream's owner, in the order to play them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recordings: Option<Vec<RecordingId>>,
@@ -111,4 +114,104 @@ pub enum SkipReason {
     Private,
     /// Some or all of its files are missing or damaged. A loop tries it again in every round.
     Unreadable,
+}
+
+/// An item of `GET /v1/sources`.
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct SourceSummary {
+    pub stream: StreamId,
+    /// The stream's title.
+    pub title: String,
+    /// Its scheme, host and port. Absent if it plays recordings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server: Option<String>,
+    pub state: SourceState,
+    /// Why it is failing. Present if it has failed, or if no edge takes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+/// `POST /v1/sources:test`. The fields are those of a source.
+#[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TestSource {
+    pub url: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+}
+
+hide!(TestSource);
+
+/// The result of a connection test. It has passed if `failure` is absent.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct SourceTest {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<SourceFailure>,
+    /// Absent if the source has only audio.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub video_codec: Option<String>,
+    /// The first keyframe as a JPEG, in base64. Absent without video, or if the edge cannot decode it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub jpeg: Option<String>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct SourceFailure {
+    pub step: SourceStep,
+    /// The cause, in plain words.
+    pub detail: String,
+    /// The SHA-256 of a certificate that is not trusted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
+}
+
+/// The steps of pulling a source, in order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SourceStep {
+    Address,
+    Connect,
+    Certificate,
+    Login,
+    Stream,
+    Media,
+}
+
+/// The response to `POST /v1/sources:import`.
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct SourceImport {
+    pub rows: Vec<ImportedRow>,
+    /// Headers that name no known column.
+    pub ignored_columns: Vec<String>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
+pub struct ImportedRow {
+    /// Where the row starts in the file, from 1.
+    pub line: u64,
+    pub title: String,
+    pub outcome: ImportOutcome,
+    /// The scheme, host and port of its address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server: Option<String>,
+    /// The stream that was created, or that already has this address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stream: Option<StreamId>,
+    /// Why the row is invalid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+crate::labels! {
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum ImportOutcome {
+        /// It was added or, in a dry run, would be.
+        New = "new",
+        /// One of the account's streams has this address and zone, and stays unchanged.
+        Exists = "exists",
+        Invalid = "invalid",
+    }
 }

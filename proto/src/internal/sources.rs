@@ -13,6 +13,8 @@ use std::time::Duration;
 pub const SOURCES_INTERVAL: Duration = Duration::from_secs(1);
 /// The limit on one edge's sources.
 pub const SOURCES_MAX: usize = 500;
+/// control-api posts a [`SourceAddress`] to this path of an edge, with an internal bearer. The response is a [`crate::api::SourceTest`].
+pub const SOURCE_TEST_PATH: &str = "/internal/v1/sources:test";
 
 /// What a stream's source publishes with.
 pub fn source_credential(stream: &StreamId) -> Credential {
@@ -73,6 +75,9 @@ pub struct SourceAddress {
     pub url: String,
     /// A user with a password. There are two if those may or may not have been percent-encoded.
     pub logins: Vec<(String, String)>,
+    /// The SHA-256 of the only TLS certificate to accept: 64 lowercase hexadecimal digits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
 }
 
 crate::debug_fields!(SourceAddress {});

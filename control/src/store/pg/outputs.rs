@@ -1,10 +1,10 @@
 //! Outputs of streams. Edges take them as work while their streams are live, as with recordings.
 
-use super::{Column, Db, Row, StoreResult, column, recordings::OTHERS_FIRST_SECONDS};
+use super::{Column, Db, Row, StoreResult, column};
 use proto::{
     EdgeId, StreamId,
     api::{Output, OutputState},
-    internal::{OutputReport, RECORDING_LEASE_SECONDS},
+    internal::OutputReport,
 };
 use uuid::Uuid;
 
@@ -110,23 +110,13 @@ pub struct Leased {
     pub latency_ms: Option<u32>,
 }
 
-/// Renews an edge's outputs while their streams are live or wait for an encoder, and gives it up to `room` more.
-pub async fn lease(db: &impl Db, edge: &EdgeId, room: u64) -> StoreResult<Vec<Leased>> {
-    let sql = "WITH due AS (
-                   SELECT o.id FROM outputs o JOIN claims c ON c.stream_id = o.stream_id AND c.state = 'live'
-                   WHERE o.enabled AND o.edge IS DISTINCT FROM $1 AND (o.lease_until IS NULL OR o.lease_until < now())
-                     AND (c.edge IS DISTINCT FROM $1
-                          OR greatest(o.lease_until, o.created_at, c.since) < now() - make_interval(secs => $4::int8::float8))
-                   ORDER BY o.created_at LIMIT $2 FOR UPDATE OF o SKIP LOCKED
-               )
-               UPDATE outputs o SET edge = $1, lease_until = now() + make_interval(secs => $3::int8::float8),
-                   state = CASE WHEN o.edge = $1 AND o.lease_until > now() THEN o.state ELSE 'connecting' END
-               FROM claims c WHERE c.stream_id = o.stream_id AND o.enabled
-                 AND (c.state = 'live' OR EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = o.stream_id AND reconnect_until > now()))
-                 AND (o.edge = $1 OR o.id IN (SELECT id FROM due))
-               RETURNING o.id, o.stream_id AS stream, o.url, o.stream_key, o.latency_ms";
-    let answer = db.run(sql, &[edge, &room, &RECORDING_LEASE_SECONDS, &OTHERS_FIRST_SECONDS]).await?;
-    answer.all(|row| read!(row, Leased { id, stream, url, stream_key, latency_ms }))
+/// Each with its [`proto::internal::OutputWork::not_before_ms`].
+pub async fn of_edge(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<(Leased, u64)>> {
+    let sql = "SELECT *, stream_id AS stream FROM outputs, audience_from_ms(stream_id) not_before_ms
+               WHERE edge = $1 AND not_before_ms IS NOT NULL ORDER BY created_at";
+    db.run(sql, &[edge])
+        .await?
+        .all(|row| Ok((read!(row, Leased { id, stream, url, stream_key, latency_ms })?, column(row, "not_before_ms")?)))
 }
 
 /// Lets any other edge take an edge's outputs at once.

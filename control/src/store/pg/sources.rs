@@ -1,10 +1,9 @@
 //! The sources of streams, and their leases.
 
 use super::{Db, Row, StoreResult, column};
-use cluster::sources::{HANDOVER_MS, LEASE_MS, Lease};
 use proto::{
-    EdgeId, RecordingId, SessionId, StreamId,
-    api::{EncoderRole, SkippedRecording, Source, SourceMode, SourceState},
+    EdgeId, RecordingId, SessionId, StreamId, UserId,
+    api::{EncoderRole, SkippedRecording, Source, SourceMode, SourceState, SourceSummary},
     internal::SourceReport,
 };
 use std::collections::HashMap;
@@ -13,18 +12,26 @@ use uuid::Uuid;
 
 /// How long an on-demand source outlasts its last viewer.
 const DEMAND_SECONDS: i64 = 30;
-/// The limit on unleased sources that one request considers.
-const FREE_MAX: i64 = 1_000;
+
+/// Whether the edge `$1` has given up the source `s`, which is still on air there.
+const IS_ON_AIR: &str = "previous_edge = $1
+    AND EXISTS (SELECT 1 FROM claims WHERE stream_id = s.stream_id AND state = 'live' AND credential = s.credential AND edge = $1)";
+/// An edge continues to pull a source that it has given up for at least this long.
+const HANDOVER_SECONDS_MIN: u64 = 6;
+/// After a failed handover, a source stays where it is for this long.
+const PINNED_SECONDS: u64 = 3_600;
+/// A source is failing if no edge has taken it in this time.
+const UNTAKEN_SECONDS: u64 = 10;
 
 /// Whether the source `s` is to be pulled now.
-const IS_WANTED: &str = "(s.mode = 'always' OR coalesce(s.wanted_until > now(), false))
+pub(super) const IS_WANTED: &str = "(s.mode = 'always' OR coalesce(s.wanted_until > now(), false))
     AND (s.start_at IS NULL OR (s.start_at <= now() AND (s.repeats OR now() < s.start_at + interval '1 millisecond' *
         (SELECT coalesce(sum(r.duration_ms), 0) FROM unnest(s.recordings) listed JOIN recordings r ON r.id = listed AND r.deleted_at IS NULL))))
     AND EXISTS (SELECT 1 FROM streams t JOIN users u ON u.id = t.owner_id
         WHERE t.id = s.stream_id AND t.deleted_at IS NULL AND u.disabled_at IS NULL)";
 
 /// A source as it is stored.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Settings {
     pub id: Uuid,
     pub server: Option<String>,
@@ -102,6 +109,7 @@ pub async fn put(db: &impl Db, stream: &StreamId, credential: &str, source: &Set
                ON CONFLICT (stream_id) DO UPDATE SET server = $4, address = $5, recordings = $6, start_at = $7, repeats = $8, mode = $9,
                    backup = $10, zone = $11, consented = $12, withdrawn = $13, state = 'connecting', error = NULL, unreadable = '{}',
                    revision = sources.revision + 1,
+                   previous_edge = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.previous_edge END,
                    edge = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.edge END,
                    lease_until = CASE WHEN sources.zone IS NOT DISTINCT FROM $11 THEN sources.lease_until ELSE now() END";
     let Settings { id, server, address, recordings, consented, withdrawn, start_at, repeats, mode, backup, zone } =
@@ -166,10 +174,9 @@ pub async fn withdraw(db: &impl Db, source: Uuid, recording: RecordingId) -> Sto
     db.run("SELECT 1 FROM withdraw_recording($1, $2)", &[&source, &recording]).await.map(drop)
 }
 
-/// The streams whose on-demand sources an edge pulls.
-pub async fn on_demand(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<StreamId>> {
-    let sql = "SELECT stream_id FROM sources WHERE edge = $1 AND mode = 'on_demand'";
-    db.run(sql, &[edge]).await?.all(|row| column(row, "stream_id"))
+pub async fn held(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<(StreamId, SourceMode)>> {
+    let sql = "SELECT stream_id, mode FROM sources WHERE edge = $1";
+    db.run(sql, &[edge]).await?.all(|row| Ok((column(row, "stream_id")?, column(row, "mode")?)))
 }
 
 /// Viewers need these streams. Returns how many have an on-demand source.
@@ -187,42 +194,18 @@ pub async fn report(db: &impl Db, edge: &EdgeId, report: &SourceReport) -> Store
         .map(drop)
 }
 
-/// Renews an edge's leases on the sources that are still wanted. Returns those, and the sources that have no valid lease.
-pub async fn renew(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<Lease>> {
-    let age = |since: &str| format!("(extract(epoch FROM now() - least({since}, now())) * 1000)::int8 AS age_ms");
+pub async fn give_up(db: &impl Db, edge: &EdgeId, ids: &[Uuid]) -> StoreResult<()> {
+    let sql = "UPDATE sources SET edge = NULL, lease_until = now(), previous_edge = $1, released_at = now() WHERE id = ANY ($2) AND edge = $1";
+    db.run(sql, &[edge, &ids]).await.map(drop)
+}
+
+/// Cancels the handovers that the next edge has failed: it may not reach the camera, or the camera may accept only one client.
+pub async fn take_back(db: &impl Db, edge: &EdgeId) -> StoreResult<()> {
     let sql = format!(
-        "WITH own AS (
-             UPDATE sources s SET edge = CASE WHEN {IS_WANTED} THEN edge END,
-                 lease_until = now() + CASE WHEN {IS_WANTED} THEN $2 ELSE 0 END * interval '1 millisecond'
-             WHERE edge = $1 RETURNING *
-         )
-         SELECT stream_id AS stream, zone, edge, previous_edge AS previous, {} FROM own WHERE edge IS NOT NULL
-         UNION ALL (SELECT stream_id, zone, edge, CASE WHEN released_at >= lease_until THEN previous_edge END, {} FROM sources s
-                    WHERE edge IS DISTINCT FROM $1 AND lease_until <= now() AND {IS_WANTED} ORDER BY lease_until DESC LIMIT $3)",
-        age("taken_at"),
-        age("lease_until")
+        "UPDATE sources s SET edge = $1, previous_edge = edge, released_at = now(), state = 'live', error = NULL, taken_at = now() + $2 * interval '1 second'
+         WHERE state = 'failed' AND edge <> $1 AND {IS_ON_AIR}"
     );
-    db.run(&sql, &[edge, &LEASE_MS, &FREE_MAX])
-        .await?
-        .all(|row| read!(row, Lease { stream, zone, edge, previous, age_ms }))
-}
-
-pub async fn held_by_edge(db: &impl Db) -> StoreResult<HashMap<EdgeId, u64>> {
-    let sql = "SELECT edge, count(*) AS held FROM sources WHERE edge IS NOT NULL GROUP BY edge";
-    Ok(db.run(sql, &[]).await?.all(|row| Ok((column(row, "edge")?, column(row, "held")?)))?.into_iter().collect())
-}
-
-/// Takes those that another edge has not taken or renewed meanwhile.
-pub async fn take(db: &impl Db, edge: &EdgeId, streams: &[StreamId]) -> StoreResult<()> {
-    let sql = "UPDATE sources SET edge = $1, taken_at = now(), lease_until = now() + $3 * interval '1 millisecond', state = 'connecting'
-               WHERE id IN (SELECT id FROM sources WHERE stream_id = ANY ($2) AND lease_until <= now() FOR UPDATE SKIP LOCKED)";
-    db.run(sql, &[edge, &streams, &LEASE_MS]).await.map(drop)
-}
-
-pub async fn give_up(db: &impl Db, edge: &EdgeId, streams: &[StreamId]) -> StoreResult<()> {
-    let sql = "UPDATE sources SET edge = NULL, lease_until = now(), previous_edge = $1, released_at = now()
-               WHERE stream_id = ANY ($2) AND edge = $1";
-    db.run(sql, &[edge, &streams]).await.map(drop)
+    db.run(&sql, &[edge, &PINNED_SECONDS]).await.map(drop)
 }
 
 /// A source that an edge pulls.
@@ -236,12 +219,57 @@ pub struct Leased {
     pub replaces: Option<SessionId>,
 }
 
-pub async fn of_edge(db: &impl Db, edge: &EdgeId) -> StoreResult<Vec<Leased>> {
-    let sql = "SELECT s.*, s.stream_id AS stream, s.edge IS DISTINCT FROM $1 AS leaving,
-                   CASE WHEN c.state = 'live' AND c.credential = s.credential AND c.edge <> $1 THEN c.session_id END AS replaces
-               FROM sources s LEFT JOIN claims c ON c.stream_id = s.stream_id
-               WHERE s.edge = $1 OR (previous_edge = $1 AND released_at > now() - $2 * interval '1 millisecond')";
-    db.run(sql, &[edge, &HANDOVER_MS])
+/// Includes those that it is handing over, until the next edge is on air or has failed.
+pub async fn of_edge(db: &impl Db, edge: &EdgeId, is_draining: bool) -> StoreResult<Vec<Leased>> {
+    let sql = format!(
+        "SELECT s.*, s.stream_id AS stream, s.edge IS DISTINCT FROM $1 AS leaving,
+             CASE WHEN c.state = 'live' AND c.credential = s.credential AND c.edge <> $1 THEN c.session_id END AS replaces
+         FROM sources s LEFT JOIN claims c ON c.stream_id = s.stream_id
+         WHERE s.edge = $1 OR (previous_edge = $1 AND released_at > now() - $2 * interval '1 second')
+            OR ({IS_ON_AIR} AND {IS_WANTED} AND NOT ($3 AND s.state = 'failed'))"
+    );
+    db.run(&sql, &[edge, &HANDOVER_SECONDS_MIN, &is_draining])
         .await?
         .all(|row| read!(row, Leased { settings: settings(row)?, stream, revision, leaving, replaces }))
+}
+
+/// The columns of [`SourceSummary`], and `owner_id`.
+fn summaries() -> String {
+    format!(
+        "(SELECT s.stream_id AS stream, t.title, t.owner_id, s.server,
+              CASE WHEN NOT wanted THEN 'idle' WHEN lease_until > now() THEN s.state ELSE 'waiting' END AS state,
+              CASE WHEN NOT wanted THEN NULL WHEN lease_until > now() THEN s.error
+                   WHEN greatest(lease_until, start_at) < now() - interval '{UNTAKEN_SECONDS} seconds'
+                   THEN 'No edge' || coalesce(' in the zone ' || zone, '') || ' has taken it.' END AS error
+          FROM sources s JOIN streams t ON t.id = s.stream_id AND t.deleted_at IS NULL, LATERAL (SELECT {IS_WANTED} AS wanted) w) summaries"
+    )
+}
+
+/// An account's sources, by stream id.
+pub async fn list(db: &impl Db, owner: UserId, after: Option<StreamId>, limit: i64) -> StoreResult<Vec<SourceSummary>> {
+    let sql = format!(
+        "SELECT * FROM {} WHERE manages(stream, $1) AND stream > coalesce($2, '') ORDER BY stream LIMIT $3",
+        summaries()
+    );
+    db.run(&sql, &[&owner, &after, &limit])
+        .await?
+        .all(|row| read!(row, SourceSummary { stream, title, server, state, error }))
+}
+
+/// The first of all failing sources by title, and how many there are.
+pub async fn failing(db: &impl Db, limit: i64) -> StoreResult<(Vec<SourceSummary>, i64)> {
+    let sql = format!(
+        "SELECT *, count(*) OVER () FROM {} WHERE error IS NOT NULL ORDER BY title, stream LIMIT $1",
+        summaries()
+    );
+    let rows = db.run(&sql, &[&limit]).await?;
+    let first = rows.all(|row| read!(row, SourceSummary { stream, title, server, state, error }))?;
+    Ok((first, rows.first(|row| column(row, "count"))?.unwrap_or(0)))
+}
+
+/// All streams of an account, with the sources of those that have one.
+pub async fn of_owner(db: &impl Db, owner: UserId) -> StoreResult<Vec<(StreamId, Option<Settings>)>> {
+    let sql = "SELECT t.id AS stream, s.* FROM streams t LEFT JOIN sources s ON s.stream_id = t.id WHERE owner_id = $1 AND deleted_at IS NULL";
+    let source = |row: &Row| column::<Option<Uuid>>(row, "id")?.map(|_| settings(row)).transpose();
+    db.run(sql, &[&owner]).await?.all(|row| Ok((column(row, "stream")?, source(row)?)))
 }

@@ -208,6 +208,9 @@ impl Feed {
             Event::SessionOpened { session, .. } if session.role == Role::Play => self.replica.learn_found(&session.id),
             Event::SessionOpened { .. } | Event::KeyRevoked { .. } => {}
         }
+        if matches!(event, Event::StreamLive { .. } | Event::StreamEnded { .. } | Event::StreamChanged { .. }) {
+            self.replica.stream_events.send_replace(());
+        }
         self.listener.event(event);
     }
 

@@ -5,6 +5,10 @@ use std::collections::BTreeMap;
 
 const STEP_MS: u64 = 100;
 const SOURCES: usize = 12;
+const LEASE_MS: u64 = 4_000;
+const HANDOVER_MS: u64 = 6_000;
+const OFFER: Offer<'_> =
+    Offer { zone: None, room: 500, capacity: 500, hands_over: true, is_draining: false, awaited: &[] };
 
 #[derive(Default)]
 struct Row {
@@ -45,12 +49,13 @@ impl World {
     /// What the store does with a request.
     fn poll(&mut self, me: usize) {
         let now = self.now;
-        let lease = |(number, row): (usize, &Row)| Lease {
+        let lease = |(number, row): (usize, &Row)| Job {
+            id: number,
             stream: stream_id(number),
             zone: None,
             edge: row.edge.map(edge_id),
             age_ms: now - if row.edge == Some(me) { row.since } else { row.until.min(now) },
-            previous: row.previous.filter(|_| row.released_at >= row.until).map(edge_id),
+            avoid: row.previous.filter(|_| row.released_at >= row.until).map(edge_id),
         };
         self.rows.iter_mut().filter(|row| row.edge == Some(me)).for_each(|row| row.until = now + LEASE_MS);
         let leases: Vec<_> = self
@@ -60,7 +65,7 @@ impl World {
             .filter(|(_, row)| row.edge == Some(me) || row.until <= now)
             .map(lease)
             .collect();
-        let puller = |(number, edge): (usize, &Edge)| Puller {
+        let puller = |(number, edge): (usize, &Edge)| Worker {
             id: edge_id(number),
             zone: None,
             is_ready: !edge.is_draining,
@@ -68,13 +73,13 @@ impl World {
             held: self.rows.iter().filter(|row| row.edge == Some(number)).count(),
         };
         let fleet: Vec<_> = self.edges.iter().enumerate().map(puller).collect();
-        let request = SourcesRequest { draining: self.edges[me].is_draining, ..SourcesRequest::default() };
-        let Changes { take, give_up } = assign(&edge_id(me), &request, &leases, &fleet);
+        let offer = Offer { is_draining: self.edges[me].is_draining, ..OFFER };
+        let Changes { take, give_up } = assign(&edge_id(me), &offer, &leases, &fleet);
         self.edges[me].pulls.clear();
         for (number, row) in self.rows.iter_mut().enumerate() {
-            if take.contains(&&stream_id(number)) {
+            if take.contains(&number) {
                 (row.edge, row.since, row.until) = (Some(me), now, now + LEASE_MS);
-            } else if give_up.contains(&&stream_id(number)) {
+            } else if give_up.contains(&number) {
                 (row.edge, row.until, row.previous, row.released_at) = (None, now, Some(me), now);
             }
             if row.edge == Some(me) || (row.previous == Some(me) && now < row.released_at + HANDOVER_MS) {
@@ -148,17 +153,41 @@ fn exactly_one_edge_pulls_each_source_and_they_end_up_spread_evenly() {
     }
 }
 
+fn job(id: usize, edge: Option<usize>, age_ms: u64) -> Job<usize> {
+    Job { id, stream: stream_id(id), zone: None, edge: edge.map(edge_id), age_ms, avoid: None }
+}
+
+fn idle(number: usize) -> Worker {
+    Worker { id: edge_id(number), zone: None, is_ready: true, silent_ms: 0, held: 0 }
+}
+
 #[test]
 fn a_source_stays_in_its_zone_and_goes_to_the_edge_where_a_viewer_waits() {
-    let lease = |zone: Option<&str>| {
-        [Lease { stream: stream_id(0), zone: zone.map(str::to_owned), edge: None, age_ms: 0, previous: None }]
+    let takes = |needs: Option<&str>, zone, awaited: &[StreamId]| {
+        let jobs = [Job { zone: needs.map(str::to_owned), ..job(0, None, 0) }, job(1, Some(0), 0)];
+        assign(&edge_id(0), &Offer { zone: Some(zone), awaited, ..OFFER }, &jobs, &[idle(1)]).take.len()
     };
-    let takes = |leases: &[Lease], zone: &str, awaited| {
-        let request = SourcesRequest { zone: Some(zone.to_owned()), awaited, ..SourcesRequest::default() };
-        let idle = Puller { id: edge_id(1), zone: None, is_ready: true, silent_ms: 0, held: 0 };
-        let own = Lease { stream: stream_id(1), edge: Some(edge_id(0)), ..lease(None)[0].clone() };
-        assign(&edge_id(0), &request, &[leases, &[own]].concat(), &[idle]).take.len()
+    assert_eq!([takes(Some("a"), "a", &[]), takes(Some("a"), "b", &[stream_id(0)])], [1, 0]);
+    assert_eq!([takes(None, "a", &[]), takes(None, "a", &[stream_id(0)])], [0, 1]);
+}
+
+#[test]
+fn the_publishers_edge_takes_a_job_only_if_it_is_alone_or_no_other_does() {
+    let takes = |edge, age_ms, fleet: &[Worker]| {
+        let jobs = [Job { avoid: Some(edge_id(0)), ..job(0, None, age_ms) }, job(1, Some(edge), 0)];
+        assign(&edge_id(edge), &OFFER, &jobs, fleet).take == [0]
     };
-    assert_eq!([takes(&lease(Some("a")), "a", vec![]), takes(&lease(Some("a")), "b", vec![stream_id(0)])], [1, 0]);
-    assert_eq!([takes(&lease(None), "a", vec![]), takes(&lease(None), "a", vec![stream_id(0)])], [0, 1]);
+    let both = [idle(0), idle(1)];
+    assert!(takes(1, 0, &both), "although it has more jobs");
+    assert!(!takes(0, 0, &both) && !takes(0, 0, &[]));
+    assert!(takes(0, 0, &[idle(0)]) && takes(0, UNTAKEN_TIMEOUT_MS, &both));
+}
+
+#[test]
+fn jobs_without_a_handover_stay_until_their_lease_expires() {
+    let offer = Offer { hands_over: false, room: 0, capacity: 1, ..OFFER };
+    let own = [0, 1, 2].map(|id| job(id, Some(0), SETTLE_MS));
+    assert!(assign(&edge_id(0), &offer, &own, &[idle(1)]).give_up.is_empty());
+    let expired = [job(0, Some(1), 0), job(1, Some(1), UNTAKEN_TIMEOUT_MS), job(2, None, UNTAKEN_TIMEOUT_MS)];
+    assert_eq!(assign(&edge_id(0), &offer, &expired, &[idle(1)]).take, [1]);
 }

@@ -1,0 +1,69 @@
+//! `/internal/v1/work`: the exchange in which an edge gets all its work.
+
+use super::{
+    body,
+    caller::{Edge, part},
+    recordings_internal,
+};
+use crate::{
+    config::Config, error::ApiError, outputs::Outputs, ports::Ports, sources::Sources, store::pg::transcoding,
+};
+use actix_web::{HttpRequest, web};
+use cluster::Invalid;
+use proto::{EdgeId, internal::TranscodingRequest};
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+
+const REQUEST_BYTES_MAX: usize = 1024 * 1024;
+
+/// Takes a [`proto::internal::WorkRequest`]. A part that fails is left out of the response, so that the others' leases stay valid.
+pub async fn exchange(
+    caller: Edge,
+    req: HttpRequest,
+    payload: web::Payload,
+) -> Result<web::Json<Map<String, Value>>, ApiError> {
+    let parts: Map<_, _> = body::parse(&body::read(payload, REQUEST_BYTES_MAX).await?)?;
+    let parts = parts.into_iter().filter(|(_, request)| !request.is_null());
+    let results = parts
+        .map(async |(name, request)| run(&req, &caller.edge, &name, request).await.map(|response| (name, response)));
+    let (mut response, mut failure) = (Map::new(), None);
+    for result in futures_util::future::join_all(results).await {
+        response.extend(result.map_err(|error| failure = Some(error)));
+    }
+    match failure {
+        Some(error) if response.is_empty() => return Err(error),
+        Some(error) => tracing::error!(cause = %kit::telemetry::chain(&error), "a part of an edge's work has failed"),
+        None => {}
+    }
+    Ok(web::Json(response))
+}
+
+/// `POST /internal/v1/{part}`: one part alone.
+pub async fn single(caller: Edge, req: HttpRequest, payload: web::Payload) -> Result<web::Json<Value>, ApiError> {
+    let request = body::parse(&body::read(payload, REQUEST_BYTES_MAX).await?)?;
+    run(&req, &caller.edge, req.path().rsplit('/').next().unwrap_or_default(), request).await.map(web::Json)
+}
+
+fn read<T: DeserializeOwned>(request: Value) -> Result<T, ApiError> {
+    serde_path_to_error::deserialize(request).map_err(|error| body::bad_field(&error))
+}
+
+async fn run(req: &HttpRequest, edge: &EdgeId, name: &str, request: Value) -> Result<Value, ApiError> {
+    let (ports, config) = (part::<Ports>(req), part::<Config>(req));
+    Ok(match name {
+        "sources" => json!(part::<Sources>(req).work(edge, &read(request)?).await?),
+        "outputs" => json!(part::<Outputs>(req).work(&ports, edge, &read(request)?).await?),
+        "recordings" => json!(recordings_internal::exchange(&ports, config.rollover, edge, read(request)?).await?),
+        "transcoding" => {
+            let TranscodingRequest { streams } = read(request)?;
+            if streams.len() > TranscodingRequest::STREAMS_MAX {
+                return Err(Invalid { field: "streams", rule: "must have at most 512 entries" }.into());
+            }
+            json!(
+                transcoding::policies(&ports.pg, &streams, &config.site.site, config.quotas.transcoded_streams).await?
+            )
+        }
+        // A part that a later release has added.
+        _ => Value::Null,
+    })
+}

@@ -1,0 +1,93 @@
+//! Creates a stream with a source for each new camera of a list.
+
+use super::Sources;
+use crate::{
+    domain::{
+        source::list::{Camera, List, Row},
+        stream::STREAMS_PER_OWNER_MAX,
+    },
+    error::ApiError,
+    store::pg::{
+        audit::{self, Actor},
+        sources::{self as store, Settings},
+        streams,
+    },
+    streams::Streams,
+};
+use proto::{
+    api::{ImportOutcome, ImportedRow, SourceImport},
+    internal::source_hash,
+};
+use serde_json::json;
+use std::collections::HashMap;
+use uuid::Uuid;
+
+impl Sources {
+    /// Adds all new cameras, or none. A dry run reports invalid rows instead of failing.
+    pub async fn import(
+        &self,
+        streams: &Streams,
+        list: List,
+        dry_run: bool,
+        by: &Actor,
+    ) -> Result<SourceImport, ApiError> {
+        let transaction = self.ports.pg.begin().await?;
+        // This locks the account, so that concurrent imports see each other's cameras.
+        streams::count_of(&transaction, by.user).await?;
+        let owned = store::of_owner(&transaction, by.user).await?;
+        let identity = |source: &Settings| Some((self.open(source)?.url, source.zone.clone()));
+        let known: HashMap<_, _> =
+            owned.iter().filter_map(|(id, source)| Some((identity(source.as_ref()?)?, id))).collect();
+        let (mut rows, mut new) = (Vec::new(), Vec::new());
+        for Row { line, title, camera } in list.rows {
+            let server = camera.as_ref().ok().map(|camera| camera.server.clone());
+            let camera = camera.and_then(|camera| {
+                streams.records(camera.stream.record).map(|_| camera).map_err(|error| error.to_string())
+            });
+            let (outcome, stream, error) = match camera.map(|camera| (known.get(&camera.identity()), camera)) {
+                Err(error) => (ImportOutcome::Invalid, None, Some(error)),
+                Ok((Some(id), _)) => (ImportOutcome::Exists, Some((*id).clone()), None),
+                Ok((None, camera)) => {
+                    new.push(camera);
+                    (ImportOutcome::New, None, None)
+                }
+            };
+            rows.push(ImportedRow { line, title, outcome, server, stream, error });
+        }
+        if i64::try_from(owned.len() + new.len()).unwrap_or(i64::MAX) > STREAMS_PER_OWNER_MAX {
+            return Err(ApiError::TooManyStreams { limit: STREAMS_PER_OWNER_MAX });
+        }
+        if dry_run {
+            return Ok(SourceImport { rows, ignored_columns: list.ignored_columns });
+        }
+        let errors: Vec<_> =
+            rows.iter().filter_map(|row| Some(format!("line {}: {}", row.line, row.error.as_ref()?))).collect();
+        if !errors.is_empty() {
+            return Err(ApiError::bad_request(format!("nothing was imported. {}", errors.join(". "))));
+        }
+        let mut created = Vec::new();
+        for (row, Camera { stream, address, server, mode, zone }) in
+            rows.iter_mut().filter(|row| row.outcome == ImportOutcome::New).zip(new)
+        {
+            let (stream, id) = (streams.create_in(&transaction, &stream, by).await?.0.facts(), Uuid::new_v4());
+            let detail = json!({ "server": server, "mode": mode });
+            let source = Settings {
+                id,
+                server: Some(server),
+                address: Some(self.seal(id, &address)?),
+                mode,
+                zone,
+                ..Settings::default()
+            };
+            store::put(&transaction, &stream.id, &source_hash(&stream.id), &source).await?;
+            audit::log(&transaction, by, "stream.set_source", ("stream", &stream.id), detail).await?;
+            row.stream = Some(stream.id.clone());
+            created.push(stream);
+        }
+        transaction.commit().await?;
+        for stream in &created {
+            self.ports.cache.stream_changed(stream).await;
+        }
+        Ok(SourceImport { rows, ignored_columns: list.ignored_columns })
+    }
+}
