@@ -1,5 +1,6 @@
 //! The command line.
 
+mod access;
 mod backup;
 mod edges;
 mod ids;
@@ -10,6 +11,7 @@ mod tokens;
 mod users;
 mod webhooks;
 
+pub use access::{AccessCommand, AudienceArgs, StreamSettings};
 pub use backup::{Backup, Restore};
 pub use edges::EdgesCommand;
 pub use ladder::Ladder;
@@ -70,7 +72,7 @@ pub enum Command {
         #[command(subcommand)]
         command: UsersCommand,
     },
-    /// List, create, show and end streams.
+    /// List, create, import, show, end and delete streams.
     Streams {
         #[command(flatten)]
         api: ApiArgs,

@@ -8,13 +8,14 @@ use proto::{
     fleet::EdgeInfo,
     ids::{StreamId, TokenId},
 };
-use reqwest::{Method, Response, StatusCode};
+use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use std::time::Duration;
 
 /// Longest wait for one answer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters of an unexpected body that are shown.
 const BODY_SHOWN: usize = 2_000;
 
@@ -174,16 +175,31 @@ impl Api {
         response.json().await.map_err(|error| ApiError::Body { url, why: root_cause(&error) })
     }
 
+    /// Posts a CSV file.
+    pub async fn upload<A: DeserializeOwned>(&self, path: &str, csv: Vec<u8>) -> Result<A, ApiError> {
+        let add_body =
+            |request: RequestBuilder| request.header("content-type", "text/csv").timeout(UPLOAD_TIMEOUT).body(csv);
+        let response = self.request(Method::POST, path, add_body).await?;
+        let url = response.url().to_string();
+        response.json().await.map_err(|error| ApiError::Body { url, why: root_cause(&error) })
+    }
+
     async fn call<B: Serialize>(&self, method: Method, path: &str, body: Option<&B>) -> Result<Response, ApiError> {
+        self.request(method, path, |request| body.into_iter().fold(request, RequestBuilder::json)).await
+    }
+
+    async fn request(
+        &self,
+        method: Method,
+        path: &str,
+        add_body: impl FnOnce(RequestBuilder) -> RequestBuilder,
+    ) -> Result<Response, ApiError> {
         let url = format!("{}{path}", self.base);
         let mut request = self.http.request(method.clone(), &url);
         if let Some(bearer) = &self.bearer {
             request = request.bearer_auth(bearer);
         }
-        if let Some(body) = body {
-            request = request.json(body);
-        }
-        let response = request.send().await.map_err(|error| ApiError::Transport {
+        let response = add_body(request).send().await.map_err(|error| ApiError::Transport {
             method: method.clone(),
             url: url.clone(),
             why: root_cause(&error),

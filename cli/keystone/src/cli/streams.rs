@@ -23,6 +23,20 @@ pub enum StreamsCommand {
         #[arg(long)]
         record: bool,
     },
+    /// Create a stream for each camera of a CSV file. If a row is invalid, nothing changes. Known addresses are skipped.
+    Import {
+        /// It needs the columns `name` and `url`. `-` reads standard input.
+        file: std::path::PathBuf,
+        /// Only show what would happen.
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Delete a stream with its source, keys and recordings. This cannot be undone.
+    Delete {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+    },
     /// Show a stream's state and URLs.
     Show {
         /// The stream's id or watch URL.
@@ -46,6 +60,8 @@ pub enum StreamsCommand {
         #[arg(value_parser = ids::stream)]
         stream: String,
     },
+    #[command(flatten)]
+    Access(super::AccessCommand),
 }
 
 /// `keystone streams source`.
@@ -55,8 +71,11 @@ pub struct SourceArgs {
     /// The stream's id or watch URL.
     #[arg(value_parser = ids::stream)]
     pub stream: String,
-    /// An RTSP, SRT, RTMP(S) or HLS address. `-` reads it from standard input, which keeps its password out of the shell's history.
+    /// An RTSP, SRT, RTMP, HTTP or multicast address. `-` reads it from standard input, which keeps its password out of the shell's history.
     pub url: Option<String>,
+    /// Accept only the TLS certificate with this SHA-256, such as a camera's self-signed one.
+    #[arg(long, value_name = "SHA256", requires = "url")]
+    pub fingerprint: Option<String>,
     /// Play these recordings instead, in this order.
     #[arg(long, value_name = "IDS", value_delimiter = ',')]
     pub recordings: Vec<String>,

@@ -150,6 +150,10 @@ impl ApiClient {
         self.ask(Method::POST, path, Some(body)).await
     }
 
+    pub(crate) async fn upload(&mut self, path: &str, csv: &[u8]) -> Result<Value, ClientError> {
+        self.signed_in(async |api| api.upload(path, csv.to_vec()).await).await
+    }
+
     pub(crate) async fn patch(&mut self, path: &str, body: &Value) -> Result<Value, ClientError> {
         self.ask(Method::PATCH, path, Some(body)).await
     }
@@ -177,10 +181,18 @@ impl ApiClient {
     }
 
     async fn ask(&mut self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, ClientError> {
-        match self.api.value(method.clone(), path, body).await {
+        self.signed_in(async |api| api.value(method.clone(), path, body).await).await
+    }
+
+    /// Repeats a request if the access token has expired.
+    async fn signed_in(
+        &mut self,
+        request: impl AsyncFn(&Api) -> Result<Value, ApiError>,
+    ) -> Result<Value, ClientError> {
+        match request(&self.api).await {
             Err(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. }) if !matches!(self.again, Again::Never) => {
                 self.sign_in(true).await?;
-                self.api.value(method, path, body).await.map_err(|error| self.explain(error))
+                request(&self.api).await.map_err(|error| self.explain(error))
             }
             result => result.map_err(|error| self.explain(error)),
         }

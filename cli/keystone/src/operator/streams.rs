@@ -7,10 +7,14 @@ use super::{
     table::Table,
 };
 use crate::cli::SourceArgs;
+use anyhow::Context as _;
 use serde_json::{Value, json};
+use std::{io::Read as _, path::Path};
 
 /// Streams read at most.
 const STREAMS_MAX: usize = 10_000;
+/// The limit of control-api.
+const LIST_BYTES_MAX: u64 = 1024 * 1024;
 /// The labels of a stream's details, and where each is in the response.
 const DETAILS: [(&str, &str); 14] = [
     ("id", "/stream/id"),
@@ -68,8 +72,19 @@ pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<Shown, Clie
 }
 
 pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::Result<Shown> {
-    let SourceArgs { stream, url, recordings, start_at, repeats, allow_private, on_demand, backup, zone, remove } =
-        args;
+    let SourceArgs {
+        stream,
+        url,
+        fingerprint,
+        recordings,
+        start_at,
+        repeats,
+        allow_private,
+        on_demand,
+        backup,
+        zone,
+        remove,
+    } = args;
     let path = format!("/v1/streams/{stream}/source");
     if remove {
         client.delete(&path).await?;
@@ -84,9 +99,12 @@ pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::
         "url": url, "recordings": Some(recordings).filter(|ids| !ids.is_empty()), "start_at": start_at, "loop": repeats, "zone": zone,
         "mode": if on_demand { "on_demand" } else { "always" }, "role": if backup { "backup" } else { "primary" },
     });
-    // An older control-api refuses the field.
+    // An older control-api refuses these fields.
     if allow_private {
         body["allow_private"] = true.into();
+    }
+    if let Some(fingerprint) = fingerprint {
+        body["fingerprint"] = fingerprint.into();
     }
     let source = client.put(&path, &body).await?;
     let note = format!("The source is set. To see its state: keystone streams source {stream}");
@@ -112,6 +130,42 @@ pub(crate) async fn slate(client: &mut ApiClient, id: &str, state: &str) -> Resu
 pub(crate) async fn end(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {
     client.post(&format!("/v1/streams/{id}:end"), &json!({})).await?;
     Ok(Shown::line(format!("{id} is offline."), json!({})))
+}
+
+pub(crate) async fn delete(client: &mut ApiClient, id: &str) -> Result<Shown, ClientError> {
+    client.delete(&format!("/v1/streams/{id}")).await?;
+    Ok(Shown::line(format!("{id} is deleted."), json!({})))
+}
+
+pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -> anyhow::Result<Shown> {
+    let mut csv = Vec::new();
+    let read = if file.as_os_str() == "-" {
+        std::io::stdin().take(LIST_BYTES_MAX + 1).read_to_end(&mut csv)
+    } else {
+        std::fs::File::open(file).and_then(|file| file.take(LIST_BYTES_MAX + 1).read_to_end(&mut csv))
+    };
+    let length = read.with_context(|| format!("cannot read {}", file.display()))?;
+    anyhow::ensure!(length as u64 <= LIST_BYTES_MAX, "the list is larger than 1 MiB");
+    let rows = |report: &Value| report["rows"].as_array().cloned().unwrap_or_default();
+    let mut report = client.upload("/v1/sources:import?dry_run=true", &csv).await?;
+    let errors: String = rows(&report)
+        .iter()
+        .filter_map(|row| Some(format!("\n  line {}: {}", row["line"], row["error"].as_str()?)))
+        .collect();
+    anyhow::ensure!(errors.is_empty(), "nothing was imported; correct these rows first:{errors}");
+    if !dry_run {
+        report = client.upload("/v1/sources:import", &csv).await?;
+    }
+    let (rows, mut table) = (rows(&report), Table::new(&["line", "result", "stream", "server", "title"]));
+    for row in &rows {
+        table.row(["/line", "/outcome", "/stream", "/server", "/title"].map(|field| text(row, &[field])).into());
+    }
+    let new = rows.iter().filter(|row| row["outcome"] == "new").count();
+    let ignored = Some(&report["ignored_columns"]).filter(|names| **names != json!([]));
+    let ignored = ignored.map(|names| format!(" Ignored columns: {names}.")).unwrap_or_default();
+    let note =
+        format!("{new} {}, {} already there.{ignored}", if dry_run { "to add" } else { "added" }, rows.len() - new);
+    Ok(Shown::lines(table.lines(), report).noting(note))
 }
 
 fn state(stream: &Value) -> &'static str {

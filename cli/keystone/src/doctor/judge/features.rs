@@ -1,4 +1,4 @@
-//! Checks based on `GET /v1/diagnostics`: quotas, sealed values, webhooks and restreams.
+//! Checks based on `GET /v1/diagnostics`: quotas, sealed values, webhooks, restreams and sources.
 
 use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
 use crate::doctor::facts::{Diagnostics, Facts};
@@ -16,7 +16,12 @@ const QUOTAS: [(&str, &str); 5] = [
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let reason = match &facts.diagnostics {
-        Some(Ok(report)) => return vec![quotas(report), seals(report), webhooks(report), restreams(report)],
+        Some(Ok(report)) => {
+            return [quotas(report), seals(report), webhooks(report), restreams(report)]
+                .into_iter()
+                .chain(sources(report))
+                .collect();
+        }
         Some(Err(why)) => why,
         None => NOT_SIGNED_IN,
     };
@@ -82,4 +87,12 @@ fn restreams(report: &Diagnostics) -> Finding {
             "owners see the error on their stream's overview; if all fail, check the edges' outbound network",
         ),
     }
+}
+
+/// A control-api of version 0.3 does not count them.
+fn sources(report: &Diagnostics) -> Option<Finding> {
+    Some(match report.sources_failing? {
+        0 => ok("sources", "none failing"),
+        failing => warn("sources", format!("{failing} failing"), "`keystone status` names them, and the causes"),
+    })
 }
