@@ -15,6 +15,9 @@ services:
     security_opt: ["no-new-privileges:true"]
     read_only: true
     restart: unless-stopped
+    logging:
+      driver: json-file
+      options: { max-size: 10m, max-file: "5" }
     volumes:
       - ./turnserver.conf:/etc/turnserver.conf:ro
       - ./turn:/etc/coturn:ro

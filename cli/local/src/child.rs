@@ -18,6 +18,9 @@ use tokio::{
 
 /// The log of a child that writes to our own standard output.
 pub(crate) const STDOUT: &str = "/dev/stdout";
+/// A larger log is rotated.
+const LOG_BYTES_MAX: u64 = 32 * 1024 * 1024;
+const ROTATE_INTERVAL: Duration = Duration::from_secs(10);
 /// Lines of a log shown with an error.
 const TAIL_LINES: usize = 12;
 /// Bytes of a log read for its last lines.
@@ -36,7 +39,7 @@ pub struct Spec {
     pub env: Env,
     pub dir: PathBuf,
     pub user: RunAs,
-    /// Standard output and error, begun anew at each start; the run before is kept as `.old`.
+    /// Standard output and error, rotated to `.old` at each start and by size.
     pub log: PathBuf,
     /// Removed from its output if that goes to [`STDOUT`]. Log files are as private as the secrets beside them.
     pub secret: Option<String>,
@@ -193,6 +196,12 @@ async fn tend(
                 drop(deaths.try_send(Death { name: spec.name, status, log: spec.log }));
                 return;
             }
+            () = tokio::time::sleep(ROTATE_INTERVAL), if spec.log != Path::new(STDOUT) => {
+                let log = spec.log.clone();
+                if let Ok(Err(error)) = tokio::task::spawn_blocking(move || rotate(&log, LOG_BYTES_MAX)).await {
+                    crate::say::note(&format!("Cannot rotate {}: {error}", spec.log.display()));
+                }
+            }
             // A supervisor that was dropped wants its children gone.
             order = inbox.recv() => match order.unwrap_or(Order::Stop) {
                 Order::Signal(number) => signal(&child, number),
@@ -234,7 +243,17 @@ fn fresh_log(path: &Path) -> std::io::Result<File> {
     if path.exists() {
         std::fs::rename(path, path.with_extension("log.old"))?;
     }
-    File::create(path)
+    File::options().create(true).append(true).open(path)
+}
+
+/// Copies and truncates, because the child keeps the file open. It is truncated even if the disk has no room for the copy.
+fn rotate(log: &Path, bytes_max: u64) -> std::io::Result<()> {
+    if !log.metadata().is_ok_and(|metadata| metadata.len() > bytes_max) {
+        return Ok(());
+    }
+    let copied = std::fs::copy(log, log.with_extension("log.old"));
+    File::options().write(true).open(log)?.set_len(0)?;
+    copied.map(drop)
 }
 
 /// The last lines of a log, indented, behind its path; what is not text is replaced.
@@ -273,4 +292,24 @@ pub fn without_colour(line: &str) -> String {
     }
     plain.push_str(rest);
     plain
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Write as _;
+
+    #[test]
+    fn an_open_log_is_rotated_by_size() {
+        let path = std::env::temp_dir().join(format!("keystone-rotate-{}.log", std::process::id()));
+        let mut log = fresh_log(&path).unwrap();
+        for line in ["one ", "two ", "three ", "four ", "five "] {
+            log.write_all(line.as_bytes()).unwrap();
+            rotate(&path, 6).unwrap();
+        }
+        for (path, expected) in [(path.with_extension("log.old"), "three four "), (path, "five ")] {
+            assert_eq!(std::fs::read_to_string(&path).unwrap(), expected);
+            std::fs::remove_file(path).unwrap();
+        }
+    }
 }

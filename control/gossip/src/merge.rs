@@ -218,7 +218,7 @@ impl Table {
                 age,
                 term,
                 reason,
-                closed_ms: slot.opened_ms.saturating_add(u64::from(slot.lasted_ms)),
+                closed_ms: slot.opened_ms.saturating_add(slot.lasted_ms),
                 ago_ms: ago(u64::from(slot.closed_s).saturating_mul(1_000)),
             }),
         }

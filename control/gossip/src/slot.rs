@@ -73,7 +73,7 @@ pub(crate) struct Slot {
     /// Seconds of the process at which its end was heard of.
     pub(crate) closed_s: u32,
     /// Milliseconds from its beginning to its end.
-    pub(crate) lasted_ms: u32,
+    pub(crate) lasted_ms: u64,
     pub(crate) life: Life,
     pub(crate) role: Role,
     pub(crate) protocol: Protocol,
@@ -229,9 +229,7 @@ impl Shared {
     pub(crate) fn unpack(&self, slot: &Slot) -> Option<Known> {
         let (closed_at, reason) = match slot.life {
             Life::Open => (None, None),
-            Life::Closed(reason) => {
-                (Some(time_of(slot.opened_ms.saturating_add(u64::from(slot.lasted_ms)))), Some(reason))
-            }
+            Life::Closed(reason) => (Some(time_of(slot.opened_ms.saturating_add(slot.lasted_ms))), Some(reason)),
             Life::Bare(_) => return None,
         };
         let extra = slot.extra.as_ref();

@@ -189,7 +189,7 @@ impl Table {
         let same = slot.age == age && !matches!(slot.life, Life::Bare(_));
         slot.life = if same { Life::Closed(reason) } else { Life::Bare(reason) };
         slot.age = age;
-        slot.lasted_ms = u32::try_from(closed_ms.saturating_sub(slot.opened_ms)).unwrap_or(u32::MAX);
+        slot.lasted_ms = closed_ms.saturating_sub(slot.opened_ms);
         self.stamp(at, stamp);
         self.bury(at, received_ms);
     }

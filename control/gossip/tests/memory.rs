@@ -5,7 +5,7 @@ use proto::{
     ClientId, ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId,
     internal::Credential,
     secret::{ClusterSecret, Keyring},
-    session::{Known, Protocol, Role, Session},
+    session::{EndReason, Known, Protocol, Role, Session},
 };
 
 const SESSIONS: u64 = 1_000_000;
@@ -18,13 +18,12 @@ fn resident_bytes() -> Option<u64> {
     line.split_whitespace().nth(1)?.parse::<u64>().ok().map(|kib| kib * 1024)
 }
 
-#[test]
-fn a_session_takes_few_bytes() {
+fn fixture() -> (Now, Core, Known) {
     let now = Now { mono_ms: 0, unix_ms: 1_790_000_000_000 };
     let keys = Keys::new(&Keyring { current: ClusterSecret::from_setting("k"), previous: None });
     let me = Origin { control: ControlId::parse("c-a").unwrap(), incarnation: 1 };
-    let mut core = Core::new(me, keys, 1, now);
-    let mut known = Known {
+    let core = Core::new(me, keys, 1, now);
+    let known = Known {
         session: Session {
             id: SessionId::from_bytes([0; 16]),
             stream: StreamId::parse("cam").unwrap(),
@@ -44,6 +43,21 @@ fn a_session_takes_few_bytes() {
         owner: Some(UserId::from_bytes([3; 16])),
         credential: Some(Credential::Open),
     };
+    (now, core, known)
+}
+
+#[test]
+fn the_compact_form_holds_a_session_of_a_year() {
+    let ((now, mut core, mut known), year) = (fixture(), time::Duration::days(365));
+    known.session.opened_at += std::time::Duration::from_millis(now.unix_ms) - year;
+    core.open(now, &known);
+    core.close(now, known.session.id, EndReason::ClientLeft);
+    assert_eq!(core.get(known.session.id).unwrap().session.closed_at, Some(known.session.opened_at + year));
+}
+
+#[test]
+fn a_session_takes_few_bytes() {
+    let (now, mut core, mut known) = fixture();
     let Some(before) = resident_bytes() else { return };
     for n in 0..SESSIONS {
         let session = &mut known.session;

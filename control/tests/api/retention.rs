@@ -116,3 +116,24 @@ async fn deleting_an_account_erases_its_text_from_every_table_once_events_are_de
     assert_eq!(database.count("events WHERE data ->> 'viewer_id' = 'Kept'").await, 1);
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn the_history_of_a_broadcast_of_a_year_is_bounded() {
+    let scene = Scene::start("public").await;
+    scene.live("pub").await;
+    let year = "UPDATE broadcasts SET started_at = now() - interval '1 year';
+        CREATE TABLE times AS SELECT generate_series(now() - interval '1 year', now(), '30 minutes') AS at;
+        INSERT INTO samples SELECT id, at, 0, 0, 0 FROM streams, times;
+        INSERT INTO reconnects SELECT gen_random_uuid(), id, stream_id, gen_random_uuid(), NULL, at, at FROM broadcasts, times";
+    scene.test.database.run(year).await;
+    prune_with(&scene, &[]).await;
+    for (rows, count) in [
+        ("reconnects", 10_000),
+        ("reconnects WHERE resumed_at < now() - interval '210 days'", 0),
+        ("samples WHERE at < now() - interval '31 days'", 0),
+        ("broadcasts WHERE ended_at IS NULL", 1),
+    ] {
+        assert_eq!(scene.test.database.count(rows).await, count, "{rows}");
+    }
+    scene.stop().await;
+}

@@ -4,3 +4,4 @@ mod health;
 mod hls;
 mod mpegts;
 mod transcode;
+mod year;
