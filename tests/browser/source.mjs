@@ -47,7 +47,7 @@ async function scenario(run, encoders) {
   step("an administrator sets an on-demand source");
   const operator = await open(browser, said);
   await signIn(operator, base, admin.email, admin.password);
-  await operator.getByRole("link", { name: "Cluster" }).waitFor();
+  await operator.getByRole("link", { name: "Admin" }).waitFor();
   await operator.goto(`${base}/streams/${id}/settings`);
   await setSource(operator, `${server}/live/${camera}`);
   const card = operator.getByTestId("source");
@@ -154,7 +154,7 @@ async function watchStart(run, viewer, id) {
 }
 
 /** Takes screenshots at desktop and phone width, and fails on accessibility violations or horizontal overflow. */
-async function inspect({ shot }, page, name) {
+export async function inspect({ shot }, page, name) {
   const desktop = page.viewportSize();
   for (const size of [PHONE, desktop]) {
     await page.setViewportSize(size);

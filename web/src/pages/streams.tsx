@@ -1,27 +1,31 @@
-/** `/streams`: the user's streams, and a dialog to make one. */
-import { useInfiniteQuery } from "@tanstack/preact-query";
+/** `/streams`: the user's streams, and dialogs to add more. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../api/keystone";
-import { ownStreams, queries } from "../api/queries";
-import type { NewStream, Stream } from "../api/schema";
-import { go, useTitle } from "../router";
+import { queries } from "../api/queries";
+import type { NewStream } from "../api/schema";
+import { go, useQueryString, useTitle } from "../router";
+import { cameraTexts } from "../text/cameras";
 import { common } from "../text/common";
 import { studio } from "../text/studio";
 import { Dialog, FormEnd } from "../ui/dialog";
 import { Icon } from "../ui/icons";
-import { Refusal } from "../ui/notice";
-import { Head, More, StreamLamp, VisibilityTag, Waiting } from "../ui/parts";
-import { Picture } from "../ui/picture";
+import { Refusal, words } from "../ui/notice";
+import { Head, VisibilityTag, Waiting } from "../ui/parts";
 import { useWork } from "../ui/work";
+import { AddCamera } from "./cameras/add";
+import { ImportCameras } from "./cameras/import";
+import { type Entry, EntryState, Filter, Thumbnail, useOverview, useVisible } from "./cameras/overview";
 import { fieldsOf, StreamFields } from "./stream/fields";
 import { keepKey } from "./stream/keys";
 
 export function Streams(): JSX.Element {
   useTitle(common.myStreams);
-  const query = useInfiniteQuery(ownStreams);
-  const [making, setMaking] = useState(false);
-  const streams = query.data?.pages.flatMap((page) => page.items) ?? [];
+  const overview = useOverview(({ source }) => (source?.error ? 0 : 1));
+  const { query, all: streams, found } = overview;
+  const search = useQueryString();
+  const [dialog, setDialog] = useState<"stream" | "camera" | "import">();
+  const close = (): void => setDialog(undefined);
   const none = query.data !== undefined && streams.length === 0;
   const made = async ({ stream, stream_key }: NewStream) => {
     keepKey(stream.id, stream_key);
@@ -32,8 +36,19 @@ export function Streams(): JSX.Element {
   return (
     <section>
       <Head title={common.myStreams}>
+        {streams.length > 1 && (
+          <a class="button" href={`/wall${search}`}>
+            <Icon name="screen" /> {cameraTexts.wall}
+          </a>
+        )}
+        <button type="button" onClick={() => setDialog("import")}>
+          {cameraTexts.import}
+        </button>
+        <button type="button" onClick={() => setDialog("camera")}>
+          <Icon name="camera" /> {cameraTexts.add}
+        </button>
         {streams.length > 0 && (
-          <button type="button" class="primary" onClick={() => setMaking(true)}>
+          <button type="button" class="primary" onClick={() => setDialog("stream")}>
             <Icon name="plus" /> {studio.streams.new}
           </button>
         )}
@@ -47,47 +62,50 @@ export function Streams(): JSX.Element {
           <Create onMade={made} />
         </section>
       )}
+      <Filter {...overview} />
       <ul class="rows">
-        {streams.map((stream) => (
-          <li key={stream.id} class="own-stream">
-            <Row stream={stream} />
-            <a class="button" href={`/streams/${stream.id}/live`} aria-label={`${common.goLive}: ${stream.title}`}>
-              <Icon name="live" /> {common.goLive}
-            </a>
-          </li>
+        {found.map((entry) => (
+          <Row key={entry.stream.id} {...entry} />
         ))}
       </ul>
-      <More query={query} />
-      {making && (
-        <Dialog title={studio.streams.new} onClose={() => setMaking(false)}>
-          <Create onMade={made} onClose={() => setMaking(false)} />
+      {dialog === "camera" && <AddCamera onClose={close} />}
+      {dialog === "import" && <ImportCameras onClose={close} />}
+      {dialog === "stream" && (
+        <Dialog title={studio.streams.new} onClose={close}>
+          <Create onMade={made} onClose={close} />
         </Dialog>
       )}
     </section>
   );
 }
 
-function Row({ stream }: { stream: Stream }): JSX.Element {
+function Row(entry: Entry): JSX.Element {
+  const { stream, source } = entry;
+  const row = useRef<HTMLLIElement>(null);
+  const isVisible = useVisible(row);
   return (
-    <a class="row" href={`/streams/${stream.id}`}>
-      <span class="row-picture">
-        {stream.live && stream.visibility !== "private" ? (
-          <Picture {...stream} />
-        ) : (
-          <span class="picture none hue-off" aria-hidden="true">
-            <Icon name="camera" />
-          </span>
-        )}
-      </span>
-      <span class="row-text">
-        <span class="title">{stream.title}</span>
-        <span class="meta">
-          <StreamLamp of={stream} />
-          <VisibilityTag of={stream.visibility} />
-          {stream.live && <span class="soft">{common.viewers(stream.live.viewers)}</span>}
+    <li class="own-stream" ref={row}>
+      <a class="row" href={`/streams/${stream.id}`}>
+        <span class="row-picture">
+          <Thumbnail {...entry} wanted={isVisible} />
         </span>
-      </span>
-    </a>
+        <span class="row-text">
+          <span class="title">{stream.title}</span>
+          <span class="meta">
+            <EntryState {...entry} />
+            <VisibilityTag of={stream.visibility} audience={stream.audience} />
+            {stream.live && <span class="soft">{common.viewers(stream.live.viewers)}</span>}
+            {source?.server && <span class="soft camera-detail">{source.server}</span>}
+          </span>
+          {source?.error && <span class="bad-text camera-detail">{words(source.error)}</span>}
+        </span>
+      </a>
+      {!source && (
+        <a class="button" href={`/streams/${stream.id}/live`} aria-label={`${studio.page.studio}: ${stream.title}`}>
+          <Icon name="live" /> {studio.page.studio}
+        </a>
+      )}
+    </li>
   );
 }
 

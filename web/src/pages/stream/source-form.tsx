@@ -16,6 +16,7 @@ import { More, VisibilityTag, Waiting } from "../../ui/parts";
 import { useSite } from "../../ui/site";
 import { day, local, position } from "../../ui/time";
 import { useWork } from "../../ui/work";
+import { AddressFields, TestButton, TestResult, useConnection } from "../cameras/connection";
 
 /** The limits of control-api. */
 const RECORDINGS_MAX = 100;
@@ -31,13 +32,15 @@ interface Props {
 
 export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
   const work = useWork();
+  const connection = useConnection();
   const site = useSite();
   const [selected, setSelected] = useState(saved?.recordings ?? []);
   const [kind, setKind] = useState<(typeof KINDS)[number]>(saved?.start_at ? "recordings" : "address");
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
-    const body = bodyOf(form, kind === "recordings" ? selected : undefined, saved);
+    const body =
+      kind === "recordings" ? bodyOf(form, selected, saved) : { ...bodyOf(form, undefined, saved), ...connection.body };
     const save = async () => {
       if (body.recordings?.length === 0) throw new Problem(0, "no-recordings", text.selectOne);
       await call("PUT /v1/streams/{stream}/source", { path: { stream: stream.id }, body });
@@ -59,10 +62,11 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
           </fieldset>
         )}
         {kind === "address" ? (
-          <label>
-            {text.address} <span class="hint">{saved?.server ? text.keepHint(saved.server) : text.addressHint}</span>
-            <input name="url" type="password" required={!saved?.server} autocomplete="new-password" />
-          </label>
+          <>
+            <AddressFields connection={connection} stored={saved?.server} />
+            <TestButton connection={connection} />
+            <TestResult connection={connection} />
+          </>
         ) : (
           <>
             <RecordingPicker
@@ -89,16 +93,16 @@ export function SourceForm({ stream, saved, onClose }: Props): JSX.Element {
 
 const startField = (saved: Source | undefined): string => (saved?.start_at ? local(Date.parse(saved.start_at)) : "");
 
-/** `recordings` is `undefined` for an address. An empty address keeps the stored one. */
+/** `recordings` is `undefined` for an address. */
 function bodyOf(form: FormData, recordings: string[] | undefined, saved: Source | undefined): PutSource {
   const field = (name: string) => String(form.get(name) ?? "").trim();
-  const [url, start, zone] = [field("url"), field("start"), field("zone")];
+  const [start, zone] = [field("start"), field("zone")];
   const options: PutSource = {
     mode: field("mode") === "on_demand" ? "on_demand" : "always",
     role: field("role") === "backup" ? "backup" : "primary",
     ...(zone && { zone }),
   };
-  if (!recordings) return { ...options, ...(url && { url }) };
+  if (!recordings) return options;
   // The field has no seconds, and rounding an unchanged start would make playback jump.
   const start_at = start === startField(saved) ? saved?.start_at : start && new Date(start).toISOString();
   return {

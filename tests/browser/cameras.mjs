@@ -1,0 +1,138 @@
+/** Adds a camera, imports 29 more, and looks at the list and the wall. Two fail, and a third are HEVC. Needs ffmpeg and `keystone-trials`. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { createStream, open, signIn } from "./browser.mjs";
+import { startCluster } from "./cluster.mjs";
+import { decodes } from "./site.mjs";
+import { inspect } from "./source.mjs";
+
+const KEYSTONE = process.env.KEYSTONE_BIN ?? fileURLToPath(new URL("../../target/debug/keystone", import.meta.url));
+const PLACES = ["Warehouse", "Car park", "Büro"];
+
+/** It has a cluster of its own, because its cameras would stay in the lists of other scenarios. */
+export async function cameras(run) {
+  const cluster = await startCluster([], { SOURCE_NETWORKS: "127.0.0.1/32" });
+  const children = [];
+  const camera = async (...flags) => {
+    const child = spawn(join(dirname(KEYSTONE), "keystone-trials"), ["camera", ...flags], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    children.push(child);
+    const [line] = await Promise.race([once(child.stdout, "data"), once(child, "exit")]);
+    return new URL(String(line).trim());
+  };
+  try {
+    const [h264, hevc, unplugged] = await Promise.all([camera(), camera("--hevc"), camera()]);
+    children[2].kill();
+    const page = await open(run.browser, run.said);
+    await signIn(page, cluster.base, cluster.admin.email, cluster.admin.password);
+    await page.getByRole("link", { name: "My streams" }).click();
+    await add(run, page, h264);
+    const urls = Array.from({ length: 29 }, (_, index) => new URL(`/${index}`, index % 3 === 0 ? hevc : h264));
+    urls[1] = unplugged;
+    urls[5].password = "wrong";
+    await importList(run, page, urls);
+    await list(run, page);
+    await wall(run, page, cluster);
+  } finally {
+    for (const child of children) child.kill();
+    await cluster.stop();
+  }
+}
+
+async function add(run, page, url) {
+  run.step("a new stream offers a camera");
+  await createStream(page, "Studio");
+  await page.getByRole("button", { name: /^Add camera/ }).waitFor();
+  await inspect(run, page, "camera-choice");
+  await page.getByRole("link", { name: "My streams" }).first().click();
+
+  run.step("only the password is masked, and a wrong one is named");
+  await page.getByRole("button", { name: "Add camera", exact: true }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel(/^Name/).fill("Front door");
+  await dialog.getByLabel(/^Address/).fill(`rtsp://${url.username}:wrong@${url.host}/door`);
+  await dialog.getByRole("button", { name: "Test connection" }).click();
+  await dialog.getByText("The login failed").waitFor();
+  assert.equal(await dialog.getByLabel(/^Address/).inputValue(), `rtsp://${url.host}/door`);
+  await inspect(run, page, "camera-failed");
+
+  run.step("the test shows a picture before anything is saved");
+  await dialog.locator("[type=password]").fill(decodeURIComponent(url.password));
+  await dialog.getByRole("button", { name: "Test connection" }).click();
+  await page.waitForFunction(
+    () => new Set(document.querySelector("dialog canvas")?.getContext("2d").getImageData(0, 0, 160, 90).data).size > 50,
+  );
+  assert.equal(await page.locator(".own-stream").count(), 1);
+  await inspect(run, page, "camera-works");
+  await dialog.getByRole("button", { name: "Add camera" }).click();
+  await page.locator(".own-stream", { hasText: "Front door" }).locator("img").waitFor();
+}
+
+async function importList(run, page, urls) {
+  const dialog = page.getByRole("dialog");
+  const rows = urls.map((url, index) => `${PLACES[index % 3]} ${index + 1};${url}`);
+  const choose = (lines) => {
+    const buffer = Buffer.from(["\ufeffOur cameras;", ";", "NAME;Url", ...lines].join("\r\n"));
+    return dialog.getByLabel("CSV file").setInputFiles({ name: "cameras.csv", mimeType: "text/csv", buffer });
+  };
+  run.step("bad rows are named");
+  await page.getByRole("button", { name: "Import cameras" }).click();
+  await choose([...rows, "Roof;127.0.0.1", rows[0]]);
+  await dialog.getByText("Line 33", { exact: true }).waitFor();
+  await dialog.getByText("the same as in line 4").waitFor();
+  await inspect(run, page, "import-invalid");
+
+  run.step("importing twice adds nothing");
+  await choose(rows);
+  await dialog.getByText("Büro 3").waitFor();
+  await inspect(run, page, "import-plan");
+  await dialog.getByRole("button", { name: "Add 29 cameras" }).click();
+  await dialog.waitFor({ state: "detached" });
+  await page.getByRole("button", { name: "Import cameras" }).click();
+  await choose(rows);
+  await dialog.getByText("All of these cameras have already been added.").waitFor();
+  await dialog.getByRole("button", { name: "Cancel" }).click();
+}
+
+async function list(run, page) {
+  run.step("the list shows failures, and can be searched");
+  const titles = page.locator(".own-stream .title");
+  await page.locator(".own-stream .lamp.live").nth(27).waitFor();
+  await page.getByLabel("Only failing (2)").check();
+  assert.deepEqual((await titles.allTextContents()).sort(), ["Büro 6", "Car park 2"]);
+  await page.getByLabel("Only failing (2)").uncheck();
+  await page.getByRole("searchbox").fill("BÜRO");
+  await page.locator(".own-stream img").nth(1).waitFor();
+  assert.equal(await titles.count(), 9);
+  await inspect(run, page, "camera-list");
+  await page.getByRole("searchbox").fill("");
+}
+
+async function wall(run, page, { base, admin }) {
+  run.step("the wall plays H.264, and shows stills of HEVC without a transcoder");
+  await page.setViewportSize({ width: 1600, height: 1150 });
+  await page.getByRole("link", { name: "Wall", exact: true }).click();
+  await page.locator('.tile video[data-flowing="true"]').nth(17).waitFor();
+  await page.locator('.tile[data-mode="still"] img').nth(9).waitFor();
+  for (const tile of await page.locator(".tile:has(video)").all()) await decodes(tile, 2);
+  assert.deepEqual([await page.locator(".tile").count(), await page.locator(".tile.failing").count()], [30, 2]);
+  const headers = { Authorization: `Bearer ${admin.token}` };
+  const edges = await (await fetch(`${base}/api/v1/edges`, { headers })).json();
+  assert.deepEqual(
+    edges.items.flatMap((edge) => edge.transcoding_jobs ?? []),
+    [],
+  );
+  await run.shot(page, "wall");
+
+  run.step("only visible tiles play");
+  await page.setViewportSize({ width: 390, height: 844 });
+  const door = page.locator(".tile", { hasText: "Front door" });
+  await door.locator("video").waitFor({ state: "detached" });
+  await inspect(run, page, "wall");
+  await door.scrollIntoViewIfNeeded();
+  await decodes(door);
+}

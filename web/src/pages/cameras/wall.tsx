@@ -1,0 +1,154 @@
+/** `/wall`: the user's sources and live streams side by side. Only visible tiles play. */
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { ownStreams, queries } from "../../api/queries";
+import type { Stream } from "../../api/schema";
+import { previewToken } from "../../api/sources";
+import { canDecode, supportsWebrtcVideo } from "../../play/status";
+import { usePlayer, type Way } from "../../play/use-player";
+import { useQueryString, useTitle } from "../../router";
+import { cameraTexts as text } from "../../text/cameras";
+import { common } from "../../text/common";
+import { Icon } from "../../ui/icons";
+import { Refusal, words } from "../../ui/notice";
+import { Empty, Head, Waiting, watchPath } from "../../ui/parts";
+import { recall, remember } from "../../ui/storage";
+import { type Entry, EntryState, Filter, Thumbnail, useOverview, useVisible } from "./overview";
+import { tileMode } from "./tile-mode";
+
+const SIZES = ["small", "medium", "large"] as const;
+const SIZE_KEY = "keystone.wall";
+/** A preview ends with its token, so a tile starts a new session before that. */
+const RENEW_INTERVAL_MS = 3 * 3_600_000;
+/** Nobody may be there to retry after a refusal or a network failure. */
+const RETRY_INTERVAL_MS = 30_000;
+const BLOCKED_INTERVAL_MS = 600_000;
+
+export function Wall(): JSX.Element {
+  useTitle(text.wall);
+  const overview = useOverview(({ stream }) => stream.title);
+  const { query, all, found } = overview;
+  const [size, setSize] = useState(() => SIZES.find((each) => each === recall(SIZE_KEY)) ?? "medium");
+  const grid = useRef<HTMLUListElement>(null);
+  const hasTile = ({ stream, source }: Entry): boolean => Boolean(source || stream.live || stream.reconnecting);
+  return (
+    <section class="wall-page">
+      <Head title={text.wall} back={{ href: `/streams${useQueryString()}`, label: common.myStreams }}>
+        <fieldset class="segments">
+          <legend class="sr">{text.size}</legend>
+          {SIZES.map((each) => (
+            <label key={each}>
+              <input
+                type="radio"
+                name="size"
+                checked={each === size}
+                onChange={() => {
+                  remember(SIZE_KEY, each);
+                  setSize(each);
+                }}
+              />
+              <span>{text.sizes[each]}</span>
+            </label>
+          ))}
+        </fieldset>
+        {document.fullscreenEnabled && (
+          <button type="button" onClick={() => void grid.current?.requestFullscreen()}>
+            <Icon name="full" /> {text.fullscreen}
+          </button>
+        )}
+      </Head>
+      {!query.data &&
+        (query.error ? <Refusal problem={query.error} again={() => void query.refetch()} /> : <Waiting rows={3} />)}
+      <Filter {...overview} all={all.filter(hasTile)} found={found.filter(hasTile)} />
+      {query.data && !all.some(hasTile) && <Empty icon="camera" title={text.emptyWall} />}
+      <ul class="wall" data-size={size} ref={grid}>
+        {found.filter(hasTile).map((entry) => (
+          <Tile key={entry.stream.id} {...entry} />
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function modeOf({ live }: Stream, isBlocked: boolean): Way | "still" | undefined {
+  const [navigation] = performance.getEntriesByType("navigation") as PerformanceNavigationTiming[];
+  if (!live?.media) return live ? "still" : undefined;
+  return tileMode(live.media, {
+    webrtc: !isBlocked && supportsWebrtcVideo(),
+    isMultiplexed: /^h[23]/.test(navigation?.nextHopProtocol ?? ""),
+    decodes: canDecode,
+  });
+}
+
+function Tile(entry: Entry): JSX.Element {
+  const { stream, source } = entry;
+  const tile = useRef<HTMLLIElement>(null);
+  const isVisible = useVisible(tile);
+  const [isBlocked, setBlocked] = useState(false);
+  useEffect(() => {
+    if (!isBlocked) return;
+    const timer = setTimeout(() => setBlocked(false), BLOCKED_INTERVAL_MS);
+    return () => clearTimeout(timer);
+  }, [isBlocked]);
+  const mode = isVisible ? modeOf(stream, isBlocked) : undefined;
+  const error = stream.live ? undefined : source?.error;
+  return (
+    <li ref={tile} class={error ? "tile failing" : "tile"} data-mode={mode}>
+      <a href={error ? `/streams/${stream.id}` : watchPath(stream)}>
+        <span class="tile-picture">
+          {error ? (
+            <span class="tile-error" title={error}>
+              <Icon name="alert" /> {words(error)}
+            </span>
+          ) : (
+            <Thumbnail {...entry} wanted={mode === "still"} />
+          )}
+          {mode && mode !== "still" && <Video stream={stream} way={mode} onBlocked={() => setBlocked(true)} />}
+          {mode === "still" && (
+            <span class="card-note" title={text.stillMeans}>
+              {text.still}
+            </span>
+          )}
+        </span>
+        <span class="tile-caption">
+          <span class="title" title={stream.title}>
+            {stream.title}
+          </span>
+          {!error && (!stream.live || stream.live.stalled) && <EntryState {...entry} />}
+        </span>
+      </a>
+    </li>
+  );
+}
+
+function Video({ stream, way, onBlocked }: { stream: Stream; way: Way; onBlocked: () => void }): JSX.Element {
+  const video = useRef<HTMLVideoElement>(null);
+  const [turn, setTurn] = useState(0);
+  const token = previewToken(stream.id);
+  const {
+    state: { state },
+    flowing,
+    frozen,
+  } = usePlayer(video, {
+    id: stream.id,
+    choice: way,
+    ready: true,
+    turn,
+    stream,
+    token: () => queries.fetchQuery(token),
+    refresh: () => queries.refetchQueries({ queryKey: ownStreams.queryKey, stale: true }, { cancelRefetch: false }),
+  });
+  useEffect(() => {
+    if (state === "blocked") onBlocked();
+    const restart = (): void =>
+      void queries.invalidateQueries({ queryKey: token.queryKey }).then(() => setTurn(turn + 1));
+    const timer = setTimeout(restart, state === "refused" ? RETRY_INTERVAL_MS : RENEW_INTERVAL_MS);
+    return () => clearTimeout(timer);
+  }, [state, turn]);
+  return (
+    <>
+      <video ref={video} muted playsInline data-flowing={flowing && !frozen} />
+      {(frozen || !flowing) && <span class="card-note">{text.connecting}</span>}
+    </>
+  );
+}

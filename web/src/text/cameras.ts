@@ -1,0 +1,6 @@
+/** Texts of adding cameras and of the wall. */
+import { cameras as de } from "./de/cameras";
+import { cameras as en } from "./en/cameras";
+import { bundled } from "./language";
+
+export const cameraTexts = bundled({ en, de });

@@ -1,0 +1,71 @@
+import type { cameras as en } from "../en/cameras";
+import { counted } from "../language";
+
+export const cameras: typeof en = {
+  add: "Kamera hinzufügen",
+  addMeans: "Keystone holt den Stream von einer IP-Kamera oder einem anderen Server.",
+  addAnyway: "Trotzdem hinzufügen",
+  name: "Name",
+  nameHint: "der Stream ist privat, bis er geteilt wird",
+  address: "Adresse",
+  addressHint: "etwa rtsp://192.168.1.20/stream1",
+  keepHint: (server) => `leer lassen, um die Adresse auf ${server} zu behalten`,
+  user: "Benutzer",
+  password: "Passwort",
+  record: "Durchgehend aufzeichnen",
+  more: "Weitere Optionen",
+  test: "Verbindung testen",
+  testing: "Keystone verbindet sich und wartet auf ein Bild. Das kann 30 Sekunden dauern.",
+  connected: "Die Kamera funktioniert.",
+  noPicture: "Video kommt an, aber der Server konnte keine Vorschau erzeugen.",
+  audioOnly: "Es kommt Ton an, aber kein Video.",
+  snapshot: "Bild der Kamera",
+  fingerprint: "SHA-256-Fingerabdruck:",
+  trust: "Diesem Zertifikat vertrauen",
+  steps: {
+    address: {
+      title: "Die Adresse ist nicht verwendbar",
+      advice: "Auf Tippfehler prüfen. Eventuell muss ein Administrator das Netz der Kamera freigeben.",
+    },
+    connect: {
+      title: "Keine Verbindung zur Kamera",
+      advice: "Ist sie eingeschaltet, und stimmen IP-Adresse und Port?",
+    },
+    certificate: {
+      title: "Das Zertifikat ist nicht vertrauenswürdig",
+      advice: "Viele Kameras signieren es selbst. Nur vertrauen, wenn es sicher die eigene Kamera ist.",
+    },
+    login: {
+      title: "Die Anmeldung ist fehlgeschlagen",
+      advice: "Benutzer und Passwort prüfen. Manche Kameras haben für RTSP ein eigenes Konto.",
+    },
+    stream: {
+      title: "Der Stream wurde nicht gefunden",
+      advice: "Der Pfad steht im Handbuch der Kamera. Streaming muss dort aktiviert sein.",
+    },
+    media: {
+      title: "Es kam kein brauchbares Bild an",
+      advice: "Andere Programme schließen, die die Kamera nutzen, oder sie auf H.264 stellen.",
+    },
+  },
+  import: "Kameras importieren",
+  importMeans:
+    "Eine Tabelle mit den Spalten „name“ und „url“ als CSV speichern. Optionale Spalten: user, password, record, visibility, description, mode, zone und fingerprint.",
+  file: "CSV-Datei",
+  rows: "Zeilen",
+  line: (line) => `Zeile ${line}`,
+  exists: "Schon vorhanden",
+  nothingNew: "Alle diese Kameras sind schon vorhanden.",
+  ignored: (names) => `Diese Spalten werden ignoriert: ${names}`,
+  invalidCount: (count) => `Bitte ${counted("Zeile", "Zeilen")(count)} korrigieren und die Datei erneut wählen.`,
+  addCount: (count) => `${counted("Kamera", "Kameras")(count)} hinzufügen`,
+  onlyFailing: (count) => `Nur gestörte (${count})`,
+  wall: "Videowand",
+  emptyWall: "Noch keine Kameras oder Livestreams",
+  size: "Kachelgröße",
+  sizes: { small: "Klein", medium: "Mittel", large: "Groß" },
+  fullscreen: "Vollbild",
+  connecting: "Verbinden …",
+  still: "Standbild",
+  stillMeans: "Wird alle 10 Sekunden erneuert. Ein Klick öffnet das Video.",
+};
