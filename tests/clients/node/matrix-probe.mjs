@@ -126,6 +126,7 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
     void observeSkew(this);
   }
 };
+if (location.hash === "#without-webrtc") Reflect.deleteProperty(window, "RTCPeerConnection");
 
 function scan() {
   for (const element of document.querySelectorAll("video, audio")) {
@@ -158,6 +159,7 @@ window.takeSamples = () => {
       phase: document.querySelector(".stage[data-phase]")?.dataset.phase,
       limitation: document.querySelector("[data-limitation]")?.dataset.limitation,
       aspect: [...document.querySelectorAll("video")].reduce((_, video) => video.videoWidth / video.videoHeight || 0, 0),
+      height: document.querySelector("video")?.videoHeight,
       captions_button: document.querySelector(".stage button[aria-label*=caption i]") !== null,
     },
   });

@@ -27,7 +27,9 @@ mod round;
 mod screen;
 pub(crate) mod signal;
 mod sources;
+mod tracks;
 mod viewers;
+mod whip;
 
 pub use browser::Browser;
 pub(crate) use browser::{Samples, Tab};
@@ -89,7 +91,11 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
     std::fs::create_dir_all(&place.data)?;
     let browser = Browser::start(&place.root, &place.data.join("browser.log"), args.jobs * 2 + 1).await?;
     let on = |settings: &[Setting]| cases.iter().filter(|case| settings.contains(&case.setting)).collect::<Vec<_>>();
-    let clusters = [("plain", on(&[Setting::Shared, Setting::Alone])), ("relayed", on(&[Setting::Relayed]))];
+    let clusters = [
+        ("plain", on(&[Setting::Shared, Setting::Alone])),
+        ("relayed", on(&[Setting::Relayed])),
+        ("expendable", on(&[Setting::Expendable])),
+    ];
     for (folder, cases) in clusters.into_iter().filter(|(_, cases)| !cases.is_empty()) {
         let options = Options {
             shape: Shape { controls: 2, edges: 2, nodes: 3 },
@@ -148,7 +154,7 @@ async fn prepare(args: &cli::Matrix, place: &Place, outcome: &mut Outcome) -> an
 async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<Row>> {
     let (slots, starting) = (Semaphore::new(jobs.into()), Mutex::new(()));
     let play_once = async |case: &Case| {
-        let slot = slots.acquire_many(if case.setting == Setting::Alone { jobs.into() } else { 1 }).await?;
+        let slot = slots.acquire_many(if case.setting.is_exclusive() { jobs.into() } else { 1 }).await?;
         let turn = starting.lock().await;
         let hold_back_next = async move {
             sleep(START_INTERVAL).await;
@@ -161,7 +167,7 @@ async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<R
         Ok(row)
     };
     let mut cases: Vec<_> = cases.iter().enumerate().collect();
-    cases.sort_by_key(|(index, case)| (case.setting == Setting::Alone, index % STRIDE));
+    cases.sort_by_key(|(index, case)| (case.setting.is_exclusive(), index % STRIDE));
     // While `jobs` cases play, as many are decoded. No more may wait for a slot, so that a control follows its case closely.
     let rows = stream::iter(cases).map(|(_, case)| play_with_control(case, &play_once));
     rows.buffer_unordered(2 * usize::from(jobs)).try_collect().await

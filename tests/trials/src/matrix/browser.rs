@@ -3,6 +3,7 @@
 use super::{
     ffmpeg,
     judge::{Frame, Playback},
+    lab::poll,
     signal::{self, Chunk},
 };
 use crate::trial::Scratch;
@@ -59,6 +60,18 @@ impl Browser {
     /// Calls a function of `tests/clients/node/viewers-page.mjs`. `call` is an array of its name and arguments.
     pub async fn viewers(&self, call: &Value) -> anyhow::Result<Value> {
         self.call("viewers", call).await
+    }
+
+    /// Opens a watch page with an empty cache, and returns the time until its video moves.
+    pub async fn time_to_video(&self, url: &str, timeout: Duration) -> anyhow::Result<Duration> {
+        let (tab, mut first) = (self.open(&json!({ "role": "page", "url": url, "fresh": true })).await?, None);
+        let moved = poll(timeout, async || {
+            let mut frames = tab.take().await.ok()?.frames.into_iter();
+            frames.find(|(.., pixels)| first.get_or_insert_with(|| pixels.clone()) != pixels)
+        })
+        .await;
+        tab.close().await?;
+        Ok(Duration::try_from_secs_f64(moved.context("the page shows no video")?.0 / 1_000.0)?)
     }
 
     pub(crate) async fn open(&self, request: &Value) -> anyhow::Result<Tab<'_>> {
@@ -139,6 +152,8 @@ pub(crate) struct Player {
     /// The video's width divided by its height.
     #[serde(default)]
     pub(crate) aspect: f64,
+    #[serde(default)]
+    pub(crate) height: u32,
     /// Only the studio has one.
     pub(crate) phase: Option<String>,
     pub(crate) limitation: Option<String>,

@@ -1,6 +1,6 @@
 //! What a row of the matrix consists of: a clip, a way of publishing it, and what is expected. Pure.
 
-use super::{clip::Clip, dropout::Dropout, ffmpeg::TRACKS, file::MediaFile, flv::Edit, judge::Expected};
+use super::{clip::Clip, dropout::Dropout, ffmpeg::TRACKS, file::MediaFile, flv::Edit, judge::Expected, tracks};
 use proto::{api::Rendition, session::Protocol};
 use std::{ops::Range, sync::Arc, time::Duration};
 
@@ -16,6 +16,8 @@ pub(crate) const STILL: Range<u32> = 3..14;
 pub(crate) enum Publisher {
     /// `ffmpeg -c copy` with these further output options.
     Ffmpeg(&'static str),
+    /// The same by Enhanced RTMP.
+    Enhanced(&'static str),
     /// Edited FLV tags through FFmpeg's RTMP client.
     Edited(Edit),
     /// Connects by RTMP, and sends its first tag only when players are waiting.
@@ -24,7 +26,7 @@ pub(crate) enum Publisher {
     Reconnecting {
         first: Clip,
     },
-    /// The audio is that of `first` at the start, and changes to the case's within one RTMP connection.
+    /// The audio is that of `first` at the start, and changes to the case's within one connection.
     ChangingAudio {
         first: Clip,
     },
@@ -108,6 +110,24 @@ pub(crate) enum Setting {
     Alone,
     /// Only the nodes have an SRT passphrase, so the edges relay encrypted callers to them. This is deprecated.
     Relayed,
+    /// A cluster whose nodes may be killed, with no other case running.
+    Expendable,
+}
+
+impl Setting {
+    pub(crate) const fn is_exclusive(self) -> bool {
+        matches!(self, Self::Alone | Self::Expendable)
+    }
+}
+
+/// What decides the watch page's protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PageMode {
+    Automatic,
+    /// The browser has no WebRTC.
+    WithoutWebrtc,
+    /// The stream has `real_time` set. Frames must be in order from the first one on.
+    RealTime,
 }
 
 /// The columns of the matrix.
@@ -178,6 +198,7 @@ pub(crate) enum Check {
     Delivery,
     FrozenNode,
     Overload,
+    Tracks(tracks::Check),
 }
 
 impl Check {
@@ -203,6 +224,7 @@ impl Check {
             Self::Delivery => "delivery",
             Self::FrozenNode => "frozen node",
             Self::Overload => "overload",
+            Self::Tracks(check) => check.title(),
         }
     }
 }
@@ -234,6 +256,9 @@ pub(crate) struct Case {
     pub(crate) credential: Credential,
     pub(crate) selection: Selection,
     pub(crate) setting: Setting,
+    pub(crate) page: PageMode,
+    /// The stream has `video: h264` instead of the default.
+    pub(crate) converted: bool,
     /// The seconds of the clip that are judged.
     pub(crate) window: Range<u32>,
     pub(crate) subjects: Vec<Subject>,
@@ -253,6 +278,8 @@ impl Case {
             credential: Credential::Standard,
             selection: Selection::Default,
             setting: Setting::Shared,
+            page: PageMode::Automatic,
+            converted: false,
             // A restream may take 6 s to start.
             window: 7..13,
             subjects: Output::ALL.map(Subject::Output).into(),
@@ -289,6 +316,14 @@ impl Case {
 
     pub(crate) fn setting(self, setting: Setting) -> Self {
         Self { setting, ..self }
+    }
+
+    pub(crate) fn page(self, page: PageMode) -> Self {
+        Self { page, ..self }
+    }
+
+    pub(crate) fn converted(self) -> Self {
+        Self { converted: true, ..self }
     }
 
     pub(crate) fn window(self, window: Range<u32>) -> Self {

@@ -47,6 +47,7 @@ pub(crate) fn all(commands: &[Command]) -> Vec<Case> {
         super::sources::cases(),
         video(),
         renditions(),
+        super::tracks::cases(),
         audio(),
         multiplexes(),
         timestamps(),
@@ -157,7 +158,7 @@ fn video() -> Vec<Case> {
             .video("-c:v libx264 -preset veryfast -bf 0 -g 30 -flags +ildct+ilme")
             .warns(&["unsupported_video_format"]),
         unsupported(rtmp("flv1", "Sorenson H.263, FFmpeg's default").video("-c:v flv1 -q:v 4")),
-        unsupported(srt("hevc", "HEVC").video("-c:v libx265 -preset ultrafast -g 30 -x265-params log-level=error")),
+        unsupported(srt("hevc", "HEVC with `video: h264`").converted().video("-c:v libx265 -preset ultrafast -g 30 -x265-params log-level=error")),
         unsupported(srt("mpeg2", "MPEG-2, FFmpeg's default").video("-c:v mpeg2video -q:v 4")),
         video_only(rtmp("video-only", "no audio track")).warns(&["no_audio"]),
         video_only(srt("video-only", "no audio track")).warns(&["no_audio"]),
@@ -173,7 +174,8 @@ fn renditions() -> Vec<Case> {
             .video("-c:v libx264 -preset veryfast")
             .window(9..18)
             .warns(&["b_frames", "long_keyframe_interval"]),
-        ladder(srt("ladder-hevc", "a ladder of HEVC"))
+        ladder(srt("ladder-hevc", "a ladder of HEVC with `video: h264`"))
+            .converted()
             .video("-c:v libx265 -preset ultrafast -g 30 -x265-params log-level=error")
             .warns(&["unsupported_video_codec"]),
         ladder(whip("whip-ladder", "a ladder")),
@@ -230,8 +232,7 @@ fn audio() -> Vec<Case> {
 fn multiplexes() -> Vec<Case> {
     vec![
         srt("two-audio-tracks", "a stereo and a mono track")
-            .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:1 1")
-            .warns(&["ignored_tracks"]),
+            .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:1 1"),
         srt("second-audio", "a mono and a stereo track, with `audio=2`")
             .audio("-map 0 -map 1 -map 1 -c:a aac -aac_coder fast -ac:a:0 1")
             .selection(Selection::SecondAudio),

@@ -44,6 +44,7 @@ pub(crate) async fn while_live(
         Check::Str0m => return Some(str0m(stream, schedule).await),
         Check::HlsJs => return Some(hls_js(stream, schedule).await),
         Check::Startup => return Some(startup(stream, schedule).await),
+        Check::Tracks(check) => check.while_live(stream, schedule).await?,
         Check::Still => still_viewer(stream, schedule).await,
         Check::Delivery => delivery(stream, schedule).await,
         Check::Continuity => continuity(stream, schedule).await,
@@ -77,6 +78,7 @@ pub(crate) async fn while_live(
 pub(crate) async fn afterwards(stream: &Stream<'_>, check: Check, player: &Player) -> anyhow::Result<Verdict> {
     let flv = stream.dir.join(capture_file(Output::Flv));
     match check {
+        Check::Tracks(check) => check.afterwards(stream).await?,
         Check::CaptionsButton => ensure!(player.captions_button, "the player has no captions button"),
         Check::Captions => {
             for output in [Output::Flv, Output::LlHls, Output::Hls, Output::Restream, Output::Mp4] {

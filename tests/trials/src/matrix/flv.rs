@@ -112,6 +112,10 @@ pub(crate) enum Edit {
     DamageAudio,
     /// Video is sent this many milliseconds late, with its own timestamps.
     DelayVideo(u32),
+    /// The same for audio, including its sequence header.
+    DelayAudio(u32),
+    /// Audio begins after this many milliseconds.
+    StartAudio(u32),
     /// Nothing is sent for this many milliseconds before the event, and then all of it at once.
     Stall(u32),
     /// The tags are sent as they are, which FFmpeg does not do across a pause of one track.
@@ -132,6 +136,16 @@ impl Edit {
         {
             return tag.timestamp + delay;
         }
+        if let Self::DelayAudio(delay) = self
+            && tag.is_audio()
+        {
+            return tag.timestamp + delay;
+        }
+        if let Self::StartAudio(start) = self
+            && tag.is_audio()
+        {
+            return tag.timestamp.max(start);
+        }
         let is_held = matches!(self, Self::Stall(duration) if (EVENT_MS - duration..EVENT_MS).contains(&tag.timestamp));
         if is_held { EVENT_MS } else { tag.timestamp }
     }
@@ -140,8 +154,10 @@ impl Edit {
         match self {
             Self::Television => !tag.is_header() && tag.timestamp < 900,
             Self::NoVideoHeader => tag.kind == VIDEO && tag.is_header(),
+            Self::StartAudio(start) => tag.is_audio() && !tag.is_header() && tag.timestamp < start,
             Self::StartCodes => tag.is_header(),
             Self::Unchanged
+            | Self::DelayAudio(_)
             | Self::Jump { .. }
             | Self::Wrap(_)
             | Self::Pad { .. }
@@ -187,8 +203,11 @@ impl Edit {
             Self::DamageAudio if tag.is_audio() && (EVENT_MS + 500..EVENT_MS + 521).contains(&tag.timestamp) => {
                 tag.body.truncate(tag.body.len() / 2);
             }
+            Self::StartAudio(start) if tag.is_audio() => tag.timestamp = tag.timestamp.max(start),
             Self::Unchanged
             | Self::Television
+            | Self::DelayAudio(_)
+            | Self::StartAudio(_)
             | Self::NoVideoHeader
             | Self::StartCodes
             | Self::Pad { .. }

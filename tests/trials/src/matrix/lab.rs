@@ -2,13 +2,16 @@
 
 use super::{
     browser::Browser,
-    case::{BrowserVideo, Case, Credential, Output, Publisher, Setting},
+    case::{BrowserVideo, Case, Credential, Output, PageMode, Publisher, Setting},
     clients::EdgeAddress,
-    edge_address,
+    edge_address, ffmpeg,
 };
 use crate::trial;
 use local::{api::Api, cluster::Cluster};
-use proto::{api::CreateStream, stream::Visibility};
+use proto::{
+    api::{CreateStream, VideoMode},
+    stream::Visibility,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 use std::{
@@ -17,7 +20,7 @@ use std::{
     path::{Path, PathBuf},
     time::Duration,
 };
-use tokio::{sync::Mutex, time::Instant};
+use tokio::{process::Command, sync::Mutex, time::Instant};
 
 pub(crate) const SRT_PASSPHRASE: &str = "keystone-matrix-passphrase";
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
@@ -63,6 +66,15 @@ impl<'a> Lab<'a> {
         self.root.join(".keystone/venv/bin/python")
     }
 
+    /// The same arguments for the pinned FFmpeg. The system's may be too old for WHIP and Enhanced RTMP.
+    pub(crate) async fn with_recent_ffmpeg(&self, command: &Command) -> anyhow::Result<Command> {
+        let script = "import imageio_ffmpeg; print(imageio_ffmpeg.get_ffmpeg_exe(), end='')";
+        let program = String::from_utf8(ffmpeg::run(ffmpeg::program(self.python(), "-c").arg(script)).await?)?;
+        let mut recent = ffmpeg::program(program, "");
+        recent.args(command.as_std().get_args());
+        Ok(recent)
+    }
+
     /// An administrator and a streamer whose access tokens outlast a case.
     async fn accounts(&self) -> anyhow::Result<Accounts> {
         let mut cached = self.accounts.lock().await;
@@ -94,12 +106,20 @@ pub(crate) struct Stream<'a> {
 
 impl<'a> Stream<'a> {
     pub(crate) async fn create(lab: &'a Lab<'a>, case: &'a Case) -> anyhow::Result<Self> {
-        let (title, record) = (case.name.clone(), case.plays(Output::Recording));
+        let (title, record) = (case.name.clone(), case.plays(Output::Recording) || case.plays(Output::Mp4));
         let ladder = case
             .rendition()
             .filter(|_| case.publisher != Publisher::Chromium(BrowserVideo::Simulcast))
             .map(|name| vec![name]);
-        let body = CreateStream { title, record, ladder, visibility: Visibility::Public, ..CreateStream::default() };
+        let body = CreateStream {
+            title,
+            record,
+            ladder,
+            video: case.converted.then_some(VideoMode::H264),
+            real_time: case.page == PageMode::RealTime,
+            visibility: Visibility::Public,
+            ..CreateStream::default()
+        };
         let accounts = lab.accounts().await?;
         let created = accounts.owner.create_stream(&body).await?;
         let id = created.stream.id.to_string();

@@ -15,8 +15,17 @@ pub(crate) struct Sections(Vec<Vec<Bytes>>);
 
 /// Opens a session whose requests alternate between the edges, as soon as the stream has a playlist.
 pub(crate) async fn open(stream: &Stream<'_>, query: &str, deadline: Instant) -> anyhow::Result<Follower> {
+    open_variant(stream, query, stream.case.rendition().into_iter().count(), deadline).await
+}
+
+pub(crate) async fn open_variant(
+    stream: &Stream<'_>,
+    query: &str,
+    variant: usize,
+    deadline: Instant,
+) -> anyhow::Result<Follower> {
     let edges = vec![stream.lab.egress.http.clone(), stream.lab.ingest.http.clone()];
-    let (uri, variant) = (format!("{}.m3u8{query}", stream.id), stream.case.rendition().into_iter().count());
+    let uri = format!("{}.m3u8{query}", stream.id);
     let attempt = async || Follower::open_variant(edges.clone(), &uri, variant).await;
     match poll(deadline - Instant::now(), async || attempt().await.ok()).await {
         Some(follower) => Ok(follower),
@@ -27,7 +36,11 @@ pub(crate) async fn open(stream: &Stream<'_>, query: &str, deadline: Instant) ->
 impl Sections {
     /// Requests each part from one edge as soon as the other lists it.
     pub(crate) async fn capture(stream: &Stream<'_>, deadline: Instant) -> anyhow::Result<Self> {
-        let (mut follower, mut sections, mut init) = (open(stream, "", deadline).await?, Vec::new(), None);
+        Self::follow(open(stream, "?video=original&audio=0", deadline).await?, deadline).await
+    }
+
+    pub(crate) async fn follow(mut follower: Follower, deadline: Instant) -> anyhow::Result<Self> {
+        let (mut sections, mut init) = (Vec::new(), None);
         while let Ok(listed) = timeout_at(deadline, follower.reload()).await {
             for media in listed? {
                 if let Some(uri) = media.init.filter(|uri| Some(uri) != init.as_ref()) {
@@ -50,7 +63,7 @@ impl Sections {
         for (remaining, section) in (0..self.0.len()).rev().zip(self.0) {
             let name = if remaining == 0 { file.to_owned() } else { format!("{file}.{remaining}") };
             tokio::fs::write(stream.dir.join(&name), section.concat()).await?;
-            let decoded = ffmpeg::decode(&format!("{name} -copyts"), &stream.dir, "section").await?;
+            let decoded = ffmpeg::decode(&format!("{name} -copyts"), &stream.dir, &file.replace('.', "-")).await?;
             playback.frames.extend(decoded.frames);
             playback.images.extend(decoded.images);
             playback.audio.extend(decoded.audio);

@@ -22,6 +22,21 @@ async fn placement(stream: &Stream<'_>) -> anyhow::Result<RoutePlacement> {
     route.placement.context("the stream has no placement")
 }
 
+fn process(stream: &Stream<'_>, placement: &RoutePlacement) -> anyhow::Result<Pid> {
+    let pid = stream.lab.processes.get(placement.node.as_str());
+    pid.and_then(|pid| Pid::from_raw(pid.cast_signed())).context("the node has no process")
+}
+
+/// Kills the stream's node in the middle of a GOP.
+pub(crate) async fn kill(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
+    sleep_until(schedule.start + FAULT_DELAY * 3 / 2).await;
+    let before = placement(stream).await?;
+    kill_process(process(stream, &before)?, Signal::KILL)?;
+    sleep_until(schedule.end).await;
+    ensure!(placement(stream).await?.node != before.node, "the stream stays on its killed node");
+    Ok(())
+}
+
 /// Continues a stopped process, also when the case is cancelled.
 struct Frozen(Pid);
 
@@ -35,8 +50,7 @@ impl Drop for Frozen {
 pub(crate) async fn freeze(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
     sleep_until(schedule.start + FAULT_DELAY).await;
     let before = placement(stream).await?;
-    let pid = *stream.lab.processes.get(before.node.as_str()).context("the node has no process")?;
-    let frozen = Frozen(Pid::from_raw(pid.try_into()?).context("the node has no process")?);
+    let frozen = Frozen(process(stream, &before)?);
     kill_process(frozen.0, Signal::STOP)?;
     sleep(FREEZE).await;
     let after = placement(stream).await;

@@ -11,11 +11,9 @@ use super::{
     lab::Stream,
     signal::{HEIGHT, SAMPLE_RATE, WIDTH},
     sources::{self, Server},
+    whip,
 };
-use crate::{
-    link::{Conditions, Link, Relay},
-    media::{self, PublishOptions},
-};
+use crate::link::{Conditions, Link, Relay};
 use anyhow::{Context as _, bail, ensure};
 use data_encoding::BASE64;
 use proto::session::Protocol;
@@ -23,14 +21,12 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use std::{
     collections::BTreeMap,
-    net::SocketAddr,
     path::{Path, PathBuf},
     process::Stdio,
     time::Duration,
 };
 use tokio::{
     io::AsyncWriteExt as _,
-    net::UdpSocket,
     process::{Child, Command},
     time::{Instant, sleep, sleep_until, timeout},
 };
@@ -40,9 +36,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) const HESITATION: Duration = Duration::from_secs(3);
 /// A backup connects when the primary is live.
 const BACKUP_START: Duration = Duration::from_secs(3);
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
-const DATAGRAM_BYTES_MAX: usize = 2_048;
 pub(crate) const CLIP_CACHE: &str = ".keystone/matrix-clips";
 const LOG: &str = "publisher.log";
 
@@ -63,7 +57,7 @@ pub(crate) async fn clips(case: &Case, root: &Path) -> anyhow::Result<Vec<PathBu
         Publisher::ChangingAudio { first } => vec![(*first, "flv"), (clip, "flv")],
         Publisher::Failing(_) => vec![(Clip::CLEAN, "flv"), (clip, "flv")],
         Publisher::Chromium(_) | Publisher::File(_) => Vec::new(),
-        Publisher::Gstreamer | Publisher::Documented(_) | Publisher::Str0m { .. } => {
+        Publisher::Enhanced(_) | Publisher::Gstreamer | Publisher::Documented(_) | Publisher::Str0m { .. } => {
             vec![(clip, "mp4")]
         }
     };
@@ -83,8 +77,14 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
     let run = async |command| supervise(stream, spawn(command)?, stop).await;
     match &stream.case.publisher {
         Publisher::Ffmpeg(options) => run(copy(stream, "", &files[0], options)).await,
+        Publisher::Enhanced(options) => {
+            run(stream.lab.with_recent_ffmpeg(&copy(stream, "", &files[0], options)).await?).await
+        }
         Publisher::Edited(edit) => send_tags(stream, &files[0], Some(*edit), Duration::ZERO, stop).await,
         Publisher::Hesitant => send_tags(stream, &files[0], None, HESITATION, stop).await,
+        Publisher::ChangingAudio { .. } if stream.case.protocol == Protocol::Srt => {
+            run(copy(stream, "", &join_audio(stream, &files).await?, "")).await
+        }
         Publisher::ChangingAudio { .. } => {
             let joined = stream.dir.join("joined.flv");
             std::fs::write(&joined, flv::with_first_audio(&std::fs::read(&files[0])?, &std::fs::read(&files[1])?))?;
@@ -128,7 +128,7 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
         Publisher::Gstreamer => run(gstreamer(stream, &files[0])).await,
         Publisher::SrtLiveTransmit => srt_live_transmit(stream, &files[0], stop).await,
         Publisher::Documented(line) => run(documented_command(stream, line, &files[0]).await?).await,
-        Publisher::Str0m { lost_hellos } => str0m(stream, &files[0], *lost_hellos, stop).await,
+        Publisher::Str0m { lost_hellos } => whip::publish(stream, &files[0], *lost_hellos, stop).await,
         Publisher::Chromium(encoding) => {
             let clip = stream.case.clip;
             let (video, audio) = tokio::task::spawn_blocking(move || clip.raw()).await?;
@@ -202,7 +202,7 @@ fn sender(stream: &Stream<'_>, edge: &EdgeAddress, backup: bool) -> Command {
     })
 }
 
-fn whip_url(stream: &Stream<'_>) -> String {
+pub(super) fn whip_url(stream: &Stream<'_>) -> String {
     format!("{}/rtc/v1/whip/{}", stream.lab.ingest.http, stream.id)
 }
 
@@ -327,72 +327,19 @@ async fn srt_live_transmit(stream: &Stream<'_>, file: &Path, stop: &Cancellation
 
 async fn documented_command(stream: &Stream<'_>, line: &str, file: &Path) -> anyhow::Result<Command> {
     std::fs::copy(file, stream.dir.join(documented::INPUT))?;
-    let mut program = "ffmpeg".to_owned();
-    if stream.case.protocol == Protocol::Webrtc {
-        // The system's FFmpeg may be too old for WHIP.
-        let script = "import imageio_ffmpeg; print(imageio_ffmpeg.get_ffmpeg_exe(), end='')";
-        program = String::from_utf8(ffmpeg::run(ffmpeg::program(stream.lab.python(), "-c").arg(script)).await?)?;
-    }
-    let mut command = ffmpeg::program(program, "-loglevel error");
+    let mut command = ffmpeg::program("ffmpeg", "-loglevel error");
     command.args(documented::arguments(line, &stream.lab.ingest, &stream.id, &stream.key)?);
-    Ok(command)
+    if stream.case.protocol == Protocol::Webrtc { stream.lab.with_recent_ffmpeg(&command).await } else { Ok(command) }
 }
 
-async fn str0m(stream: &Stream<'_>, file: &Path, lost_hellos: u32, stop: &CancellationToken) -> anyhow::Result<()> {
-    let extract = async |track: Option<&str>, options: &str| match track {
-        Some(_) => ffmpeg::run(ffmpeg::command("-i").arg(file).args(options.split(' '))).await,
-        None => Ok(Vec::new()),
+/// An MPEG-TS file with the audio of `files[0]` for 10 s, and otherwise the tracks of `files[1]`. From FLV, FFmpeg would keep the first ADTS header.
+async fn join_audio(stream: &Stream<'_>, files: &[PathBuf]) -> anyhow::Result<PathBuf> {
+    const FIRST_FRAMES: u32 = 10 * 48_000 / 1_024;
+    let convert = async |file: &Path, options: &str| {
+        ffmpeg::run(ffmpeg::command("-i").arg(file).args(options.split(' ')).current_dir(&stream.dir)).await
     };
-    let (clip, edge) = (stream.case.clip, stream.lab.ingest_rtc);
-    let source = media::Source::Encoded {
-        h264: extract(clip.video, "-c copy -bsf:v h264_mp4toannexb,h264_metadata=aud=insert -f h264 pipe:1")
-            .await?
-            .into(),
-        ogg_opus: extract(clip.audio, "-vn -c copy -f ogg pipe:1").await?.into(),
-        fps: clip.frame_rate,
-    };
-    let (relay, lossy) = (UdpSocket::bind((edge.ip(), 0)).await?, lost_hellos > 0);
-    let options = PublishOptions {
-        url: whip_url(stream),
-        token: Some(stream.key.clone()),
-        local_ip: Some(edge.ip()),
-        via: lossy.then_some(relay.local_addr()?),
-        dtls_passive: lossy,
-        source,
-        ..PublishOptions::default()
-    };
-    let session = async {
-        let mut session = media::publish(options).await?;
-        ensure!(session.connected(HANDSHAKE_TIMEOUT).await.is_ok(), "not connected within {HANDSHAKE_TIMEOUT:?}");
-        if let Some(reason) = stop.run_until_cancelled(session.ended()).await {
-            bail!("the session ended early: {}", reason.unwrap_or_default());
-        }
-        Ok(session.stop().await.map(drop)?)
-    };
-    let mut to_lose = lost_hellos;
-    tokio::select! {
-        result = session => result?,
-        result = lose_hellos(&relay, edge, &mut to_lose) => result?,
-    }
-    ensure!(to_lose == 0, "the edge was not the DTLS client");
-    Ok(())
-}
-
-/// Relays datagrams between a client and the edge, except for the edge's first `ClientHello` messages.
-async fn lose_hellos(socket: &UdpSocket, edge: SocketAddr, to_lose: &mut u32) -> anyhow::Result<()> {
-    let (mut buffer, mut client) = (vec![0; DATAGRAM_BYTES_MAX], None);
-    loop {
-        let (length, from) = socket.recv_from(&mut buffer).await?;
-        let datagram = &buffer[..length];
-        // RFC 6347: content type 22 is a handshake, whose message type follows the 13-byte record header.
-        let is_hello = datagram.first() == Some(&22) && datagram.get(13) == Some(&1);
-        if from != edge {
-            client = Some(from);
-            socket.send_to(datagram, edge).await?;
-        } else if is_hello && *to_lose > 0 {
-            *to_lose -= 1;
-        } else if let Some(client) = client {
-            socket.send_to(datagram, client).await?;
-        }
-    }
+    convert(&files[0], &format!("-c copy -frames:a {FIRST_FRAMES} first.aac")).await?;
+    convert(&files[1], &format!(r"-c copy -bsf:a noise=amount=0:drop=lt(n\,{FIRST_FRAMES}) rest.aac")).await?;
+    convert(&files[1], "-i concat:first.aac|rest.aac -map 0:v -map 1 -c copy -pes_payload_size 0 joined.ts").await?;
+    Ok(stream.dir.join("joined.ts"))
 }

@@ -2,7 +2,7 @@
 
 use super::{
     browser::{Player, Tab},
-    case::{Check, INTERRUPTION, Output, Publisher, STILL},
+    case::{Check, INTERRUPTION, Output, PageMode, Publisher, STILL},
     compare::compare,
     dropout::FAILURE,
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT, TRACKS},
@@ -98,7 +98,8 @@ pub(crate) async fn watch(stream: &Stream<'_>, output: Output, schedule: Schedul
     };
     match output {
         Output::Page => {
-            let request = json!({ "role": "page", "url": format!("{}/watch/{id}", lab.origin) });
+            let fragment = if stream.case.page == PageMode::WithoutWebrtc { "#without-webrtc" } else { "" };
+            let request = json!({ "role": "page", "url": format!("{}/watch/{id}{fragment}", lab.origin) });
             in_browser(stream, output, &request, schedule).await
         }
         Output::Whep => {
@@ -215,6 +216,11 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
     let decode = async |input: &str| ffmpeg::decode_tracks(input, tracks, &stream.dir, output.title()).await;
     let playback = match capture {
         Capture::Failed(fault) => return Ok(fault.into()),
+        Capture::Played(playback, player) if stream.case.page == PageMode::RealTime => {
+            ensure!(!player.hls, "it plays by HLS");
+            ensure!(playback.frames.iter().filter_map(|frame| frame.number).is_sorted(), "the video steps back");
+            playback
+        }
         Capture::Played(playback, _) => playback,
         Capture::Parts(sections) => sections.decode(stream, &name).await?,
         Capture::Saved(longest_waits) => {
