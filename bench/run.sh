@@ -1,12 +1,12 @@
 #!/bin/sh
 # `make bench`: prints tables on the terminal and writes JSON lines to .keystone/bench.jsonl.
-#   bench/run.sh [hls|hls-soak|replace|srt|startup|backup|sources|transcode|fanout|installed|sessions|soak|all] [--baseline FILE]
+#   bench/run.sh [hls|hls-soak|replace|srt|startup|backup|sources|cameras|transcode|fanout|installed|sessions|soak|all] [--baseline FILE]
 #                [--only PART,…] [--minutes N] [--runs N] [--publishers N] [--sessions N] [--viewers N] [--programs DIR] [--web DIR] [--strict]
 # Builds in release mode, unless KEYSTONE_BIN_DIR names a folder with bench, keystone, control-api and edge-gateway.
 set -eu
 cd "$(dirname "$0")/.."
 bin=${KEYSTONE_BIN_DIR:-${CARGO_TARGET_DIR:-target}/release}
 [ -n "${KEYSTONE_BIN_DIR:-}" ] || cargo build --locked --release -p control -p edge -p keystone -p bench --bins
-case ${1:-all} in hls* | transcode | fanout | installed | all | -*) tests/clients/setup node ;; esac
+case ${1:-all} in hls* | transcode | fanout | cameras | installed | all | -*) tests/clients/setup node ;; esac
 mkdir -p .keystone
 exec "$bin/bench" "$@" >.keystone/bench.jsonl

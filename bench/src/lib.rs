@@ -5,6 +5,7 @@
 
 pub mod backup;
 mod browser;
+pub mod cameras;
 mod cluster;
 pub mod fanout;
 mod ffmpeg;

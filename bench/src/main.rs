@@ -1,7 +1,7 @@
 //! `bench [NAME]`: runs measurements; tables on standard error, a JSON line each on standard output.
 
 use bench::{
-    backup, fanout, hls, installed, replace, report::Report, sessions, soak, sources, srt, startup, transcode,
+    backup, cameras, fanout, hls, installed, replace, report::Report, sessions, soak, sources, srt, startup, transcode,
 };
 use clap::{Parser, ValueEnum, builder::PossibleValuesParser};
 use local::{
@@ -22,7 +22,7 @@ struct Cli {
     /// Another edge-gateway for the part `peers` of `fanout` to measure.
     #[arg(long, value_name = "FILE")]
     baseline: Option<PathBuf>,
-    /// Only these parts of `fanout`, `hls`, `installed` or `transcode`.
+    /// Only these parts of `cameras`, `fanout`, `hls`, `installed` or `transcode`.
     #[arg(long, value_name = "PART", value_delimiter = ',', value_parser = part_names())]
     only: Vec<String>,
     /// The length of `soak` (default 60), of `hls-soak` (default 10) and of the part `adapt` of `transcode` (default 5).
@@ -69,6 +69,8 @@ enum What {
     Fanout,
     /// The whole installation with its defaults, unprivileged and behind a shaped link.
     Installed,
+    /// What HEVC cameras and recorded cameras cost, beside MediaMTX.
+    Cameras,
     /// What simulated sessions cost control-api, Redis and PostgreSQL.
     Sessions,
     /// Mixed protocols with reconnecting encoders and viewer churn, and what is left afterwards.
@@ -85,13 +87,17 @@ fn part_names() -> PossibleValuesParser {
         .chain(names::<transcode::Part>())
         .chain(names::<fanout::Part>())
         .chain(names::<installed::Part>())
+        .chain(names::<cameras::Part>())
         .collect();
     PossibleValuesParser::new(all.into_iter().map(|name| &*name.leak()))
 }
 
 impl Cli {
     /// The selected parts of one benchmark. With `all`, a name may belong to another one.
-    fn parts<P: ValueEnum>(&self) -> anyhow::Result<Vec<P>> {
+    fn parts<P: ValueEnum>(&self, of: What) -> anyhow::Result<Vec<P>> {
+        if ![of, What::All].contains(&self.what) {
+            return Ok(Vec::new());
+        }
         if self.only.is_empty() {
             return Ok(P::value_variants().to_vec());
         }
@@ -148,17 +154,16 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
         tell_part("SRT, loss", Box::pin(srt::loss(cli.runs)).await)?;
         tell_part("SRT, publishers", Box::pin(srt::publishers(cli.publishers)).await)?;
     }
-    if wants(What::Fanout) {
-        for part in cli.parts()? {
-            tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
+    for part in cli.parts(What::Fanout)? {
+        tell_part(&format!("Fan-out, {part:?}"), fanout::run(part, cli.baseline.as_deref()).await)?;
+    }
+    for part in cli.parts(What::Installed)? {
+        if let Err(error) = installed::run(part).await {
+            tell_part(&format!("Installed, {part:?}"), Err(error))?;
         }
     }
-    if wants(What::Installed) {
-        for part in cli.parts()? {
-            if let Err(error) = installed::run(part).await {
-                tell_part(&format!("Installed, {part:?}"), Err(error))?;
-            }
-        }
+    for part in cli.parts(What::Cameras)? {
+        tell_part(&format!("Cameras, {part:?}"), Box::pin(cameras::run(part)).await)?;
     }
     if wants(What::Sessions) {
         tell_part("Sessions", Box::pin(sessions::run(cli.sessions)).await)?;
@@ -166,15 +171,11 @@ async fn run(cli: &Cli) -> anyhow::Result<bool> {
     if cli.what == What::Soak {
         tell_part("Soak", Box::pin(soak::run(cli.minutes.unwrap_or(60))).await)?;
     }
-    if wants(What::Hls) {
-        for part in cli.parts()? {
-            tell_part(&format!("HLS, {part:?}"), hls::run(part).await)?;
-        }
+    for part in cli.parts(What::Hls)? {
+        tell_part(&format!("HLS, {part:?}"), hls::run(part).await)?;
     }
-    if wants(What::Transcode) {
-        for part in cli.parts()? {
-            tell_part(&format!("Transcoding, {part:?}"), transcode::run(part, cli.minutes.unwrap_or(5)).await)?;
-        }
+    for part in cli.parts(What::Transcode)? {
+        tell_part(&format!("Transcoding, {part:?}"), transcode::run(part, cli.minutes.unwrap_or(5)).await)?;
     }
     if wants(What::HlsSoak) {
         tell(Box::pin(hls::soak(cli.minutes.unwrap_or(10))).await?)?;

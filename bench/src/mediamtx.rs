@@ -7,6 +7,8 @@ use crate::{
 use anyhow::ensure;
 use kit::testing::free_port;
 use std::{
+    fs::File,
+    io::Write as _,
     net::{Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
 };
@@ -47,6 +49,19 @@ impl MediaMtx {
     pub(crate) async fn on_demand(root: &Path, url: &str) -> anyhow::Result<Self> {
         let path = format!("{{source: '{url}', sourceOnDemand: true, rtspTransport: tcp}}");
         Self::with(root, "rtsp: false\nwebrtc: false", &path).await
+    }
+
+    /// Pulls `url` into `count` paths, once it has noticed the change to its file. It records them into `folder`, if one is given.
+    pub(crate) fn pull(&self, url: &str, count: usize, folder: Option<&Path>) -> std::io::Result<()> {
+        let record = folder.map(|folder| format!(", record: true, recordPath: '{}/%path/%s-%f'", folder.display()));
+        let path = format!("{{source: '{url}', rtspTransport: tcp{}}}", record.unwrap_or_default());
+        let paths: String = (0..count).map(|index| format!("  live/{index}: {path}\n")).collect();
+        File::options().append(true).open(self.log.with_extension("yml"))?.write_all(paths.as_bytes())
+    }
+
+    /// Packages HLS only for viewers, which is its default.
+    pub(crate) async fn for_cameras(root: &Path) -> anyhow::Result<Self> {
+        Self::with(root, "rtsp: false\nwebrtc: false", "").await
     }
 
     async fn with(root: &Path, settings: &str, path: &str) -> anyhow::Result<Self> {

@@ -47,16 +47,16 @@ impl Camera {
         source(api, "PUT", &id, Some(&json!({ "url": self.url(), "mode": mode }))).await?;
         Ok(id)
     }
-
-    /// Its established RTSP connections, as the kernel lists them.
-    fn readers(&self) -> anyhow::Result<usize> {
-        let port = format!(":{:04X}", self.rtsp.port());
-        let is_reader = |line: &&str| matches!(line.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "01", ..] if local.ends_with(&port));
-        Ok(std::fs::read_to_string("/proc/net/tcp")?.lines().filter(is_reader).count())
-    }
 }
 
-async fn source(api: &Api, method: &str, id: &StreamId, body: Option<&Value>) -> anyhow::Result<Value> {
+/// The established connections of an RTSP server, as the kernel lists them.
+pub(crate) fn connections(rtsp: SocketAddr) -> anyhow::Result<usize> {
+    let port = format!(":{:04X}", rtsp.port());
+    let is_reader = |line: &&str| matches!(line.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "01", ..] if local.ends_with(&port));
+    Ok(std::fs::read_to_string("/proc/net/tcp")?.lines().filter(is_reader).count())
+}
+
+pub(crate) async fn source(api: &Api, method: &str, id: &StreamId, body: Option<&Value>) -> anyhow::Result<Value> {
     let (method, path) = (method.parse::<reqwest::Method>()?, format!("/v1/streams/{id}/source"));
     paced(async || api.value(method.clone(), &path, body).await).await
 }
@@ -174,7 +174,7 @@ async fn cost(cluster: &mut Cluster, api: &Api, camera: &Camera, report: &mut Re
         let used = || edges.into_iter().map(cpu_seconds).sum::<anyhow::Result<f64>>();
         let (before, started, mut readers) = (used()?, Instant::now(), 0);
         while started.elapsed() < 2 * OBSERVATION {
-            readers = camera.readers()?.max(readers);
+            readers = connections(camera.rtsp)?.max(readers);
             sleep(Duration::from_secs(1)).await;
         }
         anyhow::Ok(((used()? - before) / started.elapsed().as_secs_f64() * 100.0, readers))
@@ -190,7 +190,7 @@ async fn cost(cluster: &mut Cluster, api: &Api, camera: &Camera, report: &mut Re
     for id in ids.drain(..) {
         source(api, "DELETE", &id, None).await?;
     }
-    until("the camera has no readers", async || Ok(camera.readers()? == 0)).await?;
+    until("the camera has no readers", async || Ok(connections(camera.rtsp)? == 0)).await?;
     let mut encoders = Vec::new();
     for edge in (0..2).cycle().take(SOURCES) {
         let created = public_stream(api).await?;
