@@ -9,6 +9,7 @@ import "./styles/embed.css";
 import { getStream, StartScreen, useEmbedded } from "./play/embedded";
 import { behind, currentToken, givenToken, startToken } from "./play/given";
 import { useLinkCheck } from "./play/link-check";
+import { linked } from "./play/linked";
 import { Stage } from "./play/stage";
 import { common } from "./text/common";
 import { preferred, speak } from "./text/language";
@@ -33,19 +34,19 @@ function Embedded({ id }: { id: string }) {
     ready: started,
     token: () => startToken(id, () => getStream(id)),
     statusToken: () => givenToken(id),
-    start: recording ? { id: recording, position: 0 } : undefined,
+    ...linked(recording),
   });
   const again = useLinkCheck(player.playing, player.again);
   const play = () => setStarted(true);
   const bare = !option("controls", true);
   // The watch page would need the credential, and a link would hand it to the viewer.
-  const linked = option("link", true) && !behind() && !currentToken();
+  const hasLink = option("link", true) && !behind() && !currentToken();
   return (
     <main class="embed">
       <h1 class="sr">{common.watch.frame}</h1>
       {started ? (
         <Stage {...{ ...player, again, video, muted, bare }}>
-          {linked && (
+          {hasLink && (
             <a class="press" href={location.pathname.replace("embed", "watch")} target="_blank" rel="noopener">
               {common.watch.open}
             </a>

@@ -2,9 +2,11 @@ import { act, cleanup, fireEvent, render, screen, waitFor } from "@testing-libra
 import { useRef, useState } from "preact/hooks";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Clip } from "../src/pages/clip";
+import { clockTime } from "../src/play/clock";
 import { autoplay, isPaused } from "../src/play/pause";
 import { Stage } from "../src/play/stage";
 import { thumbnailTime } from "../src/play/timeline";
+import { timestamp } from "../src/play/urls";
 import { type Choice, type Playing, usePlayer, type Wanted } from "../src/play/use-player";
 
 vi.mock("../rtc/src/player", () => ({ play: () => ({ stop() {}, wake() {} }) }));
@@ -18,6 +20,11 @@ vi.mock("../src/play/recording", () => ({
 
 let playing: Playing;
 let now: number;
+let requests: string[];
+/** A recording, and its start and end in seconds. The server's clock is years from the viewer's. */
+let spans: [string, number, number?][];
+const START = Date.parse("2020-05-01T12:00:00Z") / 1000;
+const at = (seconds: number) => timestamp(START + seconds);
 
 function Player({ captions = false, ...wanted }: Partial<Wanted> & { captions?: boolean }) {
   const video = useRef<HTMLVideoElement>(null);
@@ -43,7 +50,19 @@ beforeEach(() => {
   vi.spyOn(performance, "now").mockImplementation(() => now);
   vi.stubGlobal("RTCPeerConnection", class {});
   vi.stubGlobal("RTCRtpReceiver", {});
-  vi.stubGlobal("fetch", async () => new Response("#EXTINF:2.500,\na.m4s\n".repeat(40)));
+  vi.spyOn(Date, "now").mockImplementation(() => 2e12 + now);
+  requests = [];
+  spans = [["r1", 0]];
+  vi.stubGlobal("fetch", async (url: string) => {
+    requests.push(new URL(url).pathname);
+    const listed = spans.map(([recording, from, to]) => ({
+      recording,
+      from: at(from),
+      to: at(to ?? 98),
+      growing: to === undefined,
+    }));
+    return Response.json({ now: at(100 + now / 1000), spans: listed });
+  });
 });
 afterEach(cleanup);
 
@@ -65,7 +84,7 @@ test("screen readers can leave live by one step, hear the position, and return",
   const bar = await open();
   expect(bar.getAttribute("aria-valuetext")).toBe("Live");
   fireEvent.input(bar, { target: { value: "99" } });
-  expect(bar.getAttribute("aria-valuetext")).toBe("1:30 of 1:40");
+  expect(bar.getAttribute("aria-valuetext")).toBe(clockTime(START + 90));
   fireEvent.click(screen.getByRole("button", { name: "Back to live" }));
   expect(place()).toBe("webrtc");
 });
@@ -81,8 +100,51 @@ test.each([
   expect(place()).toBe(expected);
 });
 
+test("a viewer who stays live makes one request, also across a rollover", async () => {
+  const { rerender } = render(<Player running="r1" />);
+  const bar = await screen.findByRole("slider", { name: "Seek" });
+  now += 3_600_000;
+  rerender(<Player running="r2" />);
+  await waitFor(() => expect(bar.getAttribute("max")).toBe("3700"));
+  expect(requests).toEqual(["/api/v1/streams/cam1/timeline"]);
+});
+
+test("the bar reaches back across rollovers and dropouts, but not into another broadcast", async () => {
+  spans = [
+    ["old", -900, -800],
+    ["r0", -300, -200],
+    ["r0", -150, 0],
+    ["r1", 0],
+  ];
+  const bar = await open();
+  expect(document.querySelectorAll(".seek .gap")).toHaveLength(1);
+  fireEvent.keyDown(bar, { key: "Home" });
+  expect(playing.seeking.replay).toMatchObject({ byClock: true, origin: START, position: -300 });
+});
+
+test("a rewind crosses a gap", async () => {
+  spans = [
+    ["r1", 0, 40],
+    ["r1", 85],
+  ];
+  const bar = await open();
+  for (const key of "jj") fireEvent.keyDown(bar, { key });
+  expect(place()).toBe(30);
+});
+
+test("far from live, the bar spans an hour, and skipping leaves it", async () => {
+  spans = [
+    ["old", -99_000, -80_000],
+    ["r1", 0],
+  ];
+  const bar = await open({ running: "r1", start: { byClock: true, origin: START - 86_400, position: 0 } });
+  await waitFor(() => expect(requests).toHaveLength(2));
+  fireEvent.keyDown(bar, { key: "j" });
+  expect([place(), bar.getAttribute("min"), bar.getAttribute("max")]).toEqual([-10, "-3600", "0"]);
+});
+
 test("a finished recording never goes live", async () => {
-  fireEvent.keyDown(await open({ start: { id: "r0", position: 0 } }), { key: "End" });
+  fireEvent.keyDown(await open({ start: { id: "r0", position: 0, length: 100 } }), { key: "End" });
   expect(place()).toBe(100);
   expect(screen.queryByText("Live")).toBeNull();
 });
@@ -103,9 +165,9 @@ test("a drag loads one thumbnail at a time, and seeks on release", async () => {
   await point("pointerdown", 21);
   await point("pointermove", 50);
   const image = track.querySelector("img") as HTMLImageElement;
-  expect(image.src).toMatch(/cam1\/r1\.jpg\?at=20&token=secret$/);
+  expect(image.src).toMatch(/cam1\/timeline\.jpg\?at=2020-05-01T12%3A00%3A20.000Z&token=secret$/);
   fireEvent.error(image);
-  expect([image.src, place()]).toEqual([expect.stringContaining("at=50"), "webrtc"]);
+  expect([image.src, place()]).toEqual([expect.stringContaining("%3A50.000Z"), "webrtc"]);
   await point("pointerup", 50);
   expect(place()).toBe(50);
 });

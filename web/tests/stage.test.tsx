@@ -20,8 +20,8 @@ vi.mock("../rtc/src/player", () => ({
 }));
 vi.mock("../src/play/hls", () => ({
   playHls: (
-    ...[, , , onState, onRates, , onStall]: [unknown, string, unknown, () => void, () => void, boolean, () => void]
-  ) => session("hls", { onState, onRates, onStall }),
+    ...[, url, , onState, onRates, , onStall]: [unknown, string, unknown, () => void, () => void, boolean, () => void]
+  ) => session("hls", { url, onState, onRates, onStall }),
 }));
 
 const refresh = vi.fn();
@@ -78,6 +78,39 @@ test.each([
   render(<Player stream={live({ webrtc })} />);
   await uses(way);
   expect(sessions).toHaveLength(1);
+});
+
+test.each([
+  [true, false, "auto", "cam1.m3u8?segments=short&video=original"],
+  [true, true, "auto", "whep/cam1"],
+  [false, false, "auto", "whep/cam1"],
+  [false, false, "hls", "video=h264"],
+] as const)("HEVC: decodable=%s, real_time=%s and %s open only %s", async (decodable, real_time, choice, url) => {
+  vi.stubGlobal("MediaSource", { isTypeSupported: (type: string) => decodable && type.includes("hvc1.1.6.L120") });
+  render(<Player choice={choice} stream={{ ...live({ original_codec: "hvc1.1.6.L120" }), real_time }} />);
+  await waitFor(() => expect(sessions.map((each) => each.url)).toEqual([expect.stringContaining(url)]));
+});
+
+test("a browser that claims HEVC but shows no frame gets the copy", async () => {
+  vi.useFakeTimers({ shouldAdvanceTime: true });
+  vi.stubGlobal("MediaSource", { isTypeSupported: () => true });
+  render(<Player choice="hls" stream={live({ original_codec: "hvc1.1.6.L120" })} />);
+  await uses("hls");
+  await act(() => void vi.advanceTimersByTime(8_000));
+  await waitFor(() => expect(sessions.at(-1)?.url).toContain("video=h264"));
+});
+
+test("the chosen language follows its track to another index and protocol", async () => {
+  const speaking = (...tags: string[]) => live({ audio_tracks: tags.map((language, index) => ({ index, language })) });
+  const { rerender } = render(<Player stream={speaking("en", "de")} />);
+  fireEvent.click(await screen.findByRole("button", { name: "Settings" }));
+  expect(screen.getAllByRole("option").map(({ textContent }) => textContent)).toEqual(["English", "Deutsch"]);
+  fireEvent.input(screen.getByLabelText("Audio language"), { target: { value: "de" } });
+  expect(sessions.at(-1)).toMatchObject({ way: "webrtc", audio: 1 });
+  rerender(<Player choice="hls" stream={speaking("en", "fr", "de-CH")} />);
+  await waitFor(() => expect(sessions.at(-1)?.url).toContain("audio=2"));
+  rerender(<Player choice="hls" stream={live({})} />);
+  await waitFor(() => expect(sessions.at(-1)?.url).toContain("audio=0"));
 });
 
 const needsCopy = (audience: number, since = "first", epoch = 1): StreamStatus => ({

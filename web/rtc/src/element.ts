@@ -32,6 +32,10 @@ export interface KeystonePlayerElement extends HTMLElement {
   server: string;
   /** For a private stream. It is never written to the attribute. */
   token: string | TokenCallback | null | undefined;
+  /** The audio track, by language (`"de"`) or index (`"1"`). The main track plays while the stream lacks it. */
+  audio: string;
+  /** The values for `audio`. Empty unless there are several tracks. */
+  readonly audioChoices: readonly { readonly index: number; readonly language?: string | null | undefined }[];
   poster: string;
   autoplay: boolean;
   controls: boolean;

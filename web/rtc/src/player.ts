@@ -40,6 +40,8 @@ export interface PlayOptions {
   token?: Token;
   /** Requests no video, which also works in browsers without H.264. */
   audioOnly?: boolean;
+  /** The audio track, by language (`"de"`) or index. To change it, stop this player and start another. */
+  audio?: string | number;
   /** How long a session without media is kept while its edge is alive: 35 s by default. Raise it for a longer reconnect window. */
   dropoutTimeoutMs?: number;
   /**
@@ -115,7 +117,8 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
 }
 
 function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptions): Player {
-  const { token, onState, onRates, onStall, blockedTimeoutMs = CONNECT_MS } = options;
+  const { token, audio, onState, onRates, onStall, blockedTimeoutMs = CONNECT_MS } = options;
+  const endpoint = audio ? `${url}${url.includes("?") ? "&" : "?"}audio=${encodeURIComponent(audio)}` : url;
   let stopped = false;
   let tries = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -142,7 +145,7 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     timer = setTimeout(() => void start(), seconds * 1000 + Math.random() * SPREAD_MS);
   };
   const open = async (): Promise<Watching> =>
-    watch(url, await (typeof token === "function" ? token() : token), options.audioOnly);
+    watch(endpoint, await (typeof token === "function" ? token() : token), options.audioOnly);
   /** Plays on from `previous` until a session at another edge is ready. */
   const move = async (
     previous: Watching,

@@ -14,7 +14,7 @@ import { Load, View } from "./view";
 /** The npm package is served by the page's own site, so its URL says nothing about the installation. */
 const DEFAULT_SERVER = import.meta.env.MODE === "package" ? "" : new URL(import.meta.url).origin;
 const SOURCE_ATTRIBUTES = ["stream", "recording", "server"];
-const OTHER_ATTRIBUTES = ["token", "poster", "autoplay", "controls", "muted"];
+const OTHER_ATTRIBUTES = ["token", "poster", "audio", "autoplay", "controls", "muted"];
 const SETTERS = [...SOURCE_ATTRIBUTES, ...OTHER_ATTRIBUTES, "volume", "currentTime", "playbackRate"];
 
 /** Lets a server import this module. */
@@ -101,6 +101,15 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   set poster(value: string) {
     this.#reflect("poster", value);
   }
+  get audio(): string {
+    return this.getAttribute("audio") ?? "";
+  }
+  set audio(value: string) {
+    this.#reflect("audio", value);
+  }
+  get audioChoices(): KeystonePlayerElement["audioChoices"] {
+    return this.#load.playing?.audio.tracks ?? [];
+  }
   get autoplay(): boolean {
     return this.hasAttribute("autoplay");
   }
@@ -166,11 +175,11 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
   get duration(): number {
     const seeking = this.#load.playing?.seeking;
     if (!seeking || !this.#video) return Number.NaN;
-    const isFinished = seeking.standalone && seeking.replay && !seeking.running;
+    const isFinished = seeking.standalone && seeking.replay && !seeking.replay.byClock && !seeking.running;
     return isFinished ? this.#video.duration : Number.POSITIVE_INFINITY;
   }
   get seekable(): TimeRanges {
-    const end = this.#load.timeline?.length;
+    const end = this.#load.timeline?.end;
     const bound = (value: number | undefined) => (index: number) => {
       if (index !== 0 || value === undefined) throw new DOMException("there is no such range", "IndexSizeError");
       return value;
@@ -288,7 +297,15 @@ export class KeystonePlayer extends Base implements KeystonePlayerElement {
     const [load, source, root] = [this.#load, this.#source, this.#root];
     if (this.autoplay && source && "id" in source) load.started ??= true;
     const hadFocus = root.activeElement !== null;
-    const props = { load, source, tokens: this.#tokens, poster: this.poster, bare: !this.controls, ...this.#sound };
+    const props = {
+      load,
+      source,
+      tokens: this.#tokens,
+      poster: this.poster,
+      audio: this.audio,
+      bare: !this.controls,
+      ...this.#sound,
+    };
     render(<View {...props} onPlay={this.#start} onChange={this.#announceSoon} />, root);
     // The Play button is gone, and keys need the focus.
     if (hadFocus && !root.activeElement) root.querySelector<HTMLElement>(".stage")?.focus({ preventScroll: true });

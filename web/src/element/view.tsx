@@ -3,14 +3,16 @@ import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { PlayerElementError } from "../../rtc/src/element";
 import { StartScreen, useEmbedded } from "../play/embedded";
-import { isPaused } from "../play/pause";
 import { needsToken, TOKEN_REQUESTS_MAX } from "../play/remote";
 import { Stage } from "../play/stage";
-import { type Timeline, useTimeline } from "../play/timeline";
+import type { Timeline } from "../play/timeline";
 import type { Playing } from "../play/use-player";
 import { useLanguage } from "../text/language";
+import { lazy } from "../ui/lazy";
 import type { Source } from "./source";
 import type { Tokens } from "./tokens";
+
+const HiddenTimeline = lazy(() => import("./hidden-timeline").then((module) => module.HiddenTimeline), null);
 
 /** One load of a source. The element and the view share it; a new one replaces the whole player. */
 export class Load {
@@ -29,6 +31,7 @@ interface Props {
   source: Source | PlayerElementError | undefined;
   tokens: Tokens;
   poster: string;
+  audio: string;
   bare: boolean;
   /** The sound with which playback starts. */
   muted: boolean;
@@ -60,7 +63,7 @@ export function View(props: Props): JSX.Element {
   );
 }
 
-function Started({ load, source, tokens, poster, bare, muted, volume, onChange }: Props & { source: Source }) {
+function Started({ load, source, tokens, poster, audio, bare, muted, volume, onChange }: Props & { source: Source }) {
   const { id, server, recording } = source;
   const { video, position } = load;
   const latest = useRef(tokens);
@@ -68,7 +71,7 @@ function Started({ load, source, tokens, poster, bare, muted, volume, onChange }
   const token = () => latest.current.get();
   const start = recording ? { id: recording, position } : undefined;
   const statusToken = () => latest.current.forPolling();
-  const player = useEmbedded(video, { id, server, ready: true, token, statusToken, start });
+  const player = useEmbedded(video, { id, server, ready: true, token, statusToken, start, audio });
   const playing = useRenewal(player, tokens);
   useLayoutEffect(() => {
     if (video.current) video.current.volume = volume;
@@ -86,18 +89,6 @@ function Started({ load, source, tokens, poster, bare, muted, volume, onChange }
       {bare && <HiddenTimeline video={video.current} playing={playing} onTimeline={onTimeline} />}
     </>
   );
-}
-
-/** Keeps the timeline in place of the control bar, for pages with controls of their own. */
-function HiddenTimeline(props: {
-  video: HTMLVideoElement | null;
-  playing: Playing;
-  onTimeline: (timeline: Timeline | undefined) => void;
-}): null {
-  const { video, playing } = props;
-  const paused = video !== null && isPaused(video);
-  props.onTimeline(useTimeline(video, playing, paused, paused || playing.way === "recording"));
-  return null;
 }
 
 /** Answers a refusal with a new token, if there is one. Meanwhile the player looks as if it were connecting. */

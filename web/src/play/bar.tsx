@@ -8,6 +8,7 @@ import { Icon, type IconName } from "../ui/icons";
 import { Figure } from "../ui/parts";
 import { usePopover } from "../ui/popover";
 import { bitrate, delay } from "../ui/time";
+import { AudioMenu } from "./audio-menu";
 import { type Controls, canFloat } from "./controls";
 import { useKeys } from "./keys";
 import { SeekBar } from "./seek-bar";
@@ -147,7 +148,7 @@ function Press({
 }
 
 const CHOICES: readonly Choice[] = ["auto", "webrtc", "hls"];
-const SPEEDS = [0.5, 0.75, 1, 1.25, 1.5, 2];
+const SPEEDS = [0.5, 0.75, 1, 1.25, 1.5, 2, 4, 8];
 
 function Speed({ video }: { video: HTMLVideoElement }): JSX.Element {
   return (
@@ -214,6 +215,7 @@ function Settings(props: Props & { stats: boolean; onStats: (on: boolean) => voi
       </button>
       {open && (
         <div class="options">
+          <AudioMenu {...props.playing.audio} />
           {way === "recording" && video.current ? (
             <Speed video={video.current} />
           ) : (

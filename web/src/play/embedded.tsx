@@ -9,7 +9,7 @@ import { Icon } from "../ui/icons";
 import { statusInterval } from "./polling";
 import { type Choice, type Playing, usePlayer, type Wanted } from "./use-player";
 
-interface Options extends Pick<Wanted, "id" | "server" | "ready" | "token" | "start"> {
+interface Options extends Pick<Wanted, "id" | "server" | "ready" | "token" | "start" | "audio"> {
   /** The token for reading the status. */
   statusToken: () => Promise<string | undefined>;
 }
@@ -60,7 +60,7 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
     // Servers up to 0.3 send no version, so the list is read with each status.
     const version = stream.recordings_version ?? undefined;
     if (version && version === listed.current) return;
-    const isRunning = (each: Recording) => each.state === "recording" && each.id === (start ?? each).id;
+    const isRunning = (each: Recording) => each.state === "recording" && each.id === (start?.id ?? each.id);
     void read<{ items: Recording[] }>(`${id}/recordings`, ({ items }) => {
       listed.current = version;
       setRunning(items.find(isRunning)?.id);

@@ -137,13 +137,14 @@ export function measureBitrate(hls: Hls, feed: Feed): void {
 
 /** Calls `changed` when the media gains or loses a track or changes its codec, which needs a new MediaSource. */
 export function onTrackChange(hls: Hls, changed: () => void): void {
-  let first: string | undefined;
+  // By variant: hls.js itself switches between an HEVC original and H.264 renditions.
+  const first: string[] = [];
   hls.on((hls.constructor as typeof Hls).Events.BUFFER_CODECS, (_, { audio, video, audiovideo }) => {
     // Without profile and level, which may change.
     const codecs = [audio, video, audiovideo].map((track) => track?.codec?.replace(/\.[^,]*/g, "")).join();
-    first ??= codecs;
+    first[hls.loadLevel] ??= codecs;
     // Deferred, because hls.js continues with this segment after the event.
-    if (codecs !== first) queueMicrotask(changed);
+    if (codecs !== first[hls.loadLevel]) queueMicrotask(changed);
   });
 }
 

@@ -29,8 +29,8 @@ function shortcuts(focus: Element, { controls, timeline, theatre, toggleCaptions
     arrowright: skip(ARROW_STEP_S),
     arrowup: onSeekBar ? skip(ARROW_STEP_S) : louder(VOLUME_STEP),
     arrowdown: onSeekBar ? skip(-ARROW_STEP_S) : louder(-VOLUME_STEP),
-    home: timeline && (() => timeline.seek(0)),
-    end: timeline && (() => timeline.seek(timeline.length)),
+    home: timeline && (() => timeline.seek(timeline.start)),
+    end: timeline && (() => timeline.seek(timeline.end)),
   };
   return {
     " ": focus.closest("button, a, summary, label") ? undefined : controls.togglePause,

@@ -9,11 +9,14 @@ const BOUNDARY_INTERVAL_MS = 100;
 export const BOUNDARY_MARGIN_S = 0.3;
 
 export class Periods {
-  /** Media sequence numbers at which the tracks are known to change. */
+  /** The ranks of the segments at which the tracks are known to change. */
   #starts: number[] = [];
 
+  /** `rank` maps a media sequence number to a number that is the same in every session, and in the same order. */
+  constructor(private readonly rank: (sequence: number) => number) {}
+
   #of(segment: Fragment | undefined): number {
-    return this.#starts.filter((start) => start <= Number(segment?.sn)).length;
+    return this.#starts.filter((start) => start <= this.rank(Number(segment?.sn))).length;
   }
 
   /** The segments of the period at `position`. */
@@ -30,7 +33,7 @@ export class Periods {
     let timer: ReturnType<typeof setInterval> | undefined;
     onTrackChange(hls, () => {
       // After a seek, the change can be anywhere in between.
-      if (loading === previous + 1) this.#starts.push(loading);
+      if (loading === previous + 1) this.#starts.push(this.rank(loading));
       reopen();
     });
     hls.on(Events.FRAG_LOADING, (_, { frag }) => {

@@ -1,18 +1,23 @@
-/** Plays a recording by HLS, also while it grows, with the same states as the live players. Times are in seconds. */
+/** Plays a recording or a stream's timeline by HLS, also while it grows, with the same states as the live players. Times are in seconds. */
 import type Hls from "hls.js/light";
 import { type Player, type PlayerState, pause } from "../../rtc/src/player";
 import { Problem } from "../../rtc/src/problem";
+import type { AudioChoice } from "../api/schema";
 import { common } from "../text/common";
 import { decodeCaptions } from "./captions";
-import { type HlsRates, look, meter } from "./hls";
+import { Cursor, PIECE_S } from "./cursor";
+import { type HlsRates, meter } from "./hls";
 import { type Feed, measureBitrate, nativeFeed } from "./hls-feed";
 import { holdBack } from "./hls-tuning";
 import { findKeyframe, isFragmentedMp4, startAt } from "./keyframe";
 import { recordingController } from "./long-gop";
 import { autoplay, setPaused } from "./pause";
 import { BOUNDARY_MARGIN_S, Periods } from "./periods";
+import { getRecorded, getText, rangeQuery, seriesOf } from "./recorded";
+import { tracksOf } from "./recorded-tracks";
 import { renewalDelay } from "./remote";
-import { addressed, recordingAt } from "./urls";
+import { canDecode } from "./status";
+import { addressed, recordingAt, timelineAt, timestamp } from "./urls";
 
 /** Consecutive failures without progress before playback is given up. An unreachable server is retried without limit. */
 const ATTEMPTS_MAX = 8;
@@ -20,18 +25,33 @@ const RETRY_INTERVAL_S = 2;
 /** A growing MPEG-TS recording of this length without a keyframe is played anyway, for its audio. */
 const KEYFRAME_TIMEOUT_S = 15;
 const BUFFER_S = 60;
+/** The edge converts every segment that is loaded, whether or not it is then watched. */
+const CONVERTED_BUFFER_S = 10;
+/** Native players load their playlists themselves, and get this much of a timeline at once. */
+const NATIVE_RANGE_S = 900;
 
 /** A viewer's place in a recording. The player keeps it current, so a new session continues there. */
 export interface Replay {
-  readonly id: string;
-  /** A negative position counts from the end. */
+  readonly id?: string | undefined;
+  /** Plays the stream's timeline, across recordings. `position` then counts clock time from `origin`. */
+  readonly byClock?: boolean;
+  /** A Unix time; by default the start of the recording `id`. */
+  origin?: number | undefined;
+  /** Without `byClock`, a negative position counts from the end. */
   position: number;
   /** The recording is unfinished, and may not have a playlist yet. */
   readonly pending?: boolean;
+  /** The player fills in these. `date` is the Unix time of `position`. */
+  length?: number;
+  date?: number | undefined;
+  token?: string | undefined;
+  audioTracks?: AudioChoice[];
 }
 
 interface Options {
   server?: string | undefined;
+  /** A language or an index. */
+  audio: string | number;
   token: () => Promise<string | undefined>;
   onState: (state: PlayerState) => void;
   onRates: (rates: HlsRates) => void;
@@ -41,7 +61,14 @@ export class RecordingPlayer implements Player {
   #session = new AbortController();
   #attempts = 0;
   #loaded = false;
-  #periods = new Periods();
+  #periods = new Periods((sequence) => this.#cursor?.dateOfSegment(sequence) ?? sequence);
+  #cursor: Cursor | undefined;
+  #hls: Hls | undefined;
+  #renewAt = 0;
+  /** A new session would reset it. */
+  #rate = 1;
+  /** The browser has failed to decode the video, such as H.264 without IDR frames. */
+  #undecodable = false;
 
   constructor(
     private readonly video: HTMLVideoElement,
@@ -61,11 +88,60 @@ export class RecordingPlayer implements Player {
   /** Moves to `replay.position`. */
   seek(): void {
     this.#attempts = 0;
-    if (this.#loaded) this.video.currentTime = this.replay.position;
+    if (this.#loaded && this.#cursor?.playlist.contains(this.#date()) !== false) this.video.currentTime = this.#time();
     else this.#restart();
   }
 
+  #date(): number {
+    return (this.replay.origin ?? 0) + this.replay.position;
+  }
+
+  /** `replay.position` in media time. */
+  #time(): number {
+    return this.#cursor?.timeAt(this.#date(), this.#hls) ?? this.replay.position;
+  }
+
+  #setTime(time: number): void {
+    const position = this.#cursor ? this.#cursor.dateAt(time, this.#hls) - (this.replay.origin ?? 0) : time;
+    if (!Number.isNaN(position)) this.replay.position = position;
+  }
+
+  /** Playlists need a current token. The URLs of their segments outlast it. */
+  async #token(): Promise<string | undefined> {
+    const { replay } = this;
+    if (Date.now() >= this.#renewAt) {
+      // A token that is due for renewal is still valid for a while.
+      replay.token = await this.options
+        .token()
+        .catch((cause) => (this.#renewAt ? replay.token : Promise.reject(cause)));
+      this.#renewAt = Date.now() + (renewalDelay(replay.token, Date.now()) ?? Number.POSITIVE_INFINITY);
+    }
+    return replay.token;
+  }
+
+  async #url(query: Record<string, string>): Promise<string> {
+    const [{ id = "", byClock }, token] = [this.replay, await this.#token()];
+    const source = { stream: this.stream, server: this.options.server, id };
+    if (byClock) return timelineAt(source, "m3u8", token, query);
+    return addressed(`${recordingAt(source, "m3u8", undefined)}?${new URLSearchParams(query)}`, token);
+  }
+
+  /** Returns the query that selects the viewer's audio, and video that this browser decodes. */
+  async #chooseTracks(): Promise<Record<string, string>> {
+    const { replay, stream, options } = this;
+    if (replay.byClock) {
+      replay.origin ??= seriesOf(await getRecorded({ ...options, stream }, await this.#token()), replay.id)?.origin;
+      if (replay.origin === undefined) throw new Problem(409, "player", common.recordings.failed);
+    }
+    const playlist = await getText(await this.#url({ ...(replay.byClock && piece(this.#date())), audio: "all" }));
+    const { codecs, audio } = tracksOf(playlist);
+    replay.audioTracks = audio;
+    const needsCopy = this.#undecodable || !codecs.every(canDecode);
+    return { audio: String(options.audio), ...(needsCopy && { video: "h264" }) };
+  }
+
   #restart(delay = 0): void {
+    if (this.#loaded) this.#rate = this.video.playbackRate;
     this.stop();
     this.#session = new AbortController();
     this.#loaded = false;
@@ -77,7 +153,10 @@ export class RecordingPlayer implements Player {
   }
 
   #fail(cause?: unknown): void {
+    this.#renewAt = 0;
     const problem = cause instanceof Problem ? cause : new Problem(0, "player", common.recordings.failed);
+    // The original may play after all, if only one frame was damaged.
+    if (problem.code === "conversion-unavailable") this.#undecodable = false;
     const delay = problem.status === 404 && this.replay.pending ? RETRY_INTERVAL_S : pause(problem, this.#attempts);
     if (delay !== undefined && (++this.#attempts < ATTEMPTS_MAX || problem.code === "network")) {
       this.#restart(Math.min(delay, problem.retryAfter ?? RETRY_INTERVAL_S));
@@ -89,15 +168,31 @@ export class RecordingPlayer implements Player {
   }
 
   async #open(signal: AbortSignal): Promise<void> {
-    const { video, replay, stream, options } = this;
-    const url = recordingAt({ stream, id: replay.id, server: options.server }, "m3u8", await options.token());
-    const [{ default: Library }] = await Promise.all([import("hls.js/light"), look(url)]);
+    const [{ default: Library }, tracks] = await Promise.all([import("hls.js/light"), this.#chooseTracks()]);
     if (signal.aborted) return;
-    const feed = Library.isSupported() ? this.#libraryFeed(Library, url, signal) : this.#nativeFeed(url, signal);
+    const read = async (from: number) => getText(await this.#url({ ...piece(from), ...tracks }));
+    const cursor = this.replay.byClock ? new Cursor(() => this.#date(), read) : undefined;
+    await cursor?.advance();
+    const isNative = !Library.isSupported();
+    const from = Math.max(this.#date(), cursor?.playlist.segments[0]?.date ?? 0);
+    const range = cursor && isNative && rangeQuery({ from, to: from + NATIVE_RANGE_S });
+    const url = await this.#url({ ...range, ...tracks });
+    if (range) cursor.playlist.append(await getText(url));
+    if (signal.aborted) return;
+    this.#cursor = cursor;
+    const feed = isNative ? this.#nativeFeed(url, signal) : this.#libraryFeed(Library, url, "video" in tracks, signal);
+    await this.#follow(feed, signal);
+  }
+
+  async #follow(feed: Feed, signal: AbortSignal): Promise<void> {
+    const { video, replay, options } = this;
     const read = meter(video, feed);
     const report = (): void => {
       if (!this.#loaded) return;
       const rates = read();
+      const playingDate = feed.hls?.playingDate;
+      replay.date = playingDate ? playingDate.getTime() / 1000 : undefined;
+      replay.length = feed.hls?.latestLevelDetails?.edge ?? seekableEnd(video);
       if (rates.played > RETRY_INTERVAL_S) this.#attempts = 0;
       options.onRates(rates);
     };
@@ -109,10 +204,17 @@ export class RecordingPlayer implements Player {
     const on = (event: string, listener: () => void) => video.addEventListener(event, listener, { signal });
     on("loadeddata", () => {
       this.#loaded = true;
+      video.playbackRate = this.#rate;
       report();
     });
     on("timeupdate", () => {
-      if (this.#loaded && video.readyState > 0) replay.position = video.currentTime;
+      if (this.#loaded && video.readyState > 0) this.#setTime(video.currentTime);
+    });
+    on("seeked", report);
+    on("error", () => {
+      if (this.#undecodable || video.error?.code !== MediaError.MEDIA_ERR_DECODE) return;
+      this.#undecodable = true;
+      this.#fail();
     });
     // The end of the recording, media keys and picture-in-picture pause too.
     for (const event of ["pause", "play"]) on(event, () => video.error || setPaused(video, video.paused));
@@ -122,30 +224,37 @@ export class RecordingPlayer implements Player {
 
   #nativeFeed(url: string, signal: AbortSignal): Feed {
     const { video } = this;
-    const { position } = this.replay;
+    const position = this.#time();
     const seek = (): void => {
-      const end = video.seekable.length > 0 ? video.seekable.end(0) : 0;
-      video.currentTime = position < 0 ? Math.max(0, end + position) : position;
+      video.currentTime = position < 0 ? Math.max(0, seekableEnd(video) + position) : position;
     };
     video.addEventListener("loadeddata", seek, { once: true, signal });
+    // Before the player sees the end, which it would take for that of the timeline.
+    const next = () => this.#cursor && video.currentTime - position > RETRY_INTERVAL_S && this.#restart();
+    video.addEventListener("ended", next, { signal });
     return nativeFeed(video, url, () => this.#fail());
   }
 
-  #libraryFeed(Library: typeof Hls, url: string, signal: AbortSignal): Feed {
-    const { video, replay } = this;
+  #libraryFeed(Library: typeof Hls, url: string, converted: boolean, signal: AbortSignal): Feed {
+    const { video } = this;
     const hls = new Library({
       enableWorker: false,
       autoStartLoad: false,
       streamController: recordingController(Library),
       backBufferLength: BUFFER_S,
-      maxMaxBufferLength: BUFFER_S,
-      xhrSetup: renewing(url, this.options.token),
+      maxMaxBufferLength: converted ? CONVERTED_BUFFER_S : BUFFER_S,
+      ...(this.#cursor && { pLoader: this.#cursor.loader(Library, (cause) => this.#fail(cause)) }),
+      xhrSetup: async (xhr, target) => {
+        if (/\.m3u8(\?|$)/.test(target)) xhr.open("GET", addressed(target, await this.#token()));
+      },
     });
+    this.#hls = hls;
     const ready = startAt(hls, async (playlist) => {
       const { fragments, edge, live } = playlist;
-      const wanted = replay.position < 0 ? edge + replay.position : replay.position;
+      const time = this.#time();
+      const wanted = time < 0 ? edge + time : time;
       const target = Math.max(0, Math.min(wanted, edge - (live ? holdBack(playlist) : BOUNDARY_MARGIN_S)));
-      if (isFragmentedMp4(playlist)) return target;
+      if (converted || isFragmentedMp4(playlist)) return target;
       const keyframe = await findKeyframe(this.#periods.around(fragments, target), target);
       const advance = (): void => {
         video.currentTime = Math.max(video.currentTime, target);
@@ -154,12 +263,15 @@ export class RecordingPlayer implements Player {
       return keyframe ?? (live && edge < KEYFRAME_TIMEOUT_S ? undefined : target);
     });
     const feed: Feed = { hls, ready, ended: false, bytes: 0, kbps: 0, destroy: () => hls.destroy() };
-    hls.on(Library.Events.ERROR, (_, { fatal }) => fatal && this.#fail());
+    hls.on(Library.Events.ERROR, (_, { fatal, details }) => {
+      this.#undecodable ||= details === Library.ErrorDetails.BUFFER_ADD_CODEC_ERROR;
+      if (fatal) this.#fail();
+    });
     // hls.js replaces its MediaSource after some errors, which pauses the element.
     hls.on(Library.Events.MEDIA_ATTACHED, () => this.#loaded && autoplay(video));
-    this.#periods.confine(hls, video, (position = replay.position) => {
+    this.#periods.confine(hls, video, (time) => {
       if (signal.aborted) return;
-      replay.position = position;
+      if (time !== undefined) this.#setTime(time);
       this.#restart();
     });
     measureBitrate(hls, feed);
@@ -170,19 +282,6 @@ export class RecordingPlayer implements Player {
   }
 }
 
-/** Gives each reload of a growing playlist a current token. The URLs of its segments outlast the token. */
-function renewing(playlist: string, ask: Options["token"]): (xhr: XMLHttpRequest, url: string) => Promise<void> {
-  const { pathname, searchParams } = new URL(playlist, location.href);
-  let token = searchParams.get("token") ?? undefined;
-  const due = (): number => Date.now() + (renewalDelay(token, Date.now()) ?? Number.POSITIVE_INFINITY);
-  let renewAt = due();
-  return async (xhr, url) => {
-    if (new URL(url, location.href).pathname !== pathname) return;
-    if (Date.now() >= renewAt) {
-      // The old token is still valid for a while.
-      token = await ask().catch(() => token);
-      renewAt = due();
-    }
-    xhr.open("GET", addressed(url, token));
-  };
-}
+const piece = (from: number): Record<string, string> => ({ from: timestamp(from), limit: String(PIECE_S) });
+
+const seekableEnd = ({ seekable }: HTMLVideoElement): number => (seekable.length > 0 ? seekable.end(0) : 0);

@@ -3,11 +3,15 @@ import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { bar } from "../text/bar";
 import { common } from "../text/common";
-import { position as clock } from "../ui/time";
+import { position as offset } from "../ui/time";
+import { clockTime } from "./clock";
 import type { Timeline } from "./timeline";
 
 export function SeekBar({ timeline }: { timeline: Timeline }): JSX.Element {
-  const { position, length, live, goLive } = timeline;
+  const { position, start, end, gaps, origin, date, live, goLive } = timeline;
+  const share = (time: number): number => Math.min(1, (time - start) / (end - start));
+  const timeAt = (part: number): number => start + part * (end - start);
+  const label = (time: number): string => (origin ? clockTime(origin + time) : offset(time));
   const track = useRef<HTMLDivElement>(null);
   /** The pointer's place on the bar, from 0 to 1. */
   const [pointer, setPointer] = useState<number>();
@@ -27,38 +31,49 @@ export function SeekBar({ timeline }: { timeline: Timeline }): JSX.Element {
     setPointer(undefined);
   };
   const release = (event: PointerEvent): void => {
-    if (dragging.current) timeline.seek(locate(event) * length);
+    if (dragging.current) timeline.seek(timeAt(locate(event)));
     leave();
   };
-  const played = dragging.current ? pointer : position / length;
+  const played = dragging.current ? pointer : share(position);
+  const pointed = timeAt(pointer ?? 0);
   return (
     <div class="seek-row">
       <span class="time" aria-hidden="true">
-        {clock(position)} / {clock(length)}
+        {label(position)}
+        {!origin && ` / ${label(end)}`}
+        {!origin && date && <span class="date">{clockTime(date)}</span>}
       </span>
       <div
         ref={track}
         class="seek"
-        style={{ "--played": played, "--buffered": Math.min(1, timeline.buffered / length), "--pointer": pointer }}
+        style={{ "--played": played, "--buffered": share(timeline.buffered), "--pointer": pointer }}
         onPointerDown={press}
         onPointerMove={(event) => setPointer(locate(event))}
         onPointerUp={release}
         onPointerCancel={leave}
         onPointerLeave={leave}
       >
+        {gaps.map(({ from, to }) => (
+          <span key={to} class="gap" style={{ "--from": share(from), "--to": share(to) }} />
+        ))}
         {/* For keyboards and screen readers only, because iOS ignores taps on the track of a range input. */}
         <input
           type="range"
           aria-label={bar.seek}
-          aria-valuetext={live ? common.live : bar.position(clock(position), clock(length))}
-          max={Math.floor(length)}
+          aria-valuetext={live ? common.live : origin ? label(position) : bar.position(label(position), label(end))}
+          min={Math.floor(start)}
+          max={Math.floor(end)}
           value={Math.floor(position)}
           onInput={({ currentTarget }) => timeline.skip(Number(currentTarget.value) - position)}
         />
         {pointer !== undefined && (
           <div class="seek-preview" aria-hidden="true">
-            <Thumbnail url={timeline.thumbnail(pointer * length)} />
-            {clock(pointer * length)}
+            {gaps.some(({ from, to }) => from <= pointed && pointed < to) ? (
+              <p>{bar.gap}</p>
+            ) : (
+              <Thumbnail url={timeline.thumbnail(pointed)} />
+            )}
+            {label(pointed)}
           </div>
         )}
       </div>
@@ -78,7 +93,7 @@ export function SeekBar({ timeline }: { timeline: Timeline }): JSX.Element {
 }
 
 /** Requests one image at a time, because the edge decodes a frame for each. The previous one stays meanwhile. */
-function Thumbnail({ url }: { url: string }): JSX.Element {
+export function Thumbnail({ url }: { url: string }): JSX.Element {
   const [src, setSrc] = useState(url);
   const [settled, setSettled] = useState<{ src: string; ok: boolean }>();
   useEffect(() => {

@@ -17,6 +17,7 @@ const Schedule = lazy(() => import("./schedule").then((module) => module.Schedul
 const DOUBLE_MS = 300;
 /** In pixels. Between sessions the element is empty, or has a tiny black frame, and the player keeps its shape. */
 const VIDEO_HEIGHT_MIN = 16;
+const NO_COPY = "conversion-unavailable";
 
 interface Props {
   video: RefObject<HTMLVideoElement | null>;
@@ -105,7 +106,7 @@ export function Stage(props: Props): JSX.Element {
         </button>
       )}
       {flowing && !frozen && !paused && sound.muted && !controls.soundChosen && !playing.silent && !bare && (
-        <button type="button" class="centre" onClick={() => controls.setSound({ muted: false })}>
+        <button type="button" class="centre unmute" onClick={() => controls.setSound({ muted: false })}>
           <Icon name="mute" /> {common.player.unmute}
         </button>
       )}
@@ -165,11 +166,14 @@ function Curtain({ playing: { state, phase }, onRefused, startsAt, again, onChoo
       </div>
     );
   }
-  if (state.state === "waiting" && (state.problem.status === 429 || state.problem.code === "edge-full")) {
+  if (
+    state.state === "waiting" &&
+    (state.problem.status === 429 || ["edge-full", NO_COPY].includes(state.problem.code))
+  ) {
     return (
       <div class="curtain" role="status" data-code={state.problem.code}>
         <span class="spinner" />
-        <p>{player.busy}</p>
+        <p>{state.problem.code === NO_COPY ? words(state.problem) : player.busy}</p>
       </div>
     );
   }

@@ -20,6 +20,12 @@ export const supportsWebrtcVideo = (): boolean =>
   "RTCPeerConnection" in globalThis &&
   (RTCRtpReceiver.getCapabilities?.("video")?.codecs.some(({ mimeType }) => /h264/i.test(mimeType)) ?? true);
 
+/** Takes an RFC 6381 codec string. An iPhone has no `MediaSource`. */
+export function canDecode(codec: string): boolean {
+  const type = `video/mp4;codecs="${codec}"`;
+  return globalThis.MediaSource?.isTypeSupported(type) ?? document.createElement("video").canPlayType(type) !== "";
+}
+
 /** Whether WebRTC delivers everything that is playable in this stream. */
 export const suitsWebrtc = (media: Live["media"]): boolean =>
   media?.video === false ? "RTCPeerConnection" in globalThis : media?.webrtc !== false && supportsWebrtcVideo();

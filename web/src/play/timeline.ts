@@ -1,23 +1,28 @@
 /** The viewer's position in a recording, or in a live stream that is being recorded. Times are in seconds. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useReducer, useRef } from "preact/hooks";
+import { useExtent } from "./extent";
 import { bufferedAhead } from "./hls-tuning";
 import { setPaused } from "./pause";
-import { recordingAt } from "./urls";
+import type { Range } from "./recorded";
 import type { Playing } from "./use-player";
 
 export const SKIP_S = 10;
 /** The newest seconds of a growing recording cannot be played without stalling, so a seek into them goes live. */
-const LIVE_ZONE_S = 4;
-/** While the controls are visible, the length is read this often. In between it follows the clock. */
-const LENGTH_INTERVAL_MS = 30_000;
-const RETRY_INTERVAL_MS = 3_000;
+export const LIVE_ZONE_S = 4;
 const REDRAW_INTERVAL_MS = 250;
 const THUMBNAILS_MAX = 128;
 
 export interface Timeline {
   position: number;
   buffered: number;
-  length: number;
+  /** The ends of the seek bar. `start` is negative where it reaches into earlier recordings. */
+  start: number;
+  end: number;
+  gaps: Range[];
+  /** The Unix time of position 0, if positions are clock time. */
+  origin: number | undefined;
+  /** The Unix time of `position`, if it is known. */
+  date: number | undefined;
   /** The live stream is playing. */
   live: boolean;
   seek: (position: number) => void;
@@ -27,66 +32,10 @@ export interface Timeline {
   thumbnail: (position: number) => string;
 }
 
-export const playlistLength = (playlist: string): number =>
-  [...playlist.matchAll(/^#EXTINF:([\d.]+)/gm)].reduce((sum, [, seconds]) => sum + Number(seconds), 0);
-
 /** Rounds down to a power-of-two grid, so that viewers share cached thumbnails, also while the recording grows. */
-export function thumbnailTime(position: number, length: number): number {
-  const step = 2 ** Math.max(1, Math.ceil(Math.log2(length / THUMBNAILS_MAX)));
-  return Math.max(0, Math.floor(Math.min(position, length - LIVE_ZONE_S) / step) * step);
-}
-
-interface Measured {
-  id: string;
-  token: string | undefined;
-  seconds: number;
-  complete: boolean;
-  at: number;
-}
-
-/** Reads the length from the playlist. A recording's age is no substitute: it can begin with earlier segments, and dropouts are cut out. */
-function useLength({ seeking, frozen }: Playing, visible: boolean): Measured | undefined {
-  const { stream, server, running, replay } = seeking;
-  const id = seeking.ready ? (replay?.id ?? running) : undefined;
-  const [latest, setLatest] = useState<Measured>();
-  const measured = latest?.id === id ? latest : undefined;
-  const token = useRef<string | undefined>(undefined);
-  const due = useRef(0);
-  useEffect(() => {
-    due.current = 0;
-  }, [id, running, frozen]);
-  const wanted = !measured || (visible && !measured.complete);
-  useEffect(() => {
-    if (id === undefined || !wanted) return;
-    const abort = new AbortController();
-    let failures = 0;
-    const measure = async (): Promise<void> => {
-      let wait = LENGTH_INTERVAL_MS;
-      try {
-        token.current ??= await seeking.token();
-        const response = await fetch(recordingAt({ stream, id, server }, "m3u8", token.current), {
-          signal: abort.signal,
-        });
-        if ([401, 403].includes(response.status)) token.current = undefined;
-        if (!response.ok) throw new Error(`status ${response.status}`);
-        const text = await response.text();
-        const complete = text.includes("#EXT-X-ENDLIST");
-        setLatest({ id, token: token.current, seconds: playlistLength(text), complete, at: performance.now() });
-      } catch {
-        // A new recording has no playlist yet. The player reports errors when the viewer plays it.
-        wait = Math.min(++failures * RETRY_INTERVAL_MS, LENGTH_INTERVAL_MS);
-      }
-      if (abort.signal.aborted) return;
-      due.current = performance.now() + wait;
-      timer = setTimeout(measure, wait);
-    };
-    let timer = setTimeout(measure, Math.max(0, due.current - performance.now()));
-    return () => {
-      abort.abort();
-      clearTimeout(timer);
-    };
-  }, [id, running, frozen, wanted]);
-  return measured;
+export function thumbnailTime(position: number, end: number, start = 0): number {
+  const step = 2 ** Math.max(1, Math.ceil(Math.log2((end - start) / THUMBNAILS_MAX)));
+  return Math.max(start, Math.floor(Math.min(position, end - LIVE_ZONE_S) / step) * step);
 }
 
 /** `undefined` while there is nothing to seek in. */
@@ -96,17 +45,15 @@ export function useTimeline(
   paused: boolean,
   visible: boolean,
 ): Timeline | undefined {
-  const { stream, server, running, replay, standalone, play } = playing.seeking;
-  const measured = useLength(playing, visible);
-  const [, redraw] = useState(0);
+  const { replay, standalone, play } = playing.seeking;
+  const extent = useExtent(playing, visible);
+  const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
   useEffect(() => {
-    if (!measured || !visible) return;
-    const timer = setInterval(() => redraw(performance.now()), REDRAW_INTERVAL_MS);
+    if (!extent || !visible) return;
+    const timer = setInterval(() => redraw(), REDRAW_INTERVAL_MS);
     return () => clearInterval(timer);
-  }, [measured, visible]);
-  const growing = measured !== undefined && measured.id === running && !measured.complete;
-  const estimate = (measured?.seconds ?? 0) + (growing ? (performance.now() - measured.at) / 1000 : 0);
-  const length = Math.max(estimate, replay?.position ?? 0);
+  }, [!extent, visible]);
+  const { origin, start = 0, end = 0, gaps = [], growing, open } = extent ?? {};
 
   const pausedAt = useRef<number | undefined>(undefined);
   const goLive = (): void => {
@@ -114,34 +61,45 @@ export function useTimeline(
     play(undefined);
     if (video) setPaused(video, false);
   };
-  const position = (): number => Math.max(0, replay?.position ?? pausedAt.current ?? length);
+  const clamp = (target: number): number => (open ? target : Math.max(start, Math.min(target, end)));
+  const shift = origin && replay?.origin ? replay.origin - origin : 0;
+  const position = (): number => clamp(replay ? replay.position + shift : (pausedAt.current ?? end));
   const seek = (target: number): void => {
-    if (growing && target > Math.max(0, length - LIVE_ZONE_S)) goLive();
-    else play(Math.max(0, Math.min(target, length)));
-    redraw(performance.now());
+    if (growing ? target > Math.max(start, end - LIVE_ZONE_S) : origin && !open && target >= end) goLive();
+    else play(clamp(target), origin);
+    redraw();
+  };
+  const skip = (seconds: number): void => {
+    const target = position() + (replay || seconds > 0 ? seconds : Math.min(seconds, -SKIP_S));
+    // Playback from within a gap starts at its end, so a rewind would never cross it.
+    const gap = gaps.find(({ from, to }) => seconds < 0 && from <= target && target < to);
+    seek(gap ? gap.from + Math.max(seconds, -SKIP_S) : target);
   };
   // A recorded stream resumes where it was paused.
   useEffect(() => {
     const from = pausedAt.current;
-    pausedAt.current = paused && growing && !replay ? length : undefined;
+    pausedAt.current = paused && growing && !replay ? end : undefined;
     if (!paused && growing && !replay && from !== undefined) seek(from);
   }, [paused, replay, growing]);
-  const caughtUp = growing && (video?.playbackRate ?? 1) > 1 && length - position() < LIVE_ZONE_S;
+  const caughtUp = growing && (video?.playbackRate ?? 1) > 1 && end - position() < LIVE_ZONE_S;
   const finished = replay !== undefined && playing.flowing && (caughtUp || (video?.ended && !standalone));
   useEffect(() => {
     if (finished) goLive();
   }, [finished]);
 
-  if (!video || !measured || length === 0) return undefined;
+  if (!video || !extent || end <= start) return undefined;
   return {
     position: position(),
-    buffered: replay && playing.flowing ? position() + bufferedAhead(video) : 0,
-    length,
+    buffered: replay && playing.flowing ? position() + bufferedAhead(video) : start,
+    start,
+    end,
+    gaps,
+    origin,
+    date: origin ? origin + position() : replay?.date,
     live: !replay && !paused,
     seek,
-    skip: (seconds) => seek(position() + (replay || seconds > 0 ? seconds : Math.min(seconds, -SKIP_S))),
+    skip,
     goLive: growing || !standalone ? goLive : undefined,
-    thumbnail: (at) =>
-      recordingAt({ stream, id: measured.id, server }, "jpg", measured.token, thumbnailTime(at, length)),
+    thumbnail: (at) => extent.thumbnail(thumbnailTime(at, end, start)),
   };
 }

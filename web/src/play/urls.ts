@@ -19,3 +19,15 @@ export const recordingAt = (
     onServer(`${LIVE_BASE}/${stream}/${id}.${kind}${second === undefined ? "" : `?at=${second}`}`, server),
     token,
   );
+
+/** RFC 3339 for a Unix time in seconds. */
+export const timestamp = (seconds: number): string => new Date(Math.round(seconds * 1000)).toISOString();
+
+/** The URL of a playlist, file or thumbnail of a stream's timeline. */
+export const timelineAt = (
+  { stream, server }: { stream: string; server?: string | undefined },
+  kind: "m3u8" | "mp4" | "jpg",
+  token: string | undefined,
+  query: Record<string, string>,
+): string =>
+  addressed(onServer(`${LIVE_BASE}/${stream}/timeline.${kind}?${new URLSearchParams(query)}`, server), token);

@@ -1,23 +1,21 @@
 /**
  * One player in a page. "Automatic" uses WebRTC, and HLS where the network, the browser or the encoder rules that out, for captions,
- * and where a small audience would need a transcoder. Rewinding plays the recording in the same element.
+ * and where WebRTC would need a transcoder that HLS does not. Rewinding plays the recording in the same element.
  */
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Player, type PlayerState, play } from "../../rtc/src/player";
-import { Problem } from "../../rtc/src/problem";
+import type { PlayerState } from "../../rtc/src/player";
 import type { Rates } from "../../rtc/src/stats";
-import type { RenditionInfo } from "../api/schema";
-import { LIVE_BASE, onServer, RTC_BASE } from "../config";
-import { common } from "../text/common";
+import type { AudioChoice, RenditionInfo } from "../api/schema";
 import { recall, remember } from "../ui/storage";
 import type { HlsRates } from "./hls";
 import { useJoinDelay } from "./join-delay";
-import { autoplay } from "./pause";
-import { isOffline, usePolling } from "./polling";
+import { usePolling } from "./polling";
 import type { Replay } from "./recording";
+import { available, useSession } from "./session";
 import { useSmallAudience } from "./small-audience";
 import {
+  canDecode,
   isUnplayable,
   type Limitation,
   limitationOf,
@@ -29,12 +27,10 @@ import {
   supportsWebrtcVideo,
 } from "./status";
 import { useElapsed } from "./use-elapsed";
-import type { Selection } from "./variants";
 
 export type Way = "webrtc" | "hls";
 export type Choice = "auto" | Way;
-type Source = Way | "recording";
-type Session = Player & { seek?: () => void };
+export type Source = Way | "recording";
 
 export interface Playing {
   state: PlayerState;
@@ -60,10 +56,12 @@ export interface Playing {
     pinned: string | undefined;
     pin: (name: string | undefined) => void;
   };
+  /** `tracks` is empty unless there are several. `choose` takes a language or an index. */
+  audio: { tracks: readonly AudioChoice[]; index: number; choose: (audio: string) => void };
   seeking: Seeking;
 }
 
-interface Seeking {
+export interface Seeking {
   stream: string;
   server: string | undefined;
   running: string | undefined;
@@ -74,8 +72,8 @@ interface Seeking {
   /** `token` may be called. */
   ready: boolean;
   token: () => Promise<string | undefined>;
-  /** Plays the recording from a position in seconds, or the live stream for `undefined`. */
-  play: (position: number | undefined) => void;
+  /** Plays the recording from a position in seconds, or the live stream for `undefined`. With `origin`, it counts from that Unix time. */
+  play: (position: number | undefined, origin?: number) => void;
 }
 
 const CAPTIONS_KEY = "keystone.captions";
@@ -89,14 +87,8 @@ const INSPECTION_INTERVAL_MS = 1_000;
 const INSPECTION_POLLS_MAX = 4;
 /** A stall that ends within this time, such as a switch to the backup encoder, gets no notice. */
 const NOTICE_DELAY_MS = 1_000;
-/** Covers the longest reconnect window. The session is closed earlier when the status says that the broadcast has ended. */
-const DROPOUT_TIMEOUT_MS = 330_000;
-/** "Automatic" gives up WebRTC this soon, because it has HLS. */
-const BLOCKED_TIMEOUT_MS = 1_500;
 /** "Automatic" starts a transcoder after all if HLS has shown no frame by then. */
 const HLS_START_TIMEOUT_MS = 8_000;
-/** The session outlasts an RTMP or SRT encoder's clean stop by this long, in case the encoder is only being restarted. */
-const RESTART_TIMEOUT_MS = 20_000;
 
 export interface Wanted {
   id: string;
@@ -118,6 +110,8 @@ export interface Wanted {
   running?: string | undefined;
   /** Starts with this recording instead of the live stream. */
   start?: Replay | undefined;
+  /** The language or index of the audio track, until the viewer chooses another. */
+  audio?: string | null;
 }
 
 export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wanted): Playing {
@@ -130,17 +124,18 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
     replay,
     captions,
   );
-  const play = (position: number | undefined): void => {
-    const recording = replay?.id ?? running ?? start?.id;
-    if (position === undefined || recording === undefined) setReplay(undefined);
-    else if (replay) seek(position);
-    else setReplay({ id: recording, position });
+  const play = (position: number | undefined, origin?: number): void => {
+    if (position === undefined) setReplay(undefined);
+    else if (replay && !origin) seek(position);
+    else if (replay?.origin && origin) seek(position + (origin - replay.origin));
+    else if (origin || running) setReplay({ id: running, byClock: true, origin, position });
+    else setReplay(start && { ...start, position });
   };
   const setWanted = (on: boolean): void => {
     remember(CAPTIONS_KEY, on);
     setCaptions(on);
   };
-  const reported = Boolean(stream?.live?.media?.captions) && (!replay || replay.id === running);
+  const reported = Boolean(stream?.live?.media?.captions) && (!replay || replay.byClock || replay.id === running);
   return {
     ...playback,
     captions: { reported, wanted: captions, setWanted },
@@ -149,7 +144,7 @@ export function usePlayer(video: RefObject<HTMLVideoElement | null>, wanted: Wan
       server,
       running,
       replay,
-      standalone: Boolean(start),
+      standalone: Boolean(start?.id),
       ready,
       token: () => token("hls"),
       play,
@@ -172,7 +167,11 @@ function usePlayback(
   const [failure, setFailure] = useState<"network" | "negotiation">();
   useEffect(() => setFailure(undefined), [choice, turn]);
   const [hlsFailed, setHlsFailed] = useState(false);
-  const prefersHls = useSmallAudience(stream, media) && !hlsFailed;
+  const codec = media?.original_codec;
+  // A browser may claim a codec and then fail to decode it.
+  const original = Boolean(codec && canDecode(codec)) && !(hlsFailed && media?.webrtc);
+  const isSmall = useSmallAudience(stream, media);
+  const prefersHls = (codec ? original && !stream?.real_time : isSmall) && !hlsFailed;
   const automatic = failure || prefersHls || !suitsWebrtc(media) || (captions && media?.captions) ? "hls" : "webrtc";
   const way = replay ? "recording" : choice === "auto" ? automatic : choice;
 
@@ -182,6 +181,8 @@ function usePlayback(
   const audioOnly = media?.video === false && (way === "hls" || !supportsWebrtcVideo());
   const [pinned, pin] = useState<string>();
   const offered = media?.renditions ?? [];
+  const [audio, choose] = useState(wanted.audio);
+  useEffect(() => choose(wanted.audio), [wanted.audio]);
   const selection = { pinned, offered };
   // Video from an encoder stays covered until it is known to be free of B-frames.
   const inspecting = useInspection(wanted) && way === "webrtc" && live?.protocol !== "webrtc";
@@ -191,12 +192,17 @@ function usePlayback(
     video,
     { ...wanted, ready, deferred },
     way,
-    audioOnly,
+    {
+      audioOnly,
+      audio: replay ? audio || 0 : indexOf(audio, media?.audio_tracks),
+      original: original && way === "hls",
+    },
     replay,
     selection,
   );
   // An HLS session keeps listing a variant after it was removed from the ladder.
   const variants = (rates as HlsRates | undefined)?.renditions?.filter(({ name }) => available(name, offered));
+  const tracks = media?.audio_tracks ?? replay?.audioTracks ?? [];
   const renditions = way === "webrtc" ? offered : (variants ?? []);
   useEffect(() => {
     if (state.state === "blocked") setFailure("network");
@@ -208,7 +214,7 @@ function usePlayback(
   const played = useRef(false);
   const hasFrame = rates !== undefined && (Boolean(replay) || hasMedia(rates)) && (played.current || !inspecting);
   played.current = !replay && (played.current || hasFrame);
-  const triesHls = prefersHls && way === "hls" && Boolean(live) && !played.current;
+  const triesHls = (prefersHls || original) && way === "hls" && Boolean(live) && !played.current;
   // Browsers do not load media in a hidden tab.
   const isLoading = (state.state === "connecting" || state.state === "playing") && !document.hidden;
   const hlsOverdue = useElapsed(triesHls && isLoading, HLS_START_TIMEOUT_MS);
@@ -237,122 +243,15 @@ function usePlayback(
       : undefined,
     blocked: choice === "auto" && failure === "network" && !replay && state.state !== "refused",
     quality: { renditions, pinned: available(pinned, renditions), pin },
+    audio: { tracks, index: indexOf(audio, tracks), choose },
     seek,
   };
 }
 
-/** Playback is automatic while the chosen rendition is missing. */
-const available = (pinned: string | undefined, renditions: readonly RenditionInfo[]): string | undefined =>
-  renditions.find(({ name }) => name === pinned)?.name;
-
-/** Runs the player of one protocol. */
-function useSession(
-  video: RefObject<HTMLVideoElement | null>,
-  { id, server, choice, ready, turn, token, stream, readAt, deferred }: Wanted & { deferred: boolean },
-  way: Source,
-  audioOnly: boolean,
-  replay: Replay | undefined,
-  selection: Selection,
-) {
-  // HLS changes its rendition within a session. WHEP needs a new one.
-  const latest = useRef(selection);
-  latest.current = selection;
-  const rendition = way === "webrtc" ? available(selection.pinned, selection.offered) : undefined;
-  const [state, setState] = useState<PlayerState>({ state: "connecting" });
-  const [rates, setRates] = useState<Rates | HlsRates>();
-  const [stalled, onStall] = useState(false);
-  const ends = useEndCount(stream, stalled && way === "webrtc");
-  const current = useRef<{ player: Session; way: Source } | undefined>(undefined);
-  const tokenIfDue = useRef(token);
-  tokenIfDue.current = async (protocol) => {
-    // The first attempt always goes to the edge, which may have another reason to refuse.
-    if (deferred || (state.state === "waiting" && isOffline(stream, readAt)))
-      throw new Problem(409, "stream-not-live", "the stream has not started");
-    return token(protocol);
-  };
-  useEffect(() => {
-    const element = video.current;
-    if (!ready || !element) return;
-    let open = false;
-    const onState = (next: PlayerState) => {
-      setState(next);
-      if ("interrupted" in next) return;
-      open = next.state === "playing";
-      if (!open) return setRates(undefined);
-      autoplay(element);
-    };
-    // Statistics come once a second, which is too late to uncover the first frame.
-    const onFrame = () => {
-      // Chromium renders a black frame when a connection closes, even one that never had media.
-      if (way === "webrtc" && !open) return;
-      const { videoWidth: width, videoHeight: height } = element;
-      if (width > 0) setRates({ at: 0, frames: 1, audioPackets: 0, bytes: 0, lost: 0, kbps: 0, fps: 0, width, height });
-    };
-    element.addEventListener("loadeddata", onFrame);
-    const hlsToken = () => tokenIfDue.current("hls");
-    const player: Session =
-      way === "webrtc"
-        ? play(element, onServer(`${RTC_BASE}/v1/whep/${id}${rendition ? `?rendition=${rendition}` : ""}`, server), {
-            token: () => tokenIfDue.current(way),
-            audioOnly,
-            dropoutTimeoutMs: DROPOUT_TIMEOUT_MS,
-            ...(choice === "auto" && { blockedTimeoutMs: BLOCKED_TIMEOUT_MS }),
-            onState,
-            onRates: setRates,
-            onStall,
-          })
-        : replay
-          ? lazySession(
-              import("./recording"),
-              onState,
-              ({ RecordingPlayer }) =>
-                new RecordingPlayer(element, id, replay, { server, token: hlsToken, onState, onRates: setRates }),
-            )
-          : lazySession(import("./hls"), onState, ({ playHls }) =>
-              playHls(
-                element,
-                onServer(`${LIVE_BASE}/${id}.m3u8?segments=short`, server),
-                hlsToken,
-                onState,
-                setRates,
-                audioOnly,
-                onStall,
-                () => latest.current,
-              ),
-            );
-    current.current = { player, way };
-    return () => {
-      element.removeEventListener("loadeddata", onFrame);
-      player.stop();
-      current.current = undefined;
-      onState({ state: "connecting" });
-    };
-  }, [id, ready, way, audioOnly, turn, ends, replay, rendition]);
-  useEffect(() => {
-    if (stream?.live ? !stream.live.stalled : stream?.on_demand) current.current?.player.wake();
-  }, [stream?.live?.epoch, stream?.live?.stalled, stream?.on_demand, deferred]);
-  const seek = (position: number): void => {
-    if (replay) replay.position = position;
-    current.current?.player.seek?.();
-  };
-  // After a switch, the previous player lasts until the effect above runs.
-  return { state, stalled, seek, rates: current.current?.way === way ? rates : undefined };
-}
-
-/** Grows when a stalled session has outlived its broadcast. Left open, it would count as a viewer and as watch time. */
-function useEndCount(stream: StreamStatus | undefined, stalled: boolean): number {
-  const [count, setCount] = useState(0);
-  const protocol = useRef(stream?.live?.protocol);
-  protocol.current = stream?.live?.protocol ?? protocol.current;
-  const reason = stream?.ended?.reason;
-  useEffect(() => {
-    if (!stalled || !reason) return;
-    const mayRestart = reason === "taken_over" || (reason === "client_left" && protocol.current !== "webrtc");
-    const timer = setTimeout(() => setCount(count + 1), mayRestart ? RESTART_TIMEOUT_MS : 0);
-    return () => clearTimeout(timer);
-  }, [stalled, reason]);
-  return count;
-}
+/** The main track plays while the chosen one is missing. `de` also matches `de-CH`. */
+const indexOf = (audio: Wanted["audio"], tracks: readonly AudioChoice[] = []): number =>
+  tracks.find(({ index, language }) => `${index}` === audio || language?.concat("-").startsWith(`${audio}-`))?.index ??
+  0;
 
 /** Polls for the tracks of a new broadcast, and returns whether they are still expected. */
 function useInspection({ stream, refresh }: Wanted): boolean {
@@ -368,27 +267,3 @@ function useInspection({ stream, refresh }: Wanted): boolean {
 
 const hasMedia = (rates: Rates | HlsRates): boolean =>
   rates.frames + rates.audioPackets > 0 || ("played" in rates && rates.played > 0);
-
-/** A player whose script is loaded on first use. */
-function lazySession<M>(
-  script: Promise<M>,
-  onState: (state: PlayerState) => void,
-  start: (module: M) => Session,
-): Session {
-  let stopped = false;
-  let present: Session | undefined;
-  script.then(
-    (module) => {
-      if (!stopped) present = start(module);
-    },
-    () => stopped || onState({ state: "refused", problem: new Problem(0, "player", common.frame.notLoaded) }),
-  );
-  return {
-    stop() {
-      stopped = true;
-      present?.stop();
-    },
-    wake: () => present?.wake(),
-    seek: () => present?.seek?.(),
-  };
-}

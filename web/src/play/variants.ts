@@ -15,9 +15,11 @@ export interface Selection {
 type Session = Pick<Hls, "levels" | "manualLevel" | "loadLevel">;
 
 /** The variants that have not failed, largest first. hls.js sorts them the other way, and the source is the largest. */
-function working({ levels }: Session): (RenditionInfo & { level: number })[] {
+function working({ levels }: Session, offered: Selection["offered"]): (RenditionInfo & { level: number })[] {
   const variants = levels.map(({ width, height }, level) => {
-    const name = (level === levels.length - 1 ? "source" : `${Math.min(width, height)}p`) as Rendition;
+    // An encoder's own rendition can have any size.
+    const listed = offered.findLast((each) => each.width === width && each.height === height)?.name;
+    const name = (level === levels.length - 1 ? "source" : (listed ?? `${Math.min(width, height)}p`)) as Rendition;
     return { name, width, height, level };
   });
   return variants.filter(({ level }) => levels[level]?.loadError === 0).reverse();
@@ -45,7 +47,7 @@ export class Variants {
   /** Applies the viewer's choice. Returns the choices, and whether a new session would have more. */
   update(hls: Session, now: number): { renditions: RenditionInfo[]; reload: boolean } {
     const { pinned, offered } = this.selection();
-    const renditions = working(hls);
+    const renditions = working(hls, offered);
     const find = (wanted: string | undefined) => renditions.find(({ name }) => name === wanted);
     const level = find(pinned)?.level ?? -1;
     // Unlike `nextLevel`, this keeps the buffer, which is too short to refill without a stall.

@@ -56,10 +56,22 @@ export const warnings: typeof english = {
       remedy: "Prüfe die Bildquelle des Encoders und jede Verbindung, über die der Stream zum Encoder gelangt.",
     },
     ignored_tracks: {
-      message:
-        "Der Encoder sendet weitere Spuren oder Programme. Außer per SRT gibt es nur eine Video- und eine Tonspur.",
+      message: "Einige Spuren oder Programme des Encoders werden nicht ausgeliefert.",
       remedy:
-        "Falls das nicht gewollt ist, sende nur eine Video- und eine Tonspur. Bei SRT wählen program= und audio= in der Stream-ID andere.",
+        "Falls das nicht gewollt ist, sende höchstens 8 Ton- und 6 Videospuren, die größte zuerst. Bei SRT wählen program= und audio= in der Stream-ID andere.",
+    },
+    original_codec: {
+      message:
+        "Das Video ist nicht H.264 und bleibt unverändert. Zuschauer, die es nicht abspielen können, erhalten eine umgewandelte Kopie.",
+      remedy: "Sende H.264, wenn der Server für niemanden umwandeln soll.",
+    },
+    hls_only_renditions: {
+      message: "Einige Qualitätsstufen des Encoders gibt es nur per HLS.",
+      remedy: "Sende jede Qualitätsstufe als H.264 ohne B-Frames, damit es sie auch per WebRTC gibt.",
+    },
+    reconnected: {
+      message: "Die Verbindung zur Quelle brach kürzlich ab und musste neu aufgebaut werden.",
+      remedy: "Prüfe das Netzwerk zwischen Server und Kamera, und wie viele Verbindungen die Kamera zulässt.",
     },
     no_output: {
       message: "Eine Spur kommt vom Encoder an, lässt sich aber nicht an Zuschauer ausliefern.",
