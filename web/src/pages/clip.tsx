@@ -9,7 +9,7 @@ import { position } from "../ui/time";
 const DEFAULT_LENGTH_S = 30;
 
 /** Seconds of `90`, `1:30` or `0:01:30`; NaN for anything else. */
-const parsePosition = (text: string): number =>
+export const parsePosition = (text: string): number =>
   /^\d{1,6}(:[0-5]\d){0,2}$/.test(text.trim())
     ? text.split(":").reduce((seconds, part) => seconds * 60 + Number(part), 0)
     : Number.NaN;

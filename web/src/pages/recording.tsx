@@ -3,9 +3,10 @@ import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { useWho } from "../api/keystone";
-import { recording as recordingQuery, stream as streamQuery } from "../api/queries";
+import { needsAudience, recording as recordingQuery, stream as streamQuery } from "../api/queries";
 import type { Recording } from "../api/schema";
 import { behind } from "../play/given";
+import { linked } from "../play/linked";
 import { setPaused } from "../play/pause";
 import { statusInterval } from "../play/polling";
 import { Stage } from "../play/stage";
@@ -13,12 +14,15 @@ import { recordingAt } from "../play/urls";
 import { type Choice, usePlayer } from "../play/use-player";
 import { useTitle } from "../router";
 import { common } from "../text/common";
+import { timeline } from "../text/timeline";
 import { Download } from "../ui/download";
 import { Note, Refusal } from "../ui/notice";
 import { Waiting } from "../ui/parts";
 import { Length, usePlayToken } from "../ui/recordings";
 import { between, day, position } from "../ui/time";
 import { Clip } from "./clip";
+import { EventDetails } from "./event/recording";
+import { Gate } from "./event/viewer";
 
 /** How far `?rewind` goes back from what is live, s. */
 const REWIND_S = 20;
@@ -36,11 +40,15 @@ export function scenes(seconds: number): number[] {
 export function RecordingPage({ stream, id }: { stream: string; id: string }): JSX.Element {
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : "";
-  const { data, error, refetch } = useQuery(recordingQuery(stream, id, me));
+  const { data, error, refetch } = useQuery({ ...recordingQuery(stream, id, me), enabled: who.phase !== "starting" });
   useTitle(data?.title);
+  if (needsAudience(error)) return <Gate />;
   if (data === undefined)
     return error ? (
-      <Refusal problem={error} again={() => void refetch()} />
+      <div class="stack">
+        <h1>{common.recordings.title}</h1>
+        <Refusal problem={error} again={() => void refetch()} />
+      </div>
     ) : (
       <Waiting what={common.recordings.loading} />
     );
@@ -62,6 +70,7 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
   const [turn, setTurn] = useState(0);
   const [wide, setWide] = useState(false);
   const rewound = growing && new URLSearchParams(location.search).has("rewind");
+  const { start, audio = null } = linked(id);
   const playing = usePlayer(video, {
     id: stream,
     choice,
@@ -71,7 +80,13 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
     stream: status.data,
     refresh: () => status.refetch({ cancelRefetch: false }),
     running: growing ? id : undefined,
-    start: { id, position: rewound ? -REWIND_S : 0, pending: state !== "ready" },
+    audio,
+    start: {
+      id,
+      position: rewound ? -REWIND_S : (start?.position ?? 0),
+      length: recording.duration_ms / 1000,
+      pending: state !== "ready",
+    },
   });
   const { replay, play } = playing.seeking;
   const playFrom = (at: number): void => {
@@ -109,6 +124,7 @@ function Playback({ recording, me }: { recording: Recording; me: string }): JSX.
         mp4={token.ready ? recordingAt(recording, "mp4", token.value) : undefined}
         playhead={playhead}
       />
+      <EventDetails recording={recording} video={video} playing={playing} playhead={playhead} />
     </article>
   );
 }
@@ -138,6 +154,11 @@ function Details({
           <a class="button" href={`/watch/${recording.stream}${behind()}`}>
             {common.recordings.toStream}
           </a>
+          {recording.next && (
+            <a class="button" href={`/watch/${recording.stream}/${recording.next}${behind()}`}>
+              {timeline.next}
+            </a>
+          )}
           {mp4 && (
             <Download class="button" href={mp4}>
               {common.recordings.download}

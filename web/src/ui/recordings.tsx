@@ -8,10 +8,15 @@ import type { Recording } from "../api/schema";
 import { credential } from "../play/credential";
 import { behind } from "../play/given";
 import { recordingAt } from "../play/urls";
+import type { Seeking } from "../play/use-player";
 import { common } from "../text/common";
+import { timeline } from "../text/timeline";
+import { lazy } from "./lazy";
 import { Lamp, More, Ticking, VisibilityTag } from "./parts";
 import { Cover, Picture } from "./picture";
 import { between, day, span } from "./time";
+
+const TimelinePanel = lazy(() => import("../pages/timeline/panel").then((module) => module.TimelinePanel));
 
 /** How long a token that plays recordings is used before there is a new one, ms. */
 const TOKEN_MS = 3_600_000;
@@ -26,9 +31,11 @@ export function usePlayToken(stream: string, managing = false): { ready: boolean
   const { data, isFetched } = useQuery({
     queryKey: ["play-token", stream, me, isAdmin && managing],
     queryFn: async () =>
-      (await credential(stream, me, "hls", load)) ?? (isAdmin && managing ? tokenFor(stream, "play", true) : null),
+      (await credential(stream, me, "hls", load)) ??
+      (isAdmin && managing ? tokenFor(stream, "play", true, true) : null),
     enabled: who.phase !== "starting",
     staleTime: TOKEN_MS,
+    refetchInterval: TOKEN_MS,
     retry: false,
   });
   return { ready: isFetched, value: data ?? undefined };
@@ -62,11 +69,14 @@ export function RecordingPicture({
 export function PastRecordings({
   stream,
   version,
+  seeking,
   onRunning,
 }: {
   stream: string;
   /** The list is read again when this changes. Without it, as from servers up to 0.3, the list is polled. */
   version: string | null | undefined;
+  /** The player that the timeline controls. */
+  seeking: Seeking;
   onRunning: (id: string | undefined) => void;
 }): JSX.Element | null {
   const who = useWho();
@@ -85,10 +95,19 @@ export function PastRecordings({
   const all = query.data?.pages.flatMap((page) => page.items).filter(({ state }) => state !== "failed") ?? [];
   const running = all.find(({ state }) => state === "recording")?.id;
   useEffect(() => onRunning(running), [running]);
+  const [chosen, setChosen] = useState<boolean>();
+  // A stream whose recordings roll over is searched by time, not by title.
+  const hasTimeline = chosen ?? (new URLSearchParams(location.search).has("t") || all.some(({ next }) => next));
   if (all.length === 0 || !token.ready) return null;
   return (
     <section class="stack">
-      <h2>{common.recordings.title}</h2>
+      {hasTimeline && <TimelinePanel seeking={seeking} token={token.value} />}
+      <div class="watch-head">
+        <h2>{common.recordings.title}</h2>
+        <button type="button" aria-expanded={hasTimeline} onClick={() => setChosen(!hasTimeline)}>
+          {timeline.title}
+        </button>
+      </div>
       <ul class="cards">
         {all.map((one) => (
           <li key={one.id} class="card">

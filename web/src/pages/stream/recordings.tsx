@@ -7,6 +7,7 @@ import { queries, recordings } from "../../api/queries";
 import type { Recording, Stream } from "../../api/schema";
 import { recordingAt } from "../../play/urls";
 import { common } from "../../text/common";
+import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
 import { Confirm, Dialog, FormEnd } from "../../ui/dialog";
 import { Download } from "../../ui/download";
@@ -15,6 +16,7 @@ import { Empty, More, State, VisibilityTag, Waiting } from "../../ui/parts";
 import { Length, RecordingPicture, usePlayToken } from "../../ui/recordings";
 import { day, size } from "../../ui/time";
 import { useWork } from "../../ui/work";
+import { KeepMark, Storage } from "./retention";
 
 type Asking = { what: "rename" | "delete" | "visibility"; recording: Recording };
 
@@ -42,6 +44,7 @@ export function Recordings({ stream }: { stream: Stream }): JSX.Element {
   return (
     <div class="stack">
       {stream.live && <Now stream={stream} running={running} onChanged={changed} />}
+      {(all.length > 0 || stream.record) && <Storage stream={stream.id} />}
       {all.length === 0 && (
         <Empty icon="live" title={text.none}>
           <p>{stream.record ? text.noneYet : text.off}</p>
@@ -100,6 +103,7 @@ function Row({ recording, token, onAsk }: RowProps): JSX.Element {
           {state === "recording" && <State is={text.recording} tone="good" />}
           {!playable && <State is={text.failed} tone="bad" />}
           {playable && recording.private && <VisibilityTag of="private" />}
+          {playable && recording.draft && <State is={eventTexts.replay.draft} tone="warn" />}
           {playable && gaps > 0 && <State is={text.gaps(gaps)} tone="warn" />}
         </p>
         <p class="soft">
@@ -117,12 +121,19 @@ function Row({ recording, token, onAsk }: RowProps): JSX.Element {
       <div class="inline">
         {playable && (
           <>
+            <KeepMark recording={recording} />
             <Download class="button small" href={recordingAt(recording, "mp4", token)}>
               {common.recordings.download}
             </Download>
-            <button type="button" class="small" onClick={() => onAsk("visibility")}>
-              {recording.private ? text.publish : text.makePrivate}
-            </button>
+            {recording.draft ? (
+              <a class="button small" href={href}>
+                {eventTexts.replay.trim}
+              </a>
+            ) : (
+              <button type="button" class="small" onClick={() => onAsk("visibility")}>
+                {recording.private ? text.publish : text.makePrivate}
+              </button>
+            )}
             <button type="button" class="small" onClick={() => onAsk("rename")}>
               {text.rename}
             </button>

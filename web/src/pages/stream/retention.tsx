@@ -1,0 +1,139 @@
+/** How much a stream stores, for how long, and what is missing. */
+import { useQuery } from "@tanstack/preact-query";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../../api/keystone";
+import { queries } from "../../api/queries";
+import type { Recording, Retention } from "../../api/schema";
+import { retention as text } from "../../text/retention";
+import { studio } from "../../text/studio";
+import { timeline } from "../../text/timeline";
+import { Dialog, FormEnd } from "../../ui/dialog";
+import { Note, Refusal } from "../../ui/notice";
+import { Figure } from "../../ui/parts";
+import { day, size } from "../../ui/time";
+import { useWork } from "../../ui/work";
+import { Gaps, useListing } from "../timeline/gaps";
+import { DAY } from "../timeline/local-time";
+
+const REFRESH_INTERVAL_MS = 15_000;
+const GB = 1e9;
+const DAYS_MAX = 36_500;
+const WARNING_DAYS = 30;
+
+const inDays = (days: number): string => (days < 1 ? text.underADay : text.days(Math.floor(days)));
+const changed = (stream: string): Promise<void> => queries.invalidateQueries({ queryKey: ["recordings", stream] });
+
+export function Storage({ stream }: { stream: string }): JSX.Element {
+  const { data, error, refetch } = useQuery({
+    queryKey: ["recordings", stream, "retention"],
+    queryFn: ({ signal }) => call("GET /v1/streams/{stream}/retention", { path: { stream }, signal }),
+    refetchInterval: REFRESH_INTERVAL_MS,
+  });
+  const [openedAt] = useState(Date.now() / 1000);
+  const week = useListing(stream, { from: openedAt - 7 * DAY, to: openedAt + DAY });
+  const [editing, setEditing] = useState(false);
+  if (!data) return <Refusal problem={error} again={() => void refetch()} />;
+  const { paused, disk, max_bytes } = data;
+  const [days, untilFull] = [data.days ?? data.default_days, disk?.days_until_full ?? WARNING_DAYS];
+  return (
+    <section class="panel">
+      <h2>{text.title}</h2>
+      {paused && (
+        <Note tone="bad">
+          {text.paused(day(paused.since))} {timeline.reasons[paused.reason]}
+        </Note>
+      )}
+      {untilFull < WARNING_DAYS && <Note tone="warn">{text.fillsUp(inDays(untilFull))}</Note>}
+      <dl class="figures">
+        <Figure id="stored" label={text.stored} value={size(data.stored_bytes)} />
+        <Figure id="kept" label={text.kept} value={size(data.kept_bytes)} />
+        <Figure id="per-day" label={text.perDay} value={size(data.bytes_per_day)} />
+        {disk && <Figure id="days-held" label={text.diskHolds} value={inDays(disk.days_held)} />}
+      </dl>
+      <p>
+        {[days && text.byAge(text.days(days)), max_bytes && text.bySize(size(max_bytes))].filter(Boolean).join(" ") ||
+          text.forever}
+      </p>
+      <div class="actions">
+        {week.data?.oldest && (
+          <a class="button primary" href={`/watch/${stream}?t`}>
+            {timeline.title}
+          </a>
+        )}
+        <button type="button" onClick={() => setEditing(true)}>
+          {text.change}
+        </button>
+      </div>
+      <Refusal problem={week.error} />
+      <Gaps gaps={week.data?.gaps ?? []} summary={text.gaps} />
+      {editing && <Limits stream={stream} saved={data} onClose={() => setEditing(false)} />}
+    </section>
+  );
+}
+
+function Limits({ stream, saved, onClose }: { stream: string; saved: Retention; onClose: () => void }): JSX.Element {
+  const work = useWork();
+  const submit = async (event: SubmitEvent): Promise<void> => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget as HTMLFormElement);
+    const [days, max_bytes] = [Number(form.get("days")), Math.round(Number(form.get("size")) * GB)];
+    const body = { ...(days > 0 && { days }), ...(max_bytes > 0 && { max_bytes }) };
+    const save = () =>
+      call("PUT /v1/streams/{stream}/retention", { path: { stream }, body }).then(() => changed(stream));
+    if (await work.run(save)) onClose();
+  };
+  return (
+    <Dialog title={text.change} onClose={onClose}>
+      <form onSubmit={(event) => void submit(event)}>
+        <label>
+          {text.maxDays}
+          <input
+            name="days"
+            type="number"
+            min={1}
+            max={DAYS_MAX}
+            defaultValue={String(saved.days ?? "")}
+            placeholder={saved.default_days ? text.byDefault(saved.default_days) : text.noLimit}
+          />
+        </label>
+        <label>
+          {text.maxSize}
+          <input
+            name="size"
+            type="number"
+            min={0.001}
+            step="any"
+            defaultValue={saved.max_bytes ? String(saved.max_bytes / GB) : ""}
+            placeholder={text.noLimit}
+          />
+        </label>
+        <Note tone="warn">{text.deletes}</Note>
+        <FormEnd work={work} verb={studio.settings.save} onClose={onClose} />
+      </form>
+    </Dialog>
+  );
+}
+
+/** Exempts a recording from retention. */
+export function KeepMark({ recording: { stream, id, keep } }: { recording: Recording }): JSX.Element {
+  const { busy, problem, run } = useWork();
+  const [wanted, setWanted] = useState(false);
+  const toggle = async (): Promise<void> => {
+    setWanted(!keep);
+    await call("PATCH /v1/streams/{stream}/recordings/{recording}", {
+      path: { stream, recording: id },
+      body: { keep: !keep },
+    });
+    await changed(stream);
+  };
+  return (
+    <>
+      <label class="check" title={text.keepMeans}>
+        <input type="checkbox" checked={busy ? wanted : Boolean(keep)} onChange={() => busy || void run(toggle)} />
+        {text.keep}
+      </label>
+      <Refusal problem={problem} />
+    </>
+  );
+}

@@ -1,0 +1,25 @@
+import { counted } from "../language";
+
+export const retention = {
+  title: "Storage",
+  stored: "Stored",
+  kept: "Marked to keep",
+  perDay: "Per day",
+  diskHolds: "The disk holds",
+  days: counted("day", "days"),
+  underADay: "under a day",
+  fillsUp: (time: string) => `Time until the disk is full: ${time}. Shorten the retention or add space.`,
+  paused: (since: string) => `Recording has been paused since ${since}, and resumes automatically.`,
+  forever: "Recordings are kept until you delete them.",
+  byAge: (days: string) => `Recordings are kept for ${days}.`,
+  bySize: (size: string) => `Above ${size}, the oldest recordings are deleted.`,
+  change: "Change retention",
+  maxDays: "Days to keep",
+  maxSize: "Size limit in GB",
+  noLimit: "No limit",
+  byDefault: (days: number) => `Default: ${days}`,
+  deletes: "Recordings beyond these limits are deleted as soon as you save, oldest first. Those marked “Keep” stay.",
+  keep: "Keep",
+  keepMeans: "Never delete this recording automatically",
+  gaps: counted("gap in the last 7 days", "gaps in the last 7 days"),
+};
