@@ -8,7 +8,7 @@ async fn the_page_has_the_name_color_logo_and_panel_of_the_settings() {
     let test = Test::start().await;
     assert_eq!(
         test.control.get("/v1/site", None).await.is(200).body,
-        json!({ "name": "Keystone", "recordings": false, "company_login": false, "default_ladder": [], "default_latency": "low" })
+        json!({ "name": "Keystone", "recordings": false, "company_login": false, "default_ladder": [], "default_latency": "low", "default_video": "original" })
     );
     test.control.get("/v1/site/logo", None).await.is_problem(404, "route-not-found");
 
@@ -23,7 +23,7 @@ async fn the_page_has_the_name_color_logo_and_panel_of_the_settings() {
     let site = json!({
         "name": "Harbor TV", "color": "#a8324a", "panel": "https://chat.example.com/", "recordings": false, "company_login": false, "logo": "/api/v1/site/logo",
         "default_ladder": [],
-        "default_latency": "low"
+        "default_latency": "low", "default_video": "original"
     });
     assert_eq!(control.get("/v1/site", None).await.is(200).body, site);
     let answer = control.request(Method::GET, "/v1/site/logo").send().await.unwrap();

@@ -50,13 +50,14 @@ fn cookies(response: &Response) -> String {
 }
 
 /// A control-api with closed registration and its own provider.
-struct Sso {
-    control: Control,
+pub(crate) struct Sso {
+    browser: reqwest::Client,
+    pub(crate) control: Control,
     issuer: String,
 }
 
 impl Sso {
-    async fn start(test: &Test, more: &[(&str, &str)]) -> Self {
+    pub(crate) async fn start(test: &Test, more: &[(&str, &str)]) -> Self {
         let server = HttpServer::new(|| App::new().default_service(web::to(respond)));
         let server = server.workers(1).disable_signals().bind("127.0.0.1:0").unwrap();
         let issuer = format!("http://{}", server.addrs()[0]);
@@ -67,12 +68,13 @@ impl Sso {
             ("OIDC_CLIENT_SECRET", "x"),
             ("REGISTRATION", "closed"),
         ];
-        Self { control: test.another(&[&settings, more].concat()).await, issuer }
+        let browser = reqwest::Client::builder().redirect(redirect::Policy::none()).build().unwrap();
+        Self { browser, control: test.another(&[&settings, more].concat()).await, issuer }
     }
 
     /// Runs the code flow. The error is the code that the sign-in page receives.
     async fn sign_in_with(&self, claims: Value, mut userinfo: Value) -> Result<Session, String> {
-        let browser = reqwest::Client::builder().redirect(redirect::Policy::none()).build().unwrap();
+        let browser = &self.browser;
         let url = format!("{}/v1/auth/oidc", self.control.url);
         let begun = browser.get(&url).send().await.unwrap();
         let flow = location(&begun);
@@ -92,7 +94,7 @@ impl Sso {
         Ok(Session { email: String::new(), token })
     }
 
-    async fn sign_in(&self, changes: Value) -> Result<Session, String> {
+    pub(crate) async fn sign_in(&self, changes: Value) -> Result<Session, String> {
         self.sign_in_with(ann(changes), json!({})).await
     }
 }

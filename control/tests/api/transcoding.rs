@@ -34,7 +34,7 @@ async fn a_stream_has_its_own_ladder_or_the_default() {
     ] {
         control.patch(&path, Some(&owner), change).await.is(200);
         assert_eq!(control.get(&path, Some(&owner)).await.is(200).body["ladder"], own);
-        let expected = json!({ "stream": id, "ladder": effective, "allowed": true, "owner": owner.token.user.id, "latency": "low" });
+        let expected = json!({ "stream": id, "ladder": effective, "allowed": true, "owner": owner.token.user.id, "latency": "low", "video": "original" });
         assert_eq!(policies().await, json!([expected]));
     }
     control.delete(&path, Some(&owner)).await.is(204);
@@ -129,5 +129,27 @@ async fn active_streams_keep_their_share_of_the_quota() {
     }
     scene.node.hook(scene.control(), &scene.node.unpublish(&c.stream, "c")).await;
     assert_eq!((allowed().await, usage().await), ([true, false, false], json!(1)));
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn an_upgraded_installation_records_h264_until_its_operator_chooses() {
+    let scene = Scene::start("private").await;
+    let effective = async |setting| {
+        let control = scene.test.another(&[("DEFAULT_VIDEO", setting)]).await;
+        let policy = scene.edge.post(&control, POLICY, &json!({ "streams": [scene.stream] })).await.is(200).body;
+        let site = control.get("/v1/site", None).await.body;
+        control.stop().await;
+        [site["default_video"].clone(), policy[0]["video"].clone()]
+    };
+    assert_eq!(effective("").await, ["original"; 2], "a new installation");
+    let migration = include_str!("../../migrations/0050_video.sql");
+    scene.test.database.run(&format!("DROP TABLE installation; ALTER TABLE streams DROP video; {migration}")).await;
+    assert_eq!(effective("").await, ["h264"; 2]);
+    assert_eq!(effective("original").await, ["original"; 2]);
+    for (own, expected) in [(json!("original"), "original"), (Value::Null, "h264")] {
+        assert_eq!(scene.configure(json!({ "video": own })).await.is(200).body["video"], own);
+        assert_eq!(effective("").await, ["h264", expected]);
+    }
     scene.stop().await;
 }

@@ -1,0 +1,144 @@
+//! Who is in a stream's audience, and how they leave it.
+
+use crate::{
+    helpers::{Answer, PASSWORD, Session},
+    media::Scene,
+    sso::Sso,
+};
+use futures_util::{StreamExt as _, stream};
+use serde_json::{Value, json};
+
+impl Scene {
+    pub(crate) async fn configure(&self, settings: Value) -> Answer {
+        self.control().patch(&self.path(""), Some(&self.owner), settings).await
+    }
+
+    pub(crate) async fn join(&self, who: &Session) -> Answer {
+        self.control().post(&self.path("/tokens:join"), Some(who), json!({})).await
+    }
+}
+
+#[actix_web::test]
+async fn a_narrower_audience_disconnects_the_others() {
+    let scene = Scene::start("private").await;
+    let control = scene.control();
+    let (ann, bob) = (control.user("ann").await, control.user("bob").await);
+    scene.join(&ann).await.is_problem(404, "stream-not-found");
+    scene
+        .configure(json!({ "audience": { "signed_in": true }, "description": "Notes", "summary": "Agenda" }))
+        .await
+        .is(200);
+    control.get(&scene.path(""), None).await.is_problem(403, "sign-in-needed");
+    let seen = control.get(&scene.path(""), Some(&ann)).await.is(200).body;
+    assert!(
+        seen["summary"] == "Agenda"
+            && ["description", "audience", "can_manage"].iter().all(|name| seen[name].is_null())
+    );
+    scene.live("pub").await;
+    for who in [&ann, &bob] {
+        let (token, name) = (scene.join(who).await.is(200).body, &who.token.user.display_name);
+        assert_eq!((&scene.join(who).await.body["id"], &token["identified"]), (&token["id"], &json!(true)));
+        assert_eq!(scene.play("rtmp", name, &format!("?token={}", token["token"].as_str().unwrap())).await, 0);
+        scene.node.connect(name, scene.stream.as_str(), false, 0);
+    }
+    scene.configure(json!({ "audience": { "users": ["ANN@example.org"] } })).await.is(200);
+    scene.node.has_kicked("bob").await;
+    assert_eq!(scene.node.kicked(), ["bob"]);
+    scene.join(&bob).await.is_problem(403, "not-in-audience");
+    for (who, count) in [(Some(&ann), 1), (Some(&bob), 0), (None, 0)] {
+        assert_eq!(control.get("/v1/schedule", who).await.is(200).body["items"].as_array().unwrap().len(), count);
+    }
+    let root = control.admin("root").await;
+    control.patch(&format!("/v1/users/{}", ann.token.user.id), Some(&root), json!({ "disabled": true })).await.is(200);
+    scene.node.has_kicked("ann").await;
+    for audience in [json!({ "users": ["ann"] }), json!({ "groups": [" "] }), json!({ "groups": ["a\u{0}"] })] {
+        scene.configure(json!({ "audience": audience })).await.is_problem(422, "invalid-value");
+    }
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn typing_a_listed_email_makes_nobody_a_member() {
+    let scene = Scene::start("private").await;
+    let (control, sso) = (scene.control(), Sso::start(&scene.test, &[]).await);
+    let (renamed, listed) =
+        (control.user("eve").await, json!({ "audience": { "users": ["ann@example.org", "ceo@example.org"] } }));
+    scene.configure(listed.clone()).await.is(200);
+    let registered = control.user("ann").await;
+    control
+        .patch("/v1/auth/me", Some(&renamed), json!({ "email": "ceo@example.org", "current_password": PASSWORD }))
+        .await
+        .is(200);
+    scene.configure(listed).await.is(200);
+    for who in [&registered, &renamed] {
+        scene.join(who).await.is_problem(403, "not-in-audience");
+    }
+    scene.join(&sso.sign_in(json!({})).await.unwrap()).await.is(200);
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn groups_are_those_of_the_latest_sign_in() {
+    let scene = Scene::start("private").await;
+    let sso = Sso::start(&scene.test, &[("OIDC_WATCH_ONLY", "true")]).await;
+    scene.configure(json!({ "audience": { "groups": ["staff"] } })).await.is(200);
+    let ann = sso.sign_in(json!({ "groups": ["/staff", "chess"] })).await.unwrap();
+    let token = scene.join(&ann).await.is(200).body;
+    assert!(ann.token.user.watch_only && scene.accepts(&token).await);
+    sso.sign_in(json!({ "groups": ["chess", "staff-alumni"] })).await.unwrap();
+    assert!(!scene.accepts(&token).await);
+    scene.join(&ann).await.is_problem(403, "not-in-audience");
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn access_is_revoked_by_viewer_id() {
+    let scene = Scene::start("private").await;
+    let (control, owner, ann) = (scene.control(), Some(&scene.owner), scene.control().user("ann").await);
+    scene.configure(json!({ "audience": { "signed_in": true } })).await.is(200);
+    let mut tokens = vec![scene.join(&ann).await.body];
+    for (viewer, link) in [("7", false), ("7", true), ("77", false)] {
+        tokens.push(
+            control
+                .post(&scene.path("/tokens"), owner, json!({ "action": "play", "viewer_id": viewer, "link": link }))
+                .await
+                .body,
+        );
+    }
+    for (viewer, count) in [(format!("user:{}", ann.token.user.id), 1), ("7".to_owned(), 2), ("7".to_owned(), 0)] {
+        let response = control.post(&scene.path("/tokens:revoke"), owner, json!({ "viewer_id": viewer })).await;
+        assert_eq!(response.is(200).body["revoked"], count);
+    }
+    for (token, is_valid) in tokens.iter().zip([false, false, false, true]) {
+        assert_eq!(scene.accepts(token).await, is_valid, "{token}");
+    }
+    scene.join(&ann).await.is_problem(403, "not-in-audience");
+    let blocked = control.get(&scene.path("/blocked"), owner).await.body["items"][0].clone();
+    assert!(blocked["display_name"] == "ann" && blocked["email"].is_null(), "{blocked}");
+    control.delete(&scene.path(&format!("/blocked/{}", ann.token.user.id)), owner).await.is(204);
+    assert!(scene.accepts(&scene.join(&ann).await.is(200).body).await);
+    scene.stop().await;
+}
+
+mod all_only {
+    use super::*;
+
+    #[actix_web::test]
+    async fn a_thousand_colleagues_behind_one_address_sign_in_and_join() {
+        let scene = Scene::start("private").await;
+        // Empty selects the shipped pool size.
+        let sso = Sso::start(&scene.test, &[("DATABASE_POOL_SIZE", "")]).await;
+        scene.configure(json!({ "audience": { "groups": ["staff"] } })).await.is(200);
+        let arrive = async |number: u32| {
+            sso.control.get(&scene.path(""), None).await.is(403);
+            let claims = json!({ "sub": number.to_string(), "email": format!("person{number}@example.org"), "groups": ["staff"] });
+            let who = sso.sign_in(claims).await.unwrap();
+            sso.control.get(&scene.path(""), Some(&who)).await.is(200);
+            let token = sso.control.post(&scene.path("/tokens:join"), Some(&who), json!({})).await.is(200).body;
+            sso.control.get(&scene.path(&format!("?token={}", token["token"].as_str().unwrap())), None).await.is(200);
+        };
+        stream::iter(0..1_000).for_each_concurrent(100, &arrive).await;
+        assert_eq!(scene.test.database.count("tokens WHERE user_id IS NOT NULL").await, 1_000);
+        scene.stop().await;
+    }
+}
