@@ -30,6 +30,7 @@ nav:
       - Phone: phone.md
       - Camera: camera.md
       - Many cameras: cameras.md
+      - RTSP for recorders: rtsp-bridge.md
       - Stream health: health.md
       - Reconnects and backup encoders: reconnect.md
       - Transcoding: transcoding.md

@@ -20,7 +20,9 @@ const StreamerPage = lazy(() => import("./pages/streamer").then((module) => modu
 const Account = lazy(() => import("./pages/account").then((module) => module.Account));
 const Profile = lazy(() => import("./pages/profile").then((module) => module.Profile));
 const ResetPassword = lazy(() => import("./pages/password").then((module) => module.ResetPassword));
+const ForgotPassword = lazy(() => import("./pages/password").then((module) => module.ForgotPassword));
 const Streams = lazy(() => import("./pages/streams").then((module) => module.Streams));
+const Wall = lazy(() => import("./pages/cameras/wall").then((module) => module.Wall));
 const StreamPage = lazy(() => import("./pages/stream/page").then((module) => module.StreamPage));
 const Listener = lazy(() => import("./api/news").then((module) => module.Listener), null);
 const admin = () => import("./pages/admin/pages");
@@ -30,7 +32,7 @@ const Enrol = lazy(() => admin().then((module) => module.Enrol));
 const Placement = lazy(() => admin().then((module) => module.Placement));
 
 /** Pages of people with an account, and those of operators. */
-const OWN: readonly Route["page"][] = ["account", "streams", "stream"];
+const OWN: readonly Route["page"][] = ["account", "streams", "wall", "stream"];
 const OPERATORS: readonly Route["page"][] = ["admin", "admin-node", "admin-enrol", "admin-stream"];
 
 export function App(): JSX.Element {
@@ -40,7 +42,13 @@ export function App(): JSX.Element {
   const path = usePath();
   const route = parse(path);
   // An audience opens no event streams. The watch page opens one for the stream's owner.
-  const listens = useWho().phase === "in" && route.page !== "watch" && route.page !== "recording";
+  const who = useWho();
+  const listens =
+    who.phase === "in" &&
+    !who.user.watch_only &&
+    route.page !== "signin" &&
+    route.page !== "watch" &&
+    route.page !== "recording";
   const main = useRef<HTMLElement>(null);
   const before = useRef(path);
   // Whoever cannot see the page change hears where they are now.
@@ -88,8 +96,8 @@ function Nav({ path }: { path: string }): JSX.Element {
   return (
     <nav aria-label={common.frame.main} class="main-nav">
       {link("/", common.live, true)}
-      {who.phase === "in" && link("/streams", common.myStreams)}
-      {who.phase === "in" && who.user.role === "admin" && link("/admin", common.frame.cluster)}
+      {who.phase === "in" && !who.user.watch_only && link("/streams", common.myStreams)}
+      {who.phase === "in" && who.user.role === "admin" && link("/admin", common.frame.admin)}
     </nav>
   );
 }
@@ -140,11 +148,13 @@ function Shown({ route }: { route: Route }): JSX.Element {
   const who = useWho();
   const operators = OPERATORS.includes(route.page);
   const own = operators || OWN.includes(route.page);
+  const onlyWatches = route.page === "streams" && who.phase === "in" && who.user.watch_only;
   const turnedAway = own && who.phase === "out";
   useEffect(() => {
     if (turnedAway) go(`/signin#${location.pathname}`, true);
-  }, [turnedAway]);
-  if (own && who.phase !== "in") return <Waiting what={common.frame.signingIn} />;
+    else if (onlyWatches) go("/", true);
+  }, [turnedAway, onlyWatches]);
+  if (onlyWatches || (own && who.phase !== "in")) return <Waiting what={common.frame.signingIn} />;
   if (operators && who.phase === "in" && who.user.role !== "admin") return <Lost why={common.frame.adminsOnly} />;
   return <Chosen route={route} />;
 }
@@ -158,10 +168,14 @@ function Chosen({ route }: { route: Route }): JSX.Element {
       return <Account key={route.page} register={route.page === "register"} />;
     case "account":
       return <Profile />;
+    case "forgot":
+      return <ForgotPassword />;
     case "reset":
       return <ResetPassword />;
     case "streams":
       return <Streams />;
+    case "wall":
+      return <Wall />;
     case "stream":
       return <StreamPage key={route.id} id={route.id} tab={route.tab} />;
     case "watch":

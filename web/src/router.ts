@@ -3,7 +3,8 @@ import { useEffect } from "preact/hooks";
 import { useSite } from "./ui/site";
 import { useStore } from "./ui/store";
 
-export type StreamTab = "overview" | "live" | "encoder" | "viewers" | "recordings" | "history" | "settings";
+export type StreamTab =
+  "overview" | "live" | "encoder" | "viewers" | "attendance" | "recordings" | "history" | "settings";
 export type AdminTab = "overview" | "streams" | "fleet" | "events" | "webhooks" | "audit" | "users";
 
 export type Route =
@@ -12,7 +13,9 @@ export type Route =
   | { page: "register" }
   | { page: "account" }
   | { page: "reset" }
+  | { page: "forgot" }
   | { page: "streams" }
+  | { page: "wall" }
   | { page: "stream"; id: string; tab: StreamTab }
   | { page: "watch"; id: string }
   | { page: "recording"; stream: string; id: string }
@@ -29,7 +32,15 @@ const RECORDING = /^[0-9a-f]{32}$/;
 /** Node ids may have dots. */
 const NODE = /^[A-Za-z0-9._-]{1,64}$/;
 
-const STREAM_TABS: readonly string[] = ["live", "encoder", "viewers", "recordings", "history", "settings"];
+const STREAM_TABS: readonly string[] = [
+  "live",
+  "encoder",
+  "viewers",
+  "attendance",
+  "recordings",
+  "history",
+  "settings",
+];
 const ADMIN_TABS: readonly string[] = ["streams", "fleet", "events", "webhooks", "audit", "users"];
 const LOST: Route = { page: "lost" };
 
@@ -37,7 +48,7 @@ const LOST: Route = { page: "lost" };
 const HANDLE = /^@[A-Za-z0-9_-]{3,30}$/;
 
 /** Pages whose path is their name. */
-const PLAIN = ["signin", "register", "reset", "streams", "account"] as const;
+const PLAIN = ["signin", "register", "reset", "forgot", "streams", "wall", "account"] as const;
 const isPlain = (head: string): head is (typeof PLAIN)[number] => (PLAIN as readonly string[]).includes(head);
 
 export function parse(path: string): Route {

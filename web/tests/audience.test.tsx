@@ -8,6 +8,7 @@ import { client } from "../src/api/keystone";
 import { queries } from "../src/api/queries";
 import { Watch } from "../src/pages/watch";
 import { forgetToken } from "../src/play/given";
+import "../src/pages/event/viewer";
 import "../src/ui/recordings";
 import { loadSite } from "../src/ui/site";
 
@@ -16,6 +17,7 @@ vi.mock("../rtc/src/whep", () => ({ watch: offer }));
 
 const STATUS = "streams/hall";
 const LINK = `${STATUS}/tokens:open`;
+const JOIN = `${STATUS}/tokens:join`;
 const LIST = `${STATUS}/recordings`;
 const LIVE = { epoch: 1, protocol: "rtmp", since: "2026-01-01T00:00:00Z", viewers: 0 };
 const MEDIA = { video: true, audio: true, webrtc: true };
@@ -61,7 +63,8 @@ beforeEach(() => {
     const url = new URL(typeof input === "string" ? input : input.url, location.href);
     const path = url.pathname.replace("/api/v1/", "");
     requests.push(path);
-    const route = path === STATUS && !url.searchParams.has("token") ? undefined : routes[path];
+    const isMember = JOIN in routes && typeof input !== "string" && input.headers.has("authorization");
+    const route = path === STATUS && !isMember && !url.searchParams.has("token") ? undefined : routes[path];
     return route?.() ?? Response.json({ code: "stream-not-found" }, { status: 404 });
   });
 });
@@ -135,6 +138,25 @@ test("a signed-in viewer neither renews the sign-in nor opens an event stream", 
   await open();
   await pass(60);
   expect([client.who.phase, count("auth/refresh"), count("events")]).toEqual(["in", 1, 0]);
+});
+
+test("a member of the audience joins once, polls without the sign-in, and is told when access ends", async () => {
+  history.replaceState(null, "", "/watch/hall");
+  localStorage.setItem("keystone.signed-in", "1");
+  routes["auth/refresh"] = () => Response.json({ access_token: "a", expires_in: 40, user: { id: "cy" } });
+  routes[JOIN] = () => Response.json({ token: "t", identified: true });
+  await open();
+  await pass(60);
+  screen.getByText(/The organizers can see who you are/);
+  expect([count(JOIN), count("auth/refresh")]).toEqual([1, 1]);
+  routes[STATUS] = () => Response.json({ code: "not-in-audience" }, { status: 403 });
+  await pass(6);
+  await vi.dynamicImportSettled();
+  await pass(1);
+  screen.getByRole("heading", { name: "You're not in this stream's audience" });
+  requests = [];
+  await pass(60);
+  expect(requests).toEqual([]);
 });
 
 test("refused viewers return at different times, and never early", () => {

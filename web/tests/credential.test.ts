@@ -1,11 +1,12 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { Problem } from "../rtc/src/problem";
+import { leaveAll } from "../src/api/membership";
 import type { Stream } from "../src/api/schema";
 import { credential } from "../src/play/credential";
 import { behind, givenToken } from "../src/play/given";
 
 const tokenFor = vi.hoisted(() => vi.fn(async (id: string) => `token of ${id}`));
-vi.mock("../src/api/keystone", () => ({ tokenFor }));
+vi.mock("../src/api/keystone", () => ({ tokenFor, isAdmin: () => false, call: async () => ({ token: "member" }) }));
 
 const at = (path: string) => history.replaceState(null, "", path);
 const answers = (status: number, body: object) =>
@@ -17,15 +18,30 @@ const unseen = async (): Promise<Stream> => {
 afterEach(() => {
   vi.restoreAllMocks();
   at("/");
+  leaveAll();
 });
 
 test("owners watch their own stream by a token, public or not, so that it may become private", async () => {
   for (const visibility of ["public", "unlisted", "private"] as const) {
     const load = async () => ({ id: "cam1", owner: "ann", visibility }) as Stream;
     expect(await credential("cam1", "ann", "webrtc", load)).toBe("token of cam1");
-    expect(await credential("cam1", "bob", "webrtc", load)).toBeUndefined();
+    expect(await credential("cam1", "bob", "webrtc", load)).toBe(visibility === "private" ? "member" : undefined);
     expect(await credential("cam1", undefined, "webrtc", load)).toBeUndefined();
   }
+});
+
+test.each([
+  [{}, false],
+  [{ rehearsal: true }, true],
+  [{ review_recordings: true }, true],
+])("for %o a manager's token is a preview: %s", async (state, preview) => {
+  await credential(
+    "cam1",
+    "bob",
+    "hls",
+    async () => ({ owner: "ann", can_manage: true, visibility: "public", ...state }) as Stream,
+  );
+  expect(tokenFor).toHaveBeenLastCalledWith("cam1", "play", true, preview);
 });
 
 test("a link's code is exchanged once for all starts", async () => {

@@ -39,6 +39,9 @@ test.each([
 test.each([
   ["#/watch/cam1", "/watch/cam1"],
   ["", "/streams"],
+  ["#/watch/cam1%3Ft%3D20", "/watch/cam1?t=20"],
+  ["#/%2Fevil.example%3F", "/streams"],
+  ["#/%09/evil.example%3F", "/streams"],
   ["#//evil.example", "/streams"],
   ["#/\\evil.example", "/streams"],
   ["#https://evil.example", "/streams"],
@@ -141,7 +144,7 @@ test("a page for operators is not shown to others", async () => {
   await client.login("a@b.c", "x");
   at("/admin/users");
   expect(await screen.findByText(/Only administrators/)).toBeTruthy();
-  expect(screen.queryByText("Cluster")).toBeNull();
+  expect(screen.queryByText("Admin")).toBeNull();
   await client.logout().catch(() => undefined);
 });
 

@@ -2,7 +2,7 @@
 import { API_BASE } from "../config";
 import { useStore } from "../ui/store";
 import { Client, type Who } from "./client";
-import type { Calls } from "./schema";
+import type { Calls, Stream } from "./schema";
 
 export const client = new Client(API_BASE);
 
@@ -47,9 +47,14 @@ export async function save(path: string, query: Record<string, string>, name: st
   URL.revokeObjectURL(href);
 }
 
-/** Whether the signed-in user is this owner or an administrator. Anybody else sees of a stream what anonymous viewers do. */
-export const manages = (owner: string | undefined): boolean =>
-  client.who.phase === "in" && (client.who.user.id === owner || client.who.user.role === "admin");
+export const isAdmin = (): boolean => client.who.phase === "in" && client.who.user.role === "admin";
+
+/** Whether the user is the stream's owner or an administrator. */
+export const owns = (stream: Stream | undefined): boolean =>
+  isAdmin() || (client.who.phase === "in" && client.who.user.id === stream?.owner);
+
+/** Also true for managers. Anybody else sees of a stream what anonymous viewers do. */
+export const manages = (stream: Stream | undefined): boolean => Boolean(stream?.can_manage) || owns(stream);
 
 /** Who is signed in, kept current. */
 export function useWho(): Who {

@@ -3,12 +3,12 @@ import { infiniteQueryOptions, keepPreviousData, QueryClient, queryOptions } fro
 import { Problem } from "../../rtc/src/problem";
 import { statusToken } from "../play/given";
 import { call, client, manages } from "./keystone";
-import type { Role, Stream } from "./schema";
+import { hasJoined, join, leave, leaveAll } from "./membership";
+import type { Stream } from "./schema";
 
 /** Lists of what changes by itself are looked at again this often even without news. */
-const SOON_MS = 5_000;
-const LATER_MS = 20_000;
-const HEALTH_INTERVAL_MS = 3_000;
+export const SOON_MS = 5_000;
+export const LATER_MS = 20_000;
 
 /** Tried again: what may pass by itself. */
 function passing(problem: unknown): boolean {
@@ -33,7 +33,10 @@ export const queries = new QueryClient({
 let seenBy: string | undefined;
 client.subscribe(() => {
   const who = client.who.phase === "in" ? client.who.user.id : client.who.phase;
-  if (seenBy !== undefined && seenBy !== who && seenBy !== "starting") queries.clear();
+  if (seenBy !== undefined && seenBy !== who && seenBy !== "starting") {
+    queries.clear();
+    leaveAll();
+  }
   seenBy = who;
 });
 
@@ -77,19 +80,41 @@ export const allStreams = streamsOf("all");
 export const stream = (id: string, who: string, interval: (stream: Stream | undefined) => number = () => SOON_MS) =>
   queryOptions({
     queryKey: ["stream", id, who],
-    queryFn: async ({ signal }): Promise<Stream> => {
-      const query = { token: await statusToken(id) };
-      return call("GET /v1/streams/{stream}", { path: { stream: id }, query, signal, anonymous: isViewer(id, who) });
-    },
-    // After a 404 it is read again only for another user.
-    refetchInterval: ({ state }) =>
-      state.error instanceof Problem && state.error.status === 404 ? false : interval(state.data),
+    queryFn: ({ signal }): Promise<Stream> =>
+      asViewer(id, who, (token, anonymous) =>
+        call("GET /v1/streams/{stream}", { path: { stream: id }, query: { token }, signal, anonymous }),
+      ),
+    // After a refusal it is read again only for another user.
+    refetchInterval: ({ state }) => !isDenied(state.error) && interval(state.data),
   });
 
-/** A mere viewer polls anonymously, because renewing a sign-in costs the database a transaction. */
-function isViewer(stream: string, who: string): boolean {
+export const isDenied = (problem: unknown): boolean =>
+  problem instanceof Problem && [403, 404].includes(problem.status);
+
+/** Whether the stream has an audience that the reader is not, or not yet, known to be in. */
+export const needsAudience = (problem: unknown): boolean =>
+  problem instanceof Problem && ["sign-in-needed", "not-in-audience"].includes(problem.code);
+
+/**
+ * Reads something of a stream. A mere viewer does so anonymously, because renewing a sign-in costs the database a transaction.
+ * If that is refused, the stream's audience may have changed, so the account is tried.
+ */
+export async function asViewer<T>(
+  stream: string,
+  who: string,
+  read: (token: string | undefined, anonymous: boolean) => Promise<T>,
+): Promise<T> {
   const known = queries.getQueryData<Stream>(["stream", stream, who]);
-  return known !== undefined && !manages(known.owner);
+  const given = await statusToken(stream);
+  if (known === undefined || manages(known)) return read(given, false);
+  try {
+    const isMember = who !== "" && (known.visibility === "private" || hasJoined(stream));
+    return await read(given ?? (isMember ? await join(stream) : undefined), true);
+  } catch (problem) {
+    if (who === "" || !isDenied(problem)) throw problem;
+    leave(stream);
+    return read(given, false);
+  }
 }
 
 /** A streamer's page. */
@@ -100,222 +125,39 @@ export const streamer = (handle: string) =>
     refetchInterval: SOON_MS,
   });
 
-export const ownHandle = queryOptions({
-  queryKey: ["handle"],
-  queryFn: ({ signal }) => call("GET /v1/auth/handle", { signal }),
-});
-
-export const ingest = (stream: string) =>
-  queryOptions({
-    queryKey: ["ingest", stream],
-    queryFn: ({ signal }) => call("GET /v1/streams/{stream}/ingest", { path: { stream }, signal }),
-  });
-
-/** Of the encoder that is on air: another session starts with no figures. */
-export const health = ({ id, live }: Stream) =>
-  queryOptions({
-    queryKey: ["health", id, live?.session],
-    queryFn: ({ signal }) => call("GET /v1/streams/{stream}/health", { path: { stream: id }, signal }),
-    refetchInterval: HEALTH_INTERVAL_MS,
-  });
-
-export const streamKeys = (stream: string) =>
-  queryOptions({
-    queryKey: ["keys", stream],
-    queryFn: ({ signal }) => call("GET /v1/streams/{stream}/keys", { path: { stream }, signal }),
-    refetchInterval: LATER_MS,
-  });
-
-export const outputs = (stream: string) =>
-  queryOptions({
-    queryKey: ["outputs", stream],
-    queryFn: ({ signal }) => call("GET /v1/streams/{stream}/outputs", { path: { stream }, signal }),
-    refetchInterval: SOON_MS,
-  });
-
-export const tokens = (stream: string) =>
-  queryOptions({
-    queryKey: ["tokens", stream],
-    queryFn: ({ signal }) =>
-      call("GET /v1/streams/{stream}/tokens", { path: { stream }, query: { limit: 200 }, signal }),
-  });
-
-export const viewers = (stream: string) =>
-  queryOptions({
-    queryKey: ["sessions", stream],
-    // The streamer first: among the newest of many sessions theirs would be missing.
-    queryFn: async ({ signal }) => {
-      const of = (role: Role) =>
-        call("GET /v1/streams/{stream}/sessions", { path: { stream }, query: { role, limit: 200 }, signal });
-      const [publishers, players] = await Promise.all([of("publish"), of("play")]);
-      return { ...players, items: [...publishers.items, ...players.items] };
-    },
-    refetchInterval: LATER_MS,
-  });
-
-export const sessionsOn = (node: string) =>
-  queryOptions({
-    queryKey: ["sessions", "on", node],
-    queryFn: ({ signal }) => call("GET /v1/sessions", { query: { node, limit: 200 }, signal }),
-    refetchInterval: LATER_MS,
-  });
-
-export const broadcasts = (stream: string) =>
-  paged(["broadcasts", stream], (cursor, signal) =>
-    call("GET /v1/streams/{stream}/broadcasts", { path: { stream }, query: { limit: 20, cursor }, signal }),
-  );
-
 /** `who` as with [`stream`]. */
 export const recordings = (stream: string, who: string) =>
   paged(
     ["recordings", stream, who],
-    async (cursor, signal) => {
-      const token = await statusToken(stream);
-      return call("GET /v1/streams/{stream}/recordings", {
-        path: { stream },
-        query: { limit: 24, cursor, token },
-        signal,
-        anonymous: isViewer(stream, who),
-      });
-    },
+    (cursor, signal) =>
+      asViewer(stream, who, (token, anonymous) =>
+        call("GET /v1/streams/{stream}/recordings", {
+          path: { stream },
+          query: { limit: 24, cursor, token },
+          signal,
+          anonymous,
+        }),
+      ),
     SOON_MS,
   );
 
 export const recording = (stream: string, id: string, who: string) =>
   queryOptions({
     queryKey: ["recordings", stream, who, id],
-    queryFn: async ({ signal }) => {
-      const token = await statusToken(stream);
-      const path = { stream, recording: id };
-      return call("GET /v1/streams/{stream}/recordings/{recording}", {
-        path,
-        query: { token },
-        signal,
-        anonymous: isViewer(stream, who),
-      });
-    },
+    queryFn: ({ signal }) =>
+      asViewer(stream, who, (token, anonymous) =>
+        call("GET /v1/streams/{stream}/recordings/{recording}", {
+          path: { stream, recording: id },
+          query: { token },
+          signal,
+          anonymous,
+        }),
+      ),
     refetchInterval: ({ state }) => ["recording", "saving"].includes(state.data?.state ?? "") && SOON_MS,
   });
-
-/** Of every stream, the latest first. */
-export const allBroadcasts = paged(["broadcasts"], (cursor, signal) =>
-  call("GET /v1/broadcasts", { query: { limit: 20, cursor }, signal }),
-);
-
-/** Viewers and bitrates of all streams together, a point every 5 min. */
-export const lastDay = queryOptions({
-  queryKey: ["history"],
-  queryFn: ({ signal }) => call("GET /v1/history", { signal }),
-  refetchInterval: 60_000,
-});
-
-/** Viewers and bitrates; `from` and `to` are RFC 3339. A span that goes on has no `to` and is looked at again. */
-export const history = (stream: string, from: string, to?: string) =>
-  queryOptions({
-    queryKey: ["history", stream, from, to],
-    queryFn: ({ signal }) =>
-      call("GET /v1/streams/{stream}/history", { path: { stream }, query: { from, to }, signal }),
-    refetchInterval: to === undefined ? 10_000 : false,
-  });
-
-/** A broadcast's time, RFC 3339. One that is live has no `to`. */
-interface During {
-  from: string;
-  to?: string;
-}
-
-export const viewSummary = (stream: string, during: During) =>
-  queryOptions({
-    queryKey: ["views", stream, during],
-    queryFn: ({ signal }) =>
-      call("GET /v1/streams/{stream}/views/summary", { path: { stream }, query: { ...during }, signal }),
-    // A view is listed some seconds after its end.
-    refetchInterval: LATER_MS,
-  });
-
-export const views = (stream: string, during: During) =>
-  paged(
-    ["views", "list", stream, during.from, during.to ?? ""],
-    (cursor, signal) =>
-      call("GET /v1/streams/{stream}/views", { path: { stream }, query: { ...during, limit: 50, cursor }, signal }),
-    LATER_MS,
-  );
-
-export const route = (stream: string) =>
-  queryOptions({
-    queryKey: ["route", stream],
-    queryFn: ({ signal }) =>
-      call("GET /v1/streams/{stream}/route", { path: { stream }, query: { explain: 1 }, signal }),
-    refetchInterval: SOON_MS,
-  });
-
-export const nodes = queryOptions({
-  queryKey: ["nodes"],
-  queryFn: ({ signal }) => call("GET /v1/nodes", { signal }),
-  refetchInterval: SOON_MS,
-});
-
-/** With its drain, which moves by the second. */
-export const node = (id: string) =>
-  queryOptions({
-    queryKey: ["nodes", id],
-    queryFn: ({ signal }) => call("GET /v1/nodes/{node}", { path: { node: id }, signal }),
-    refetchInterval: ({ state }) => (state.data?.drain ? 1_000 : SOON_MS),
-  });
-
-export const totals = queryOptions({
-  queryKey: ["totals"],
-  queryFn: ({ signal }) => call("GET /v1/cluster", { signal }),
-  refetchInterval: SOON_MS,
-});
-
-export const edges = queryOptions({
-  queryKey: ["edges"],
-  queryFn: ({ signal }) => call("GET /v1/edges", { signal }),
-  refetchInterval: SOON_MS,
-});
-
-export const controls = queryOptions({
-  queryKey: ["controls"],
-  queryFn: ({ signal }) => call("GET /v1/controls", { signal }),
-  refetchInterval: SOON_MS,
-});
 
 export const registration = queryOptions({
   queryKey: ["registration"],
   queryFn: ({ signal }) => call("GET /v1/auth/register", { signal }),
   staleTime: Number.POSITIVE_INFINITY,
 });
-
-export const signIns = paged(["sign-ins"], (cursor, signal) =>
-  call("GET /v1/auth/sign-ins", { query: { limit: 20, cursor }, signal }),
-);
-
-/** How many of them wait changes by itself. */
-export const webhooks = queryOptions({
-  queryKey: ["webhooks"],
-  queryFn: ({ signal }) => call("GET /v1/webhooks", { signal }),
-  refetchInterval: SOON_MS,
-});
-
-export const deliveries = (webhook: string) =>
-  paged(
-    ["webhooks", webhook],
-    (cursor, signal) =>
-      call("GET /v1/webhooks/{webhook}/deliveries", { path: { webhook }, query: { limit: 20, cursor }, signal }),
-    2_000,
-  );
-
-export const apiKeys = queryOptions({
-  queryKey: ["api-keys"],
-  queryFn: ({ signal }) => call("GET /v1/auth/api-keys", { signal }),
-});
-
-export const users = paged(["users"], (cursor, signal) =>
-  call("GET /v1/users", { query: { limit: 50, cursor }, signal }),
-);
-
-export const audit = (search: string) =>
-  paged(["audit", search], (cursor, signal) =>
-    call("GET /v1/audit", { query: { limit: 50, cursor, q: search || undefined }, signal }),
-  );

@@ -8,6 +8,7 @@ import { registration } from "../api/queries";
 import { API_BASE } from "../config";
 import { go, useTitle } from "../router";
 import { common, knownProblems } from "../text/common";
+import { recoveryTexts } from "../text/recovery";
 import { studio } from "../text/studio";
 import { Note, Refusal } from "../ui/notice";
 import { useSite } from "../ui/site";
@@ -18,7 +19,7 @@ export function Account({ register }: { register: boolean }): JSX.Element {
   const text = studio.account;
   const { busy, problem, run } = useWork();
   const who = useWho();
-  const { company_login } = useSite();
+  const { company_login, mail } = useSite();
   const closed = useQuery(registration).data?.open === false;
   const name = register ? common.signUp : common.signIn;
   useTitle(name);
@@ -94,7 +95,7 @@ export function Account({ register }: { register: boolean }): JSX.Element {
           <a href={(register ? "/signin" : "/register") + location.hash}>{register ? common.signIn : common.signUp}</a>
         </p>
       )}
-      {!register && <p class="soft">{text.forgot}</p>}
+      {!register && <p class="soft">{mail ? <a href="/forgot">{recoveryTexts.forgot}</a> : text.forgot}</p>}
     </section>
   );
 }
@@ -107,6 +108,7 @@ function returned(problems: Record<string, string>): Problem | undefined {
 
 /** Where to go after signing in: the page that asked for it, if it is one of ours. */
 export function after(hash: string): string {
-  const path = hash.slice(1);
-  return path.startsWith("/") && !/^\/[/\\]/.test(path) ? path : "/streams";
+  // The return from SSO has the query percent-encoded.
+  const path = hash.includes("%3F") ? (new URLSearchParams(`to=${hash.slice(1)}`).get("to") ?? "") : hash.slice(1);
+  return path.startsWith("/") && !/^\/[/\\\s]/.test(path) ? path : "/streams";
 }

@@ -1,9 +1,9 @@
-/** `/`: public streams that are live now. */
+/** `/`: what is live, coming up, or can be replayed. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useWho } from "../api/keystone";
-import { directory, type Sort } from "../api/queries";
+import { directory, registration, type Sort } from "../api/queries";
 import { setQueryString, useQueryString, useTitle } from "../router";
 import { common } from "../text/common";
 import { directoryTexts } from "../text/directory";
@@ -11,6 +11,7 @@ import { Cards } from "../ui/card";
 import { Icon } from "../ui/icons";
 import { Refusal } from "../ui/notice";
 import { Empty, Head, Waiting } from "../ui/parts";
+import { Section, useSchedule } from "./event/schedule";
 
 /** Typing pauses this long before it is searched for, ms. */
 const TYPED_MS = 300;
@@ -18,17 +19,20 @@ const TYPED_MS = 300;
 export function Directory(): JSX.Element {
   useTitle(directoryTexts.title);
   const who = useWho();
-  const own = who.phase === "in" ? "/streams" : "/register";
+  const isClosed = useQuery(registration).data?.open === false;
+  const own = who.phase === "in" ? !who.user.watch_only && "/streams" : !isClosed && "/register";
+  const { live, upcoming, replays } = useSchedule();
   const asked = new URLSearchParams(useQueryString());
   const search = asked.get("q") ?? "";
   const sort = asked.get("sort") === "newest" ? "newest" : "viewers";
   const { data, error, refetch, isPlaceholderData: older } = useQuery(directory(search, sort));
   const streams = data?.items ?? [];
+  const hasEvents = search === "" && live.length + upcoming.length + replays.length > 0;
   const ask = (q: string, order: Sort) => setQueryString({ q, sort: order === "newest" ? order : "" });
   return (
     <section>
       <Head title={directoryTexts.title} lead={streams.length > 0 ? directoryTexts.streams(streams.length) : undefined}>
-        {streams.length > 0 && (
+        {own && (streams.length > 0 || hasEvents) && (
           <a class="button" href={own}>
             {common.goLive}
           </a>
@@ -49,8 +53,15 @@ export function Directory(): JSX.Element {
       )}
       {data === undefined && <Refusal problem={error} again={() => void refetch()} />}
       {data === undefined && error === null && <Waiting rows={6} what={directoryTexts.looking} />}
-      {data && !older && streams.length === 0 && (search === "" ? <Nobody own={own} /> : <NoMatch search={search} />)}
-      <Cards streams={streams} />
+      {data &&
+        !older &&
+        streams.length === 0 &&
+        !hasEvents &&
+        (search === "" ? <Nobody own={own} /> : <NoMatch search={search} />)}
+      {hasEvents && data && streams.length + live.length === 0 && <p class="soft">{directoryTexts.none}</p>}
+      <Cards streams={hasEvents ? [...live, ...streams] : streams} />
+      {hasEvents && <Section title={directoryTexts.upcoming} streams={upcoming} />}
+      {hasEvents && <Section title={directoryTexts.replays} streams={replays} />}
     </section>
   );
 }
@@ -112,13 +123,18 @@ function NoMatch({ search }: { search: string }): JSX.Element {
   );
 }
 
-function Nobody({ own }: { own: string }): JSX.Element {
+/** `own`: where this visitor can start to stream, if they can. */
+function Nobody({ own }: { own: string | false }): JSX.Element {
   return (
     <Empty icon="live" title={directoryTexts.none}>
-      <p>{directoryTexts.noneYet}</p>
-      <a class="button primary" href={own}>
-        {common.goLive}
-      </a>
+      <p>
+        {directoryTexts.noneYet} {own && directoryTexts.beFirst}
+      </p>
+      {own && (
+        <a class="button primary" href={own}>
+          {common.goLive}
+        </a>
+      )}
     </Empty>
   );
 }

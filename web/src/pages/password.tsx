@@ -1,11 +1,14 @@
-/** Another password: on `/account` by the one until now, on `/reset#CODE` by a code from an operator. */
+/** A new password: on `/account` with the current one, and on `/reset#CODE` with a link, which `/forgot` requests. */
+import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/keystone";
-import { useTitle } from "../router";
+import { call, client } from "../api/keystone";
+import { go, useTitle } from "../router";
 import { common } from "../text/common";
+import { recoveryTexts } from "../text/recovery";
 import { studio } from "../text/studio";
 import { Note, Refusal } from "../ui/notice";
+import { useSite } from "../ui/site";
 import { useWork } from "../ui/work";
 
 /** As control-api asks. */
@@ -83,9 +86,23 @@ export function ChangePassword({ email }: { email: string }): JSX.Element {
 export function ResetPassword(): JSX.Element {
   useTitle(studio.password.new);
   const code = location.hash.slice(1);
-  const { problem, busy, done, submit } = useForm((text) =>
-    call("POST /v1/auth/password:reset", { body: { code, password: text("password") } }),
-  );
+  const { mail } = useSite();
+  const { data: account, error } = useQuery({
+    queryKey: ["reset", code],
+    queryFn: () => call("POST /v1/auth/password:check", { body: { code }, anonymous: true }),
+    enabled: code !== "",
+    staleTime: Number.POSITIVE_INFINITY,
+    gcTime: 0,
+  });
+  const { problem, busy, done, submit } = useForm(async (text) => {
+    await call("POST /v1/auth/password:reset", { body: { code, password: text("password") } });
+    // If this fails, as with two-factor authentication, the page offers the usual sign-in.
+    if (account)
+      await client.login(account.email, text("password")).then(
+        () => go("/streams", true),
+        () => undefined,
+      );
+  });
   return (
     <section class="narrow">
       <h1>{studio.password.new}</h1>
@@ -101,10 +118,46 @@ export function ResetPassword(): JSX.Element {
         </>
       ) : (
         <form class="panel" onSubmit={(event) => void submit(event)}>
+          {account && (
+            <>
+              <p>{recoveryTexts.choose(account.display_name)}</p>
+              <label>
+                {studio.email}
+                <input type="email" name="username" value={account.email} autocomplete="username" readOnly />
+              </label>
+            </>
+          )}
           <NewPassword label={studio.password.new} />
-          <Refusal problem={problem} />
-          <button type="submit" class="primary" disabled={busy || code === ""}>
+          <Refusal problem={problem ?? error}>{mail && error && <a href="/forgot">{recoveryTexts.newLink}</a>}</Refusal>
+          <button type="submit" class="primary" disabled={busy || !(account || error)}>
             {busy ? common.oneMoment : studio.password.set}
+          </button>
+        </form>
+      )}
+    </section>
+  );
+}
+
+export function ForgotPassword(): JSX.Element {
+  useTitle(recoveryTexts.forgot);
+  const { mail } = useSite();
+  const { problem, busy, done, submit } = useForm((text) =>
+    call("POST /v1/auth/password:forgot", { body: { email: text("email").trim() }, anonymous: true }),
+  );
+  return (
+    <section class="narrow">
+      <h1>{recoveryTexts.forgot}</h1>
+      <p class="lead">{mail ? recoveryTexts.means : studio.account.forgot}</p>
+      {mail && (
+        <form class="panel" onSubmit={(event) => void submit(event)}>
+          <label>
+            {studio.email}
+            <input name="email" type="email" required autocomplete="username" />
+          </label>
+          <Refusal problem={problem} />
+          {done && <Note tone="good">{recoveryTexts.sent}</Note>}
+          <button type="submit" class="primary" disabled={busy}>
+            {busy ? common.oneMoment : recoveryTexts.send}
           </button>
         </form>
       )}

@@ -34,12 +34,12 @@ export function Profile(): JSX.Element | null {
       <Head title={common.account} />
       <div class="stack">
         <Details user={who.user} />
-        <Usage owner={who.user.id} />
-        <ChangeHandle />
+        {!who.user.watch_only && <Usage owner={who.user.id} />}
+        {!who.user.watch_only && <ChangeHandle />}
         <ChangePassword email={who.user.email} />
         <TwoFactor user={who.user} />
         <SignIns />
-        <ApiKeys user={who.user} />
+        {!who.user.watch_only && <ApiKeys user={who.user} />}
         <Delete user={who.user} />
       </div>
     </section>
@@ -76,7 +76,7 @@ function Details({ user }: { user: User }): JSX.Element {
       </PictureField>
       <dl class="facts">
         <dt>{text.role}</dt>
-        <dd>{text.roles[user.role]}</dd>
+        <dd>{text.roles[user.watch_only ? "viewer" : user.role]}</dd>
         <dt>{text.joined}</dt>
         <dd>{day(user.created_at)}</dd>
       </dl>

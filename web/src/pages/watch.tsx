@@ -1,13 +1,15 @@
 /** `/watch/{stream}`: the player and what is known of its stream. A link to a private stream has more behind it (`play/given.ts`). */
-import { useQuery } from "@tanstack/preact-query";
+import { type UseQueryResult, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, manages, useWho } from "../api/keystone";
-import { stream as streamQuery } from "../api/queries";
+import { leave } from "../api/membership";
+import { needsAudience, stream as streamQuery } from "../api/queries";
 import type { Stream } from "../api/schema";
 import { credential } from "../play/credential";
-import { behind } from "../play/given";
+import { behind, currentToken, forgetToken } from "../play/given";
 import { useLinkCheck } from "../play/link-check";
+import { linked } from "../play/linked";
 import { statusInterval } from "../play/polling";
 import { Stage } from "../play/stage";
 import { type Choice, type Playing, usePlayer } from "../play/use-player";
@@ -24,12 +26,26 @@ const Listener = lazy(() => import("../api/news").then((module) => module.Listen
 const Share = lazy(() => import("./watch-share").then((module) => module.Share));
 const PastRecordings = lazy(() => import("../ui/recordings").then((module) => module.PastRecordings));
 
+const event = () => import("./event/viewer");
+const Gate = lazy(() => event().then((module) => module.Gate));
+const Announcement = lazy(() => event().then((module) => module.Announcement), null);
+const ReplayOffer = lazy(() => event().then((module) => module.ReplayOffer), null);
+
 export function Watch({ id }: { id: string }): JSX.Element {
+  const who = useWho();
+  const status = useQuery({
+    ...streamQuery(id, who.phase === "in" ? who.user.id : "", statusInterval),
+    enabled: who.phase !== "starting",
+  });
+  // Any other refusal stops nothing: another issuer's token plays a stream whose status it cannot read.
+  return needsAudience(status.error) && !currentToken() ? <Gate /> : <Page id={id} status={status} />;
+}
+
+function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): JSX.Element {
   const who = useWho();
   const { recordings } = useSite();
   const me = who.phase === "in" ? who.user.id : undefined;
-  // What cannot be seen may still be watched, so a refusal here stops nothing.
-  const { data: stream, dataUpdatedAt: readAt, refetch } = useQuery(streamQuery(id, me ?? "", statusInterval));
+  const { data: stream, dataUpdatedAt: readAt, refetch } = status;
   const video = useRef<HTMLVideoElement>(null);
   const [choice, setChoice] = useState<Choice>("auto");
   const [turn, setTurn] = useState(0);
@@ -37,6 +53,7 @@ export function Watch({ id }: { id: string }): JSX.Element {
   const [sharing, setSharing] = useState(false);
   const [running, setRunning] = useState<string>();
   const playing = usePlayer(video, {
+    ...linked(),
     id,
     choice,
     stream,
@@ -48,7 +65,11 @@ export function Watch({ id }: { id: string }): JSX.Element {
     // Asked without the link, and anew: what the link showed a moment ago says nothing about whether it is still good.
     token: (way) => credential(id, me, way, () => call("GET /v1/streams/{stream}", { path: { stream: id } })),
   });
-  const again = useLinkCheck(playing, () => setTurn(turn + 1));
+  const again = useLinkCheck(
+    playing,
+    () => setTurn(turn + 1),
+    () => [forgetToken(), leave(id)].includes(true),
+  );
   const unknown = isRefused(playing, 404) ? common.watch.notFound : common.watch.private;
   const title = stream?.title ?? (playing.state.state !== "refused" ? common.watch.stream : unknown);
   useTitle(title);
@@ -72,6 +93,9 @@ export function Watch({ id }: { id: string }): JSX.Element {
   };
   return (
     <article class={wide ? "watch theatre" : "watch"}>
+      {stream?.replay && !stream.live && !stream.reconnecting && !playing.flowing && !refused && (
+        <ReplayOffer stream={stream} />
+      )}
       <Stage
         video={video}
         playing={playing}
@@ -98,16 +122,22 @@ export function Watch({ id }: { id: string }): JSX.Element {
             <About stream={stream} live={playing.flowing && playing.way !== "recording"} />
           )}
         </div>
-        {!refused && (stream?.visibility !== "private" || stream.owner === me) && (
+        {!refused && (stream?.visibility !== "private" || manages(stream)) && (
           <button type="button" onClick={share}>
             <Icon name="share" /> {common.share}
           </button>
         )}
       </header>
+      {stream && <Announcement stream={stream} video={video} playing={playing} />}
       {recordings && stream && (
-        <PastRecordings stream={id} version={stream.recordings_version} onRunning={setRunning} />
+        <PastRecordings
+          stream={id}
+          version={stream.recordings_version}
+          seeking={playing.seeking}
+          onRunning={setRunning}
+        />
       )}
-      {manages(stream?.owner) && <Listener />}
+      {manages(stream) && <Listener />}
       <SidePanel id={id} />
       {sharing && (
         <Share
@@ -148,7 +178,7 @@ function About({ stream, live }: { stream: Stream | undefined; live: boolean }):
         </strong>
       )}
       <StreamLamp of={stream} playing={live} />
-      {stream && stream.visibility !== "public" && <VisibilityTag of={stream.visibility} />}
+      {stream && stream.visibility !== "public" && <VisibilityTag of={stream.visibility} audience={stream.audience} />}
       {stream?.live && (
         <span class="soft">
           <span data-figure="viewers">{common.viewers(stream.live.viewers)}</span> · <Since of={stream.live} />

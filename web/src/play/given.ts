@@ -10,6 +10,10 @@ const KEPT_MS = 3_600_000;
 
 let kept: { link: string; until: number; token: Promise<string> } | undefined;
 
+/** The last token of a link that was made for one person. */
+let personalToken: string | undefined;
+export const isPersonal = (token: string): boolean => token === personalToken;
+
 /** From the page around the frame. It replaces what came with the link, and never enters a URL of this page. */
 let replacement: string | undefined;
 
@@ -76,5 +80,7 @@ async function exchange(path: string, code: string): Promise<string> {
     throw networkProblem();
   });
   if (!answer.ok) throw await problemOf(answer);
-  return (await answer.json()).token;
+  const issued = await answer.json();
+  if (issued.identified) personalToken = issued.token;
+  return issued.token;
 }

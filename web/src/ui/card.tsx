@@ -1,4 +1,6 @@
+import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
+import { RENEW_INTERVAL_MS, requestToken } from "../api/membership";
 import type { Stream } from "../api/schema";
 import { common } from "../text/common";
 import { Countdown, Since, Streamer, StreamLamp, watchPath } from "./parts";
@@ -15,7 +17,7 @@ export function Cards({ streams, named = true }: { streams: Stream[]; named?: bo
             <div class="card-picture">
               {stream.live ? (
                 <>
-                  <Picture {...stream} />
+                  {stream.visibility === "private" ? <PrivatePicture stream={stream} /> : <Picture {...stream} />}
                   <StreamLamp of={stream} />
                   <span class="card-note">{common.viewers(stream.live.viewers)}</span>
                 </>
@@ -34,11 +36,21 @@ export function Cards({ streams, named = true }: { streams: Stream[]; named?: bo
           </a>
           <span class="soft">
             {named && <Streamer of={stream} />}
-            {named && stream.live && " · "}
+            {named && (stream.live || stream.starts_at) && " · "}
             {stream.live ? <Since of={stream.live} /> : stream.starts_at && day(stream.starts_at)}
           </span>
         </li>
       ))}
     </ul>
   );
+}
+
+/** A thumbnail does not join the audience, or a manager's player would go on to use that token. */
+function PrivatePicture({ stream }: { stream: Stream }): JSX.Element {
+  const { data: token } = useQuery({
+    queryKey: ["play-token", stream.id, "card"],
+    queryFn: () => requestToken(stream.id),
+    staleTime: RENEW_INTERVAL_MS,
+  });
+  return token ? <Picture {...stream} token={token} /> : <Cover {...stream} />;
 }

@@ -1,10 +1,11 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useId, useRef } from "preact/hooks";
 import { common } from "../text/common";
+import { rememberFocus } from "./focus";
 import { Refusal } from "./notice";
 import { useWork, type Work } from "./work";
 
-/** A dialog over the page; the browser keeps the focus in it and gives it back. */
+/** A modal dialog. Browsers do not return the focus when one is removed while open, so this does. */
 export function Dialog({
   title,
   onClose,
@@ -21,8 +22,12 @@ export function Dialog({
   const id = useId();
   useEffect(() => {
     const element = dialog.current;
+    const restoreFocus = rememberFocus();
     if (element && !element.open) element.showModal();
-    return () => element?.close();
+    return () => {
+      element?.close();
+      restoreFocus();
+    };
   }, []);
   const cancel = (event: Event) => (mayClose() ? onClose() : event.preventDefault());
   return (

@@ -1,6 +1,6 @@
 /** Small parts that every page is put together from. */
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { Stream, Visibility } from "../api/schema";
 import { common } from "../text/common";
 import { Icon, type IconName } from "./icons";
@@ -66,10 +66,18 @@ export function Lamp({ on, label }: { on: boolean; label?: string }): JSX.Elemen
 /** Live, offline, or waiting for its encoder. `playing`: this page receives the stream, whatever its status says. */
 export function StreamLamp({ of, playing = false }: { of: Stream | undefined; playing?: boolean }): JSX.Element {
   if (of?.reconnecting || of?.live?.stalled) return <span class="lamp warn">{common.reconnecting}</span>;
+  if (of?.rehearsal && of.live) return <span class="lamp warn">{common.rehearsal}</span>;
   return <Lamp on={playing || Boolean(of?.live)} />;
 }
 
-export function VisibilityTag({ of }: { of: Visibility }): JSX.Element {
+export function VisibilityTag({
+  of,
+  audience,
+}: {
+  of: Visibility;
+  audience?: Stream["audience"] | undefined;
+}): JSX.Element {
+  if (of === "private" && audience) return <span class="tag">{common.signedInOnly}</span>;
   return (
     <span class="tag" title={common.visibility[of].means}>
       {common.visibility[of].label}
@@ -155,15 +163,8 @@ export const watchPath = ({ id }: Pick<Stream, "id">): string => `/watch/${id}`;
 
 /** Ways through one thing's pages. */
 export function Tabs({ label, tabs, now }: { label: string; tabs: [string, string][]; now: string }): JSX.Element {
-  const nav = useRef<HTMLElement>(null);
-  // On a phone they are one row that scrolls.
-  useEffect(() => {
-    const { current } = nav;
-    const tab = current?.querySelector<HTMLElement>("[aria-current]");
-    if (current && tab) current.scrollLeft = tab.offsetLeft - (current.clientWidth - tab.offsetWidth) / 2;
-  }, [now]);
   return (
-    <nav class="tabs" aria-label={label} ref={nav}>
+    <nav class="tabs" aria-label={label}>
       {tabs.map(([href, text]) => (
         <a key={href} href={href} aria-current={href === now ? "page" : undefined}>
           {text}

@@ -1,5 +1,6 @@
 /** Something that a page does on request: whether it is under way, and why it was refused. */
 import { useState } from "preact/hooks";
+import { rememberFocus } from "./focus";
 
 export interface Work {
   busy: boolean;
@@ -13,6 +14,7 @@ export function useWork(): Work {
   const [busy, setBusy] = useState(false);
   const [problem, setProblem] = useState<unknown>();
   const run = async (work: () => Promise<unknown>): Promise<boolean> => {
+    const restoreFocus = rememberFocus();
     setBusy(true);
     setProblem(undefined);
     try {
@@ -23,6 +25,7 @@ export function useWork(): Work {
       return false;
     } finally {
       setBusy(false);
+      restoreFocus();
     }
   };
   return { busy, problem, run };

@@ -2,9 +2,10 @@
 import { useInfiniteQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { audit, users } from "../../api/admin-queries";
 import { call, useWho } from "../../api/keystone";
-import { audit, queries, users } from "../../api/queries";
-import type { AuditEntry, NewUser, UpdateUser, User } from "../../api/schema";
+import { queries } from "../../api/queries";
+import type { AuditEntry, NewUser, PasswordReset, UpdateUser, User } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";
 import { Copy } from "../../ui/copy";
@@ -12,6 +13,7 @@ import { Dialog } from "../../ui/dialog";
 import { type Columns, Listing, type Sorts } from "../../ui/listing";
 import { Note, Refusal } from "../../ui/notice";
 import { Empty, State } from "../../ui/parts";
+import { useSite } from "../../ui/site";
 import { day, moment } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import { EditQuotas } from "./quota";
@@ -19,11 +21,11 @@ import { EditQuotas } from "./quota";
 const ACCOUNTS = {
   name: ({ display_name }) => display_name,
   email: ({ email }) => email,
-  role: ({ role, disabled_at }) =>
+  role: ({ role, disabled_at, watch_only }) =>
     disabled_at ? (
       <State is={admin.users.disabled} tone="bad" />
     ) : (
-      <State is={admin.users.roles[role]} tone={role === "admin" ? "good" : "plain"} />
+      <State is={admin.users.roles[watch_only ? "viewer" : role]} tone={role === "admin" ? "good" : "plain"} />
     ),
   joined: ({ created_at }) => day(created_at),
 } satisfies Columns<User>;
@@ -77,20 +79,31 @@ export function Users(): JSX.Element {
 }
 
 const renew = () => queries.invalidateQueries({ queryKey: ["users"] });
-/** Where a code sets a password. */
-const resetLink = (code: string) => `${location.origin}/reset#${code}`;
+
+/** A link that sets a password, and whether it was mailed. */
+function ResetLink({ label, reset, to }: { label: string; reset: PasswordReset; to: User }): JSX.Element {
+  return (
+    <>
+      {reset.mailed && <p>{admin.users.mailed(to.email)}</p>}
+      {reset.mailed === false && <p class="bad-text">{admin.users.notMailed}</p>}
+      <Copy label={label} value={reset.url ?? `${location.origin}/reset#${reset.code}`} secret />
+    </>
+  );
+}
 
 /** Makes an account for somebody else. */
 function Add(): JSX.Element {
   const { busy, problem, run } = useWork();
+  const { mail } = useSite();
   const [made, setMade] = useState<NewUser>();
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const email = String(new FormData(form).get("email") ?? "").trim();
+    const data = new FormData(form);
+    const body = { email: String(data.get("email") ?? "").trim(), ...(data.has("watch_only") && { watch_only: true }) };
     setMade(undefined);
     return run(async () => {
-      setMade(await call("POST /v1/users", { body: { email } }));
+      setMade(await call("POST /v1/users", { body }));
       form.reset();
       await renew();
     });
@@ -102,15 +115,19 @@ function Add(): JSX.Element {
           {admin.users.invite}
           <input name="email" type="email" required placeholder={admin.users.inviteExample} autocomplete="off" />
         </label>
+        <label class="check">
+          <input type="checkbox" name="watch_only" />
+          {admin.users.watchOnly}
+        </label>
         <button type="submit" disabled={busy}>
-          {busy ? common.oneMoment : admin.users.createInvite}
+          {busy ? common.oneMoment : mail ? admin.users.sendInvite : admin.users.createInvite}
         </button>
       </form>
       <Refusal problem={problem} />
       {made && (
         <Note tone="good">
-          <p>{admin.users.send(made.user.email)}</p>
-          <Copy label={admin.users.invitation} value={resetLink(made.reset.code)} secret />
+          {!made.reset.mailed && <p>{admin.users.send(made.user.email)}</p>}
+          <ResetLink label={admin.users.invitation} reset={made.reset} to={made.user} />
         </Note>
       )}
     </div>
@@ -121,15 +138,13 @@ function Add(): JSX.Element {
 function Change({ user, onClose }: { user: User; onClose: () => void }): JSX.Element {
   const text = admin.users;
   const { busy, problem, run } = useWork();
-  const [link, setLink] = useState<string>();
+  const [link, setLink] = useState<PasswordReset>();
+  const [successor, setSuccessor] = useState("");
+  const transfer = user.streams && successor.trim() ? { transfer_to: successor.trim() } : {};
   const path = { user: user.id };
   const act = (work: () => Promise<unknown>) => run(() => work().finally(renew));
   const update = (body: UpdateUser) => act(() => call("PATCH /v1/users/{user}", { path, body }));
-  const makeLink = () =>
-    act(async () => {
-      const made = await call("POST /v1/users/{user}:reset-password", { path });
-      setLink(resetLink(made.code));
-    });
+  const makeLink = () => act(async () => setLink(await call("POST /v1/users/{user}:reset-password", { path })));
   const operator = user.role === "admin";
   return (
     <Dialog title={user.display_name} onClose={onClose}>
@@ -143,7 +158,7 @@ function Change({ user, onClose }: { user: User; onClose: () => void }): JSX.Ele
               {text.createReset}
             </button>
           ) : (
-            <Copy label={text.resetLink} value={link} secret />
+            <ResetLink label={text.resetLink} reset={link} to={user} />
           )}
         </div>
         {user.sso && (
@@ -161,11 +176,43 @@ function Change({ user, onClose }: { user: User; onClose: () => void }): JSX.Ele
         )}
         <div>
           <h3>{text.heads.role}</h3>
-          <p class="soft">{operator ? text.adminMeans : text.userMeans}</p>
-          <button type="button" disabled={busy} onClick={() => void update({ role: operator ? "user" : "admin" })}>
-            {operator ? text.removeAdmin : text.makeAdmin}
-          </button>
+          <p class="soft">{operator ? text.adminMeans : user.watch_only ? text.viewerMeans : text.userMeans}</p>
+          <div class="actions">
+            {!user.watch_only && (
+              <button type="button" disabled={busy} onClick={() => void update({ role: operator ? "user" : "admin" })}>
+                {operator ? text.removeAdmin : text.makeAdmin}
+              </button>
+            )}
+            {!operator && (
+              <button
+                type="button"
+                disabled={busy}
+                onClick={() => void update({ watch_only: !user.watch_only, ...transfer })}
+              >
+                {user.watch_only ? text.makeUser : text.makeViewer}
+              </button>
+            )}
+          </div>
         </div>
+        {Boolean(user.streams) && (
+          <div>
+            <h3>{text.owns(user.streams ?? 0)}</h3>
+            <p class="soft">{text.ownsMeans}</p>
+            <div class="filter">
+              <label>
+                {text.transferTo}
+                <input
+                  type="email"
+                  value={successor}
+                  onInput={({ currentTarget }) => setSuccessor(currentTarget.value)}
+                />
+              </label>
+              <button type="button" disabled={busy || !transfer.transfer_to} onClick={() => void update(transfer)}>
+                {text.transfer}
+              </button>
+            </div>
+          </div>
+        )}
         <div>
           <h3>{user.disabled_at ? text.disabled : text.disable}</h3>
           <p class="soft">{user.disabled_at ? text.disabledSince(day(user.disabled_at)) : text.disableMeans}</p>
@@ -173,7 +220,7 @@ function Change({ user, onClose }: { user: User; onClose: () => void }): JSX.Ele
             type="button"
             class={user.disabled_at ? undefined : "danger"}
             disabled={busy}
-            onClick={() => void update({ disabled: !user.disabled_at })}
+            onClick={() => void update(user.disabled_at ? { disabled: false } : { disabled: true, ...transfer })}
           >
             {user.disabled_at ? text.enable : text.disable}
           </button>

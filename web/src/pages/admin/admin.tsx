@@ -12,22 +12,18 @@ import { Overview } from "./overview";
 import { AllStreams } from "./streams";
 import { Webhooks } from "./webhooks";
 
-const TABS: readonly AdminTab[] = ["overview", "streams", "fleet", "events", "webhooks", "audit", "users"];
+const TABS: readonly AdminTab[] = ["overview", "users", "streams", "fleet", "events", "webhooks", "audit"];
 const pathOf = (tab: AdminTab): string => (tab === "overview" ? "/admin" : `/admin/${tab}`);
 
 export function Admin({ tab }: { tab: AdminTab }): JSX.Element {
-  useTitle(common.frame.cluster);
+  useTitle(`${admin.tabs[tab]} · ${common.frame.admin}`);
   const hearing = useHearing();
   return (
     <section>
-      <Head title={common.frame.cluster}>
+      <Head title={common.frame.admin}>
         <State is={hearing ? admin.hearing : admin.notHearing} tone={hearing ? "good" : "warn"} />
       </Head>
-      <Tabs
-        label={common.frame.cluster}
-        tabs={TABS.map((each) => [pathOf(each), admin.tabs[each]])}
-        now={pathOf(tab)}
-      />
+      <Tabs label={common.frame.admin} tabs={TABS.map((each) => [pathOf(each), admin.tabs[each]])} now={pathOf(tab)} />
       <Tab tab={tab} />
     </section>
   );

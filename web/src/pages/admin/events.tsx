@@ -1,9 +1,10 @@
 /** What happens in the cluster, as it happens, and the broadcasts before. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
+import { allBroadcasts } from "../../api/admin-queries";
 import { useWho } from "../../api/keystone";
 import { type News, useHearing, useNews } from "../../api/news";
-import { allBroadcasts, stream as streamQuery } from "../../api/queries";
+import { stream as streamQuery } from "../../api/queries";
 import type { Broadcast } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { number } from "../../text/language";

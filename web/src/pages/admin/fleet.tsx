@@ -2,8 +2,8 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { controls as controlsQuery, edges as edgesQuery } from "../../api/admin-queries";
 import { call } from "../../api/keystone";
-import { controls as controlsQuery, edges as edgesQuery } from "../../api/queries";
 import type { EdgeInfo } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";

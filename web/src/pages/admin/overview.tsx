@@ -1,7 +1,7 @@
 /** The media nodes at a glance. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { lastDay, nodes as nodesQuery, totals as totalsQuery } from "../../api/queries";
+import { lastDay, nodes as nodesQuery, totals as totalsQuery } from "../../api/admin-queries";
 import type { Node } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";
@@ -102,7 +102,7 @@ function Card({ node }: { node: Node }): JSX.Element {
         {node.info && <Ticking text={() => ` · ${admin.updated(ago(node.info?.seen_at_ms ?? 0))}`} />}
       </span>
       {node.warnings.length > 0 && (
-        <span class="tag warn">{text.issuesIn(text.issues(node.warnings.length), node.info?.version ?? "")}</span>
+        <span class="soft">{text.issuesIn(text.issues(node.warnings.length), node.info?.version ?? "")}</span>
       )}
     </a>
   );

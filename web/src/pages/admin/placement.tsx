@@ -1,9 +1,11 @@
 /** `/admin/streams/{stream}`: where a stream is or would go, and how every node stands towards it. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
+import { route as routeQuery } from "../../api/admin-queries";
 import { useWho } from "../../api/keystone";
-import { route as routeQuery, stream as streamQuery, viewers } from "../../api/queries";
+import { stream as streamQuery } from "../../api/queries";
 import type { RouteNode, RouteRelay } from "../../api/schema";
+import { viewers } from "../../api/studio-queries";
 import { useTitle } from "../../router";
 import { admin } from "../../text/admin";
 import { studio } from "../../text/studio";
@@ -46,7 +48,7 @@ export function Placement({ id }: { id: string }): JSX.Element {
               <Figure label={studio.mediaNode} value={here?.node ?? text.nowhere} />
               <Figure label={text.next} value={route.choice ?? text.noNode} />
               <Figure label={text.epoch} value={here?.epoch ?? "–"} />
-              <Figure label={text.source} value={here ? protocolName(here.protocol) : "–"} />
+              <Figure label={text.protocol} value={here ? protocolName(here.protocol) : "–"} />
               <Figure label={text.since} value={here ? span(here.age_ms / 1000) : "–"} />
               <Figure
                 label={text.bound}

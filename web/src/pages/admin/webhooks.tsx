@@ -2,8 +2,9 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { deliveries, webhooks } from "../../api/admin-queries";
 import { call } from "../../api/keystone";
-import { deliveries, queries, webhooks } from "../../api/queries";
+import { queries } from "../../api/queries";
 import type { Delivery, EventType, Webhook } from "../../api/schema";
 import { admin } from "../../text/admin";
 import { common } from "../../text/common";

@@ -1,7 +1,10 @@
 /** The studio's buttons: in a row below the preview, or over it on a phone. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
+import { queries } from "../../api/queries";
+import type { Stream } from "../../api/schema";
 import { common } from "../../text/common";
+import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
 import { Dialog } from "../../ui/dialog";
 import { Icon, type IconName } from "../../ui/icons";
@@ -89,7 +92,7 @@ function StartStop({ publisher, shown: { phase } }: Omit<Props, "canFlip">): JSX
     </button>
   ) : (
     <button type="button" class="primary big" disabled={phase !== "idle"} onClick={() => publisher.start(false)}>
-      <Icon name="live" /> {common.goLive}
+      <Icon name="live" /> {isRehearsal(publisher.stream) ? eventTexts.rehearsal.send : common.goLive}
     </button>
   );
 }
@@ -127,3 +130,7 @@ function Toggles({ media }: { media: MediaStream }): JSX.Element {
     </>
   );
 }
+
+/** As the stream's page, which renders the studio, last read it. */
+const isRehearsal = (id: string): boolean =>
+  queries.getQueriesData<Stream>({ queryKey: ["stream", id], type: "active" }).some(([, stream]) => stream?.rehearsal);

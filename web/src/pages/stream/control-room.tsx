@@ -4,8 +4,10 @@ import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
 import { call, tokenFor } from "../../api/keystone";
-import { health, history, queries, streamKeys } from "../../api/queries";
+import { queries } from "../../api/queries";
 import type { Live, Reconnecting, Stream } from "../../api/schema";
+import { source } from "../../api/sources";
+import { health, history, streamKeys } from "../../api/studio-queries";
 import { Stage } from "../../play/stage";
 import { type Choice, usePlayer } from "../../play/use-player";
 import { number } from "../../text/language";
@@ -180,6 +182,8 @@ function Statistics({ stream, live }: { stream: Stream; live: Live }): JSX.Eleme
   const last = data?.items.at(-1);
   // The edge measures the encoder within seconds; the history is the node's average over 30 s.
   const tracks = useQuery(health(stream)).data;
+  const pulled = useQuery(source(stream.id)).data;
+  const scheme = pulled?.state === "live" ? pulled.server?.split(":")[0]?.toUpperCase() : undefined;
   const incoming = (tracks?.video?.kbps ?? 0) + (tracks?.audio?.kbps ?? 0) || last?.kbps_in;
   const text = studio.overview;
   return (
@@ -188,7 +192,7 @@ function Statistics({ stream, live }: { stream: Stream; live: Live }): JSX.Eleme
       <dl class="figures">
         <Figure label={text.incoming} value={measured(stream.live && !stream.live.stalled ? incoming : undefined)} />
         <Figure label={text.outgoing} value={last ? bitrate(last.kbps_out) : "–"} />
-        <Figure label={text.source} value={protocolName(live.protocol)} />
+        <Figure label={text.protocol} value={scheme ?? protocolName(live.protocol)} />
         <Figure label={studio.mediaNode} value={live.node} />
       </dl>
       <Refusal problem={data === undefined ? error : undefined} />

@@ -1,14 +1,31 @@
-/** A stream's description and allowed sites. */
+/** A stream's summary, planned length, description and allowed sites, and whether its recordings are reviewed. */
 import type { JSX } from "preact";
 import type { Stream, UpdateStream } from "../../api/schema";
+import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
+import { useSite } from "../../ui/site";
 
-type Details = Pick<Stream, "description" | "allowed_sites">;
+type Details = Pick<Stream, "description" | "allowed_sites" | "summary" | "duration_minutes" | "review_recordings">;
 
-export function DetailFields({ description, allowed_sites }: Details): JSX.Element {
+export function DetailFields({
+  description,
+  allowed_sites,
+  summary,
+  duration_minutes,
+  review_recordings,
+}: Details): JSX.Element {
   const text = studio.settings;
+  const { recordings } = useSite();
   return (
     <>
+      <label>
+        {eventTexts.duration} <span class="hint">{eventTexts.durationMeans}</span>
+        <input name="duration" type="number" min={1} defaultValue={duration_minutes ?? ""} />
+      </label>
+      <label>
+        {eventTexts.summary} <span class="hint">{eventTexts.summaryMeans}</span>
+        <textarea name="summary" rows={4} maxLength={2000} defaultValue={summary ?? ""} />
+      </label>
       <label>
         {text.description} <span class="hint">{text.descriptionMeans}</span>
         <textarea name="description" rows={3} maxLength={1000} defaultValue={description ?? ""} />
@@ -17,6 +34,15 @@ export function DetailFields({ description, allowed_sites }: Details): JSX.Eleme
         {text.sites} <span class="hint">{text.sitesMeans}</span>
         <input name="sites" defaultValue={allowed_sites?.join(" ")} />
       </label>
+      {recordings && (
+        <label class="choice">
+          <input type="checkbox" name="review" defaultChecked={Boolean(review_recordings)} />
+          <span>
+            <strong>{eventTexts.review}</strong>
+            <span class="soft">{eventTexts.reviewMeans}</span>
+          </span>
+        </label>
+      )}
     </>
   );
 }
@@ -28,7 +54,14 @@ export function detailsOf(form: HTMLFormElement, saved: Details): UpdateStream {
   const sites = String(data.get("sites"))
     .split(/[\s,]+/)
     .filter(Boolean);
+  const summary = String(data.get("summary")).trim();
+  const duration_minutes = Number(data.get("duration")) || null;
+  const review_recordings = data.has("review");
   return {
+    ...(summary !== (saved.summary ?? "") && { summary }),
+    ...(duration_minutes !== (saved.duration_minutes ?? null) && { duration_minutes }),
+    ...(form.elements.namedItem("review") &&
+      review_recordings !== Boolean(saved.review_recordings) && { review_recordings }),
     ...(description === (saved.description ?? "") ? {} : { description }),
     ...(sites.join() === (saved.allowed_sites ?? []).join() ? {} : { allowed_sites: sites }),
   };

@@ -2,14 +2,19 @@
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { ingest, queries } from "../../api/queries";
+import { call } from "../../api/keystone";
+import { queries } from "../../api/queries";
 import type { Stream } from "../../api/schema";
+import { ingest } from "../../api/studio-queries";
 import { studio } from "../../text/studio";
 import { Copy } from "../../ui/copy";
 import { lazy } from "../../ui/lazy";
 import { Note, Refusal } from "../../ui/notice";
 import { Waiting } from "../../ui/parts";
-import { useKey } from "./keys";
+import { day } from "../../ui/time";
+import { useWork } from "../../ui/work";
+import { keepKey, useKey } from "./keys";
+import { Multitrack } from "./multitrack";
 import { type AppLink, NO_KEY, type Recipe, recipes } from "./recipes";
 import { SrtPassphrase } from "./srt-passphrase";
 
@@ -18,7 +23,7 @@ const Qr = lazy(() => import("../../ui/qr").then((module) => module.Qr));
 export function Encoder({ stream }: { stream: Stream }): JSX.Element {
   const { data, error, refetch } = useQuery(ingest(stream.id));
   const key = useKey(stream.id);
-  const [chosen, setChosen] = useState("obs-whip");
+  const [chosen, setChosen] = useState("obs-rtmp");
   const [lastSet, setLastSet] = useState<{ stream: string; passphrase: string | undefined }>();
   const passphrase = lastSet?.stream === stream.id && data?.srt_passphrase_set ? lastSet.passphrase : undefined;
   const changePassphrase = (passphrase?: string) => {
@@ -32,15 +37,13 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
   const recipe = all.find(({ id }) => id === chosen) ?? (all[0] as Recipe);
   return (
     <div class="stack">
-      <Note>
-        <p>
-          {key === undefined
-            ? studio.encoder.noKey(<code>{NO_KEY}</code>, (text) => (
-                <a href={`/streams/${stream.id}/settings`}>{text}</a>
-              ))
-            : studio.encoder.withKey}
-        </p>
-      </Note>
+      {key === undefined ? (
+        <MissingKey stream={stream.id} />
+      ) : (
+        <Note>
+          <p>{studio.encoder.withKey}</p>
+        </Note>
+      )}
       <fieldset class="segments">
         <legend class="sr">{studio.encoder.program}</legend>
         {all.map(({ id, name }) => (
@@ -64,6 +67,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
         {recipe.codes &&
           (key === undefined ? <p class="soft qr-none">{studio.encoder.noCode}</p> : <Codes codes={recipe.codes} />)}
       </div>
+      {recipe.id === "obs-rtmp" && <Multitrack />}
       {recipe.usesSrt && data.srt_backup && (
         <SrtPassphrase
           stream={stream.id}
@@ -82,6 +86,27 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
         </section>
       )}
     </div>
+  );
+}
+
+/** The server stores only hashes, so it cannot show a key again. An additional key disturbs no encoder that is set up. */
+function MissingKey({ stream }: { stream: string }): JSX.Element {
+  const { busy, problem, run } = useWork();
+  const create = async () => {
+    const body = { name: studio.encoder.keyName(day(new Date().toISOString())) };
+    const created = await call("POST /v1/streams/{stream}/keys", { path: { stream }, body });
+    keepKey(stream, created.stream_key, created.id);
+  };
+  return (
+    <>
+      <Note>
+        <p>{studio.encoder.noKey(<code>{NO_KEY}</code>)}</p>
+        <button type="button" class="small" disabled={busy} onClick={() => void run(create)}>
+          {studio.key.create}
+        </button>
+      </Note>
+      <Refusal problem={problem} />
+    </>
   );
 }
 

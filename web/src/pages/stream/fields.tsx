@@ -1,18 +1,18 @@
 /** What a stream is made and changed with: its title, who may watch, whether it is recorded, and when it starts. */
 import type { JSX } from "preact";
-import type { Stream, Visibility } from "../../api/schema";
-import { common } from "../../text/common";
+import type { Stream } from "../../api/schema";
 import { studio } from "../../text/studio";
 import { useSite } from "../../ui/site";
 import { local } from "../../ui/time";
+import { AccessFields, accessOf } from "./access";
 
 /** The fields of a form, with what they begin with. */
 export function StreamFields({
   title,
-  visibility,
   starts_at,
   record,
   placeholder,
+  ...saved
 }: Partial<Stream> & { placeholder?: string }): JSX.Element {
   const { recordings } = useSite();
   return (
@@ -29,18 +29,7 @@ export function StreamFields({
           defaultValue={title}
         />
       </label>
-      <fieldset>
-        <legend>{studio.streams.whoWatches}</legend>
-        {Object.entries(common.visibility).map(([value, { label, means }]) => (
-          <label key={value} class="choice">
-            <input type="radio" name="visibility" value={value} defaultChecked={value === visibility} />
-            <span>
-              <strong>{label}</strong>
-              <span class="soft">{means}</span>
-            </span>
-          </label>
-        ))}
-      </fieldset>
+      <AccessFields {...saved} />
       {recordings && (
         <label class="choice">
           <input type="checkbox" name="record" defaultChecked={record} />
@@ -65,12 +54,12 @@ function upcoming(start: string | null | undefined): string | undefined {
 }
 
 /** What such a form says. */
-export function fieldsOf(event: SubmitEvent) {
+export function fieldsOf(event: SubmitEvent, saved: Partial<Stream> = {}) {
   const data = new FormData(event.currentTarget as HTMLFormElement);
   const text = (name: string) => String(data.get(name) ?? "").trim();
   return {
     title: text("title"),
-    visibility: text("visibility") as Visibility,
+    ...accessOf(data, saved),
     record: data.has("record"),
     starts_at: text("start") === "" ? null : new Date(text("start")).toISOString(),
   };

@@ -1,8 +1,8 @@
 /** What the encoder sends, what is wrong with it, and how to fix it. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { health } from "../../api/queries";
 import type { SrtConnection, Stream, StreamHealth } from "../../api/schema";
+import { health } from "../../api/studio-queries";
 import { number, useLanguage } from "../../text/language";
 import { studio } from "../../text/studio";
 import { explain } from "../../text/warnings";

@@ -2,8 +2,8 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { broadcasts, history } from "../../api/queries";
 import type { Broadcast, Stream } from "../../api/schema";
+import { broadcasts, history } from "../../api/studio-queries";
 import { common } from "../../text/common";
 import { number } from "../../text/language";
 import { studio } from "../../text/studio";

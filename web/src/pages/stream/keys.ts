@@ -3,12 +3,12 @@ import { call } from "../../api/keystone";
 import type { KeyInfo } from "../../api/schema";
 import { useStore } from "../../ui/store";
 
-const keys = new Map<string, string | undefined>();
+const keys = new Map<string, { key: string | undefined; id: string | undefined }>();
 const listeners = new Set<() => void>();
 
-/** `undefined`: the key that was shown is good no more. */
-export function keepKey(stream: string, key: string | undefined): void {
-  keys.set(stream, key);
+/** `undefined`: the key that was shown is revoked. The main key has no `id`. */
+export function keepKey(stream: string, key: string | undefined, id?: string): void {
+  keys.set(stream, { key, id });
   for (const listener of listeners) listener();
 }
 
@@ -17,7 +17,7 @@ export const isMain = (key: KeyInfo): boolean => !key.name && !key.expires_at;
 /** Revokes a key, which also disconnects its publisher. */
 export async function revokeKey(stream: string, key: KeyInfo): Promise<void> {
   await call("DELETE /v1/streams/{stream}/keys/{key}", { path: { stream, key: key.id } });
-  if (isMain(key)) keepKey(stream, undefined);
+  if (keys.get(stream)?.id === (isMain(key) ? undefined : key.id)) keepKey(stream, undefined);
 }
 
 export function useKey(stream: string): string | undefined {
@@ -26,6 +26,6 @@ export function useKey(stream: string): string | undefined {
       listeners.add(listener);
       return () => listeners.delete(listener);
     },
-    () => keys.get(stream),
+    () => keys.get(stream)?.key,
   );
 }

@@ -1,11 +1,14 @@
 /** What is going on with a stream now: whether it is on, how it does, and how people get to it. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
+import { owns } from "../../api/keystone";
 import type { Stream } from "../../api/schema";
 import { source } from "../../api/sources";
 import { common } from "../../text/common";
 import { studio } from "../../text/studio";
 import { Icon } from "../../ui/icons";
+import { CameraChoice } from "../cameras/add";
+import { ReplayCard, StartRehearsal } from "../event/rehearsal";
 import { QuotaExceeded } from "../quota";
 import { ControlRoom } from "./control-room";
 import { Last } from "./history";
@@ -17,8 +20,10 @@ export function Overview({ stream }: { stream: Stream }): JSX.Element {
   const hasSource = Boolean(useQuery(source(stream.id)).data);
   return (
     <div class="stack">
-      <QuotaExceeded owner={stream.owner} />
-      {broadcasting ? <ControlRoom stream={stream} /> : <Start stream={stream} />}
+      {owns(stream) && <QuotaExceeded owner={stream.owner} />}
+      {!broadcasting && (stream.review_recordings || stream.replay) && <ReplayCard stream={stream} />}
+      {broadcasting ? <ControlRoom stream={stream} /> : !hasSource && <Start stream={stream} />}
+      {!broadcasting && !stream.rehearsal && <StartRehearsal stream={stream} />}
       {hasSource && <SourceCard stream={stream} />}
       <div class="panel">
         <h2>{common.share}</h2>
@@ -42,6 +47,7 @@ function Start({ stream }: { stream: Stream }): JSX.Element {
         <strong>{studio.useEncoder}</strong>
         <span class="soft">{studio.overview.encoderMeans}</span>
       </a>
+      <CameraChoice stream={stream.id} />
     </div>
   );
 }

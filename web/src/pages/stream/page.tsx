@@ -1,17 +1,21 @@
 /** `/streams/{stream}` and what is below it: one of the user's streams. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
-import { useWho } from "../../api/keystone";
-import { stream as streamQuery } from "../../api/queries";
+import { manages, useWho } from "../../api/keystone";
+import { isDenied, stream as streamQuery } from "../../api/queries";
 import type { Stream } from "../../api/schema";
 import { type StreamTab, useTitle } from "../../router";
 import { common } from "../../text/common";
+import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
+import { hasDraft } from "../../ui/draft";
 import { Icon } from "../../ui/icons";
 import { lazy } from "../../ui/lazy";
-import { Refusal } from "../../ui/notice";
+import { Note, Refusal } from "../../ui/notice";
 import { Countdown, Head, Since, StreamLamp, Tabs, VisibilityTag, Waiting, watchPath } from "../../ui/parts";
 import { useSite } from "../../ui/site";
+import { Attendance } from "../event/attendance";
+import { RehearsalBar } from "../event/rehearsal";
 import { Encoder } from "./encoder";
 import { Broadcasts } from "./history";
 import { Overview } from "./overview";
@@ -21,13 +25,25 @@ import { Viewers } from "./viewers";
 
 const GoLive = lazy(() => import("../live/golive").then((module) => module.GoLive));
 
+const tabNames = (): Record<StreamTab, string> => ({
+  overview: studio.page.overview,
+  live: studio.page.studio,
+  encoder: studio.useEncoder,
+  viewers: studio.viewers,
+  attendance: eventTexts.attendance.title,
+  recordings: common.recordings.title,
+  history: studio.page.history,
+  settings: common.settings,
+});
+
 export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Element {
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : "";
   const { recordings } = useSite();
   const { data: stream, error, refetch } = useQuery(streamQuery(id, me));
-  useTitle(stream?.title);
-  if (stream === undefined) {
+  const names = tabNames();
+  useTitle(stream && `${names[tab]} · ${stream.title}`);
+  if (stream === undefined || isDenied(error)) {
     return error === null ? (
       <Waiting what={studio.page.loading} />
     ) : (
@@ -38,15 +54,11 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
     );
   }
   const base = `/streams/${id}`;
-  const tabs: [string, string][] = [
-    [base, studio.page.overview],
-    [`${base}/live`, common.goLive],
-    [`${base}/encoder`, studio.useEncoder],
-    [`${base}/viewers`, studio.viewers],
-    ...(recordings ? [[`${base}/recordings`, common.recordings.title] as [string, string]] : []),
-    [`${base}/history`, studio.page.history],
-    [`${base}/settings`, common.settings],
-  ];
+  const pathOf = (name: string) => (name === "overview" ? base : `${base}/${name}`);
+  const tabs = Object.entries(names)
+    .filter(([name]) => recordings || name !== "recordings")
+    .map(([name, label]): [string, string] => [pathOf(name), label]);
+  const draftKey = `${me}.${id}`;
   return (
     <section>
       <Head title={stream.title} back={{ href: "/streams", label: common.myStreams }}>
@@ -56,7 +68,7 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
       </Head>
       <p class="meta under">
         <StreamLamp of={stream} />
-        <VisibilityTag of={stream.visibility} />
+        <VisibilityTag of={stream.visibility} audience={stream.audience} />
         {!stream.live && !stream.reconnecting && Date.parse(stream.starts_at ?? "") > Date.now() && (
           <span class="soft">
             <Countdown to={stream.starts_at ?? ""} />
@@ -68,13 +80,27 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
           </span>
         )}
       </p>
-      <Tabs label={studio.page.tabs} tabs={tabs} now={tab === "overview" ? base : `${base}/${tab}`} />
-      <Tab stream={stream} tab={tab} />
+      {stream.rehearsal && <RehearsalBar stream={stream} />}
+      {manages(stream) ? (
+        <>
+          {tab !== "settings" && hasDraft(draftKey) && (
+            <Note tone="warn">
+              <p>
+                {eventTexts.unsavedElsewhere} <a href={pathOf("settings")}>{eventTexts.showUnsaved}</a>
+              </p>
+            </Note>
+          )}
+          <Tabs label={studio.page.tabs} tabs={tabs} now={pathOf(tab)} />
+          <Tab stream={stream} tab={tab} draftKey={draftKey} />
+        </>
+      ) : (
+        <Note>{eventTexts.notManager}</Note>
+      )}
     </section>
   );
 }
 
-function Tab({ stream, tab }: { stream: Stream; tab: StreamTab }): JSX.Element {
+function Tab({ stream, tab, draftKey }: { stream: Stream; tab: StreamTab; draftKey: string }): JSX.Element {
   switch (tab) {
     case "overview":
       return <Overview stream={stream} />;
@@ -84,11 +110,13 @@ function Tab({ stream, tab }: { stream: Stream; tab: StreamTab }): JSX.Element {
       return <Encoder stream={stream} />;
     case "viewers":
       return <Viewers stream={stream} />;
+    case "attendance":
+      return <Attendance stream={stream} />;
     case "recordings":
       return <Recordings stream={stream} />;
     case "history":
       return <Broadcasts stream={stream} />;
     case "settings":
-      return <Settings stream={stream} />;
+      return <Settings stream={stream} draftKey={draftKey} />;
   }
 }

@@ -60,16 +60,6 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
   const rtmpBackup = { label: text.backupUrl("RTMP"), value: `${rtmp}?backup=1`, secret };
   const all: Recipe[] = [
     {
-      id: "obs-whip",
-      name: "OBS (WHIP)",
-      steps: text.whip,
-      backup: [{ ...whipBackup, label: text.backupServer }],
-      fields: [
-        { label: text.server, value: ingest.whip },
-        { label: text.token, value: shown, secret },
-      ],
-    },
-    {
       id: "obs-rtmp",
       name: "OBS (RTMP)",
       steps: text.rtmp,
@@ -77,6 +67,16 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
       fields: [
         { label: text.server, value: ingest.rtmp_server },
         { label: studio.streamKey, value: shown, secret },
+      ],
+    },
+    {
+      id: "obs-whip",
+      name: "OBS (WHIP)",
+      steps: text.whip,
+      backup: [{ ...whipBackup, label: text.backupServer }],
+      fields: [
+        { label: text.server, value: ingest.whip },
+        { label: text.token, value: shown, secret },
       ],
     },
     {
@@ -99,12 +99,6 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
       usesSrt: true,
       fields: [
         {
-          label: text.ffmpegWhip,
-          value: `ffmpeg ${TEST_PICTURE} \\\n  ${H264} -c:a libopus -ar 48000 -ac 2 \\\n  -authorization "${shown}" -f whip "${ingest.whip}"`,
-          secret,
-          block: true,
-        },
-        {
           label: "RTMP",
           value: `ffmpeg ${TEST_PICTURE} \\\n  ${H264} -c:a aac -b:a 128k \\\n  -f flv "${rtmp}"`,
           secret,
@@ -116,6 +110,12 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
           secret: srtSecret,
           block: true,
         },
+        {
+          label: text.ffmpegWhip,
+          value: `ffmpeg ${TEST_PICTURE} \\\n  ${H264} -c:a libopus -ar 48000 -ac 2 \\\n  -authorization "${shown}" -f whip "${ingest.whip}"`,
+          secret,
+          block: true,
+        },
       ],
     },
     {
@@ -125,14 +125,14 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
       backup: [whipBackup, rtmpBackup],
       fields: [
         {
-          label: "WHIP",
-          value: `gst-launch-1.0 videotestsrc is-live=true ! video/x-raw,width=1280,height=720,framerate=30/1 ! videoconvert \\\n  ! x264enc tune=zerolatency bframes=0 key-int-max=60 bitrate=2500 ! video/x-h264,profile=constrained-baseline ! h264parse ! rtph264pay config-interval=-1 \\\n  ! application/x-rtp,media=video,encoding-name=H264,payload=96 ! whip.sink_0 \\\n  audiotestsrc is-live=true ! audioconvert ! opusenc ! rtpopuspay ! application/x-rtp,media=audio,encoding-name=OPUS,payload=97 ! whip.sink_1 \\\n  whipsink name=whip whip-endpoint="${ingest.whip}" auth-token="${shown}"`,
+          label: "RTMP",
+          value: `gst-launch-1.0 flvmux name=mux streamable=true ! rtmp2sink location="${rtmp}" \\\n  videotestsrc is-live=true ! video/x-raw,width=1280,height=720,framerate=30/1 ! videoconvert \\\n  ! x264enc tune=zerolatency bframes=0 key-int-max=60 bitrate=2500 ! h264parse ! mux. \\\n  audiotestsrc is-live=true ! audioconvert ! avenc_aac ! aacparse ! mux.`,
           secret,
           block: true,
         },
         {
-          label: "RTMP",
-          value: `gst-launch-1.0 flvmux name=mux streamable=true ! rtmp2sink location="${rtmp}" \\\n  videotestsrc is-live=true ! video/x-raw,width=1280,height=720,framerate=30/1 ! videoconvert \\\n  ! x264enc tune=zerolatency bframes=0 key-int-max=60 bitrate=2500 ! h264parse ! mux. \\\n  audiotestsrc is-live=true ! audioconvert ! avenc_aac ! aacparse ! mux.`,
+          label: "WHIP",
+          value: `gst-launch-1.0 videotestsrc is-live=true ! video/x-raw,width=1280,height=720,framerate=30/1 ! videoconvert \\\n  ! x264enc tune=zerolatency bframes=0 key-int-max=60 bitrate=2500 ! video/x-h264,profile=constrained-baseline ! h264parse ! rtph264pay config-interval=-1 \\\n  ! application/x-rtp,media=video,encoding-name=H264,payload=96 ! whip.sink_0 \\\n  audiotestsrc is-live=true ! audioconvert ! opusenc ! rtpopuspay ! application/x-rtp,media=audio,encoding-name=OPUS,payload=97 ! whip.sink_1 \\\n  whipsink name=whip whip-endpoint="${ingest.whip}" auth-token="${shown}"`,
           secret,
           block: true,
         },

@@ -1,15 +1,21 @@
 /** Title, who may watch, stream keys, and the end of a stream. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../../api/keystone";
+import { call, owns } from "../../api/keystone";
 import { queries } from "../../api/queries";
 import type { Stream } from "../../api/schema";
 import { go } from "../../router";
+import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
 import { Confirm } from "../../ui/dialog";
+import { useDraft } from "../../ui/draft";
+import { rememberFocus } from "../../ui/focus";
 import { Refusal } from "../../ui/notice";
 import { Cover } from "../../ui/picture";
 import { PictureField } from "../../ui/upload";
+import { useWork } from "../../ui/work";
+import { Managers } from "../event/managers";
+import { changed } from "./changed";
 import { DetailFields, detailsOf } from "./details";
 import { fieldsOf, StreamFields } from "./fields";
 import { LadderField, ladderOf } from "./ladder";
@@ -19,53 +25,58 @@ import { RealTimeField, realTimeOf } from "./real-time";
 import { SlateField, slateOf } from "./slate";
 import { SourceCard } from "./source";
 import { StreamKeys } from "./stream-keys";
+import { VideoField, videoOf } from "./video-mode";
 
 const COVER = { width: 960, height: 540 };
 
-export function Settings({ stream }: { stream: Stream }): JSX.Element {
+interface Props {
+  stream: Stream;
+  /** Where unsaved edits are kept. */
+  draftKey: string;
+}
+
+export function Settings({ stream, draftKey }: Props): JSX.Element {
+  const [resets, setResets] = useState(0);
   return (
     <div class="stack">
-      <Form stream={stream} />
+      <Form key={resets} stream={stream} draftKey={draftKey} onDiscard={() => setResets(resets + 1)} />
+      <Managers stream={stream} />
       <StreamKeys stream={stream} />
       <SourceCard stream={stream} />
       <Outputs stream={stream} />
-      <Remove stream={stream} />
+      {owns(stream) && <Remove stream={stream} />}
     </div>
   );
 }
 
-function changed(stream: string): void {
-  void queries.invalidateQueries({ queryKey: ["stream", stream] });
-  void queries.invalidateQueries({ queryKey: ["streams"] });
-}
-
-function Form({ stream }: { stream: Stream }): JSX.Element {
-  const [problem, setProblem] = useState<unknown>();
-  const [state, setState] = useState<"" | "busy" | "saved">("");
+function Form({ stream, draftKey, onDiscard }: Props & { onDiscard: () => void }): JSX.Element {
+  const { busy, problem, run } = useWork();
+  const [saved, setSaved] = useState(false);
+  const draft = useDraft(draftKey);
+  const discard = () => {
+    draft.clear();
+    rememberFocus()();
+    onDiscard();
+  };
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
     const body = {
-      ...fieldsOf(event),
+      ...fieldsOf(event, stream),
       ...ladderOf(form),
+      ...videoOf(form),
       ...latencyOf(form),
       ...detailsOf(form, stream),
       ...slateOf(form, stream),
       ...realTimeOf(form, stream),
     };
-    setState("busy");
-    setProblem(undefined);
-    try {
-      await call("PATCH /v1/streams/{stream}", { path: { stream: stream.id }, body });
-      changed(stream.id);
-      setState("saved");
-    } catch (refused) {
-      setProblem(refused);
-      setState("");
-    }
+    if (!(await run(() => call("PATCH /v1/streams/{stream}", { path: { stream: stream.id }, body })))) return;
+    draft.clear();
+    setSaved(true);
+    await changed(stream.id);
   };
   return (
-    <form class="panel" onSubmit={(event) => void submit(event)} onInput={() => setState("")}>
+    <form class="panel" onSubmit={(event) => void submit(event)} ref={draft.form} onInput={draft.onInput}>
       <h2>{studio.settings.details}</h2>
       <PictureField
         label={studio.settings.cover}
@@ -81,14 +92,20 @@ function Form({ stream }: { stream: Stream }): JSX.Element {
       <SlateField {...stream} />
       <RealTimeField {...stream} />
       <LatencyField {...stream} />
+      <VideoField {...stream} />
       <LadderField {...stream} />
       <Refusal problem={problem} />
       <div class="actions">
-        <button type="submit" class="primary" disabled={state === "busy"}>
-          {state === "busy" ? studio.settings.saving : studio.settings.save}
+        <button type="submit" class="primary" disabled={busy}>
+          {busy ? studio.settings.saving : studio.settings.save}
         </button>
+        {draft.dirty && (
+          <button type="button" onClick={discard}>
+            {eventTexts.discard}
+          </button>
+        )}
         <span role="status" class="soft">
-          {state === "saved" ? studio.settings.saved : ""}
+          {draft.dirty ? eventTexts.unsaved : saved && studio.settings.saved}
         </span>
       </div>
     </form>

@@ -3,42 +3,63 @@ import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
-import { queries, tokens } from "../../api/queries";
-import type { Stream, Token } from "../../api/schema";
+import { queries } from "../../api/queries";
+import type { IssuedToken, Stream, Token } from "../../api/schema";
+import { tokens } from "../../api/studio-queries";
 import { common } from "../../text/common";
+import { eventTexts } from "../../text/event";
 import { studio } from "../../text/studio";
 import { Copy } from "../../ui/copy";
-import { Refusal } from "../../ui/notice";
+import { Note, Refusal } from "../../ui/notice";
 import { State, Waiting, watchPath } from "../../ui/parts";
 import { ago, day, period, span } from "../../ui/time";
 import { useWork } from "../../ui/work";
+import { Addresses } from "./addresses";
 
-/** What a link may live for, s. */
-const LIVES = [3_600, 86_400, 604_800, 2_592_000];
+/** Stands for a lifetime that control-api counts from the event. */
+const INVITATION = 0;
+/** Lifetimes of a link, in seconds. */
+const LIVES = [3_600, 86_400, 604_800, 2_592_000, INVITATION];
 
 /** What to send to those who are to watch. */
 export function WatchLink({ stream }: { stream: Stream }): JSX.Element {
-  if (stream.visibility === "private") return <ShareLinks stream={stream} />;
-  return <Copy label={studio.watchPage} value={`${location.origin}${watchPath(stream)}`} />;
+  const isPrivate = stream.visibility === "private";
+  if (isPrivate && !stream.audience) return <ShareLinks stream={stream} />;
+  return (
+    <div class="stack">
+      {isPrivate && <p class="soft">{eventTexts.share.audience}</p>}
+      <Copy label={studio.watchPage} value={`${location.origin}${watchPath(stream)}`} />
+      {isPrivate ? (
+        <details>
+          <summary>{eventTexts.share.guests}</summary>
+          <ShareLinks stream={stream} />
+        </details>
+      ) : (
+        <Addresses stream={stream} />
+      )}
+    </div>
+  );
 }
 
 function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
-  const [seconds, setSeconds] = useState(86_400);
+  const [chosen, setSeconds] = useState<number>();
+  const seconds = chosen ?? (stream.starts_at || stream.replay ? INVITATION : 86_400);
+  const endsAt = Date.parse(stream.starts_at ?? "") + (stream.duration_minutes ?? 0) * 60_000;
   const [name, setName] = useState("");
-  const [link, setLink] = useState<string>();
+  const [link, setLink] = useState<IssuedToken>();
   const { busy, problem, run } = useWork();
   const make = () =>
     run(async () => {
       const body = {
         action: "play" as const,
-        ttl_seconds: seconds,
+        ...(seconds === INVITATION ? { invitation: true } : { ttl_seconds: seconds }),
         single_use: false,
         link: true,
         name: name.trim() || null,
       };
       const issued = await call("POST /v1/streams/{stream}/tokens", { path: { stream: stream.id }, body });
       setName("");
-      setLink(`${location.origin}${watchPath(stream)}?k=${issued.code}`);
+      setLink(issued);
       void queries.invalidateQueries({ queryKey: ["tokens", stream.id] });
     });
   return (
@@ -59,7 +80,7 @@ function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
           <select value={String(seconds)} onChange={({ currentTarget }) => setSeconds(Number(currentTarget.value))}>
             {LIVES.map((value) => (
               <option key={value} value={String(value)}>
-                {period(value)}
+                {value === INVITATION ? eventTexts.share.invitation : period(value)}
               </option>
             ))}
           </select>
@@ -68,14 +89,18 @@ function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
           {busy ? common.oneMoment : studio.share.create}
         </button>
       </div>
+      {seconds !== INVITATION && Date.now() + seconds * 1000 < endsAt && (
+        <Note tone="warn">{eventTexts.share.tooShort}</Note>
+      )}
       <Refusal problem={problem} />
       {link !== undefined && (
         <>
-          <Copy label={studio.share.link} value={link} secret />
+          <Copy label={studio.share.link} value={`${location.origin}${watchPath(stream)}?k=${link.code}`} secret />
           <p class="soft">{studio.share.send}</p>
         </>
       )}
       <Links stream={stream} />
+      <Addresses stream={stream} token={link?.token} />
     </div>
   );
 }
@@ -87,13 +112,12 @@ export function open(all: readonly Token[], now: number): Token[] {
 
 function Links({ stream }: { stream: Stream }): JSX.Element | null {
   const { data, error } = useQuery(tokens(stream.id));
-  const [problem, setProblem] = useState<unknown>();
+  const { problem, run } = useWork();
   if (data === undefined) return error ? <Refusal problem={error} /> : <Waiting rows={1} what={studio.share.loading} />;
   const links = open(data.items, Date.now());
   if (links.length === 0) return null;
   const revoke = async (token: string) => {
-    setProblem(undefined);
-    await call("DELETE /v1/streams/{stream}/tokens/{token}", { path: { stream: stream.id, token } }).catch(setProblem);
+    await call("DELETE /v1/streams/{stream}/tokens/{token}", { path: { stream: stream.id, token } });
     await queries.invalidateQueries({ queryKey: ["tokens", stream.id] });
   };
   return (
@@ -106,7 +130,7 @@ function Links({ stream }: { stream: Stream }): JSX.Element | null {
             {token.name && <b>{token.name}</b>}
             <span>{studio.share.dates(ago(token.created_at), day(token.expires_at))}</span>
             <State is={studio.share.left(span((Date.parse(token.expires_at) - Date.now()) / 1000))} tone="plain" />
-            <button type="button" class="small" onClick={() => void revoke(token.id)}>
+            <button type="button" class="small" onClick={() => void run(() => revoke(token.id))}>
               {studio.share.revoke}
             </button>
           </li>

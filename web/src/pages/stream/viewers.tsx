@@ -3,8 +3,9 @@ import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../api/keystone";
-import { queries, viewers } from "../../api/queries";
+import { queries } from "../../api/queries";
 import type { Rendition, SessionRead, Stream } from "../../api/schema";
+import { viewers } from "../../api/studio-queries";
 import { studio } from "../../text/studio";
 import { Confirm } from "../../ui/dialog";
 import { type Columns, Listing, loaded, type Sorts } from "../../ui/listing";
@@ -40,6 +41,13 @@ export function Viewers({ stream }: { stream: Stream }): JSX.Element {
 export const measured = (number: number | null | undefined, reads: (known: number) => string): string =>
   number == null ? "–" : reads(number);
 
+/** Leaves out the columns that no row has a value for, such as WebRTC's figures when everybody watches by HLS. */
+export function withValues<T, C extends Columns<T>>(rows: T[], columns: C): C {
+  return Object.fromEntries(
+    Object.entries(columns).filter(([, cell]) => rows.length === 0 || rows.some((row) => cell(row) !== "–")),
+  ) as C;
+}
+
 export const renditionName = (rendition: Rendition | null | undefined): string =>
   rendition === "source" ? studio.sessions.source : (rendition ?? "–");
 
@@ -67,10 +75,10 @@ export function SessionTable({
     await queries.invalidateQueries({ queryKey: ["sessions"] });
   };
   const columns = {
-    who: ({ role, link }) => (
+    who: ({ role, link, viewer_id }) => (
       <>
         <State is={role === "publish" ? text.streamer : text.viewer} tone={role === "publish" ? "good" : "plain"} />{" "}
-        {link}
+        {link ?? viewer_id}
       </>
     ),
     stream: ({ stream }) => <a href={`/admin/streams/${stream}`}>{stream}</a>,
@@ -99,7 +107,7 @@ export function SessionTable({
         label={text.sessions}
         text={{ loading: text.loading, heads: text }}
         query={loaded(sessions)}
-        columns={columns}
+        columns={withValues(sessions, columns)}
         textOf={({ id, stream, protocol, ip, node, link }) =>
           `${stream} ${protocolName(protocol)} ${ip ?? ""} ${node} ${id} ${link ?? ""}`
         }

@@ -2,8 +2,8 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { save } from "../../api/keystone";
-import { viewSummary, views } from "../../api/queries";
 import type { Broadcast, Percentiles, View } from "../../api/schema";
+import { viewSummary, views } from "../../api/studio-queries";
 import { number } from "../../text/language";
 import { studio } from "../../text/studio";
 import { type Columns, Listing, type Sorts } from "../../ui/listing";
@@ -12,12 +12,13 @@ import { Figure, Waiting } from "../../ui/parts";
 import { between, delay, moment, percent, span } from "../../ui/time";
 import { protocolName } from "../../ui/words";
 import { useWork } from "../../ui/work";
-import { measured, renditionName } from "./viewers";
+import { measured, renditionName, withValues } from "./viewers";
 
 /** control-api's limit for one export. */
 const CSV_ROWS_MAX = 50_000;
 
 const COLUMNS = {
+  who: ({ name, viewer_id }) => name ?? viewer_id ?? "–",
   since: ({ started_at }) => moment(started_at),
   duration: ({ started_at, ended_at }) => span(between(started_at, ended_at)),
   protocol: ({ protocol }) => protocolName(protocol),
@@ -57,7 +58,7 @@ export function Views({ broadcast }: { broadcast: Broadcast }): JSX.Element {
     p50 == null ? "–" : `${reads(p50)} · ${measured(p95, reads)}`;
   return (
     <section class="stack">
-      <h3>{text.title}</h3>
+      <h2>{text.title}</h2>
       <dl class="figures">
         <Figure label={text.views} value={number(data.views)} />
         <Figure label={text.addresses} value={number(data.addresses)} />
@@ -70,7 +71,7 @@ export function Views({ broadcast }: { broadcast: Broadcast }): JSX.Element {
         label={text.title}
         text={{ loading: text.loading, heads: { ...studio.sessions, ...text.heads } }}
         query={list}
-        columns={COLUMNS}
+        columns={withValues(list.data?.pages.flatMap((page) => page.items) ?? [], COLUMNS)}
         sorts={SORTS}
       />
       <div>

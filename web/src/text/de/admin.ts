@@ -109,7 +109,7 @@ export const admin: typeof english = {
     next: "Nächste Wahl",
     noNode: "kein Node",
     epoch: "Epoche",
-    source: "Quelle",
+    protocol: "Protokoll",
     since: "Seit",
     bound: "Obergrenze",
     ofMean: (percent) => `${percent} des Mittelwerts`,
@@ -273,7 +273,20 @@ export const admin: typeof english = {
     loading: "Benutzer werden geladen …",
     heads: { name: "Name", email: "E-Mail", role: "Rolle", joined: "Dabei seit", change: "Aktionen", id: "ID" },
     disabled: "Deaktiviert",
-    roles: { admin: "Administrator", user: "Benutzer" },
+    roles: { admin: "Administrator", user: "Benutzer", viewer: "Zuschauer" },
+    sendInvite: "Einladung senden",
+    mailed: (email) => `Dieser Link wurde an ${email} geschickt.`,
+    notMailed:
+      "Der Mailserver hat die Nachricht nicht angenommen. Gib den Link selbst weiter. Der Grund steht im Serverprotokoll.",
+    watchOnly: "Darf nur zuschauen",
+    viewerMeans: "Zuschauer können Streams ansehen, aber keine erstellen oder verwalten.",
+    makeViewer: "Auf Zuschauen beschränken",
+    makeUser: "Streamen erlauben",
+    owns: counted("Stream", "Streams"),
+    ownsMeans:
+      "Die Streams und Wiederholungen eines deaktivierten Kontos enden für alle. Mit einem neuen Besitzer bleiben sie online.",
+    transferTo: "E-Mail des neuen Besitzers",
+    transfer: "Streams übertragen",
     you: "Du",
     change: "Ändern",
     invite: "Benutzer einladen",
@@ -295,7 +308,7 @@ export const admin: typeof english = {
     createReset: "Link zum Zurücksetzen erstellen",
     resetLink: "Link zum Zurücksetzen",
     adminMeans: "Administratoren können in diesem Cluster alles sehen und ändern.",
-    userMeans: "Benutzer können nur ihre eigenen Streams sehen und ändern.",
+    userMeans: "Benutzer können die Streams ändern, die sie besitzen oder verwalten.",
     removeAdmin: "Administratorrolle entziehen",
     makeAdmin: "Zum Administrator machen",
     disable: "Deaktivieren",
@@ -343,6 +356,15 @@ export const admin: typeof english = {
       "user.enable_totp": (who) => `${who} hat die Zwei-Faktor-Anmeldung eingeschaltet`,
       "user.disable_totp": (who) => `${who} hat die Zwei-Faktor-Anmeldung ausgeschaltet`,
       "user.link": (who) => `${who} hat sich zum ersten Mal mit dem Firmenkonto angemeldet`,
+      "stream.rehearse": (who, what) => `${who} hat eine Probe von „${what}“ begonnen`,
+      "stream.go_live": (who, what) => `${who} hat „${what}“ für das Publikum geöffnet`,
+      "stream.add_manager": (who, what) => `${who} hat einen Manager zu „${what}“ hinzugefügt`,
+      "stream.remove_manager": (who, what) => `${who} hat einen Manager von „${what}“ entfernt`,
+      "stream.transfer": (who, what) => `${who} hat „${what}“ an einen neuen Besitzer übergeben`,
+      "stream.publish_replay": (who, what) => `${who} hat die Wiederholung von „${what}“ veröffentlicht`,
+      "stream.withdraw_replay": (who, what) => `${who} hat die Wiederholung von „${what}“ zurückgezogen`,
+      "stream.revoke_viewer": (who, what) => `${who} hat einem Zuschauer den Zugriff auf „${what}“ entzogen`,
+      "stream.unblock_viewer": (who, what) => `${who} hat einem Zuschauer den Zugriff auf „${what}“ zurückgegeben`,
       "stream.end": (who, what) => `${who} hat die Übertragung von „${what}“ beendet`,
       "stream.delete": (who, what) => `${who} hat „${what}“ gelöscht`,
       "stream.update": (who, what, { title, visibility }) =>
@@ -378,6 +400,7 @@ export const admin: typeof english = {
       "user.make_admin": (who, what) => `${who} hat ${what} zum Administrator gemacht`,
       "user.update": (who, what, { role, disabled }) => {
         if (typeof disabled === "boolean") return `${who} hat ${what} ${disabled ? "deaktiviert" : "aktiviert"}`;
+        if (!role) return `${who} hat das Konto von ${what} geändert`;
         return role === "admin"
           ? `${who} hat ${what} zum Administrator gemacht`
           : `${who} hat ${what} die Administratorrolle entzogen`;

@@ -38,7 +38,7 @@ export const common: typeof english = {
   frame: {
     skip: "Zum Inhalt springen",
     main: "Hauptmenü",
-    cluster: "Cluster",
+    admin: "Verwaltung",
     disconnected: "Keine Verbindung zum Server. Sie wird wiederhergestellt … Laufende Streams spielen weiter.",
     onAir: "Du bist in diesem Fenster live.",
     goBack: "Zurück zum Stream",
@@ -54,6 +54,8 @@ export const common: typeof english = {
   },
   search: "Suchen",
   noMatch: "Nichts gefunden.",
+  signedInOnly: "Nur Angemeldete",
+  rehearsal: "Probe",
   visibility: {
     public: { label: "Öffentlich", means: "Alle können zuschauen. Steht auf der Startseite, solange er live ist." },
     unlisted: { label: "Nicht gelistet", means: "Alle mit dem Link können zuschauen. Steht in keiner Liste." },
@@ -126,6 +128,8 @@ export const common: typeof english = {
   },
   problems: {
     "account-disabled": "Dieses Konto ist deaktiviert. Wende dich an einen Administrator.",
+    "conversion-unavailable":
+      "Dieser Browser kann das Video nicht abspielen, und der Server kann es gerade nicht umwandeln.",
     "dependency-unavailable": unavailable,
     "edge-full": unavailable,
     "edge-leaving": unavailable,
@@ -134,6 +138,7 @@ export const common: typeof english = {
     "link-invalid": "Dieser Link ist ungültig oder abgelaufen.",
     "node-unavailable": "Gerade kann kein Media-Node den Stream übernehmen.",
     "not-ready": unavailable,
+    "range-empty": "Für diese Zeit gibt es keine Aufzeichnung.",
     "rate-limited": "Zu viele Versuche.",
     "refresh-invalid": signedOut,
     "refresh-reused": signedOut,

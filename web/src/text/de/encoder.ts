@@ -3,18 +3,17 @@ import type { encoder as english } from "../en/encoder";
 export const encoder: typeof english = {
   loading: "Adressen werden geladen …",
   program: "Programm",
-  noKey: (key, link) => [
+  noKey: (key) => [
     "Ersetze ",
     key,
-    " durch deinen Streamschlüssel. Oder ",
-    link("erstelle einen neuen"),
-    ", dann steht er hier schon drin.",
+    " durch deinen Streamschlüssel. Oder erstelle einen weiteren, dann steht er hier schon drin. Bestehende gelten weiter.",
   ],
+  keyName: (time) => `Encoder, ${time}`,
   withKey:
     "Diese Einstellungen enthalten deinen Streamschlüssel. Kopiere sie jetzt: Er wird nur dieses eine Mal angezeigt. Mit ihm kann jeder hier streamen.",
   showCode: "QR-Code anzeigen",
   hideCode: "QR-Code verbergen",
-  noCode: "Erstelle in den Einstellungen einen neuen Schlüssel, dann steht hier ein QR-Code.",
+  noCode: "Erstelle oben einen Schlüssel, dann steht hier ein QR-Code.",
   server: "Server",
   token: "Bearer-Token",
   whip: [

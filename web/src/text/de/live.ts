@@ -42,7 +42,7 @@ export const live: typeof english.live = {
   bitrate: "Bitrate",
   picture: "Auflösung",
   roundTrip: "Umlaufzeit",
-  source: "Quelle",
+  source: "Eingang",
   screenInstead: "Bildschirm teilen",
   cameraInstead: "Kamera verwenden",
   camera: "Kamera",

@@ -40,6 +40,12 @@ export const refusals: typeof english = {
   "sign-in-not-found": "Diese Anmeldung ist schon beendet.",
   "too-many-keys": "Dieser Stream hat zu viele Streamschlüssel. Widerrufe erst ein paar.",
   "too-many-streams": "Du kannst keine weiteren Streams erstellen. Lösche erst ein paar.",
+  "not-in-audience": "Du hast keinen Zugriff auf diesen Stream.",
+  "sign-in-needed": "Melde dich an, um diesen Stream zu sehen.",
+  "watch-only": "Dieses Konto darf nur zuschauen.",
+  "owns-streams": "Dieses Konto besitzt Streams. Gib zuerst einen neuen Besitzer an.",
+  "too-many-managers": "Dieser Stream hat zu viele Manager. Entferne zuerst einen.",
+  "not-scheduled": "Für diesen Stream ist kein Beginn geplant.",
   "wrong-password": "Das aktuelle Passwort ist falsch.",
   "no-h264":
     "Dieser Browser kann kein H.264-Video streamen. Aktiviere in Firefox unter Add-ons → Plugins das OpenH264-Plugin und lade die Seite neu. Oder nimm Chrome, Edge oder Safari.",

@@ -26,7 +26,7 @@ export const studio: typeof english = {
     isNew: "Neu hier?",
     forgot: "Passwort vergessen? Bitte einen Administrator um einen Link zum Zurücksetzen.",
     role: "Rolle",
-    roles: { admin: "Administrator", user: "Streamer" },
+    roles: { admin: "Administrator", user: "Benutzer", viewer: "Zuschauer" },
     joined: "Dabei seit",
     profile: "Profil",
     picture: "Profilbild",
@@ -138,6 +138,7 @@ export const studio: typeof english = {
     whoWatches: "Wer kann zuschauen?",
   },
   page: {
+    studio: "Studio",
     loading: "Stream wird geladen …",
     yours: "Dein Stream",
     tabs: "Dieser Stream",
@@ -157,7 +158,7 @@ export const studio: typeof english = {
     liveFor: "Live seit",
     incoming: "Eingehende Bitrate",
     outgoing: "Ausgehende Bitrate",
-    source: "Quelle",
+    protocol: "Protokoll",
     browser: "Mit diesem Browser live gehen",
     browserMeans: "Kamera, Mikrofon oder Bildschirm. Du musst nichts installieren.",
     encoderMeans: "OBS, ffmpeg, GStreamer oder Handy: Die Einstellungen kannst du einfach kopieren.",
@@ -267,7 +268,7 @@ export const studio: typeof english = {
     deleteWhat: (title) => `${title} löschen`,
     record: "Übertragungen aufzeichnen",
     recordMeans:
-      "Wer den Stream sehen kann, kann auch die Aufzeichnungen sehen. Was privat aufgezeichnet wurde, bleibt privat, bis du es veröffentlichst.",
+      "Wer den Stream sehen kann, kann auch die Aufzeichnungen sehen, außer Entwürfen. Wird ein privater Stream öffentlich, bleiben seine früheren Aufzeichnungen privat.",
   },
   settings: {
     description: "Beschreibung",

@@ -113,7 +113,7 @@ export const admin = {
     next: "Next placement",
     noNode: "none available",
     epoch: "Epoch",
-    source: "Source",
+    protocol: "Protocol",
     since: "Duration",
     bound: "Load limit",
     ofMean: (percent: string) => `${percent} of average`,
@@ -283,7 +283,18 @@ export const admin = {
     loading: "Loading users…",
     heads: { name: "Name", email: "Email", role: "Role", joined: "Joined", change: "Actions", id: "ID" },
     disabled: "Disabled",
-    roles: { admin: "Administrator", user: "User" },
+    roles: { admin: "Administrator", user: "User", viewer: "Viewer" },
+    sendInvite: "Send invitation",
+    mailed: (email: string) => `This link was mailed to ${email}.`,
+    notMailed: "The mail server did not accept the message, so pass the link on yourself. The server's log says why.",
+    watchOnly: "Can only watch",
+    viewerMeans: "Viewers can watch, but can't create or manage streams.",
+    makeViewer: "Limit to watching",
+    makeUser: "Allow streaming",
+    owns: counted("stream", "streams"),
+    ownsMeans: "A disabled account's streams and replays stop for everyone. Name a new owner to keep them online.",
+    transferTo: "New owner's email",
+    transfer: "Transfer streams",
     you: "You",
     change: "Edit",
     invite: "Invite user",
@@ -304,7 +315,7 @@ export const admin = {
     createReset: "Create reset link",
     resetLink: "Reset link",
     adminMeans: "Administrators can see and change everything in this cluster.",
-    userMeans: "Users can only see and change their own streams.",
+    userMeans: "Users can change the streams that they own or manage.",
     removeAdmin: "Remove administrator role",
     makeAdmin: "Make administrator",
     disable: "Disable",
@@ -353,6 +364,15 @@ export const admin = {
       "user.enable_totp": (who: string) => `${who} turned on two-factor authentication`,
       "user.disable_totp": (who: string) => `${who} turned off two-factor authentication`,
       "user.link": (who: string) => `${who} signed in with SSO for the first time`,
+      "stream.rehearse": (who: string, what: string) => `${who} started a rehearsal of “${what}”`,
+      "stream.go_live": (who: string, what: string) => `${who} opened “${what}” to its audience`,
+      "stream.add_manager": (who: string, what: string) => `${who} added a manager to “${what}”`,
+      "stream.remove_manager": (who: string, what: string) => `${who} removed a manager from “${what}”`,
+      "stream.transfer": (who: string, what: string) => `${who} handed “${what}” over to a new owner`,
+      "stream.publish_replay": (who: string, what: string) => `${who} published the replay of “${what}”`,
+      "stream.withdraw_replay": (who: string, what: string) => `${who} withdrew the replay of “${what}”`,
+      "stream.revoke_viewer": (who: string, what: string) => `${who} revoked a viewer’s access to “${what}”`,
+      "stream.unblock_viewer": (who: string, what: string) => `${who} restored a viewer’s access to “${what}”`,
       "stream.end": (who: string, what: string) => `${who} ended the broadcast of “${what}”`,
       "stream.delete": (who: string, what: string) => `${who} deleted “${what}”`,
       "stream.update": (who: string, what: string, { title, visibility }: AuditDetail) =>
@@ -388,6 +408,7 @@ export const admin = {
       "user.make_admin": (who: string, what: string) => `${who} made ${what} an administrator`,
       "user.update": (who: string, what: string, { role, disabled }: AuditDetail) => {
         if (typeof disabled === "boolean") return `${who} ${disabled ? "disabled" : "enabled"} ${what}`;
+        if (!role) return `${who} changed the account of ${what}`;
         return role === "admin"
           ? `${who} made ${what} an administrator`
           : `${who} removed ${what}’s administrator role`;

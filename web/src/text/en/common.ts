@@ -39,7 +39,7 @@ export const common = {
   frame: {
     skip: "Skip to content",
     main: "Main",
-    cluster: "Cluster",
+    admin: "Admin",
     disconnected: "Connection to the server lost. Reconnecting… Live streams keep playing.",
     onAir: "You're live from this window.",
     goBack: "Go back",
@@ -55,6 +55,8 @@ export const common = {
   },
   search: "Search",
   noMatch: "Nothing found.",
+  signedInOnly: "Signed-in only",
+  rehearsal: "Rehearsal",
   visibility: {
     public: { label: "Public", means: "Anyone can watch. Listed on the home page while live." },
     unlisted: { label: "Unlisted", means: "Anyone with the link can watch. Not listed anywhere." },
@@ -122,6 +124,7 @@ export const common = {
   /** By the codes of docs/errors.md and of `rtc/`. */
   problems: {
     "account-disabled": "This account is disabled. Contact an administrator.",
+    "conversion-unavailable": "This browser can't play this video, and the server can't convert it right now.",
     "dependency-unavailable": unavailable,
     "edge-full": unavailable,
     "edge-leaving": unavailable,
@@ -130,6 +133,7 @@ export const common = {
     "link-invalid": "This link is invalid or has expired.",
     "node-unavailable": "No media node is available right now.",
     "not-ready": unavailable,
+    "range-empty": "Nothing was recorded at that time.",
     "rate-limited": "Too many attempts.",
     "refresh-invalid": signedOut,
     "refresh-reused": signedOut,

@@ -4,18 +4,17 @@ import type { ComponentChildren } from "preact";
 export const encoder = {
   loading: "Loading addresses…",
   program: "Program",
-  noKey: (key: ComponentChildren, link: (text: string) => ComponentChildren): ComponentChildren => [
+  noKey: (key: ComponentChildren): ComponentChildren => [
     "Replace ",
     key,
-    " with your stream key, or ",
-    link("create a new key"),
-    " to have it filled in here.",
+    " with your stream key, or create another one to have it filled in here. Existing keys keep working.",
   ],
+  keyName: (time: string) => `Encoder, ${time}`,
   withKey:
     "These settings contain your stream key. Copy them now: the key is shown only this once. Anyone who has it can stream here.",
   showCode: "Show QR code",
   hideCode: "Hide QR code",
-  noCode: "Create a new key in Settings to get a QR code here.",
+  noCode: "Create a key above to get a QR code here.",
   server: "Server",
   token: "Bearer token",
   whip: [

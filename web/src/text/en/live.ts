@@ -43,7 +43,7 @@ export const live = {
   bitrate: "Bitrate",
   picture: "Resolution",
   roundTrip: "Round trip",
-  source: "Source",
+  source: "Input",
   screenInstead: "Share a screen instead",
   cameraInstead: "Use the camera instead",
   camera: "Camera",

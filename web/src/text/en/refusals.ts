@@ -36,6 +36,12 @@ export const refusals = {
   "sign-in-not-found": "This sign-in has already ended.",
   "too-many-keys": "This stream has too many stream keys. Revoke some first.",
   "too-many-streams": "You can't create more streams. Delete some first.",
+  "not-in-audience": "You don't have access to this stream.",
+  "sign-in-needed": "Sign in to watch this stream.",
+  "watch-only": "This account can only watch.",
+  "owns-streams": "This account owns streams. Name a new owner first.",
+  "too-many-managers": "This stream has too many managers. Remove one first.",
+  "not-scheduled": "This stream has no scheduled start.",
   "wrong-password": "The current password is wrong.",
   "no-h264":
     "This browser can't stream H.264 video. In Firefox, enable the OpenH264 plugin under Add-ons → Plugins and reload. Or use Chrome, Edge or Safari.",

@@ -27,7 +27,7 @@ export const studio = {
     isNew: "New here?",
     forgot: "Forgot your password? Ask an administrator for a reset link.",
     role: "Role",
-    roles: { admin: "Administrator", user: "Streamer" },
+    roles: { admin: "Administrator", user: "User", viewer: "Viewer" },
     joined: "Joined",
     profile: "Profile",
     picture: "profile picture",
@@ -139,6 +139,7 @@ export const studio = {
     whoWatches: "Who can watch",
   },
   page: {
+    studio: "Studio",
     loading: "Loading the stream…",
     yours: "Your stream",
     tabs: "This stream",
@@ -157,7 +158,7 @@ export const studio = {
     liveFor: "Live for",
     incoming: "Incoming bitrate",
     outgoing: "Outgoing bitrate",
-    source: "Source",
+    protocol: "Protocol",
     browser: "Go live from this browser",
     browserMeans: "Camera, microphone or screen. Nothing to install.",
     encoderMeans: "OBS, ffmpeg, GStreamer or a phone, with settings ready to copy.",
@@ -270,7 +271,7 @@ export const studio = {
     deleteWhat: (title: string) => `Delete ${title}`,
     record: "Record broadcasts",
     recordMeans:
-      "Everyone who can watch the stream can watch its recordings. Those made while it is private stay private until you publish them.",
+      "Everyone who can watch the stream can watch its recordings, except drafts. If you make a private stream public, its earlier recordings stay private.",
   },
   settings: {
     details: "Details",

@@ -1,0 +1,86 @@
+/** Rehearsing, going live, and the way to the replay. */
+import { useInfiniteQuery } from "@tanstack/preact-query";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call, useWho } from "../../api/keystone";
+import { recordings } from "../../api/queries";
+import type { Stream } from "../../api/schema";
+import { common } from "../../text/common";
+import { eventTexts } from "../../text/event";
+import { Confirm } from "../../ui/dialog";
+import { Refusal } from "../../ui/notice";
+import { day, span } from "../../ui/time";
+import { useWork } from "../../ui/work";
+import { changed } from "../stream/changed";
+
+async function setRehearsal({ id }: Stream, rehearsal: boolean): Promise<void> {
+  await call("PATCH /v1/streams/{stream}", { path: { stream: id }, body: { rehearsal } });
+  await changed(id);
+}
+
+export function StartRehearsal({ stream }: { stream: Stream }): JSX.Element {
+  const text = eventTexts.rehearsal;
+  const { busy, problem, run } = useWork();
+  return (
+    <div class="panel">
+      <div class="head-row">
+        <p class="soft grow">{text.means}</p>
+        <button type="button" disabled={busy} onClick={() => void run(() => setRehearsal(stream, true))}>
+          {text.start}
+        </button>
+      </div>
+      <Refusal problem={problem} />
+    </div>
+  );
+}
+
+/** On every tab, so that nobody presents to an audience that cannot see them. */
+export function RehearsalBar({ stream }: { stream: Stream }): JSX.Element {
+  const text = eventTexts.rehearsal;
+  const [asking, setAsking] = useState(false);
+  return (
+    <div class="notice warn rehearsal">
+      <p class="grow" role="status">
+        <strong>{text.title}.</strong> {text.running}
+      </p>
+      <button type="button" class="primary" onClick={() => setAsking(true)}>
+        {common.goLive}
+      </button>
+      {asking && (
+        <Confirm
+          title={text.ask}
+          verb={common.goLive}
+          act={() => setRehearsal(stream, false)}
+          onClose={() => setAsking(false)}
+        >
+          <p>{stream.live ? text.askMeans : text.askOffline}</p>
+        </Confirm>
+      )}
+    </div>
+  );
+}
+
+/** The published replay, or else the latest draft. */
+export function ReplayCard({ stream }: { stream: Stream }): JSX.Element | null {
+  const text = eventTexts.replay;
+  const who = useWho();
+  const { data } = useInfiniteQuery(recordings(stream.id, who.phase === "in" ? who.user.id : ""));
+  const recording = data?.pages[0]?.items.find(({ id, draft, state }) =>
+    stream.replay ? id === stream.replay : draft && state === "ready",
+  );
+  if (!recording) return null;
+  return (
+    <div class="panel">
+      <h2>{text.title}</h2>
+      <p>
+        {day(recording.started_at)} · {span(recording.duration_ms / 1000)}
+      </p>
+      <p class="soft">{stream.replay ? text.published : text.draftMeans}</p>
+      <div class="actions">
+        <a class={stream.replay ? "button" : "button primary"} href={`/watch/${stream.id}/${recording.id}`}>
+          {stream.replay ? text.edit : text.trim}
+        </a>
+      </div>
+    </div>
+  );
+}

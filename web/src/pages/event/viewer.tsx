@@ -1,0 +1,115 @@
+/** What the watch page shows around an event: the way in, the announcement and the replay. Loaded after the player. */
+import type { JSX, RefObject } from "preact";
+import { client, save, useWho } from "../../api/keystone";
+import type { Stream } from "../../api/schema";
+import { API_BASE } from "../../config";
+import { behind, statusToken } from "../../play/given";
+import type { Playing } from "../../play/use-player";
+import { useTitle } from "../../router";
+import { audienceTexts as text } from "../../text/audience";
+import { common } from "../../text/common";
+import { locale } from "../../text/language";
+import { Icon } from "../../ui/icons";
+import { Note, Refusal } from "../../ui/notice";
+import { pictureAt } from "../../ui/picture";
+import { useSite } from "../../ui/site";
+import { useWork } from "../../ui/work";
+import { Presence } from "./presence";
+
+/** Leads through the sign-in and back to this page. */
+export function Gate(): JSX.Element {
+  const who = useWho();
+  const { company_login } = useSite();
+  const title = who.phase === "in" ? text.excluded : text.signIn;
+  useTitle(title);
+  const here = location.pathname + location.search;
+  return (
+    <section class="narrow">
+      <h1>{title}</h1>
+      <p class="lead">{who.phase === "in" ? text.excludedWhy(who.user.email) : text.signInWhy}</p>
+      {who.phase === "in" ? (
+        <p>
+          <button type="button" onClick={() => void client.logout().catch(() => undefined)}>
+            {text.again}
+          </button>
+        </p>
+      ) : (
+        <div class="actions">
+          {company_login && (
+            <a class="button primary" href={`${API_BASE}/v1/auth/oidc?to=${encodeURIComponent(here)}`}>
+              {text.company}
+            </a>
+          )}
+          <a class={company_login ? "button" : "button primary"} href={`/signin#${here}`}>
+            {company_login ? text.password : common.signIn}
+          </a>
+        </div>
+      )}
+    </section>
+  );
+}
+
+/** Takes the place of the idle player. */
+export function ReplayOffer({ stream }: { stream: Stream }): JSX.Element {
+  return (
+    <div class="stage replay-offer">
+      {stream.picture && <img class="backdrop" src={pictureAt(stream.picture)} alt="" />}
+      <div class="curtain">
+        <a class="button primary big" href={`/watch/${stream.id}/${stream.replay}${behind()}`}>
+          <Icon name="play" /> {text.watchReplay}
+        </a>
+      </div>
+    </div>
+  );
+}
+
+interface Props {
+  stream: Stream;
+  video: RefObject<HTMLVideoElement | null>;
+  playing: Playing;
+}
+
+export function Announcement({ stream, video, playing }: Props): JSX.Element {
+  const { id, starts_at, summary, live, reconnecting } = stream;
+  const { busy, problem, run } = useWork();
+  const download = async (): Promise<void> => {
+    const [token, k] = [await statusToken(id), new URLSearchParams(location.search).get("k")];
+    await save(`/v1/streams/${id}/calendar.ics`, { ...(token && { token }), ...(token && k && { k }) }, `${id}.ics`);
+  };
+  return (
+    <div class="announcement">
+      {stream.rehearsal && <Note tone="warn">{text.rehearsal}</Note>}
+      {starts_at && !live && Date.parse(starts_at) > Date.now() && (
+        <div class="actions">
+          <strong>
+            <time dateTime={starts_at}>{localTime(starts_at, stream.duration_minutes ?? 0)}</time>
+          </strong>
+          <button type="button" class="small" disabled={busy} onClick={() => void run(download)}>
+            {text.calendar}
+          </button>
+        </div>
+      )}
+      <Refusal problem={problem} />
+      <Presence
+        stream={id}
+        video={video}
+        playing={playing}
+        replay={playing.way === "recording" && !live && !reconnecting}
+      />
+      {summary && <p class="summary">{summary}</p>}
+    </div>
+  );
+}
+
+/** In the viewer's time zone, which it names. */
+function localTime(start: string, minutes: number): string {
+  const format = new Intl.DateTimeFormat(locale(), {
+    weekday: "long",
+    month: "long",
+    day: "numeric",
+    hour: "numeric",
+    minute: "2-digit",
+    timeZoneName: "short",
+  });
+  return format.formatRange(Date.parse(start), Date.parse(start) + minutes * 60_000);
+}

@@ -1,0 +1,16 @@
+import type { audience as english } from "../en/audience";
+
+export const audience: typeof english = {
+  signIn: "Zum Zuschauen anmelden",
+  signInWhy: "Dieser Stream ist nur für angemeldete Zuschauer. Danach geht es hier weiter.",
+  company: "Mit Firmenkonto anmelden",
+  password: "Mit Passwort anmelden",
+  excluded: "Du gehörst nicht zum Publikum dieses Streams",
+  excludedWhy: (email) =>
+    `Du bist als ${email} angemeldet. Bitte die Veranstalter um Zugriff. Falls du gerade erst in eine Gruppe aufgenommen wurdest, melde dich neu an.`,
+  again: "Neu anmelden",
+  calendar: "Zum Kalender hinzufügen",
+  recorded: "Die Veranstalter sehen, wer du bist und wie lange du zuschaust.",
+  rehearsal: "Probe: Das sehen nur Manager.",
+  watchReplay: "Wiederholung ansehen",
+};

@@ -1,0 +1,10 @@
+import type { recovery as english } from "../en/recovery";
+
+export const recovery: typeof english = {
+  forgot: "Passwort vergessen?",
+  means: "Gib deine E-Mail ein. Du bekommst einen Link, mit dem du ein neues Passwort festlegst.",
+  send: "Link senden",
+  sent: "Falls es zu dieser E-Mail ein Konto mit Passwort gibt, ist ein Link unterwegs. Er läuft in einem Tag ab.",
+  choose: (name) => `Hallo ${name}. Wähle ein Passwort, um dich anzumelden.`,
+  newLink: "Neuen Link anfordern",
+};
