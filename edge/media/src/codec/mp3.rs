@@ -24,7 +24,7 @@ pub fn frames(mut data: &[u8]) -> impl Iterator<Item = (Header, &[u8])> {
 pub struct Header {
     bytes: [u8; 4],
     pub config: AudioConfig,
-    pub(crate) frame_len: usize,
+    pub frame_len: usize,
     pub frame_duration: MediaTime,
 }
 
@@ -34,7 +34,7 @@ impl Header {
     }
 
     /// Also reads layer II, which shares its MPEG-TS stream type. Returns whether the frame is layer III.
-    pub(crate) fn parse_any_layer(frame: &[u8]) -> Option<(Self, bool)> {
+    pub fn parse_any_layer(frame: &[u8]) -> Option<(Self, bool)> {
         let (config, bytes) = (AudioConfig::from_mp3(frame)?, *frame.first_chunk::<4>()?);
         let layer = bytes[1] >> 1 & 3;
         let (samples, bitrates) = match (layer, config.sample_rate < 32_000) {

@@ -68,6 +68,7 @@ pub struct Client {
     messages: u32,
     acks: Acks,
     stream: u32,
+    is_tolerant: bool,
 }
 
 impl Client {
@@ -75,7 +76,21 @@ impl Client {
     pub fn new(plan: Plan, noise: &[u8; NOISE_LEN], out: &mut Vec<u8>) -> Self {
         handshake::push_hello(noise, out);
         let reader = Reader::new(MESSAGE_LEN_MAX);
-        Self { plan, stage: Stage::Hello, reader, messages: 0, acks: Acks::default(), stream: STREAM }
+        Self {
+            plan,
+            stage: Stage::Hello,
+            reader,
+            messages: 0,
+            acks: Acks::default(),
+            stream: STREAM,
+            is_tolerant: false,
+        }
+    }
+
+    /// For playing from a server that is no media node. It may skip `NetStream.Play.Start`, and send commands that cannot be read.
+    #[must_use]
+    pub fn tolerant(self) -> Self {
+        Self { is_tolerant: true, ..self }
     }
 
     /// The message stream that the server assigned. SRS always assigns [`STREAM`].
@@ -137,10 +152,10 @@ impl Client {
 
     fn message(&mut self, message: Message, out: &mut Vec<u8>) -> Result<ClientProgress, SessionError> {
         match message.header.kind {
-            kind::COMMAND | kind::COMMAND_AMF3 => {
-                let command = Command::read(message.header.kind, &message.payload)?;
-                self.command(&command, out)
-            }
+            kind::COMMAND | kind::COMMAND_AMF3 => match Command::read(message.header.kind, &message.payload) {
+                Err(_) if self.is_tolerant => Ok(ClientProgress::More),
+                command => self.command(&command?, out),
+            },
             kind::WINDOW => {
                 self.acks.window(message::number(&message.payload)?);
                 Ok(ClientProgress::More)
@@ -162,15 +177,15 @@ impl Client {
         let (level, code, description) = command.status_info();
         let is = |transaction: f64| (command.transaction - transaction).abs() < 0.5;
         match (command.name.as_str(), self.stage) {
-            ("_result", Stage::Connecting) if is(CONNECT) => {
+            ("_result", Stage::Connecting) if is(CONNECT) || self.is_tolerant => {
                 self.push_create(out);
                 self.stage = Stage::Creating;
             }
             ("_result", Stage::Creating) if is(CREATE) => {
-                self.stream =
-                    command.args.iter().find_map(Value::number).and_then(stream_id).ok_or(SessionError::StreamId)?;
+                let assigned = command.args.iter().find_map(Value::number).and_then(stream_id);
+                self.stream = assigned.or(self.is_tolerant.then_some(STREAM)).ok_or(SessionError::StreamId)?;
                 self.push_begin(out);
-                self.stage = Stage::Asked;
+                self.stage = if self.is_tolerant { Stage::Started } else { Stage::Asked };
             }
             ("_error", _) if is(CONNECT) || is(CREATE) || is(BEGIN) => return Ok(refused(code, description)),
             ("onStatus", Stage::Asked | Stage::Started) if level == "error" => return Ok(refused(code, description)),
@@ -197,7 +212,16 @@ impl Client {
                 fields.push((name, text.as_str()));
             }
         }
-        push(COMMAND_CSID, 0, &Command::new("connect", CONNECT, vec![Value::texts(&fields)]), out);
+        let mut object = Value::texts(&fields);
+        // Some servers send only the codecs that a player names (RTMP specification, 7.2.1.1, and Enhanced RTMP).
+        if let (true, Value::Object(fields)) = (self.is_tolerant, &mut object) {
+            let flags = [("capabilities", 15), ("audioCodecs", 0xFFF), ("videoCodecs", 0xFF), ("videoFunction", 1)];
+            fields.extend(flags.map(|(name, bits)| (name.to_owned(), Value::Number(bits.into()))));
+            let codecs = ["avc1", "hvc1", "av01", "vp09", "mp4a", ".mp3", "Opus", "ac-3"];
+            fields
+                .push(("fourCcList".to_owned(), Value::Array(codecs.map(|name| Value::Text(name.to_owned())).into())));
+        }
+        push(COMMAND_CSID, 0, &Command::new("connect", CONNECT, vec![object]), out);
     }
 
     /// All at once: nothing in the first answers is waited for.

@@ -1,0 +1,206 @@
+//! Reads the tags that a client needs. Unknown and malformed ones are ignored.
+
+use crate::{AUDIO_TRACKS_MAX, text};
+use media::Language;
+use std::{sync::Arc, time::Duration};
+
+/// The best variant up to this bandwidth comes first.
+const BANDWIDTH_MAX: u64 = 20_000_000;
+const VARIANTS_MAX: usize = 8;
+const SEGMENTS_MAX: usize = 100_000;
+const DURATION_MAX: Duration = Duration::from_secs(3_600);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Key {
+    Aes128 {
+        uri: String,
+        iv: Option<u128>,
+    },
+    /// SAMPLE-AES or DRM.
+    Unsupported,
+}
+
+/// A segment or an initialization section.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Resource {
+    pub uri: String,
+    /// The offset and the length.
+    pub range: Option<(u64, u64)>,
+    pub key: Option<Arc<Key>>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct Segment {
+    pub number: u64,
+    pub duration: Duration,
+    pub media: Resource,
+    pub init: Option<Arc<Resource>>,
+    pub is_discontinuous: bool,
+    pub is_gap: bool,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct MediaPlaylist {
+    pub target_duration: Duration,
+    pub segments: Vec<Segment>,
+    pub has_ended: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rendition {
+    /// `None` if the audio is in the variant's own segments.
+    pub uri: Option<String>,
+    pub language: Option<Language>,
+}
+
+#[derive(Debug, Clone)]
+pub struct Variant {
+    pub uri: String,
+    /// The default comes first.
+    pub audio: Vec<Rendition>,
+}
+
+#[derive(Debug)]
+pub enum Playlist {
+    Media(MediaPlaylist),
+    /// In the order of preference.
+    Multivariant(Vec<Variant>),
+}
+
+fn attribute<'a>(list: &'a str, name: &str) -> Option<&'a str> {
+    text::field(list, ",", name)
+}
+
+fn seconds(text: &str) -> Duration {
+    let number = text.trim().split([',', ' ']).next().and_then(|number| number.parse().ok());
+    number.and_then(|number| Duration::try_from_secs_f64(number).ok()).unwrap_or_default().min(DURATION_MAX)
+}
+
+fn range(text: &str, default_offset: u64) -> Option<(u64, u64)> {
+    Some((
+        text.split_once('@').and_then(|(_, offset)| text::number(offset)).unwrap_or(default_offset),
+        text::number(text)?,
+    ))
+}
+
+/// Each line's tag and value. A URI has no tag.
+fn tags(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text::lines(text)
+        .map(|line| if line.starts_with('#') { line.split_once(':').unwrap_or((line, "")) } else { ("", line) })
+}
+
+impl Playlist {
+    pub fn parse(data: &[u8]) -> Option<Self> {
+        let text = String::from_utf8_lossy(data);
+        let text = Some(text.trim_start_matches('\u{feff}').trim_start()).filter(|text| text.starts_with("#EXT"))?;
+        let variants = variants(text);
+        Some(if variants.is_empty() { Self::Media(MediaPlaylist::parse(text)?) } else { Self::Multivariant(variants) })
+    }
+}
+
+impl MediaPlaylist {
+    fn parse(text: &str) -> Option<Self> {
+        let (mut playlist, mut next, mut first_number, mut range_end) = (Self::default(), Segment::default(), 0_u64, 0);
+        let (mut key, mut init, mut has_new_key) = (None, None, false);
+        for (tag, value) in tags(text) {
+            match tag {
+                "#EXT-X-TARGETDURATION" => playlist.target_duration = seconds(value),
+                "#EXT-X-MEDIA-SEQUENCE" => first_number = text::number(value).unwrap_or(0),
+                "#EXT-X-ENDLIST" => playlist.has_ended = true,
+                "#EXTINF" => next.duration = seconds(value),
+                "#EXT-X-DISCONTINUITY" => next.is_discontinuous = true,
+                "#EXT-X-GAP" => next.is_gap = true,
+                "#EXT-X-BYTERANGE" => next.media.range = range(value, range_end),
+                "#EXT-X-KEY" => match Key::parse(value) {
+                    // The same key in another format.
+                    Some(Key::Unsupported) if has_new_key => {}
+                    new => (has_new_key, key) = (new.is_some(), new.map(Arc::new)),
+                },
+                "#EXT-X-MAP" => {
+                    let range = attribute(value, "BYTERANGE").and_then(|text| range(text, 0));
+                    init = attribute(value, "URI")
+                        .map(|uri| Arc::new(Resource { uri: uri.to_owned(), range, key: key.clone() }));
+                }
+                "" if playlist.segments.len() == SEGMENTS_MAX => return None,
+                "" => {
+                    range_end = next.media.range.map_or(0, |(offset, len)| offset.saturating_add(len));
+                    (next.media.uri, next.media.key, next.init, has_new_key) =
+                        (value.to_owned(), key.clone(), init.clone(), false);
+                    next.number = first_number.saturating_add(playlist.segments.len() as u64);
+                    playlist.segments.push(std::mem::take(&mut next));
+                }
+                _ => {}
+            }
+        }
+        // The tag can be missing, or far from the truth.
+        let longest =
+            playlist.segments.iter().map(|segment| segment.duration).max().filter(|longest| !longest.is_zero());
+        Some(Self { target_duration: longest.unwrap_or(playlist.target_duration), ..playlist })
+    }
+}
+
+impl Key {
+    fn parse(list: &str) -> Option<Self> {
+        let iv = attribute(list, "IV")
+            .and_then(|iv| u128::from_str_radix(iv.to_lowercase().trim_start_matches("0x"), 16).ok());
+        match (&*attribute(list, "METHOD")?.to_uppercase(), attribute(list, "KEYFORMAT"), attribute(list, "URI")) {
+            ("NONE", ..) => None,
+            ("AES-128", None | Some("identity"), Some(uri)) => Some(Self::Aes128 { uri: uri.to_owned(), iv }),
+            _ => Some(Self::Unsupported),
+        }
+    }
+}
+
+fn variants(text: &str) -> Vec<Variant> {
+    let (mut variants, mut audio, mut pending) = (Vec::new(), Vec::new(), None);
+    for (tag, value) in tags(text) {
+        match tag {
+            "#EXT-X-STREAM-INF" => pending = Some(value),
+            "#EXT-X-MEDIA" if attribute(value, "TYPE") == Some("AUDIO") => audio.push(value),
+            "" => variants.extend(pending.take().map(|list| (list, value))),
+            _ => {}
+        }
+    }
+    audio.sort_by_cached_key(|list| attribute(list, "DEFAULT") != Some("YES"));
+    variants.sort_by_cached_key(|(list, _)| {
+        let is_audio = |codec: &str| ["mp4a", "ac-3", "ec-3", "opus"].iter().any(|name| codec.trim().starts_with(name));
+        let lacks_video = attribute(list, "CODECS").is_some_and(|codecs| codecs.split(',').all(is_audio));
+        let bandwidth: u64 = attribute(list, "BANDWIDTH").and_then(text::number).unwrap_or(0);
+        (lacks_video, bandwidth > BANDWIDTH_MAX, bandwidth.abs_diff(BANDWIDTH_MAX))
+    });
+    let variant = |(list, uri): (&str, &str)| {
+        let group = attribute(list, "AUDIO");
+        let audio = audio.iter().filter(|list| attribute(list, "GROUP-ID") == group).map(|list| Rendition {
+            uri: attribute(list, "URI").filter(|own| *own != uri).map(str::to_owned),
+            language: attribute(list, "LANGUAGE").and_then(Language::parse),
+        });
+        Variant { uri: uri.to_owned(), audio: audio.take(AUDIO_TRACKS_MAX).collect() }
+    };
+    variants.into_iter().take(VARIANTS_MAX).map(variant).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_best_variant_within_the_limit_comes_first_with_its_default_audio() {
+        let variants = variants(
+            "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=a,URI=\"de,1\"\n#EXT-X-MEDIA:TYPE=AUDIO, GROUP-ID=\"a\",DEFAULT=YES,URI=\"en\"\n\
+             #EXT-X-STREAM-INF:BANDWIDTH=9000000,CODECS=\"mp4a.40.2\"\nradio\n#EXT-X-STREAM-INF:PROGRAM-ID=1\nlow\n\
+             #EXT-X-STREAM-INF:BANDWIDTH=5000000.5,AUDIO=\"a\"\n# comment\nhigh\n#EXT-X-STREAM-INF:BANDWIDTH=21000000\nhuge",
+        );
+        assert_eq!(variants.iter().map(|it| &it.uri).collect::<Vec<_>>(), ["high", "low", "huge", "radio"]);
+        assert_eq!(variants[0].audio.iter().flat_map(|it| &it.uri).collect::<Vec<_>>(), ["en", "de,1"]);
+    }
+
+    #[test]
+    fn a_key_applies_until_the_next_one() {
+        let text = "#EXT-X-KEY:METHOD=AES-128,URI=\"k\",IV=0X1F\n#EXT-X-KEY:METHOD=AES-128,URI=\"d\",KEYFORMAT=\"drm\"\na\nb\n\
+                    #EXT-X-KEY:METHOD=NONE\nc\n#EXT-X-KEY:METHOD=SAMPLE-AES,URI=\"k\"\nd";
+        let keys: Vec<_> =
+            MediaPlaylist::parse(text).unwrap().segments.iter().map(|it| it.media.key.as_deref().cloned()).collect();
+        let key = Some(Key::Aes128 { uri: "k".into(), iv: Some(31) });
+        assert_eq!(keys, [key.clone(), key, None, Some(Key::Unsupported)]);
+    }
+}

@@ -1,0 +1,294 @@
+//! Puts the tracks of a session on one continuous timeline.
+//!
+//! They start as `RTP-Info` says if that is plausible, and otherwise as they arrive. Sender reports then align the others to the first track.
+//! The first track to cross a jump chooses a shift, which the others adopt.
+
+use super::drift::{Meter, is_near};
+use crate::ms;
+use media::{MediaTime, TrackKind};
+use std::{collections::VecDeque, time::Duration};
+
+/// It leaves room for tracks that start earlier than the first.
+const START: MediaTime = ms(60_000);
+/// A frame that is further before its expected time has jumped, unless it is a B-frame.
+const JITTER_MAX: MediaTime = ms(250);
+/// How far timestamps and arrival times may disagree.
+const ARRIVAL_TOLERANCE: MediaTime = ms(600);
+/// Frames that are decoded before a B-frame but shown after it, and the time that they span.
+const REORDERING_MAX: (usize, MediaTime) = (5, ms(5_000));
+const HISTORY_FRAMES: usize = 16;
+/// Smaller errors are left alone: at first, and later, when reports may only jitter.
+const SYNC_TOLERANCE: (MediaTime, MediaTime) = (ms(15), ms(80));
+/// How far apart tracks may arrive: without sender reports, and with them.
+const SKEW_MAX: (MediaTime, MediaTime) = (ms(1_000), ms(3_000));
+/// Without another track to compare with, a clock rate is corrected only if it is wrong by this factor.
+const RATE_FACTOR_MAX: u32 = 8;
+
+#[derive(Debug, Clone, Copy)]
+struct Position {
+    /// The previous timestamp and its time.
+    timestamp: u32,
+    time: MediaTime,
+    /// The latest time, and when it arrived.
+    newest: MediaTime,
+    arrival: Duration,
+}
+
+impl Position {
+    fn at(&self, now: Duration) -> MediaTime {
+        self.newest + now.saturating_sub(self.arrival).into()
+    }
+}
+
+#[derive(Debug, Default)]
+struct Track {
+    rate: u32,
+    is_video: bool,
+    announced_start: Option<u32>,
+    position: Option<Position>,
+    /// The times of the last frames, in ascending order.
+    history: VecDeque<MediaTime>,
+    has_b_frames: bool,
+    /// Another track's shift at its last jump.
+    offered_shift: Option<MediaTime>,
+    /// The timestamp and wall clock of unused sender reports: its own, and the first track's.
+    reports: [Option<(u32, MediaTime)>; 2],
+    /// What remains of the error that the previous pair of reports showed.
+    sync_error: Option<MediaTime>,
+    meter: Meter,
+    was_skewed: bool,
+}
+
+impl Track {
+    fn span(&self, from: u32, to: u32) -> MediaTime {
+        crate::media_time(to.wrapping_sub(from).cast_signed().into(), self.rate)
+    }
+
+    fn time(&self, timestamp: u32) -> Option<MediaTime> {
+        self.position.map(|position| position.time + self.span(position.timestamp, timestamp))
+    }
+
+    fn shift(&mut self, by: MediaTime) {
+        if let Some(position) = &mut self.position {
+            (position.time, position.newest) = (position.time + by, position.newest + by);
+        }
+    }
+
+    /// The median distance between frames.
+    fn interval(&self) -> MediaTime {
+        let mut steps: Vec<_> = self.history.iter().zip(self.history.iter().skip(1)).map(|(a, b)| *b - *a).collect();
+        steps.sort_unstable();
+        steps.get(steps.len() / 2).copied().unwrap_or(ms(1))
+    }
+
+    /// A B-frame fills a hole between recent frames.
+    fn is_b_frame(&self, time: MediaTime, newest: MediaTime) -> bool {
+        let Err(at) = self.history.binary_search(&time) else { return false };
+        let neighbours = self.history.get(at.wrapping_sub(1)).zip(self.history.get(at));
+        let is_hole =
+            neighbours.is_some_and(|(before, after)| 2 * (*after - *before).millis() >= 3 * self.interval().millis());
+        let is_near = self.history.len() - at <= REORDERING_MAX.0 && newest - time <= REORDERING_MAX.1;
+        self.is_video && is_near && (is_hole || self.history.len() < HISTORY_FRAMES / 2)
+    }
+
+    /// `session` is the latest position of any track. A frame that B-frames follow is ahead of it.
+    fn has_jumped(&mut self, time: MediaTime, newest: MediaTime, session: MediaTime) -> bool {
+        if time < newest {
+            let is_b_frame = self.is_b_frame(time, newest);
+            self.has_b_frames |= is_b_frame;
+            return !is_b_frame && newest + self.interval() - time > JITTER_MAX;
+        }
+        let (lead, may_lead) =
+            (time - session - ARRIVAL_TOLERANCE, self.has_b_frames || self.history.len() < HISTORY_FRAMES / 2);
+        lead > MediaTime::ZERO && lead > if may_lead { REORDERING_MAX.1 } else { self.interval() }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Clock {
+    tracks: Vec<Track>,
+    /// The time at which `RTP-Info` lets all tracks start.
+    announced_start: Option<MediaTime>,
+}
+
+impl Clock {
+    pub(super) fn add(&mut self, kind: TrackKind, rate: u32, announced_start: Option<u32>) {
+        self.tracks.push(Track { rate, is_video: kind == TrackKind::Video, announced_start, ..Track::default() });
+    }
+
+    pub(super) fn set_rate(&mut self, index: usize, rate: u32) {
+        self.tracks.get_mut(index).into_iter().for_each(|track| track.rate = rate);
+    }
+
+    fn position(&self, now: Duration) -> MediaTime {
+        self.tracks.iter().filter_map(|track| Some(track.position?.at(now))).max().unwrap_or(START)
+    }
+
+    /// Takes a track's first packet.
+    pub(super) fn start(&mut self, now: Duration, index: usize, timestamp: u32) {
+        let by_arrival = self.position(now);
+        let Some(track) = self.tracks.get_mut(index) else { return };
+        let since_start = track.announced_start.map(|start| track.span(start, timestamp));
+        let announced = since_start.map(|since| *self.announced_start.get_or_insert(by_arrival - since) + since);
+        let time = announced.filter(|time| (*time - by_arrival).abs() <= SKEW_MAX.0).unwrap_or(by_arrival);
+        track.position = Some(Position { timestamp, time, newest: time, arrival: now });
+    }
+
+    /// A frame's presentation timestamp. `None` for audio that is far ahead, or overlaps earlier audio after a correction.
+    pub(super) fn frame(&mut self, now: Duration, index: usize, timestamp: u32) -> Option<MediaTime> {
+        self.align(now, index);
+        let (session, track) = (self.position(now), self.tracks.get_mut(index)?);
+        let (previous, mut time, latest) = (track.position?, track.time(timestamp)?, track.history.back().copied());
+        let is_repeated = latest.is_some() && timestamp == previous.timestamp;
+        if !is_repeated && track.has_jumped(time, previous.newest, session) {
+            time = time + self.cross_jump(now, index, time)?;
+        }
+        let (is_ahead, track) = (index > 0 && self.is_ahead(now, time), self.tracks.get_mut(index)?);
+        let shown = match time {
+            _ if is_repeated => previous.at(now).max(previous.newest + ms(1)),
+            time if latest.is_some() && time <= previous.newest && !track.is_b_frame(time, previous.newest) => {
+                previous.newest + ms(1)
+            }
+            time => time,
+        };
+        let (newest, arrival) =
+            if shown >= previous.newest { (shown, now) } else { (previous.newest, previous.arrival) };
+        track.position = Some(Position { timestamp, time, newest, arrival });
+        let is_usable = track.is_video || (Some(shown) > latest && !is_ahead);
+        if is_usable {
+            track.history.insert(track.history.partition_point(|known| *known < shown), shown);
+            track.history.drain(..track.history.len().saturating_sub(HISTORY_FRAMES));
+        }
+        if track.meter.push(now, timestamp) {
+            self.correct_drift(now, index);
+        }
+        is_usable.then_some(shown)
+    }
+
+    /// Returns the shift that continues the track.
+    fn cross_jump(&mut self, now: Duration, index: usize, time: MediaTime) -> Option<MediaTime> {
+        let track = self.tracks.get_mut(index)?;
+        let (next, by_arrival) = (track.position?.newest + track.interval(), track.position?.at(now));
+        let own = if by_arrival - next > ARRIVAL_TOLERANCE { by_arrival - time } else { next - time };
+        let fits = |shift: &MediaTime| [own, next - time].iter().any(|own| (*shift - *own).abs() <= ARRIVAL_TOLERANCE);
+        let adopted = track.offered_shift.take().filter(fits);
+        for (other, track) in self.tracks.iter_mut().enumerate() {
+            track.reports = [None; 2];
+            if other != index && adopted.is_none() {
+                track.offered_shift = Some(own);
+            }
+        }
+        Some(adopted.unwrap_or(own))
+    }
+
+    /// `ntp` is in the format of RFC 3550.
+    pub(super) fn report(&mut self, index: usize, timestamp: u32, ntp: u64) {
+        let wall = crate::media_time((ntp >> 16).cast_signed(), 1 << 16);
+        for (other, Track { reports: [own, first], .. }) in self.tracks.iter_mut().enumerate().skip(1) {
+            if ntp != 0 && (index == 0 || index == other) {
+                *(if index == 0 { first } else { own }) = Some((timestamp, wall));
+            }
+        }
+    }
+
+    /// The wall clock can step between two tracks' reports, so all but a small first error must be seen twice.
+    fn align(&mut self, now: Duration, index: usize) -> Option<()> {
+        let [first, track] = self.tracks.get_disjoint_mut([0, index]).ok()?;
+        let [Some((timestamp, wall)), Some((first_timestamp, first_wall))] = track.reports else { return None };
+        let error = (wall - track.time(timestamp)?) - (first_wall - first.time(first_timestamp)?);
+        track.reports = [None; 2];
+        let is_plausible = (track.position?.at(now) + error - first.position?.at(now)).abs() <= SKEW_MAX.1;
+        let corrects = is_plausible
+            && match track.sync_error {
+                None => (SYNC_TOLERANCE.0..=ARRIVAL_TOLERANCE).contains(&error.abs()),
+                Some(previous) => error.abs() > SYNC_TOLERANCE.1 && (error - previous).abs() < SYNC_TOLERANCE.1,
+            };
+        track.sync_error = is_plausible.then_some(if corrects { MediaTime::ZERO } else { error });
+        corrects.then(|| track.shift(error))
+    }
+
+    /// A slow network or a fast server affects all tracks, but a wrong clock only one.
+    fn correct_drift(&mut self, now: Duration, index: usize) -> Option<()> {
+        let is_real_time =
+            self.tracks.iter().any(|track| track.meter.rate().is_some_and(|rate| is_near(rate, track.rate, 10)));
+        let (is_alone, first) = (self.tracks.len() == 1, self.tracks.first()?.position);
+        let track = self.tracks.get_mut(index)?;
+        let is_wrong = |rate: &u32| {
+            let is_far_off = *rate.max(&track.rate) / RATE_FACTOR_MAX > *rate.min(&track.rate);
+            (is_real_time && !is_near(*rate, track.rate, 25)) || (is_alone && is_far_off)
+        };
+        let rate = track.meter.rate().filter(is_wrong);
+        track.rate = rate.unwrap_or(track.rate);
+        let skew = first.filter(|_| index > 0)?.at(now) - track.position?.at(now);
+        let is_skewed = skew.abs() > if track.sync_error.is_some() { SKEW_MAX.1 } else { SKEW_MAX.0 };
+        let realigns = (is_skewed && track.was_skewed) || rate.is_some();
+        track.was_skewed = is_skewed && !realigns;
+        realigns.then(|| track.shift(skew))
+    }
+
+    /// Whether audio is so far ahead that it would hold up the first track.
+    fn is_ahead(&self, now: Duration, time: MediaTime) -> bool {
+        self.tracks.first().and_then(|first| first.position).is_some_and(|first| time - first.at(now) > SKEW_MAX.1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The distance of audio from video after each second. The closures give audio's timestamp and its report's error, in milliseconds.
+    fn skews(seconds: u32, audio: impl Fn(u32) -> u32, report: impl Fn(u32) -> Option<i32>) -> Vec<i64> {
+        let (mut clock, mut skews) = (Clock::default(), vec![0; seconds as usize]);
+        for (index, kind) in [TrackKind::Video, TrackKind::Audio].into_iter().enumerate() {
+            clock.add(kind, 1_000, None);
+            clock.start(Duration::ZERO, index, 0);
+        }
+        for millis in (0..seconds * 1_000).step_by(40) {
+            let (now, second) = (Duration::from_millis(millis.into()), millis / 1_000);
+            if let Some(error) = report(second).filter(|_| millis % 1_000 == 0) {
+                clock.report(0, millis, u64::from(second + 1) << 32);
+                clock.report(1, audio(millis).wrapping_add_signed(error), u64::from(second + 1) << 32);
+            }
+            if let Some((video, audio)) = clock.frame(now, 0, millis).zip(clock.frame(now, 1, audio(millis))) {
+                skews[second as usize] = (audio - video).millis();
+            }
+        }
+        skews
+    }
+
+    #[test]
+    fn sender_reports_align_audio_unless_they_jitter_or_are_implausible() {
+        let errors = [40, 0, 0, -200, -200, 9_000, 9_000];
+        assert_eq!(
+            skews(7, |millis| millis, |second| Some(errors[second as usize])),
+            [-40, -40, -40, -40, 200, 200, 200]
+        );
+    }
+
+    #[test]
+    fn two_days_of_drift_and_wraps_keep_the_tracks_together() {
+        for (has_reports, limit) in [(true, ms(100)), (false, ms(1_100))] {
+            let mut clock = Clock::default();
+            clock.add(TrackKind::Video, 90_000, None);
+            clock.add(TrackKind::Audio, 48_000, None);
+            (0..2).for_each(|index| clock.start(Duration::ZERO, index, 0));
+            for second in (0..2 * 86_400_u32).step_by(4) {
+                let [video, audio] = [(0, 90_000), (1, 48_005)].map(|(index, rate)| {
+                    clock.report(index, second.wrapping_mul(rate), (u64::from(has_reports) * u64::from(second)) << 32);
+                    clock.frame(Duration::from_secs(second.into()), index, second.wrapping_mul(rate)).unwrap()
+                });
+                assert!(video == START + ms(1_000 * i64::from(second)) && (audio - video).abs() < limit, "{second}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_drifting_or_stuck_audio_clock_stays_near_the_video() {
+        let worst = |skews: Vec<i64>| skews.into_iter().map(i64::abs).max().unwrap();
+        for per_mille in [995, 1_005] {
+            assert!(worst(skews(600, |millis| millis * per_mille / 1_000, |_| Some(0))) < 100);
+            assert!(worst(skews(600, |millis| millis * per_mille / 1_000, |_| None)) < 1_100);
+        }
+        assert_eq!(worst(skews(10, |_| 0, |_| None)), 0);
+    }
+}

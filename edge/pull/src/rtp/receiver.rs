@@ -1,0 +1,265 @@
+//! Chooses the tracks of a session, and turns their packets into frames.
+
+use super::{
+    Packet, Unit,
+    audio::{AAC_FRAME_SAMPLES, aac_core_rate},
+    clock::Clock,
+    payload::{Depacketizer, Payload},
+};
+use crate::{
+    AUDIO_TRACKS_MAX, Error, FRAME_LEN_MAX,
+    sdp::{Description, Format, Media},
+};
+use media::{Demuxed, Frame, Track, TrackId, TrackKind, codec::Codec, pulled::DecodeTimes};
+use proto::wire::{
+    rtcp,
+    rtp::{Header, is_rtcp},
+};
+use std::time::Duration;
+
+/// A broadcast starts with a keyframe, unless the camera sends none for this long.
+const KEYFRAME_TIMEOUT: Duration = Duration::from_secs(10);
+/// A frame above the limit is dropped. After this much without a frame, the pull ends.
+const UNUSED_LEN_MAX: usize = 3 * FRAME_LEN_MAX;
+/// After this many packets in a row, another payload type replaces that of the SDP.
+const FOREIGN_PACKETS_MAX: usize = 16;
+
+/// The first format that can be depacketized.
+fn usable(media: &Media) -> Option<(&Format, Payload)> {
+    media.formats.iter().find_map(|format| Some((format, Payload::new(format)?)))
+}
+
+#[derive(Debug)]
+pub struct Selection {
+    /// The video comes first.
+    pub tracks: Vec<Media>,
+    pub has_others: bool,
+}
+
+impl Selection {
+    /// The error has the name of the codec that cannot be pulled, if there is any media.
+    pub fn of(description: &Description) -> Result<Self, Option<&'static str>> {
+        let of_kind = |kind| {
+            let is_kind =
+                |media: &&Media| usable(media).map(|(_, payload)| payload.kind()).or(media.kind) == Some(kind);
+            let mut all: Vec<_> = description.media.iter().filter(is_kind).collect();
+            let has_regular = all.iter().any(|media| !media.is_send_only && usable(media).is_some());
+            all.retain(|media| !(has_regular && media.is_send_only));
+            // What needs no conversion comes first.
+            all.sort_by_key(|media| usable(media).map_or(2, |(_, payload)| u8::from(payload.codec == Codec::Mjpeg)));
+            all
+        };
+        let (video, audio) = (of_kind(TrackKind::Video), of_kind(TrackKind::Audio));
+        let main = video.first().or(audio.first()).ok_or(None)?;
+        usable(main).ok_or_else(|| Payload::other(&main.formats.first().cloned().unwrap_or_default()).codec.name())?;
+        // Without a language, further audio is the same in another codec, or a loudspeaker.
+        let codec = |media| usable(media).map(|(_, payload)| payload.codec);
+        let further = audio
+            .iter()
+            .skip(1)
+            .filter(|media| codec(media).is_some_and(|codec| media.language.is_some() || codec == Codec::Aac));
+        let chosen = audio.first().into_iter().chain(further).take(AUDIO_TRACKS_MAX);
+        let tracks: Vec<_> = video.first().into_iter().chain(chosen).copied().cloned().collect();
+        Ok(Self { has_others: tracks.len() < video.len() + audio.len(), tracks })
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Output {
+    pub items: Vec<Demuxed>,
+    /// The payloads of a track that carries MPEG-TS.
+    pub transport_stream: Vec<u8>,
+}
+
+#[derive(Debug)]
+struct Stream {
+    formats: Vec<Format>,
+    payload_type: u8,
+    depacketizer: Depacketizer,
+    track: Track,
+    previous: Option<Header>,
+    /// Packets have arrived on its own channel or port.
+    is_routed: bool,
+    /// Two packets have had consecutive numbers. Some cameras do not count at all.
+    counts: bool,
+    foreign_packets: usize,
+    unused_len: usize,
+    /// The timestamp of the first packet of AAC, and the number of its frames.
+    first_aac: Option<(u32, usize)>,
+    aac_packets: u8,
+}
+
+#[derive(Debug, Default)]
+pub struct Receiver {
+    streams: Vec<Stream>,
+    clock: Clock,
+    decode_times: DecodeTimes,
+    awaits_keyframe: bool,
+    units: Vec<Unit>,
+}
+
+impl Receiver {
+    /// Adds the next track, with its `rtptime`.
+    pub fn add(&mut self, media: &Media, announced_start: Option<u32>) {
+        let first = media.formats.first().cloned().unwrap_or_default();
+        let (format, payload) = usable(media).unwrap_or_else(|| (&first, Payload::other(&first)));
+        let kind = payload.kind();
+        let index = self.streams.iter().map(|stream| u8::from(stream.track.id.kind == kind)).sum();
+        self.clock.add(kind, payload.rate, announced_start);
+        let language = media.language.filter(|_| kind == TrackKind::Audio);
+        self.streams.push(Stream {
+            formats: media.formats.clone(),
+            payload_type: format.payload_type,
+            depacketizer: payload.depacketizer,
+            track: Track { language, ..Track::new(TrackId { kind, index }, payload.codec, payload.config) },
+            previous: None,
+            is_routed: false,
+            counts: false,
+            foreign_packets: 0,
+            unused_len: 0,
+            first_aac: None,
+            aac_packets: 0,
+        });
+        self.awaits_keyframe = self.video().is_some();
+    }
+
+    /// The video track, unless it is inside MPEG-TS.
+    pub fn video(&self) -> Option<Track> {
+        let is_video = |stream: &&Stream| matches!(stream.depacketizer, Depacketizer::Nal(_) | Depacketizer::Video(_));
+        self.streams.iter().find(is_video).map(|stream| stream.track.clone())
+    }
+
+    /// Takes RTP or RTCP from a track's channel or port, or from an unknown one. `now` counts from PLAY.
+    pub fn push(&mut self, now: Duration, track: Option<usize>, data: &[u8], out: &mut Output) -> Result<(), Error> {
+        if is_rtcp(data) {
+            self.report(track, data);
+            return Ok(());
+        }
+        let Some((header, index)) = Header::parse(data).and_then(|header| Some((header, self.route(track, &header)?)))
+        else {
+            return Ok(());
+        };
+        let Some(stream) = self.streams.get_mut(index) else { return Ok(()) };
+        stream.unused_len += data.len();
+        if stream.unused_len > UNUSED_LEN_MAX && index == 0 {
+            return Err(Error::LARGE_FRAME);
+        }
+        // Some cameras set the padding bit without padding.
+        let payload = header.payload(data).or(data.get(header.len..)).unwrap_or_default();
+        let step = stream
+            .previous
+            .filter(|previous| previous.ssrc == header.ssrc)
+            .map(|previous| header.sequence.wrapping_sub(previous.sequence));
+        if payload.is_empty() || !stream.accepts(&header, |rate| self.clock.set_rate(index, rate)) {
+            stream.previous = stream.previous.map(|previous| if step == Some(1) { header } else { previous });
+            stream.unused_len -= data.len();
+            return Ok(());
+        }
+        if stream.counts && step == Some(0) {
+            return Ok(());
+        }
+        stream.counts |= step == Some(1);
+        if stream.previous.replace(header).is_none() {
+            self.clock.start(now, index, header.timestamp);
+        }
+        let follows_loss = stream.counts && step > Some(1);
+        let packet = Packet { timestamp: header.timestamp, marker: header.marker, follows_loss, payload };
+        let mut units = std::mem::take(&mut self.units);
+        units.extend(follows_loss.then_some(Unit::Damaged));
+        match &mut stream.depacketizer {
+            Depacketizer::Nal(nal) => nal.push(packet, &mut units),
+            Depacketizer::Video(video) => video.push(packet, &mut units),
+            Depacketizer::Audio(audio) => audio.push(packet, &mut stream.track.codec, &mut units),
+            Depacketizer::TransportStream => {
+                stream.unused_len = 0;
+                out.transport_stream.extend_from_slice(payload);
+            }
+        }
+        for unit in units.drain(..) {
+            self.emit(now, index, unit, &mut out.items);
+        }
+        self.units = units;
+        Ok(())
+    }
+
+    /// Some cameras use other channels than they have announced. Then the payload type decides.
+    fn route(&mut self, track: Option<usize>, header: &Header) -> Option<usize> {
+        let lists = |stream: &Stream| stream.formats.iter().any(|format| format.payload_type == header.payload_type);
+        if let Some(stream) = track.and_then(|index| self.streams.get_mut(index)).filter(|stream| lists(stream)) {
+            stream.is_routed = true;
+            return track;
+        }
+        self.streams.iter().position(|stream| !stream.is_routed && lists(stream)).or(track)
+    }
+
+    fn report(&mut self, track: Option<usize>, data: &[u8]) {
+        for message in rtcp::messages(data) {
+            if let rtcp::Message::SenderReport { ssrc, ntp, timestamp, .. } = message {
+                let is_sender = |index: &usize| {
+                    self.streams.get(*index).and_then(|stream| stream.previous).is_some_and(|it| it.ssrc == ssrc)
+                };
+                let index = track.into_iter().chain(0..self.streams.len()).find(is_sender).or(track);
+                index.into_iter().for_each(|index| self.clock.report(index, timestamp, ntp));
+            }
+        }
+    }
+
+    fn emit(&mut self, now: Duration, index: usize, unit: Unit, out: &mut Vec<Demuxed>) -> Option<()> {
+        let stream = self.streams.get_mut(index)?;
+        self.awaits_keyframe &= now < KEYFRAME_TIMEOUT && !matches!(unit, Unit::Video { keyframe: true, .. });
+        match unit {
+            Unit::Damaged => out.extend((!self.awaits_keyframe).then_some(Demuxed::Loss)),
+            Unit::Video { timestamp, keyframe, data } => {
+                stream.unused_len = 0;
+                let times = self.decode_times.next(self.clock.frame(now, index, timestamp)?);
+                out.extend(
+                    (!self.awaits_keyframe).then(|| Demuxed::Frame(Frame::new(&stream.track, times, keyframe, data))),
+                );
+            }
+            Unit::Audio { timestamp, frames } => {
+                stream.unused_len = 0;
+                if let Some(rate) = stream.aac_clock_rate(timestamp, frames.len()) {
+                    self.clock.set_rate(index, rate);
+                }
+                let time = self.clock.frame(now, index, timestamp).filter(|_| !self.awaits_keyframe)?;
+                let frame = |(offset, data)| Frame::new(&stream.track, (time + offset, time + offset), false, data);
+                out.extend(frames.into_iter().map(frame).map(Demuxed::Frame));
+            }
+        }
+        Some(())
+    }
+}
+
+impl Stream {
+    /// The second packet of AAC shows whether its clock has one of the usual rates, whatever the SDP says.
+    fn aac_clock_rate(&mut self, timestamp: u32, frames: usize) -> Option<u32> {
+        let (first, frames) = *self.first_aac.get_or_insert((timestamp, frames));
+        self.aac_packets = self.aac_packets.saturating_add((self.track.codec == Codec::Aac).into());
+        let core_rate = (self.aac_packets == 2).then(|| aac_core_rate(&self.track.config))??;
+        let ticks = |rate: u32| frames as u64 * u64::from(AAC_FRAME_SAMPLES) * u64::from(rate) / u64::from(core_rate);
+        [core_rate, 90_000].into_iter().find(|rate| ticks(*rate).abs_diff(timestamp.wrapping_sub(first).into()) <= 1)
+    }
+
+    /// Follows a camera that sends another format than the first one that it has listed.
+    fn accepts(&mut self, header: &Header, set_rate: impl FnOnce(u32)) -> bool {
+        if header.payload_type != self.payload_type {
+            self.foreign_packets += 1;
+            let listed = self.formats.iter().find(|format| format.payload_type == header.payload_type);
+            let is_first = self.previous.is_none();
+            if self.foreign_packets < FOREIGN_PACKETS_MAX && !(is_first && listed.is_some()) {
+                return false;
+            }
+            match listed.cloned().or(Format::assigned(header.payload_type)).as_ref().map(Payload::new) {
+                Some(Some(payload)) if payload.kind() == self.track.id.kind => {
+                    set_rate(payload.rate);
+                    (self.depacketizer, self.track.codec, self.track.config) =
+                        (payload.depacketizer, payload.codec, payload.config.into());
+                }
+                None if is_first => {}
+                _ => return false,
+            }
+        }
+        (self.payload_type, self.foreign_packets) = (header.payload_type, 0);
+        true
+    }
+}

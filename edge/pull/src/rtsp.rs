@@ -1,0 +1,9 @@
+//! The messages of an RTSP 1.0 client (RFC 2326).
+
+mod message;
+mod session;
+mod urls;
+
+pub use message::{Incoming, Message, Reader};
+pub use session::{Session, Transport};
+pub use urls::{Urls, redirect};

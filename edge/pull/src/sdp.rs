@@ -1,0 +1,140 @@
+//! The few lines of a session description (RFC 8866) that an RTSP client needs. All others may be malformed.
+
+use crate::text;
+use media::{Language, TrackKind};
+
+const SECTIONS_MAX: usize = 32;
+const FORMATS_MAX: usize = 16;
+const PARAMETERS_LEN_MAX: usize = 8 << 10;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Format {
+    pub(crate) payload_type: u8,
+    /// In upper case.
+    pub(crate) name: String,
+    pub(crate) rate: Option<u32>,
+    pub(crate) channels: Option<u8>,
+    pub(crate) parameters: String,
+    /// RTP cannot express the size of a JPEG above 2,040 pixels.
+    pub(crate) dimensions: Option<(u16, u16)>,
+}
+
+impl Format {
+    /// `map` is the end of an `a=rtpmap` line.
+    pub(crate) fn new(payload_type: u8, map: &str) -> Self {
+        let mut parts = map.split('/');
+        let name = parts.next().unwrap_or_default().trim().to_ascii_uppercase();
+        let rate = parts.next().and_then(text::number).filter(|rate| (1..=10_000_000).contains(rate));
+        let channels = parts.next().and_then(text::number).filter(|count| (1..=8).contains(count));
+        Self { payload_type, name, rate, channels, ..Self::default() }
+    }
+
+    /// RFC 3551, section 6.
+    pub(crate) fn assigned(payload_type: u8) -> Option<Self> {
+        let map = match payload_type {
+            0 => "PCMU",
+            2 => "G726-32",
+            3 => "GSM",
+            4 => "G723",
+            8 => "PCMA",
+            9 => "G722",
+            10 => "L16/44100/2",
+            11 => "L16/44100/1",
+            14 => "MPA",
+            18 => "G729",
+            26 => "JPEG",
+            32 => "MPV",
+            33 => "MP2T",
+            34 => "H263",
+            _ => return None,
+        };
+        Some(Self::new(payload_type, map))
+    }
+
+    pub(crate) fn parameter(&self, name: &str) -> Option<&str> {
+        text::field(&self.parameters, ";", name)
+    }
+}
+
+#[derive(Debug, Clone)]
+pub struct Media {
+    pub(crate) kind: Option<TrackKind>,
+    pub control: String,
+    /// ONVIF marks the track of a camera's loudspeaker so, but some cameras mark all tracks.
+    pub(crate) is_send_only: bool,
+    pub(crate) language: Option<Language>,
+    pub(crate) formats: Vec<Format>,
+}
+
+#[derive(Debug, Default)]
+pub struct Description {
+    pub(crate) control: String,
+    pub(crate) media: Vec<Media>,
+}
+
+fn attributes<'a>(lines: &'a [&str], name: &'static str) -> impl Iterator<Item = &'a str> {
+    let all =
+        lines.iter().filter_map(|line| line.strip_prefix("a=")).map(|line| line.split_once(':').unwrap_or((line, "")));
+    all.filter(move |found| found.0.trim().eq_ignore_ascii_case(name)).map(|found| found.1.trim())
+}
+
+/// Attributes that start with a payload type.
+fn typed<'a>(lines: &'a [&str], name: &'static str) -> impl Iterator<Item = (u8, &'a str)> {
+    attributes(lines, name)
+        .filter_map(|value| Some((text::number(value)?, value.split_once([' ', '\t'])?.1)))
+        .take(FORMATS_MAX)
+}
+
+impl Description {
+    pub fn parse(data: &[u8]) -> Self {
+        let text = String::from_utf8_lossy(data);
+        let lines: Vec<_> = std::iter::once("").chain(text::lines(&text)).collect();
+        let mut sections = lines.chunk_by(|_, next| !next.starts_with("m="));
+        let (session, parameters) = (sections.next().unwrap_or_default(), typed(&lines, "fmtp").collect::<Vec<_>>());
+        let media = sections.take(SECTIONS_MAX).map(|section| Media::parse(section, session, &parameters)).collect();
+        Self { control: attributes(session, "control").last().unwrap_or_default().to_owned(), media }
+    }
+}
+
+impl Media {
+    fn parse(lines: &[&str], session: &[&str], all_parameters: &[(u8, &str)]) -> Self {
+        let first = lines.first().copied().unwrap_or_default().to_ascii_lowercase();
+        let kinds = [("video", TrackKind::Video), ("audio", TrackKind::Audio)];
+        let kind = kinds.into_iter().find(|(name, _)| first.contains(name)).map(|(_, kind)| kind);
+        let listed: Vec<u8> = first.split_whitespace().skip(3).filter_map(text::number).take(FORMATS_MAX).collect();
+        let mut formats: Vec<_> =
+            typed(lines, "rtpmap").map(|(payload_type, map)| Format::new(payload_type, map)).collect();
+        for &payload_type in &listed {
+            if formats.iter().all(|format| format.payload_type != payload_type) {
+                let misnumbered = formats.iter().find(|format| !listed.contains(&format.payload_type));
+                let misnumbered = misnumbered.map(|format| Format { payload_type, ..format.clone() });
+                formats.extend(Format::assigned(payload_type).or(misnumbered));
+            }
+        }
+        formats.sort_by_key(|format| listed.iter().position(|it| *it == format.payload_type).unwrap_or(FORMATS_MAX));
+        let mut sizes = attributes(lines, "x-dimensions").chain(typed(lines, "framesize").map(|(_, size)| size));
+        let size = sizes.find_map(|size| size.split_once([',', '-']));
+        for format in &mut formats {
+            let is_own = |found: &(u8, &str)| found.0 == format.payload_type;
+            let mut found: Vec<_> = typed(lines, "fmtp").filter(is_own).map(|found| found.1).collect();
+            // Cameras give the line another payload type, or put it into another section.
+            if found.is_empty() {
+                found.extend(
+                    typed(lines, "fmtp")
+                        .chain(all_parameters.iter().copied().filter(is_own))
+                        .map(|found| found.1)
+                        .next(),
+                );
+            }
+            format.parameters = found.join(";").chars().take(PARAMETERS_LEN_MAX).collect();
+            format.dimensions = size.and_then(|(width, height)| text::number(width).zip(text::number(height)));
+        }
+        Self {
+            kind,
+            control: attributes(lines, "control").last().unwrap_or_default().to_owned(),
+            is_send_only: attributes(lines, "sendonly").next().is_some(),
+            language: attributes(lines, "lang").chain(attributes(session, "lang")).find_map(Language::parse),
+            formats,
+        }
+    }
+}
