@@ -51,14 +51,25 @@ impl Outbound {
     }
 
     pub(crate) async fn connect(&self, host: &str, port: u16, is_secure: bool) -> Result<Box<dyn Socket>, Error> {
-        let connect = async |at| -> io::Result<Box<dyn Socket>> {
+        Ok(self.open(host, port, is_secure).await?.0)
+    }
+
+    /// Also returns the local and the remote address.
+    pub(crate) async fn open(
+        &self,
+        host: &str,
+        port: u16,
+        is_secure: bool,
+    ) -> Result<(Box<dyn Socket>, [SocketAddr; 2]), Error> {
+        let connect = async |at| -> io::Result<_> {
             let socket: TcpStream = timeout(CONNECT_TIMEOUT, TcpStream::connect(at)).await??;
+            let addresses = [socket.local_addr()?, at];
             if !is_secure {
-                return Ok(Box::new(socket) as Box<dyn Socket>);
+                return Ok((Box::new(socket) as Box<dyn Socket>, addresses));
             }
             let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(io::Error::other)?;
             let socket = timeout(CONNECT_TIMEOUT, TlsConnector::from(self.tls.clone()).connect(name, socket)).await??;
-            Ok(Box::new(socket) as Box<dyn Socket>)
+            Ok((Box::new(socket) as Box<dyn Socket>, addresses))
         };
         let mut last = Error::Name { host: host.to_owned() };
         for at in self.addresses(host, port).await? {

@@ -3,38 +3,48 @@
 //! | Module | Job |
 //! |---|---|
 //! | [`worker`] | one source: its attempts, its session and its state |
+//! | [`tester`] | the connection test |
 //! | [`sink`] | carries its media to the ingest that every publisher passes |
-//! | [`rtsp`], [`rtmp`], [`srt`], [`hls`], [`schedule`] | read one kind |
-//! | [`segments`] | demuxes segments, and plays them in real time |
+//! | [`puller`] | chooses the protocol for an address; [`tls`] checks its certificate |
+//! | [`rtsp`], [`rtmp`], [`srt`], [`udp`], [`http`], [`hls`], [`schedule`] | read one kind, with the parsers of the `pull` crate |
+//! | [`fetch`] | HTTP requests, with logins, cookies and redirects |
+//! | [`segments`], [`playout`] | demux segments, and play them in real time |
 
 mod error;
+mod fetch;
 mod hls;
+mod http;
+mod keyframe;
+mod playout;
+mod puller;
 mod rtmp;
 mod rtsp;
 mod schedule;
 mod segments;
 mod sink;
 mod srt;
+mod tester;
+mod tls;
+mod udp;
 mod worker;
 
-use crate::{
-    broker::Broker, config::Config, metrics::gauge, outbound::Outbound, recordings::Recordings, workers::Workers,
-};
+pub(crate) use tester::SourceTester;
+
+use crate::{broker::Broker, config::Config, metrics::gauge, recordings::Recordings, workers::Workers};
 use parking_lot::Mutex;
 use proto::{
     StreamId,
     internal::{SOURCES_INTERVAL, SOURCES_MAX, SourceReport, SourceWork, SourcesRequest},
 };
+use puller::Puller;
 use std::{collections::HashMap, sync::Arc};
-use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
 /// What all sources share.
 pub(crate) struct Sources {
     broker: Arc<Broker>,
     recordings: Option<Arc<Recordings>>,
-    outbound: Outbound,
-    http: reqwest::Client,
+    puller: Puller,
     zone: Option<String>,
     /// The state of each, as of its last change or the last request.
     reports: Mutex<HashMap<StreamId, SourceReport>>,
@@ -48,16 +58,13 @@ impl Sources {
         recordings: Option<Arc<Recordings>>,
         stop: CancellationToken,
     ) -> anyhow::Result<Arc<Self>> {
-        let tls = Arc::new(kit::tls::client_config(None).map_err(anyhow::Error::msg)?);
-        let outbound = Outbound { allowed: config.source_networks.clone(), setting: "SOURCE_NETWORKS", tls };
-        let (http, zone) = (hls::client(&outbound)?, config.zone.clone());
-        Ok(Arc::new(Self { broker, recordings, outbound, http, zone, reports: Mutex::default(), stop }))
+        let (puller, zone) = (Puller::new(config.source_networks.clone())?, config.zone.clone());
+        Ok(Arc::new(Self { broker, recordings, puller, zone, reports: Mutex::default(), stop }))
     }
 
     /// Pulls this edge's sources until it stops. While control-api is away, they continue as they are.
     pub(crate) async fn run(self: Arc<Self>) {
-        let (mut workers, mut ticks) = (Workers::default(), interval(SOURCES_INTERVAL));
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let (mut workers, mut ticks) = (Workers::default(), self.broker.cluster.control.ticks(SOURCES_INTERVAL));
         let (drain, mut is_draining) = (&self.broker.cluster.drain.started, false);
         let forever = async {
             loop {
@@ -91,3 +98,6 @@ impl Sources {
         cluster.metrics.outputs.sources.set(gauge(workers.len()));
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -27,8 +27,7 @@ impl FromStr for LogFormat {
 }
 
 /// What is logged when `RUST_LOG` does not say: our own events, and only warnings of libraries.
-pub const FILTER_DEFAULT: &str =
-    "warn,control=info,cluster=info,edge=info,kit=info,keystone=info,symphonia=off,retina=off";
+pub const FILTER_DEFAULT: &str = "warn,control=info,cluster=info,edge=info,kit=info,keystone=info,symphonia=off";
 
 /// Starts logging to standard error, and sending traces where `otlp` says. `filter` is the value of `RUST_LOG`, if set. What is given back sends the
 /// last traces; it is `None` without `otlp`.

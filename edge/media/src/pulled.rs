@@ -1,6 +1,6 @@
 //! The timing of sources that lack what an encoder's connection gives: decode timestamps, or the pace of real time.
 
-use crate::{MediaTime, PerTrack, TrackKind, time::ms};
+use crate::{MediaTime, time::ms};
 use std::{cmp::Reverse, collections::BinaryHeap, time::Duration};
 
 /// H.264 and HEVC reorder no more frames than this.
@@ -10,46 +10,6 @@ const STEP_BACK_MAX: MediaTime = ms(2_000);
 const STEP_FORWARD_MAX: MediaTime = ms(5_000);
 /// Frames that are later than this are not rushed, because the source has stalled.
 const LATENESS_MAX: MediaTime = ms(500);
-
-/// Smaller offsets between the tracks are left alone: at first, and later, when reports may only jitter.
-const SYNC_TOLERANCE: (MediaTime, MediaTime) = (ms(15), ms(80));
-/// Sender reports that put the tracks further apart come from different clocks.
-const SYNC_OFFSET_MAX: MediaTime = ms(3_000);
-
-/// Aligns audio to video by RTCP sender reports, because `RTP-Info` is often inexact or missing, and a camera's two clocks drift apart.
-#[derive(Debug, Default)]
-pub struct LipSync {
-    /// The sender's wall clock at each track's timestamp zero.
-    origins: PerTrack<Option<MediaTime>>,
-    offset: Option<MediaTime>,
-    /// The newest audio timestamp that was returned, and whether the offset has been reduced since.
-    newest: Option<(MediaTime, bool)>,
-}
-
-impl LipSync {
-    /// `ntp` is in the format of RFC 3550.
-    pub fn report(&mut self, track: TrackKind, timestamp: MediaTime, ntp: u64) {
-        let wall_ms = (ntp >> 32) * 1_000 + (((ntp & 0xffff_ffff) * 1_000) >> 32);
-        self.origins[track] = Some(ms(wall_ms.cast_signed()) - timestamp);
-        let Some((audio, video)) = self.origins.audio.zip(self.origins.video) else { return };
-        let (wanted, current) = (audio - video, self.offset.unwrap_or_default());
-        let tolerance = if self.offset.is_none() { SYNC_TOLERANCE.0 } else { SYNC_TOLERANCE.1 };
-        let offset =
-            if wanted.abs() <= SYNC_OFFSET_MAX && (wanted - current).abs() > tolerance { wanted } else { current };
-        self.newest.iter_mut().for_each(|(_, is_reduced)| *is_reduced |= offset < current);
-        self.offset = Some(offset);
-    }
-
-    /// An audio frame's timestamp. `None` if a correction has made it overlap earlier frames.
-    pub fn audio(&mut self, timestamp: MediaTime) -> Option<MediaTime> {
-        let aligned = timestamp + self.offset.unwrap_or_default();
-        if self.newest.is_some_and(|(newest, is_reduced)| is_reduced && aligned <= newest) {
-            return None;
-        }
-        self.newest = Some((aligned, false));
-        Some(aligned)
-    }
-}
 
 /// Derives decode timestamps from presentation timestamps, which are all that RTP has.
 #[derive(Debug, Default)]
@@ -113,19 +73,6 @@ mod tests {
             let settled = || output.iter().zip(&input).skip(2 * gop.len());
             assert!(settled().all(|((dts, pts), original)| pts == original && dts <= pts), "{gop:?}");
             assert!(output[2 * gop.len()..].windows(2).all(|pair| pair[1].0 - pair[0].0 == ms(40)), "{gop:?}");
-        }
-    }
-
-    #[test]
-    fn sender_reports_align_audio_unless_they_jitter_or_are_implausible() {
-        let (mut sync, ntp) = (LipSync::default(), 3_900_000_000 << 32);
-        sync.report(TrackKind::Video, ms(1_000), ntp);
-        assert_eq!(sync.audio(ms(1_020)), Some(ms(1_020)));
-        sync.report(TrackKind::Audio, ms(1_040), ntp);
-        assert_eq!([1_040, 1_060, 1_080].map(|at| sync.audio(ms(at))), [None, None, Some(ms(1_040))]);
-        for (reported, offset) in [(1_000, -40), (9_000, -40), (900, 100)] {
-            sync.report(TrackKind::Audio, ms(reported), ntp);
-            assert_eq!(sync.audio(ms(2_000)), Some(ms(2_000 + offset)));
         }
     }
 

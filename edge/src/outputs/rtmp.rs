@@ -160,7 +160,7 @@ async fn open(url: &str, key: &str, outbound: &Outbound) -> Result<Accepted, Out
         Ok(client::Opened { peer, stream, .. }) => Ok((peer, stream)),
         Err(Refusal::Closed) => Err(OutputError::Closed),
         Err(Refusal::Protocol) => Err(OutputError::Protocol),
-        Err(Refusal::Status(code)) => Err(OutputError::Refused { code }),
+        Err(Refusal::Status(code, _)) => Err(OutputError::Refused { code }),
     }
 }
 

@@ -26,8 +26,8 @@ pub(crate) struct Opened {
 pub(crate) enum Refusal {
     Closed,
     Protocol,
-    /// The server's status code, as it may be shown.
-    Status(String),
+    /// The server's status code, as it may be shown, and its description, which may have secrets.
+    Status(String, String),
 }
 
 /// A server's status code as it is logged and shown: bounded, printable, and without the stream key.
@@ -39,7 +39,8 @@ pub(crate) fn shown(code: &str, key: &str) -> String {
 pub(crate) async fn open(mut socket: Box<dyn Socket>, plan: Plan) -> Result<Opened, Refusal> {
     let (mut out, mut read) = (Vec::new(), Vec::new());
     let (key, read_len) = (plan.name.clone(), if plan.role == Role::Play { MEDIA_READ_LEN } else { COMMANDS_READ_LEN });
-    let mut client = Client::new(plan, &noise(), &mut out);
+    let (role, client) = (plan.role, Client::new(plan, &noise(), &mut out));
+    let mut client = if role == Role::Play { client.tolerant() } else { client };
     loop {
         socket.write_all(&out).await.map_err(|_| Refusal::Closed)?;
         socket.flush().await.map_err(|_| Refusal::Closed)?;
@@ -54,7 +55,9 @@ pub(crate) async fn open(mut socket: Box<dyn Socket>, plan: Plan) -> Result<Open
         read.drain(..used);
         match progress {
             ClientProgress::More => {}
-            ClientProgress::Refused { code, .. } => return Err(Refusal::Status(shown(&code, &key))),
+            ClientProgress::Refused { code, description } => {
+                return Err(Refusal::Status(shown(&code, &key), description));
+            }
             ClientProgress::Accepted(first) => {
                 let stream = client.stream();
                 let mut peer = Peer::new(socket, client.lend().map_err(|_| Refusal::Protocol)?, read, read_len);

@@ -1,6 +1,8 @@
 //! Why a source is not live. The texts are for the stream's owner, and never have a path, a query or a credential.
 
 use crate::{error::ApiError, libsrt, outbound};
+use proto::api::SourceStep;
+use pull::auth::Denied;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Error {
@@ -8,6 +10,37 @@ pub(super) enum Error {
     Address,
     #[error("Cannot pull it: {0}.")]
     Outbound(#[from] outbound::Error),
+    #[error(
+        "The certificate is not trusted, which is usual for a camera. To trust it, set the source's fingerprint to {0}."
+    )]
+    Untrusted(String),
+    #[error("The certificate does not have the source's fingerprint. If it was replaced, set the fingerprint to {0}.")]
+    OtherCertificate(String),
+    #[error("The {0} asks for a kind of login that is not supported. Choose digest or basic in its settings.")]
+    LoginMethod(&'static str),
+    #[error(
+        "The {0} denied access (status 403). Check that the user may view it, and that the address has not expired."
+    )]
+    Forbidden(&'static str),
+    /// What it did, and what it was asked.
+    #[error("The camera {0} when it was asked {1}.")]
+    Request(String, &'static str),
+    #[error("The camera lists neither video nor audio at this path.")]
+    NoTracks,
+    #[error("The camera sends {0}, which cannot be pulled. Choose H.264 or H.265, and AAC, in its settings.")]
+    Codec(&'static str),
+    #[error(
+        "The camera agreed to send, but no media arrived. Check that its stream is enabled, and that no firewall blocks UDP."
+    )]
+    NoPackets,
+    #[error("This edge cannot receive UDP: {0}.")]
+    Udp(std::io::Error),
+    #[error("The server did not answer in time.")]
+    Timeout,
+    #[error("The playlist was found, but its media cannot be loaded. {0}")]
+    Segment(Box<Self>),
+    #[error(transparent)]
+    Input(#[from] pull::Error),
     #[error("The {0} rejected the password.")]
     Password(&'static str),
     #[error("The {0} needs a user and password. Add them to the address.")]
@@ -47,14 +80,71 @@ pub(super) enum Error {
 }
 
 impl Error {
-    /// An HTTP or RTSP status. `peer` is `camera` or `server`.
-    pub(super) fn status(peer: &'static str, status: u16, has_login: bool) -> Self {
-        match status {
-            401 if has_login => Self::Password(peer),
-            401 => Self::NoLogin(peer),
-            404 => Self::NotFound(peer),
-            _ => Self::Refused(peer, format!("status {status}")),
+    /// `peer` is `camera` or `server`.
+    pub(super) const fn denied(peer: &'static str, why: Denied) -> Self {
+        match why {
+            Denied::NoLogin => Self::NoLogin(peer),
+            Denied::Password => Self::Password(peer),
+            Denied::Method => Self::LoginMethod(peer),
         }
+    }
+
+    /// Whether the same request, or a similar one, may succeed.
+    pub(super) const fn is_transient(&self) -> bool {
+        matches!(
+            self,
+            Self::Outbound(outbound::Error::Name { .. } | outbound::Error::Connect { .. })
+                | Self::Forbidden(_)
+                | Self::NotFound(_)
+                | Self::Refused(..)
+                | Self::Request(..)
+                | Self::Protocol(_)
+                | Self::Closed
+                | Self::Timeout
+                | Self::Input(pull::Error::Unreadable(_))
+        )
+    }
+
+    pub(super) const fn step(&self) -> SourceStep {
+        match self {
+            Self::Address | Self::Outbound(outbound::Error::Name { .. } | outbound::Error::Private { .. }) => {
+                SourceStep::Address
+            }
+            Self::Outbound(_)
+            | Self::NotAccepted
+            | Self::Timeout
+            | Self::Udp(_)
+            | Self::Srt(_)
+            | Self::Input(pull::Error::WebServer) => SourceStep::Connect,
+            Self::Untrusted(_) | Self::OtherCertificate(_) => SourceStep::Certificate,
+            Self::Password(_) | Self::NoLogin(_) | Self::LoginMethod(_) | Self::Forbidden(_) => SourceStep::Login,
+            Self::NotFound(_)
+            | Self::Refused(..)
+            | Self::Request(..)
+            | Self::NoTracks
+            | Self::Protocol(_)
+            | Self::Input(pull::Error::Unreadable(_)) => SourceStep::Stream,
+            Self::Codec(_)
+            | Self::NoPackets
+            | Self::Segment(_)
+            | Self::Input(_)
+            | Self::Closed
+            | Self::Silent
+            | Self::Ended
+            | Self::Unsupported(_)
+            | Self::TooLarge(..)
+            | Self::TooFast
+            | Self::Recording(_)
+            | Self::Unreadable
+            | Self::Busy
+            | Self::Publish(_)
+            | Self::Interrupted => SourceStep::Media,
+        }
+    }
+
+    /// The SHA-256 of a certificate that was refused.
+    pub(super) fn fingerprint(&self) -> Option<String> {
+        if let Self::Untrusted(found) | Self::OtherCertificate(found) = self { Some(found.clone()) } else { None }
     }
 }
 

@@ -12,48 +12,52 @@ use crate::{
     },
 };
 use media::format::flv::Tag;
-use proto::{
-    session::Role,
-    wire::rtmp::{
-        chunk::Message,
-        message::{Command, kind},
-        session::{Connect, Plan},
-    },
+use proto::wire::rtmp::{
+    chunk::Message,
+    message::{Command, kind},
+    session::Plan,
+};
+use pull::{
+    auth::Login,
+    rtmp::{answer, plans},
 };
 use url::Url;
 
 const RTMP_PORT: u16 = 1935;
 const RTMPS_PORT: u16 = 443;
-/// What servers know players by.
-const PLAYER: &str = "LNX 9,0,124,2";
+/// A login takes three connections: for its method, for the challenge, and with the answer.
+const CONNECTIONS_MAX: usize = 3;
 
-/// The last part of the path is the stream's name, and has the query.
-fn plan(url: &Url) -> Plan {
-    let path = url.path().trim_matches('/');
-    let (app, name) = path.rsplit_once('/').unwrap_or((path, ""));
-    let name = url.query().map_or_else(|| name.to_owned(), |query| format!("{name}?{query}"));
-    let tc_url = format!("{}://{}/{app}", url.scheme(), url.authority());
-    Plan {
-        role: Role::Play,
-        name,
-        connect: Connect { flash_ver: PLAYER.to_owned(), app: app.to_owned(), tc_url, ..Connect::default() },
+async fn open(outbound: &Outbound, url: &Url, original: &Plan, login: Option<&Login>) -> Result<Opened, Error> {
+    let (is_secure, mut plan) = (url.scheme() == "rtmps", original.clone());
+    let port = url.port().unwrap_or(if is_secure { RTMPS_PORT } else { RTMP_PORT });
+    for _ in 0..CONNECTIONS_MAX {
+        let socket = outbound.connect(url.host_str().ok_or(Error::Address)?, port, is_secure).await?;
+        plan = match client::open(socket, plan).await {
+            Ok(opened) => return Ok(opened),
+            Err(Refusal::Closed) => {
+                let advice = "it closed the connection; check the path and the login, and that the stream is live";
+                return Err(Error::Refused("server", advice.to_owned()));
+            }
+            Err(Refusal::Protocol) => return Err(Error::Protocol("RTMP")),
+            Err(Refusal::Status(code, _)) if code.ends_with("StreamNotFound") => return Err(Error::NotFound("server")),
+            Err(Refusal::Status(code, description)) => {
+                let next = answer(original, &description, login, u32::from_be_bytes(kit::random::bytes()));
+                next.map_err(|why| Error::denied("server", why))?.ok_or(Error::Refused("server", code))?
+            }
+        };
     }
+    Err(Error::Password("server"))
 }
 
-pub(super) async fn pull(outbound: &Outbound, url: &Url, sink: &mut Sink) -> Result<(), Error> {
-    let is_secure = url.scheme() == "rtmps";
-    let port = url.port().unwrap_or(if is_secure { RTMPS_PORT } else { RTMP_PORT });
-    let socket = outbound.connect(url.host_str().ok_or(Error::Address)?, port, is_secure).await?;
-    let Opened { mut peer, mut first, .. } =
-        client::open(socket, plan(url)).await.map_err(|refusal| match refusal {
-            Refusal::Closed => Error::Refused(
-                "server",
-                "it closed the connection; check the path, and that the stream is live".to_owned(),
-            ),
-            Refusal::Protocol => Error::Protocol("RTMP"),
-            Refusal::Status(code) if code.ends_with("StreamNotFound") => Error::NotFound("server"),
-            Refusal::Status(code) => Error::Refused("server", code),
-        })?;
+pub(super) async fn pull(outbound: &Outbound, url: &Url, login: Option<&Login>, sink: &mut Sink) -> Result<(), Error> {
+    let mut opened = Err(Error::NotFound("server"));
+    for plan in plans(url) {
+        if matches!(opened, Err(Error::NotFound(_) | Error::Refused(..))) {
+            opened = open(outbound, url, &plan, login).await;
+        }
+    }
+    let Opened { mut peer, mut first, .. } = opened?;
     loop {
         let event = match first.take() {
             Some(message) => Event::Message(message),

@@ -9,9 +9,13 @@ use crate::{
     error::ApiError,
     recordings::{PlaylistRequest, Recordings},
 };
-use media::hls::Container;
+use media::{
+    format::cmaf::Init,
+    hls::{Container, Variant},
+};
 use proto::{RecordingId, StreamId, internal::Schedule};
-use std::{cell::RefCell, collections::VecDeque, time::Duration};
+use pull::hls::Playlist;
+use std::{cell::RefCell, collections::VecDeque};
 use tokio::sync::mpsc;
 
 /// Playback that is further behind the clock skips ahead. Segments are read up to three ahead of their time.
@@ -64,6 +68,8 @@ impl Playback {
 
 struct Segment {
     name: String,
+    /// The name of its init section. Recordings of 0.1 are MPEG-TS, and have none.
+    init: Option<String>,
     duration_ms: u64,
     is_discontinuous: bool,
 }
@@ -77,7 +83,7 @@ pub(super) async fn play(
     let recordings = recordings.ok_or(Error::Unsupported("recordings at an edge that has no store"))?;
     let (out, receiver) = mpsc::channel(PREFETCHED);
     let reader = Reader { recordings, playback, out, stream: TransportStream::default(), due_ms: 0 };
-    tokio::try_join!(reader.run(schedule), segments::play(vec![receiver], sink)).map(drop)
+    tokio::try_join!(reader.run(schedule), super::playout::play(vec![receiver], sink)).map(drop)
 }
 
 /// `None` for a missing or damaged file. An outage of the store is an error, so that the source retries instead of skipping everything.
@@ -131,20 +137,37 @@ impl Reader<'_> {
 
     /// Empty if the recording has no files.
     async fn playlist(&self, (stream, id): &(StreamId, RecordingId)) -> Result<Vec<Segment>, Error> {
-        let request = PlaylistRequest { container: Some(Container::Ts), viewer: None, gzip: false };
+        let request =
+            PlaylistRequest { container: Some(Container::Fmp4), viewer: None, variant: Variant::ORIGINAL, gzip: false };
         let text = readable(self.recordings.playlist(stream, *id, request).await)?;
         self.playback.set_readable(*id, text.is_some());
         let Some(text) = text else { return Ok(Vec::new()) };
-        let playlist = m3u8_rs::parse_media_playlist_res(&text).map_err(|_| Error::Recording(ApiError::Internal))?;
-        let segments = playlist.segments.into_iter().map(|segment| {
-            let duration = Duration::try_from_secs_f32(segment.duration).unwrap_or_default();
-            Segment {
-                name: segment.uri.rsplit('/').next().unwrap_or_default().to_owned(),
-                duration_ms: u64::try_from((duration.as_micros() + 500) / 1_000).unwrap_or(0),
-                is_discontinuous: segment.discontinuity,
-            }
+        let Some(Playlist::Media(playlist)) = Playlist::parse(&text) else {
+            return Err(Error::Recording(ApiError::Internal));
+        };
+        let file = |uri: &str| uri.rsplit('/').next().unwrap_or_default().to_owned();
+        let segments = playlist.segments.into_iter().map(|segment| Segment {
+            name: file(&segment.media.uri),
+            init: segment.init.map(|init| file(&init.uri)),
+            duration_ms: u64::try_from((segment.duration.as_micros() + 500) / 1_000).unwrap_or(0),
+            is_discontinuous: segment.is_discontinuous,
         });
         Ok(segments.collect())
+    }
+
+    /// `None` if the segment is missing or damaged.
+    async fn read(
+        &mut self,
+        stream: &StreamId,
+        id: RecordingId,
+        segment: &Segment,
+        is_first: bool,
+    ) -> Result<Option<Vec<Item>>, Error> {
+        let Some(data) = readable(self.recordings.segment(stream, id, &segment.name).await)? else { return Ok(None) };
+        let Some(init) = &segment.init else { return Ok(self.stream.segment(&data, is_first).ok()) };
+        let init = readable(self.recordings.segment(stream, id, init).await)?.and_then(|init| Init::parse(init).ok());
+        let items = init.and_then(|init| segments::fmp4(&init, &data, is_first).ok());
+        Ok(items.map(|items| self.stream.finish().into_iter().chain(items).collect()))
     }
 
     /// Queues the segments that are readable and not overdue.
@@ -159,8 +182,7 @@ impl Reader<'_> {
                 follows_gap = true;
                 continue;
             }
-            let data = readable(self.recordings.segment(stream, *id, &segment.name).await)?;
-            match data.and_then(|data| self.stream.segment(&data, follows_gap || segment.is_discontinuous).ok()) {
+            match self.read(stream, *id, segment, follows_gap || segment.is_discontinuous).await? {
                 Some(items) if self.playback.enter(*id) => {
                     self.due_ms += segment.duration_ms;
                     (follows_gap, misses) = (false, 0);

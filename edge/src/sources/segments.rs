@@ -1,24 +1,17 @@
-//! Demuxes transport streams and fragmented MP4, and plays segments in real time.
+//! Demuxes transport streams, fragmented MP4 and packed audio.
 
-use super::{
-    error::Error,
-    sink::{Item, Sink},
-};
+use super::{error::Error, sink::Item};
 use bytes::Bytes;
 use media::{
-    Demuxed, MediaTime, PerTrack, TrackId,
+    Demuxed, MediaTime, PerTrack, Track, TrackId,
+    codec::Codec,
     format::{
         cmaf::{self, Init},
-        mpegts::{Aligner, Demuxer},
+        mpegts::{Aligner, AudioFramer, Demuxer},
     },
-    pulled::Playout,
 };
 use proto::wire::srt::TrackSelection;
-use std::collections::VecDeque;
-use tokio::{
-    sync::mpsc,
-    time::{Instant, sleep},
-};
+use tokio::time::Instant;
 
 /// Segments that wait for their turn, besides the one being played and the one being read.
 pub(super) const PREFETCHED: usize = 1;
@@ -69,6 +62,7 @@ impl TransportStream {
     /// Takes a whole segment.
     pub(super) fn segment(&mut self, data: &[u8], is_discontinuous: bool) -> Result<Vec<Item>, Error> {
         let mut items = if is_discontinuous { self.finish() } else { Vec::new() };
+        self.demuxer.next_segment();
         items.extend(self.push(data)?);
         Ok(items)
     }
@@ -82,30 +76,26 @@ pub(super) fn fmp4(init: &Init, data: &Bytes, is_first: bool) -> Result<Vec<Item
     Ok(tracks.into_iter().chain(frames.into_iter().map(Demuxed::Frame)).map(Item::Demuxed).collect())
 }
 
-fn timestamp(item: &Item) -> Option<MediaTime> {
-    if let Item::Demuxed(Demuxed::Frame(frame)) = item { Some(frame.dts) } else { None }
+pub(super) fn init(data: Bytes) -> Result<Init, Error> {
+    Init::parse(data).map_err(|_| {
+        Error::Unsupported("MP4 that is not fragmented, or has codecs other than H.264, HEVC, AV1, VP9, AAC and MP3")
+    })
 }
 
-/// Merges the segments of one or two playlists by their timestamps. Returns when all have ended.
-pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut Sink) -> Result<(), Error> {
-    let mut playlists: Vec<_> = playlists.into_iter().map(|segments| (segments, VecDeque::new())).collect();
-    let (mut playout, started) = (Playout::default(), Instant::now());
-    loop {
-        for (segments, items) in &mut playlists {
-            while items.is_empty()
-                && let Some(next) = segments.recv().await
-            {
-                *items = next.into();
-            }
-        }
-        let waiting = playlists.iter_mut().map(|(_, items)| items).filter(|items| !items.is_empty());
-        let Some(item) = waiting.min_by_key(|items| items.front().and_then(timestamp)).and_then(VecDeque::pop_front)
-        else {
-            return Ok(());
-        };
-        if let Some(time) = timestamp(&item) {
-            sleep(playout.delay(started.elapsed(), time)).await;
-        }
-        sink.send(item).await?;
+/// ADTS or MPEG audio without a container.
+#[derive(Default)]
+pub(super) struct PackedAudio {
+    framer: AudioFramer,
+    has_frames: bool,
+}
+
+impl PackedAudio {
+    /// Without a timestamp in an ID3 tag, it continues the previous data.
+    pub(super) fn push(&mut self, data: &[u8]) -> Vec<Item> {
+        let ((time, frames), mut demuxed) = (pull::http::split_id3(data), Vec::new());
+        let time = time.or((!self.has_frames).then_some(MediaTime::ZERO));
+        self.framer.push(&Track::new(TrackId::AUDIO, Codec::Aac, Bytes::new()), time, frames, &mut demuxed);
+        self.has_frames |= !demuxed.is_empty();
+        demuxed.into_iter().map(Item::Demuxed).collect()
     }
 }

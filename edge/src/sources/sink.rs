@@ -5,7 +5,7 @@ use crate::{
     ingest::{FlvInput, Ingest, MediaInput},
     metrics::Ended,
 };
-use media::{Demuxed, Fault, PerTrack, format::flv::Tag};
+use media::{Demuxed, PerTrack, format::flv::Tag};
 use std::time::Duration;
 use tokio::{sync::mpsc, time::Instant};
 
@@ -22,8 +22,6 @@ pub(super) enum Item {
     Demuxed(Demuxed),
     /// The first frames are to wait for these tracks.
     Expect(PerTrack<bool>),
-    /// Shown in the stream's health.
-    Fault(Fault),
 }
 
 impl Item {
@@ -31,7 +29,7 @@ impl Item {
         match self {
             Self::Raw(tag) => tag.body.len(),
             Self::Demuxed(Demuxed::Frame(frame) | Demuxed::Unusable(frame)) => frame.data().len(),
-            Self::Demuxed(_) | Self::Expect(_) | Self::Fault(_) => 0,
+            Self::Demuxed(_) | Self::Expect(_) => 0,
         }
     }
 
@@ -49,6 +47,13 @@ impl Sink {
     pub(super) fn new() -> (Self, mpsc::Receiver<Item>) {
         let (items, receiver) = mpsc::channel(QUEUE_MAX);
         (Self { items, window: (Instant::now(), 0) }, receiver)
+    }
+
+    pub(super) async fn send_all(&mut self, items: impl IntoIterator<Item = Item>) -> Result<(), Error> {
+        for item in items {
+            self.send(item).await?;
+        }
+        Ok(())
     }
 
     pub(super) async fn send(&mut self, item: Item) -> Result<(), Error> {
@@ -96,7 +101,6 @@ impl MediaInput for SourceMedia<'_> {
                 ingest.push(item);
             }
             Item::Expect(tracks) => ingest.expect(tracks),
-            Item::Fault(fault) => ingest.fault(fault),
         }
         Ok(())
     }

@@ -45,9 +45,7 @@ pub(super) async fn pull(outbound: &Outbound, url: &Url, sink: &mut Sink) -> Res
     loop {
         sleep(POLL_INTERVAL).await;
         while data.len() < READ_LEN_MAX && socket.receive(&mut data).map_err(|_| Error::Closed)? {}
-        for item in stream.push(&data)? {
-            sink.send(item).await?;
-        }
+        sink.send_all(stream.push(&data)?).await?;
         data.clear();
         if socket.is_connected() == Some(false) {
             return Err(Error::Closed);

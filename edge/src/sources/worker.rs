@@ -3,10 +3,9 @@
 use super::{
     Sources,
     error::Error,
-    hls, rtmp, rtsp,
+    keyframe::{self, EARLY_MAX},
     schedule::{self, Playback},
     sink::{Item, MEDIA_TIMEOUT, Sink, SourceMedia},
-    srt,
 };
 use crate::{
     broker::SessionRequest,
@@ -30,7 +29,6 @@ use tokio::{
     sync::{mpsc, oneshot, watch},
     time::{Instant, sleep, timeout},
 };
-use url::Url;
 
 /// A camera that restarts is back on air within seconds, so attempts stay frequent for [`QUICK_DURATION`]. Then their interval grows.
 const RETRY_INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -40,8 +38,11 @@ const QUICK_DURATION: Duration = Duration::from_secs(180);
 const LOGIN_RETRY_INTERVAL: Duration = Duration::from_secs(300);
 /// Connecting, and waiting for the first frame.
 const START_TIMEOUT: Duration = MEDIA_TIMEOUT.saturating_mul(2);
-/// The limit on headers and metadata before it.
-const EARLY_MAX: usize = 64;
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(90);
+/// How long the previous edge stays on air after the keyframe, so that all earlier frames have left it.
+const OVERLAP: Duration = Duration::from_millis(300);
+/// Its pacer holds MPEG-TS for up to a second.
+const PACED_OVERLAP: Duration = Duration::from_millis(1_200);
 
 pub(super) async fn run(sources: Arc<Sources>, work: watch::Receiver<SourceWork>) {
     let id = work.borrow().stream.clone();
@@ -50,7 +51,7 @@ pub(super) async fn run(sources: Arc<Sources>, work: watch::Receiver<SourceWork>
     let (done, finished) = oneshot::channel::<()>();
     let login = Cell::new(0);
     stream.clone().spawn(async move || {
-        Worker { sources, id, work, login }.run().await;
+        Worker { sources, id, work, login, was_live: Cell::new(false) }.run().await;
         drop((done, stream));
     });
     finished.await.ok();
@@ -62,11 +63,13 @@ struct Worker {
     work: watch::Receiver<SourceWork>,
     /// Which of the address's logins is used.
     login: Cell<usize>,
+    /// An earlier attempt was on air, and did not end regularly.
+    was_live: Cell<bool>,
 }
 
 impl Worker {
     async fn run(self) {
-        let mut worked_at = Instant::now();
+        let (mut worked_at, mut logged) = (Instant::now(), None);
         while self.work.has_changed().is_ok() && !self.sources.stop.is_cancelled() {
             let (item, started) = (self.work.borrow().clone(), Instant::now());
             if item.leaving {
@@ -95,7 +98,9 @@ impl Worker {
                     () = self.keep_reporting(&playback, || (SourceState::Idle, None)) => {}
                 }
             }
-            tracing::info!(stream.id = %self.id, "a source has failed: {error}");
+            if logged.replace(error.to_string()) != logged || started.elapsed() > START_TIMEOUT + MEDIA_TIMEOUT {
+                tracing::info!(stream.id = %self.id, "a source has failed: {error}");
+            }
             self.sources.broker.cluster.metrics.outputs.source_failures.inc();
             if started.elapsed() > START_TIMEOUT + MEDIA_TIMEOUT {
                 worked_at = Instant::now();
@@ -177,7 +182,11 @@ impl Worker {
             never = read => never,
             error = self.publish(item, playback, items, &outcome) => error,
         };
-        result.unwrap_or(Err(error))
+        let result = result.unwrap_or(Err(error));
+        if matches!(result, Ok(()) | Err(Error::Ended | Error::Interrupted)) {
+            self.was_live.set(false);
+        }
+        result
     }
 
     /// Ends only with an error.
@@ -188,18 +197,29 @@ impl Worker {
                 Box::pin(schedule::play(sources.recordings.as_deref(), schedule, playback, sink)).await
             }
             SourceInput::Address(address) => {
-                let Ok(url) = Url::parse(&address.url) else { return Error::Address };
                 let login = address.logins.get(self.login.get()).or(address.logins.first());
-                match url.scheme() {
-                    "rtsp" => Box::pin(rtsp::pull(&sources.outbound, url, login, sink)).await,
-                    "rtmp" | "rtmps" => Box::pin(rtmp::pull(&sources.outbound, &url, sink)).await,
-                    "srt" => Box::pin(srt::pull(&sources.outbound, &url, sink)).await,
-                    "http" | "https" => Box::pin(hls::pull(sources, url, login, sink)).await,
-                    _ => Err(Error::Address),
-                }
+                Box::pin(sources.puller.pull(address, login, sink)).await
             }
         };
         result.err().unwrap_or(Error::Ended)
+    }
+
+    /// While another edge has the source on air, waits for a keyframe at which this one can continue.
+    async fn await_handover(
+        &self,
+        input: &SourceInput,
+        items: &mut mpsc::Receiver<Item>,
+        early: &mut Vec<Item>,
+    ) -> Result<(), Error> {
+        let SourceInput::Address(address) = input else { return Ok(()) };
+        let mut work = self.work.clone();
+        tokio::select! {
+            biased;
+            _ = work.wait_for(|work| work.replaces.is_none()) => return Ok(()),
+            result = timeout(HANDOVER_TIMEOUT, keyframe::first(items, early)) => result.map_err(|_| Error::Silent)??,
+        };
+        sleep(if address.url.starts_with("rtsp") { OVERLAP } else { PACED_OVERLAP }).await;
+        Ok(())
     }
 
     /// Claims the stream with the first frame, so that a source that sends nothing is never listed as live.
@@ -211,6 +231,9 @@ impl Worker {
         outcome: &Cell<Ended>,
     ) -> Error {
         let mut early = Vec::<Item>::new();
+        if let Err(error) = self.await_handover(&item.input, &mut items, &mut early).await {
+            return error;
+        }
         let start = async {
             while !early.last().is_some_and(Item::is_frame) && early.len() < EARLY_MAX {
                 early.push(items.recv().await?);
@@ -230,6 +253,9 @@ impl Worker {
             Err(error) => return error.into(),
         };
         let ingest = publishing.ingest(&broker.upstream);
+        if self.was_live.replace(true) {
+            ingest.fault(media::Fault::Reconnected);
+        }
         let (session, mut encoder) =
             (ingest.session.clone(), PacedEncoder::new(SourceMedia::new(early, items, outcome), ingest));
         let state =

@@ -1,0 +1,87 @@
+//! Merges the segments of several playlists by their timestamps, and plays them in real time.
+
+use super::{
+    error::Error,
+    sink::{Item, Sink},
+};
+use media::{Demuxed, MediaTime, pulled::Playout};
+use pull::hls::Timeline;
+use std::{collections::VecDeque, time::Duration};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep, timeout_at},
+};
+
+/// How long the first playlist waits for another: at the start, and later. Then it plays on until that one has caught up.
+const AUDIO_TIMEOUT: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(1));
+/// Frames of the other playlists that are later than this are dropped.
+const LATENESS_MAX: MediaTime = MediaTime::from_millis(500);
+
+struct Queue {
+    segments: mpsc::Receiver<Vec<Item>>,
+    items: VecDeque<Item>,
+    is_late: bool,
+}
+
+fn timestamp(item: &Item) -> Option<MediaTime> {
+    if let Item::Demuxed(Demuxed::Frame(frame)) = item { Some(frame.dts) } else { None }
+}
+
+impl Queue {
+    async fn next_segment(&mut self, deadline: Option<Instant>) -> Option<Vec<Item>> {
+        match deadline {
+            None => self.segments.recv().await,
+            Some(_) if self.is_late => self.segments.try_recv().ok(),
+            Some(deadline) => {
+                timeout_at(deadline, self.segments.recv()).await.inspect_err(|_| self.is_late = true).ok()?
+            }
+        }
+    }
+}
+
+/// Returns when the first playlist has ended.
+pub(super) async fn play(playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut Sink) -> Result<(), Error> {
+    // With one playlist, discontinuities are left to ingest.
+    let mut timeline = (playlists.len() > 1).then(Timeline::default);
+    let mut queues: Vec<_> =
+        playlists.into_iter().map(|segments| Queue { segments, items: VecDeque::new(), is_late: false }).collect();
+    let (mut playout, started, mut position, mut audio_timeout) =
+        (Playout::default(), Instant::now(), None, AUDIO_TIMEOUT.0);
+    loop {
+        let mut deadline = None;
+        for queue in &mut queues {
+            while queue.items.is_empty()
+                && let Some(items) = queue.next_segment(deadline).await
+            {
+                let map = |item| match (item, &mut timeline) {
+                    (Item::Demuxed(Demuxed::Frame(frame)), Some(timeline)) => {
+                        let dts = timeline.map(frame.track, frame.dts, position);
+                        Item::Demuxed(Demuxed::Frame(frame.at(dts)))
+                    }
+                    (item, _) => item,
+                };
+                queue.items = items.into_iter().map(map).collect();
+            }
+            if deadline.is_none() {
+                let Some(next) = queue.items.front() else { return Ok(()) };
+                let Some(time) = timestamp(next) else { break };
+                (position, deadline) = (position.or(Some(time)), Some(Instant::now() + audio_timeout));
+            }
+        }
+        let waiting = queues.iter_mut().enumerate().filter(|(_, queue)| !queue.items.is_empty());
+        let Some((index, queue)) = waiting.min_by_key(|(_, queue)| queue.items.front().and_then(timestamp)) else {
+            return Ok(());
+        };
+        let Some(item) = queue.items.pop_front() else { continue };
+        if let Some(time) = timestamp(&item) {
+            if index == 0 {
+                position = Some(time);
+            } else if position > Some(time + LATENESS_MAX) {
+                continue;
+            }
+            (queue.is_late, audio_timeout) = (false, AUDIO_TIMEOUT.1);
+            sleep(playout.delay(started.elapsed(), time)).await;
+        }
+        sink.send(item).await?;
+    }
+}
