@@ -31,7 +31,7 @@ use crate::{
     reports,
     reports::health,
     rtmp::{Bound, Rtmp},
-    sources::Sources,
+    sources::{SourceTester, Sources},
     srt,
     stream::{Lookup, Stream, Streams},
     subscription::link,
@@ -281,7 +281,8 @@ impl Background {
             |to: &_| Recordings::new(to, config.ffmpeg.clone(), hls.clone(), cluster.metrics.clone()).map(Arc::new);
         let recordings = config.recordings.as_ref().map(open).transpose()?;
         let signaling = Signaling { broker: broker.clone(), webrtc };
-        let services = Services { config, cluster, broker, signaling, hls, recordings, hooks, gateway };
+        let tester = SourceTester::new(&config)?;
+        let services = Services { tester, config, cluster, broker, signaling, hls, recordings, hooks, gateway };
         Ok((web::Data::new(services), Self { courier, signs, inboxes, on_air, link }))
     }
 

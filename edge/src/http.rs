@@ -13,6 +13,7 @@ mod recordings;
 mod request;
 mod signalling;
 mod sites;
+mod sources;
 
 pub(crate) use peers::feed;
 
@@ -24,6 +25,7 @@ use crate::{
     hls::{Hls, PEER_PATH},
     hooks::Hooks,
     recordings::Recordings,
+    sources::SourceTester,
     subscription,
     transcode::JOB_PATH,
     webrtc::{Gateway, Signaling},
@@ -67,6 +69,7 @@ pub(crate) struct Services {
     pub(crate) signaling: Signaling,
     pub(crate) hls: Arc<Hls>,
     pub(crate) recordings: Option<Arc<Recordings>>,
+    pub(crate) tester: SourceTester,
     pub(crate) hooks: Arc<Hooks>,
     pub(crate) gateway: Arc<Gateway>,
 }
@@ -113,6 +116,7 @@ fn table(config: &mut ServiceConfig) {
     let track = format!("{}/{{stream}}/{{track}}", subscription::PATH);
     config.service(resource(track).name("subscription").to(peers::subscribe));
     config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(peers::hls));
+    config.service(resource(proto::internal::SOURCE_TEST_PATH).name("source-test").to(sources::test));
     config.service(resource(JOB_PATH).name("transcode-peer").to(peers::job));
     for prefix in PREFIXES {
         config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));

@@ -115,7 +115,7 @@ async fn one_exchange_has_all_parts_and_survives_the_failure_of_one() {
     let scene = Scene::start("public").await;
     let mut all = request(&scene.stream, false, None);
     all["transcoding"] = json!({ "streams": [scene.stream] });
-    all["recordings"] = json!({ "edge": scene.edge.id(), "room": 4 });
+    all["recordings"] = json!({ "edge": scene.edge.id(), "room": 4, "status": {} });
     for (edge, outputs) in [(json!(scene.edge.id()), Some(vec![])), (json!("edge-other"), None)] {
         all["outputs"] = json!({ "edge": edge, "room": 4 });
         let response: WorkResponse = scene.edge.post(scene.control(), "/internal/v1/work", &all).await.is(200).read();
