@@ -87,6 +87,12 @@ impl Authenticator {
         };
         let body = (!(client.qop() & http_auth::digest::Qop::Auth)).then_some(&[][..]);
         let header = client.respond(&PasswordParams { username, password, uri, method, body }).ok()?;
+        // Some cameras read the fields by their position.
+        let mut fields: Vec<_> = text::split(&header, ",").collect();
+        fields.sort_by_key(|field| {
+            ["Digest", " realm", " nonce", " uri", " response", ""].iter().position(|name| field.starts_with(name))
+        });
+        let header = fields.join(",");
         // Without `qop`, the library leaves the algorithm out.
         Some(match algorithm.as_ref().filter(|_| client.rfc2069_compat()) {
             Some(algorithm) => format!("{header}, algorithm={algorithm}"),
@@ -127,6 +133,7 @@ mod tests {
     fn all_spellings_of_a_challenge_get_the_same_digest() {
         let plain = r#"Digest realm="r", nonce="n""#;
         let expected = challenged(&[plain]).unwrap().header("PLAY", "/").unwrap();
+        assert!(expected.starts_with(r#"Digest username="u", realm="r", nonce="n", uri="/", response="#));
         for headers in [
             &["digest realm=r nonce=n"][..],
             &[r#"Digest nonce="n",realm="r",qop="",algorithm="md5",stale=FALSE,"#],

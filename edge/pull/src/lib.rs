@@ -8,6 +8,7 @@
 pub mod auth;
 pub mod hls;
 pub mod http;
+pub mod mp4;
 pub mod rtmp;
 pub mod rtp;
 pub mod rtsp;
@@ -15,7 +16,9 @@ pub mod sdp;
 mod text;
 
 pub const FRAME_LEN_MAX: usize = 8 << 20;
-pub const AUDIO_TRACKS_MAX: usize = 8;
+/// A frame takes memory however short it is.
+pub const SEGMENT_FRAMES_MAX: usize = 50_000;
+const AUDIO_TRACKS_MAX: usize = 8;
 
 /// Input that ends a pull.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -38,7 +41,7 @@ const fn ms(millis: i64) -> media::MediaTime {
 }
 
 /// Unlike [`media::MediaTime::from_ticks`], it is exact for every timescale.
-pub fn media_time(ticks: i64, timescale: u32) -> media::MediaTime {
+fn media_time(ticks: i64, timescale: u32) -> media::MediaTime {
     const FINEST: u32 = 705_600_000;
     let units = i128::from(ticks) * i128::from(FINEST) / i128::from(timescale.max(1));
     media::MediaTime::from_ticks(units.try_into().unwrap_or(i64::MAX), FINEST)

@@ -12,15 +12,20 @@ pub(crate) fn number<T: FromStr>(text: &str) -> Option<T> {
     text.trim_start().split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// Splits `name=value` pairs at separators outside quotes, and removes the quotes. A lone word has an empty value.
-pub(crate) fn fields<'a>(text: &'a str, separators: &'static str) -> impl Iterator<Item = (&'a str, &'a str)> {
+/// Splits at separators outside quotes.
+pub(crate) fn split<'a>(text: &'a str, separators: &'static str) -> impl Iterator<Item = &'a str> {
     let (mut is_quoted, mut previous) = (false, ' ');
     let separates = move |letter| {
         is_quoted ^= letter == '"' && previous != '\\';
         previous = letter;
         !is_quoted && separators.contains(letter)
     };
-    text.split(separates).map(|field| field.split_once('=').unwrap_or((field, ""))).map(|(name, value)| {
+    text.split(separates)
+}
+
+/// `name=value` pairs without their quotes. A lone word has an empty value.
+pub(crate) fn fields<'a>(text: &'a str, separators: &'static str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    split(text, separators).map(|field| field.split_once('=').unwrap_or((field, ""))).map(|(name, value)| {
         let value = value.trim();
         (name.trim(), value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).unwrap_or(value))
     })

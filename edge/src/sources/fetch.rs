@@ -27,6 +27,7 @@ const COOKIE_LEN_MAX: usize = 4_096;
 pub(super) type Limit = (&'static str, usize);
 pub(super) const PLAYLIST: Limit = ("The playlist", 2);
 pub(super) const SEGMENT: Limit = ("A segment", 64);
+pub(super) const AUDIO_SEGMENT: Limit = ("An audio segment", 8);
 pub(super) const KEY: Limit = ("A key", 1);
 
 impl Resolve for Outbound {

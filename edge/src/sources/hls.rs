@@ -8,13 +8,14 @@ use super::{
     fetch::{Body, Fetcher},
     playout,
     segments::PREFETCHED,
-    sink::Sink,
+    sink::{Item, MEDIA_TIMEOUT, Sink},
 };
 use follower::{Follower, Role};
 use futures_util::future::join_all;
 use loader::{join, parse};
 use media::TrackId;
 use pull::hls::{Playlist, Variant};
+use std::time::Duration;
 use tokio::sync::mpsc;
 use url::Url;
 
@@ -25,8 +26,9 @@ pub(super) async fn pull(fetcher: &Fetcher<'_>, url: Url, body: Body, sink: &mut
     let (variants, base) = match parse(body).await? {
         (Playlist::Multivariant(variants), base) => (variants, base),
         (Playlist::Media(playlist), base) => {
+            let delay = playlist.start_delay();
             let follow = async move { Box::pin(main.follow(&url, Some((playlist, base)))).await };
-            return tokio::try_join!(follow, playout::play(vec![segments], sink)).map(drop);
+            return tokio::try_join!(follow, play(delay, vec![segments], sink)).map(drop);
         }
     };
     let (mut variants, mut error) = (variants.into_iter(), None);
@@ -40,6 +42,7 @@ pub(super) async fn pull(fetcher: &Fetcher<'_>, url: Url, body: Body, sink: &mut
         }
     };
     main.role = role(&variant);
+    let delay = first.0.start_delay();
     let (mut playlists, mut renditions) = (vec![segments], Vec::new());
     for (index, rendition) in (0..).zip(&variant.audio) {
         let Some(Ok(url)) = rendition.uri.as_ref().map(|uri| join(&base, uri)) else { continue };
@@ -62,9 +65,14 @@ pub(super) async fn pull(fetcher: &Fetcher<'_>, url: Url, body: Body, sink: &mut
         std::future::pending().await
     };
     tokio::select! {
-        result = async { tokio::try_join!(follow, playout::play(playlists, sink)) } => result.map(drop),
+        result = async { tokio::try_join!(follow, play(delay, playlists, sink)) } => result.map(drop),
         never = audio => never,
     }
+}
+
+async fn play(delay: Duration, playlists: Vec<mpsc::Receiver<Vec<Item>>>, sink: &mut Sink) -> Result<(), Error> {
+    tokio::time::sleep(delay.min(MEDIA_TIMEOUT)).await;
+    playout::play(playlists, sink).await
 }
 
 fn role(variant: &Variant) -> Role {

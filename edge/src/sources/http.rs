@@ -4,8 +4,8 @@ use super::{
     error::Error,
     fetch::{Body, Fetcher},
     hls,
-    segments::{self, PackedAudio, TransportStream},
-    sink::{Item, Sink},
+    segments::{Fragmented, PackedAudio, TransportStream},
+    sink::{Item, RateLimit, Sink},
 };
 use crate::outbound::Outbound;
 use media::{Demuxed, Frame, MediaTime, Track, TrackId, codec::Codec};
@@ -44,7 +44,7 @@ pub(super) async fn pull(outbound: &Outbound, url: Url, login: Option<&Login>, s
         }
         Container::Audio => {
             let mut audio = PackedAudio::default();
-            read(body, sink, |data| Ok((!data.is_empty()).then(|| audio.push(&data.split())))).await?;
+            read(body, sink, |data| (!data.is_empty()).then(|| audio.push(&data.split())).transpose()).await?;
         }
         Container::Mp4 => fragments(body, sink).await?,
         Container::Images => images(body, sink).await?,
@@ -69,8 +69,11 @@ async fn read(
     sink: &mut Sink,
     mut take: impl FnMut(&mut bytes::BytesMut) -> Result<Option<Vec<Item>>, Error>,
 ) -> Result<(), Error> {
+    let mut rate = RateLimit::default();
     loop {
-        match take(&mut body.data)? {
+        let (before, taken) = (body.data.len(), take(&mut body.data)?);
+        rate.count(before - body.data.len())?;
+        match taken {
             Some(items) => sink.send_all(items).await?,
             None if body.fill().await? => {}
             None => return Ok(()),
@@ -79,14 +82,13 @@ async fn read(
 }
 
 async fn fragments(body: Body, sink: &mut Sink) -> Result<(), Error> {
-    let (mut fragments, mut init, mut is_first) = (Fragments::default(), None, true);
+    let (mut fragments, mut mp4) = (Fragments::default(), None);
     read(body, sink, |data| {
         let Some((part, is_init)) = fragments.take(data)? else { return Ok(None) };
         if is_init {
-            (init, is_first) = (Some(segments::init(part)?), true);
-            return Ok(Some(Vec::new()));
+            mp4 = Some(Fragmented::new(&part)?);
         }
-        segments::fmp4(init.as_ref().ok_or(NOT_MEDIA)?, &part, std::mem::take(&mut is_first)).map(Some)
+        Ok(Some(mp4.as_mut().ok_or(NOT_MEDIA)?.push(&part)))
     })
     .await
 }

@@ -39,12 +39,9 @@ impl Default for TransportStream {
 
 impl TransportStream {
     pub(super) fn push(&mut self, data: &[u8]) -> Result<Vec<Item>, Error> {
-        let packets = self
-            .aligner
-            .push(data)
-            .map_err(|_| Error::Unsupported("media that is neither MPEG-TS nor fragmented MP4"))?;
-        let mut demuxed = Vec::new();
-        self.demuxer.push(self.started.elapsed(), &packets, &mut demuxed);
+        let packets = self.aligner.push(data).map_err(|_| pull::Error::Unreadable("MPEG-TS"))?;
+        let now = self.started.elapsed();
+        let demuxed = limited(&packets, |piece, out| self.demuxer.push(now, piece, out))?;
         let (tracks, has_others) = (self.demuxer.tracks(), self.demuxer.has_other_tracks());
         let expect = (std::mem::replace(&mut self.tracks, tracks) != tracks).then_some(Item::Expect(tracks));
         let notice = (has_others && !std::mem::replace(&mut self.has_other_tracks, has_others))
@@ -68,7 +65,7 @@ impl TransportStream {
     }
 }
 
-/// The frames of a segment in decoding order, after their configurations if `is_first`.
+/// The frames of a recording's segment in decoding order, after their configurations if `is_first`.
 pub(super) fn fmp4(init: &Init, data: &Bytes, is_first: bool) -> Result<Vec<Item>, Error> {
     let frames = cmaf::frames(init, data).map_err(|_| Error::Unsupported("this kind of fragmented MP4"))?;
     let announce = |track: &cmaf::Track| Demuxed::Track(track.format.to_track(TrackId::main(track.format.kind())));
@@ -76,10 +73,40 @@ pub(super) fn fmp4(init: &Init, data: &Bytes, is_first: bool) -> Result<Vec<Item
     Ok(tracks.into_iter().chain(frames.into_iter().map(Demuxed::Frame)).map(Item::Demuxed).collect())
 }
 
-pub(super) fn init(data: Bytes) -> Result<Init, Error> {
-    Init::parse(data).map_err(|_| {
-        Error::Unsupported("MP4 that is not fragmented, or has codecs other than H.264, HEVC, AV1, VP9, AAC and MP3")
-    })
+/// Demuxes piece by piece, to limit the number of frames.
+fn limited(data: &[u8], mut demux: impl FnMut(&[u8], &mut Vec<Demuxed>)) -> Result<Vec<Demuxed>, Error> {
+    const PIECE_LEN: usize = 256 * media::format::mpegts::PACKET_LEN;
+    let mut demuxed = Vec::new();
+    // Without data, a demuxer still has to see the time pass.
+    for piece in data.chunks(PIECE_LEN).chain(data.is_empty().then_some(data)) {
+        demux(piece, &mut demuxed);
+        if demuxed.len() > pull::SEGMENT_FRAMES_MAX {
+            return Err(Error::Unsupported("a segment with this many frames"));
+        }
+    }
+    Ok(demuxed)
+}
+
+/// Fragmented MP4 of another server.
+pub(super) struct Fragmented {
+    demuxer: pull::mp4::Demuxer,
+    is_announced: bool,
+}
+
+impl Fragmented {
+    pub(super) fn new(init: &[u8]) -> Result<Self, Error> {
+        Ok(Self {
+            demuxer: pull::mp4::Demuxer::new(init).ok_or(pull::Error::Unreadable("fragmented MP4"))?,
+            is_announced: false,
+        })
+    }
+
+    pub(super) fn push(&mut self, data: &[u8]) -> Vec<Item> {
+        let frames = self.demuxer.frames(data);
+        let announces = !frames.is_empty() && !std::mem::replace(&mut self.is_announced, true);
+        let tracks = self.demuxer.tracks().filter(|_| announces).map(Demuxed::Track);
+        tracks.chain(frames.into_iter().map(Demuxed::Frame)).map(Item::Demuxed).collect()
+    }
 }
 
 /// ADTS or MPEG audio without a container.
@@ -91,11 +118,26 @@ pub(super) struct PackedAudio {
 
 impl PackedAudio {
     /// Without a timestamp in an ID3 tag, it continues the previous data.
-    pub(super) fn push(&mut self, data: &[u8]) -> Vec<Item> {
-        let ((time, frames), mut demuxed) = (pull::http::split_id3(data), Vec::new());
-        let time = time.or((!self.has_frames).then_some(MediaTime::ZERO));
-        self.framer.push(&Track::new(TrackId::AUDIO, Codec::Aac, Bytes::new()), time, frames, &mut demuxed);
+    pub(super) fn push(&mut self, data: &[u8]) -> Result<Vec<Item>, Error> {
+        let ((time, frames), track) =
+            (pull::http::split_id3(data), Track::new(TrackId::AUDIO, Codec::Aac, Bytes::new()));
+        let mut time = time.or((!self.has_frames).then_some(MediaTime::ZERO));
+        let demuxed = limited(frames, |piece, out| self.framer.push(&track, time.take(), piece, out))?;
         self.has_frames |= !demuxed.is_empty();
-        demuxed.into_iter().map(Item::Demuxed).collect()
+        Ok(demuxed.into_iter().map(Item::Demuxed).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_segment_of_tiny_frames_is_refused() {
+        let demux = |count| {
+            super::PackedAudio::default()
+                .push(&b"\xFF\xF1\x60\x40\x01\x1F\xFCa".repeat(count))
+                .ok()
+                .map(|items| items.len())
+        };
+        assert_eq!([demux(10_000), demux(1_000_000)], [Some(10_000), None]);
     }
 }

@@ -38,15 +38,28 @@ impl Item {
     }
 }
 
+/// Readers apply it to their input too, because what they discard never reaches the sink.
+#[derive(Default)]
+pub(super) struct RateLimit(Option<(Instant, u64)>);
+
+impl RateLimit {
+    pub(super) fn count(&mut self, len: usize) -> Result<(), Error> {
+        self.0.take_if(|(since, _)| since.elapsed() >= RATE_WINDOW);
+        let (_, total) = self.0.get_or_insert_with(|| (Instant::now(), 0));
+        *total += len as u64;
+        if *total > BYTES_PER_SECOND_MAX * RATE_WINDOW.as_secs() { Err(Error::TooFast) } else { Ok(()) }
+    }
+}
+
 pub(super) struct Sink {
     items: mpsc::Sender<Item>,
-    window: (Instant, u64),
+    rate: RateLimit,
 }
 
 impl Sink {
     pub(super) fn new() -> (Self, mpsc::Receiver<Item>) {
         let (items, receiver) = mpsc::channel(QUEUE_MAX);
-        (Self { items, window: (Instant::now(), 0) }, receiver)
+        (Self { items, rate: RateLimit::default() }, receiver)
     }
 
     pub(super) async fn send_all(&mut self, items: impl IntoIterator<Item = Item>) -> Result<(), Error> {
@@ -57,13 +70,7 @@ impl Sink {
     }
 
     pub(super) async fn send(&mut self, item: Item) -> Result<(), Error> {
-        if self.window.0.elapsed() >= RATE_WINDOW {
-            self.window = (Instant::now(), 0);
-        }
-        self.window.1 += item.len() as u64;
-        if self.window.1 > BYTES_PER_SECOND_MAX * RATE_WINDOW.as_secs() {
-            return Err(Error::TooFast);
-        }
+        self.rate.count(item.len())?;
         self.items.send(item).await.map_err(|_| Error::Interrupted)
     }
 }

@@ -124,9 +124,10 @@ impl Feed {
 
     pub(crate) fn packet(&mut self, track: usize, second_byte: u8, timestamp: u32, payload: &[u8]) -> Packet {
         let step = u16::from(!self.has(Quirk::ConstantSequence));
-        self.positions[track].sequence = self.positions[track].sequence.wrapping_add(step);
+        let counter = if self.has(Quirk::SharedSequence) { 0 } else { track };
+        self.positions[counter].sequence = self.positions[counter].sequence.wrapping_add(step);
         let sequence =
-            self.positions[track].sequence.wrapping_sub(500 * u16::from(self.has_happened(Quirk::SsrcChange)));
+            self.positions[counter].sequence.wrapping_sub(500 * u16::from(self.has_happened(Quirk::SsrcChange)));
         let (is_padded, is_extended) = (self.has(Quirk::Padding), self.has(Quirk::Extension));
         let parts: [&[u8]; 7] = [
             &[0x80 | u8::from(is_padded) << 5 | u8::from(is_extended) << 4, second_byte],

@@ -48,6 +48,8 @@ pub enum Quirk {
     /// Packets of an unannounced payload type.
     ForeignPackets,
     ConstantSequence,
+    /// All tracks count together.
+    SharedSequence,
     /// Once, with new sequence numbers.
     SsrcChange,
     /// AAC frames keep their ADTS header.
@@ -162,6 +164,7 @@ impl Quirk {
         Self::EmptyPackets,
         Self::ForeignPackets,
         Self::ConstantSequence,
+        Self::SharedSequence,
         Self::SsrcChange,
         Self::Adts,
         Self::Wrap,
@@ -203,11 +206,12 @@ impl Quirk {
     pub fn choose(seed: u64, quirks: &[Self]) -> Vec<Self> {
         let is_chosen = |quirk: &Self| <md5::Md5 as md5::Digest>::digest(format!("{seed} {quirk:?}"))[0] < 64;
         let mut chosen: Vec<_> = quirks.iter().copied().filter(is_chosen).collect();
-        // No client could play these pairs.
+        // With these pairs, the parameter sets or the order of packets cannot be known.
         for (first, second) in [
             (Self::NoParameterSets, Self::SetsOnlyInDescription),
             (Self::StaleParameterSets, Self::SetsOnlyInDescription),
             (Self::UdpOnly, Self::ConstantSequence),
+            (Self::UdpOnly, Self::SharedSequence),
         ] {
             if chosen.contains(&first) {
                 chosen.retain(|quirk| *quirk != second);

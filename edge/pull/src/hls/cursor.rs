@@ -38,14 +38,16 @@ impl Cursor {
     pub fn pass(&mut self, segment: &Segment) {
         self.last = Some(segment.clone());
     }
+}
 
+impl MediaPlaylist {
     /// A stream that has only just begun is held back as far as any other, or it would stall before each segment.
-    pub fn start_delay(&self, playlist: &MediaPlaylist) -> Duration {
-        if self.last.is_some() || playlist.has_ended {
+    pub fn start_delay(&self) -> Duration {
+        if self.has_ended {
             return Duration::ZERO;
         }
-        let present = playlist.segments.iter().filter(|segment| !segment.is_gap).count();
-        (present..HOLD_BACK.into()).map(|_| playlist.target_duration).sum()
+        let present = self.segments.iter().filter(|segment| !segment.is_gap).count();
+        (present..HOLD_BACK.into()).map(|_| self.target_duration).sum()
     }
 }
 

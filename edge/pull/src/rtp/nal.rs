@@ -296,8 +296,13 @@ mod tests {
     #[test]
     fn decoding_order_numbers_are_removed() {
         let nal = Nal::new(true, &Format { parameters: "sprop-max-don-diff=2".into(), ..Format::default() });
-        let payloads: [&[u8]; 4] =
-            [b"\x60\x01nn\0\x03\x42\x01sn\0\x03\x44\x01p", b"\x62\x01\x93nn\x80", b"\x62\x01\x53i", b"\x02\x01nn\x81"];
+        let payloads: [&[u8]; 5] = [
+            b"\x60\x01nn\0\x03\x42\x01sn\0\x03\x44\x01p",
+            b"\x62\x01\x93nn\x80",
+            b"\x62\x01\x53i",
+            b"\x02\x01nn\x81",
+            b"\x46\x01nn\x50",
+        ];
         assert_eq!(
             frames(nal, &payloads),
             [Some(b"\x42\x01s\x44\x01p\x26\x01\x80i".to_vec()), Some(b"\x02\x01\x81".to_vec())]

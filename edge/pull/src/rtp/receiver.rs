@@ -95,6 +95,8 @@ pub struct Receiver {
     clock: Clock,
     decode_times: DecodeTimes,
     awaits_keyframe: bool,
+    /// Of the previous packet of any track.
+    sequence: Option<u16>,
     units: Vec<Unit>,
 }
 
@@ -152,6 +154,7 @@ impl Receiver {
             .map(|previous| header.sequence.wrapping_sub(previous.sequence));
         if payload.is_empty() || !stream.accepts(&header, |rate| self.clock.set_rate(index, rate)) {
             stream.previous = stream.previous.map(|previous| if step == Some(1) { header } else { previous });
+            self.sequence = Some(header.sequence);
             stream.unused_len -= data.len();
             return Ok(());
         }
@@ -162,7 +165,9 @@ impl Receiver {
         if stream.previous.replace(header).is_none() {
             self.clock.start(now, index, header.timestamp);
         }
-        let follows_loss = stream.counts && step > Some(1);
+        // Some cameras have one sequence for all tracks.
+        let is_next = self.sequence.replace(header.sequence) == Some(header.sequence.wrapping_sub(1));
+        let follows_loss = stream.counts && step > Some(1) && !is_next;
         let packet = Packet { timestamp: header.timestamp, marker: header.marker, follows_loss, payload };
         let mut units = std::mem::take(&mut self.units);
         units.extend(follows_loss.then_some(Unit::Damaged));

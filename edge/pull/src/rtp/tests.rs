@@ -224,7 +224,7 @@ async fn every_audio_codec_decodes_to_the_original_tone() {
         (Codec::Aac, "aac -pkt_size 200"),
     ] {
         let clip = Clip::encode_for(3, H264, Some(&format!("-c:a {options}"))).await.unwrap();
-        let audio = normalize(demux(&clip, &[], 0, 2)).audio;
+        let Received { video, audio, .. } = normalize(demux(&clip, &[], 0, 2));
         let adts = |len: usize| {
             (0x00FF_F160_4000_1FFC | (len + 7) << 13).to_be_bytes().into_iter().skip(1).filter(|_| codec == Codec::Aac)
         };
@@ -246,6 +246,6 @@ async fn every_audio_codec_decodes_to_the_original_tone() {
         let samples = decode(file, "-i - -ss 0.3 -t 1 -ac 1 -ar 8000 -f s8");
         let periods = samples.windows(2).filter(|pair| pair[0] >= 0x80 && pair[1] < 0x80).count();
         assert!(audio[0].codec() == codec && (438..=442).contains(&periods), "{options}: {periods} Hz");
-        assert!((1_500..2_400).contains(&(audio[audio.len() - 1].pts - audio[0].pts).millis()), "{options}");
+        assert!((1_500..2_400).contains(&(audio[audio.len() - 1].pts - video[0].pts).millis()), "{options}");
     }
 }

@@ -3,8 +3,8 @@
 use super::loader::Loader;
 use crate::sources::{
     error::Error,
-    fetch::Fetcher,
-    sink::{Item, MEDIA_TIMEOUT},
+    fetch::{AUDIO_SEGMENT, Fetcher, SEGMENT},
+    sink::Item,
 };
 use media::{Demuxed, Language, PerTrack, Track, TrackId, TrackKind};
 use pull::hls::{Cursor, MediaPlaylist, Segment};
@@ -68,7 +68,8 @@ pub(super) struct Follower<'a> {
 
 impl<'a> Follower<'a> {
     pub(super) fn new(fetcher: &'a Fetcher<'a>, role: Role, out: mpsc::Sender<Vec<Item>>) -> Self {
-        Self { loader: Loader::new(fetcher), role, cursor: Cursor::default(), out }
+        let limit = if matches!(role, Role::Audio(..)) { AUDIO_SEGMENT } else { SEGMENT };
+        Self { loader: Loader::new(fetcher, limit), role, cursor: Cursor::default(), out }
     }
 
     /// Audio never ends the pull.
@@ -81,6 +82,9 @@ impl<'a> Follower<'a> {
     }
 
     async fn send(&self, items: Vec<Item>) -> Result<(), Error> {
+        if items.is_empty() {
+            return Ok(());
+        }
         self.out
             .send(items.into_iter().filter_map(|item| self.role.apply(item)).collect())
             .await
@@ -103,7 +107,6 @@ impl<'a> Follower<'a> {
         loop {
             let ((due, continues), idle_timeout) =
                 (self.cursor.due(&playlist), playlist.target_duration.clamp(IDLE_TIMEOUT.0, IDLE_TIMEOUT.1));
-            let mut delay = self.cursor.start_delay(&playlist).min(MEDIA_TIMEOUT);
             has_break |= !continues && !due.is_empty();
             for segment in due {
                 self.cursor.pass(segment);
@@ -126,7 +129,6 @@ impl<'a> Follower<'a> {
                         vec![Item::Demuxed(Demuxed::Loss)]
                     }
                 };
-                sleep(std::mem::take(&mut delay)).await;
                 self.send(items).await?;
             }
             if playlist.has_ended {
@@ -163,7 +165,8 @@ impl<'a> Follower<'a> {
     async fn segment(&mut self, base: &Url, segment: &Segment, idle_timeout: Duration) -> Result<Vec<Item>, Error> {
         for attempt in 1..ATTEMPTS_MAX {
             match self.loader.segment(base, segment, idle_timeout * attempt).await {
-                Err(error) if error.is_transient() => sleep(RETRY_INTERVAL * attempt).await,
+                // Some origins list a segment before they have it.
+                Err(error) if error.is_transient() => sleep(segment.duration.min(idle_timeout) * attempt / 3).await,
                 result => return result,
             }
         }

@@ -2,13 +2,12 @@
 
 use crate::sources::{
     error::Error,
-    fetch::{Body, Fetcher, KEY, PLAYLIST, SEGMENT},
-    segments::{self, PackedAudio, TransportStream},
+    fetch::{Body, Fetcher, KEY, Limit, PLAYLIST},
+    segments::{Fragmented, PackedAudio, TransportStream},
     sink::Item,
 };
 use aws_lc_rs::cipher::{AES_128, DecryptingKey, DecryptionContext, UnboundCipherKey};
 use bytes::Bytes;
-use media::format::cmaf::Init;
 use pull::{
     hls::{Key, MediaPlaylist, Playlist, Resource, Segment},
     http::Container,
@@ -41,7 +40,7 @@ fn decrypt(key: &[u8], iv: u128, mut data: Vec<u8>) -> Option<Bytes> {
 }
 
 enum Header {
-    Mp4(Box<Init>),
+    Mp4(Fragmented),
     /// The tables of a transport stream.
     Tables(Bytes),
 }
@@ -50,22 +49,14 @@ pub(super) struct Loader<'a> {
     fetcher: &'a Fetcher<'a>,
     key: Option<(Url, Bytes)>,
     header: Option<(Resource, Header)>,
-    /// The header's tracks have been announced.
-    is_announced: bool,
+    limit: Limit,
     stream: Box<TransportStream>,
     audio: PackedAudio,
 }
 
 impl<'a> Loader<'a> {
-    pub(super) fn new(fetcher: &'a Fetcher<'a>) -> Self {
-        Self {
-            fetcher,
-            key: None,
-            header: None,
-            is_announced: false,
-            stream: Box::default(),
-            audio: PackedAudio::default(),
-        }
+    pub(super) fn new(fetcher: &'a Fetcher<'a>, limit: Limit) -> Self {
+        Self { fetcher, key: None, header: None, limit, stream: Box::default(), audio: PackedAudio::default() }
     }
 
     /// A variant can itself be a multivariant playlist, if it comes from a proxy.
@@ -98,22 +89,19 @@ impl<'a> Loader<'a> {
             segment.init.as_deref().filter(|init| self.header.as_ref().is_none_or(|(known, _)| known != *init))
         {
             let data = self.fetch(base, init, segment.number, idle_timeout).await?;
-            let header = if data.first() == Some(&0x47) {
-                Header::Tables(data)
-            } else {
-                Header::Mp4(Box::new(segments::init(data)?))
-            };
-            (self.header, self.is_announced) = (Some((init.clone(), header)), false);
+            let header =
+                if data.first() == Some(&0x47) { Header::Tables(data) } else { Header::Mp4(Fragmented::new(&data)?) };
+            self.header = Some((init.clone(), header));
         }
         let data = self.fetch(base, &segment.media, segment.number, idle_timeout).await?;
-        let items = match (Container::of(&data), self.header.as_ref().map(|(_, header)| header)) {
+        let items = match (Container::of(&data), self.header.as_mut().map(|(_, header)| header)) {
             (_, Some(Header::Tables(tables))) => self.stream.segment(&[&**tables, &data].concat(), false),
             (Some(Container::TransportStream), _) => self.stream.segment(&data, false),
-            (_, Some(Header::Mp4(init))) => segments::fmp4(init, &data, !self.is_announced),
-            (Some(Container::Audio), None) => Ok(self.audio.push(&data)),
+            (_, Some(Header::Mp4(mp4))) => Some(mp4.push(&data)).filter(|items| !items.is_empty()).ok_or(NOT_MEDIA),
+            (Some(Container::Mp4), None) => Fragmented::new(&data).map(|mut mp4| mp4.push(&data)),
+            (Some(Container::Audio), None) => self.audio.push(&data),
             (_, None) => Err(NOT_MEDIA),
         };
-        self.is_announced |= items.is_ok();
         // The key may have changed under the same URL.
         self.key.take_if(|_| items.is_err());
         items.or(Err(NOT_MEDIA))
@@ -126,8 +114,12 @@ impl<'a> Loader<'a> {
         number: u64,
         idle_timeout: Duration,
     ) -> Result<Bytes, Error> {
-        let data =
-            self.fetcher.open(join(base, &resource.uri)?, resource.range, idle_timeout).await?.whole(SEGMENT).await?;
+        let data = self
+            .fetcher
+            .open(join(base, &resource.uri)?, resource.range, idle_timeout)
+            .await?
+            .whole(self.limit)
+            .await?;
         let (url, iv) = match resource.key.as_deref() {
             None => return Ok(data),
             Some(Key::Unsupported) => return Err(Error::Unsupported("HLS with SAMPLE-AES or DRM")),

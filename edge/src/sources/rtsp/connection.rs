@@ -2,7 +2,7 @@
 
 use crate::{
     outbound::{Outbound, Socket},
-    sources::error::Error,
+    sources::{error::Error, sink::RateLimit},
 };
 use pull::{
     auth::Login,
@@ -32,6 +32,7 @@ pub(super) struct Connection {
     /// The edge's and the camera's.
     pub(super) addresses: [SocketAddr; 2],
     reader: Reader,
+    rate: RateLimit,
     /// What was read ahead.
     pub(super) unread: VecDeque<Incoming>,
     pub(super) session: Session,
@@ -78,6 +79,7 @@ impl Connection {
             socket,
             addresses,
             reader,
+            rate: RateLimit::default(),
             unread,
             session: Session::new(login),
         })
@@ -106,7 +108,8 @@ impl Connection {
     /// Waits for more input. Cancelling it loses nothing.
     pub(super) async fn fill(&mut self) -> Result<(), Error> {
         self.reader.input.reserve(READ_LEN.saturating_sub(self.reader.input.len()).max(READ_LEN / 4));
-        self.socket.read_buf(&mut self.reader.input).await.ok().filter(|len| *len > 0).map(drop).ok_or(Error::Closed)
+        let len = self.socket.read_buf(&mut self.reader.input).await.ok().filter(|len| *len > 0);
+        self.rate.count(len.ok_or(Error::Closed)?)
     }
 
     /// Returns the final response, whatever its status.

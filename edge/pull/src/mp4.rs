@@ -1,0 +1,225 @@
+//! Fragmented MP4 of other servers (ISO/IEC 14496-12). Unlike the reader of our own segments, it skips the boxes and tracks that it does not know.
+
+use crate::{AUDIO_TRACKS_MAX, SEGMENT_FRAMES_MAX, media_time};
+use bytes::Buf as _;
+use media::{Frame, Language, MediaTime, Track, TrackId, TrackKind, codec::Codec};
+
+/// The fields of a sample entry before its boxes.
+const VIDEO_ENTRY_LEN: usize = 78;
+const AUDIO_ENTRY_LEN: usize = 28;
+const TRACKS_MAX: usize = 32;
+const NON_SYNC: u32 = 0x1_0000;
+const BASE_IS_MOOF: u32 = 0x2_0000;
+
+/// Each box's offset, type and content. The last one may be truncated.
+fn boxes(data: &[u8]) -> impl Iterator<Item = (usize, &[u8], &[u8])> {
+    let mut rest = data;
+    std::iter::from_fn(move || {
+        let (offset, size, kind) = (data.len() - rest.len(), rest.try_get_u32().ok()?, rest.split_off(..4)?);
+        let len = match size {
+            0 => rest.len(),
+            1 => usize::try_from(rest.try_get_u64().ok()?).ok()?.checked_sub(16)?,
+            _ => (size as usize).checked_sub(8)?,
+        };
+        Some((offset, kind, rest.split_off(..len.min(rest.len()))?))
+    })
+}
+
+fn children<'a>(data: &'a [u8], name: &str) -> impl Iterator<Item = &'a [u8]> {
+    boxes(data).filter(|found| found.1 == name.as_bytes()).map(|found| found.2)
+}
+
+fn find<'a>(data: &'a [u8], path: &str) -> Option<&'a [u8]> {
+    path.split('/').try_fold(data, |data, name| children(data, name).next())
+}
+
+/// Reads a field that is present if `flag` is not zero.
+fn field(data: &mut &[u8], flag: u32, default: u32) -> Option<u32> {
+    if flag == 0 { Some(default) } else { data.try_get_u32().ok() }
+}
+
+/// The content of the MPEG-4 descriptor at the start.
+fn descriptor(data: &[u8]) -> Option<&[u8]> {
+    let mut rest = data.get(1..)?;
+    let digits = rest.split_off(..=rest.iter().take(4).position(|byte| *byte < 0x80)?)?;
+    rest.get(..digits.iter().fold(0, |len, digit| len << 7 | usize::from(digit & 0x7F))).or(Some(rest))
+}
+
+fn format<'a>(name: &[u8], entry: &'a [u8]) -> Option<(Codec, &'a [u8])> {
+    let record = |name| find(entry.get(VIDEO_ENTRY_LEN..)?, name);
+    Some(match name {
+        b"avc1" | b"avc3" => (Codec::H264, record("avcC")?),
+        b"hvc1" | b"hev1" | b"dvh1" | b"dvhe" => (Codec::Hevc, record("hvcC")?),
+        b"av01" => (Codec::Av1, record("av1C")?),
+        b"vp09" => (Codec::Vp9, record("vpcC")?.get(4..)?),
+        b"mp4a" => match descriptor(descriptor(find(entry.get(AUDIO_ENTRY_LEN..)?, "esds")?.get(4..)?)?.get(3..)?)? {
+            [0x69 | 0x6B, ..] => (Codec::Mp3, &[]),
+            decoder => (Codec::Aac, decoder.get(13..).and_then(descriptor).unwrap_or_default()),
+        },
+        b"Opus" => (Codec::Opus, &[]),
+        b"ac-3" => (Codec::Ac3, &[]),
+        b"ec-3" => (Codec::Eac3, &[]),
+        b"fLaC" => (Codec::Flac, &[]),
+        _ => return None,
+    })
+}
+
+#[derive(Debug)]
+struct Stream {
+    number: u32,
+    track: Track,
+    timescale: u32,
+    /// A sample's duration, size and flags.
+    defaults: [u32; 3],
+    dts: i64,
+    /// Decode timestamps are moved back by this much, if composition offsets are negative.
+    lead: i64,
+    /// The previous decode timestamp of this segment, which a growing lead must not undercut.
+    floor: MediaTime,
+}
+
+impl Stream {
+    fn parse(moov: &[u8], trak: &[u8]) -> Option<Self> {
+        let kind = match find(trak, "mdia/hdlr")?.get(8..12)? {
+            b"vide" => TrackKind::Video,
+            b"soun" => TrackKind::Audio,
+            _ => return None,
+        };
+        // Version 1 has wider times before these fields.
+        let word = |path, [narrow, wide]: [usize; 2]| {
+            let data = find(trak, path)?;
+            data.get(if data.first()? == &0 { narrow } else { wide }..)?.try_get_u32().ok()
+        };
+        let (number, timescale, letters) =
+            (word("tkhd", [12, 20])?, word("mdia/mdhd", [12, 20])?, word("mdia/mdhd", [20, 32])?);
+        let language: String =
+            [26, 21, 16].iter().filter_map(|shift| char::from_u32(0x60 | letters >> shift & 31)).collect();
+        let (_, name, entry) = boxes(find(trak, "mdia/minf/stbl/stsd")?.get(8..)?).next()?;
+        let (codec, config) = format(name, entry).unwrap_or((Codec::Other("an unknown codec"), &[]));
+        let trex = children(find(moov, "mvex")?, "trex").find(|trex| trex.get(4..8) == Some(&number.to_be_bytes()));
+        let defaults = [12, 16, 20].map(|at| trex.and_then(|trex| trex.get(at..)?.try_get_u32().ok()).unwrap_or(0));
+        let language = Language::parse(&language).filter(|_| kind == TrackKind::Audio);
+        let track = Track { language, ..Track::new(TrackId::main(kind), codec, config.to_vec()) };
+        Some(Self { number, track, timescale, defaults, dts: 0, lead: 0, floor: MediaTime::ZERO })
+    }
+
+    fn frame(&mut self, duration: u32, flags: u32, offset: i64, data: &[u8]) -> Frame {
+        self.lead = self.lead.max(-offset);
+        let [dts, pts] =
+            [-self.lead, offset].map(|by| media_time(self.dts.saturating_add(by), self.timescale).max(self.floor));
+        self.floor = dts;
+        self.dts = self.dts.saturating_add(duration.into());
+        Frame::new(&self.track, (dts, pts), flags & NON_SYNC == 0, data.to_vec())
+    }
+}
+
+/// The state of reading one segment.
+struct Samples<'a> {
+    data: &'a [u8],
+    /// The end of the previous sample.
+    position: usize,
+    /// Samples may overlap, but together cannot be larger than the segment.
+    unused_len: usize,
+    frames: Vec<Frame>,
+}
+
+#[derive(Debug)]
+pub struct Demuxer {
+    streams: Vec<Stream>,
+}
+
+impl Demuxer {
+    /// `None` unless it is an initialization section with video or audio.
+    pub fn new(init: &[u8]) -> Option<Self> {
+        let (moov, mut streams) = (find(init, "moov")?, Vec::<Stream>::new());
+        for mut stream in children(moov, "trak").take(TRACKS_MAX).filter_map(|trak| Stream::parse(moov, trak)) {
+            let id = &mut stream.track.id;
+            id.index = streams.iter().map(|other| u8::from(other.track.id.kind == id.kind)).sum();
+            if id.is_main() || (id.kind == TrackKind::Audio && usize::from(id.index) < AUDIO_TRACKS_MAX) {
+                streams.push(stream);
+            }
+        }
+        (!streams.is_empty()).then_some(Self { streams })
+    }
+
+    pub fn tracks(&self) -> impl Iterator<Item = Track> {
+        self.streams.iter().map(|stream| stream.track.clone())
+    }
+
+    /// The intact frames of a segment, in decoding order.
+    pub fn frames(&mut self, data: &[u8]) -> Vec<Frame> {
+        self.streams.iter_mut().for_each(|stream| stream.floor = MediaTime::ZERO);
+        let mut samples = Samples { data, position: 0, unused_len: data.len(), frames: Vec::new() };
+        for (offset, _, moof) in boxes(data).filter(|found| found.1 == b"moof") {
+            samples.position = offset;
+            for traf in children(moof, "traf") {
+                self.read(offset, traf, &mut samples);
+            }
+        }
+        samples.frames.retain(|frame| !frame.data().is_empty());
+        samples.frames.sort_by_key(|frame| frame.dts);
+        samples.frames
+    }
+
+    fn read(&mut self, moof: usize, traf: &[u8], samples: &mut Samples<'_>) -> Option<()> {
+        let header = &mut find(traf, "tfhd")?;
+        let (present, number) = (header.try_get_u32().ok()?, header.try_get_u32().ok()?);
+        let stream = self.streams.iter_mut().find(|stream| stream.number == number)?;
+        // An explicit base counts from the start of a file that we have not seen. Muxers let it point at the `moof` box.
+        let base = if present & (BASE_IS_MOOF | 1) == 0 { samples.position } else { moof };
+        header.split_off(..8 * (present & 1) as usize + 2 * (present & 2) as usize)?;
+        let [duration, size, flags] = stream.defaults;
+        let (duration, size, flags) = (
+            field(header, present & 8, duration)?,
+            field(header, present & 0x10, size)?,
+            field(header, present & 0x20, flags)?,
+        );
+        if let Some(([version, ..], mut time)) = find(traf, "tfdt").and_then(<[u8]>::split_first_chunk::<4>) {
+            stream.dts = time.try_get_uint(if *version == 0 { 4 } else { 8 }).ok()?.cast_signed();
+        }
+        for mut run in children(traf, "trun") {
+            let (present, count) = (run.try_get_u32().ok()?, run.try_get_u32().ok()?);
+            if present & 1 != 0 {
+                samples.position = base.checked_add_signed(run.try_get_i32().ok()? as isize)?;
+            }
+            let mut next_flags = field(&mut run, present & 4, flags)?;
+            for _ in 0..count {
+                let fields =
+                    [(0x100, duration), (0x200, size), (0x400, std::mem::replace(&mut next_flags, flags)), (0x800, 0)];
+                let [duration, size, flags, offset] =
+                    fields.map(|(flag, default)| field(&mut run, present & flag, default));
+                let data = samples.data.get(samples.position..)?.get(..size? as usize)?;
+                samples.unused_len = samples
+                    .unused_len
+                    .checked_sub(data.len().max(1))
+                    .filter(|_| samples.frames.len() < SEGMENT_FRAMES_MAX)?;
+                samples.position += data.len();
+                samples.frames.push(stream.frame(duration?, flags?, offset?.cast_signed().into(), data));
+            }
+        }
+        Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_layout_of_ffmpeg_gives_the_same_frames_of_all_tracks() {
+        let frames = ["empty_moov", "empty_moov+omit_tfhd_offset", "cmaf+separate_moof"].map(|flags| {
+let args = format!(
+            "-f lavfi -i testsrc2=s=64x48:r=10:d=2 -f lavfi -i sine=d=2 -map 0 -map 1 -map 1 -c:v libx264 -g 10 -threads 1 -tag:v avc3 \
+             -c:a:1 libopus -metadata:s:a:1 language=deu -movflags frag_keyframe+{flags} -f mp4 -");
+let file = std::process::Command::new("ffmpeg").args(args.split(' ')).output().unwrap().stdout;
+let mut demuxer = Demuxer::new(&file).unwrap();
+assert_eq!(demuxer.tracks().map(|it| (it.codec, it.language)).collect::<Vec<_>>(), [(Codec::H264, None), (Codec::Aac, None), (Codec::Opus, Language::parse("de"))]);
+let mut frames = demuxer.frames(&file);
+frames.sort_by_key(|frame| frame.track);
+let keyframes: Vec<_> = frames.iter().filter(|frame| frame.keyframe).collect();
+assert_eq!((keyframes.len(), keyframes[1].pts - keyframes[0].pts, &frames[0].config()[..2]), (2, crate::ms(1_000), &[0x12, 0x08][..]), "{flags}");
+frames.iter().map(Frame::shared_data).collect::<Vec<_>>()
+});
+        assert!(frames[0].len() > 200 && frames[0] == frames[1] && frames[0] == frames[2]);
+    }
+}
