@@ -27,7 +27,7 @@ pub(crate) fn clip(seconds: u32, options: &str) -> Vec<Tag> {
 }
 
 /// FFmpeg's output for these arguments. Each test is a process, so it is cached in a file, until FFmpeg is replaced.
-fn encoded(arguments: &str) -> Vec<u8> {
+pub(crate) fn encoded(arguments: &str) -> Vec<u8> {
     let paths = std::env::var_os("PATH").unwrap_or_default();
     let ffmpeg = std::env::split_paths(&paths).find_map(|dir| dir.join("ffmpeg").metadata().ok());
     let ffmpeg = ffmpeg.expect("ffmpeg is installed: `make setup`");
