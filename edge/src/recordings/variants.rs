@@ -88,11 +88,9 @@ async fn offer(
     let starts_with_several = inits.first().is_some_and(|init| !init.further_audio.is_empty());
     let is_multivariant =
         format.audio.map_or(starts_with_several && tracks.is_none(), |audio| audio == AudioRequest::All);
-    let tracks = tracks.unwrap_or(match presentation.select(format.audio) {
-        selected @ Selection::Muxed(1..) => selected,
-        selected if starts_with_several || is_multivariant => selected,
-        _ => Selection::Stored,
-    });
+    let is_needed =
+        |selected: &Selection| starts_with_several || is_multivariant || matches!(selected, Selection::Muxed(1..));
+    let tracks = tracks.or(Some(presentation.select(format.audio)).filter(is_needed)).unwrap_or_default();
     let rendition = Variant::COPY.rendition.filter(|_| converts && !matches!(tracks, Selection::Audio(_)));
     let variant = Variant { rendition, tracks };
     if !is_multivariant {

@@ -4,7 +4,7 @@
 
 use super::{
     Segmenter,
-    shifts::{Placed, Shifts, TOLERANCE},
+    shifts::{Placed, TOLERANCE},
     video,
 };
 use crate::{
@@ -32,6 +32,8 @@ pub(crate) struct RenditionSegmenter {
     reader: video::Reader,
     /// Frames with the source's timestamps.
     queue: VecDeque<Sample>,
+    /// The interval between the newest frames of the encoder's own track, which may have a lower frame rate than the main video.
+    interval: MediaTime,
     /// The newest format, and the least composition offset of its keyframes.
     reordering: Option<(Arc<Format>, MediaTime)>,
     /// The number of the parent's next part, once the rendition has started.
@@ -48,6 +50,7 @@ impl RenditionSegmenter {
             run,
             reader: video::Reader::default(),
             queue: VecDeque::new(),
+            interval: MediaTime::ZERO,
             reordering: None,
             next_part: None,
             init: None,
@@ -63,6 +66,11 @@ impl RenditionSegmenter {
                     let least =
                         known.into_iter().map(|(_, delay)| delay).fold(sample.composition_offset, MediaTime::min);
                     self.reordering = Some((sample.format.clone(), least));
+                }
+                if let Some(previous) = self.queue.back()
+                    && frame.format().is_some_and(|track| track.derived_from.is_none())
+                {
+                    self.interval = sample.dts - previous.dts;
                 }
                 self.queue.push_back(sample);
             }
@@ -133,7 +141,7 @@ impl RenditionSegmenter {
     ) -> Result<Option<Event>, cmaf::Error> {
         let original = entry.parts.get(index).ok_or(cmaf::Error::Invalid("no such part"))?;
         let of_parent = cmaf::read(&entry.header.init, &original.data)?;
-        let Some(mut video) = self.take(&parent.shifts, &of_parent.video) else { return Ok(None) };
+        let Some(mut video) = self.take(parent, &of_parent.video) else { return Ok(None) };
         let header = (index == 0).then(|| self.header(&entry.header, video.first())).transpose()?;
         let (_, init, format) = self.init.as_ref().ok_or(cmaf::Error::Invalid("no tracks"))?;
         for (position, sample) in video.iter_mut().enumerate() {
@@ -153,14 +161,15 @@ impl RenditionSegmenter {
     }
 
     /// The frames that replace `original`. They cover the same time, even if they are fewer.
-    fn take(&mut self, shifts: &Shifts, original: &[Sample]) -> Option<Vec<Sample>> {
+    fn take(&mut self, Segmenter { shifts, tracks, .. }: &Segmenter, original: &[Sample]) -> Option<Vec<Sample>> {
         let Some((first, last)) = original.first().zip(original.last()) else { return Some(Vec::new()) };
         let own = self.reordering.as_ref()?.1;
         let (newest, keyframe) = (shifts.place(self.queue.back()?, own)?, shifts.keyframe_at(last.end()));
         // Frames that follow the keyframe of an open GOP in the main video may precede it here.
         let leading = keyframe.map_or(MediaTime::ZERO, |pts| pts - last.end() - newest.reordering);
         let limit = last.dts + leading.max(MediaTime::ZERO);
-        if newest.dts + TOLERANCE < limit {
+        let has_ended = tracks.finished && newest.dts + self.interval > limit + TOLERANCE;
+        if newest.dts + TOLERANCE < limit && !has_ended {
             return None;
         }
         // With more reordering than the main video, it must be decoded earlier.
@@ -172,8 +181,9 @@ impl RenditionSegmenter {
             if starts_next || (placed.dts > limit + TOLERANCE && !taken.is_empty()) {
                 break;
             }
-            let dts =
-                taken.last().map_or(first.dts - early, |previous| (placed.dts - early).max(previous.dts + STEP_MIN));
+            let dts = taken.last().map_or(first.dts - early, |previous| {
+                (placed.dts - early).min(placed.pts).max(previous.dts + STEP_MIN)
+            });
             // A frame that stands in for missing ones is also presented at their time.
             let is_moved = (placed.dts - early - dts).abs() > MOVE_MAX;
             let composition_offset = placed.pts - if is_moved { placed.dts - early } else { dts };

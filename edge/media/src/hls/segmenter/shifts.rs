@@ -25,9 +25,6 @@ impl Shifts {
     /// Takes each frame of the main video, with the offset that was added to its timestamps.
     pub(super) fn note(&mut self, (dts, pts, is_keyframe): (MediaTime, MediaTime, bool), offset: MediaTime) {
         let shift = match self.0.back_mut() {
-            Some(last) if is_keyframe && (last.offset, last.reordering, pts) == (offset, MediaTime::ZERO, dts) => {
-                return;
-            }
             _ if is_keyframe => Shift { from: pts, offset, reordering: pts - dts, keyframe: (dts, pts) },
             Some(last) if last.offset != offset => Shift { from: pts, offset, ..*last },
             Some(last) => return last.reordering = last.reordering.min((pts - last.keyframe.0).abs()),

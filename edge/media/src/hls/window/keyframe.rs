@@ -9,6 +9,8 @@ use bytes::Bytes;
 
 /// The most segment data that is handed to a decoder for one frame.
 const RECOVERY_SIZE_MAX: usize = 16 * 1024 * 1024;
+/// Encoders mix IDR frames with open GOPs, for example at scene changes.
+const RECENT_KEYFRAMES: usize = 4;
 
 impl Entry {
     /// Whether the first frame may be only the start of an intra refresh.
@@ -25,9 +27,13 @@ impl Entry {
 }
 
 impl Window {
-    /// Whether the newest keyframe is H.264 but no IDR frame. Some browsers cannot start there.
+    /// Whether a recent keyframe is H.264 but no IDR frame. Some browsers cannot start there.
     pub(in crate::hls) fn lacks_idr(&self) -> bool {
-        self.entries().rfind(|entry| entry.starts_with_keyframe()).is_some_and(Entry::needs_recovery)
+        self.entries()
+            .rev()
+            .filter(|entry| entry.starts_with_keyframe())
+            .take(RECENT_KEYFRAMES)
+            .any(Entry::needs_recovery)
     }
 
     /// An MP4 file whose first decodable frame is recent and complete. `None` without video.
