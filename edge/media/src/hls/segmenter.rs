@@ -151,7 +151,7 @@ impl Segmenter {
 
     /// No frame has arrived for a target duration. The first call flushes. Later ones add a gap, because players give up on an unchanged playlist.
     pub fn idle(&mut self, events: &mut Vec<Event>) {
-        if self.tracks.finished {
+        if self.tracks.finished && self.probe.as_ref().is_none_or(Vec::is_empty) {
             events.extend(self.output.gap());
         } else {
             self.flush(events);

@@ -118,3 +118,12 @@ fn audio_does_not_wait_for_a_keyframe_for_ever() {
     let packager = Packager::record(merge([video(0..20_000, &[40], 9_999), audio(3_000..20_000, 48_000)]));
     assert_eq!(packager.recording.iter().position(|segment| segment.init.tracks.audio.is_some()), Some(6));
 }
+
+#[test]
+fn video_that_pauses_while_audio_is_awaited_is_written() {
+    let mut packager = Packager::new(Vec::new());
+    packager.flush();
+    packager.push(video(0..2_000, &[40], 50));
+    packager.idle();
+    assert_eq!(packager.durations(), [2_000]);
+}
