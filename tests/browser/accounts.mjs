@@ -87,7 +87,7 @@ export async function accounts({ browser, base, said, step, shot, admin }) {
   await other.goto(link);
   await other.getByLabel("New password").fill(THIRD);
   await other.getByRole("button", { name: "Set password" }).click();
-  await other.getByText("Password set").waitFor();
+  await other.getByRole("heading", { name: "My streams" }).waitFor();
   await other.goto(`${base}/`);
   await other.goto(link);
   await other.getByLabel("New password").fill(SECOND);
@@ -106,10 +106,7 @@ export async function accounts({ browser, base, said, step, shot, admin }) {
   await other.goto(invitation);
   await other.getByLabel("New password").fill(SECOND);
   await other.getByRole("button", { name: "Set password" }).click();
-  await other.getByRole("link", { name: "Sign in", exact: true }).last().click();
-  await other.getByLabel("Email").fill(invited);
-  await other.getByLabel("Password").fill(SECOND);
-  await other.getByRole("button", { name: "Sign in" }).click();
+  await other.getByRole("button", { name: `Account of ${invited.split("@")[0]}` }).waitFor();
   await other.getByRole("heading", { name: "My streams" }).waitFor();
   await other.context().clearCookies();
   await other.goto(`${base}/`);
@@ -134,7 +131,7 @@ export async function accounts({ browser, base, said, step, shot, admin }) {
   await dialog.getByRole("button", { name: "Remove administrator role" }).waitFor();
   await other.getByRole("button", { name: "Sign in" }).click();
   await other.getByRole("heading", { name: "My streams" }).waitFor();
-  await other.getByRole("link", { name: "Cluster" }).waitFor();
+  await other.getByRole("link", { name: "Admin" }).waitFor();
   await Promise.all([page, other, operator].map((each) => each.context().close()));
 }
 

@@ -98,7 +98,7 @@ export async function newKey(page) {
 
 /** From a stream's page: camera on, ready to go live, also where the stream is live from elsewhere. */
 export async function cameraOn(page, elsewhere = false) {
-  await page.getByRole("link", { name: "Go live", exact: true }).click();
+  await page.getByRole("link", { name: "Studio", exact: true }).click();
   if (elsewhere) await page.getByRole("button", { name: "Go live from this browser instead" }).click();
   await page.getByRole("button", { name: "Use the camera" }).click();
   await page.locator('[data-phase="idle"]').waitFor();

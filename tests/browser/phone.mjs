@@ -19,7 +19,7 @@ export async function phone({ browser, base, said, step, folder }) {
 
   step("go live from the list of streams");
   await studio.goto(`${base}/streams`);
-  const goLive = studio.getByRole("link", { name: "Go live: Walk in the park" });
+  const goLive = studio.getByRole("link", { name: "Studio: Walk in the park" });
   await goLive.waitFor();
   await shot(studio, "streams");
   await goLive.tap();

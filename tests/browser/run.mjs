@@ -14,12 +14,15 @@ import { mkdir } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { accounts } from "./accounts.mjs";
 import { launch } from "./browser.mjs";
+import { cameras } from "./cameras.mjs";
 import { startCluster } from "./cluster.mjs";
+import { codecs } from "./codecs.mjs";
 import { crash } from "./crash.mjs";
 import { backup, dropout, resume } from "./dropout.mjs";
 import { element } from "./element.mjs";
 import { embed } from "./embed.mjs";
 import { encoder } from "./encoder.mjs";
+import { event, mail } from "./event.mjs";
 import { example } from "./example.mjs";
 import { https } from "./https.mjs";
 import { newcomer } from "./newcomer.mjs";
@@ -32,6 +35,7 @@ import { sites } from "./sites.mjs";
 import { source } from "./source.mjs";
 import { states } from "./states.mjs";
 import { takeover } from "./takeover.mjs";
+import { timeline } from "./timeline.mjs";
 import { upgrade } from "./upgrade.mjs";
 
 const SCENARIOS = new Map(
@@ -49,8 +53,12 @@ const SCENARIOS = new Map(
     recording,
     player,
     tracks,
+    timeline,
+    codecs,
     takeover,
     accounts,
+    event,
+    mail,
     devices,
     away,
     nodes,
@@ -62,6 +70,7 @@ const SCENARIOS = new Map(
     backup,
     resume,
     source,
+    cameras,
     rtc,
     looks,
     states,

@@ -281,8 +281,8 @@ async fn who_watched_is_kept_also_while_postgres_is_unavailable() {
         .await
         .unwrap();
     let columns: Vec<usize> = csv.lines().map(|line| line.split(',').count()).collect();
-    assert_eq!(columns, [16, 16, 16], "{csv}");
-    assert!(csv.contains(",stalled_ms,rendition,viewer_id,metadata\n") && csv.contains(",40,240p,,\n"), "{csv}");
+    assert_eq!(columns, [17, 17, 17], "{csv}");
+    assert!(csv.contains(",stalled_ms,rendition,viewer_id,metadata,name\n") && csv.contains(",40,240p,,,\n"), "{csv}");
     assert!(csv.contains(&format!("{poor},hls,edge-1,198.51.100.9,")), "{csv}");
     for path in ["/views", "/views.csv", "/views/summary"] {
         control.get(&scene.path(path), None).await.is_problem(401, "unauthenticated");
