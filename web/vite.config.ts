@@ -34,8 +34,22 @@ export default defineConfig({
     // Nothing inline: the pages' policy allows no data: scripts, and small files are cheap over one connection.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    // Without advice on a slow machine's builds.
-    rolldownOptions: { input: ["index.html", "embed.html"], checks: { bundlerTimings: false } },
+    rolldownOptions: {
+      input: ["index.html", "embed.html"],
+      // Without advice on a slow machine's builds.
+      checks: { bundlerTimings: false },
+      output: {
+        codeSplitting: {
+          // Modules that load together compress better as one file. Each group also takes the imports that earlier ones left.
+          groups: [
+            { name: "shared", test: /src\/(ui\/(lazy|storage)|play\/given|styles\/(tokens|base|parts|player))\./ },
+            { name: "parts", test: /src\/ui\/(parts|popover)\./ },
+            { name: "app", test: /src\/(app|play\/credential)\./ },
+            { name: "stage", test: /src\/play\/(use-player|stage|linked|link-check)\./ },
+          ],
+        },
+      },
+    },
   },
   test: {
     environment: "happy-dom",
