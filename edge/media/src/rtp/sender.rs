@@ -158,6 +158,10 @@ impl Sender {
         }
         if self.at_boundary || self.span.as_ref().is_none_or(is_drained) {
             self.skipping |= self.throttle.is_active() && self.lag(video) > Some(LAG_MAX);
+            // The copy starts with the frame that is live now, and takes a while. A viewer who went on with the original would step back.
+            self.skipping |= self.at_boundary
+                && self.span.is_some_and(|span| span.rendition.is_none())
+                && video.renditions.is_converting(now);
             self.switch(now, video);
             if self.paused || self.skipping {
                 return None;

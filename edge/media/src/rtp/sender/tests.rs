@@ -2,6 +2,8 @@
 
 #![expect(clippy::cast_possible_truncation, reason = "small numbers, and sequence numbers that wrap")]
 
+mod copy;
+
 use super::*;
 use crate::{
     Budget,
