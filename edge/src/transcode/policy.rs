@@ -7,10 +7,7 @@ use std::{
     sync::atomic::{AtomicBool, Ordering::Relaxed},
     time::Duration,
 };
-use tokio::{
-    sync::watch,
-    time::{MissedTickBehavior, interval},
-};
+use tokio::sync::watch;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -60,8 +57,7 @@ impl Transcoder {
     }
 
     pub(super) async fn refresh_policies(&self) {
-        let mut ticks = interval(REFRESH_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = self.cluster.control.ticks(REFRESH_INTERVAL);
         loop {
             let all = tokio::select! {
                 _ = ticks.tick() => true,
