@@ -178,6 +178,38 @@ fn protocols_import_no_other_protocol_and_the_core_imports_none() {
     }
 }
 
+#[test]
+fn flv_tags_stay_at_the_borders_of_the_edge() {
+    const BORDERS: [&str; 11] = [
+        "media/src/format/flv",
+        "media/src/transcode/",
+        "src/chunk_stream",
+        "src/ingest/flv.rs",
+        "src/outputs/rtmp.rs",
+        "src/playback/flv.rs",
+        "src/rtmp/",
+        "src/sources/",
+        "src/subscription/previous.rs",
+        "src/transcode/",
+        "src/upstream/node.rs",
+    ];
+    let is_inside = |path: &PathBuf| {
+        let name = path.to_string_lossy();
+        (name.starts_with("edge/src/") || name.starts_with("edge/media/src/"))
+            && ends_with(path, "rs")
+            && !is_test(path)
+            && !path.ends_with("tests.rs")
+            && !BORDERS.iter().any(|border| name["edge/".len()..].starts_with(border))
+    };
+    let has_tags = |path: &PathBuf| {
+        let text = read(path);
+        let code = without_tests(&text);
+        code.contains("flv") && code.split(|c: char| !c.is_alphanumeric()).any(|word| word == "Tag")
+    };
+    let found: Vec<_> = files().into_iter().filter(is_inside).filter(has_tags).collect();
+    assert!(found.is_empty(), "these should take frames: {found:?}");
+}
+
 /// The shortest way from a module back to itself.
 fn circle(uses: &Uses, module: &str) -> Option<String> {
     let mut ways = VecDeque::from([vec![module]]);

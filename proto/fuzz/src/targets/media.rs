@@ -2,26 +2,28 @@
 
 use super::any;
 use media::{
-    Budget, Buffer, Inspector, PerTrack, StillFiller, Timeline, TrackKind, Transport,
+    Budget, Buffer, Demuxed, Frame, Inspector, PerTrack, StillFiller, Timeline, TrackKind, Transport,
     codec::h264::{self, DecoderConfig},
-    format::normalize::{Normalized, Normalizer},
+    format::normalize::Normalizer,
     format::{
-        flv::{self, Packet, Tag},
-        mpegts,
+        envelope,
+        flv::{self, Tag},
+        mpegts, wire,
     },
     health::{Vantage, assess},
     rtp,
-    transcode::{Encoded, Input, Message},
+    transcode::{Input, Job},
 };
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 /// Reads the input as FLV tags, and each tag's body also as an RTP payload.
 pub(crate) fn inspect(mut data: &[u8]) {
     let (mut by_flv, mut by_rtp, mut now) = (Inspector::default(), Inspector::default(), Duration::ZERO);
+    let mut demuxer = flv::Demuxer::default();
     while let Some(Tag { tag_type, timestamp, body }) = Tag::take(&mut data) {
         now += Duration::from_millis(body.len() as u64 * 10);
-        if let Some(packet) = Packet::parse(tag_type, body) {
-            by_flv.flv(now, timestamp, packet);
+        if let Some(frame) = demuxer.push(Tag::new(tag_type, timestamp, body.to_vec())) {
+            by_flv.push(now, &frame);
         }
         if let Some(track) = flv::track(tag_type) {
             by_rtp.rtp(now, track, timestamp, body);
@@ -35,11 +37,13 @@ pub(crate) fn splice(mut data: &[u8]) {
     /// The splicer's work per frame grows until its limits are reached, which would look quadratic at the sizes that are compared.
     const TAGS_MAX: usize = 256;
     let budget = Budget::new(1 << 20);
-    let (mut by_flv, mut buffer) = (flv::Receiver::default(), Buffer::new(budget.share(usize::MAX)));
+    let (mut by_flv, mut buffer) = (media::Receiver::default(), Buffer::new(budget.share(usize::MAX)));
     let (mut by_rtp, mut stream) =
         (PerTrack::from_fn(rtp::Receiver::from_node), rtp::Stream::new(budget.share(usize::MAX)));
-    let (mut gop, mut gaps, mut muxer) = (rtp::CachedGop::default(), flv::GapFiller::default(), flv::Muxer::default());
-    let (mut cursor, mut newest, mut now) = (buffer.cursor(), PerTrack::default(), Duration::ZERO);
+    let (mut gop, mut gaps, mut muxer) =
+        (rtp::CachedGop::default(), media::GapFiller::default(), flv::Muxer::default());
+    let (mut cursor, mut newest, mut now) = (buffer.cursor(), BTreeMap::new(), Duration::ZERO);
+    let (mut parser, mut items) = (flv::Parser::default(), Vec::new());
     for (index, Tag { tag_type, timestamp, body }) in
         (0..).zip(std::iter::from_fn(|| Tag::take(&mut data)).take(TAGS_MAX))
     {
@@ -49,15 +53,18 @@ pub(crate) fn splice(mut data: &[u8]) {
             by_rtp = PerTrack::from_fn(rtp::Receiver::from_node);
         }
         let tag = Tag::new(tag_type, timestamp, body.to_vec());
-        any((gaps.fill(&tag), gop.push(tag.clone()), stream.offer_cached_gop(gop.frames().to_vec())));
+        parser.push(tag.clone(), &mut items);
+        for frame in items.iter().filter_map(Demuxed::frame) {
+            any((gaps.fill(frame), gop.push(frame), stream.offer_cached_gop(gop.frames().to_vec())));
+        }
         if let (Some(track), [_, jitter, _, _, _, _, _, _, _, payload @ ..]) = (tag.track(), body) {
             let (sequence, marker) = (index + u64::from(*jitter), jitter & 1 != 0);
             let packet = rtp::Packet { sequence, timestamp, marker, keyframe: tag.is_keyframe(), payload, padding: 0 };
             by_rtp[track].push(now, 1, &packet, &mut stream, &mut rtp::Output::default());
         }
-        by_flv.push(now, tag, &mut buffer);
+        items.drain(..).for_each(|item| by_flv.push(now, item, &mut buffer));
         while let Some(frame) = buffer.read(&mut cursor) {
-            assert!(Option::replace(&mut newest[frame.track], frame.dts) <= Some(frame.dts));
+            assert!(newest.insert(frame.track, frame.dts) <= Some(frame.dts));
             muxer.push(frame, &mut Vec::new());
         }
     }
@@ -97,11 +104,13 @@ pub(crate) fn live_stream(data: &[u8]) {
     }
     demuxer.finish(&mut demuxed);
     let (mut timeline, mut pacer) = (Timeline::new(Transport::Rtmp), media::Pacer::default());
-    let (mut frames, mut muxer, mut out) = (flv::Demuxer::default(), mpegts::LiveMuxer::default(), Vec::new());
-    for (now, item) in (0..).map(Duration::from_secs).zip(demuxed) {
-        let mpegts::Demuxed::Tag(tag) = item else { continue };
-        pacer.push(now, tag.rebase(now, &mut timeline));
-        if let Some(frame) = pacer.pop(now).and_then(|tag| frames.push(tag)) {
+    let (mut cataloger, mut muxer, mut out) = (media::Cataloger::default(), mpegts::LiveMuxer::default(), Vec::new());
+    let (mut normalizer, mut normalized) = (Normalizer::default(), Vec::new());
+    demuxed.into_iter().for_each(|item| normalizer.push(item, &mut normalized));
+    for (now, item) in (0..).map(Duration::from_secs).zip(normalized) {
+        let Demuxed::Frame(frame) = item else { continue };
+        pacer.push(now, timeline.place(now, frame));
+        if let Some(frame) = pacer.pop(now).map(|frame| cataloger.attach(frame)) {
             muxer.push(&frame, &mut out);
         }
     }
@@ -131,26 +140,35 @@ pub(crate) fn bridge(data: &[u8]) {
     }
 }
 
-/// Reads the input as FLV tags. Each is a frame to normalize and to convert, a message from another edge, and an RTP payload of H.264 and of VP8.
+/// Reads the input as FLV tags. Each is a frame to normalize, to wrap and to convert, an envelope, a message from another edge, and an RTP payload of H.264 and of VP8.
 pub(crate) fn transcode(data: &[u8]) {
-    let (mut rest, mut demuxer, mut packetizer) = (data, flv::Demuxer::default(), rtp::Packetizer::default());
+    let (mut rest, mut parser, mut packetizer) = (data, flv::Parser::default(), rtp::Packetizer::default());
     let (mut normalizer, mut stills) = (Normalizer::default(), StillFiller::default());
+    let (mut ladder, mut unwrapper, mut records) =
+        <(media::EncoderLadder, envelope::Unwrapper, wire::Reader)>::default();
     let mut depacketizers = [rtp::VideoCodec::H264, rtp::VideoCodec::Vp8].map(rtp::Depacketizer::new);
     for (step, Tag { tag_type, timestamp, body }) in (0..).zip(std::iter::from_fn(|| Tag::take(&mut rest))) {
         let (now, tag) = (Duration::from_millis(step * 40), Tag::new(tag_type, timestamp, body.to_vec()));
-        let mut normalized = Vec::new();
-        normalizer.push(tag.clone(), &mut normalized);
-        for item in normalized {
-            if let Normalized::Tag(tag) = item {
-                stills.push(now, tag, false, &mut Vec::new());
-            }
+        let (mut items, mut normalized) = (Vec::new(), Vec::new());
+        parser.push(tag.clone(), &mut items);
+        for item in items {
+            any(unwrapper.unwrap(item.clone()));
+            normalizer.push(item, &mut normalized);
         }
-        if let Some(Message::Frame { frame, .. }) = Message::decode(&tag) {
+        for frame in normalized.iter().filter_map(Demuxed::frame) {
+            stills.push(now, frame.clone(), false, &mut Vec::new());
+            let (mut input, header) = Input::new(frame, 30);
+            any((
+                Job::conversion(frame),
+                header,
+                input.write(frame),
+                input.read(0, tag.clone()),
+                ladder.label(frame.clone()),
+            ));
+            check_envelope(frame);
+        }
+        if let Ok(Some(wire::Message::Frame { frame, .. })) = records.split_from(&mut body.into()) {
             any((frame.dimensions(), packetizer.push(now, &frame)));
-        }
-        if let Some(frame) = demuxer.push(tag.clone()).as_ref().and_then(Encoded::from_frame) {
-            let (mut input, header) = Input::new(&frame, 30);
-            any((frame.conversion(), header, input.write(&frame), input.restore(&tag)));
         }
         let (sequence, marker, keyframe) = (step + u64::from(tag_type >> 6), tag_type & 1 != 0, tag_type & 8 != 0);
         for depacketizer in &mut depacketizers {
@@ -158,4 +176,16 @@ pub(crate) fn transcode(data: &[u8]) {
             std::iter::from_fn(|| depacketizer.pop(now)).for_each(any);
         }
     }
+}
+
+/// A normalized frame comes back from a node as it went in.
+fn check_envelope(frame: &Frame) {
+    let Some(wrapped) = envelope::Wrapper::default()
+        .wrap(frame, true)
+        .filter(|_| frame.codec().is_carried() && !frame.config().is_empty())
+    else {
+        return;
+    };
+    let pulled = envelope::Unwrapper::default().unwrap(Demuxed::Frame(wrapped));
+    assert_eq!(pulled.as_ref().and_then(Demuxed::frame), Some(frame));
 }
