@@ -31,7 +31,7 @@ RUN sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/debian.s
     --enable-demuxer=flv,image_jpeg_pipe,image_pgm_pipe,image_png_pipe,image_webp_pipe,matroska,mov,mpegts \
     --enable-muxer=flv,image2pipe,mp4,mpegts --enable-encoder=aac,libx264,mjpeg \
     --enable-decoder=flashsv,flv,h263,h264,hevc,libdav1d,mjpeg,mpeg2video,mpeg4,pgm,png,vp6f,vp8,vp9,webp \
-    --enable-decoder=aac,aac_latm,ac3,adpcm_swf,dca,eac3,flac,mp2,mp3,nellymoser,opus,pcm_alaw,pcm_mulaw,pcm_s16le,pcm_u8,s302m,speex \
+    --enable-decoder=aac,aac_latm,ac3,adpcm_g722,adpcm_g726,adpcm_swf,amrnb,amrwb,dca,eac3,flac,mp2,mp3,nellymoser,opus,pcm_alaw,pcm_mulaw,pcm_s16le,pcm_u8,s302m,speex \
     --enable-parser=aac,aac_latm,ac3,av1,dca,flac,h263,h264,hevc,mjpeg,mpeg4video,mpegaudio,mpegvideo,opus,png,pnm,vp8,vp9,webp \
     --enable-bsf=aac_adtstoasc,extract_extradata,vp9_superframe_split \
     --enable-filter=aformat,anull,aresample,format,loop,null,pad,scale,setpts,setsar,settb,split,trim,yadif \
