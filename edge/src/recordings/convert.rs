@@ -138,7 +138,14 @@ impl Work {
         };
         let (width, height) = (width.into(), height.into());
         // The deinterlacer leaves progressive frames as they are.
-        let source = VideoProfile { width, height, frame_rate, interlaced: !init.needs_copy(), webrtc_safe: false };
+        let source = VideoProfile {
+            width,
+            height,
+            frame_rate,
+            interlaced: !init.needs_copy(),
+            webrtc_safe: false,
+            needs_copy: init.needs_copy(),
+        };
         Ok(Some(Self { frames, from: from.unwrap_or_default(), until, source }))
     }
 
