@@ -3,6 +3,7 @@
 //! They speak to control-api as any administrator may, through [`client::ApiClient`]. Answers are read by name and what is absent shows as `-`: the
 //! tool is also used against a cluster that is older or newer than itself.
 
+mod access;
 mod address;
 pub(crate) mod client;
 mod download;
@@ -109,7 +110,11 @@ pub async fn users(api: ApiArgs, command: UsersCommand, config: Config) -> anyho
         UsersCommand::List => users::list(&mut client).await?,
         UsersCommand::Add { email, name, role } => users::add(&mut client, &email, name.as_deref(), &role).await?,
         UsersCommand::ResetPassword { email } => users::reset_password(&mut client, &email).await?,
-        UsersCommand::Disable { email } => users::disable(&mut client, &email, true).await?,
+        UsersCommand::WatchOnly { email, state } => access::watch_only(&mut client, &email, state == "on").await?,
+        UsersCommand::Disable { email, transfer_to: Some(to) } => {
+            access::replace_owner(&mut client, &email, &to).await?
+        }
+        UsersCommand::Disable { email, transfer_to: None } => users::disable(&mut client, &email, true).await?,
         UsersCommand::Enable { email } => users::disable(&mut client, &email, false).await?,
         UsersCommand::Quota(args) => users::quota(&mut client, &args).await?,
         UsersCommand::UnlinkSso { email } => users::unlink_sso(&mut client, &email).await?,
@@ -127,9 +132,12 @@ pub async fn streams(api: ApiArgs, command: StreamsCommand, config: Config) -> a
         StreamsCommand::Create { title, visibility, record } => {
             streams::create(&mut client, &title, &visibility, record).await?
         }
+        StreamsCommand::Import { file, dry_run } => streams::import(&mut client, &file, dry_run).await?,
+        StreamsCommand::Delete { stream } => streams::delete(&mut client, &stream).await?,
         StreamsCommand::Show { stream } => streams::show(&mut client, &stream).await?,
         StreamsCommand::Source(source) => streams::source(&mut client, source).await?,
         StreamsCommand::Slate { stream, state } => streams::slate(&mut client, &stream, &state).await?,
+        StreamsCommand::Access(command) => access::run(&mut client, command).await?,
         StreamsCommand::End { stream } => streams::end(&mut client, &stream).await?,
     };
     shown.print(api.json);
@@ -158,6 +166,17 @@ pub async fn recordings(api: ApiArgs, command: RecordingsCommand, config: Config
         RecordingsCommand::Download { recording, file, clip } => {
             recordings::download(&mut client, &recording, file, &clip, api.json).await?
         }
+        RecordingsCommand::Timeline { stream, from, to } => {
+            recordings::timeline(&mut client, &stream, from, to).await?
+        }
+        RecordingsCommand::Export { stream, file, from, to } => {
+            recordings::export(&mut client, &stream, &file, from..to, api.json).await?
+        }
+        RecordingsCommand::Retention { stream, days, max_gb, reset } => {
+            recordings::retention(&mut client, &stream, days, max_gb, reset).await?
+        }
+        RecordingsCommand::Keep { recording } => recordings::set_keep(&mut client, &recording, true).await?,
+        RecordingsCommand::Unkeep { recording } => recordings::set_keep(&mut client, &recording, false).await?,
         RecordingsCommand::Delete { recording } => recordings::delete(&mut client, &recording).await?,
         RecordingsCommand::Publish { recording } => recordings::set_private(&mut client, &recording, false).await?,
         RecordingsCommand::Unpublish { recording } => recordings::set_private(&mut client, &recording, true).await?,

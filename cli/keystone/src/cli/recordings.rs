@@ -2,7 +2,9 @@
 
 use super::ids;
 use clap::{Args, Subcommand};
+use proto::api::timestamp;
 use std::path::PathBuf;
+use time::OffsetDateTime;
 
 /// What can be done with recordings.
 #[derive(Debug, Subcommand)]
@@ -33,6 +35,57 @@ pub enum RecordingsCommand {
         file: Option<PathBuf>,
         #[command(flatten)]
         clip: ClipArgs,
+    },
+    /// Show what is recorded of a stream between two times, and the gaps.
+    Timeline {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// A time with its zone, such as 2026-12-01T14:00+01:00 [default: 24 hours before --to].
+        #[arg(long, value_name = "TIME", value_parser = timestamp::parse)]
+        from: Option<OffsetDateTime>,
+        /// At most 32 days after --from [default: now].
+        #[arg(long, value_name = "TIME", value_parser = timestamp::parse)]
+        to: Option<OffsetDateTime>,
+    },
+    /// Download a time range as one MP4, across recordings.
+    Export {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// Where to save it. An existing file is replaced.
+        file: PathBuf,
+        /// A time with its zone, such as 2026-12-01T14:00+01:00.
+        #[arg(long, value_name = "TIME", value_parser = timestamp::parse)]
+        from: OffsetDateTime,
+        /// At most 25 hours after --from.
+        #[arg(long, value_name = "TIME", value_parser = timestamp::parse)]
+        to: OffsetDateTime,
+    },
+    /// Show or change how long a stream's recordings are stored. Those beyond a new limit are deleted at once.
+    Retention {
+        /// The stream's id or watch URL.
+        #[arg(value_parser = ids::stream)]
+        stream: String,
+        /// Delete recordings this many days after they end.
+        #[arg(long)]
+        days: Option<u32>,
+        /// Delete the oldest recordings beyond this many gigabytes.
+        #[arg(long)]
+        max_gb: Option<u32>,
+        /// Remove the limits that this command does not set.
+        #[arg(long)]
+        reset: bool,
+    },
+    /// Exempt a recording from retention.
+    Keep {
+        #[command(flatten)]
+        recording: RecordingArgs,
+    },
+    /// Let retention delete a kept recording again.
+    Unkeep {
+        #[command(flatten)]
+        recording: RecordingArgs,
     },
     /// Give a private recording the same visibility as its stream.
     Publish {

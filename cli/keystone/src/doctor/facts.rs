@@ -187,6 +187,7 @@ pub struct Diagnostics {
     pub seals: Seals,
     pub webhooks: Webhooks,
     pub restreams: Restreams,
+    pub sources_failing: Option<u64>,
     pub settings: Option<BTreeMap<String, String>>,
 }
 
@@ -215,6 +216,7 @@ pub struct Restreams {
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct Storage {
     pub edges: Vec<EdgeStorage>,
+    pub disk: Option<proto::api::DiskForecast>,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]

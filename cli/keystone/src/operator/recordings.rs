@@ -5,13 +5,20 @@ use super::{
     download,
     read::{number, since, size, span, text},
     shown::Shown,
+    storage::forecast,
     table::Table,
 };
 use crate::cli::{ClipArgs, RecordingArgs};
 use local::say;
+use proto::api::{PutRetention, timestamp};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
-use std::{path::PathBuf, time::Duration};
+use std::{
+    ops::Range,
+    path::{Path, PathBuf},
+    time::Duration,
+};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::Instant;
 
 /// Recordings read at most.
@@ -57,7 +64,8 @@ fn table(recordings: &[Value], now_ms: u64) -> Table {
 /// Like `ready` or `ready, private, disk_full`.
 fn state(recording: &Value) -> String {
     let private = (recording["private"] == true).then_some("private");
-    [recording["state"].as_str(), private, recording["problem"].as_str()]
+    let kept = (recording["keep"] == true).then_some("kept");
+    [recording["state"].as_str(), private, recording["problem"].as_str(), kept]
         .into_iter()
         .flatten()
         .collect::<Vec<_>>()
@@ -72,6 +80,95 @@ pub(crate) async fn set_private(
     let updated = client.patch(&path(recording), &json!({ "private": private })).await?;
     let result = if private { "private" } else { "published: it has the same visibility as its stream" };
     Ok(Shown::line(format!("Recording {} is {result}.", recording.recording), updated))
+}
+
+pub(crate) async fn set_keep(
+    client: &mut ApiClient,
+    recording: &RecordingArgs,
+    keep: bool,
+) -> Result<Shown, ClientError> {
+    let updated = client.patch(&path(recording), &json!({ "keep": keep })).await?;
+    let result = if keep { "exempt from" } else { "subject to" };
+    Ok(Shown::line(format!("Recording {} is {result} retention.", recording.recording), updated))
+}
+
+pub(crate) async fn retention(
+    client: &mut ApiClient,
+    stream: &str,
+    days: Option<u32>,
+    max_gb: Option<u32>,
+    reset: bool,
+) -> Result<Shown, ClientError> {
+    let path = format!("/v1/streams/{stream}/retention");
+    let mut found = client.get(&path).await?;
+    if reset || days.or(max_gb).is_some() {
+        let current = |field: &str| found[field].as_u64().filter(|_| !reset);
+        let days = days.or_else(|| current("days")?.try_into().ok());
+        let max_bytes = max_gb.map(|gigabytes| u64::from(gigabytes) * 1_000_000_000).or(current("max_bytes"));
+        found = client.put(&path, &json!(PutRetention { days, max_bytes })).await?;
+    }
+    let bytes = |field| number(&found, &[field]).map_or_else(|| "none".to_owned(), size);
+    let days =
+        number(&found, &["/days", "/default_days"]).map_or_else(|| "none".to_owned(), |days| format!("{days} days"));
+    let mut lines = vec![
+        format!("age limit   {days}"),
+        format!("size limit  {}", bytes("/max_bytes")),
+        format!("stored      {}, of which {} is kept", bytes("/stored_bytes"), bytes("/kept_bytes")),
+        format!("per day     {}", bytes("/bytes_per_day")),
+    ];
+    lines.extend(serde_json::from_value(found["disk"].clone()).map(|disk| format!("disk        {}", forecast(disk))));
+    lines.extend(found["paused"]["reason"].as_str().map(|reason| format!("paused      {reason}")));
+    Ok(Shown::lines(lines, found))
+}
+
+/// The times are in UTC, so they need no escaping.
+fn range_query(from: Option<OffsetDateTime>, to: Option<OffsetDateTime>) -> String {
+    let pair = |(name, time): (&str, Option<OffsetDateTime>)| Some(format!("{name}={}", time?.format(&Rfc3339).ok()?));
+    Vec::from_iter([("from", from), ("to", to)].into_iter().filter_map(pair)).join("&")
+}
+
+pub(crate) async fn timeline(
+    client: &mut ApiClient,
+    stream: &str,
+    from: Option<OffsetDateTime>,
+    to: Option<OffsetDateTime>,
+) -> Result<Shown, ClientError> {
+    let found = client.get(&format!("/v1/streams/{stream}/timeline?{}", range_query(from, to))).await?;
+    let mut items = Vec::from_iter(["spans", "gaps"].into_iter().filter_map(|list| found[list].as_array()).flatten());
+    items.sort_by_cached_key(|item| timestamp::parse(&text(item, &["/from"])));
+    let mut table = Table::new(&["from", "to", "recording", "gap"]);
+    for item in items {
+        let [from, to, recording, reason] = ["/from", "/to", "/recording", "/reason"].map(|field| text(item, &[field]));
+        table.row(vec![format!("{from:.19}Z"), format!("{to:.19}Z"), recording, reason]);
+    }
+    Ok(Shown::lines(table.lines(), found))
+}
+
+pub(crate) async fn export(
+    client: &mut ApiClient,
+    stream: &str,
+    file: &Path,
+    range: Range<OffsetDateTime>,
+    quiet: bool,
+) -> Result<Shown, ClientError> {
+    let query = range_query(Some(range.start), Some(range.end));
+    let found = client.get(&format!("/v1/streams/{stream}/timeline?{query}")).await?;
+    let url = format!("{}?{query}", text(&found, &["/mp4"]));
+    let bytes = download::save(&url, &play_token(client, stream).await?, file, quiet).await?;
+    let line = format!("{} is saved: {}", file.display(), size(bytes));
+    let shown = Shown::line(line, json!({ "file": file, "bytes": bytes, "gaps": found["gaps"] }));
+    let has_gaps = found["gaps"].get(0).is_some();
+    Ok(if has_gaps {
+        shown.noting("The range has gaps, which are cut out. `keystone recordings timeline` lists them.")
+    } else {
+        shown
+    })
+}
+
+/// Edges accept only play tokens, not accounts. A preview also gets drafts, and what is trimmed off.
+async fn play_token(client: &mut ApiClient, stream: &str) -> Result<String, ClientError> {
+    let asked = json!({ "action": "play", "preview": true, "ttl_seconds": TOKEN_SECONDS });
+    Ok(text(&client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?, &["/token"]))
 }
 
 pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<Shown, ClientError> {
@@ -117,11 +214,8 @@ pub(crate) async fn download(
     let RecordingArgs { stream, recording: id } = recording;
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{stream}-{id}.mp4")));
     let found = wait_until_saved(client, recording).await?;
-    // Edges accept only play tokens, not accounts.
-    let asked = json!({ "action": "play", "ttl_seconds": TOKEN_SECONDS });
-    let issued = client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?;
-    let saved =
-        download::save(&clip_url(text(&found, &["/mp4"]), clip), &text(&issued, &["/token"]), &file, quiet).await;
+    let token = play_token(client, stream).await?;
+    let saved = download::save(&clip_url(text(&found, &["/mp4"]), clip), &token, &file, quiet).await;
     let bytes = match saved {
         Err(ClientError::Refused { code, status, .. })
             if code == "recording-not-found" && found["state"] == "recording" =>

@@ -1,7 +1,20 @@
 //! Explains the problems in `GET /v1/recordings/storage`, for `status` and `doctor`.
 
+use proto::api::DiskForecast;
+
 /// A healthy edge holds about one segment per recording.
 const BACKLOG_WARN_SEGMENTS: u64 = 300;
+
+pub(crate) fn forecast(DiskForecast { days_held, days_until_full }: DiskForecast) -> String {
+    let days = |days| match days {
+        0 => "less than a day".to_owned(),
+        1 => "1 day".to_owned(),
+        days => format!("{days} days"),
+    };
+    let outlook = days_until_full
+        .map_or_else(|| "retention keeps it from filling".to_owned(), |left| format!("will be full in {}", days(left)));
+    format!("holds {} of recordings, and {outlook}", days(days_held))
+}
 
 pub(crate) struct Problem {
     pub(crate) reason: String,

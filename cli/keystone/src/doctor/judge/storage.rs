@@ -3,14 +3,16 @@
 use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
 use crate::{
     doctor::facts::{EdgeStorage, Facts},
-    operator::storage::{Problem, explain},
+    operator::storage::{Problem, explain, forecast},
 };
 
 const CHECK: &str = "recordings";
+/// As the alert `KeystoneRecordingDiskFilling`.
+const WARN_DAYS: u64 = 7;
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
-    let edges = match &facts.storage {
-        Some(Ok(storage)) => &storage.edges,
+    let (edges, disk) = match &facts.storage {
+        Some(Ok(storage)) => (&storage.edges, storage.disk),
         Some(Err(why)) => return vec![skipped(CHECK, why)],
         None => return vec![skipped(CHECK, NOT_SIGNED_IN)],
     };
@@ -27,6 +29,14 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     if findings.is_empty() {
         findings.push(ok(CHECK, format!("store and spool work on {coverage}")));
     }
+    findings.extend(disk.map(|disk| match disk.days_until_full {
+        Some(..WARN_DAYS) => warn(
+            "retention",
+            format!("the disk {}", forecast(disk)),
+            "set limits with `keystone recordings retention STREAM --days N`, or enlarge the disk",
+        ),
+        Some(_) | None => ok("retention", format!("the disk {}", forecast(disk))),
+    }));
     findings
 }
 

@@ -83,7 +83,7 @@ fn well() -> Facts {
         disks: vec![("/".to_owned(), 50 << 30, 100 << 30)],
         on_server: true,
         recordings_enabled: true,
-        storage: Some(Ok(Storage { edges: vec![EdgeStorage::default(); 2] })),
+        storage: Some(Ok(Storage { edges: vec![EdgeStorage::default(); 2], disk: None })),
         diagnostics: Some(Ok(Diagnostics::default())),
         ..Facts::default()
     }
@@ -127,6 +127,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
         ("seals", Verdict::Fail, |f| report(f).seals.unreadable = 1),
         ("webhooks", Verdict::Warn, |f| (report(f).webhooks.total, report(f).webhooks.failing) = (2, 1)),
         ("webhooks", Verdict::Warn, |f| (report(f).webhooks.total, report(f).webhooks.disabled) = (2, 1)),
+        ("sources", Verdict::Warn, |f| report(f).sources_failing = Some(2)),
         ("restreams", Verdict::Warn, |f| (report(f).restreams.total, report(f).restreams.failing) = (2, 1)),
         ("migrations", Verdict::Warn, |f| f.postgres.as_mut().unwrap().as_mut().unwrap().migration = Some(i32::MAX)),
         ("secrets", Verdict::Fail, |f| set(f, "JWT_SECRET", "change-me-change-me-change-me-change-me")),
@@ -287,7 +288,17 @@ fn storage_problems_name_their_remedy() {
         (None, 0, Verdict::Warn, "every edge"),
     ] {
         let edge = EdgeStorage { edge: "e1".to_owned(), problem: problem.map(str::to_owned), segments_waiting };
-        let found = finding_of(&Facts { storage: Some(Ok(Storage { edges: vec![edge] })), ..well() }, "recordings");
+        let found =
+            finding_of(&Facts { storage: Some(Ok(Storage { edges: vec![edge], disk: None })), ..well() }, "recordings");
         assert!(found.verdict == verdict && found.remedy.contains(remedy), "{found:?}");
+    }
+}
+
+#[test]
+fn a_disk_that_fills_within_a_week_is_a_warning() {
+    for (days_until_full, verdict) in [(Some(6), Verdict::Warn), (Some(7), Verdict::Ok), (None, Verdict::Ok)] {
+        let disk = Some(proto::api::DiskForecast { days_held: 20, days_until_full });
+        let found = finding_of(&Facts { storage: Some(Ok(Storage { edges: vec![], disk })), ..well() }, "retention");
+        assert!(found.verdict == verdict && found.reason.contains("holds 20 days"), "{found:?}");
     }
 }
