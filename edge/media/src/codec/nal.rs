@@ -5,6 +5,8 @@ use mp4_atom::{Atom as _, Hvcc};
 
 const SETS_MAX: usize = 30;
 const SET_LEN_MAX: usize = 1_024;
+/// Parsing allocates for every unit of an `hvcC` record, however short.
+const RECORD_LEN_MAX: usize = 64 * 1024;
 
 /// The parameter sets in effect, ordered by type and then by age.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -54,6 +56,9 @@ impl Syntax {
         if self == Self::H264 {
             let config = h264::DecoderConfig::parse(record)?;
             return Some((config.length_size(), config.units(&[], true).map(<[u8]>::to_vec).collect()));
+        }
+        if record.len() > RECORD_LEN_MAX {
+            return None;
         }
         let hvcc = Hvcc::decode_body(&mut record).ok()?;
         let sets = hvcc.arrays.into_iter().flat_map(|array| array.nalus).filter(|unit| self.is_parameter_set(unit));
