@@ -85,6 +85,7 @@ async function withCompany(run, steps) {
 
 /** Takes screenshots at desktop and phone size, where neither the page nor a tab may be cut off. */
 async function look({ shot }, page, name) {
+  await page.evaluate(() => scrollTo(0, 0));
   const desktop = page.viewportSize();
   await shot(page, `event-${name}`);
   await page.setViewportSize(PHONE);
@@ -269,8 +270,8 @@ async function replay(run) {
   assert.deepEqual((await list.json()).items, []);
   await link(max, "Trim and publish").click();
   await plays(max);
-  await max.getByLabel("Replay starts at").fill("0:04");
-  await max.getByLabel("Replay ends at").fill("0:16");
+  await max.getByLabel("Starts at").fill("0:04");
+  await max.getByLabel("Ends at").fill("0:16");
   await button(max, "Publish replay").click();
   await button(max, "Withdraw").waitFor();
   await look(run, max, "publish");

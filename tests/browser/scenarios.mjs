@@ -119,7 +119,7 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   step("the broadcast is in the history");
   await owner.getByRole("link", { name: "History" }).click();
   const row = owner.locator(".broadcast").first();
-  await row.getByText("Ended by the owner or an administrator").waitFor();
+  await row.getByText("Ended by a manager or an administrator").waitFor();
   await row.locator(".peak strong").waitFor();
   await shot(owner, "history-kicked");
 

@@ -3,7 +3,7 @@ import { type UseQueryResult, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, manages, useWho } from "../api/keystone";
-import { leave } from "../api/membership";
+import { hasJoined, leave } from "../api/membership";
 import { needsAudience, stream as streamQuery } from "../api/queries";
 import type { Stream } from "../api/schema";
 import { credential } from "../play/credential";
@@ -178,7 +178,9 @@ function About({ stream, live }: { stream: Stream | undefined; live: boolean }):
         </strong>
       )}
       <StreamLamp of={stream} playing={live} />
-      {stream && stream.visibility !== "public" && <VisibilityTag of={stream.visibility} audience={stream.audience} />}
+      {stream && stream.visibility !== "public" && (
+        <VisibilityTag of={stream.visibility} audience={stream.audience ?? hasJoined(stream.id)} />
+      )}
       {stream?.live && (
         <span class="soft">
           <span data-figure="viewers">{common.viewers(stream.live.viewers)}</span> · <Since of={stream.live} />

@@ -15,6 +15,10 @@ import { apply, next, type Theme, theme } from "./theme";
 
 const ICONS = { auto: "auto", light: "sun", dark: "moon" } as const;
 
+/** A viewer returns to the stream after signing in. */
+const wayBack = (): string =>
+  location.pathname.startsWith("/watch/") ? `#${location.pathname}${location.search}` : "";
+
 export function Menu(): JSX.Element {
   const who = useWho();
   return (
@@ -23,7 +27,7 @@ export function Menu(): JSX.Element {
       <ThemeButton />
       {who.phase === "out" && (
         <>
-          <a class="button quiet" href="/signin">
+          <a class="button quiet" href={`/signin${wayBack()}`}>
             {common.signIn}
           </a>
           <Register />
@@ -39,7 +43,7 @@ function Register(): JSX.Element | null {
   const { data } = useQuery(registration);
   if (data?.open === false) return null;
   return (
-    <a class="button primary" href="/register">
+    <a class="button primary" href={`/register${wayBack()}`}>
       {common.signUp}
     </a>
   );

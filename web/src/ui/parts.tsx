@@ -75,7 +75,7 @@ export function VisibilityTag({
   audience,
 }: {
   of: Visibility;
-  audience?: Stream["audience"] | undefined;
+  audience?: Stream["audience"] | boolean | undefined;
 }): JSX.Element {
   if (of === "private" && audience) return <span class="tag">{common.signedInOnly}</span>;
   return (

@@ -42,7 +42,7 @@ export function Presence(props: Props): JSX.Element | null {
   useEffect(() => (isRecorded ? startReporting(() => latest.current, renew) : undefined), [stream, isRecorded]);
   if (!isRecorded) return null;
   return (
-    <p class="soft">
+    <p class="presence soft">
       <Icon name="users" /> {audienceTexts.recorded}
     </p>
   );

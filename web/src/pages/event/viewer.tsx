@@ -55,7 +55,7 @@ export function ReplayOffer({ stream }: { stream: Stream }): JSX.Element {
     <div class="stage replay-offer">
       {stream.picture && <img class="backdrop" src={pictureAt(stream.picture)} alt="" />}
       <div class="curtain">
-        <a class="button primary big" href={`/watch/${stream.id}/${stream.replay}${behind()}`}>
+        <a class="button primary" href={`/watch/${stream.id}/${stream.replay}${behind()}`}>
           <Icon name="play" /> {text.watchReplay}
         </a>
       </div>

@@ -56,7 +56,7 @@ export function ControlRoom({ stream }: { stream: Stream }): JSX.Element {
             </dl>
             {(live?.session || reconnecting) && <EndBroadcast stream={stream} />}
           </div>
-          {recordings && since && <RecordingStatus stream={stream} since={since} />}
+          {recordings && since && !stream.rehearsal && <RecordingStatus stream={stream} since={since} />}
         </div>
         <Health stream={stream} />
       </div>

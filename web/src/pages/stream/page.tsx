@@ -1,8 +1,10 @@
 /** `/streams/{stream}` and what is below it: one of the user's streams. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
 import { manages, useWho } from "../../api/keystone";
-import { isDenied, stream as streamQuery } from "../../api/queries";
+import { leave } from "../../api/membership";
+import { isDenied, queries, stream as streamQuery } from "../../api/queries";
 import type { Stream } from "../../api/schema";
 import { type StreamTab, useTitle } from "../../router";
 import { common } from "../../text/common";
@@ -41,6 +43,11 @@ export function StreamPage({ id, tab }: { id: string; tab: StreamTab }): JSX.Ele
   const me = who.phase === "in" ? who.user.id : "";
   const { recordings } = useSite();
   const { data: stream, error, refetch } = useQuery(streamQuery(id, me));
+  // The user may have become a manager since the watch page read the stream as a viewer.
+  useEffect(() => {
+    leave(id);
+    if (stream && !manages(stream)) void queries.resetQueries({ queryKey: ["stream", id, me] });
+  }, [id]);
   const names = tabNames();
   useTitle(stream && `${names[tab]} · ${stream.title}`);
   if (stream === undefined || isDenied(error)) {

@@ -95,7 +95,7 @@ function Form({ stream, draftKey, onDiscard }: Props & { onDiscard: () => void }
       <VideoField {...stream} />
       <LadderField {...stream} />
       <Refusal problem={problem} />
-      <div class="actions">
+      <div class={draft.dirty ? "actions unsaved" : "actions"}>
         <button type="submit" class="primary" disabled={busy}>
           {busy ? studio.settings.saving : studio.settings.save}
         </button>

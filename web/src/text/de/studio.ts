@@ -347,7 +347,7 @@ export const studio: typeof english = {
     ended: "Beendet",
     reasons: {
       client_left: "Vom Streamer beendet",
-      kicked: "Vom Besitzer oder einem Administrator beendet",
+      kicked: "Von einem Manager oder Administrator beendet",
       taken_over: "Von einem anderen Gerät übernommen",
       revoked: "Schlüssel widerrufen",
       node_lost: "Serverausfall",
@@ -358,7 +358,7 @@ export const studio: typeof english = {
     },
     why: {
       client_left: "Der Stream wurde auf dem Gerät des Streamers beendet.",
-      kicked: "Der Besitzer oder ein Administrator hat den Streamer getrennt, oder ein Limit war überschritten.",
+      kicked: "Ein Manager oder Administrator hat den Streamer getrennt, oder ein Limit war überschritten.",
       taken_over: "Der Stream ging auf einem anderen Gerät oder in einem anderen Fenster live und löste diesen ab.",
       revoked: "Der Streamschlüssel wurde widerrufen oder ersetzt, oder das Konto wurde deaktiviert.",
       node_lost:

@@ -349,7 +349,7 @@ export const studio = {
     ended: "Ended",
     reasons: {
       client_left: "Ended by the streamer",
-      kicked: "Ended by the owner or an administrator",
+      kicked: "Ended by a manager or an administrator",
       taken_over: "Replaced by another device",
       revoked: "Key revoked",
       node_lost: "Server failure",
@@ -360,7 +360,7 @@ export const studio = {
     } satisfies Record<EndReason, string>,
     why: {
       client_left: "The stream was ended on the streaming device.",
-      kicked: "The owner or an administrator disconnected the streamer, or a quota was exceeded.",
+      kicked: "A manager or an administrator disconnected the streamer, or a quota was exceeded.",
       taken_over: "The stream went live on another device or in another window, which replaced this one.",
       revoked: "The stream key was revoked or replaced, or the account was disabled.",
       node_lost: "A server failed. Browsers and most encoders reconnect automatically and continue as a new broadcast.",
