@@ -159,6 +159,11 @@ const commands = {
   async open({ role, url, token, account, signal, tuned, fresh }) {
     const id = idle.pop() ?? (await createTab());
     try {
+      if (role === "page" && account) {
+        await signIn(tabs[id], new URL(url).origin, ...account);
+        await tabs[id].getByRole("button", { name: "Account of" }).waitFor();
+        await tabs[id].goto(origin);
+      }
       if (fresh) recordRequests(id);
       if (role === "hls" || fresh) await clearCache(tabs[id]);
       if (role === "hls") await tabs[id].addScriptTag({ path: here(HLS_LIBRARY) });

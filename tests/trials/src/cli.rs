@@ -29,6 +29,12 @@ pub enum Command {
     Players(Players),
     /// Attack an edge beside live streams and measure what their viewers notice (`make hostile`).
     Hostile(Hostile),
+    /// Run an RTSP camera on loopback, and print its address. It serves every path.
+    Camera {
+        /// Send HEVC instead of H.264.
+        #[arg(long)]
+        hevc: bool,
+    },
 }
 
 /// `keystone-trials chaos`.
@@ -160,6 +166,9 @@ pub struct Scenarios {
     /// Only these scenarios.
     #[arg(long, value_name = "SCENARIO", value_delimiter = ',')]
     pub only: Vec<Scenario>,
+    /// The cameras of `month`.
+    #[arg(long, value_name = "N", default_value_t = 30, value_parser = clap::value_parser!(u16).range(4..=60))]
+    pub cameras: u16,
     /// The audience of `town-hall`.
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u16).range(1..=2_000))]
     pub viewers: u16,
@@ -177,6 +186,12 @@ pub struct Scenarios {
 pub enum Scenario {
     /// A company behind one address waits for a private stream, watches it, and a tenth rewind.
     TownHall,
+    /// Imported cameras with 30 days of history record to a folder, while they, the disk and the server fail.
+    Month,
+    /// The same with an S3 server.
+    MonthS3,
+    /// The same for a signed-in audience, whose attendance is checked too.
+    StaffTownHall,
 }
 
 /// The build of Keystone to install.

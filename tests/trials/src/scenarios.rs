@@ -4,9 +4,11 @@ mod chromium;
 mod client;
 mod hls;
 mod installation;
+mod month;
 mod page;
 mod playout;
 mod requests;
+mod staff;
 mod town_hall;
 mod usage;
 mod whep;
@@ -74,8 +76,12 @@ async fn isolated(logs: &Path) -> anyhow::Result<Vec<Check>> {
 /// Runs the scenario after which the folder `logs` is named.
 async fn play(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Check>) -> anyhow::Result<()> {
     let name = logs.file_name().unwrap_or_default().to_string_lossy();
-    let installation = Installation::start(&args.build, logs).await?;
+    let start = || Installation::start(&args.build, logs);
     match Scenario::from_str(&name, false).map_err(anyhow::Error::msg)? {
-        Scenario::TownHall => town_hall::run(&installation, args.viewers, checks).await,
+        scenario @ (Scenario::Month | Scenario::MonthS3) => {
+            Box::pin(month::run(args, logs, scenario == Scenario::MonthS3, checks)).await
+        }
+        Scenario::TownHall => town_hall::run(&start().await?, args.viewers, checks).await,
+        Scenario::StaffTownHall => town_hall::run_signed_in(&start().await?, args.viewers, checks).await,
     }
 }

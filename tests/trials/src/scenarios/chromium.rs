@@ -3,6 +3,7 @@
 use super::{
     installation::{Installation, Invitation, SITE},
     requests::{self, Requests},
+    staff,
 };
 use crate::matrix::{
     Browser, Playback, Programme, Samples, Tab, ffmpeg, poll,
@@ -45,6 +46,15 @@ impl<'a> WatchPage<'a> {
     /// Follows the link with an empty cache.
     pub async fn open(browser: &'a Browser, invitation: &Invitation) -> anyhow::Result<Self> {
         let tab = browser.open(&json!({ "role": "page", "url": invitation.link(), "fresh": true })).await?;
+        Ok(Self { tab, last: (0.0, (0.0, 0.0)) })
+    }
+
+    /// Signs in, and then opens the stream's own address with an empty cache.
+    pub(super) async fn open_signed_in(browser: &'a Browser, invitation: &Invitation) -> anyhow::Result<Self> {
+        let account = [staff::CHROMIUM_EMAIL, staff::PASSWORD];
+        let tab = browser
+            .open(&json!({ "role": "page", "url": invitation.page(), "fresh": true, "account": account }))
+            .await?;
         Ok(Self { tab, last: (0.0, (0.0, 0.0)) })
     }
 

@@ -32,6 +32,14 @@ pub(super) struct Record {
     pub(super) rewound_at: Option<Instant>,
 }
 
+impl Record {
+    /// When video was playing: live, and after the rewind.
+    pub(super) fn periods(&self, now: Instant) -> impl Iterator<Item = Range<Instant>> {
+        let tracks = [(self.live.video, self.rewound_at.unwrap_or(now)), (self.rewound.video, now)];
+        tracks.into_iter().filter_map(|(track, end)| Some(track.started?..end.min(track.buffered_until?)))
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct Client {
     http: reqwest::Client,

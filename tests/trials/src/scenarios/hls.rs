@@ -13,9 +13,14 @@ use std::{
     convert::Infallible,
     time::{Duration, Instant},
 };
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 /// `maxBufferLength` of hls.js.
 const RECORDING_BUFFER: Duration = Duration::from_secs(30);
+/// As in `web/src/play/cursor.ts`.
+const PIECE_SECONDS: u32 = 60;
+const LISTED_AHEAD_MIN: Duration = Duration::from_secs(30);
+const PIECE_INTERVAL: Duration = Duration::from_secs(2);
 const VIDEO_FRAME: Duration = Duration::from_nanos(1_000_000_000 / 30);
 const AAC_FRAME: Duration = Duration::from_nanos(1_024_000_000_000 / 48_000);
 
@@ -36,29 +41,55 @@ pub(super) async fn play_live(client: &Client, url: &str) -> anyhow::Result<Infa
     }
 }
 
-/// Plays from the beginning.
-pub(super) async fn play_recording(client: &Client, url: &str) -> anyhow::Result<Infallible> {
-    probe(client, url).await?;
+/// Plays a timeline from a date on, in overlapping pieces.
+pub(super) async fn play_timeline(client: &Client, url: &str, from: &str) -> anyhow::Result<Infallible> {
+    let piece = |from: &str, audio: &str| format!("{url}&from={from}&limit={PIECE_SECONDS}&audio={audio}");
+    client.get(&piece(from, "all")).await?;
     let mut loader =
         Loader { client, playlist: url, playout: |record| &mut record.rewound, init: None, video_track: 0 };
-    let (mut position, mut queue) = (None, VecDeque::new());
-    let has_room = || client.record().rewound.video.buffered_until < Some(Instant::now() + RECORDING_BUFFER);
+    let (mut cursor, mut queue) = (OffsetDateTime::parse(from, &Rfc3339)?, VecDeque::<Listed>::new());
+    let buffered =
+        || client.record().rewound.video.buffered_until.map_or(Duration::ZERO, |until| until - Instant::now());
     loop {
-        let text = client.get(url).await?.text()?;
-        let target = text.lines().find_map(|line| line.strip_prefix("#EXT-X-TARGETDURATION:"));
-        let target = Duration::from_secs(target.context("the playlist has no target duration")?.parse()?);
-        let playlist = Playlist::parse(&text)?;
-        let added = playlist.since(position.replace(playlist.end()))?;
-        // RFC 8216, 6.3.4.
-        let reload = tokio::time::sleep(if added.is_empty() { target / 2 } else { target });
-        queue.extend(added);
-        while has_room()
-            && let Some(media) = queue.pop_front()
-        {
-            loader.load(media).await?;
+        let pause = tokio::time::sleep(PIECE_INTERVAL);
+        if buffered() + queue.iter().map(|segment| segment.duration).sum::<Duration>() < LISTED_AHEAD_MIN {
+            let text = client.get(&piece(&cursor.format(&Rfc3339)?, "0")).await?.text()?;
+            // Dates are rounded, so the cursor's own segment is recognized by its start.
+            let is_first = loader.init.is_none();
+            queue.extend(listed(&text)?.into_iter().filter(|segment| is_first || segment.date > cursor));
+            cursor = queue.back().map_or(cursor, |last| last.date + last.duration / 2);
         }
-        reload.await;
+        while buffered() < RECORDING_BUFFER
+            && let Some(segment) = queue.pop_front()
+        {
+            loader.load(segment.media).await?;
+        }
+        pause.await;
     }
+}
+
+struct Listed {
+    media: Media,
+    date: OffsetDateTime,
+    duration: Duration,
+}
+
+fn listed(text: &str) -> anyhow::Result<Vec<Listed>> {
+    let playlist = Playlist::parse(text)?;
+    let (mut media, mut segments, mut next_date, mut duration) =
+        (playlist.segments(), Vec::new(), None, Duration::ZERO);
+    for line in text.lines().filter(|line| !line.is_empty()) {
+        if let Some(date) = line.strip_prefix("#EXT-X-PROGRAM-DATE-TIME:") {
+            next_date = Some(OffsetDateTime::parse(date, &Rfc3339)?);
+        } else if let Some(seconds) = line.strip_prefix("#EXTINF:") {
+            duration = Duration::try_from_secs_f64(seconds.trim_end_matches(',').parse()?)?;
+        } else if !line.starts_with('#') {
+            let date = next_date.context("a segment has no date")?;
+            segments.push(Listed { media: media.next().context("the recording has a gap")?.clone(), date, duration });
+            next_date = Some(date + duration);
+        }
+    }
+    Ok(segments)
 }
 
 /// `look` of `web/src/play/hls.ts`: only the response to a GET has the reason for a refusal.

@@ -81,18 +81,25 @@ impl Invitation {
         self.stream.stream.id.to_string()
     }
 
+    pub(super) fn page(&self) -> String {
+        format!("{ORIGIN}/watch/{}", self.id())
+    }
+
     pub(super) fn link(&self) -> String {
-        format!("{ORIGIN}/watch/{}?k={}", self.id(), self.code)
+        format!("{}?k={}", self.page(), self.code)
     }
 }
 
 impl Installation {
     pub async fn start(build: &Build, logs: &Path) -> anyhow::Result<Self> {
-        namespaces::ensure_inside().await?;
-        raise_files()?;
-        let root = repository(&std::env::current_dir()?);
         connect().await?;
-        install(build, &root, logs).await?;
+        Self::start_with(build, logs, "").await
+    }
+
+    /// Starts it on the network of [`connect`], with further lines in its settings file.
+    pub(super) async fn start_with(build: &Build, logs: &Path, settings: &str) -> anyhow::Result<Self> {
+        let root = repository(&std::env::current_dir()?);
+        install(build, &root, logs, settings).await?;
         let log = logs.join(LOG);
         let output = fs::File::options().create(true).append(true).open(&log)?;
         let mut service = ffmpeg::spawn(service()?.stdout(output), &log)?;
@@ -110,6 +117,19 @@ impl Installation {
         let installation = Self { root, logs: logs.to_owned(), api, service };
         installation.set_link(LINK_MBIT).await?;
         Ok(installation)
+    }
+
+    /// Stops it as systemd does.
+    pub(super) async fn stop(&mut self) -> anyhow::Result<()> {
+        shell(&format!("kill {}", self.service.id().context("Keystone has exited")?), &[]).await?;
+        tokio::time::timeout(START_TIMEOUT, self.service.wait()).await.context("Keystone does not stop")??;
+        Ok(())
+    }
+
+    pub(super) fn start_again(&mut self) -> anyhow::Result<()> {
+        let log = self.logs.join(LOG);
+        self.service = ffmpeg::spawn(service()?.stdout(fs::File::options().append(true).open(&log)?), &log)?;
+        Ok(())
     }
 
     /// Sets the rate of both directions. As with a network card, queued packets count against their socket's send buffer.
@@ -149,10 +169,16 @@ impl Installation {
 
     /// Makes PostgreSQL log every statement, for [`Self::statements`].
     pub async fn log_statements(&self) -> anyhow::Result<()> {
+        self.sql("alter system set log_statement = 'all'").await?;
+        self.sql("select pg_reload_conf()").await
+    }
+
+    /// Runs a statement in Keystone's database.
+    pub(super) async fn sql(&self, statement: &str) -> anyhow::Result<()> {
         let secrets = Secrets::read(Path::new(DATA))?.context("the installation has no secrets")?;
         let (port, user) = (Ports::new(0)?.postgres(), local::postgres::USER);
-        let mut psql = on_server(&format!("psql -v ON_ERROR_STOP=1 -h 127.0.0.1 -p {port} -U {user} postgres"));
-        psql.args(["-c", "alter system set log_statement = 'all'", "-c", "select pg_reload_conf()"]);
+        let mut psql = on_server(&format!("psql -v ON_ERROR_STOP=1 -h 127.0.0.1 -p {port} -U {user} keystone"));
+        psql.args(["-c", statement]);
         ffmpeg::run(psql.env("PGPASSWORD", secrets.postgres)).await.map(drop)
     }
 
@@ -164,7 +190,9 @@ impl Installation {
 
 /// The routes name Linux's default congestion control, so that results do not depend on this machine's.
 /// Port 443 is opened to every user of the namespace, so that the service needs no capability.
-async fn connect() -> anyhow::Result<()> {
+pub(super) async fn connect() -> anyhow::Result<()> {
+    namespaces::ensure_inside().await?;
+    raise_files()?;
     let side = |ip: &str, own: Ipv4Addr, peer: Ipv4Addr| {
         format!(
             "{ip} link set lo up; {ip} link set eth0 up; {ip} address add {own} dev eth0
@@ -180,7 +208,7 @@ async fn connect() -> anyhow::Result<()> {
 }
 
 /// Copies the files to where the package has them, because the service's user may not be able to read the checkout.
-async fn install(build: &Build, root: &Path, logs: &Path) -> anyhow::Result<()> {
+async fn install(build: &Build, root: &Path, logs: &Path, settings: &str) -> anyhow::Result<()> {
     let mut config = Config::from_process()?;
     config.bin_dir = build.programs.clone().or(config.bin_dir);
     let web = build.web.clone().unwrap_or_else(|| root.join("web/dist"));
@@ -191,7 +219,7 @@ async fn install(build: &Build, root: &Path, logs: &Path) -> anyhow::Result<()> 
         "mkdir -p {PREFIX}/usr/bin {PREFIX}/usr/share/keystone {PREFIX}/etc/keystone {DATA} \"$1\"
          cp -r \"$2/.\" {PREFIX}/usr/share/keystone/web; cp \"$3\" {PREFIX}/usr/bin/srs; cp \"$4\" \"$5\" \"$6\" {PREFIX}/usr/bin
          printf '%s\\n' KEYSTONE_DOMAIN={SITE} PUBLIC_IP={SERVER} REGISTRATION=closed \
-           EDGE_SOCKET_BUFFER={SOCKET_BUFFER_BYTES} >{PREFIX}/etc/keystone/keystone.env
+           EDGE_SOCKET_BUFFER={SOCKET_BUFFER_BYTES} {settings} >{PREFIX}/etc/keystone/keystone.env
          chmod -R a+rX {PREFIX}; mount --bind \"$1\" {DATA}
          [ \"$(id -u)\" != 0 ] || chown {NOBODY}:{NOBODY} {DATA}"
     );
@@ -219,6 +247,6 @@ fn on_server(command: &str) -> Command {
     ffmpeg::program("nsenter", &format!("--net=/run/netns/server {command}"))
 }
 
-async fn shell(script: &str, args: &[PathBuf]) -> anyhow::Result<()> {
+pub(super) async fn shell(script: &str, args: &[PathBuf]) -> anyhow::Result<()> {
     ffmpeg::run(ffmpeg::program("sh", "-ec").args([script, "sh"]).args(args)).await.map(drop)
 }

@@ -1,4 +1,4 @@
-//! A light watch page: it makes the requests of `web/src/pages/watch.tsx` for a share link, and decodes nothing.
+//! A light watch page: it makes the requests of `web/src/pages/watch.tsx` for a share link or a signed-in viewer, and decodes nothing.
 //!
 //! The check `town-hall.alike` fails when the two differ. Change this file together with the page.
 
@@ -7,15 +7,16 @@ use super::{
     hls,
     installation::Invitation,
     playout::Playout,
+    staff::Employee,
     whep::{Peer, Viewer},
 };
 use futures_util::future::join_all;
-use reqwest::Method;
+use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 use std::{
     collections::BTreeSet,
     convert::Infallible,
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::{Duration, Instant},
 };
 use tokio::{join, select, sync::watch, time::sleep};
@@ -29,7 +30,8 @@ const JOINS_AT_ONCE: u64 = 100;
 const JOIN_SPREAD_STEP_MS: u64 = 15;
 const JOIN_SPREAD_MAX: Duration = Duration::from_secs(15);
 const DRAIN_INTERVAL: Duration = Duration::from_secs(10);
-const LENGTH_RETRY_INTERVAL: Duration = Duration::from_secs(3);
+const ATTENDANCE_INTERVAL: Duration = Duration::from_secs(30);
+const TIMELINE_RETRY_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The files that the real page has loaded so far. Their names change with every build.
 pub type Files = watch::Receiver<BTreeSet<String>>;
@@ -43,20 +45,27 @@ pub struct LightPage {
 proto::debug_fields!(LightPage {});
 
 impl LightPage {
-    pub(super) fn open(invitation: &Invitation, files: &Files) -> anyhow::Result<Self> {
-        Self::start(invitation, files, None)
+    pub(super) fn open(invitation: &Invitation, files: &Files, employee: Option<&Employee>) -> anyhow::Result<Self> {
+        Self::start(invitation, files, None, employee)
     }
 
     /// A page that polls the session of `viewer`, and opens none of its own.
     pub fn without_video(invitation: &Invitation, files: &Files, viewer: &Viewer) -> anyhow::Result<Self> {
-        Self::start(invitation, files, Some(viewer.session.clone()))
+        Self::start(invitation, files, Some(viewer.session.clone()), None)
     }
 
-    fn start(invitation: &Invitation, files: &Files, session: Option<String>) -> anyhow::Result<Self> {
+    fn start(
+        invitation: &Invitation,
+        files: &Files,
+        session: Option<String>,
+        employee: Option<&Employee>,
+    ) -> anyhow::Result<Self> {
         let page = Arc::new(Page {
             client: Arc::new(Client::new()?),
             stream: invitation.id(),
             files: files.clone(),
+            cookie: employee.map(|employee| employee.cookie.clone()),
+            token: OnceLock::new(),
             status: watch::Sender::default(),
             recording: watch::Sender::default(),
             rewind: CancellationToken::new(),
@@ -83,6 +92,13 @@ impl LightPage {
         self.page.client.record().clone()
     }
 
+    /// Closes the page with a last report, and returns for how long it has played video.
+    pub(super) async fn leave(self) -> Duration {
+        let watched = self.record().periods(Instant::now()).map(|period| period.end - period.start).sum();
+        self.page.report_attendance().await;
+        watched
+    }
+
     /// Goes to the beginning of the recording.
     pub(super) fn rewind(&self) {
         self.page.client.record().rewound_at = Some(Instant::now());
@@ -94,6 +110,10 @@ struct Page {
     client: Arc<Client>,
     stream: String,
     files: Files,
+    /// The sign-in of a viewer who has no share link.
+    cookie: Option<String>,
+    /// The play token that it was exchanged for.
+    token: OnceLock<String>,
     status: watch::Sender<Value>,
     /// The ID of the running recording.
     recording: watch::Sender<Option<String>>,
@@ -102,17 +122,22 @@ struct Page {
 
 impl Page {
     async fn run(self: Arc<Self>, invitation: Invitation, session: Option<String>) {
-        self.get(&invitation.link()).await;
+        self.get(&if self.cookie.is_some() { invitation.page() } else { invitation.link() }).await;
         self.load_files().await;
-        let (token, ..) =
-            join!(self.exchange(&invitation.code), self.get("/api/v1/site"), self.get("/api/v1/auth/register"));
+        let token = async {
+            match &self.cookie {
+                Some(cookie) => self.join(cookie).await,
+                None => self.exchange(&invitation.code).await,
+            }
+        };
+        let (token, _) = join!(Box::pin(token), self.get("/api/v1/site"));
         let player = async {
             match &session {
                 Some(session) => match self.poll_drain(session).await {},
                 None => Box::pin(self.play(&token)).await,
             }
         };
-        join!(self.poll_status(&token), self.show_recording(&token), player);
+        join!(self.poll_status(&token), self.show_recording(&token), self.attend(), player);
     }
 
     /// The JSON of the response, or null.
@@ -129,14 +154,60 @@ impl Page {
     }
 
     async fn exchange(&self, code: &str) -> String {
-        let (path, mut tries) = (format!("/api/v1/streams/{}/tokens:open", self.stream), 0);
+        let path = format!("/api/v1/streams/{}/tokens:open", self.stream);
+        let request = || self.client.request(Method::POST, &path).json(&json!({ "code": code }));
+        join!(self.read_field("token", request), self.get("/api/v1/auth/register")).0
+    }
+
+    async fn join(&self, cookie: &str) -> String {
+        let refresh = || {
+            self.client
+                .request(Method::POST, "/api/v1/auth/refresh?session=cookie")
+                .header("x-keystone", "1")
+                .header("cookie", cookie)
+        };
+        let bearer = self.read_field("access_token", refresh).await;
+        let request = |method, rest: &str| {
+            self.client.request(method, &format!("/api/v1/streams/{}{rest}", self.stream)).bearer_auth(&bearer)
+        };
+        // The page reads the stream, and so does its player before it asks for a token.
+        for _ in 0..2 {
+            self.read_field("id", || request(Method::GET, "")).await;
+        }
+        let token = self.read_field("token", || request(Method::POST, "/tokens:join")).await;
+        self.token.get_or_init(|| token).clone()
+    }
+
+    /// Repeats a request until it succeeds.
+    async fn read_field(&self, field: &str, request: impl Fn() -> RequestBuilder) -> String {
+        let mut tries = 0;
         loop {
-            let response =
-                self.client.send(self.client.request(Method::POST, &path).json(&json!({ "code": code }))).await;
-            match response.and_then(|response| Ok(serde_json::from_value(response.json()?["token"].take())?)) {
-                Ok(token) => return token,
+            let response = self.client.send(request()).await;
+            match response.and_then(|response| Ok(serde_json::from_value(response.json()?[field].take())?)) {
+                Ok(text) => return text,
                 Err(error) => self.back_off(&error, &mut tries).await,
             }
+        }
+    }
+
+    /// As in `web/src/pages/event/presence.tsx`.
+    async fn attend(&self) {
+        while self.cookie.is_some() {
+            sleep(ATTENDANCE_INTERVAL).await;
+            self.report_attendance().await;
+        }
+    }
+
+    async fn report_attendance(&self) {
+        let now = Instant::now();
+        let span = |std::ops::Range::<Instant> { start, end }| json!({ "age_ms": (now - start).as_millis(), "duration_ms": (end - start).as_millis() });
+        let spans: Vec<_> = self.client.record().periods(now).map(span).collect();
+        let request = self.client.request(Method::POST, &format!("/api/v1/streams/{}/attendance", self.stream));
+        if !spans.is_empty()
+            && let Err(error) =
+                self.client.send(request.json(&json!({ "token": self.token.get(), "spans": spans }))).await
+        {
+            self.client.fail(&error);
         }
     }
 
@@ -178,28 +249,28 @@ impl Page {
         drop(self.status.subscribe().wait_for(holds).await);
     }
 
-    async fn recording_url(&self, token: &str) -> String {
-        let id = self.recording.subscribe().wait_for(Option::is_some).await.ok().and_then(|id| id.clone());
-        format!("/live/{}/{}.m3u8?token={token}", self.stream, id.unwrap_or_default())
-    }
-
-    /// Loads the thumbnail of the recording's card, and the playlist for the seek bar.
-    async fn show_recording(&self, token: &str) {
-        let (url, mut tries) = (self.recording_url(token).await, 0);
-        self.exists(&format!("/live/{}.jpg?at=0&token={token}", self.stream)).await;
-        while !self.exists(&url).await {
+    /// The date at which the seek bar starts. A new recording is not listed at once.
+    async fn read_timeline(&self, token: &str) -> String {
+        let mut tries = 0;
+        loop {
+            let timeline = self.get(&format!("/api/v1/streams/{}/timeline?token={token}", self.stream)).await;
+            if let Some(from) = timeline["spans"][0]["from"].as_str() {
+                return from.to_owned();
+            }
             tries += 1;
-            sleep(LENGTH_RETRY_INTERVAL * tries).await;
+            sleep(TIMELINE_RETRY_INTERVAL * tries).await;
         }
     }
 
-    /// Gets something that a new broadcast may not have yet.
-    async fn exists(&self, target: &str) -> bool {
-        let Err(error) = self.client.get(target).await else { return true };
-        if !matches!(error.downcast_ref(), Some(Refusal { status: 404, .. })) {
+    /// Loads the thumbnail of the recording's card, which may not exist yet, and the timeline for the seek bar.
+    async fn show_recording(&self, token: &str) {
+        drop(self.recording.subscribe().wait_for(Option::is_some).await);
+        if let Err(error) = self.client.get(&format!("/live/{}.jpg?at=0&token={token}", self.stream)).await
+            && !matches!(error.downcast_ref(), Some(Refusal { status: 404, .. }))
+        {
             self.client.fail(&error);
         }
-        false
+        self.read_timeline(token).await;
     }
 
     async fn play(&self, token: &str) {
@@ -215,9 +286,11 @@ impl Page {
             self.close(session).await;
         }
         self.load_files().await;
-        let url = self.recording_url(token).await;
-        // The seek bar reads the length again when it appears.
-        let (Err(error), _) = join!(hls::play_recording(&self.client, &url), self.get(&url));
+        // The seek bar reads the timeline again when it appears.
+        let from = self.read_timeline(token).await;
+        let Err(error) =
+            hls::play_timeline(&self.client, &format!("/live/{}/timeline.m3u8?token={token}", self.stream), &from)
+                .await;
         self.client.fail(&error);
     }
 
@@ -227,7 +300,11 @@ impl Page {
             let had_started = has_tracks(&self.status.borrow());
             self.load_files().await;
             let Err(error) = if by_hls {
-                hls::play_live(&self.client, &format!("/live/{}.m3u8?segments=short&token={token}", self.stream)).await
+                hls::play_live(
+                    &self.client,
+                    &format!("/live/{}.m3u8?segments=short&video=h264&audio=0&token={token}", self.stream),
+                )
+                .await
             } else {
                 self.play_whep(token, &mut peer, session).await
             };

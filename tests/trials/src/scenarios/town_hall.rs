@@ -3,10 +3,11 @@
 use super::{
     chromium::{Shown, WatchPage, browser},
     client::Record,
-    installation::{Installation, SOCKET_BUFFER_BYTES},
+    installation::{Installation, Invitation, SOCKET_BUFFER_BYTES},
     page::LightPage,
     playout::Playout,
     requests::{self, Requests},
+    staff::{self, Employee},
     usage::Usage,
 };
 use crate::{
@@ -14,6 +15,7 @@ use crate::{
     matrix::{Programme, poll},
 };
 use anyhow::Context as _;
+use futures_util::future::join_all;
 use local::say;
 use std::time::{Duration, Instant};
 use tokio::{
@@ -38,19 +40,45 @@ const MISSING_PERCENT_MAX: f64 = 1.0;
 const FAILURES_LISTED_MAX: usize = 8;
 
 pub(super) async fn run(installation: &Installation, viewers: u16, checks: &mut Vec<Check>) -> anyhow::Result<()> {
+    play(installation, &installation.invite(true).await?, viewers, &[], checks).await
+}
+
+pub(super) async fn run_signed_in(
+    installation: &Installation,
+    viewers: u16,
+    checks: &mut Vec<Check>,
+) -> anyhow::Result<()> {
+    let (invitation, mut phases) = (installation.invite(true).await?, Phases::start(installation)?);
+    let staff = staff::sign_in(installation, &invitation, viewers).await?;
+    phases.end("signing in")?;
+    play(installation, &invitation, viewers, &staff, checks).await
+}
+
+/// Without `staff`, the viewers follow the share link.
+async fn play(
+    installation: &Installation,
+    invitation: &Invitation,
+    viewers: u16,
+    staff: &[Employee],
+    checks: &mut Vec<Check>,
+) -> anyhow::Result<()> {
     let buffer = installation.socket_buffer().await?;
     checks.push(measure("socket-buffer", buffer <= SOCKET_BUFFER_BYTES, &format!("{buffer} bytes")));
     // Encodes the clip before anybody waits.
     Programme::start(&installation.root, VIDEO).await?;
-    let (invitation, browser) = (installation.invite(true).await?, browser(installation, 1).await?);
-    let mut real = WatchPage::open(&browser, &invitation).await?;
+    let browser = browser(installation, 1).await?;
+    let mut real = if staff.is_empty() {
+        WatchPage::open(&browser, invitation).await?
+    } else {
+        WatchPage::open_signed_in(&browser, invitation).await?
+    };
     let (loaded, files) = watch::channel(real.files().await?);
     let mut phases = Phases::start(installation)?;
 
     let (mut pages, mut arrivals) = (Vec::new(), interval(ARRIVING / u32::from(viewers)));
-    for _ in 0..viewers {
+    for index in 0..usize::from(viewers) {
         arrivals.tick().await;
-        pages.push(LightPage::open(&invitation, &files)?);
+        pages.push(LightPage::open(invitation, &files, staff.get(index))?);
     }
     phases.end("arriving")?;
     sleep(WAITING).await;
@@ -60,7 +88,7 @@ pub(super) async fn run(installation: &Installation, viewers: u16, checks: &mut 
 
     let (programme, started) = (Programme::start(&installation.root, VIDEO).await?, Instant::now());
     let _encoder = programme.publish(&invitation.stream.ingest.rtmp)?;
-    checks.push(start("chromium.live.start", &mut real, &programme, started).await?);
+    let mut waited = start("chromium.live.start", &mut real, &programme, started, checks).await?;
     let all_play = async || pages.iter().all(|page| page.live().video.started.is_some()).then_some(());
     poll(PLAY_TIMEOUT.saturating_sub(started.elapsed()), all_play).await;
     phases.end("starting")?;
@@ -70,7 +98,7 @@ pub(super) async fn run(installation: &Installation, viewers: u16, checks: &mut 
 
     let rewound = Instant::now();
     match real.rewind().await {
-        Ok(()) => checks.push(start("chromium.rewind.start", &mut real, &programme, rewound).await?),
+        Ok(()) => waited += start("chromium.rewind.start", &mut real, &programme, rewound, checks).await?,
         Err(error) => checks.push(measure("chromium.rewind.start", false, &error.to_string())),
     }
     loaded.send_replace(real.files().await?);
@@ -85,6 +113,13 @@ pub(super) async fn run(installation: &Installation, viewers: u16, checks: &mut 
     checks.push(alike(installation, &real.requests().await?, &records)?);
     checks.push(decoded("chromium.rewind.media", real.shown(&programme).await?));
     phases.end("rewound")?;
+    if !staff.is_empty() {
+        let chromium = (staff::CHROMIUM_EMAIL, started.elapsed().saturating_sub(waited));
+        real.close().await?;
+        let times = join_all(pages.into_iter().map(LightPage::leave)).await;
+        let watched = staff.iter().map(|employee| employee.email.as_str()).zip(times).chain([chromium]).collect();
+        checks.push(staff::attendance(installation, invitation, &watched).await?);
+    }
     installation.edge_metrics().await.map(drop)
 }
 
@@ -110,14 +145,23 @@ impl<'a> Phases<'a> {
     }
 }
 
-async fn start(name: &str, page: &mut WatchPage<'_>, programme: &Programme, since: Instant) -> anyhow::Result<Check> {
+/// Returns how long the page has shown no video.
+async fn start(
+    name: &str,
+    page: &mut WatchPage<'_>,
+    programme: &Programme,
+    since: Instant,
+    checks: &mut Vec<Check>,
+) -> anyhow::Result<Duration> {
     let check = match page.until_playing(PLAY_TIMEOUT.saturating_sub(since.elapsed())).await {
         Ok(_) => measure(name, since.elapsed() <= PLAY_TIMEOUT, &format!("plays after {:.1?}", since.elapsed())),
         Err(error) => measure(name, false, &error.to_string()),
     };
+    checks.push(check);
+    let waited = since.elapsed();
     sleep(CATCH_UP).await;
     page.shown(programme).await?;
-    Ok(check)
+    Ok(waited)
 }
 
 fn decoded(name: &str, Shown { video_missing_percent: video, audio_missing_percent: audio, .. }: Shown) -> Check {
