@@ -7,6 +7,9 @@ pub use h264_view::H264View;
 use crate::{Catalog, Frame, Language, MediaTime, TrackId, TrackKind};
 use std::{borrow::Cow, sync::Arc};
 
+/// A pull learns of further tracks just after the main ones, so a new reader waits this long for its choice.
+const CHOICE_TIMEOUT: MediaTime = MediaTime::from_millis(300);
+
 /// The audio track that a viewer asks for. While the stream has no such track, the viewer gets the main one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AudioChoice {
@@ -22,7 +25,7 @@ impl AudioChoice {
     }
 
     /// A language also matches a track of another region, if no track has the same tag.
-    pub fn resolve(self, catalog: &Catalog) -> TrackId {
+    pub fn resolve(self, catalog: &Catalog) -> Option<TrackId> {
         let audio = || catalog.tracks().filter(|track| track.id.kind == TrackKind::Audio);
         let found = match self {
             Self::Index(index) => catalog.get(TrackId::audio(index)),
@@ -30,7 +33,7 @@ impl AudioChoice {
                 .find(|track| track.language == Some(wanted))
                 .or_else(|| audio().find(|track| track.language.is_some_and(|own| own.primary() == wanted.primary()))),
         };
-        found.map_or(TrackId::AUDIO, |track| track.id)
+        found.map(|track| track.id)
     }
 }
 
@@ -54,13 +57,14 @@ pub struct Selector {
     selection: Selection,
     /// The stream's catalog, and the reader's.
     catalogs: [Arc<Catalog>; 2],
-    audio: TrackId,
+    audio: Option<TrackId>,
+    first: Option<MediaTime>,
     newest_audio: Option<MediaTime>,
 }
 
 impl Selector {
     pub fn new(selection: Selection) -> Self {
-        Self { selection, catalogs: Default::default(), audio: TrackId::AUDIO, newest_audio: None }
+        Self { selection, catalogs: Default::default(), audio: None, first: None, newest_audio: None }
     }
 
     pub fn select<'a>(&mut self, frame: &'a Frame) -> Option<Cow<'a, Frame>> {
@@ -82,16 +86,18 @@ impl Selector {
 
     fn with_audio(&mut self, frame: &Frame, choice: AudioChoice, is_video: bool) -> Option<Frame> {
         let [source, own] = &mut self.catalogs;
-        if !Arc::ptr_eq(source, &frame.payload.catalog) {
+        let is_overdue = frame.dts - *self.first.get_or_insert(frame.dts) >= CHOICE_TIMEOUT;
+        if !Arc::ptr_eq(source, &frame.payload.catalog) || (is_overdue && self.audio.is_none()) {
             (*source, *own) = (frame.payload.catalog.clone(), frame.payload.catalog.clone());
-            self.audio = choice.resolve(source);
-            if let Some(mut track) = source.get(self.audio).cloned() {
+            self.audio = choice.resolve(source).or(is_overdue.then_some(TrackId::AUDIO));
+            Arc::make_mut(own).retain(|track| track.id != TrackId::AUDIO);
+            if let Some(mut track) = self.audio.and_then(|id| source.get(id)).cloned() {
                 track.id = TrackId::AUDIO;
                 Arc::make_mut(own).insert(track);
             }
         }
         // After a change of track, the first frames may be behind those of the previous one.
-        let is_audio = frame.track == self.audio && Some(frame.dts) > self.newest_audio;
+        let is_audio = Some(frame.track) == self.audio && Some(frame.dts) > self.newest_audio;
         let mut frame = (is_audio || is_video).then(|| frame.clone())?;
         if is_audio {
             (frame.track, self.newest_audio) = (TrackId::AUDIO, Some(frame.dts));

@@ -59,7 +59,7 @@ impl WhepFeed {
         }
         let (buffer, _demand) = source(upstream, stream, Origin::Node);
         let reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics);
-        audio.resolve(&*reader.catalog(|catalog| !audio.resolve(catalog).is_main()).await).index
+        audio.resolve(&*reader.catalog(|catalog| audio.resolve(catalog).is_some()).await).map_or(0, |track| track.index)
     }
 
     async fn fill(&self, feed: &RenditionFeed<'_>, audio: u8, stream: &Stream, stop: &CancellationToken) {

@@ -41,6 +41,12 @@ impl H264View {
                 self.audio.retain(|held| held.dts >= dts);
             }
             self.release(|held| held < dts, out);
+            // FFmpeg's parser follows a change from the encoder's H.264 only by parameter sets within the frame.
+            let frame = if frame.keyframe {
+                frame.with_data(Frame::from_h264(dts, true, frame.h264_units()).shared_data())
+            } else {
+                frame
+            };
             let main =
                 frame.with_format(|track| *track = Track::new(TrackId::VIDEO, track.codec, track.config.clone()));
             out.push(self.cataloger.attach(main));
