@@ -47,10 +47,16 @@ impl EncoderLadder {
         Some(RenditionInfo { name: name?, width, height })
     }
 
-    /// Takes any frame, and learns the size of video from its keyframes. Names keep the order of sizes, because viewers step down by them.
+    /// Takes any frame, and learns the size of video from its keyframes.
     pub fn measure(&mut self, frame: &Frame) {
-        let Some(size) = frame.dimensions() else { return };
-        self.rungs.entry(frame.track).or_default().size = size;
+        if let Some(size) = frame.dimensions() {
+            self.set_size(frame.track, size);
+        }
+    }
+
+    /// Names keep the order of sizes, because viewers step down by them.
+    fn set_size(&mut self, track: TrackId, size: Size) {
+        self.rungs.entry(track).or_default().size = size;
         let area = |rung: &Rung| u64::from(rung.size.0) * u64::from(rung.size.1);
         let main = self.rungs.get(&TrackId::VIDEO).map_or(u64::MAX, area);
         self.rungs.values_mut().for_each(|rung| rung.name = None);
@@ -63,5 +69,25 @@ impl EncoderLadder {
                 .max(position + 1);
             (rung.name, remaining) = (Rendition::ALL.get(position).copied(), remaining - 1);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_distinct_and_in_the_order_of_sizes() {
+        let names = |heights: &[u32]| {
+            let mut ladder = EncoderLadder::default();
+            (0..)
+                .zip(heights)
+                .for_each(|(index, height)| ladder.set_size(TrackId::video(index), (height * 16 / 9, *height)));
+            ladder.rungs.values().skip(1).map(|rung| rung.name.map_or("none", Rendition::as_str)).collect::<Vec<_>>()
+        };
+        assert_eq!(names(&[1_080, 360, 720, 540]), ["360p", "720p", "480p"]);
+        assert_eq!(names(&[180, 144, 90]), ["240p", "144p"]);
+        assert_eq!(names(&[2_160, 1_440, 1_080]), ["1080p", "720p"]);
+        assert_eq!(names(&[720, 720, 1_080, 480]), ["none", "none", "480p"]);
     }
 }

@@ -91,7 +91,7 @@ async fn node_gets_one_timeline_across_wraps_and_jumps() {
     for start in [(1 << 31) - 100, u32::MAX - 100, 3_600_000, 5] {
         send_gop(&mut publisher, 30, start).await;
     }
-    until("the node has every tag", || async { node.media().len() == 44 }).await;
+    until("the node has the header and every frame", || async { node.media().len() == 41 }).await;
     let frames = node.media().into_iter().filter(|message| message.payload[1] == 1);
     assert!(frames.map(|message| message.header.timestamp).eq((0..40).map(|frame| 1_000 + frame * 40)));
 }

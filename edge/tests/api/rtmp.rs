@@ -33,9 +33,11 @@ async fn a_publisher_s_media_reaches_the_node_as_it_was_sent() {
     let mut caller = world.publish_rtmp().await;
     caller.chunk_size(4096).await;
     for frame in 0..50_u32 {
-        let video = [vec![0x27, 1], vec![u8::try_from(frame).unwrap(); 8998]].concat();
+        let video =
+            [vec![if frame == 0 { 0x17 } else { 0x27 }, 1, 0, 0, 0, 9], vec![u8::try_from(frame).unwrap(); 8994]]
+                .concat();
         caller.send(6, frame * 40, kind::VIDEO, &video).await.unwrap();
-        caller.send(4, frame * 40 + 5, kind::AUDIO, &[0xAF; 200]).await.unwrap();
+        caller.send(4, frame * 40 + 5, kind::AUDIO, &[0x2F; 200]).await.unwrap();
         if frame == 25 {
             caller.chunk_size(60_000).await;
         }
@@ -45,7 +47,7 @@ async fn a_publisher_s_media_reaches_the_node_as_it_was_sent() {
         let frame = u32::try_from(at / 2).unwrap();
         let (stamp, len) = if at % 2 == 0 { (frame * 40, 9000) } else { (frame * 40 + 5, 200) };
         assert_eq!((message.header.timestamp, message.payload.len()), (stamp, len));
-        assert!(at % 2 == 1 || message.payload[2..].iter().all(|byte| u32::from(*byte) == frame));
+        assert!(at % 2 == 1 || message.payload[6..].iter().all(|byte| u32::from(*byte) == frame));
     }
     let names = nodes[0].names();
     assert_eq!(names.len(), 3, "releaseStream, FCPublish and publish");
@@ -141,7 +143,7 @@ async fn every_place_for_a_credential_is_looked_at() {
 async fn a_connection_may_publish_again_after_it_has_stopped() {
     let (world, nodes) = World::with_rtmp(1, &[]).await;
     let mut caller = world.publish_rtmp().await;
-    caller.send(6, 0, kind::VIDEO, &[0x17, 1]).await.unwrap();
+    caller.send(6, 0, kind::VIDEO, &KEY_FRAME).await.unwrap();
     until("the first is there", || async { nodes[0].media().len() == 1 }).await;
     caller.command(&Command::new("FCUnpublish", 7.0, vec![Value::Null, Value::Text("cam".into())])).await;
     caller.command(&Command::new("deleteStream", 8.0, vec![Value::Null, Value::Number(1.0)])).await;
@@ -160,7 +162,7 @@ async fn a_connection_may_publish_again_after_it_has_stopped() {
         }
     }
     assert_eq!(codes[..2], ["NetStream.Unpublish.Success"; 2]);
-    caller.send(6, 40, kind::VIDEO, &[0x17, 1]).await.unwrap();
+    caller.send(6, 40, kind::VIDEO, &KEY_FRAME).await.unwrap();
     until("the second is there", || async { nodes[0].media().len() == 2 }).await;
     assert_eq!(nodes[0].closed(), 1);
 }
@@ -274,7 +276,7 @@ async fn rtmps_is_the_same_behind_tls() {
     let name = format!("cam?token={}", world.token("cam", Role::Publish));
     let mut caller = Caller::over(stream, Role::Publish, TC_URL, &name).await;
     assert!(matches!(caller.progress, ClientProgress::Accepted(_)), "{:?}", caller.progress);
-    caller.send(6, 0, kind::VIDEO, &[0x17; 100_000]).await.unwrap();
+    caller.send(6, 0, kind::VIDEO, &[&KEY_FRAME[..], &[0x17; 100_000]].concat()).await.unwrap();
     caller.stream.flush().await.unwrap();
     until("media is there", || async { nodes[0].media().len() == 1 }).await;
     let mut plain = TcpStream::connect(world.rtmps()).await.unwrap();

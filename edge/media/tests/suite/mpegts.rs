@@ -2,7 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
 use media::{
-    Budget, Buffer, Cataloger, Demuxed, Frame, TrackKind,
+    AudioChoice, Budget, Buffer, Cataloger, Demuxed, Frame, Selection, Selector, TrackKind,
     format::{
         flv::{self, Tag},
         mpegts::{Aligner, Demuxer, LiveMuxer, NotTransportStream, PACKET_LEN, Slicer},
@@ -178,6 +178,26 @@ fn programs_and_audio_tracks_are_selected() {
         let mut demuxer = Demuxer::new(TrackSelection { program, audio: audio.try_into().ok() });
         demuxer.push(Duration::ZERO, &stream, &mut Vec::new());
         assert_eq!(demuxer.is_selection_missing(), is_missing);
+    }
+}
+
+#[test]
+fn audio_tracks_keep_their_language_up_to_the_limit() {
+    let languages = "-metadata:s:a:0 language=eng -metadata:s:a:1 language=ger";
+    let stream = encode(&format!(
+        "-map 0 -map 1 {} -c:v libx264 -c:a mp2 -c:a:0 aac -c:a:1 aac {languages}",
+        "-map 2 ".repeat(8)
+    ));
+    let (mut demuxer, mut items) = (Demuxer::new(TrackSelection::default()), Vec::new());
+    demuxer.push(Duration::ZERO, &stream, &mut items);
+    let all = normalized(&items);
+    assert_eq!((all[0].payload.catalog.tracks().len(), demuxer.has_other_tracks()), (1 + 8, true));
+    for (language, track) in [("en", "a:0"), ("de", "a:1")] {
+        let mut selector =
+            Selector::new(Selection::Program { audio: AudioChoice::parse(language).unwrap(), renditions: false });
+        let (mut muxer, mut out) = (LiveMuxer::default(), Vec::new());
+        all.iter().filter_map(|frame| selector.select(frame)).for_each(|frame| muxer.push(&frame, &mut out));
+        assert_eq!(frames(&out, "a:0"), frames(&stream, track));
     }
 }
 

@@ -1,5 +1,7 @@
 //! Other codecs, languages and the encoder's ladder, in live HLS and in recordings.
 
+mod flv;
+
 use super::{Folder, ID, decoded::Decoded};
 use crate::{
     helpers::{

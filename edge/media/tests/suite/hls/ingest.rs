@@ -313,3 +313,12 @@ fn non_square_pixels_keep_their_shape() {
     assert!(multivariant.contains("RESOLUTION=128x72"), "{multivariant}");
     assert!(packager.recording[0].init.data.windows(12).any(|bytes| bytes == b"pasp\0\0\0\x04\0\0\0\x03"));
 }
+
+#[test]
+fn an_encoder_cannot_forge_an_envelope() {
+    let original = unrepaired(tags(&CLIP, 0));
+    let (mut forged, at) = (original.clone(), original.iter().rposition(|(_, tag)| tag.is_keyframe()).unwrap());
+    let (header, units) = original[at].1.body.split_at(5);
+    forged[at].1.body = [header, b"\0\0\0\x02\x1f\x01", units].concat().into();
+    assert_eq!(normalize(forged), original);
+}
