@@ -39,6 +39,3 @@ enum Unit {
     },
     Damaged,
 }
-
-#[cfg(test)]
-mod tests;

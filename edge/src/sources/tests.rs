@@ -134,57 +134,62 @@ async fn multicast_is_received_only_from_allowed_groups() {
     assert!(pull(&format!("udp://{}", sender.local_addr().unwrap()), None, 1).await.message().contains("SRT"));
 }
 
-/// The pulls run in a child process, so that the cap applies only to them.
-#[tokio::test]
-async fn endless_input_ends_with_an_error_under_a_memory_cap() {
-    use rustix::process::{Resource, Rlimit, setrlimit};
-    const URLS: &str = "KEYSTONE_TEST_ENDLESS_URLS";
-    if let Some((_, urls)) = std::env::vars().find(|(name, _)| name == URLS) {
-        setrlimit(Resource::Data, Rlimit { current: Some(96 << 20), maximum: Some(96 << 20) }).unwrap();
-        for url in urls.split(' ') {
-            let message = pull(url, None, 1).await.message();
-            assert!(message.contains("is larger than"), "{url}: {message}");
-        }
-        return;
-    }
-    let (clip, files) = tokio::try_join!(Clip::encode(H264, Some(AAC)), Files::encode()).unwrap();
-    let (mut cameras, mut origins, mut urls) = (Vec::new(), Vec::new(), Vec::new());
-    for quirk in [Quirk::EndlessFrame, Quirk::EndlessHeader, Quirk::HugeDescription] {
-        cameras.push(camera(&clip, &[quirk]).await);
-    }
-    for (quirk, path) in [
-        (OriginQuirk::EndlessPlaylist, "muxed.m3u8"),
-        (OriginQuirk::HugeGzip, "muxed.m3u8"),
-        (OriginQuirk::EndlessImage, "mpjpeg"),
-    ] {
-        let origin = Origin::start(files.clone(), "", &[quirk]).await.unwrap();
-        urls.push(format!("http://{}/{path}", origin.address()));
-        origins.push(origin);
-    }
-    urls.extend(cameras.iter().map(Camera::url));
-    let mut child = tokio::process::Command::new(std::env::current_exe().unwrap());
-    let output = child.arg("under_a_memory_cap").env(URLS, urls.join(" ")).output().await.unwrap();
-    assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
-}
+#[cfg(test)]
+mod processes {
+    use super::*;
 
-/// The test servers speak the protocols as another client understands them.
-#[tokio::test]
-async fn ffmpeg_plays_the_test_servers() {
-    let (clip, files) = tokio::try_join!(Clip::encode(H264, Some(AAC)), Files::encode()).unwrap();
-    let camera = camera(&clip, &[Quirk::DigestQop, Quirk::TwoPictureSets, Quirk::SecondSession]).await;
-    let origin = Origin::start(files.clone(), "", &[OriginQuirk::Digest, OriginQuirk::Gzip]).await.unwrap();
-    let (server, login) = (RtmpServer::start(files).await.unwrap(), format!("{USER}:{PASSWORD}"));
-    for url in [
-        camera.url(),
-        format!("rtmp://{login}@{}/live/cam", server.address()),
-        format!("http://{login}@{}/muxed.m3u8", origin.address()),
-    ] {
-        let mut ffmpeg = tokio::process::Command::new("ffmpeg");
-        let output = ffmpeg
-            .args(format!("-nostdin -v error -i {url} -an -frames 5 -pix_fmt gray -f rawvideo -").split(' '))
-            .output()
-            .await
-            .unwrap();
-        assert_eq!(output.stdout.len(), 5 * 160 * 96, "{url}: {}", String::from_utf8_lossy(&output.stderr));
+    /// The pulls run in a child process, so that the cap applies only to them.
+    #[tokio::test]
+    async fn endless_input_ends_with_an_error_under_a_memory_cap() {
+        use rustix::process::{Resource, Rlimit, setrlimit};
+        const URLS: &str = "KEYSTONE_TEST_ENDLESS_URLS";
+        if let Some((_, urls)) = std::env::vars().find(|(name, _)| name == URLS) {
+            setrlimit(Resource::Data, Rlimit { current: Some(96 << 20), maximum: Some(96 << 20) }).unwrap();
+            for url in urls.split(' ') {
+                let message = pull(url, None, 1).await.message();
+                assert!(message.contains("is larger than"), "{url}: {message}");
+            }
+            return;
+        }
+        let (clip, files) = tokio::try_join!(Clip::encode(H264, Some(AAC)), Files::encode()).unwrap();
+        let (mut cameras, mut origins, mut urls) = (Vec::new(), Vec::new(), Vec::new());
+        for quirk in [Quirk::EndlessFrame, Quirk::EndlessHeader, Quirk::HugeDescription] {
+            cameras.push(camera(&clip, &[quirk]).await);
+        }
+        for (quirk, path) in [
+            (OriginQuirk::EndlessPlaylist, "muxed.m3u8"),
+            (OriginQuirk::HugeGzip, "muxed.m3u8"),
+            (OriginQuirk::EndlessImage, "mpjpeg"),
+        ] {
+            let origin = Origin::start(files.clone(), "", &[quirk]).await.unwrap();
+            urls.push(format!("http://{}/{path}", origin.address()));
+            origins.push(origin);
+        }
+        urls.extend(cameras.iter().map(Camera::url));
+        let mut child = tokio::process::Command::new(std::env::current_exe().unwrap());
+        let output = child.arg("under_a_memory_cap").env(URLS, urls.join(" ")).output().await.unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
+    }
+
+    /// The test servers speak the protocols as another client understands them.
+    #[tokio::test]
+    async fn ffmpeg_plays_the_test_servers() {
+        let (clip, files) = tokio::try_join!(Clip::encode(H264, Some(AAC)), Files::encode()).unwrap();
+        let camera = camera(&clip, &[Quirk::DigestQop, Quirk::TwoPictureSets, Quirk::SecondSession]).await;
+        let origin = Origin::start(files.clone(), "", &[OriginQuirk::Digest, OriginQuirk::Gzip]).await.unwrap();
+        let (server, login) = (RtmpServer::start(files).await.unwrap(), format!("{USER}:{PASSWORD}"));
+        for url in [
+            camera.url(),
+            format!("rtmp://{login}@{}/live/cam", server.address()),
+            format!("http://{login}@{}/muxed.m3u8", origin.address()),
+        ] {
+            let mut ffmpeg = tokio::process::Command::new("ffmpeg");
+            let output = ffmpeg
+                .args(format!("-nostdin -v error -i {url} -an -frames 5 -pix_fmt gray -f rawvideo -").split(' '))
+                .output()
+                .await
+                .unwrap();
+            assert_eq!(output.stdout.len(), 5 * 160 * 96, "{url}: {}", String::from_utf8_lossy(&output.stderr));
+        }
     }
 }

@@ -105,7 +105,9 @@ impl MediaPlaylist {
         for (tag, value) in tags(text) {
             match tag {
                 "#EXT-X-TARGETDURATION" => playlist.target_duration = seconds(value),
-                "#EXT-X-MEDIA-SEQUENCE" => first_number = text::number(value).unwrap_or(0),
+                "#EXT-X-MEDIA-SEQUENCE" if playlist.segments.is_empty() => {
+                    first_number = text::number(value).unwrap_or(0)
+                }
                 "#EXT-X-ENDLIST" => playlist.has_ended = true,
                 "#EXTINF" => next.duration = seconds(value),
                 "#EXT-X-DISCONTINUITY" => next.is_discontinuous = true,

@@ -16,6 +16,8 @@ const JITTER_MAX: MediaTime = ms(250);
 const ARRIVAL_TOLERANCE: MediaTime = ms(600);
 /// Frames that are decoded before a B-frame but shown after it, and the time that they span.
 const REORDERING_MAX: (usize, MediaTime) = (5, ms(5_000));
+/// Tracks cross the same jump within this time.
+const OFFER_TIMEOUT: Duration = Duration::from_secs(3);
 const HISTORY_FRAMES: usize = 16;
 /// Smaller errors are left alone: at first, and later, when reports may only jitter.
 const SYNC_TOLERANCE: (MediaTime, MediaTime) = (ms(15), ms(80));
@@ -49,8 +51,8 @@ struct Track {
     /// The times of the last frames, in ascending order.
     history: VecDeque<MediaTime>,
     has_b_frames: bool,
-    /// Another track's shift at its last jump.
-    offered_shift: Option<MediaTime>,
+    /// Another track's shift at its last jump, and when that was.
+    offered_shift: Option<(MediaTime, Duration)>,
     /// The timestamp and wall clock of unused sender reports: its own, and the first track's.
     reports: [Option<(u32, MediaTime)>; 2],
     /// What remains of the error that the previous pair of reports showed.
@@ -93,6 +95,10 @@ impl Track {
 
     /// `session` is the latest position of any track. A frame that B-frames follow is ahead of it.
     fn has_jumped(&mut self, time: MediaTime, newest: MediaTime, session: MediaTime) -> bool {
+        let error = |shift| (time + shift - newest - self.interval()).abs();
+        if !self.has_b_frames && self.offered_shift.is_some_and(|(shift, _)| error(shift) < error(MediaTime::ZERO)) {
+            return true;
+        }
         if time < newest {
             let is_b_frame = self.is_b_frame(time, newest);
             self.has_b_frames |= is_b_frame;
@@ -139,6 +145,7 @@ impl Clock {
         self.align(now, index);
         let (session, track) = (self.position(now), self.tracks.get_mut(index)?);
         let (previous, mut time, latest) = (track.position?, track.time(timestamp)?, track.history.back().copied());
+        track.offered_shift.take_if(|(_, since)| now.saturating_sub(*since) > OFFER_TIMEOUT);
         let is_repeated = latest.is_some() && timestamp == previous.timestamp;
         if !is_repeated && track.has_jumped(time, previous.newest, session) {
             time = time + self.cross_jump(now, index, time)?;
@@ -171,11 +178,11 @@ impl Clock {
         let (next, by_arrival) = (track.position?.newest + track.interval(), track.position?.at(now));
         let own = if by_arrival - next > ARRIVAL_TOLERANCE { by_arrival - time } else { next - time };
         let fits = |shift: &MediaTime| [own, next - time].iter().any(|own| (*shift - *own).abs() <= ARRIVAL_TOLERANCE);
-        let adopted = track.offered_shift.take().filter(fits);
+        let adopted = track.offered_shift.take().map(|(shift, _)| shift).filter(fits);
         for (other, track) in self.tracks.iter_mut().enumerate() {
             track.reports = [None; 2];
             if other != index && adopted.is_none() {
-                track.offered_shift = Some(own);
+                track.offered_shift = Some((own, now));
             }
         }
         Some(adopted.unwrap_or(own))
@@ -279,6 +286,26 @@ mod tests {
                 });
                 assert!(video == START + ms(1_000 * i64::from(second)) && (audio - video).abs() < limit, "{second}");
             }
+        }
+    }
+
+    #[test]
+    fn a_step_of_any_size_keeps_the_tracks_in_sync() {
+        for (step, at) in (-3_000..3_000).step_by(37).flat_map(|step| [(step, 2_000), (step, 2_040)]) {
+            let (mut clock, mut offsets) = (Clock::default(), [None; 2]);
+            for (index, kind) in [TrackKind::Video, TrackKind::Audio].into_iter().enumerate() {
+                clock.add(kind, 1_000, None);
+                clock.start(Duration::ZERO, index, 0);
+            }
+            for millis in (0..4_000_u32).step_by(20) {
+                let timestamp = millis.wrapping_add_signed(if millis < at { 0 } else { step });
+                for index in usize::from(millis % 200 != 0)..2 {
+                    offsets[index] = clock
+                        .frame(Duration::from_millis(millis.into()), index, timestamp)
+                        .map(|time| time - ms(millis.into()));
+                }
+            }
+            assert_eq!(offsets[0], offsets[1], "{step} at {at}");
         }
     }
 

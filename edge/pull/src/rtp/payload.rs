@@ -99,6 +99,8 @@ impl Payload {
             "AMR-WB" if format.parameter("octet-align")? != "0" => {
                 (Codec::Amr, 0x58, Framing::Amr(&[17, 23, 32, 36, 40, 46, 50, 58, 60, 5]), 0)
             }
+            // Hikvision's name for little-endian samples.
+            "PCM" => (Codec::Pcm, 1, Framing::Whole, 16),
             "L8" => (Codec::Pcm, 1, Framing::Linear(1), 16),
             "L16" => (Codec::Pcm, 1, Framing::Linear(2), 16),
             "L24" => (Codec::Pcm, 1, Framing::Linear(3), 16),

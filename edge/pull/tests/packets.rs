@@ -1,9 +1,10 @@
 //! The test camera's packets, in virtual time.
+#![expect(clippy::unwrap_used, reason = "helpers of tests")]
 
-use super::{Output, Receiver, Selection};
-use crate::sdp::Description;
 use camera::{AAC, Clip, Feed, H264, HEVC, Quirk};
 use media::{Demuxed, Frame, TrackId, codec::Codec, format::normalize::Normalizer};
+use pull::rtp::{Output, Receiver, Selection};
+use pull::sdp::Description;
 use std::{
     io::Write as _,
     process::{Command, Stdio},
@@ -59,7 +60,9 @@ fn assert_unharmed(clip: &Arc<Clip>, control: &Received, quirks: &[Quirk]) {
     let audio = received.audio.iter().rev().zip(control.audio.iter().rev());
     for (frame, expected) in received.video.iter().zip(&control.video).chain(audio) {
         let mut data = frame.data().to_vec();
-        crate::text::find(&data, &second_pps).map(|at| data.drain(at..at + second_pps.len()));
+        data.windows(second_pps.len())
+            .position(|bytes| bytes == second_pps)
+            .map(|at| data.drain(at..at + second_pps.len()));
         assert!(
             data == expected.data() && frame.keyframe == expected.keyframe,
             "{quirks:?} {:?} at {:?}",
