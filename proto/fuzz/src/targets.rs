@@ -17,6 +17,8 @@ mod rtmp;
 mod rtp;
 #[path = "targets/sdp.rs"]
 mod sdp;
+#[path = "targets/sources.rs"]
+mod sources;
 #[path = "targets/srt.rs"]
 mod srt;
 #[path = "targets/stream_key.rs"]
@@ -52,6 +54,9 @@ pub(crate) const ALL: &[Target] = &[
     ("sdp_fragment", sdp::fragment),
     ("sdp_offer", sdp::offer),
     ("segment_name", hls::segment),
+    ("source_playlist", sources::playlist),
+    ("source_response", sources::response),
+    ("source_rtsp", sources::rtsp),
     ("splice", media::splice),
     ("srt_handshake", srt::handshake),
     ("srt_packet", srt::packet),
