@@ -9,7 +9,7 @@ use super::{
 };
 use crate::trial;
 use anyhow::{Context as _, bail};
-use proto::session::Protocol;
+use proto::{api::CreateStream, session::Protocol, stream::Visibility};
 use reqwest::Method;
 use serde_json::json;
 use std::{
@@ -28,6 +28,12 @@ const LISTEN_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Server {
     MediaMtxRtsp,
+    MediaMtxUdp,
+    MediaMtxRtsps,
+    MediaMtxRtmps,
+    MediaMtxHttps,
+    /// It takes the clip from another stream of the cluster.
+    MediaMtxBridge,
     MediaMtxSrt,
     MediaMtxHls,
     NginxRtmp,
@@ -43,7 +49,13 @@ pub(super) fn cases() -> Vec<Case> {
             .clip(Clip { layout: Layout::Mono, ..Clip::CLEAN })
             .video("-c:v libx265 -preset ultrafast -tune zerolatency -g 30 -tag:v hvc1 -x265-params log-level=error")
             .audio("-c:a pcm_alaw -ar 8000")
+            .converted()
             .warns(&["unsupported_video_codec", "unsupported_audio_codec"]),
+        case("source-rtsp-udp", "pulled from MediaMTX by RTSP over UDP", Server::MediaMtxUdp),
+        case("source-rtsps", "pulled from MediaMTX by RTSPS, with a fingerprint", Server::MediaMtxRtsps),
+        case("source-rtmps", "pulled from MediaMTX by RTMPS, with the login in the query", Server::MediaMtxRtmps),
+        case("source-https", "pulled from MediaMTX by HLS over HTTPS", Server::MediaMtxHttps),
+        case("source-bridge", "pulled from the documented RTSP bridge", Server::MediaMtxBridge),
         case("source-srt", "pulled from MediaMTX by SRT", Server::MediaMtxSrt),
         case("source-rtmp", "pulled from nginx-rtmp by RTMP", Server::NginxRtmp),
         case("source-hls-ts", "pulled from nginx-rtmp by HLS with MPEG-TS", Server::NginxHls),
@@ -60,21 +72,31 @@ pub(super) async fn serve(
 ) -> anyhow::Result<()> {
     let listeners = [TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?];
     let (rtmp, tcp) = (listeners[0].local_addr()?, listeners[1].local_addr()?);
-    let udp = UdpSocket::bind("127.0.0.1:0")?.local_addr()?;
     drop(listeners);
+    let certificate = camera::Certificate::new()?;
+    std::fs::write(stream.dir.join("tls.pem"), certificate.to_pem()?)?;
+    let mut input = format!("rtmp://{rtmp}/{}", if server == Server::MediaMtxRtmps { "clip" } else { "live/clip" });
     let (mut command, url) = match server {
-        Server::MediaMtxRtsp => (
-            mediamtx(stream, rtmp, &format!("rtspAddress: {tcp}\nhls: false\nsrt: false"))?,
-            format!("rtsp://{USER}:{PASSWORD}@{tcp}/live/clip"),
-        ),
-        Server::MediaMtxSrt => (
-            mediamtx(stream, rtmp, &format!("rtspAddress: {tcp}\nhls: false\nsrtAddress: {udp}"))?,
-            format!("srt://{udp}?streamid=read:live/clip:{USER}:{PASSWORD}"),
-        ),
-        Server::MediaMtxHls => (
-            mediamtx(stream, rtmp, &format!("rtsp: false\nhlsAddress: {tcp}\nhlsAlwaysRemux: true\nsrt: false"))?,
-            format!("http://{USER}:{PASSWORD}@{tcp}/live/clip/index.m3u8"),
-        ),
+        Server::MediaMtxRtsp
+        | Server::MediaMtxUdp
+        | Server::MediaMtxRtsps
+        | Server::MediaMtxRtmps
+        | Server::MediaMtxSrt
+        | Server::MediaMtxHls
+        | Server::MediaMtxHttps => {
+            let (settings, url) = mediamtx_settings(server, rtmp, tcp)?;
+            (mediamtx(stream, &settings)?, url)
+        }
+        Server::MediaMtxBridge => {
+            let body =
+                CreateStream { title: "bridged".to_owned(), visibility: Visibility::Public, ..CreateStream::default() };
+            let bridged = stream.accounts.owner.create_stream(&body).await?;
+            input = format!("rtmp://{}/live/{}", stream.lab.ingest.rtmp, bridged.stream_key);
+            (
+                mediamtx(stream, &bridge_settings(stream, tcp)?)?,
+                format!("rtsp://recorder:{PASSWORD}@{tcp}/{}", bridged.stream.id),
+            )
+        }
         Server::NginxRtmp => (nginx(stream, rtmp, tcp)?, format!("rtmp://{rtmp}/live/clip")),
         Server::NginxHls => (nginx(stream, rtmp, tcp)?, format!("http://{tcp}/clip.m3u8")),
         Server::GstreamerCamera => {
@@ -86,13 +108,15 @@ pub(super) async fn serve(
     };
     let (log, is_fed) = (stream.dir.join("server.log"), server != Server::GstreamerCamera);
     let mut process = ffmpeg::spawn(command.current_dir(&stream.dir), &log)?;
-    let listens = async || TcpStream::connect(if is_fed { rtmp } else { tcp }).await.ok();
+    let listens =
+        async || TcpStream::connect(if is_fed && server != Server::MediaMtxBridge { rtmp } else { tcp }).await.ok();
     poll(LISTEN_TIMEOUT, listens).await.with_context(|| format!("the server did not start; see {}", log.display()))?;
     let mut encoder = ffmpeg::command("-re -i");
-    encoder.arg(file).args(["-c", "copy", "-f", "flv", &format!("rtmp://{rtmp}/live/clip")]);
+    encoder.arg(file).args(["-c", "copy", "-f", "flv", &input]);
     let _encoder = is_fed.then(|| ffmpeg::spawn(&mut encoder, &log)).transpose()?;
     let path = format!("/v1/streams/{}/source", stream.id);
-    stream.accounts.admin.value(Method::PUT, &path, Some(&json!({ "url": url }))).await?;
+    let fingerprint = url.contains("s://").then_some(certificate.fingerprint);
+    stream.accounts.admin.value(Method::PUT, &path, Some(&json!({ "url": url, "fingerprint": fingerprint }))).await?;
     if stop.run_until_cancelled(process.wait()).await.is_some() {
         bail!("the server exited; see {}", log.display());
     }
@@ -101,12 +125,65 @@ pub(super) async fn serve(
     Ok(())
 }
 
-fn mediamtx(stream: &Stream<'_>, rtmp: SocketAddr, listeners: &str) -> anyhow::Result<Command> {
+/// A free UDP port that is even and has a free successor, as RTP needs.
+fn udp_port() -> anyhow::Result<u16> {
+    loop {
+        let port = UdpSocket::bind("127.0.0.1:0")?.local_addr()?.port();
+        if port % 2 == 0 && UdpSocket::bind(("127.0.0.1", port + 1)).is_ok() {
+            return Ok(port);
+        }
+    }
+}
+
+/// Also returns the address to pull.
+fn mediamtx_settings(server: Server, rtmp: SocketAddr, tcp: SocketAddr) -> anyhow::Result<(String, String)> {
+    let (udp, clip) = (udp_port()?, format!("{USER}:{PASSWORD}@{tcp}/live/clip"));
+    let tls = |of, mode| format!("{of}Encryption: {mode}\n{of}ServerKey: tls.pem\n{of}ServerCert: tls.pem");
+    let hls = format!("hlsAddress: {tcp}\nhlsAlwaysRemux: true");
+    let (listener, url) = match server {
+        Server::MediaMtxRtsp => (format!("rtspAddress: {tcp}\nrtspTransports: [tcp]"), format!("rtsp://{clip}")),
+        Server::MediaMtxUdp => {
+            let ports = format!("rtpAddress: 127.0.0.1:{udp}\nrtcpAddress: 127.0.0.1:{}", udp + 1);
+            (format!("rtspAddress: {tcp}\nrtspTransports: [udp]\n{ports}"), format!("rtsp://{clip}"))
+        }
+        Server::MediaMtxRtsps => (
+            format!("rtspsAddress: {tcp}\nrtspTransports: [tcp]\n{}", tls("rtsp", "strict")),
+            format!("rtsps://{clip}"),
+        ),
+        Server::MediaMtxRtmps => (
+            format!("rtmpsAddress: {tcp}\n{}", tls("rtmp", "optional")),
+            format!("rtmps://{tcp}/clip?user={USER}&pass={PASSWORD}"),
+        ),
+        Server::MediaMtxSrt => (
+            format!("srtAddress: 127.0.0.1:{udp}"),
+            format!("srt://127.0.0.1:{udp}?streamid=read:live/clip:{USER}:{PASSWORD}"),
+        ),
+        Server::MediaMtxHls => (hls, format!("http://{clip}/index.m3u8")),
+        Server::MediaMtxHttps => (format!("{hls}\n{}", tls("hls", "true")), format!("https://{clip}/index.m3u8")),
+        Server::MediaMtxBridge | Server::NginxRtmp | Server::NginxHls | Server::GstreamerCamera => {
+            bail!("{server:?} has other settings")
+        }
+    };
+    let switches = ["rtsp", "hls", "srt", "webrtc"].map(|of| format!("{of}: {}\n", listener.starts_with(of))).concat();
     let settings = format!(
-        "rtmpAddress: {rtmp}\nwebrtc: false\nrtspTransports: [tcp]\n{listeners}\nauthInternalUsers:\n\
+        "rtmpAddress: {rtmp}\n{switches}{listener}\nauthInternalUsers:\n\
          - {{user: any, permissions: [{{action: publish}}]}}\n- {{user: {USER}, pass: '{PASSWORD}', permissions: [{{action: read}}]}}\n\
          paths:\n  all_others:\n"
     );
+    Ok((settings, url))
+}
+
+/// The configuration in the manual.
+fn bridge_settings(stream: &Stream<'_>, rtsp: SocketAddr) -> anyhow::Result<String> {
+    let page = std::fs::read_to_string(stream.lab.root.join("docs/rtsp-bridge.md"))?;
+    let settings = page.split("```").find_map(|block| block.strip_prefix("yaml")).context("the page has no YAML")?;
+    Ok(settings
+        .replace(":8554", &rtsp.to_string())
+        .replace("HOST", &stream.lab.egress.rtmp.to_string())
+        .replace("PASSWORD", PASSWORD))
+}
+
+fn mediamtx(stream: &Stream<'_>, settings: &str) -> anyhow::Result<Command> {
     std::fs::write(stream.dir.join("mediamtx.yml"), settings)?;
     Ok(ffmpeg::program(trial::mediamtx(stream.lab.root)?, "mediamtx.yml"))
 }
