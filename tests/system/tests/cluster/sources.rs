@@ -1,5 +1,7 @@
 //! Sources and slates. Another stream of the same cluster stands in for the camera.
+mod cameras;
 mod programmes;
+mod quirks;
 
 use crate::{
     operator::keystone,
