@@ -164,7 +164,8 @@ async fn a_new_resolution_replaces_the_configuration() {
     for (second, size) in [(0, "160x96"), (1, "64x48")] {
         let clip = Clip::encode_for(1, &format!("{H264} -s {size}"), None).await.unwrap();
         if second == 0 {
-            receiver.add(&Description::parse(camera::describe(&clip, &[]).as_bytes()).media[0], None);
+            let description = Description::parse(camera::describe(&clip, &[]).as_bytes());
+            receiver.add(&Selection::of(&description).unwrap().tracks[0], None);
         }
         let mut feed = Feed::new(clip, &[], Duration::from_secs(second));
         for packet in (0..10).flat_map(|_| feed.advance()) {
