@@ -3,6 +3,7 @@
 pub mod chaos;
 pub mod cli;
 mod expected;
+pub mod history;
 pub mod hls;
 pub mod hostile;
 pub mod hosts;

@@ -18,7 +18,16 @@ async fn main() -> ExitCode {
         Command::Hosts(args) => Box::pin(hosts::command(args, config)).await,
         Command::Scenarios(args) => Box::pin(scenarios::command(args, config)).await,
         Command::Players(args) => Box::pin(matrix::players::command(args, config)).await,
+        Command::Camera { hevc } => camera(hevc).await,
         Command::Hostile(args) => Box::pin(hostile::command(args, config)).await,
     })
     .await
+}
+
+async fn camera(is_hevc: bool) -> anyhow::Result<ExitCode> {
+    let clip = camera::Clip::encode(if is_hevc { camera::HEVC } else { camera::H264 }, Some(camera::AAC)).await?;
+    let camera = camera::Camera::start(([127, 0, 0, 1], 0).into(), clip, &[camera::Quirk::Digest]).await?;
+    local::say::out(&camera.url());
+    tokio::signal::ctrl_c().await?;
+    Ok(ExitCode::SUCCESS)
 }

@@ -41,6 +41,10 @@ impl Usage {
         Some(())
     }
 
+    pub(super) fn mib_of(&self, program: &str) -> Option<f64> {
+        self.programs.get(program).map(|(_, mib)| *mib)
+    }
+
     pub fn since(&self, earlier: &Self) -> Cost {
         let elapsed = (self.at - earlier.at).as_secs_f64();
         let mut programs = self.programs.clone();

@@ -1,0 +1,78 @@
+//! What a viewer of one camera costs when that has an hour, 30 days and 300 days of history.
+
+use super::{Month, now, rfc3339, unix_ms};
+use crate::{
+    expected::{Check, measure},
+    matrix::ffmpeg,
+    scenarios::installation::ORIGIN,
+};
+use anyhow::Context as _;
+use serde::Deserialize;
+use time::{OffsetDateTime, ext::NumericalDuration as _};
+
+const AGES: [(&str, u32); 3] = [("1-hour", 1), ("30-days", 30 * 24), ("300-days", 300 * 24)];
+/// The times that are looked up, as shares of the history that each age adds.
+const SEEKS: [f64; 5] = [0.113, 0.317, 0.523, 0.719, 0.929];
+const PLAYLIST_KBPS_MAX: f64 = 50.0;
+pub(super) const GROWTH_MAX: f64 = 1.2;
+const SAMPLE_INTERVAL: std::time::Duration = std::time::Duration::from_millis(500);
+
+/// The output of `tests/browser/rewind.mjs`.
+#[derive(Deserialize)]
+struct Visit {
+    live_playlists: u32,
+    rewound_kbps: f64,
+    seek_ms: f64,
+    heap_mib: f64,
+}
+
+impl Month {
+    pub(super) async fn compare_ages(&self, checks: &mut Vec<Check>) -> anyhow::Result<()> {
+        let (stream, mut until, mut baseline) = (&self.streams[0], self.started, None);
+        let link =
+            format!("{ORIGIN}/watch/{stream}?k={}", self.link(stream).await?.code.context("the link has no code")?);
+        for (age, hours) in AGES {
+            let from = self.started - i64::from(hours).hours();
+            let (history, times) =
+                (self.add_history(stream, from..until).await?, SEEKS.map(|share| from + (until - from) * share));
+            for time in times {
+                tokio::task::block_in_place(|| history.write_hour(unix_ms(time)))?;
+            }
+            until = from;
+            let (Visit { live_playlists, rewound_kbps, seek_ms, heap_mib }, edge_mib) =
+                self.visit(&link, &times).await?;
+            let figure = format!("{rewound_kbps:.1} kbit/s rewound, {live_playlists} requests live");
+            checks.push(measure(
+                &format!("{age}.playlists"),
+                rewound_kbps <= PLAYLIST_KBPS_MAX && live_playlists == 0,
+                &figure,
+            ));
+            let figures = [("edge-memory", edge_mib, "MiB"), ("page-heap", heap_mib, "MiB"), ("seek", seek_ms, "ms")];
+            for ((name, value, unit), (_, first, _)) in figures.into_iter().zip(*baseline.get_or_insert(figures)) {
+                let ratio = value / first;
+                checks.push(measure(
+                    &format!("{age}.{name}"),
+                    ratio <= GROWTH_MAX,
+                    &format!("{value:.1} {unit}, {ratio:.2} ×"),
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Also returns the edge's peak memory meanwhile.
+    async fn visit(&self, link: &str, times: &[OffsetDateTime]) -> anyhow::Result<(Visit, f64)> {
+        // A viewer has a computer of their own, so Chromium should not wait for the server's CPU.
+        let mut node = ffmpeg::program("nice", "-n -10 node tests/browser/rewind.mjs");
+        node.current_dir(&self.installation.root)
+            .args([link, &rfc3339(now())])
+            .args(times.iter().copied().map(rfc3339));
+        let (mut output, mut peak_mib) = (Box::pin(ffmpeg::run(&mut node)), 0.0);
+        loop {
+            peak_mib = self.installation.usage()?.mib_of("edge-gateway").context("the edge has exited")?.max(peak_mib);
+            if let Ok(output) = tokio::time::timeout(SAMPLE_INTERVAL, &mut output).await {
+                return Ok((serde_json::from_slice(&output?)?, peak_mib));
+            }
+        }
+    }
+}
