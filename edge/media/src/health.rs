@@ -218,6 +218,7 @@ fn live_media(inspector: &Inspector) -> LiveMedia {
         renditions: transcoding::renditions(inspector),
         audio_tracks: if inspector.audio_tracks.len() > 1 { inspector.audio_tracks.clone() } else { Vec::new() },
         original_codec,
+        hls_needs_copy: has_copy && !converted && transcoding::webrtc_from_viewers(inspector).is_none(),
     }
 }
 

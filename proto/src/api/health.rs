@@ -148,6 +148,9 @@ pub struct LiveMedia {
     /// The video's codec as in RFC 6381, if HLS carries it unchanged and it is not H.264.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub original_codec: Option<String>,
+    /// Some browsers cannot play the original H.264 by HLS, and a converted copy is on offer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hls_needs_copy: bool,
 }
 
 /// One of a stream's audio tracks.
