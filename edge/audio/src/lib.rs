@@ -73,22 +73,20 @@ impl OpusConverter {
     /// Appends the packets that the frame completes. Of HE-AAC, only the core is decoded, which lacks the upper half of the spectrum.
     pub fn push(&mut self, frame: &Frame, out: &mut Vec<Packet>) -> Result<(), Error> {
         let format = frame.format().ok_or(Error::Undecodable)?;
-        match format.codec {
-            Codec::Aac => {
-                let core = Core::parse(&format.config, frame.data()).ok();
-                let is_decoded = core.is_some_and(|core| self.decoder.aac(&core));
-                self.encode(frame.dts, is_decoded, out)
+        if format.codec == Codec::Aac {
+            let core = Core::parse(&format.config, frame.data()).ok();
+            let is_decoded = core.is_some_and(|core| self.decoder.aac(&core));
+            self.encode(frame.dts, is_decoded, out)
+        } else if format.codec == Codec::Mp3 {
+            let (mut time, mut result) = (frame.dts, None);
+            for (header, data) in mp3::frames(frame.data()) {
+                let is_decoded = self.decoder.mp3(header.config, data);
+                result = Some(result.unwrap_or(Ok(())).and(self.encode(time, is_decoded, out)));
+                time = time + header.frame_duration;
             }
-            Codec::Mp3 => {
-                let (mut time, mut result) = (frame.dts, None);
-                for (header, data) in mp3::frames(frame.data()) {
-                    let is_decoded = self.decoder.mp3(header.config, data);
-                    result = Some(result.unwrap_or(Ok(())).and(self.encode(time, is_decoded, out)));
-                    time = time + header.frame_duration;
-                }
-                result.unwrap_or_else(|| self.encode(time, false, out))
-            }
-            _ => Err(Error::Undecodable),
+            result.unwrap_or_else(|| self.encode(time, false, out))
+        } else {
+            Err(Error::Undecodable)
         }
     }
 
