@@ -203,6 +203,15 @@ def upgraded(release: Path, programs: Path) -> Iterator[tuple[Cluster, Expected,
         yield cluster, expected, received
 
 
+def check_nothing_expires(cluster: Cluster, release: Path) -> None:
+    """Every segment of the release is unchanged, and a recording that it left running will be kept when it rolls over."""
+    segments = [file for file in (release / "data/recordings").rglob("*") if file.suffix in (".ts", ".m4s")]
+    assert segments, "the fixture has no segments"
+    for file in segments:
+        assert (cluster.data / file.relative_to(release / "data")).read_bytes() == file.read_bytes(), f"{file.name} has changed"
+    cluster.sql("DO $$ BEGIN ASSERT (SELECT bool_and(predates_rollover AND deleted_at IS NULL) FROM recordings); END $$")
+
+
 def check_upgrade(release: Path, programs: Path) -> None:
     with upgraded(release, programs) as (cluster, expected, received):
         spooled = cluster.spooled_frames()
@@ -213,6 +222,7 @@ def check_upgrade(release: Path, programs: Path) -> None:
             check_recording(cluster, expected)
             if spool := expected.get("spool"):
                 assert check_spool(cluster, spool["stream"], spool["recording"], spooled) == spool["frames"], "the spool gave other frames"
+            check_nothing_expires(cluster, release)
             if "camera" in expected:
                 check_source(cluster, expected)
             check_edge_routes(cluster, expected)

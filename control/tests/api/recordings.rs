@@ -4,6 +4,9 @@ mod access;
 mod checks;
 mod leases;
 mod migration;
+mod retention;
+mod series;
+mod timeline;
 
 use super::{
     edge::Edge,
@@ -13,7 +16,7 @@ use super::{
 use proto::{
     RecordingId,
     api::{Page, Recording, RecordingState},
-    internal::{RecordingTask, RecordingWork},
+    internal::{RecordingTask, RecordingWork, RecordingsResponse},
 };
 use serde_json::{Value, json};
 
@@ -57,9 +60,9 @@ impl Scene {
 }
 
 async fn work(control: &Control, edge: &Edge, more: Value) -> Vec<RecordingWork> {
-    let mut body = json!({ "edge": edge.id(), "room": 4 });
+    let mut body = json!({ "edge": edge.id(), "room": 4, "status": { "capacity": 4, "delete_room": 4 } });
     body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-    edge.post(control, "/internal/v1/recordings", &body).await.is(200).read()
+    edge.post(control, "/internal/v1/recordings", &body).await.is(200).read::<RecordingsResponse>().work
 }
 
 #[actix_web::test]

@@ -10,6 +10,8 @@ mod legacy;
 #[cfg(target_os = "linux")]
 mod long;
 mod mp4;
+mod timeline;
+mod tracks;
 
 use super::{
     helpers::{

@@ -35,6 +35,7 @@ impl Scene {
     /// Makes the recording unfinished again, without any report about it.
     async fn reset_recording(&self) {
         let sql = "DELETE FROM recording_checks; DELETE FROM recording_holes; DELETE FROM events WHERE type LIKE 'recording.%';
+                   UPDATE streams SET record = false;
                    UPDATE recordings SET started_at = to_timestamp(100), stopped_at = to_timestamp(200), finished_at = NULL, edge = 'edge-2'";
         self.test.database.run(sql).await;
     }

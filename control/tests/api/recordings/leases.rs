@@ -142,16 +142,3 @@ async fn an_edge_with_another_store_gets_no_work_until_an_operator_adopts_it() {
     assert_eq!(separate().await["work"][0]["id"], json!(id));
     scene.stop().await;
 }
-
-#[actix_web::test]
-async fn an_old_edge_continues_a_newer_edges_recording_only_as_a_last_resort() {
-    let (scene, id) = Scene::recorded("public").await;
-    scene.report_status("edge-2", batch(id, json!({}))).await;
-    let expire = "UPDATE recordings SET lease_until = now() - interval '1 minute'";
-    scene.test.database.run(expire).await;
-    for (reported_at, leases) in [("now() + interval '1 minute'", 0), ("now() - interval '1 minute'", 1)] {
-        scene.test.database.run(&format!("UPDATE recording_edges SET reported_at = {reported_at}")).await;
-        assert_eq!(super::work(scene.control(), &Edge::named("edge-old"), json!({})).await.len(), leases);
-    }
-    scene.stop().await;
-}

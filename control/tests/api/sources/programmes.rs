@@ -149,7 +149,12 @@ async fn deleting_recordings_keeps_the_position_of_the_programme() {
                 format!("UPDATE recordings SET finished_at = now() - interval '2 days' WHERE id = '{}'", ids[*index]);
             channel.scene.test.database.run(&expire).await;
         }
-        control::store::pg::recordings::delete_old(&channel.scene.control().parts.ports.pg, 1).await.unwrap();
+        control::store::pg::recordings::retention::expire(
+            &channel.scene.control().parts.ports.pg,
+            std::num::NonZeroU32::new(1),
+        )
+        .await
+        .unwrap();
         let source = channel.source().await;
         let position = (OffsetDateTime::now_utc() - source.start_at.unwrap()).whole_seconds().div_euclid(60);
         assert_eq!((position, source.state == SourceState::Idle), (expected, expected < 0), "{elapsed} {deleted:?}");

@@ -6,10 +6,14 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
+const METADATA: &str = "x-amz-meta-entry";
+
 #[derive(Default)]
 pub(crate) struct State {
     /// The request that put each object.
     pub(crate) objects: BTreeMap<String, Request>,
+    pub(crate) puts: usize,
+    pub(crate) drops_metadata: bool,
     pub(crate) hangs: bool,
     pub(crate) refuses_deletes: bool,
 }
@@ -51,19 +55,26 @@ impl State {
         match request.method.as_str() {
             _ if self.hangs => Reply::Hang,
             "PUT" => {
+                self.puts += usize::from(!key.starts_with(".keystone"));
                 self.objects.insert(key, request);
                 ok(Vec::new())
             }
             "GET" if key.is_empty() => {
                 let prefix = request.param("prefix").unwrap_or_default().replace("%2F", "/");
+                let after = request.param("start-after").unwrap_or_default().replace("%2F", "/");
                 let modified = "<LastModified>2026-01-01T00:00:00Z</LastModified>";
                 let mut xml = String::new();
-                for (key, put) in self.objects.iter().filter(|(key, _)| key.starts_with(&prefix)) {
+                for (key, put) in self.objects.iter().filter(|(key, _)| key.starts_with(&prefix) && **key > after) {
                     xml += &format!("<Contents><Key>{key}</Key><Size>{}</Size>{modified}</Contents>", put.body.len());
                 }
                 ok(format!("<ListBucketResult>{xml}</ListBucketResult>").into())
             }
-            "GET" | "HEAD" => self.objects.get(&key).map_or_else(|| refuse(404), |put| ok(put.body.clone())),
+            "GET" | "HEAD" => {
+                let Some(put) = self.objects.get(&key) else { return refuse(404) };
+                let metadata =
+                    put.headers.get(METADATA).filter(|_| !self.drops_metadata).map(|value| (METADATA, value.clone()));
+                Reply::Http(200, metadata.into_iter().chain([("ETag", "\"1\"".to_owned())]).collect(), put.body.clone())
+            }
             "POST" if !self.refuses_deletes => {
                 let body = String::from_utf8(request.body).unwrap();
                 self.objects.retain(|key, _| !body.contains(&format!("<Key>{key}</Key>")));

@@ -6,7 +6,7 @@ use proto::{
     internal::{
         BatchReport, FinishedRecording, InventoryEntry, InventoryRequest, PublisherCheck, RecorderStatus,
         RecordingAccess, RecordingAccessRequest, RecordingTask, RecordingWork, RecordingsRequest, RecordingsResponse,
-        WorkDetails,
+        TimelineEntry, WorkDetails,
     },
 };
 use serde_json::json;
@@ -25,8 +25,7 @@ pub(crate) struct Recorded {
     pub(crate) status: RecorderStatus,
     /// The newest report about each publisher.
     pub(crate) checks: BTreeMap<SessionId, PublisherCheck>,
-    /// Responds as a control-api that knows neither batches nor private recordings.
-    pub(crate) older: bool,
+    pub(crate) timeline: Vec<TimelineEntry>,
 }
 
 impl Recorded {
@@ -37,7 +36,7 @@ impl Recorded {
     pub(super) fn respond(&mut self, request: &Request) -> Reply {
         let body = match request.path.split_once(':') {
             None => json!(self.assign(serde_json::from_slice(&request.body).unwrap())),
-            Some(_) if self.older => return Reply::json(404, &json!({ "code": "route-not-found" })),
+            Some((_, "timeline")) => json!(self.timeline),
             Some((_, "access")) => {
                 let RecordingAccessRequest { stream, recording, token } =
                     serde_json::from_slice(&request.body).unwrap();
@@ -54,7 +53,7 @@ impl Recorded {
     }
 
     fn assign(&mut self, request: RecordingsRequest) -> RecordingsResponse {
-        self.status = request.status.unwrap();
+        self.status = request.status;
         self.batches.extend(self.status.batches.iter().map(|report| (report.batch, *report)));
         self.checks.extend(self.status.checks.iter().map(|check| (check.session, check.clone())));
         let id = self.work.as_ref().map(|work| work.id);
@@ -69,16 +68,11 @@ impl Recorded {
             self.edge = Some(request.edge.clone());
         }
         let mut work = Vec::from_iter(self.work.clone().filter(|_| self.edge == Some(request.edge)));
-        if self.older {
-            return RecordingsResponse::Work(
-                work.into_iter().map(|work| RecordingWork { details: None, ..work }).collect(),
-            );
-        }
         for item in work.iter_mut().filter(|item| item.task == RecordingTask::Finish) {
             item.details.as_mut().unwrap().hold = self.batches.values().any(|batch| batch.backlog > 0 && !batch.closed);
         }
         let discard =
             self.batches.values().map(|batch| batch.recording).filter(|id| !self.rows.contains_key(id)).collect();
-        RecordingsResponse::Full { work, discard, wrong_store: false, checks_saved: !self.status.checks.is_empty() }
+        RecordingsResponse { work, discard, wrong_store: false, checks_saved: !self.status.checks.is_empty() }
     }
 }

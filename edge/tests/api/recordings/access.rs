@@ -174,15 +174,12 @@ async fn stored(folder: &Folder) -> (World, RecordingId) {
 
 #[actix_web::test]
 async fn a_cached_recording_is_not_served_under_another_stream() {
-    for older_control_api in [false, true] {
-        let folder = Folder::new();
-        let (world, id) = stored(&folder).await;
-        world.truth.recordings(|all| all.older = older_control_api);
-        world.truth.add_stream("other", Visibility::Public);
-        for (stream, status) in [("other", 404), ("cam", 200), ("other", 404)] {
-            for file in [".m3u8", SEGMENT] {
-                assert_eq!(world.get(0, &format!("/live/{stream}/{id}{file}")).await.status(), status);
-            }
+    let folder = Folder::new();
+    let (world, id) = stored(&folder).await;
+    world.truth.add_stream("other", Visibility::Public);
+    for (stream, status) in [("other", 404), ("cam", 200), ("other", 404)] {
+        for file in [".m3u8", SEGMENT] {
+            assert_eq!(world.get(0, &format!("/live/{stream}/{id}{file}")).await.status(), status);
         }
     }
 }

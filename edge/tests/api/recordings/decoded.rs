@@ -18,8 +18,9 @@ pub(super) struct Decoded(Vec<Frame>);
 impl Decoded {
     /// FFmpeg must report no error. `input` ends with `-i` and a file or URL.
     pub(super) fn from_input(input: &[&str]) -> Self {
-        let arguments = "-v error -autoscale 0 -fps_mode passthrough -enc_time_base:v 1/1000 -f framecrc -";
-        let output = Command::new("ffmpeg").args(input).args(arguments.split(' ')).output().unwrap();
+        let arguments = "-autoscale 0 -fps_mode passthrough -enc_time_base:v 1/1000 -f framecrc -";
+        let output =
+            Command::new("ffmpeg").args(["-v", "error"]).args(input).args(arguments.split(' ')).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr), "");
         let text = String::from_utf8(output.stdout).unwrap();
         let header = |prefix: String| text.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap();

@@ -137,16 +137,6 @@ async fn only_edges_that_share_a_store_report_the_same_marker() {
 }
 
 #[actix_web::test]
-async fn an_edge_records_for_an_older_control_api() {
-    let folder = Folder::new();
-    let (world, nodes) = World::with_store(&folder, &[]).await;
-    world.truth.recordings(|all| all.older = true);
-    world.record_from(&nodes[0], &clip(4, "-an")).await;
-    assert_eq!(world.finish().await.duration_ms, 4_000);
-    spool_is_emptied(&folder).await;
-}
-
-#[actix_web::test]
 async fn check_recordings_lists_the_differences_between_store_and_database() {
     let folder = Folder::new();
     let (world, _) = World::with_store(&folder, &[]).await;
@@ -165,4 +155,51 @@ async fn check_recordings_lists_the_differences_between_store_and_database() {
         [format!("damaged cam/{damaged}"), format!("missing cam/{missing}"), format!("orphan cam/{orphan}")]
     );
     assert_eq!(output.status.code(), Some(1));
+}
+
+/// Records 39 segments, kills the edge, destroys its spool, and has another edge complete the recording. Returns the PUT requests per segment.
+async fn puts_with_a_crash(drops_metadata: bool) -> f64 {
+    let (folder, bucket, tags) = (Folder::new(), Bucket::start().await, clip(40, "-an -bf 0 -g 10"));
+    bucket.state().drops_metadata = drops_metadata;
+    let (mut world, nodes) = World::with_store(&folder, &bucket.settings()).await;
+    stop_edge(&world).await;
+    let mut doomed = edge_program(&world).spawn().unwrap();
+    world.truth.live_on(world.node(), "cam", 1);
+    world.truth.record(ID, "cam", RecordingTask::Record);
+    let stored = || bucket.state().objects.keys().filter(|key| key.ends_with(".m4s")).count();
+    let mut rest = &tags[..];
+    // One at a time, as in real time. A segment is complete when the next has begun.
+    for count in 1..40 {
+        let (now, later) = split(rest, count * 1_000 + 500);
+        nodes[0].feed(now);
+        rest = later;
+        until("the segment is stored", || async { stored() >= count as usize }).await;
+    }
+    let reader = world.add_edge().await;
+    let seconds = world.has_recorded(reader, 39.0).await.seconds();
+    let url = world.at(reader, &format!("/live/cam/{ID}.mp4?to=39"));
+    let expected = &Decoded::from_tags(&tags).video()[..390];
+    assert_eq!(Decoded::from_url(url.clone(), &[]).await.video(), expected, "while it grows, at {seconds} s");
+
+    doomed.kill().await.unwrap();
+    std::fs::remove_dir_all(folder.0.join("spool")).unwrap();
+    world.truth.ended("cam", 1);
+    world.truth.record(ID, "cam", RecordingTask::Finish);
+    world.truth.recordings(|all| all.details().stopped_ms = Some(1));
+    world.truth.recorder_gone();
+    until("it is finished", || async { world.truth.recorded() }).await;
+    assert_eq!(Decoded::from_url(url, &[]).await.video(), expected);
+    let puts = bucket.state().puts;
+    puts as f64 / stored() as f64
+}
+
+#[actix_web::test]
+async fn a_segment_costs_about_one_put_and_survives_the_loss_of_its_spool() {
+    let puts = puts_with_a_crash(false).await;
+    assert!(puts <= 1.2, "{puts}");
+}
+
+#[actix_web::test]
+async fn a_bucket_without_metadata_loses_no_segment_either() {
+    assert!(puts_with_a_crash(true).await > 1.2, "each upload writes a playlist");
 }

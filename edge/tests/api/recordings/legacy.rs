@@ -119,12 +119,6 @@ async fn clips_and_thumbnails_go_back_to_a_segment_with_a_keyframe() {
     assert!(thumbnail(0).await == thumbnail(9).await && thumbnail(9).await != thumbnail(10).await);
 }
 
-/// Version 0.1 reads only names of 16 digits.
-fn assert_old_layout(folder: &Folder) {
-    let is_old = |name: &String| name == "index.m3u8" || (name.len() == 19 && name.ends_with(".ts"));
-    assert!(folder.files().iter().all(is_old), "{:?}", folder.files());
-}
-
 #[actix_web::test]
 async fn an_old_edges_recording_and_spool_are_continued_and_completed() {
     let (folder, old, tags) = (Folder::new(), encode(2, "-bf 0"), clip(2, "-bf 0 -vf negate"));
@@ -148,7 +142,6 @@ async fn an_old_edges_recording_and_spool_are_continued_and_completed() {
     nodes[0].feed(&tags);
     world.has_recorded(0, 6.0).await;
     assert_eq!(world.finish().await.gaps, 0);
-    assert_old_layout(&folder);
     let expected = [Decoded::from_bytes(&old.concat()).video(), Decoded::from_tags(&tags).video()].concat();
     assert_eq!(world.download(ID, "").await.video(), expected);
 }
