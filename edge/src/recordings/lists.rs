@@ -19,7 +19,7 @@ use std::{
 use tokio::sync::Semaphore;
 
 /// The segments of all cached lists: ten days of recordings.
-const SEGMENTS_MAX: u64 = 432_000;
+const SEGMENTS_MAX: u32 = 432_000;
 const PLAYLIST_BYTES_MAX: u64 = 32 * 1024 * 1024;
 const CONCURRENT_RENDERS: usize = 2;
 /// How often the store is asked about a growing and a complete recording.
@@ -74,8 +74,12 @@ pub(super) struct Lists {
 
 impl Default for Lists {
     fn default() -> Self {
-        let count = |_: &String, list: &Arc<Listing>| u32::try_from(list.segments.all().len() + 1).unwrap_or(u32::MAX);
-        let lists = || Cache::builder().max_capacity(SEGMENTS_MAX).weigher(count);
+        // A recording of 0.3 can be longer than the whole cache, and must not be read again for every request.
+        let count = |_: &String, list: &Arc<Listing>| {
+            u32::try_from(list.segments.all().len() + 1).unwrap_or(u32::MAX).min(SEGMENTS_MAX / 4 * 3)
+        };
+        let lists =
+            || Cache::builder().max_capacity(SEGMENTS_MAX.into()).weigher(count).eviction_policy(EvictionPolicy::lru());
         let size = |_: &PlaylistKey, body: &Bytes| u32::try_from(body.len()).unwrap_or(u32::MAX);
         let playlists = Cache::builder().max_capacity(PLAYLIST_BYTES_MAX).weigher(size);
         Self {
