@@ -172,8 +172,9 @@ impl RenditionSegmenter {
         if newest.dts + TOLERANCE < limit && !has_ended {
             return None;
         }
-        // With more reordering than the main video, it must be decoded earlier.
-        let (early, mut taken) = ((own - newest.reordering).max(MediaTime::ZERO), Vec::<Sample>::new());
+        // With more reordering than the main video, it must be decoded earlier. The extra step covers rounding.
+        let early = if own > newest.reordering { own - newest.reordering + STEP_MIN } else { MediaTime::ZERO };
+        let mut taken = Vec::<Sample>::new();
         while let Some((sample, placed)) =
             self.queue.front().and_then(|sample| Some((sample, shifts.place(sample, own)?)))
         {
