@@ -1,4 +1,7 @@
 //! Recordings while edges and media nodes stop, and what they report as missing.
+
+mod all_only;
+
 use crate::{
     operator::keystone,
     rtmp::{play_frames, publish},
