@@ -38,7 +38,11 @@ use proto::{
 };
 use puller::Puller;
 use std::{collections::HashMap, sync::Arc};
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
+
+/// An import or a restart starts all sources together, and SRS blocks while it sets up each stream.
+const OPENING_MAX: usize = 2;
 
 /// What all sources share.
 pub(crate) struct Sources {
@@ -46,6 +50,7 @@ pub(crate) struct Sources {
     recordings: Option<Arc<Recordings>>,
     puller: Puller,
     zone: Option<String>,
+    opening: Semaphore,
     /// The state of each, as of its last change or the last request.
     reports: Mutex<HashMap<StreamId, SourceReport>>,
     stop: CancellationToken,
@@ -59,7 +64,15 @@ impl Sources {
         stop: CancellationToken,
     ) -> anyhow::Result<Arc<Self>> {
         let (puller, zone) = (Puller::new(config.source_networks.clone())?, config.zone.clone());
-        Ok(Arc::new(Self { broker, recordings, puller, zone, reports: Mutex::default(), stop }))
+        Ok(Arc::new(Self {
+            broker,
+            recordings,
+            puller,
+            zone,
+            opening: Semaphore::new(OPENING_MAX),
+            reports: Mutex::default(),
+            stop,
+        }))
     }
 
     /// Pulls this edge's sources until it stops. While control-api is away, they continue as they are.

@@ -37,6 +37,9 @@ export async function cameras(run) {
     await importList(run, page, urls);
     await list(run, page);
     await wall(run, page, cluster);
+  } catch (error) {
+    for (const page of run.browser.contexts()[0]?.pages() ?? []) await run.shot(page, "failed-cameras-running");
+    throw error;
   } finally {
     for (const child of children) child.kill();
     await cluster.stop();

@@ -246,8 +246,11 @@ impl Worker {
         let (broker, unknown) = (&self.sources.broker, IpAddr::from(Ipv4Addr::UNSPECIFIED));
         let request = SessionRequest::new(Role::Publish, Protocol::Rtmp, self.id.clone(), None, unknown);
         let request = SessionRequest { backup: item.backup, replaces: self.work.borrow().replaces, ..request };
-        let open =
-            async { Publishing::open(&broker.upstream, broker.grant_source(request).await?, Connect::default()).await };
+        let open = async {
+            // A handover does not queue, because its overlap would grow.
+            let _slot = if request.replaces.is_none() { self.sources.opening.acquire().await.ok() } else { None };
+            Publishing::open(&broker.upstream, broker.grant_source(request).await?, Connect::default()).await
+        };
         let publishing = match Box::pin(open).await {
             Ok(publishing) => publishing,
             Err(error) => return error.into(),

@@ -188,7 +188,8 @@ pub async fn demand(db: &impl Db, streams: &[StreamId]) -> StoreResult<u64> {
 }
 
 pub async fn report(db: &impl Db, edge: &EdgeId, report: &SourceReport) -> StoreResult<()> {
-    let sql = "UPDATE sources SET state = $3, error = $4, unreadable = $5 WHERE stream_id = $1 AND edge = $2";
+    let sql = "UPDATE sources SET state = $3, error = $4, unreadable = $5
+               WHERE stream_id = $1 AND edge = $2 AND (state, error, unreadable) IS DISTINCT FROM ($3, $4, $5)";
     db.run(sql, &[&report.stream, edge, &report.state.as_str(), &report.error, &report.unreadable.as_slice()])
         .await
         .map(drop)
@@ -215,7 +216,7 @@ pub struct Leased {
     pub revision: u64,
     pub settings: Settings,
     pub leaving: bool,
-    /// The session in which another edge publishes it.
+    /// The session in which another edge publishes it, or a reservation whose response this edge may have missed.
     pub replaces: Option<SessionId>,
 }
 
@@ -223,7 +224,8 @@ pub struct Leased {
 pub async fn of_edge(db: &impl Db, edge: &EdgeId, is_draining: bool) -> StoreResult<Vec<Leased>> {
     let sql = format!(
         "SELECT s.*, s.stream_id AS stream, s.edge IS DISTINCT FROM $1 AS leaving,
-             CASE WHEN c.state = 'live' AND c.credential = s.credential AND c.edge <> $1 THEN c.session_id END AS replaces
+             CASE WHEN c.credential = s.credential AND (c.state = 'live' AND c.edge <> $1 OR c.reserved_until > now() AND c.edge = $1)
+                  THEN c.session_id END AS replaces
          FROM sources s LEFT JOIN claims c ON c.stream_id = s.stream_id
          WHERE s.edge = $1 OR (previous_edge = $1 AND released_at > now() - $2 * interval '1 second')
             OR ({IS_ON_AIR} AND {IS_WANTED} AND NOT ($3 AND s.state = 'failed'))"
