@@ -18,6 +18,7 @@ fn resident_bytes() -> Option<u64> {
     line.split_whitespace().nth(1)?.parse::<u64>().ok().map(|kib| kib * 1024)
 }
 
+#[cfg(test)]
 fn fixture() -> (Now, Core, Known) {
     let now = Now { mono_ms: 0, unix_ms: 1_790_000_000_000 };
     let keys = Keys::new(&Keyring { current: ClusterSecret::from_setting("k"), previous: None });

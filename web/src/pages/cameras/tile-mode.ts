@@ -12,7 +12,5 @@ export function tileMode(media: LiveMedia, browser: Abilities): "webrtc" | "hls"
   const { video, webrtc, webrtc_from_viewers, original_codec } = media;
   if (!video) return "still";
   if (browser.webrtc && webrtc && webrtc_from_viewers == null && !original_codec) return "webrtc";
-  return browser.isMultiplexed && !media.hls_needs_copy && (!original_codec || browser.decodes(original_codec))
-    ? "hls"
-    : "still";
+  return browser.isMultiplexed && (!original_codec || browser.decodes(original_codec)) ? "hls" : "still";
 }
