@@ -8,7 +8,7 @@ pub(crate) use push::{Reconnect, RtmpPush};
 
 use crate::{
     chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Peer},
-    cluster::{nodes::NodeAddress, srs::SrsError},
+    cluster::{Cluster, nodes::NodeAddress, srs::SrsError},
     upstream::Target,
 };
 use media::{
@@ -20,7 +20,7 @@ use media::{
 };
 use proto::{
     StreamId,
-    session::Role,
+    session::{Protocol, Role},
     srs::PULL_ADDRESS,
     ticket,
     wire::rtmp::{
@@ -54,6 +54,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(2);
 const WAKE_INTERVAL: Duration = Duration::from_millis(200);
 /// SRS limits a player's send buffer to about 50 kB. With the 64 kB segments of loopback, each write would wait for a delayed ACK.
 const SEGMENT_SIZE_MAX: u32 = 8_960;
+/// How long a WHIP answer waits for [`Target::enable_gop_cache`].
+const CACHE_VISIT_TIMEOUT: Duration = Duration::from_millis(300);
 const VISIT_TRANSACTION: f64 = 9.0;
 /// The address that clients are said to have used: it names no virtual host, which could be one without hooks, and holds no credential.
 const TC_URL: &str = "rtmp://__defaultVhost__/live";
@@ -295,6 +297,24 @@ impl Target {
             && let Err(error) = Box::pin(visit(self.pull_request(ticket))).await
         {
             tracing::warn!(stream.id = %self.stream, node = %self.address.id, %error, "cannot prepare a media node for a publisher");
+        }
+    }
+
+    /// SRS turns its GOP cache off for a new WHIP publisher, and on again for any RTMP player. Without it, HLS would lack the first GOP of an
+    /// encoder that starts before the packager's pull and ignores keyframe requests, as FFmpeg does.
+    pub(crate) async fn enable_gop_cache(&self, cluster: &Cluster) {
+        let result = async {
+            let target = Self::for_pull(cluster, &self.stream, &self.instance, Protocol::Rtmp)?;
+            Box::pin(visit(Request {
+                deadline: Instant::now() + CACHE_VISIT_TIMEOUT,
+                ..target.pull_request(&target.ticket)
+            }))
+            .await
+        };
+        if self.address.at.rtmp.is_some()
+            && let Err(error) = result.await
+        {
+            tracing::info!(stream.id = %self.stream, %error, "HLS of a WHIP publisher may start at its second keyframe");
         }
     }
 

@@ -90,6 +90,9 @@ impl Signaling {
                 Err(error) => grant = grant.retry(error).await?,
             }
         };
+        if pushed.is_some() {
+            grant.target.enable_gop_cache(&self.broker.cluster).await;
+        }
         let (id, (link, connection)) = (grant.record.id, pushed.unzip());
         let handle = handle(&grant, &offer, connection.as_ref().map(|connection| &connection.names));
         let result = self.answer(grant, &offer, handle, link.as_ref()).await;
