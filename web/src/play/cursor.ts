@@ -12,6 +12,8 @@ const AHEAD_MIN_S = 30;
 const BEHIND_S = 120;
 /** A little under a segment's duration. */
 const REQUEST_INTERVAL_MIN_MS = 1_800;
+/** With less than this ahead, as at a rollover near live, requests are twice as frequent. */
+const AHEAD_LOW_S = 5;
 
 export class Cursor {
   readonly playlist: SlidingPlaylist;
@@ -37,6 +39,7 @@ export class Cursor {
       if (delay === undefined) throw problem;
       this.#requestAt += delay * 1000;
     }
+    if (playlist.ahead(this.playhead()) < AHEAD_LOW_S) this.#requestAt -= REQUEST_INTERVAL_MIN_MS / 2;
     playlist.trim(this.playhead(), BEHIND_S);
   }
 

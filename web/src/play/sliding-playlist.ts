@@ -11,7 +11,7 @@ export interface Segment {
 }
 
 /** Sets how often hls.js reloads. */
-const TARGET_DURATION_S = 2;
+const TARGET_DURATION_S = 1;
 
 /** Segments of version 0.1 have no dates, and count from `from`. */
 export function parseSegments(playlist: string, from: number): Segment[] {

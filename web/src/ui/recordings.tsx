@@ -101,7 +101,9 @@ export function PastRecordings({
   if (all.length === 0 || !token.ready) return null;
   return (
     <section class="stack">
-      {hasTimeline && <TimelinePanel seeking={seeking} token={token.value} />}
+      {hasTimeline && (
+        <TimelinePanel seeking={seeking} token={token.value} recordings={all} complete={!query.hasNextPage} />
+      )}
       <div class="watch-head">
         <h2>{common.recordings.title}</h2>
         <button type="button" aria-expanded={hasTimeline} onClick={() => setChosen(!hasTimeline)}>

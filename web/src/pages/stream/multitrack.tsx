@@ -15,7 +15,7 @@ const LADDERS = {
 const AUDIO_KBPS = 160;
 
 /** `GoLiveApi::Config` of OBS's `multitrack-video.hpp`. Switching renditions needs aligned keyframes, and WebRTC needs video without B-frames. */
-export function obsConfig(largest: keyof typeof LADDERS): string {
+function obsConfig(largest: keyof typeof LADDERS): string {
   const encoder_configurations = LADDERS[largest].map(({ width, height, kbps }) => ({
     type: "obs_x264",
     width,

@@ -1,4 +1,4 @@
-/** The gaps of a stream's timeline, with their reasons for its managers. */
+/** The gaps of a stream's timeline with their reasons, which only its managers get. */
 import { keepPreviousData, type UseQueryResult, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { call } from "../../api/keystone";

@@ -1,6 +1,7 @@
 /** A stream's recordings as one timeline by clock time, below its player. Times are Unix seconds. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import type { Recording } from "../../api/schema";
 import { clockTime } from "../../play/clock";
 import { behind } from "../../play/given";
 import { linked } from "../../play/linked";
@@ -49,10 +50,28 @@ function viewAround(time: number, length: number, now: number): Range {
 const includes = ({ from, to }: Range, time: number): boolean => from <= time && time < to;
 const rangeOf = ({ from, to }: Ends): Range | undefined => (from && to && from < to ? { from, to } : undefined);
 
-export function TimelinePanel({ seeking, token }: { seeking: Seeking; token: string | undefined }): JSX.Element {
+interface Props {
+  seeking: Seeking;
+  token: string | undefined;
+  /** Newest first. `complete` if the stream has no others. */
+  recordings: Recording[];
+  complete: boolean;
+}
+
+/** Shows `time`, or else the newest recording. A short history fills the view. */
+function firstView({ recordings, complete }: Props, time: number | undefined): Range {
+  const [now, newest, oldest] = [Date.now() / 1000, recordings[0], recordings.at(-1)];
+  const end = newest?.state === "ready" ? unixTime(newest.started_at) + newest.duration_ms / 1000 : now;
+  const recorded = complete && oldest ? Math.min(end - unixTime(oldest.started_at), DEFAULT_ZOOM) : DEFAULT_ZOOM;
+  const length = [...ZOOMS.keys()].find((zoom) => zoom >= recorded) ?? DEFAULT_ZOOM;
+  return viewAround(time ?? end, length, time ? now : end);
+}
+
+export function TimelinePanel(props: Props): JSX.Element {
+  const { seeking, token } = props;
   const { stream, replay, play } = seeking;
   const rewound = replay?.origin ? replay.origin + replay.position : replay?.date;
-  const [view, setView] = useState(() => viewAround(rewound ?? Date.now() / 1000, DEFAULT_ZOOM, Date.now() / 1000));
+  const [view, setView] = useState(() => firstView(props, rewound));
   const { data, error, refetch, isPlaceholderData } = useListing(stream, view, token);
   const now = data?.now() ?? Date.now() / 1000;
   const [playhead, length] = [rewound ?? now, view.to - view.from];
