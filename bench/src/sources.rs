@@ -4,7 +4,7 @@ use crate::{
     cluster::{paced, pid, public_stream, root, until, until_live, with_settings},
     ffmpeg::{Clip, KEYFRAME_INTERVAL, KeyframeTail, RtmpViewer, random_phase},
     mediamtx::MediaMtx,
-    process::cpu_seconds,
+    process::{cpu_seconds, resident},
     report::{Report, median, worst},
 };
 use anyhow::{Context as _, ensure};
@@ -184,6 +184,8 @@ async fn cost(cluster: &mut Cluster, api: &Api, camera: &Camera, report: &mut Re
         ids.push(camera.add(api, "always").await?);
     }
     let (pulled, readers) = measure(&ids).await?;
+    let memory = edges.into_iter().map(resident).sum::<anyhow::Result<u64>>()?;
+    report.add("50 sources: memory of two edges", memory as f64 / 1e6, "MB");
     for id in &ids {
         on_first += usize::from(puller(cluster, api, id).await? == 0);
     }
