@@ -1,7 +1,7 @@
 //! The publishers.
 
 use super::{
-    case::{Case, Credential, INTERRUPTION, INTERRUPTION_SECOND, Publisher},
+    case::{BrowserVideo, Case, Credential, INTERRUPTION, INTERRUPTION_SECOND, Publisher},
     clients::EdgeAddress,
     clip::Clip,
     documented,
@@ -129,20 +129,22 @@ pub(crate) async fn publish(stream: &Stream<'_>, stop: &CancellationToken) -> an
         Publisher::SrtLiveTransmit => srt_live_transmit(stream, &files[0], stop).await,
         Publisher::Documented(line) => run(documented_command(stream, line, &files[0]).await?).await,
         Publisher::Str0m { lost_hellos } => whip::publish(stream, &files[0], *lost_hellos, stop).await,
-        Publisher::Chromium(encoding) => {
-            let clip = stream.case.clip;
-            let (video, audio) = tokio::task::spawn_blocking(move || clip.raw()).await?;
-            let signal = json!({
-                "video": BASE64.encode(&video), "width": WIDTH, "height": HEIGHT, "frameRate": clip.frame_rate,
-                "audio": BASE64.encode(&audio), "sampleRate": SAMPLE_RATE, "channels": clip.layout.channels(),
-                "encoding": encoding,
-            });
-            let request = json!({ "role": "whip", "url": whip_url(stream), "token": stream.key, "signal": signal });
-            let tab = stream.lab.browser.open(&request).await?;
-            stop.cancelled().await;
-            tab.close().await
-        }
+        Publisher::Chromium(encoding) => chromium(stream, *encoding, stop).await,
     }
+}
+
+async fn chromium(stream: &Stream<'_>, encoding: BrowserVideo, stop: &CancellationToken) -> anyhow::Result<()> {
+    let clip = stream.case.clip;
+    let (video, audio) = tokio::task::spawn_blocking(move || clip.raw()).await?;
+    let signal = json!({
+        "video": BASE64.encode(&video), "width": WIDTH, "height": HEIGHT, "frameRate": clip.frame_rate,
+        "audio": BASE64.encode(&audio), "sampleRate": SAMPLE_RATE, "channels": clip.layout.channels(),
+        "encoding": encoding,
+    });
+    let request = json!({ "role": "whip", "url": whip_url(stream), "token": stream.key, "signal": signal });
+    let tab = stream.lab.browser.open(&request).await?;
+    stop.cancelled().await;
+    tab.close().await
 }
 
 async fn supervise(stream: &Stream<'_>, mut child: Child, stop: &CancellationToken) -> anyhow::Result<()> {
