@@ -33,6 +33,7 @@ export async function startCluster(flags = [], settings = {}) {
   }
   return {
     base: /^web +(\S+)$/m.exec(said.join(""))?.[1],
+    data,
     report: said.join(""),
     admin: JSON.parse(readFileSync(`${data}/admin.json`, "utf8")),
     killNode: (node) => kill(child.pid, data, node),

@@ -8,7 +8,7 @@ import { violations } from "./pictures.mjs";
 
 const TIMEOUT_MS = 45_000;
 const POLL_INTERVAL_MS = 200;
-const PHONE = { viewport: { width: 390, height: 700 }, hasTouch: true, isMobile: true, locale: "de" };
+export const PHONE = { viewport: { width: 390, height: 700 }, hasTouch: true, isMobile: true, locale: "de" };
 
 /**
  * @typedef {import("playwright-core").Page} Page
@@ -18,9 +18,9 @@ const PHONE = { viewport: { width: 390, height: 700 }, hasTouch: true, isMobile:
 /**
  * Creates a recorded stream. `publish` sends it an FLV file, and `end` ends the broadcast.
  * @param {Run} run
- * @returns {Promise<{ id: string, publish: (flv: Buffer, ...flags: string[]) => import("./dropout.mjs").Encoder, end: () => Promise<void> }>}
+ * @returns {Promise<{ id: string, owner: Page, url: string, publish: (flv: Buffer, ...flags: string[]) => import("./dropout.mjs").Encoder, end: () => Promise<void> }>}
  */
-async function prepare({ browser, base, said }) {
+export async function prepare({ browser, base, said }) {
   const owner = await open(browser, said);
   await register(owner, base);
   const id = await createStream(owner, "Evening show", "Public", true);
@@ -30,6 +30,8 @@ async function prepare({ browser, base, said }) {
   const url = await owner.locator("code.secret", { hasText: "rtmp://" }).first().textContent();
   await owner.goto("about:blank");
   return {
+    owner,
+    url,
     id,
     publish(flv, ...flags) {
       const args = [..."-v error -re -i - -c copy -f flv".split(" "), ...flags, url];
@@ -55,7 +57,7 @@ async function prepare({ browser, base, said }) {
  * @param {(seconds: number, caption?: string) => boolean} accept
  * @returns {Promise<number>}
  */
-async function shows(page, way, accept = (seconds) => seconds > 0) {
+export async function shows(page, way, accept = (seconds) => seconds > 0) {
   await page.locator(`.stage[data-way="${way}"][data-flowing="true"]`).waitFor({ timeout: TIMEOUT_MS });
   for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(POLL_INTERVAL_MS)) {
     const { seconds, caption } = await onScreen(page);
@@ -67,12 +69,12 @@ async function shows(page, way, accept = (seconds) => seconds > 0) {
 /** @type {(seconds: number, caption?: string) => boolean} */
 const captioned = (seconds, caption) => caption === `<Caption> for second ${Math.floor(seconds)}`;
 /** @type {(expected: number, tolerance?: number) => (seconds: number) => boolean} */
-const near =
+export const near =
   (expected, tolerance = 0.3) =>
   (seconds) =>
     Math.abs(seconds - expected) <= tolerance;
 /** @type {(page: Page, ...keys: string[]) => Promise<void>} */
-const press = async (page, ...keys) => {
+export const press = async (page, ...keys) => {
   for (const key of keys) await page.keyboard.press(key);
 };
 
