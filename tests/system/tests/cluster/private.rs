@@ -1,5 +1,6 @@
 //! A public stream becomes private while people watch it by every protocol: strangers are cut at once, whoever showed a token goes on.
 
+mod event;
 mod rehearsal;
 
 use crate::support::{PATIENCE, Up, eventually};

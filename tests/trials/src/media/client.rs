@@ -9,6 +9,7 @@ use super::{
 use reqwest::Url;
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
+    sync::{Arc, OnceLock},
     time::{Duration, Instant},
 };
 use str0m::{
@@ -64,6 +65,7 @@ pub struct SessionHandle {
     edge: Option<String>,
     ice_username: String,
     stats: watch::Receiver<Stats>,
+    first_video: Arc<OnceLock<Vec<u8>>>,
     cancel: CancellationToken,
     task: tokio::task::JoinHandle<Option<String>>,
 }
@@ -141,9 +143,19 @@ async fn open(
         tx,
         started,
     );
+    let first_video = Arc::clone(&session.first_video);
     let task = tokio::spawn(session.run(cancel.clone()));
     let ice_username = format!("{}:{}", ufrag(&answer.sdp), ufrag(&offer));
-    Ok(SessionHandle { endpoint, session: answer.session, edge: answer.edge, ice_username, stats, cancel, task })
+    Ok(SessionHandle {
+        first_video,
+        endpoint,
+        session: answer.session,
+        edge: answer.edge,
+        ice_username,
+        stats,
+        cancel,
+        task,
+    })
 }
 
 fn ufrag(sdp: &str) -> &str {
@@ -189,6 +201,11 @@ async fn route(url: &Url) -> Result<IpAddr, MediaError> {
 }
 
 impl SessionHandle {
+    /// A viewer's first video frame, in Annex B.
+    pub fn first_video(&self) -> Option<&[u8]> {
+        self.first_video.get().map(Vec::as_slice)
+    }
+
     pub fn stats(&self) -> Stats {
         *self.stats.borrow()
     }

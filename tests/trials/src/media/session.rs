@@ -11,6 +11,7 @@ use std::{
     collections::HashMap,
     net::SocketAddr,
     pin::pin,
+    sync::{Arc, OnceLock},
     time::{Duration, Instant},
 };
 use str0m::{
@@ -36,6 +37,7 @@ pub(crate) struct Session {
     running: Option<Running>,
     media: Media,
     stats: watch::Sender<Stats>,
+    pub(crate) first_video: Arc<OnceLock<Vec<u8>>>,
     started: Instant,
 }
 
@@ -94,7 +96,7 @@ impl Session {
         stats: watch::Sender<Stats>,
         started: Instant,
     ) -> Self {
-        Self { rtc, socket, local, source, running: None, media, stats, started }
+        Self { rtc, socket, local, source, running: None, media, stats, started, first_video: Arc::default() }
     }
 
     /// Runs to the end; says why it ended unless it was stopped.
@@ -252,6 +254,7 @@ impl Session {
             });
             return;
         }
+        self.first_video.get_or_init(|| data.data[..].to_vec());
         let keyframe = is_keyframe(&data.data);
         let after = self.started.elapsed();
         self.stats.send_modify(|stats| {

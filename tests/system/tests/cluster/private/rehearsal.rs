@@ -17,12 +17,15 @@ use std::{
 use tokio::{io::AsyncWriteExt as _, process::Command};
 use trials::media::{self, PlayOptions};
 
-const GOP_FRAMES: u32 = 50;
+pub(super) const GOP_FRAMES: u32 = 50;
+pub(super) const RED: [u8; 3] = [255, 0, 0];
+pub(super) const BLUE: [u8; 3] = [0, 0, 255];
 
-/// Publishes 25 fps until it is dropped, in red until `is_public` is set. `sent` counts the frames.
-async fn publish(format: &str, url: &str, is_public: &Cell<bool>, sent: &Cell<u32>) {
+/// Publishes a tone and 25 fps of `color` until it is dropped. `sent` counts the frames.
+pub(super) async fn publish(format: &str, url: &str, color: &Cell<[u8; 3]>, sent: &Cell<u32>) {
     let args = format!(
-        "-v error -f rawvideo -pix_fmt rgb24 -s 64x64 -r 25 -probesize 32 -i - -c:v libx264 -preset ultrafast -tune zerolatency \
+        "-v error -f rawvideo -pix_fmt rgb24 -s 64x64 -r 25 -probesize 32 -i - -f lavfi -i sine=r=48000 -c:a aac -aac_coder fast \
+         -c:v libx264 -preset ultrafast -tune zerolatency \
          -profile:v baseline -g {GOP_FRAMES} -sc_threshold 0 -pix_fmt yuv420p -flush_packets 1 -f {format} {url}"
     );
     let mut command = Command::new("ffmpeg");
@@ -30,8 +33,7 @@ async fn publish(format: &str, url: &str, is_public: &Cell<bool>, sent: &Cell<u3
     let (mut input, mut pace) = (child.stdin.take().unwrap(), tokio::time::interval(Duration::from_millis(40)));
     loop {
         pace.tick().await;
-        let pixel = if is_public.get() { [0, 0, 255] } else { [255, 0, 0] };
-        input.write_all(&pixel.repeat(64 * 64)).await.unwrap();
+        input.write_all(&color.get().repeat(64 * 64)).await.unwrap();
         sent.set(sent.get() + 1);
     }
 }
@@ -46,26 +48,28 @@ async fn starts_red(url: &str) -> bool {
     output.stdout[0] > output.stdout[2]
 }
 
-/// When a new WHEP viewer has its first frame.
+/// When a new WHEP viewer has its first frame of audio or video.
 async fn first_whep_frame(up: &Up, edge: u16, stream: &StreamId) -> Instant {
     let url = format!("http://127.0.0.1:{}/rtc/v1/whep/{stream}", up.cluster.plan().ports.edge_http(edge));
     let options = PlayOptions { url, local_ip: Some(up.cluster.plan().options.host), ..PlayOptions::default() };
     let viewer = media::play(options).await.unwrap();
+    viewer.until(PATIENCE, |stats| stats.frames_video + stats.frames_audio > 0).await.unwrap();
+    let first = Instant::now();
     viewer.until(PATIENCE, |stats| stats.frames_video > 0).await.unwrap();
-    Instant::now()
+    first
 }
 
 async fn goes_public(up: &Up, format: &str, address: &str) {
     let body =
         CreateStream { title: "Rehearsal".to_owned(), visibility: Visibility::Private, ..CreateStream::default() };
     let NewStream { stream, stream_key, .. } = up.user.create_stream(&body).await.unwrap();
-    let (id, ports, is_public, sent) = (stream.id, &up.cluster.plan().ports, Cell::new(false), Cell::new(0));
+    let (id, ports, color, sent) = (stream.id, &up.cluster.plan().ports, Cell::new(RED), Cell::new(0));
     let watch = async {
         up.live(&id).await;
         assert!(starts_red(&format!("{}?token={}", up.rtmp(0, &id), up.token(&id, Role::Play).await.token)).await);
         // Early in a GOP, so that every cache has its red keyframe when the viewers come.
         eventually("a GOP has begun", async || (5..15).contains(&(sent.get() % GOP_FRAMES)).then_some(())).await;
-        is_public.set(true);
+        color.set(BLUE);
         let switched = Instant::now();
         up.user
             .value(Method::PATCH, &format!("/v1/streams/{id}"), Some(&json!({ "visibility": "public" })))
@@ -79,13 +83,13 @@ async fn goes_public(up: &Up, format: &str, address: &str) {
             join_all([0, 1].map(|edge| first_whep_frame(up, edge, &id)))
         );
         let leaks = Vec::from_iter(urls.iter().zip(red).filter_map(|(url, red)| red.then_some(url)));
-        // The WHEP client does not decode, but no keyframe of the first two seconds may reach it.
+        // The WHEP client does not decode, but no frame of the first two seconds may reach it.
         let waits = Vec::from_iter(whep.into_iter().map(|at| at - switched));
         assert!(leaks.is_empty() && waits.iter().all(|wait| wait.as_secs() >= 2), "{leaks:?}; WHEP after {waits:?}");
     };
     let url = address.replace("KEY", &stream_key);
     tokio::select! {
-        () = publish(format, &url, &is_public, &sent) => {}
+        () = publish(format, &url, &color, &sent) => {}
         () = watch => {}
     }
 }
