@@ -140,7 +140,7 @@ impl Control {
         let task = actix_web::rt::spawn(app.run(async move {
             stopped.await.ok();
         }));
-        Self { url, parts, http: reqwest::Client::new(), stop: Some(stop), task }
+        Self { url, parts, http: client().build().unwrap(), stop: Some(stop), task }
     }
 
     /// Asks it to stop and waits for that.
@@ -223,6 +223,11 @@ impl Drop for Control {
     fn drop(&mut self) {
         self.task.abort();
     }
+}
+
+/// Like the shipped proxy, it drops an idle connection before the server does.
+pub(crate) fn client() -> reqwest::ClientBuilder {
+    reqwest::Client::builder().pool_idle_timeout(std::time::Duration::from_secs(4))
 }
 
 /// Adds the bearer.

@@ -1,6 +1,6 @@
 //! SSO with the token shapes of common providers, and the rules for who gets which account.
 
-use crate::helpers::{Control, Session, Test, send, signed, until};
+use crate::helpers::{Control, Session, Test, client, send, signed, until};
 use actix_web::{App, HttpRequest, HttpServer, web};
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use control::{
@@ -68,7 +68,7 @@ impl Sso {
             ("OIDC_CLIENT_SECRET", "x"),
             ("REGISTRATION", "closed"),
         ];
-        let browser = reqwest::Client::builder().redirect(redirect::Policy::none()).build().unwrap();
+        let browser = client().redirect(redirect::Policy::none()).build().unwrap();
         Self { browser, control: test.another(&[&settings, more].concat()).await, issuer }
     }
 
