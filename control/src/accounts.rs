@@ -325,7 +325,7 @@ impl Accounts {
         let revoke = async {
             announce_revoked(&self.cache, &self.claims, tokens::revoke_lapsed(&self.pg, None, Some(user)).await?).await
         };
-        if let Err(error) = revoke.await {
+        if let Err(error) = Box::pin(revoke).await {
             tracing::warn!(%error, %user, "cannot revoke an account's play tokens; the audience job will");
         }
     }

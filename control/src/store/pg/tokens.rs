@@ -39,6 +39,7 @@ pub async fn count_valid(db: &impl Db, stream: &StreamId, by: UserId) -> StoreRe
 }
 
 /// An account's own play token that is valid for at least `seconds`, created with `id` if it has none. `None` if it may not watch.
+///
 /// Changes to the stream and the account wait until the transaction ends, so they find the token.
 pub async fn join(
     db: &impl Db,

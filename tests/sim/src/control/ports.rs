@@ -144,15 +144,9 @@ impl ClaimStore for Ports {
 
     async fn of_stream(&self, stream: &StreamId) -> StoreResult<Option<Present>> {
         let live = self.pg(|pg, _| pg.live().into_iter().find(|held| held.stream == *stream)).await?;
-        let (owner, visibility) = (crate::pg::OWNER, Visibility::Public);
-        Ok(Some(Present {
-            owner,
-            visibility,
-            private_media_ms: None,
-            allowed_sites: None,
-            rehearsal: proto::access::Rehearsal::default(),
-            live,
-        }))
+        let (owner, visibility, rehearsal) =
+            (crate::pg::OWNER, Visibility::Public, proto::access::Rehearsal::default());
+        Ok(Some(Present { owner, visibility, private_media_ms: None, allowed_sites: None, rehearsal, live }))
     }
 
     async fn streams_by_node(&self) -> StoreResult<BTreeMap<NodeId, u32>> {
