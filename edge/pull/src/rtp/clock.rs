@@ -299,8 +299,8 @@ mod tests {
             }
             for millis in (0..4_000_u32).step_by(20) {
                 let timestamp = millis.wrapping_add_signed(if millis < at { 0 } else { step });
-                for index in usize::from(millis % 200 != 0)..2 {
-                    offsets[index] = clock
+                for (index, offset) in offsets.iter_mut().enumerate().skip((millis % 200 != 0).into()) {
+                    *offset = clock
                         .frame(Duration::from_millis(millis.into()), index, timestamp)
                         .map(|time| time - ms(millis.into()));
                 }

@@ -9,8 +9,8 @@ use proto::StreamId;
 use reqwest::Method;
 use serde_json::json;
 
-/// Two seconds decode without an error, to moving video and the camera's tone.
-async fn assert_plays(url: &str, name: &str) {
+/// `None` if two seconds decode without an error, to moving video and the camera's tone.
+async fn fault(url: &str, name: &str) -> Option<String> {
     let outputs = [
         "-an -frames 20 -fps_mode passthrough -s 160x96 -pix_fmt gray -f rawvideo",
         "-vn -ss 1 -t 1 -ac 1 -ar 8000 -f s8",
@@ -21,8 +21,13 @@ async fn assert_plays(url: &str, name: &str) {
     });
     let (video, audio) = tokio::join!(video, audio);
     let frames: std::collections::HashSet<_> = video.chunks(160 * 96).collect();
-    let hertz = audio.windows(2).filter(|pair| pair[0] >= 0x80 && pair[1] < 0x80).count();
-    assert!(frames.len() == 20 && (430..=450).contains(&hertz), "{name} at {url}: {} frames, {hertz} Hz", frames.len());
+    let periods = |samples: &[u8]| samples.windows(2).filter(|pair| pair[0] >= 0x80 && pair[1] < 0x80).count();
+    let parts: Vec<_> = audio
+        .chunks(400)
+        .map(|part| (periods(part), part.iter().fold(0, |peak, it| it.cast_signed().max(peak))))
+        .collect();
+    let is_good = frames.len() == 20 && (430..=450).contains(&periods(&audio));
+    (!is_good).then(|| format!("{name} at {url}: {} frames; periods and peaks {parts:?}", frames.len()))
 }
 
 async fn health(up: &Up, id: &StreamId) -> String {
@@ -32,6 +37,7 @@ async fn health(up: &Up, id: &StreamId) -> String {
 #[tokio::test]
 async fn awkward_cameras_play_with_sound_in_one_session() {
     let up = Up::start_default(&[("SOURCE_NETWORKS", "127.0.0.1/32")]).await;
+    let mut faults = Vec::new();
     for (video, audio, quirks) in [
         (
             H264,
@@ -49,10 +55,12 @@ async fn awkward_cameras_play_with_sound_in_one_session() {
         let id = up.sourced(json!({ "url": camera.url(), "fingerprint": camera.fingerprint() })).await;
         up.live(&id).await;
         let urls = [format!("{}/live/{id}.m3u8", up.cluster.origin()), up.rtmp(1, &id)];
-        tokio::join!(assert_plays(&urls[0], audio), assert_plays(&urls[1], audio));
+        let (hls, rtmp) = tokio::join!(fault(&urls[0], audio), fault(&urls[1], audio));
+        faults.extend(hls.into_iter().chain(rtmp));
         assert_eq!(camera.sessions(), 1, "{audio}");
         up.admin.value(Method::DELETE, &format!("/v1/streams/{id}/source"), None).await.unwrap();
     }
+    assert!(faults.is_empty(), "{faults:#?}");
     up.stop().await;
 }
 
