@@ -21,7 +21,8 @@ import { keepKey } from "./stream/keys";
 
 export function Streams(): JSX.Element {
   useTitle(common.myStreams);
-  const overview = useOverview(({ source }) => (source?.error ? 0 : 1));
+  // Failing sources, streams without a source (newest first), and then the other sources by name.
+  const overview = useOverview(({ stream, source }) => (source ? `${source.error ? 0 : 2} ${stream.title}` : "1"));
   const { query, all: streams, found } = overview;
   const search = useQueryString();
   const [dialog, setDialog] = useState<"stream" | "camera" | "import">();

@@ -27,7 +27,7 @@ export function AddCamera({ stream, onClose }: { stream?: string; onClose: () =>
       path: { stream: target.current },
       body: { ...connection.body, zone: field("zone") },
     });
-    await queries.invalidateQueries({ queryKey: stream ? ["stream", stream] : ["streams"] });
+    void queries.invalidateQueries({ queryKey: stream ? ["stream", stream] : ["streams"] });
     onClose();
   };
   const submit = (event: SubmitEvent): void => {

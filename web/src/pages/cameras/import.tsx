@@ -23,7 +23,7 @@ export function ImportCameras({ onClose }: { onClose: () => void }): JSX.Element
   };
   const apply = async (csv: ArrayBuffer): Promise<void> => {
     await importCameras(csv, false);
-    await queries.invalidateQueries({ queryKey: ["streams"] });
+    void queries.invalidateQueries({ queryKey: ["streams"] });
     onClose();
   };
   return (
