@@ -76,6 +76,7 @@ pub(super) async fn serve(
     let certificate = camera::Certificate::new()?;
     std::fs::write(stream.dir.join("tls.pem"), certificate.to_pem()?)?;
     let mut input = format!("rtmp://{rtmp}/{}", if server == Server::MediaMtxRtmps { "clip" } else { "live/clip" });
+    let mut upstream = None;
     let (mut command, url) = match server {
         Server::MediaMtxRtsp
         | Server::MediaMtxUdp
@@ -91,6 +92,7 @@ pub(super) async fn serve(
             let body =
                 CreateStream { title: "bridged".to_owned(), visibility: Visibility::Public, ..CreateStream::default() };
             let bridged = stream.accounts.owner.create_stream(&body).await?;
+            upstream = Some(bridged.stream.id.clone());
             input = format!("rtmp://{}/live/{}", stream.lab.ingest.rtmp, bridged.stream_key);
             (
                 mediamtx(stream, &bridge_settings(stream, tcp)?)?,
@@ -114,6 +116,12 @@ pub(super) async fn serve(
     let mut encoder = ffmpeg::command("-re -i");
     encoder.arg(file).args(["-c", "copy", "-f", "flv", &input]);
     let _encoder = is_fed.then(|| ffmpeg::spawn(&mut encoder, &log)).transpose()?;
+    // After a refusal, MediaMTX pauses for 5 s.
+    if let Some(id) = &upstream {
+        poll(LISTEN_TIMEOUT, async || stream.accounts.owner.stream(id).await.ok()?.live)
+            .await
+            .context("the bridged stream is not live")?;
+    }
     let path = format!("/v1/streams/{}/source", stream.id);
     let fingerprint = url.contains("s://").then_some(certificate.fingerprint);
     stream.accounts.admin.value(Method::PUT, &path, Some(&json!({ "url": url, "fingerprint": fingerprint }))).await?;
