@@ -23,7 +23,8 @@ const TIMESTAMP: &[u8] = &[0xE7];
 const SIMPLE_BLOCK: &[u8] = &[0xA3];
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
-/// Everything before the first frame. Decoders take the size and audio layout from the bitstream, and PCM is 16-bit stereo at 48 kHz.
+/// Everything before the first frame. Decoders take the size and audio layout from the bitstream, or from a `WAVEFORMATEX` in `private`. Other PCM
+/// is 16-bit stereo at 48 kHz.
 pub(crate) fn header(track: TrackKind, codec_id: &str, private: &[u8], frame_rate: u32) -> Vec<u8> {
     let mut entry = [number(TRACK_NUMBER, 1), element(CODEC_ID, &[codec_id.as_bytes()])].concat();
     if !private.is_empty() {
@@ -34,8 +35,17 @@ pub(crate) fn header(track: TrackKind, codec_id: &str, private: &[u8], frame_rat
             [number(TRACK_TYPE, 1), number(DEFAULT_DURATION, 1_000_000_000 / u64::from(frame_rate.max(1)))].concat()
         }
         TrackKind::Audio => {
-            let rate = element(SAMPLING_FREQUENCY, &[&48_000_f64.to_be_bytes()]);
-            [number(TRACK_TYPE, 2), element(AUDIO, &[&rate, &number(CHANNELS, 2), &number(BIT_DEPTH, 16)])].concat()
+            // FFmpeg prefers these elements to the `WAVEFORMATEX`.
+            let (channels, rate) = match (codec_id, private) {
+                ("A_MS/ACM", &[_, _, channels, _, a, b, c, d, ..]) => (channels, u32::from_le_bytes([a, b, c, d])),
+                _ => (2, 48_000),
+            };
+            let rate = element(SAMPLING_FREQUENCY, &[&f64::from(rate).to_be_bytes()]);
+            [
+                number(TRACK_TYPE, 2),
+                element(AUDIO, &[&rate, &number(CHANNELS, channels.into()), &number(BIT_DEPTH, 16)]),
+            ]
+            .concat()
         }
     });
     [
