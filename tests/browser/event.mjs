@@ -250,7 +250,8 @@ async function watch(page, frames, end) {
 async function broadcast(run) {
   const { max, vera } = run;
   await confirm(max, "Go live");
-  run.live = await watch(vera, 90, () => vera.reload());
+  run.live = await watch(vera, 120, () => vera.goto("data:text/html,Another site"));
+  await vera.goto(run.address);
   run.live += await watch(vera, 90, () => vera.locator(".stage").press("k"));
   const pause = delay(PAUSE_MS);
   assert.equal(run.encoder.exitCode, null, "the encoder was disconnected");

@@ -81,7 +81,8 @@ function startReporting(current: () => Props & { token: string | undefined }, re
   const listeners = new AbortController();
   // Phones may close a hidden page without another event.
   document.addEventListener("visibilitychange", () => document.hidden && report(), { signal: listeners.signal });
-  addEventListener("pagehide", report, { signal: listeners.signal });
+  // On the way to another site, a report from `pagehide` can be lost. iOS has no `beforeunload`.
+  for (const type of ["beforeunload", "pagehide"]) addEventListener(type, report, { signal: listeners.signal });
   return () => {
     timers.forEach(clearInterval);
     listeners.abort();
