@@ -229,9 +229,15 @@ impl Month {
             sleep(ROLLOVER).await;
             let middle = self.installation.usage()?;
             sleep(ROLLOVER).await;
-            Ok((middle.since(&before).mib(), self.installation.usage()?.since(&middle), self.storage.take_puts()))
+            anyhow::Ok((
+                middle.since(&before).mib(),
+                self.installation.usage()?.since(&middle),
+                self.storage.take_puts(),
+            ))
         };
-        let ((), (earlier_mib, cost, puts)) = tokio::try_join!(self.compare_ages(checks), periods)?;
+        let (ages, periods) = tokio::join!(self.compare_ages(checks), periods);
+        checks.extend(ages.err().map(|error| measure("viewer", false, &format!("{error:#}"))));
+        let (earlier_mib, cost, puts) = periods?;
         checks.push(measure(
             "memory",
             cost.mib() <= ages::GROWTH_MAX * earlier_mib,

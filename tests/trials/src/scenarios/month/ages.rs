@@ -62,8 +62,7 @@ impl Month {
 
     /// Also returns the edge's peak memory meanwhile.
     async fn visit(&self, link: &str, times: &[OffsetDateTime]) -> anyhow::Result<(Visit, f64)> {
-        // A viewer has a computer of their own, so Chromium should not wait for the server's CPU.
-        let mut node = ffmpeg::program("nice", "-n -10 node tests/browser/rewind.mjs");
+        let mut node = ffmpeg::program("node", "tests/browser/rewind.mjs");
         node.current_dir(&self.installation.root)
             .args([link, &rfc3339(now())])
             .args(times.iter().copied().map(rfc3339));
