@@ -41,7 +41,7 @@ use std::{collections::HashMap, sync::Arc};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-/// An import or a restart starts all sources together, and SRS blocks while it sets up each stream.
+/// An import or a restart starts all sources together, and each needs a claim and a hook.
 const OPENING_MAX: usize = 2;
 
 /// What all sources share.
