@@ -108,6 +108,8 @@ struct Track {
     settled: usize,
     /// The timestamp of the newest frame, and its distance from the one before.
     newest: Option<(MediaTime, Option<MediaTime>)>,
+    /// The time of the last frame that a sample was certainly a copy of.
+    identified: Option<MediaTime>,
     is_converted: bool,
     is_paused: bool,
     /// Added to the common offset. `None` until the track's first sample.
@@ -137,7 +139,10 @@ impl Track {
         let near = self.frames.range(first.max(self.settled)..).take_while(|frame| frame.time <= expected + JITTER_MAX);
         let unique = || {
             let mut equal = self.frames.iter().filter(is_equal);
-            equal.next().filter(|_| !sample.is_filler && equal.next().is_none())
+            // An earlier frame has been packaged already, so this is a file that plays in a loop.
+            equal
+                .next()
+                .filter(|frame| Some(frame.time) >= self.identified && !sample.is_filler && equal.next().is_none())
         };
         near.filter(is_equal).min_by_key(|frame| (frame.time - expected).abs()).or_else(unique).copied()
     }
@@ -254,6 +259,7 @@ impl LossDetector {
         let (offset, track) = (self.offset.as_mut()?, &mut self.tracks[sample.track]);
         let expected = sample.time - *offset - track.skew.unwrap_or_default();
         if let Some(frame) = track.identify(sample, expected) {
+            track.identified = Some(frame.time);
             if !sample.is_long() || frame.resumes {
                 (*offset, track.skew) = (*offset + expected - frame.time, Some(track.skew.unwrap_or_default()));
             }
@@ -339,5 +345,28 @@ impl LossDetector {
     /// The holes that are new or have grown. One that has grown has the same [`Hole::from`].
     pub fn take_holes(&mut self) -> Vec<Hole> {
         TrackKind::ALL.into_iter().flat_map(|kind| std::mem::take(&mut self.tracks[kind].holes)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_frame_of_the_previous_loop_is_no_match() {
+        let (mut detector, track) = (LossDetector::default(), TrackKind::Audio);
+        for number in 0..600_u32 {
+            let (now, data) = (Duration::from_millis(100) * number, (number % 200).to_be_bytes());
+            // Where a loop overlaps the next, two frames share a timestamp and only one is remembered.
+            detector.sent(now, track, Codec::Aac, now.into(), if number == 200 { b"next" } else { &data });
+            detector.packaged(&[Packaged {
+                track,
+                time: now.into(),
+                duration: ms(100),
+                fingerprint: fingerprint(&data),
+                is_filler: false,
+            }]);
+            assert_eq!(detector.pending_since(), None, "frame {number}");
+        }
     }
 }
