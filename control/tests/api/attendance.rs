@@ -127,6 +127,7 @@ async fn other_players_count_by_their_sessions_until_the_last_request() {
     );
     let people = list(&scene, "").await.items;
     assert_eq!((people.len(), &*people[0].viewer_id, people[0].live_seconds), (1, "guest-7", 34));
+    assert_eq!(people[0].name.as_deref(), Some("Press"));
 
     // The player knows that it was paused for most of that time.
     let age = (OffsetDateTime::now_utc() - people[0].first_seen_at).whole_seconds();

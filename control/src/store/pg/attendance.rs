@@ -39,8 +39,14 @@ WITH periods AS (
            coalesce(sum(seconds) FILTER (WHERE NOT replay), 0)::int8 AS live_seconds,
            coalesce(sum(seconds) FILTER (WHERE replay), 0)::int8 AS replay_seconds
     FROM disjoint GROUP BY viewer_id
+), guests AS (
+    SELECT viewer_id, max(name) AS name FROM (
+        SELECT viewer_id, name FROM tokens WHERE stream_id = $1 AND user_id IS NULL
+        UNION ALL SELECT viewer_id, token_name FROM views WHERE stream_id = $1
+    ) named WHERE name <> '' GROUP BY viewer_id
 )
-SELECT people.*, users.display_name AS name, users.email FROM people LEFT JOIN users ON users.id = people.user_id
+SELECT people.*, coalesce(users.display_name, guests.name) AS name, users.email
+FROM people LEFT JOIN guests USING (viewer_id) LEFT JOIN users ON users.id = people.user_id
 ORDER BY first_seen_at, viewer_id OFFSET $4 LIMIT $5";
 
 /// Stores nothing for a token without a viewer id.
