@@ -172,8 +172,8 @@ pub async fn recordings(api: ApiArgs, command: RecordingsCommand, config: Config
         RecordingsCommand::Export { stream, file, from, to } => {
             recordings::export(&mut client, &stream, &file, from..to, api.json).await?
         }
-        RecordingsCommand::Retention { stream, days, max_gb, reset } => {
-            recordings::retention(&mut client, &stream, days, max_gb, reset).await?
+        RecordingsCommand::Retention { stream, days, max_bytes, reset } => {
+            recordings::retention(&mut client, &stream, days, max_bytes, reset).await?
         }
         RecordingsCommand::Keep { recording } => recordings::set_keep(&mut client, &recording, true).await?,
         RecordingsCommand::Unkeep { recording } => recordings::set_keep(&mut client, &recording, false).await?,

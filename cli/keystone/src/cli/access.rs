@@ -84,10 +84,10 @@ pub enum AccessCommand {
         #[arg(value_parser = ids::id, required_unless_present = "withdraw")]
         recording: Option<String>,
         /// Where the replay starts in the recording, e.g. `90s`.
-        #[arg(long, value_name = "TIME", value_parser = seconds)]
+        #[arg(long, value_name = "TIME", value_parser = position)]
         from: Option<Duration>,
         /// Where it ends.
-        #[arg(long, value_name = "TIME", value_parser = seconds)]
+        #[arg(long, value_name = "TIME", value_parser = position)]
         to: Option<Duration>,
         /// Make the replay a draft again.
         #[arg(long, conflicts_with_all = ["recording", "from", "to"])]
@@ -129,4 +129,11 @@ pub struct AudienceArgs {
     /// Remove the audience.
     #[arg(long, conflicts_with_all = ["signed_in", "groups", "users"])]
     pub none: bool,
+}
+
+/// A duration such as `90s`, or a position as `recordings download` takes it.
+fn position(text: &str) -> Result<Duration, &'static str> {
+    seconds(text).or_else(|_| {
+        Duration::try_from_secs_f64(super::recordings::seconds(text)?).map_err(|_| "the position is too large")
+    })
 }

@@ -71,8 +71,8 @@ pub enum RecordingsCommand {
         #[arg(long)]
         days: Option<u32>,
         /// Delete the oldest recordings beyond this many gigabytes.
-        #[arg(long)]
-        max_gb: Option<u32>,
+        #[arg(long = "max-gb", value_name = "MAX_GB", value_parser = gigabytes)]
+        max_bytes: Option<u64>,
         /// Remove the limits that this command does not set.
         #[arg(long)]
         reset: bool,
@@ -132,12 +132,18 @@ pub struct ClipArgs {
     pub to: Option<f64>,
 }
 
-fn seconds(text: &str) -> Result<f64, &'static str> {
+pub(super) fn seconds(text: &str) -> Result<f64, &'static str> {
     let add = |total: f64, field: &str| {
         let value = field.parse::<f64>().ok().filter(|value| value.is_finite() && value.is_sign_positive())?;
         Some(total * 60.0 + value)
     };
     text.splitn(3, ':').try_fold(0.0, add).ok_or("use seconds, MM:SS or HH:MM:SS, such as 90 or 1:30")
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
+fn gigabytes(text: &str) -> Result<u64, &'static str> {
+    let number = text.parse::<f64>().ok().filter(|number| (0.001..=1e9).contains(number));
+    number.map(|number| (number * 1e9).round() as u64).ok_or("use a positive number of gigabytes, such as 500 or 0.5")
 }
 
 #[cfg(test)]

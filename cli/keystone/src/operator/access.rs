@@ -28,7 +28,11 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         }
         AccessCommand::RevokeViewer { stream, viewer_id } => {
             let done = client.post(&path(&stream, "/tokens:revoke"), &json!({ "viewer_id": viewer_id })).await?;
-            (format!("Revoked tokens: {}.", done["revoked"]), done)
+            let (is_unknown, shown) =
+                (done["revoked"] == 0, Shown::line(format!("Revoked tokens: {}.", done["revoked"]), done));
+            let hint =
+                "No token has this viewer id. That of an account is `user:` and its id, as the attendance lists it.";
+            return Ok(if is_unknown { shown.noting(hint) } else { shown });
         }
         AccessCommand::Rehearse { stream } => {
             let changed = client.patch(&path(&stream, ""), &json!({ "rehearsal": true })).await?;

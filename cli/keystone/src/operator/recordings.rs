@@ -96,15 +96,15 @@ pub(crate) async fn retention(
     client: &mut ApiClient,
     stream: &str,
     days: Option<u32>,
-    max_gb: Option<u32>,
+    max_bytes: Option<u64>,
     reset: bool,
 ) -> Result<Shown, ClientError> {
     let path = format!("/v1/streams/{stream}/retention");
     let mut found = client.get(&path).await?;
-    if reset || days.or(max_gb).is_some() {
+    if reset || days.is_some() || max_bytes.is_some() {
         let current = |field: &str| found[field].as_u64().filter(|_| !reset);
         let days = days.or_else(|| current("days")?.try_into().ok());
-        let max_bytes = max_gb.map(|gigabytes| u64::from(gigabytes) * 1_000_000_000).or(current("max_bytes"));
+        let max_bytes = max_bytes.or(current("max_bytes"));
         found = client.put(&path, &json!(PutRetention { days, max_bytes })).await?;
     }
     let bytes = |field| number(&found, &[field]).map_or_else(|| "none".to_owned(), size);

@@ -68,7 +68,12 @@ pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<Shown, Clie
     let ingest = client.get(&format!("/v1/streams/{id}/ingest")).await?;
     let playback = client.get(&format!("/v1/streams/{id}/playback")).await?;
     let report = json!({ "stream": stream, "ingest": ingest, "playback": playback });
-    Ok(Shown::lines(details(&report), report))
+    let shown = Shown::lines(details(&report), report);
+    Ok(if stream["rehearsal"] == true {
+        shown.noting("The stream is in rehearsal. Only its managers can watch.")
+    } else {
+        shown
+    })
 }
 
 pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::Result<Shown> {
@@ -162,7 +167,7 @@ pub(crate) async fn import(client: &mut ApiClient, file: &Path, dry_run: bool) -
     }
     let new = rows.iter().filter(|row| row["outcome"] == "new").count();
     let ignored = Some(&report["ignored_columns"]).filter(|names| **names != json!([]));
-    let ignored = ignored.map(|names| format!(" Ignored columns: {names}.")).unwrap_or_default();
+    let ignored = ignored.map(|names| format!(" Ignored columns: {}.", text(names, &[""]))).unwrap_or_default();
     let note =
         format!("{new} {}, {} already there.{ignored}", if dry_run { "to add" } else { "added" }, rows.len() - new);
     Ok(Shown::lines(table.lines(), report).noting(note))
