@@ -194,6 +194,8 @@ mod tests {
             let text = String::new;
             vec![
                 Self::RouteNotFound,
+                Self::RangeEmpty,
+                Self::RangeTooLong { limit: 1, unit: "hours" },
                 Self::MethodNotAllowed { allow: "GET" },
                 Self::BadRequest(text()),
                 Self::ContentType { wanted: "application/sdp" },
