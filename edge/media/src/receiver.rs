@@ -39,6 +39,17 @@ pub struct Receiver {
     dropped: Dropped,
 }
 
+/// A camera that moves to another edge keeps its node and this connection. It starts again at its newest keyframe, with a new clock.
+///
+/// A still image has no certain overlap, and nobody sees it repeat.
+fn repeats_keyframe(frame: &Frame, buffer: &Buffer) -> bool {
+    let mut video = buffer.frames_from(0).rev().filter(|known| known.track == TrackId::VIDEO).map(Frame::data);
+    video.next() != video.next()
+        && frame.keyframe
+        && frame.track == TrackId::VIDEO
+        && buffer.entry_points().next_back().is_some_and(|(_, newest)| newest.data() == frame.data())
+}
+
 impl Receiver {
     /// The following frames come from a new connection.
     pub fn switch_source(&mut self) {
@@ -67,6 +78,10 @@ impl Receiver {
             self.append_source();
         }
         let timestamp = frame.dts.wrapping_ticks(1_000);
+        if self.splicer.is_none() && self.received > Some(timestamp) && repeats_keyframe(&frame, buffer) {
+            (self.timeline, self.splicer) =
+                (Timeline::new(Transport::Rtmp), Some(Splicer::new(Playout::Buffered, true)));
+        }
         let frame = self.cataloger.attach(self.timeline.place(now, frame));
         self.first_frame_at.get_or_insert(now);
         if frame.track == TrackId::VIDEO {
