@@ -161,6 +161,7 @@ services:
   postgres:
     <<: *common
     image: ${POSTGRES_IMAGE:-postgres:16-alpine}
+    command: ["postgres", "-c", "jit=off"]
     user: "70:70"
     tmpfs: ["/tmp:size=64m", "/var/run/postgresql:size=1m,uid=70,gid=70"]
     environment:

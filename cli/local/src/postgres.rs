@@ -246,6 +246,8 @@ impl Postgres {
             format!("port={}", self.port),
             "unix_socket_directories=".to_owned(),
             format!("max_connections={CONNECTIONS_MAX}"),
+            // Compiling the retention query takes far longer than running it, and loads LLVM into each backend.
+            "jit=off".to_owned(),
         ];
         if !self.durable {
             settings.extend(["fsync=off", "synchronous_commit=off", "full_page_writes=off"].map(str::to_owned));

@@ -25,6 +25,7 @@ spec:
       containers:
         - name: postgres
           image: postgres:16-alpine
+          args: ["-c", "jit=off"]
           ports:
             - { name: postgres, containerPort: 5432 }
           env:
