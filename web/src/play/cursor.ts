@@ -14,6 +14,8 @@ const BEHIND_S = 120;
 const REQUEST_INTERVAL_MIN_MS = 1_800;
 /** With less than this ahead, as at a rollover near live, requests are twice as frequent. */
 const AHEAD_LOW_S = 5;
+/** Browsers round `currentTime`, so a seek to a segment's exact start can end before it, on the other side of a gap. */
+const SEEK_MARGIN_S = 0.01;
 
 export class Cursor {
   readonly playlist: SlidingPlaylist;
@@ -87,6 +89,6 @@ export class Cursor {
     const fragments = hls?.latestLevelDetails?.fragments;
     const fragment = fragments?.find(({ sn, duration }) => this.dateOfSegment(sn) + duration > date);
     if (!fragment) return (fragments?.[0]?.start ?? 0) + offsetOf(this.playlist.segments, date);
-    return fragment.start + Math.max(0, date - this.dateOfSegment(fragment.sn));
+    return fragment.start + Math.max(SEEK_MARGIN_S, date - this.dateOfSegment(fragment.sn));
   }
 }
