@@ -23,6 +23,10 @@ try {
   await browser.close();
 }
 
+async function isMediaPlaylist(response) {
+  return RECORDED_PLAYLIST.test(response.url()) && response.ok() && (await response.text()).includes("#EXTINF");
+}
+
 async function visit(page) {
   const devtools = await page.context().newCDPSession(page);
   await page.addInitScript(() => addEventListener("playing", () => performance.mark("playing"), true));
@@ -46,7 +50,8 @@ async function visit(page) {
   const live = await play(undefined, LIVE_FRAMES);
   const seeks = [];
   for (const time of times) {
-    const response = page.waitForResponse(RECORDED_PLAYLIST).then((playlist) => playlist.text());
+    await page.goto("about:blank");
+    const response = page.waitForResponse(isMediaPlaylist).then((playlist) => playlist.text());
     const [seek, playlist] = await Promise.all([play(time, 2), response]);
     const dates = [...playlist.matchAll(/PROGRAM-DATE-TIME:(.+)/g)].map(([, date]) => Date.parse(date));
     assert.ok(dates[0] <= Date.parse(time) && Date.parse(time) - dates[0] < 60_000, `${time} plays from ${dates[0]}`);
