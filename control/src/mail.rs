@@ -48,7 +48,7 @@ impl Mailer {
         attempt.await.inspect_err(|error| tracing::error!(%error, ?purpose, user = %to.id, "cannot send mail")).is_ok()
     }
 
-    /// The account's name is left out: with open registration, a stranger can choose it for any address.
+    /// The account's name is left out: with open registration, it is untrusted text sent to an unverified address.
     fn compose(&self, purpose: Purpose, to: &User, reset: &PasswordReset) -> anyhow::Result<Message> {
         let (site, link) = (&self.site_name, reset_link(&self.origin, reset));
         let (subject, opening, closing) = match purpose {

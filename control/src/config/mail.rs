@@ -14,7 +14,7 @@ use lettre::{
 use percent_encoding::percent_decode_str;
 use url::Url;
 
-/// Links in mail need `site_url`, because the `Host` of a request for a reset link is whatever a stranger has sent.
+/// Links in mail need `site_url`, because the `Host` header of a password reset request is untrusted.
 pub(super) fn read(env: &mut Env, site_name: &str, site_url: Option<&Url>) -> Option<Mailer> {
     env.text("SMTP_URL")?;
     let authority = env.read("SMTP_CA_FILE", authority);

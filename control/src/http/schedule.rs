@@ -52,7 +52,7 @@ proto::debug_fields!(CalendarQuery {});
 
 /// Get a stream's calendar file
 ///
-/// An iCalendar event with its title, summary, time and link, for whoever may watch it.
+/// An iCalendar event with its title, summary, time and link, for authorized viewers.
 #[utoipa::path(get, path = "/v1/streams/{stream}/calendar.ics", tag = "streams",
     params(("stream" = String, Path, description = "Stream id"), TokenQuery, CalendarQuery),
     responses((status = 200, content_type = "text/calendar", body = String),

@@ -215,7 +215,7 @@ pub const TIMELINE_PAGE_LEN: usize = 32;
 /// Stands for all recordings of a stream in [`crate::viewer::playback_id`].
 pub const ALL_RECORDINGS: RecordingId = RecordingId::from_bytes([0; 16]);
 
-/// `POST /internal/v1/recordings:timeline`. The response is a page of [`TimelineEntry`], oldest first, whoever may play them.
+/// `POST /internal/v1/recordings:timeline`. The response is a page of [`TimelineEntry`], oldest first, not filtered by access rights.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TimelineRequest {
     pub stream: StreamId,
