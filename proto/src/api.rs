@@ -1,6 +1,6 @@
-//! Bodies of the REST API under `/v1`. Requests refuse unknown fields; answers may grow.
+//! Bodies of the REST API under `/v1`. Requests reject unknown fields; responses may gain fields.
 
-/// Bodies that hold a secret print as their name only.
+/// Implements `Debug` with only the type's name, for bodies that contain a secret.
 macro_rules! hide {
     ($($name:ident),*) => {$(
         impl std::fmt::Debug for $name {
@@ -80,9 +80,9 @@ use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// Items in a page when the caller does not say.
+/// The default page size.
 pub const LIMIT_DEFAULT: u32 = 50;
-/// Most items in a page.
+/// The maximum page size.
 pub const LIMIT_MAX: u32 = 200;
 
 /// One page of a list, newest first.
@@ -95,7 +95,7 @@ pub struct Page<T> {
     pub next_cursor: Option<String>,
 }
 
-/// Answer of a `PUT` of a picture.
+/// The response to a picture upload.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Picture {
     /// Its id, for `/v1/pictures/{picture}`.
@@ -103,7 +103,7 @@ pub struct Picture {
     pub picture: Option<Uuid>,
 }
 
-/// What the page of this installation is called and looks like, `GET /v1/site`.
+/// `GET /v1/site`: the installation's branding, features and defaults.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Site {
     /// Its name.
@@ -111,10 +111,10 @@ pub struct Site {
     /// Color of buttons and links, like `#0c6f66`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
-    /// Address of the logo.
+    /// The logo's URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logo: Option<String>,
-    /// Whether people can sign in with an account of their company, at `/v1/auth/oidc`.
+    /// Whether SSO is available, at `/v1/auth/oidc`.
     #[serde(default)]
     pub company_login: bool,
     /// Whether invitations and password reset links are sent by email.
@@ -132,7 +132,7 @@ pub struct Site {
     /// The HLS latency of streams that have none of their own.
     #[serde(default)]
     pub default_latency: crate::stream::Latency,
-    /// Address of a page that is shown beside the player, such as a chat.
+    /// The URL of a page that is shown beside the player, such as a chat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub panel: Option<String>,
     /// The `video` of streams that have none of their own. It can be absent while the database is unavailable.
@@ -140,37 +140,37 @@ pub struct Site {
     pub default_video: Option<VideoMode>,
 }
 
-/// A session with what it carries, `GET /v1/sessions`.
+/// A session and its traffic statistics, `GET /v1/sessions`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SessionRead {
     /// The session.
     #[serde(flatten)]
     pub session: Session,
-    /// Bytes that came from the client, for a session whose media passes edges.
+    /// Bytes received from the client, if its media passes through an edge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_received: Option<u64>,
-    /// Bytes that went to the client. Segments of a public stream do not say for whom they are; viewers at one address share them.
+    /// Bytes sent to the client. Segment requests for a public stream are anonymous, so viewers at one IP address share their bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_sent: Option<u64>,
-    /// Both together over the last seconds, kbit/s.
+    /// The recent bitrate of both directions combined, in kbit/s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kbps: Option<u64>,
-    /// Packets that were missing in the last report about a WebRTC client, per cent. Absent until one came, as are the numbers below.
+    /// A WebRTC client's packet loss in the latest report, in percent. Absent until the first report, like the other WebRTC statistics.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loss_percent: Option<f64>,
-    /// How unevenly a WebRTC client's packets arrive, ms.
+    /// A WebRTC client's packet jitter, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jitter_ms: Option<u32>,
-    /// From the edge to a WebRTC viewer and back, ms.
+    /// The round-trip time between the edge and a WebRTC viewer, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_trip_ms: Option<u32>,
-    /// From a WebRTC viewer's POST to its first whole picture, ms.
+    /// The time from a WebRTC viewer's POST to its first complete frame, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_picture_ms: Option<u32>,
     /// The rendition that a viewer gets, if the stream has several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rendition: Option<Rendition>,
-    /// Name of the share link that let it in.
+    /// The name of the share link that admitted the viewer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
     /// The `viewer_id` of the token that admitted the viewer.
@@ -178,7 +178,7 @@ pub struct SessionRead {
     pub viewer_id: Option<String>,
 }
 
-/// `GET` and `POST /v1/auth/handle`: the name in the address of one's page, `/@{handle}`.
+/// `GET` and `POST /v1/auth/handle`: the name in the URL of your profile page, `/@{handle}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Handle {
@@ -187,10 +187,10 @@ pub struct Handle {
     pub handle: String,
 }
 
-/// `GET /v1/streamers/{handle}`: what everybody may see of an account.
+/// `GET /v1/streamers/{handle}`: an account's public profile.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Streamer {
-    /// The present one, also when it was asked for by the one before.
+    /// The current handle, even if the request used the previous one.
     pub handle: String,
     pub display_name: String,
     /// Their picture, at `/v1/pictures/{picture}`.
@@ -198,9 +198,9 @@ pub struct Streamer {
     pub picture: Option<Uuid>,
     /// Public streams that are live.
     pub live: Vec<Stream>,
-    /// Public streams that are going to start, the next one first.
+    /// Scheduled public streams, soonest first.
     pub scheduled: Vec<Stream>,
-    /// The last public broadcasts, newest first.
+    /// Recent public broadcasts, newest first.
     pub recent: Vec<PastBroadcast>,
 }
 
@@ -208,7 +208,7 @@ pub struct Streamer {
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct PastBroadcast {
     pub stream: StreamId,
-    /// The stream's present title.
+    /// The stream's current title.
     pub title: String,
     #[serde(with = "time::serde::rfc3339")]
     pub started_at: OffsetDateTime,

@@ -20,7 +20,7 @@ pub struct Audience {
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Person {
     pub id: UserId,
-    /// Of a manager only.
+    /// Present only for a manager.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
     pub display_name: String,

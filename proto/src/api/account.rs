@@ -6,13 +6,13 @@ use std::net::IpAddr;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// What a user may do.
+/// A user's role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum UserRole {
     /// Owns streams.
     User,
-    /// Sees and runs the cluster. Made by `control-api admin create`, never by registering.
+    /// Administers the cluster. `control-api admin create` creates such an account; registration never does.
     Admin,
 }
 
@@ -20,21 +20,21 @@ pub enum UserRole {
 #[derive(Clone, Deserialize, Serialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Register {
-    /// Becomes the login name; compared without regard to case.
+    /// The login name. Case-insensitive.
     pub email: String,
     /// 10 to 256 characters.
     #[schema(min_length = 10, max_length = 256)]
     pub password: String,
-    /// Shown to others; the part before the `@` when absent.
+    /// Shown to others. Default: the part of the email before the `@`.
     #[serde(default)]
     #[schema(max_length = 80)]
     pub display_name: Option<String>,
 }
 
-/// Answer of `GET /v1/auth/register`.
+/// The response to `GET /v1/auth/register`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize, utoipa::ToSchema)]
 pub struct Registration {
-    /// Anybody may register; else admins make accounts.
+    /// Whether anyone can register. Otherwise, administrators create accounts.
     pub open: bool,
 }
 
@@ -46,16 +46,16 @@ pub struct Login {
     pub email: String,
     /// Password.
     pub password: String,
-    /// Of the authenticator app, if the account has two-factor codes.
+    /// The authenticator app's code, if two-factor authentication is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
 }
 
-/// Answer of `POST /v1/auth/totp`: a secret for an authenticator app.
+/// The response to `POST /v1/auth/totp`: a secret for an authenticator app.
 #[derive(Clone, Deserialize, Serialize, utoipa::ToSchema)]
 pub struct NewTotp {
     pub secret: String,
-    /// The same for a QR code.
+    /// The secret as a URI, for a QR code.
     pub uri: String,
 }
 
@@ -66,7 +66,7 @@ pub struct EnableTotp {
     pub current_password: String,
     /// From `POST /v1/auth/totp`.
     pub secret: String,
-    /// What the app shows now.
+    /// The authenticator app's current code.
     pub code: String,
 }
 
@@ -74,27 +74,27 @@ pub struct EnableTotp {
 #[derive(Clone, Deserialize, Serialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Refresh {
-    /// The token of the last answer.
+    /// The refresh token from the latest response.
     pub refresh_token: String,
 }
 
-/// Answer of login and refresh.
+/// The response to login and refresh.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AccessToken {
-    /// Goes into `Authorization: Bearer`.
+    /// Send it as `Authorization: Bearer`.
     pub access_token: String,
     /// Always `Bearer`.
     pub token_type: String,
-    /// Seconds the access token is good for.
+    /// The access token's lifetime in seconds.
     pub expires_in: u64,
-    /// For the next refresh, once; absent with `?session=cookie`, where it is an `HttpOnly` cookie.
+    /// A single-use token for the next refresh. Absent with `?session=cookie`, where it is an `HttpOnly` cookie.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refresh_token: Option<String>,
-    /// Who signed in.
+    /// The signed-in user.
     pub user: User,
 }
 
-/// A user, to the user and to admins.
+/// An account, as its user and administrators see it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct User {
     /// Id.
@@ -103,21 +103,21 @@ pub struct User {
     pub email: String,
     /// Shown to others.
     pub display_name: String,
-    /// Rights.
+    /// The account's role.
     pub role: UserRole,
-    /// When it was made.
+    /// When it was created.
     #[serde(with = "time::serde::rfc3339")]
     pub created_at: OffsetDateTime,
     /// Their picture, at `/v1/pictures/{picture}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Uuid>,
-    /// Codes of an authenticator app are asked for at sign-in.
+    /// Whether signing in requires a code from an authenticator app.
     #[serde(default)]
     pub two_factor: bool,
     /// The account is linked to an SSO identity.
     #[serde(default)]
     pub sso: bool,
-    /// Since when it may not sign in and its streams may not be published; absent for all others.
+    /// When the account was disabled, which blocks signing in and publishing its streams. Absent if it is enabled.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub disabled_at: Option<OffsetDateTime>,
     /// The account can neither own nor manage streams. Administrators are never limited.
@@ -132,13 +132,13 @@ pub struct User {
 #[derive(Debug, Clone, Deserialize, Serialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreateUser {
-    /// Becomes the login name; compared without regard to case.
+    /// The login name. Case-insensitive.
     pub email: String,
-    /// Shown to others; the part before the `@` when absent.
+    /// Shown to others. Default: the part of the email before the `@`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_length = 80)]
     pub display_name: Option<String>,
-    /// Rights; `user` when absent.
+    /// The account's role. Default: `user`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<UserRole>,
     /// The account can neither own nor manage streams. Administrators are never limited.
@@ -146,7 +146,7 @@ pub struct CreateUser {
     pub watch_only: bool,
 }
 
-/// Answer of `POST /v1/users`.
+/// The response to `POST /v1/users`.
 #[derive(Debug, Clone, Deserialize, Serialize, utoipa::ToSchema)]
 pub struct NewUser {
     /// The account.
@@ -155,14 +155,14 @@ pub struct NewUser {
     pub reset: PasswordReset,
 }
 
-/// `PATCH /v1/users/{user}`. What is absent stays.
+/// `PATCH /v1/users/{user}`. Omitted fields are unchanged.
 #[derive(Debug, Clone, Default, Deserialize, Serialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UpdateUser {
-    /// Rights.
+    /// The account's role.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<UserRole>,
-    /// `true`: every sign-in ends, the sessions of its streams too, and neither can begin again until it is `false`.
+    /// `true` ends all its sign-ins and the sessions of its streams, and blocks new ones until it is set to `false`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<bool>,
     /// The account can neither own nor manage streams. Administrators are never limited.
@@ -177,14 +177,14 @@ pub struct UpdateUser {
 #[derive(Clone, Deserialize, Serialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangePassword {
-    /// The password until now.
+    /// The current password.
     pub current_password: String,
-    /// The new one, 10 to 256 characters.
+    /// The new password, 10 to 256 characters.
     #[schema(min_length = 10, max_length = 256)]
     pub password: String,
 }
 
-/// `PATCH /v1/auth/me`. What is absent stays.
+/// `PATCH /v1/auth/me`. Omitted fields are unchanged.
 #[derive(Clone, Default, Deserialize, Serialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UpdateMe {
@@ -195,7 +195,7 @@ pub struct UpdateMe {
     /// The new login name; needs `current_password`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// Only for a new email.
+    /// Required only to change the email.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub current_password: Option<String>,
 }
@@ -217,12 +217,12 @@ pub struct DeleteMe {
 pub struct SignIn {
     #[schema(value_type = String)]
     pub id: Uuid,
-    /// The one that this request comes from.
+    /// Whether this request was made with it.
     pub current: bool,
-    /// As `Firefox`; absent when it is not known.
+    /// For example `Firefox`. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub browser: Option<String>,
-    /// As `Windows`; absent when it is not known.
+    /// For example `Windows`. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub system: Option<String>,
     /// The address it was last used from.
@@ -231,15 +231,15 @@ pub struct SignIn {
     pub ip: Option<IpAddr>,
     #[serde(with = "time::serde::rfc3339")]
     pub created_at: OffsetDateTime,
-    /// To a quarter of an hour: when its last access token was made.
+    /// When its latest access token was issued, so it is accurate to 15 minutes.
     #[serde(with = "time::serde::rfc3339")]
     pub last_used_at: OffsetDateTime,
 }
 
-/// Answer of `POST /v1/users/{user}:reset-password`, and part of that of `POST /v1/users`.
+/// The response to `POST /v1/users/{user}:reset-password`. Also part of the response to `POST /v1/users`.
 #[derive(Clone, Deserialize, Serialize, utoipa::ToSchema)]
 pub struct PasswordReset {
-    /// Sets a new password, once; shown only now. The page takes it as `/reset#CODE`.
+    /// A single-use code that sets a new password. It is returned only once. The web UI accepts it as `/reset#CODE`.
     pub code: String,
     /// The link that opens that page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -247,7 +247,7 @@ pub struct PasswordReset {
     /// Whether the mail server accepted a message with the link. Absent without `SMTP_URL`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mailed: Option<bool>,
-    /// Until when it is good.
+    /// When the code expires.
     #[serde(with = "time::serde::rfc3339")]
     pub expires_at: OffsetDateTime,
 }

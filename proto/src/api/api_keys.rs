@@ -1,4 +1,4 @@
-//! API keys: what a company's own services sign in with.
+//! API keys, which authenticate other services.
 
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -18,7 +18,7 @@ crate::labels! {
         TokensRead = "tokens:read",
         #[serde(rename = "tokens:write")]
         TokensWrite = "tokens:write",
-        /// Who is connected.
+        /// Connected publishers and viewers.
         #[serde(rename = "sessions:read")]
         SessionsRead = "sessions:read",
         #[serde(rename = "sessions:write")]
@@ -44,7 +44,7 @@ crate::labels! {
 pub struct ApiKey {
     /// Its id.
     pub id: Uuid,
-    /// What uses it.
+    /// A name that identifies its use.
     pub name: String,
     /// What it may do.
     pub scopes: Vec<Scope>,
@@ -60,14 +60,14 @@ pub struct ApiKey {
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreateApiKey {
-    /// What uses it, as `Booking system`; 1 to 60 characters.
+    /// A name such as `Booking system`, 1 to 60 characters.
     #[schema(min_length = 1, max_length = 60)]
     pub name: String,
-    /// What it may do, at least one.
+    /// At least one scope.
     pub scopes: Vec<Scope>,
 }
 
-/// Answer of `POST /v1/auth/api-keys`: the only time the key is shown.
+/// The response to `POST /v1/auth/api-keys`: the only time the key is shown.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NewApiKey {
     /// The key, sent as `Authorization: Bearer`. It is stored only as a hash.

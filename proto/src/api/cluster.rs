@@ -1,4 +1,4 @@
-//! What admins see of the cluster.
+//! Cluster administration.
 
 use crate::{
     fleet::NodeInfo,
@@ -47,48 +47,48 @@ pub struct Node {
     /// All viewers of its streams, most of whom the edges serve.
     #[serde(default)]
     pub viewers: u64,
-    /// The control node that probes it, as the one that answers sees it.
+    /// The control-api that probes it, according to the responding one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prober: Option<String>,
-    /// What its last heartbeat said.
+    /// The contents of its latest heartbeat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub info: Option<NodeInfo>,
-    /// SRS issues known to touch its version, each with its number.
+    /// Known issues in its SRS version, each with its issue number.
     pub warnings: Vec<String>,
-    /// Where it is, as enrolled; absent when its heartbeat says so.
+    /// Its enrolled addresses. Absent if they are taken from its heartbeat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<NodeAddresses>,
-    /// Addresses clients may reach it at directly.
+    /// Addresses at which clients can reach it directly.
     #[serde(default)]
     pub public: Vec<String>,
     /// It takes no new streams.
     #[serde(default)]
     pub cordoned: bool,
-    /// It takes no new streams, and what is left at a deadline is ended: see `drain`.
+    /// It takes no new streams, and the remaining ones are ended at a deadline. See `drain`.
     #[serde(default)]
     pub draining: bool,
-    /// The drain, of a single node only (`GET /v1/nodes/{node}`).
+    /// The drain in progress. Only in responses about one node, such as `GET /v1/nodes/{node}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain: Option<Drain>,
     /// Its share of the streams, 1 to 100.
     #[serde(default = "weight")]
     pub weight: u8,
-    /// Where it stands.
+    /// Its zone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// Its region.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// What it may carry.
+    /// Its capacity limits.
     #[serde(default)]
     pub limits: NodeLimits,
-    /// What was tried on it when it last came or moved, and what came of it; it joins when all is well.
+    /// The results of the checks that ran when it last appeared or changed address. It joins once all of them pass.
     #[serde(default)]
     pub checks: Vec<NodeCheck>,
     /// When it was enrolled.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "time::serde::rfc3339::option")]
     pub enrolled_at: Option<OffsetDateTime>,
-    /// How long the secret before the present one is still taken.
+    /// When the previous secret expires.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "time::serde::rfc3339::option")]
     pub previous_secret_valid_until: Option<OffsetDateTime>,
 }
@@ -97,24 +97,24 @@ pub struct Node {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DrainNode {
-    /// Seconds until what is left is ended, at most 7 days; 900 when absent.
+    /// Seconds until the remaining sessions are ended, at most 7 days. Default: 900.
     #[serde(default, alias = "deadline_s", skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 604800)]
     pub deadline_seconds: Option<u64>,
 }
 
-/// A drain that goes on.
+/// A drain in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Drain {
-    /// Since when the node takes no new streams.
+    /// When the node stopped taking new streams.
     #[serde(with = "time::serde::rfc3339")]
     pub since: OffsetDateTime,
-    /// When what is left is ended, youngest first.
+    /// When the remaining streams are ended, newest first.
     #[serde(with = "time::serde::rfc3339")]
     pub deadline: OffsetDateTime,
-    /// The same, unix milliseconds.
+    /// The deadline in Unix milliseconds.
     pub deadline_ms: u64,
-    /// What is left now.
+    /// The sessions that are still open.
     pub remaining: Remaining,
 }
 
@@ -127,14 +127,14 @@ pub struct Remaining {
     pub play: BTreeMap<String, u64>,
 }
 
-/// One thing that was tried on a node before it may join.
+/// A check that a node must pass before it joins.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NodeCheck {
-    /// What: `version`, `api`, `http`, `rtmp`, `srt`, `rtc`; `heartbeat` when the last one was refused.
+    /// `version`, `api`, `http`, `rtmp`, `srt` or `rtc`; or `heartbeat` if the latest heartbeat was rejected.
     pub check: String,
-    /// Whether it is as it should be.
+    /// Whether the check passed.
     pub ok: bool,
-    /// What was found; empty when there is nothing to say.
+    /// Details of the result. May be empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
 }
@@ -149,63 +149,63 @@ const fn weight() -> u8 {
 pub struct EnrolNode {
     /// Its id, SRS's `server_id`.
     pub id: NodeId,
-    /// Where it is, each `host:port`; absent: its heartbeat says so, within `NODES_CIDR`.
+    /// Its addresses, each as `host:port`. If omitted, they are taken from its heartbeat, and must be within `NODES_CIDR`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<NodeAddresses>,
-    /// Addresses clients may reach it at directly, `ip`, `ip:port` or `name:port`; at most 8.
+    /// Up to 8 addresses at which clients can reach it directly: `ip`, `ip:port` or `name:port`.
     #[serde(default)]
     pub public: Vec<String>,
-    /// Its share of the streams, 1 to 100; 1 when absent.
+    /// Its share of the streams, 1 to 100. Default: 1.
     #[serde(default = "weight")]
     #[schema(minimum = 1, maximum = 100)]
     pub weight: u8,
-    /// Where it stands, 1 to 64 characters.
+    /// Its zone, 1 to 64 characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// Its region, 1 to 64 characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// What it may carry.
+    /// Its capacity limits.
     #[serde(default)]
     pub limits: NodeLimits,
-    /// Where it sends hooks and heartbeats, `ip:port` with a numeric address; this control-api's own when absent.
+    /// Where it sends hooks and heartbeats, as a numeric `ip:port`. Default: this control-api's address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hooks_to: Option<String>,
 }
 
-/// `PATCH /v1/nodes/{node}`: what is absent stays.
+/// `PATCH /v1/nodes/{node}`. Omitted fields are unchanged.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UpdateNode {
-    /// All its addresses.
+    /// Replaces its addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<NodeAddresses>,
-    /// All its public addresses.
+    /// Replaces its public addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub public: Option<Vec<String>>,
     /// Its share of the streams, 1 to 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 100)]
     pub weight: Option<u8>,
-    /// Where it stands; empty for nowhere.
+    /// Its zone; empty for none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// Its region; empty for none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// All its limits.
+    /// Replaces its limits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<NodeLimits>,
 }
 
-/// Answer of `POST /v1/nodes`: the only time its secret is shown.
+/// The response to `POST /v1/nodes`: the only time its secret is shown.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NewNode {
     /// The node.
     pub node: Node,
-    /// What its hooks and heartbeats show. It is stored only as a hash.
+    /// Authenticates its hooks and heartbeats. It is stored only as a hash.
     pub secret: String,
-    /// What goes into its `srs.conf`.
+    /// The configuration to add to its `srs.conf`.
     pub srs_conf: String,
 }
 
@@ -213,7 +213,7 @@ pub struct NewNode {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RotateNodeSecret {
-    /// Seconds for which the old secret goes on working, 0 to 604800; a day when absent.
+    /// How long the old secret stays valid, 0 to 604800 seconds. Default: one day.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 604_800)]
     pub overlap_seconds: Option<u32>,
@@ -222,45 +222,45 @@ pub struct RotateNodeSecret {
     pub hooks_to: Option<String>,
 }
 
-/// Answer of `:rotate-secret`.
+/// The response to `:rotate-secret`.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RotatedNodeSecret {
-    /// The new secret, shown only now.
+    /// The new secret. It is returned only once.
     pub secret: String,
-    /// When the old one ends.
+    /// When the old secret expires.
     #[serde(with = "time::serde::rfc3339")]
     pub previous_valid_until: OffsetDateTime,
-    /// What goes into its `srs.conf`.
+    /// The configuration to add to its `srs.conf`.
     pub srs_conf: String,
 }
 
 hide!(NewNode, RotatedNodeSecret);
 
-/// One line of the audit log, `GET /v1/audit`.
+/// An entry of the audit log, `GET /v1/audit`.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AuditEntry {
-    /// Grows.
+    /// Increases with each entry.
     pub id: i64,
-    /// When.
+    /// When the action happened.
     #[serde(with = "time::serde::rfc3339")]
     pub at: OffsetDateTime,
-    /// Who; absent for the system itself.
+    /// The acting user. Absent for actions of the system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub actor: Option<UserId>,
-    /// Their present name.
+    /// The user's current name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub actor_name: Option<String>,
-    /// What was done, e.g. `stream.rotate_key`.
+    /// The action, such as `stream.rotate_key`.
     pub action: String,
-    /// To what, e.g. `stream/cam1`.
+    /// The affected resource, such as `stream/cam1`.
     pub target: String,
-    /// The present title or name of a stream or account.
+    /// The current title or name of a stream or account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_name: Option<String>,
-    /// From where.
+    /// The client's IP address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip: Option<String>,
-    /// More, without secrets.
+    /// Further details, without secrets.
     #[schema(value_type = Object)]
     pub detail: serde_json::Value,
 }

@@ -180,6 +180,6 @@ pub struct HealthReport {
 }
 
 impl HealthReport {
-    /// Most reports in one request.
+    /// The maximum number of reports in one request.
     pub const BATCH_MAX: usize = 128;
 }

@@ -8,7 +8,7 @@ use uuid::Uuid;
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreateKey {
-    /// What uses it, as `Office encoder`; 1 to 60 characters.
+    /// A name such as `Office encoder`, 1 to 60 characters.
     #[schema(min_length = 1, max_length = 60)]
     pub name: String,
 }
@@ -26,19 +26,19 @@ pub struct KeyInfo {
     /// When a replaced key expires. An expired key is listed while an encoder that connected with it is on air.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<OffsetDateTime>,
-    /// Whether somebody publishes with it now.
+    /// Whether an encoder is publishing with it.
     pub in_use: bool,
-    /// When somebody last published with it; absent if nobody has.
+    /// When it was last used to publish. Absent if it never was.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<OffsetDateTime>,
 }
 
-/// Answer of `POST .../keys`: the only time the key itself is shown.
+/// The response to `POST .../keys`: the only time the key itself is shown.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NewKey {
     /// The key.
     pub stream_key: String,
-    /// What is listed of it.
+    /// The key's metadata.
     #[serde(flatten)]
     pub info: KeyInfo,
 }
@@ -47,18 +47,18 @@ pub struct NewKey {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RotateKey {
-    /// Seconds for which the old key goes on working, 0 to 604800; 0 when absent, which disconnects the encoders of every replaced key.
+    /// How long the old key stays valid, 0 to 604800 seconds. The default, 0, disconnects the encoders of every replaced key.
     #[serde(default)]
     #[schema(maximum = 604_800)]
     pub overlap_seconds: u32,
 }
 
-/// Answer of `:rotate-key`.
+/// The response to `:rotate-key`.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RotatedKey {
-    /// The new key, shown only now.
+    /// The new key. It is returned only once.
     pub stream_key: String,
-    /// When the old key ends.
+    /// When the old key expires.
     #[serde(with = "time::serde::rfc3339")]
     pub previous_valid_until: OffsetDateTime,
 }

@@ -5,15 +5,15 @@ use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// What an output does.
+/// The state of an output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OutputState {
-    /// Nothing: it is switched off, or the stream is not live.
+    /// It is disabled, or the stream is not live.
     Off,
     Connecting,
     Live,
-    /// It is tried again; `error` says what is wrong.
+    /// It will be retried; `error` gives the cause.
     Failed,
 }
 
@@ -26,17 +26,17 @@ pub struct Output {
     /// The platform's server.
     pub url: String,
     pub enabled: bool,
-    /// The least SRT latency, if it was set.
+    /// The minimum SRT latency, if it was set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency_ms: Option<u32>,
     pub state: OutputState,
-    /// Why it failed last.
+    /// The cause of its latest failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// What platforms may object to in the stream of a running RTMP output. Only in the list of outputs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<HealthWarning>,
-    /// What is sent, kilobits a second.
+    /// The outgoing bitrate in kbit/s.
     pub kbps: u64,
     #[serde(with = "time::serde::rfc3339")]
     pub created_at: OffsetDateTime,
@@ -59,7 +59,7 @@ pub struct CreateOutput {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(min_length = 10, max_length = 79)]
     pub passphrase: Option<String>,
-    /// The least SRT latency, 20 to 8,000; by default 120. Use at least four times the round trip. RTMP ignores it.
+    /// The minimum SRT latency, 20 to 8,000; by default 120. Use at least four times the round trip. RTMP ignores it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 20, maximum = 8000)]
     pub latency_ms: Option<u32>,
@@ -84,7 +84,7 @@ pub struct UpdateOutput {
     /// The SRT passphrase; an empty string removes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<String>,
-    /// The least SRT latency, 20 to 8,000.
+    /// The minimum SRT latency, 20 to 8,000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 20, maximum = 8000)]
     pub latency_ms: Option<u32>,

@@ -9,7 +9,7 @@ pub(super) fn nullable<'de, D: serde::Deserializer<'de>, T: Deserialize<'de>>(
     Option::deserialize(from).map(Some)
 }
 
-/// A time that a change sets, removes by null, or leaves by its absence.
+/// A timestamp that a request can set, clear with null, or omit to leave unchanged.
 pub(super) mod settable_time {
     use crate::api::timestamp::option;
     use serde::{Deserializer, Serializer};

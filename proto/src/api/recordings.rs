@@ -9,11 +9,11 @@ use crate::ids::{EdgeId, RecordingId, StreamId};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-/// How far a recording is.
+/// The state of a recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RecordingState {
-    /// It grows with its stream.
+    /// It is in progress.
     Recording,
     /// It was stopped; its last segments are being saved.
     Saving,
@@ -46,7 +46,7 @@ pub enum RecordingProblem {
 pub struct Recording {
     /// Its id.
     pub id: RecordingId,
-    /// The stream it is of.
+    /// The recorded stream.
     pub stream: StreamId,
     /// The stream's title when it began, or what it was renamed to.
     pub title: String,
@@ -87,11 +87,11 @@ pub struct Recording {
     pub bytes: u64,
     /// Places where it lacks more than 0.5 s of a track that the publisher sent, including its start and end, once it is ready.
     pub gaps: u64,
-    /// Its HLS playlist. A private stream or recording needs `?token=` or a Bearer besides.
+    /// Its HLS playlist. A private stream or recording also needs `?token=` or a bearer token.
     pub hls: String,
-    /// All of it as one MP4, to download. The same rights apply.
+    /// The whole recording as an MP4 download. It needs the same authorization as `hls`.
     pub mp4: String,
-    /// A JPEG of it, of the second that `?at=` names. The same rights apply.
+    /// A JPEG of the frame at `?at=`, in seconds. It needs the same authorization as `hls`.
     pub picture: String,
 }
 

@@ -1,4 +1,4 @@
-//! Where a stream is, and why.
+//! A stream's placement, and the reasons for it.
 
 use crate::{
     ids::{EdgeId, NodeId, ServiceId, SessionId, StreamId},
@@ -7,32 +7,32 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// Answer of `GET /v1/streams/{stream}/route`. What follows `placement` is there with `?explain=1` only.
+/// The response to `GET /v1/streams/{stream}/route`. Fields other than `stream`, `placement` and `relays` need `?explain=1`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Route {
     /// The stream.
     pub stream: StreamId,
-    /// Where it is; absent while nobody publishes it.
+    /// Its current placement. Absent while it has no publisher.
     pub placement: Option<RoutePlacement>,
     /// The edges through which a live stream enters each other region, while it has viewers there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<RouteRelay>,
-    /// Where it would go if it were published now by a new publisher; absent when no node would take it. A live stream stays where it is all the same.
+    /// The node that a new publisher would get now. Absent if no node would accept it. A live stream is not moved to this node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub choice: Option<NodeId>,
     /// Why no node would take it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
-    /// In words: where it is, or would go, and what came before that node.
+    /// A readable explanation of the current or proposed node, including the nodes that were skipped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
-    /// Version of the membership that this was decided with; 0 for what the answering control-api observed itself.
+    /// The membership version used for this decision; 0 if the responding control-api used its own observations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub membership: Option<u64>,
-    /// How far above its weighted mean a node may go, in per cent of the mean.
+    /// How far a node's load may exceed its weighted mean, as a percentage of that mean.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bound_percent: Option<u32>,
-    /// Every node, in the order the ring gives for this stream.
+    /// All nodes, in this stream's order on the hash ring.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<RouteNode>,
 }
@@ -51,13 +51,13 @@ pub struct RouteRelay {
 pub struct RoutePlacement {
     /// Its node.
     pub node: NodeId,
-    /// That node's run.
+    /// That node's instance.
     pub service: ServiceId,
-    /// Grows with every accepted publisher and every move.
+    /// Increases with every accepted publisher and every move.
     pub epoch: u64,
     /// The publisher's session.
     pub session: SessionId,
-    /// How the publisher's media arrives.
+    /// The ingest protocol.
     pub protocol: Protocol,
     /// Unix milliseconds at which it was published.
     pub since_ms: u64,
@@ -65,30 +65,30 @@ pub struct RoutePlacement {
     pub age_ms: u64,
 }
 
-/// What became of a node.
+/// The placement's verdict on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RouteVerdict {
-    /// It is the choice.
+    /// It is selected.
     Chosen,
     /// It would be tried next.
     Candidate,
-    /// It would not be taken.
+    /// It is not eligible.
     PassedOver,
 }
 
-/// One node as it stands towards a stream.
+/// A node's eligibility for a stream.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RouteNode {
     /// Its id.
     pub node: NodeId,
-    /// Its place in the ring's order, from 1.
+    /// Its position on the ring, from 1.
     pub order: u32,
     /// `joining`, `up`, `suspect`, `draining` or `down`.
     pub state: String,
     /// It keeps the streams it has and takes no more.
     pub draining: bool,
-    /// Milliseconds since its last heartbeat that the answering control-api knows of; absent when it knows of none.
+    /// Milliseconds since the latest heartbeat known to the responding control-api. Absent if none is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub heartbeat_ms_ago: Option<u64>,
     /// Deprecated alias of `heartbeat_ms_ago`.
@@ -97,30 +97,30 @@ pub struct RouteNode {
     pub heard_ms_ago: Option<u64>,
     /// Its share of the streams, 1 to 100.
     pub weight: u8,
-    /// Where it stands.
+    /// Its zone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// Its region.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// Streams claimed on it, this one not counted.
+    /// Streams claimed on it, excluding this one.
     pub streams: u32,
     /// Clients connected to it.
     pub clients: u32,
-    /// What it sends and receives together, kbit/s.
+    /// Its incoming and outgoing bitrate combined, in kbit/s.
     pub kbps: u64,
-    /// Streams it may have by its share; absent for a node that cannot take any now.
+    /// The maximum number of streams that its weight allows. Absent if it cannot take any now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bound: Option<u64>,
-    /// What it may carry.
+    /// Its capacity limits.
     pub limits: NodeLimits,
-    /// What became of it.
+    /// The placement's verdict on it.
     pub verdict: RouteVerdict,
-    /// It is the choice.
+    /// Whether it is selected.
     pub chosen: bool,
-    /// The stream is here.
+    /// Whether the stream is on this node.
     pub home: bool,
-    /// Why it was passed over.
+    /// Why it was skipped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
 }

@@ -28,7 +28,7 @@ crate::labels! {
         Live = "live",
         /// It is received, while another encoder is on air.
         Standby = "standby",
-        /// It is tried again; `error` says what is wrong.
+        /// It will be retried; `error` gives the cause.
         Failed = "failed",
     }
 }

@@ -29,10 +29,10 @@ pub struct CreateStream {
     /// Up to 20 origins, such as `https://example.com`, whose pages may play it. Empty for any. Only its managers see them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allowed_sites: Option<Vec<String>>,
-    /// Who may play it; `private` when absent.
+    /// Who may play it. Default: `private`.
     #[serde(default)]
     pub visibility: Visibility,
-    /// When it is going to start, within a year.
+    /// Its scheduled start, within a year.
     #[serde(default, with = "super::timestamp::option", skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<OffsetDateTime>,
     /// Records its broadcasts.
@@ -70,7 +70,7 @@ pub struct CreateStream {
     pub review_recordings: Option<bool>,
 }
 
-/// `PATCH /v1/streams/{id}`: what is absent stays.
+/// `PATCH /v1/streams/{id}`. Omitted fields are unchanged.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UpdateStream {
@@ -90,7 +90,7 @@ pub struct UpdateStream {
     /// Who may play it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub visibility: Option<Visibility>,
-    /// When it is going to start, within a year; null for no such time.
+    /// Its scheduled start, within a year. Null removes it.
     #[serde(default, with = "super::patch::settable_time", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub starts_at: Option<Option<OffsetDateTime>>,
@@ -137,7 +137,7 @@ pub struct UpdateStream {
 /// A stream.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Stream {
-    /// Id; the name in every URL.
+    /// Its id, which is used in all its URLs.
     pub id: StreamId,
     /// Title.
     pub title: String,
@@ -156,18 +156,18 @@ pub struct Stream {
     pub owner: UserId,
     /// The owner's display name.
     pub owner_name: String,
-    /// Address of the owner's page, as `/@{owner_handle}`.
+    /// The owner's handle. Their profile page is `/@{owner_handle}`.
     pub owner_handle: String,
     /// The owner's account is disabled: only admins see the stream, and its media is not served.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub owner_disabled: bool,
-    /// When it was made.
+    /// When it was created.
     #[serde(with = "time::serde::rfc3339")]
     pub created_at: OffsetDateTime,
     /// When it was last changed.
     #[serde(with = "time::serde::rfc3339")]
     pub updated_at: OffsetDateTime,
-    /// When it is going to start, as its owner says.
+    /// Its scheduled start.
     #[serde(default, with = "time::serde::rfc3339::option", skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<OffsetDateTime>,
     /// Its cover, at `/v1/pictures/{picture}`.
@@ -195,7 +195,7 @@ pub struct Stream {
     /// `GET /v1/streams/{stream}` returns it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recordings_version: Option<String>,
-    /// Present while somebody publishes it.
+    /// Present while it has a publisher.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Live>,
     /// Present instead of `live` while the broadcast waits for a lost encoder.
@@ -216,7 +216,7 @@ pub struct Stream {
     /// The accounts that may watch it while it is private. For its managers only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub audience: Option<Audience>,
-    /// Only preview tokens play it, and it is neither recorded nor restreamed. To others than its managers, it is offline.
+    /// Only preview tokens play it, and it is neither recorded nor restreamed. It appears offline to everyone but its managers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rehearsal: bool,
     /// New recordings are drafts until a manager publishes them. For its managers only.
@@ -236,25 +236,25 @@ pub struct Live {
     /// The node it is on; for its owner and admins only, and not in the directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeId>,
-    /// Grows with every publisher and move.
+    /// Increases with every publisher and move.
     pub epoch: u64,
-    /// How the publisher's media arrives.
+    /// The ingest protocol.
     pub protocol: Protocol,
-    /// The publisher's session; for those who see `node`.
+    /// The publisher's session. Visible to the same callers as `node`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<SessionId>,
-    /// Viewers now.
+    /// The current number of viewers.
     pub viewers: u64,
     /// `viewers` or, in a broadcast's first seconds, an estimate of the players that were waiting for it, whichever is more.
     #[serde(default)]
     pub audience: u64,
-    /// Since when.
+    /// When it went live.
     #[serde(with = "time::serde::rfc3339")]
     pub since: OffsetDateTime,
     /// What players can expect; absent until the stream has been inspected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub media: Option<LiveMedia>,
-    /// The `status` of the stream's health once it has been inspected; for those who see `node`.
+    /// The `status` of the stream's health once it has been inspected. Visible to the same callers as `node`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<HealthStatus>,
     /// The encoder is connected, but has sent no media for a second or more.
@@ -288,15 +288,15 @@ pub struct Broadcast {
     pub id: BroadcastId,
     /// Its stream.
     pub stream: StreamId,
-    /// The stream's title now.
+    /// The stream's current title.
     pub title: String,
     /// The node it was on.
     pub node: NodeId,
     /// Its epoch.
     pub epoch: u64,
-    /// How the media arrived.
+    /// The ingest protocol.
     pub protocol: Protocol,
-    /// The session that published it last: what a WHIP publisher got as `X-Keystone-Session`.
+    /// Its latest publisher session. A WHIP publisher receives this id as `X-Keystone-Session`.
     pub session: SessionId,
     /// When it began.
     #[serde(with = "time::serde::rfc3339")]
@@ -307,7 +307,7 @@ pub struct Broadcast {
     /// Why it ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<EndReason>,
-    /// Most viewers at once, as sampled.
+    /// The highest sampled number of concurrent viewers.
     pub peak_viewers: u64,
 }
 
@@ -319,9 +319,9 @@ pub struct Sample {
     pub at: OffsetDateTime,
     /// Viewers.
     pub viewers: u64,
-    /// From the publisher, kilobits a second over the last 30 s.
+    /// The publisher's bitrate over the last 30 s, in kbit/s.
     pub kbps_in: i64,
-    /// To the viewers together, kilobits a second over the last 30 s.
+    /// The total bitrate to viewers over the last 30 s, in kbit/s.
     pub kbps_out: i64,
 }
 

@@ -54,13 +54,13 @@ pub struct Playback {
     pub watch: String,
 }
 
-/// `GET /v1/oembed`: a stream's player as a frame for other sites, by the names of [oEmbed](https://oembed.com).
+/// `GET /v1/oembed`: a stream's player as an iframe, in the [oEmbed](https://oembed.com) format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Embed {
     /// Always `video`.
     #[serde(rename = "type")]
     pub kind: String,
-    /// Of oEmbed, `1.0`.
+    /// The oEmbed version, `1.0`.
     pub version: String,
     pub provider_name: String,
     pub provider_url: String,

@@ -1,4 +1,4 @@
-//! Who watched a stream, and how well.
+//! Finished viewer sessions and their playback quality.
 
 use super::Rendition;
 use crate::{
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, net::IpAddr};
 use time::OffsetDateTime;
 
-/// A viewer's session that is over. What was not measured is absent.
+/// A finished viewer session. Values that were not measured are absent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct View {
     /// The session's id.
@@ -17,7 +17,7 @@ pub struct View {
     /// The stream that was watched.
     pub stream: StreamId,
     pub protocol: Protocol,
-    /// The edge that the viewer came to.
+    /// The edge that the viewer connected to.
     pub edge: Option<EdgeId>,
     /// The viewer's address.
     #[schema(value_type = Option<String>)]
@@ -28,17 +28,17 @@ pub struct View {
     pub ended_at: OffsetDateTime,
     /// Why it ended.
     pub reason: EndReason,
-    /// Sent to the viewer.
+    /// Bytes sent to the viewer.
     pub bytes: u64,
-    /// From the viewer's request to the first picture.
+    /// The time from the viewer's request to the first frame.
     pub first_picture_ms: Option<u64>,
-    /// As last measured.
+    /// The last measured round-trip time.
     pub round_trip_ms: Option<u64>,
-    /// As last measured.
+    /// The last measured jitter.
     pub jitter_ms: Option<u64>,
-    /// Packets that were missing, as last measured.
+    /// The last measured packet loss.
     pub loss_percent: Option<f64>,
-    /// How long the picture stood still in all, as the player said when it ended.
+    /// The total stall time, as reported by the player at the end of the session.
     pub stalled_ms: Option<u64>,
     /// The last rendition that the viewer got, if the stream had several.
     pub rendition: Option<Rendition>,
@@ -58,21 +58,21 @@ pub struct View {
 pub struct ViewSummary {
     /// How many views there were.
     pub views: u64,
-    /// From how many addresses.
+    /// The number of distinct IP addresses.
     pub addresses: u64,
     /// There are more than 50,000 views, so `addresses` and the percentiles are estimates. Totals are always exact.
     #[serde(default)]
     pub estimated: bool,
-    /// How long all of them took together.
+    /// The total watch time.
     pub watch_seconds: u64,
-    /// Sent to all viewers.
+    /// Bytes sent to all viewers.
     pub bytes: u64,
     pub first_picture_ms: Percentiles,
     pub round_trip_ms: Percentiles,
     pub loss_percent: Percentiles,
 }
 
-/// Of those views for which it was measured; absent if there are none.
+/// Percentiles over the views that have the measurement. Absent if none has.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Percentiles {
     pub p50: Option<f64>,

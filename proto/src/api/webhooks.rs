@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// What a webhook can be sent.
+/// The type of a webhook event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema)]
 pub enum EventType {
     /// A stream went live.
@@ -23,10 +23,10 @@ pub enum EventType {
     /// Several media nodes failed in succession while they carried this stream.
     #[serde(rename = "stream.crash_suspected")]
     StreamCrashSuspected,
-    /// A viewer came.
+    /// A viewer connected.
     #[serde(rename = "session.started")]
     SessionStarted,
-    /// A viewer left.
+    /// A viewer disconnected.
     #[serde(rename = "session.ended")]
     SessionEnded,
     /// A recording is complete.
@@ -41,13 +41,13 @@ pub enum EventType {
     /// A media node failed.
     #[serde(rename = "node.down")]
     NodeDown,
-    /// What `:test` sends.
+    /// The event that `:test` sends.
     #[serde(rename = "webhook.test")]
     WebhookTest,
 }
 
 impl EventType {
-    /// Those that a webhook can ask for.
+    /// The types that a webhook can subscribe to.
     pub const ALL: [Self; 11] = [
         Self::StreamLive,
         Self::StreamEnded,
@@ -109,17 +109,17 @@ pub struct Webhook {
     pub url: String,
     /// The types of events that it gets.
     pub events: Vec<EventType>,
-    /// Events are sent. While it is off, none are kept for it.
+    /// Whether events are sent. None are queued while it is disabled.
     pub enabled: bool,
     /// When it was created.
     #[serde(with = "time::serde::rfc3339")]
     pub created_at: OffsetDateTime,
-    /// How long requests are signed with the secret before the present one, too.
+    /// Until this time, requests are also signed with the previous secret.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "time::serde::rfc3339::option")]
     pub previous_secret_valid_until: Option<OffsetDateTime>,
-    /// Events that wait to be delivered.
+    /// Events awaiting delivery.
     pub pending: u64,
-    /// Events that were given up in the last 30 days.
+    /// Events whose delivery failed permanently in the last 30 days.
     pub failed: u64,
 }
 
@@ -135,7 +135,7 @@ pub struct CreateWebhook {
     pub events: Option<Vec<EventType>>,
 }
 
-/// `PATCH /v1/webhooks/{webhook}`. What is absent stays.
+/// `PATCH /v1/webhooks/{webhook}`. Omitted fields are unchanged.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UpdateWebhook {
@@ -151,12 +151,12 @@ pub struct UpdateWebhook {
     pub enabled: Option<bool>,
 }
 
-/// Answer of `POST /v1/webhooks` and of `:rotate-secret`: the only time its secret is shown.
+/// The response to `POST /v1/webhooks` and `:rotate-secret`: the only time the secret is shown.
 #[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NewWebhook {
     /// The webhook.
     pub webhook: Webhook,
-    /// Signs its requests, `whsec_` and base64.
+    /// The signing secret: `whsec_` followed by base64.
     pub secret: String,
 }
 
@@ -169,59 +169,59 @@ pub struct ReplayEvents {
     /// Events at or after this time.
     #[serde(with = "super::timestamp")]
     pub from: OffsetDateTime,
-    /// Events before this time; until now when absent.
+    /// Events before this time. Default: now.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "super::timestamp::option")]
     pub to: Option<OffsetDateTime>,
 }
 
-/// Answer of `:replay`.
+/// The response to `:replay`.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Replayed {
-    /// Events that are sent again.
+    /// The number of events queued for redelivery.
     pub events: u64,
 }
 
-/// What became of an event, `GET /v1/webhooks/{webhook}/deliveries`.
+/// An event's delivery status, `GET /v1/webhooks/{webhook}/deliveries`.
 #[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Delivery {
-    /// The event's id, which its receiver finds in the header `webhook-id`.
+    /// The event's id, sent in the `webhook-id` header.
     pub id: Uuid,
     /// The event's type.
     pub r#type: EventType,
-    /// What it is about, e.g. `stream/cam1`.
+    /// The affected resource, such as `stream/cam1`.
     pub subject: String,
     /// When it happened.
     #[serde(with = "time::serde::rfc3339")]
     pub at: OffsetDateTime,
-    /// What is sent, as `data`.
+    /// The payload's `data`.
     #[schema(value_type = Object)]
     pub data: serde_json::Value,
-    /// Whether it arrived.
+    /// The state of the delivery.
     pub state: DeliveryState,
-    /// How often it was sent.
+    /// The number of attempts.
     pub tries: u32,
-    /// When it is sent again, while it is pending.
+    /// The time of the next attempt, while it is pending.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "time::serde::rfc3339::option")]
     pub next_at: Option<OffsetDateTime>,
-    /// When it was last sent.
+    /// The time of the last attempt.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "time::serde::rfc3339::option")]
     pub tried_at: Option<OffsetDateTime>,
-    /// HTTP status of the last answer.
+    /// The HTTP status of the last response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<u32>,
-    /// Why the last try failed.
+    /// Why the last attempt failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 
-/// Whether an event arrived.
+/// The state of the delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeliveryState {
-    /// It is sent, or sent again.
+    /// It awaits its first attempt or a retry.
     Pending,
-    /// It was answered with a 2xx status.
+    /// The receiver responded with a 2xx status.
     Delivered,
-    /// It was given up after a day.
+    /// Retries stopped after a day.
     Failed,
 }
