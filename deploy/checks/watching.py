@@ -25,6 +25,15 @@ def metrics(expression):
             yield name
 
 
+def range_faults(target: dict[str, str]) -> list[str]:
+    """A rate needs two samples, and Prometheus scrapes once a minute by default."""
+    faults = [f"use [$__rate_interval] instead of {short}" for short in re.findall(r"\[(?:\d+s|1m)\]", target["expr"])]
+    # The variable is at least four times the query's minimum step. Without a step, Grafana assumes 15 s.
+    if "$__rate_interval" in target["expr"] and target.get("interval") != "30s":
+        faults.append('a query with $__rate_interval needs "interval": "30s"')
+    return faults
+
+
 def main():
     faults = []
     rows = re.findall(r"^\| `(keystone_\w+)` \| (\w+) \| (.*?) \|", (DOCS / "metrics.md").read_text(), re.M)
@@ -76,6 +85,7 @@ def main():
                 faults.append(f"{file.name} / {panel['title']}: asks nothing")
             for target in panel.get("targets", []):
                 look(f"{file.name} / {panel['title']}", target["expr"])
+                faults += [f"{file.name} / {panel['title']}: {fault}" for fault in range_faults(target)]
     kustomization = (DEPLOY / "grafana/kustomization.yaml").read_text()
     faults += [f"deploy/grafana/kustomization.yaml lacks {uid}.json" for uid in sorted(uids) if f"- {uid}.json" not in kustomization]
     print("\n".join(faults))

@@ -216,8 +216,8 @@ impl Watched {
             let board: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
             for panel in board["panels"].as_array().unwrap() {
                 for target in panel["targets"].as_array().into_iter().flatten() {
-                    let query = target["expr"].as_str().unwrap();
-                    let range = [("query", query), ("start", &start), ("end", &end), ("step", "2")];
+                    let query = target["expr"].as_str().unwrap().replace("$__rate_interval", "2m");
+                    let range = [("query", query.as_str()), ("start", &start), ("end", &end), ("step", "2")];
                     let answer = self.ask("query_range", &range).await;
                     asked += 1;
                     if answer["data"]["result"].as_array().is_none_or(Vec::is_empty) {
