@@ -9,7 +9,7 @@ use proto::{
             MESSAGE_LEN_MAX, amf0,
             chunk::{Message, Reader, push_message},
             handshake::{self, Accept, NOISE_LEN, VERSION},
-            media::{Frame, node_accepts},
+            media::Frame,
             message::{self, kind},
             session::{CHUNK_SIZE, Client, Connect, Plan, Server},
         },
@@ -39,7 +39,6 @@ pub(crate) fn chunk(data: &[u8]) {
     message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, &mut written);
     for Message { header, payload } in messages.iter().filter(|message| message.header.kind > kind::BANDWIDTH) {
         any(Frame::of(header.kind, payload));
-        any(node_accepts(header.kind, payload));
         push_message(header, payload, CHUNK_SIZE, &mut written);
     }
     let again = self::messages(&written).expect("what was written reads");
