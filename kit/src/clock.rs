@@ -16,7 +16,7 @@ pub fn correction_ms() -> i64 {
     CORRECTION_MS.load(Ordering::Relaxed)
 }
 
-/// Since 1970. Zero on a machine whose clock is set before that.
+/// Time since the Unix epoch. Zero if the clock is set before that.
 pub fn since_epoch() -> Duration {
     let (host, correction_ms) = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(), correction_ms());
     let correction = Duration::from_millis(correction_ms.unsigned_abs());

@@ -1,4 +1,4 @@
-//! Reads settings from named variables, collecting every mistake before giving up.
+//! Reads settings from environment variables, and reports all errors together.
 
 use secrecy::SecretString;
 use std::{collections::BTreeMap, fmt, str::FromStr};
@@ -15,7 +15,7 @@ impl fmt::Debug for Env {
     }
 }
 
-/// All the mistakes found, one line each. Values are never shown: they may be secrets.
+/// All configuration errors, one per line. Values are never shown: they may be secrets.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EnvError(Vec<String>);
 
@@ -51,7 +51,7 @@ pub const SECRETS: [&str; 14] = [
     "TURN_SECRET",
 ];
 
-/// Puts the secrets that stand in files into `vars`, without the newline at a file's end. Gives the mistakes, one line each.
+/// Loads the `NAME_FILE` secrets into `vars`, without trailing whitespace. Returns one line per error.
 pub fn read_secret_files(vars: &mut BTreeMap<String, String>) -> Vec<String> {
     let mut mistakes = Vec::new();
     for name in SECRETS {
@@ -89,14 +89,14 @@ pub fn default_min_free_bytes(disk_bytes: u64) -> u64 {
 pub const EXIT_CODE: u8 = 64;
 
 impl Env {
-    /// Takes the given variables as the whole world. One set to the empty string counts as absent, as Compose files leave them.
+    /// Uses only the given variables. An empty one counts as unset, because Compose passes unset variables that way.
     pub fn new(vars: impl IntoIterator<Item = (String, String)>) -> Self {
         let mut vars = vars.into_iter().filter(|(_, value)| !value.is_empty()).collect();
         let mistakes = read_secret_files(&mut vars);
         Self { vars, mistakes }
     }
 
-    /// Takes the process environment; variables that are not UTF-8 are left out.
+    /// Uses the process environment, ignoring variables that are not UTF-8.
     pub fn of_process() -> Self {
         Self::new(
             std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?))),
@@ -113,7 +113,7 @@ impl Env {
         self.vars.iter().filter(|(name, _)| wanted(name)).map(|(name, value)| (name.clone(), value.clone())).collect()
     }
 
-    /// Reads `name` if set; a malformed value is noted for [`Env::finish`] with the parser's words, which must not repeat the value.
+    /// Reads `name` if set. A parse error is recorded for [`Env::finish`], so its message must not contain the value.
     pub fn optional<T>(&mut self, name: &'static str) -> Option<T>
     where
         T: FromStr,
@@ -155,7 +155,7 @@ impl Env {
         .unwrap_or_default()
     }
 
-    /// Reads text that must be there; says so if it is not.
+    /// Reads a required string, and records an error if it is unset.
     pub fn required(&mut self, name: &'static str, what: &str) -> String {
         let value = self.text(name);
         if value.is_none() {
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_can_stand_in_a_file() {
+    fn a_secret_can_be_read_from_a_file() {
         let file = std::env::temp_dir().join(format!("keystone-secret-{}", std::process::id()));
         std::fs::write(&file, "hunter2\n").unwrap();
         let path = file.to_str().unwrap();

@@ -1,4 +1,4 @@
-//! JWTs of other makers, checked by the public keys that they publish (RFC 7517).
+//! Verifies third-party JWTs against their issuer's published keys (RFC 7517).
 
 use crate::token::{LEEWAY_SECONDS, TokenError};
 use data_encoding::BASE64URL_NOPAD;
@@ -10,12 +10,12 @@ use jsonwebtoken::{
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 
-/// Longest token that is looked at, in bytes: those of companies carry lists of groups.
+/// Maximum token length in bytes. Corporate identity providers include long group lists.
 const TOKEN_LEN_MAX: usize = 16 * 1024;
-/// Most keys of one issuer.
+/// Maximum number of keys per issuer.
 const KEYS_MAX: usize = 64;
 
-/// Who made a token, as it says itself.
+/// The token's unverified `iss` claim.
 pub fn issuer_of(token: &str) -> Option<String> {
     #[derive(Deserialize)]
     struct Claims {
@@ -31,7 +31,7 @@ pub fn issuer_of(token: &str) -> Option<String> {
 pub struct IssuerKeys(Vec<Jwk>);
 
 impl IssuerKeys {
-    /// Reads what an issuer publishes. Keys of kinds that are not known are left out, as are secret ones.
+    /// Parses a JWK set, ignoring symmetric keys and unknown key types.
     pub fn read(json: &[u8]) -> Result<Self, serde_json::Error> {
         let JwkSet { keys } = serde_json::from_slice(json)?;
         let public = |key: &Jwk| {
@@ -54,7 +54,7 @@ impl IssuerKeys {
             return Err(TokenError::Malformed);
         }
         let kid = decode_header(token).map_err(|_| TokenError::Malformed)?.kid;
-        // A maker with one key need not name it.
+        // An issuer with a single key may omit `kid`.
         let named = |key: &&Jwk| kid.is_none() && self.0.len() == 1 || kid.is_some() && key.common.key_id == kid;
         let key = self.0.iter().find(named).ok_or(TokenError::UnknownKey)?;
         let key = DecodingKey::from_jwk(key).map_err(|_| TokenError::UnknownKey)?;
@@ -62,7 +62,7 @@ impl IssuerKeys {
         validation.set_issuer(&[issuer]);
         validation.set_audience(&[audience]);
         validation.set_required_spec_claims(&["iss", "aud", "exp"]);
-        // The library would ask the clock itself.
+        // The library would read the system clock.
         validation.validate_exp = false;
         let claims = decode::<Value>(token, &key, &validation).map_err(|error| {
             let wrong = matches!(error.kind(), ErrorKind::InvalidSignature);
@@ -89,7 +89,7 @@ mod tests {
     use jsonwebtoken::{Algorithm, EncodingKey, Header, encode};
     use serde_json::json;
 
-    /// A key as JSON, and what signs with it.
+    /// A JWK and its signing key.
     fn key(kid: &str) -> (Value, EncodingKey) {
         let pair = Ed25519KeyPair::generate().unwrap();
         let x = BASE64URL_NOPAD.encode(pair.public_key().as_ref());
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_good_for_its_issuer_audience_and_time() {
+    fn issuer_audience_and_expiry_are_verified() {
         let ((public, secret), (other, _)) = (key("a"), key("b"));
         let keys = IssuerKeys::read(json!({ "keys": [other, public] }).to_string().as_bytes()).unwrap();
         let claims = json!({ "iss": "https://id.example", "aud": ["us", "them"], "exp": 100, "sub": "ann" });
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shared_secret_is_no_key_of_an_issuer() {
+    fn symmetric_keys_are_ignored() {
         let known = json!({ "keys": [{ "kty": "oct", "k": "c2VjcmV0", "kid": "a", "alg": "HS256" }] });
         let keys = IssuerKeys::read(known.to_string().as_bytes()).unwrap();
         let header = Header { kid: Some("a".to_owned()), ..Header::new(Algorithm::HS256) };

@@ -1,7 +1,7 @@
-//! Access to Redis: commands in one round trip, and subscriptions that survive a reconnect.
+//! Redis access: pipelined commands, and subscriptions that survive a reconnect.
 //!
-//! [`KvStore`] is all that Keystone asks of a Redis client, so that only [`connection`] and [`config`] name `fred`.
-//! Commands are built by [`Cmd`]'s verbs. Every call is bounded in time; while the server is unavailable calls fail at once.
+//! [`KvStore`] abstracts the client, so that only [`connection`] and [`config`] depend on `fred`. [`Cmd`] builds
+//! commands. Every call has a timeout, and fails immediately while the server is unavailable.
 
 mod cmd;
 mod config;
@@ -24,14 +24,14 @@ pub const PUBSUB_BACKLOG: usize = 4096;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KvError {
-    /// Not connected, or no answer in time.
+    /// Not connected, or timed out.
     #[error("Redis is unavailable")]
     Unavailable,
-    /// Redis answered with an error; a bug of ours or a server without the right.
+    /// Redis returned an error: a bug in Keystone, or a missing permission.
     #[error("Redis refused a command: {0}")]
     Refused(String),
-    /// The answer has another shape than the command gives; a bug of ours or another program's key.
-    #[error("Redis answered in an unexpected shape")]
+    /// The reply has the wrong type for the command: a bug in Keystone, or another program's key.
+    #[error("unexpected reply type from Redis")]
     Shape,
 }
 
@@ -41,13 +41,13 @@ pub enum PubSubMessage {
         channel: String,
         payload: bytes::Bytes,
     },
-    /// The connection was lost and is back: messages in between are lost, so read again what they were about.
+    /// The connection was restored. Messages may have been lost, so reload the state that they update.
     Reconnected,
 }
 
-/// What Keystone asks of Redis.
+/// The Redis operations that Keystone needs.
 pub trait KvStore: Send + Sync + fmt::Debug {
-    /// Runs the commands in order in one round trip; the first error is the answer of all.
+    /// Runs the commands in order in one round trip. Returns the first error, if any.
     fn run(&self, commands: Vec<Cmd>) -> BoxFuture<'_, Result<Vec<Reply>, KvError>>;
     /// Adds channels to what [`KvStore::messages`] receives; kept over reconnects.
     fn subscribe(&self, channels: Vec<String>) -> BoxFuture<'_, Result<(), KvError>>;
@@ -57,7 +57,7 @@ pub trait KvStore: Send + Sync + fmt::Debug {
     fn connected(&self) -> bool;
 }
 
-/// A shared handle to the store, with the calls that are common enough to have a name.
+/// A shared handle to the store, with helpers for common calls.
 #[derive(Debug, Clone)]
 pub struct Kv(Arc<dyn KvStore>);
 
@@ -75,7 +75,7 @@ impl Kv {
         self.0.run(vec![command]).await?.pop().ok_or(KvError::Shape)
     }
 
-    /// Reads a key as JSON; `None` when it is absent or holds something else (which is logged: another program's key).
+    /// Reads a key as JSON. `None` if it is absent or cannot be parsed, as with another program's key; that is logged.
     pub async fn json<T: serde::de::DeserializeOwned>(&self, key: &str) -> Result<Option<T>, KvError> {
         self.one(Cmd::get(key)).await?.json()
     }

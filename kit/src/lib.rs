@@ -1,6 +1,6 @@
-//! Plumbing that both services share: settings, problem documents, telemetry, shutdown, and the doors to the two stores.
+//! Infrastructure that both services share: settings, problem documents, telemetry, shutdown, and database clients.
 //!
-//! Nothing here knows streams or sessions; what the services *say* to each other is `proto`'s.
+//! Stream and session logic does not belong here. The messages between the services are in `proto`.
 
 pub mod clock;
 pub mod env;

@@ -77,7 +77,7 @@ pub struct Row {
     pub name: String,
     /// `counter`, `gauge` or `histogram`.
     pub kind: &'static str,
-    /// Names of its labels, in the order of its code.
+    /// Label names, in declaration order.
     pub labels: Vec<String>,
     pub help: String,
 }
@@ -91,7 +91,7 @@ impl Row {
     }
 }
 
-/// A registry that remembers what is in it; clones share it.
+/// A registry that can list its metrics. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct Book {
     registry: Registry,
@@ -103,10 +103,11 @@ impl Book {
         Self::default()
     }
 
-    /// Registers a metric and gives it back.
+    /// Registers a metric and returns it.
     ///
     /// # Panics
-    /// A name that is not well formed, or taken: a bug that every start and every test meets.
+    ///
+    /// If the name is invalid or already registered. Any startup or test reveals that bug.
     pub fn add<M: Metric>(&self, name: &str, labels: &[&str], help: &str, bounds: &[f64]) -> M {
         self.try_add(M::make(Opts::new(name, help), labels, bounds.to_vec())).expect("names are well formed and unique")
     }
@@ -135,12 +136,12 @@ impl Book {
         self.registry.register(process).expect("a service has one process");
         self.try_add(Ok(crate::truncation::TRUNCATIONS.clone())).expect("a service has one process");
         let info = format!("{prefix}_build_info");
-        self.add::<IntGaugeVec>(&info, &["version"], "1, with the version that runs.", &[])
+        self.add::<IntGaugeVec>(&info, &["version"], "Always 1, labelled with the running version.", &[])
             .with_label_values(&[version])
             .set(1);
     }
 
-    /// All of them by name, those of [`Book::add_process`] that Prometheus names itself left out.
+    /// All metrics sorted by name, except the standard `process_*` ones.
     pub fn rows(&self) -> Vec<Row> {
         let mut rows = self.rows.lock().clone();
         rows.sort();
@@ -156,7 +157,7 @@ impl Book {
         out
     }
 
-    /// Compares with what `page` (docs/metrics.md) says of the metrics whose names begin with `prefix`. Fails with the lines to take out and to put in.
+    /// Compares the metrics that start with `prefix` with their rows in `page` (docs/metrics.md). Fails with a diff.
     pub fn compare(&self, page: &str, prefix: &str) -> Result<(), String> {
         let start = format!("| `{prefix}");
         let lines: Vec<String> = self.rows().iter().map(Row::line).collect();
@@ -195,13 +196,13 @@ mod tests {
     }
 
     #[test]
-    fn a_book_lists_what_it_holds_also_before_it_was_counted() {
+    fn metrics_are_listed_before_their_first_sample() {
         let book = Book::new();
         let two = Two::new(&book);
         book.add_process("x", "1.2.3");
         let lines: Vec<String> = book.rows().iter().map(Row::line).collect();
         let truncations = "| `keystone_truncations_total` | counter | `limit` | Times that a limit made the process leave entries out. |";
-        let info = "| `x_build_info` | gauge | `version` | 1, with the version that runs. |";
+        let info = "| `x_build_info` | gauge | `version` | Always 1, labelled with the running version. |";
         assert_eq!(
             lines,
             ["| `a_seconds` | histogram | – | As. |", "| `b_total` | counter | `kind` | Bs. |", truncations, info]

@@ -1,4 +1,4 @@
-//! Addresses: whose a request comes from, when proxies stand in between, and which one is this machine's.
+//! IP addresses: network ranges, the client's address behind proxies, and this machine's own.
 
 use ipnet::IpNet;
 use std::{
@@ -7,7 +7,7 @@ use std::{
 };
 use url::Url;
 
-/// Whether nobody can have changed on the way what is read at `url`: it has TLS, or does not leave this machine.
+/// Whether responses from `url` are safe from tampering in transit: it uses TLS or loopback.
 pub fn is_trustworthy(url: &Url) -> bool {
     url.scheme() == "https" || url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1"))
 }
@@ -51,8 +51,8 @@ impl Networks {
         Self::of(&v4, &[([0, 0, 0, 0, 0, 0, 0, 1], 128), ([0xfc00, 0, 0, 0, 0, 0, 0, 0], 7)])
     }
 
-    /// Ranges in which no public server is (RFC 6890): private, shared, link-local, for documentation and benchmarks, multicast, reserved, and those that
-    /// carry an IPv4 address in an IPv6 one.
+    /// Special-purpose ranges (RFC 6890), which contain no public server: private, shared, link-local, documentation,
+    /// benchmarking, multicast, reserved, and IPv6 ranges that embed an IPv4 address.
     pub fn special() -> Self {
         let v4 = [
             ([0, 0, 0, 0], 8),
@@ -70,7 +70,7 @@ impl Networks {
             ([203, 0, 113, 0], 24),
             ([224, 0, 0, 0], 3),
         ];
-        // All but 2000::/3, and of that what is no host's.
+        // Everything outside 2000::/3, and the special-purpose ranges inside it.
         let v6 = [
             ([0, 0, 0, 0, 0, 0, 0, 0], 3),
             ([0x4000, 0, 0, 0, 0, 0, 0, 0], 2),
@@ -88,7 +88,7 @@ impl Networks {
         Self(v4.chain(v6.iter().map(|(ip, bits)| IpNet::new_assert(IpAddr::from(*ip), *bits))).collect())
     }
 
-    /// Whether `address` is in one of them; an IPv4 address in IPv6's clothes counts as what it is.
+    /// Whether any of the networks contains `address`. An IPv4-mapped IPv6 address counts as IPv4.
     pub fn contains(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
         self.0.iter().any(|net| net.contains(&address))
@@ -106,7 +106,7 @@ impl FromStr for Networks {
     }
 }
 
-/// The proxies whose word about the client is taken, `TRUSTED_PROXIES`.
+/// The proxies that are trusted to report the client's address (`TRUSTED_PROXIES`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrustedProxies(Networks);
 
@@ -122,10 +122,10 @@ impl TrustedProxies {
         self.0.contains(address)
     }
 
-    /// The client's address: the last `X-Forwarded-For` entry that no trusted proxy wrote about another trusted proxy.
+    /// The client's address: the rightmost `X-Forwarded-For` entry that is not a trusted proxy.
     ///
-    /// `peer` is the TCP peer. Entries are read from the right, because everything left of the first untrusted address was written by
-    /// strangers. Text that is not an address ends the walk.
+    /// `peer` is the TCP peer. Entries are read from the right, because anything left of the first untrusted address
+    /// may be forged. An entry that is not an address stops the search.
     pub fn client<'a>(&self, peer: IpAddr, forwarded_for: impl DoubleEndedIterator<Item = &'a str>) -> IpAddr {
         let mut client = peer.to_canonical();
         if !self.contains(client) {
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_cannot_choose_their_address() {
+    fn untrusted_peers_cannot_spoof_their_address() {
         let proxies: TrustedProxies = "10.0.0.0/8, 192.0.2.9".parse().unwrap();
         assert_eq!(proxies.client(ip("203.0.113.5"), ["1.1.1.1"].into_iter()), ip("203.0.113.5"), "peer is no proxy");
         assert_eq!(proxies.client(ip("10.0.0.1"), ["1.1.1.1, 203.0.113.5"].into_iter()), ip("203.0.113.5"));
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn private_networks_are_not_where_clouds_serve_credentials() {
+    fn private_networks_exclude_cloud_metadata_addresses() {
         let own = Networks::private();
         for inside in ["127.0.0.1", "10.9.8.7", "172.31.0.1", "192.168.1.1", "::1", "fd00::5", "::ffff:10.0.0.1"] {
             assert!(own.contains(ip(inside)), "{inside}");
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn private_is_what_no_stranger_can_have() {
+    fn private_networks_exclude_public_addresses() {
         let private = Networks::private();
         for inside in [
             "127.0.0.1",

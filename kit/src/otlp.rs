@@ -1,10 +1,11 @@
-//! Traces of sessions, by OTLP over HTTP with JSON (`OTEL_EXPORTER_OTLP_ENDPOINT`).
+//! Exports session traces by OTLP over HTTP with JSON (`OTEL_EXPORTER_OTLP_ENDPOINT`).
 //!
-//! A session's trace id is its session id, which travels in reservations and in the ticket that SRS's hook brings back: so the client's POST at an edge,
-//! the reservation and the hooks at any control-api make one trace, though SRS hands on no trace context. The span that opens a session at an edge has an
-//! id made from the session's; whoever else speaks of the session names it as parent. Requests that belong to no session are not exported.
+//! The trace id is the session id, which is part of reservations and of the ticket that SRS's hooks return. The
+//! client's POST at an edge, the reservation and the hooks at any control-api therefore form one trace, although SRS
+//! does not propagate trace context. The id of the root span at the edge is derived from the session id, so other
+//! processes can name it as their parent. Requests without a session are not exported.
 //!
-//! The encoding is OTLP 1.x's JSON mapping: ids in hexadecimal, times in decimal text.
+//! The encoding is OTLP 1.x's JSON mapping: ids in hexadecimal, timestamps as decimal strings.
 
 use crate::env::Env;
 use proto::SessionId;
@@ -27,13 +28,13 @@ use tracing::{
 use tracing_subscriber::{Layer, layer::Context, registry::LookupSpan};
 use url::Url;
 
-/// Spans that wait; more are dropped and counted in the log.
+/// Maximum number of queued spans. Further ones are dropped, and their count is logged.
 const QUEUE: usize = 4_096;
 const BATCH: usize = 512;
-/// Longest wait of a span for others.
-const WAIT_MAX: Duration = Duration::from_secs(1);
-/// How long the collector may take, and the end of the process waits for the last batch.
-const SEND_MAX: Duration = Duration::from_secs(5);
+/// How long a batch may take to fill.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout of an export request, and of the final flush at shutdown.
+const EXPORT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The field that names the session.
 const SESSION: &str = "session.id";
 
@@ -43,11 +44,11 @@ pub struct Otlp {
     pub endpoint: Url,
     /// Sent with every request, such as the collector's key. `OTEL_EXPORTER_OTLP_HEADERS`.
     pub headers: HeaderMap,
-    /// Share of the sessions that are traced. `OTEL_TRACES_SAMPLER_ARG`.
+    /// Fraction of sessions to trace. `OTEL_TRACES_SAMPLER_ARG`.
     pub share: f64,
     /// `service.name`.
     pub service: &'static str,
-    /// Whether sessions begin in this process: its spans are the parents of other processes'.
+    /// Whether sessions start in this process, so that it creates the root spans.
     pub begins: bool,
 }
 
@@ -78,23 +79,23 @@ fn share(text: &str) -> Result<f64, String> {
     share.ok_or_else(|| "must be between 0 and 1".to_owned())
 }
 
-/// Whether a session is traced: decided by its id, so that every process decides alike.
+/// Whether a session is traced. This depends only on its id, so all processes agree.
 fn sampled(session: SessionId, share: f64) -> bool {
-    let drawn = session.as_bytes().iter().rev().take(4).fold(0_u32, |sum, byte| (sum << 8) | u32::from(*byte));
-    f64::from(drawn) < share * (f64::from(u32::MAX) + 1.0)
+    let sample = session.as_bytes().iter().rev().take(4).fold(0_u32, |sum, byte| (sum << 8) | u32::from(*byte));
+    f64::from(sample) < share * (f64::from(u32::MAX) + 1.0)
 }
 
-/// Ends the sending in order.
+/// Flushes the exporter at shutdown.
 #[derive(Debug)]
 pub struct Flush(mpsc::Sender<Message>);
 
 impl Flush {
-    /// Sends what waits; gives up after some seconds.
+    /// Exports the queued spans, with a timeout.
     pub async fn finish(self) {
         let (done, sent) = oneshot::channel();
         if self.0.send(Message::End(done)).await.is_ok() {
-            // A collector that is unavailable answers nothing.
-            tokio::time::timeout(SEND_MAX, sent).await.ok();
+            // The collector may be unavailable.
+            tokio::time::timeout(EXPORT_TIMEOUT, sent).await.ok();
         }
     }
 }
@@ -119,7 +120,7 @@ pub fn start(otlp: &Otlp) -> Result<(Spans, Flush), String> {
     let path = format!("{}/v1/traces", otlp.endpoint.as_str().trim_end_matches('/'));
     let url = Url::parse(&path).map_err(|_| "OTEL_EXPORTER_OTLP_ENDPOINT: not an address".to_owned())?;
     let client = reqwest::Client::builder()
-        .timeout(SEND_MAX)
+        .timeout(EXPORT_TIMEOUT)
         .default_headers(otlp.headers.clone())
         .build()
         .map_err(|error| error.to_string())?;
@@ -128,10 +129,10 @@ pub fn start(otlp: &Otlp) -> Result<(Spans, Flush), String> {
     Ok((Spans { to: to.clone(), begins: otlp.begins, share: otlp.share, dropped: AtomicU64::new(0) }, Flush(to)))
 }
 
-/// What is kept of a span while it is open.
+/// The state of an open span.
 struct Open {
     id: [u8; 8],
-    began: SystemTime,
+    started_at: SystemTime,
     session: Option<SessionId>,
     fields: Vec<Value>,
     failed: bool,
@@ -158,8 +159,8 @@ fn hex(bytes: &[u8]) -> String {
     data_encoding::HEXLOWER.encode(bytes)
 }
 
-/// The id of the span that opens a session: the second half of the session's, never zero since it is drawn.
-fn beginning(session: SessionId) -> [u8; 8] {
+/// The id of a session's root span: the second half of the session id, which is random and so not zero.
+fn root_span_id(session: SessionId) -> [u8; 8] {
     let mut id = [0; 8];
     id.iter_mut().zip(session.as_bytes().iter().skip(8)).for_each(|(to, from)| *to = *from);
     id
@@ -177,7 +178,7 @@ where
         let Some(span) = context.span(id) else { return };
         let mut open = Open {
             id: crate::random::bytes(),
-            began: SystemTime::now(),
+            started_at: SystemTime::now(),
             session: None,
             fields: Vec::new(),
             failed: false,
@@ -215,18 +216,18 @@ where
         if !sampled(session, self.share) {
             return;
         }
-        // The outermost span of the process that opens sessions is the trace's root, also as others' parent.
-        let root = |outermost: bool, own: [u8; 8]| if outermost && self.begins { beginning(session) } else { own };
+        // In the process that opens sessions, the outermost span is the root. Its children must use that id too.
+        let root = |outermost: bool, own: [u8; 8]| if outermost && self.begins { root_span_id(session) } else { own };
         let id = root(parents.is_empty(), open.id);
         let parent = match parents.first() {
             Some((own, _)) => hex(&root(parents.len() == 1, *own)),
             None if self.begins => String::new(),
-            None => hex(&beginning(session)),
+            None => hex(&root_span_id(session)),
         };
         let status = if open.failed { json!({"code": 2}) } else { json!({}) };
         let made = json!({
             "traceId": hex(session.as_bytes()), "spanId": hex(&id), "parentSpanId": parent, "name": span.name(),
-            "kind": if parents.is_empty() { 2 } else { 1 }, "startTimeUnixNano": nanos(open.began),
+            "kind": if parents.is_empty() { 2 } else { 1 }, "startTimeUnixNano": nanos(open.started_at),
             "endTimeUnixNano": nanos(SystemTime::now()), "attributes": open.fields, "status": status,
         });
         if self.to.try_send(Message::Span(made)).is_err() {
@@ -250,7 +251,7 @@ async fn send(mut spans: mpsc::Receiver<Message>, client: reqwest::Client, url: 
     while ended.is_none() {
         let mut batch = Vec::new();
         let Some(first) = spans.recv().await else { return };
-        let deadline = Instant::now() + WAIT_MAX;
+        let deadline = Instant::now() + BATCH_TIMEOUT;
         let mut next = Some(first);
         while let Some(message) = next.take() {
             match message {
@@ -268,13 +269,13 @@ async fn send(mut spans: mpsc::Receiver<Message>, client: reqwest::Client, url: 
             }]});
             let sent = client.post(url.clone()).json(&body).send().await.and_then(reqwest::Response::error_for_status);
             if reached && sent.is_err() {
-                tracing::warn!("traces do not reach OTEL_EXPORTER_OTLP_ENDPOINT; they are dropped until it answers");
+                tracing::warn!("cannot export to OTEL_EXPORTER_OTLP_ENDPOINT; dropping traces until it responds");
             }
             reached = sent.is_ok();
         }
     }
     if let Some(done) = ended {
-        // Whoever waited may have given up.
+        // The receiver may have timed out.
         done.send(()).ok();
     }
 }
@@ -301,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn two_processes_make_one_tree_out_of_a_session_id() {
+    fn spans_of_two_processes_form_one_trace() {
         let session = SessionId::from_bytes(ID);
         let (edge, mut of_edge) = layer(true);
         tracing::subscriber::with_default(tracing_subscriber::registry().with(edge), || {
@@ -331,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_the_sessions_is_traced_and_every_process_chooses_the_same() {
+    fn sampling_follows_the_ratio_and_is_deterministic() {
         let ids = (0..1_000_u32).map(|n| {
             SessionId::from_bytes([n.wrapping_mul(2_654_435_761).to_be_bytes(); 4].concat().try_into().unwrap())
         });
@@ -342,7 +343,7 @@ mod tests {
     }
 
     #[actix_web::test]
-    async fn batches_arrive_at_a_collector_also_the_last_one() {
+    async fn all_batches_reach_the_collector() {
         let seen: Arc<Mutex<Vec<Value>>> = Arc::default();
         let keep = seen.clone();
         let server = actix_web::HttpServer::new(move || {

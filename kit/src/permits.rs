@@ -1,4 +1,4 @@
-//! How many connections there may be, in all and from one client, and how many of them may not have said yet what they want.
+//! Limits on open and pending connections, in total and per client.
 
 use crate::net::subnet;
 use parking_lot::Mutex;
@@ -7,7 +7,7 @@ use std::{collections::HashMap, net::IpAddr, sync::Arc};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Most {
     pub open: usize,
-    /// Those that have said nothing yet.
+    /// Connections that have not sent a request yet.
     pub pending: usize,
 }
 
@@ -35,7 +35,7 @@ struct State {
     clients: HashMap<IpAddr, Count>,
 }
 
-/// The permits of one kind of connection; clones are the same. An IPv6 subnet is one client.
+/// The permits for one kind of connection. Clones share them. An IPv6 subnet counts as one client.
 #[derive(Debug, Clone)]
 pub struct Permits {
     all: Most,
@@ -43,12 +43,12 @@ pub struct Permits {
     state: Arc<Mutex<State>>,
 }
 
-/// One connection's permit; given back when dropped.
+/// One connection's permit, released on drop.
 #[must_use = "dropped, it is over"]
 #[derive(Debug)]
 pub struct Permit {
     permits: Permits,
-    /// `None`: a proxy's, whose client is not known yet.
+    /// `None` for a proxied connection whose client is not known yet.
     client: Option<IpAddr>,
     pending: bool,
 }
@@ -58,7 +58,7 @@ impl Permits {
         Self { all, client, state: Arc::default() }
     }
 
-    /// A permit for a connection that has said nothing yet, of that client or of a proxy that will say whose it is.
+    /// Acquires a permit for a pending connection. `client` is `None` if a proxy will report the address later.
     pub fn acquire(&self, client: Option<IpAddr>) -> Result<Permit, Full> {
         let client = client.map(subnet);
         let mut state = self.state.lock();
@@ -92,14 +92,14 @@ impl State {
 }
 
 impl Permit {
-    /// The same for the client that a proxy has named.
+    /// Exchanges this permit for one of the client that the proxy has reported.
     pub fn of_client(self, client: IpAddr) -> Result<Self, Full> {
         let permits = self.permits.clone();
         drop(self);
         permits.acquire(Some(client))
     }
 
-    /// The connection has said what it wants.
+    /// Marks the connection as no longer pending.
     pub fn request_received(&mut self) {
         if std::mem::take(&mut self.pending) {
             let mut state = self.permits.state.lock();
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_has_its_share_and_gives_it_back() {
+    fn permits_are_limited_per_client_and_released_on_drop() {
         let permits = permits();
         let mut held: Vec<_> = (0..5).map(|_| permits.acquire(ip("192.0.2.1")).unwrap()).collect();
         assert_eq!(permits.acquire(ip("::ffff:192.0.2.1")).unwrap_err(), Full::Client);
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn all_together_are_bounded() {
+    fn the_total_is_limited() {
         let permits = permits();
         let client = |at: u8| Some(IpAddr::from([192, 0, 2, at / 4]));
         let mut held: Vec<_> = (0..40).map(|at| permits.acquire(client(at)).unwrap()).collect();

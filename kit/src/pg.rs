@@ -1,4 +1,4 @@
-//! Connections to Postgres, as its URL wants them.
+//! PostgreSQL connections, configured by URL.
 
 use crate::{telemetry::chain, tls};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
@@ -19,7 +19,7 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 /// The TLS connector of a URL.
 pub type Tls = MakeRustlsConnect;
 
-/// Opening a connection may take this long.
+/// The connect timeout.
 pub const CONNECT_MAX: Duration = Duration::from_secs(3);
 
 /// How long a host may take before the next one is tried as well.
@@ -120,7 +120,7 @@ pub fn certificate_advice(error: &(dyn std::error::Error + 'static)) -> Option<S
     cause.contains("invalid peer certificate").then(|| format!("{cause}; {remedy}"))
 }
 
-/// What a URL says beyond what tokio-postgres reads itself.
+/// A URL that tokio-postgres accepts, and the TLS options that it does not support.
 #[derive(Debug, PartialEq, Eq)]
 struct Normalised {
     url: String,
@@ -183,7 +183,7 @@ fn read_url(url: &SecretString) -> Result<(Config, MakeRustlsConnect), String> {
         config.application_name("keystone");
     }
     if config.get_ssl_mode() == SslMode::Disable {
-        tracing::debug!("Postgres without TLS, as its URL says");
+        tracing::debug!("connecting to Postgres without TLS (sslmode=disable)");
     }
     let tls = match normalised.ca_file.as_deref() {
         // Only with a private authority: public ones issue certificates to everybody.

@@ -1,12 +1,12 @@
-//! RFC 9457 problem documents: the one body shape every failure is answered with.
+//! RFC 9457 problem documents, the body of every error response.
 
 pub use actix_web::http::StatusCode;
 
 use actix_web::{HttpResponse, http::header};
 use serde::Serialize;
 
-/// Declares an error whose variants each have a status, a stable code and a title behind `=`: `row` and `ROWS`. The title is
-/// also what the documentation says of it.
+/// Declares an error enum with `row` and `ROWS`. Each variant is followed by `=`, a status, a stable code and a title.
+/// The title is also the variant's doc comment.
 #[macro_export]
 macro_rules! problems {
     ($(#[$meta:meta])* $vis:vis enum $name:ident {
@@ -67,7 +67,7 @@ struct Body<'a> {
 }
 
 impl<'a> Problem<'a> {
-    /// A problem with nothing but its kind and detail.
+    /// A problem without the optional fields.
     pub const fn new(row: Row, detail: &'a str) -> Self {
         Self { row, detail, field: None, retry_after: None }
     }

@@ -1,20 +1,21 @@
 //! Unpredictable bytes from the operating system, for ids, nonces and secrets.
 use aws_lc_rs::rand;
 
-/// Fresh random bytes.
+/// Random bytes.
 ///
 /// # Panics
-/// If the operating system has no randomness to give; nothing secret could be made then, so going on would be worse.
+///
+/// If the system's random number generator fails, because no secret could be generated safely.
 pub fn bytes<const N: usize>() -> [u8; N] {
     let mut out = [0; N];
     rand::fill(&mut out).expect("the operating system gives random bytes");
     out
 }
 
-/// Fresh characters out of `a-z` and `0-9` (about 5.17 bits each), for ids that people read.
+/// Random characters from `a-z` and `0-9` (about 5.17 bits each), for human-readable ids.
 pub fn letters(len: usize) -> String {
     const ALPHABET: &[u8; 36] = b"abcdefghijklmnopqrstuvwxyz0123456789";
-    // 252 is the largest multiple of 36 in a byte: above it a remainder would favour the first letters.
+    // 252 is the largest multiple of 36 in a byte. Rejecting values from there on avoids modulo bias.
     let mut out = String::with_capacity(len);
     while out.len() < len {
         let fair = bytes::<32>().into_iter().filter(|b| *b < 252);

@@ -1,4 +1,5 @@
-//! Rate limits by the generic cell rate algorithm: one number per key, the time from which the key has its whole burst again.
+//! Rate limiting by the generic cell rate algorithm (GCRA). A key's only state is the time at which its full burst is
+//! available again.
 
 use crate::net::subnet;
 use std::{
@@ -9,7 +10,7 @@ use std::{
 
 const MICROSECONDS: u64 = 1_000_000;
 
-/// `burst` requests at once, then one in every `every`. Times are in one unit of the caller's choice.
+/// Allows `burst` requests at once, then one per interval `every`. The caller chooses the time unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
     pub every: u64,
@@ -18,13 +19,14 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// So many a second, in microseconds.
+    /// `count` requests per second, with times in microseconds.
     pub const fn per_second(count: u64, burst: u64) -> Self {
         let every = MICROSECONDS / if count == 0 { 1 } else { count };
         Self { every: if every == 0 { 1 } else { every }, burst }
     }
 
-    /// Takes one request. `free_at` is the key's number, 0 when new; the next one comes back. Fails with how long to wait; the number stays.
+    /// Admits one request. `free_at` is the key's state, 0 for a new key. Returns the new state, or fails with the time
+    /// to wait, in which case the state is unchanged.
     pub fn take(self, free_at: u64, now: u64) -> Result<u64, u64> {
         let next = free_at.max(now).saturating_add(self.every);
         let latest = now.saturating_add(self.every.saturating_mul(self.burst));
@@ -32,11 +34,12 @@ impl Rate {
     }
 }
 
-/// Limits what clients that nobody knows yet may ask, in a table of fixed size: no number of them makes it grow. Clients that fall together share a counter.
+/// Rate limits for unauthenticated clients. The table has a fixed size, however many clients there are. Clients whose
+/// hashes collide share a counter.
 #[derive(Debug)]
 pub struct ClientRates {
     rate: Rate,
-    /// Drawn for each table, so that nobody can choose whom to share a counter with.
+    /// Seeded per table, so that an attacker cannot choose collisions.
     hasher: RandomState,
     free_at: Box<[u64]>,
 }
@@ -47,7 +50,7 @@ impl ClientRates {
         Self { rate, hasher: RandomState::new(), free_at: vec![0; counters.max(1)].into_boxed_slice() }
     }
 
-    /// Takes one request of a client; false when it has to wait. `now` is by any clock that only grows.
+    /// Admits one request, or returns false if the client is over its limit. `now` comes from any monotonic clock.
     pub fn take(&mut self, client: IpAddr, now: Duration) -> bool {
         let now = u64::try_from(now.as_micros()).unwrap_or(u64::MAX);
         let counters = u64::try_from(self.free_at.len()).unwrap_or(1);

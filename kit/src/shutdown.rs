@@ -1,4 +1,4 @@
-//! Ending a process: one token says stop, named tasks report out, a deadline bounds the wait.
+//! Graceful shutdown: a cancellation token stops the named tasks, and a deadline limits the wait.
 
 use std::{future::Future, time::Duration};
 use tokio::{
@@ -29,7 +29,7 @@ impl Tasks {
         self.stop.clone()
     }
 
-    /// Starts a task that ends by itself when the token is cancelled. One that ends earlier is logged: it should not.
+    /// Spawns a task that must run until the token is cancelled. An earlier exit is logged as an error.
     pub fn spawn<F>(&mut self, name: &'static str, task: F)
     where
         F: Future<Output = ()> + Send + 'static,
@@ -44,7 +44,7 @@ impl Tasks {
         });
     }
 
-    /// Says stop and waits; after `deadline` what still runs is aborted.
+    /// Cancels the tasks and waits for them. Those still running after `deadline` are aborted.
     pub async fn stop(mut self, deadline: Duration) {
         self.stop.cancel();
         let drained = tokio::time::timeout(deadline, async { while self.set.join_next().await.is_some() {} }).await;
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn tasks_hear_the_token_and_a_stuck_one_is_aborted() {
+    async fn tasks_are_cancelled_and_a_stuck_one_is_aborted() {
         let mut tasks = Tasks::default();
         let token = tasks.token();
         let (done, ended) = tokio::sync::oneshot::channel();

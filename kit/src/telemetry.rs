@@ -5,13 +5,13 @@ use proto::{SessionId, StreamId};
 use std::str::FromStr;
 use tracing_subscriber::{EnvFilter, layer::SubscriberExt as _, util::SubscriberInitExt as _};
 
-/// The shape of log lines, `LOG_FORMAT`.
+/// The log format (`LOG_FORMAT`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum LogFormat {
-    /// One JSON object a line.
+    /// One JSON object per line.
     #[default]
     Json,
-    /// For a person at a terminal.
+    /// Human-readable text.
     Text,
 }
 
@@ -26,11 +26,11 @@ impl FromStr for LogFormat {
     }
 }
 
-/// What is logged when `RUST_LOG` does not say: our own events, and only warnings of libraries.
+/// The default for `RUST_LOG`: Keystone's own events, and only warnings from libraries.
 pub const FILTER_DEFAULT: &str = "warn,control=info,cluster=info,edge=info,kit=info,keystone=info,symphonia=off";
 
-/// Starts logging to standard error, and sending traces where `otlp` says. `filter` is the value of `RUST_LOG`, if set. What is given back sends the
-/// last traces; it is `None` without `otlp`.
+/// Starts logging to standard error. `filter` is the value of `RUST_LOG`, if set. With `otlp`, also exports traces and
+/// returns a handle that flushes them.
 pub fn start(format: LogFormat, filter: Option<&str>, otlp: Option<&Otlp>) -> Result<Option<Flush>, String> {
     let filter =
         EnvFilter::try_new(filter.unwrap_or(FILTER_DEFAULT)).map_err(|_| "RUST_LOG: not a filter".to_owned())?;
@@ -47,7 +47,7 @@ pub fn start(format: LogFormat, filter: Option<&str>, otlp: Option<&Otlp>) -> Re
     Ok(flush)
 }
 
-/// The request under way concerns this session: its span, which must have the fields, names stream and session from here on.
+/// Records the stream and session on the current span, which must declare both fields.
 pub fn record_session(stream: &StreamId, session: &SessionId) {
     let span = tracing::Span::current();
     span.record("stream.id", tracing::field::display(stream));

@@ -1,6 +1,6 @@
-//! Stores for tests (feature `testing`): a private Redis per test, the shared PostgreSQL of `make test`, and plain words for what was skipped.
+//! Test support (feature `testing`): a Redis per test, the shared PostgreSQL of `make test`, and skip reports.
 //!
-//! Everything here may panic: a test without its store has nothing to say.
+//! Everything here may panic, because a test cannot run without its store.
 use std::{
     io::{Read, Write},
     net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
@@ -11,16 +11,16 @@ use std::{
 };
 
 /// How long a Redis may take from its start to its first PONG.
-const READY_WITHIN: Duration = Duration::from_secs(20);
-/// Between two looks at a Redis that is starting.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
-/// Ports tried before giving up: another test may take a port between our look and the bind.
-const PORTS_TRIED: u32 = 8;
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
+/// How often a starting Redis is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Another test may take a free port before Redis binds it, so several are tried.
+const PORT_ATTEMPTS: u32 = 8;
 
-/// One `redis-server` on a free loopback port, without password or persistence; gone when dropped, and when the test's thread ends.
+/// A `redis-server` on a free loopback port, without password or persistence. It is killed on drop.
 ///
-/// Pub/sub crosses databases, so tests that share a server hear each other: hence one each (about 10 ms and 5 MiB).
-/// Start it on the test's own thread: the kernel ends it with the thread that started it.
+/// Pub/sub ignores database numbers, so each test needs its own server (about 10 ms and 5 MiB). Start it on the test's
+/// own thread: the kernel kills it when the thread that started it exits.
 #[derive(Debug)]
 pub struct TestRedis {
     child: Option<Child>,
@@ -37,9 +37,9 @@ impl TestRedis {
         static NEXT: AtomicU32 = AtomicU32::new(0);
         let unique = format!("keystone-redis-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
         let dir = std::env::temp_dir().join(unique);
-        std::fs::create_dir_all(&dir).expect("the temporary folder takes a new folder");
+        std::fs::create_dir_all(&dir).expect("the temporary folder is writable");
         let mut redis = Self { child: None, port: 0, dir };
-        for _ in 0..PORTS_TRIED {
+        for _ in 0..PORT_ATTEMPTS {
             redis.port = free_port();
             redis.child = Some(redis.spawn());
             if redis.wait_ready() {
@@ -60,7 +60,7 @@ impl TestRedis {
         format!("redis://{}", self.addr())
     }
 
-    /// Ends the server at once and forgets its data, as a crash without persistence does. The port stays ours to [`TestRedis::revive`].
+    /// Kills the server and loses its data, like a crash. [`TestRedis::revive`] reuses the port.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {
             drop(child.kill());
@@ -86,7 +86,7 @@ impl TestRedis {
             .arg("--dir")
             .arg(&self.dir)
             .stdin(Stdio::null())
-            .stderr(log.try_clone().expect("a file handle can be doubled"))
+            .stderr(log.try_clone().expect("a file handle can be cloned"))
             .stdout(log)
             .spawn()
             .expect("setpriv and redis-server are installed (run `make setup`)")
@@ -94,16 +94,16 @@ impl TestRedis {
 
     /// True on PONG, false when the process ended first.
     fn wait_ready(&mut self) -> bool {
-        let deadline = Instant::now() + READY_WITHIN;
+        let deadline = Instant::now() + STARTUP_TIMEOUT;
         while Instant::now() < deadline {
             let child = self.child.as_mut().expect("spawned just before");
-            if child.try_wait().expect("a child can be asked").is_some() {
+            if child.try_wait().expect("the child's status is readable").is_some() {
                 return false;
             }
             if ping(self.port) {
                 return true;
             }
-            std::thread::sleep(LOOK_EVERY);
+            std::thread::sleep(POLL_INTERVAL);
         }
         false
     }
@@ -145,17 +145,18 @@ pub fn free_port() -> u16 {
     reserve().expect("a free port")
 }
 
-/// `TEST_DATABASE_URL`: a superuser's URL of the PostgreSQL that `make test` started; each test clones its own database there.
+/// `TEST_DATABASE_URL`: a superuser URL for the PostgreSQL of `make test`. Each test clones its own database there.
 ///
 /// # Panics
-/// When it is not set, which a bare `cargo nextest run` meets.
+///
+/// If it is not set, as in a plain `cargo nextest run`.
 pub fn database_url() -> String {
     variable("TEST_DATABASE_URL").unwrap_or_else(|| {
         panic!("no TEST_DATABASE_URL: run `make test`, or `cargo run -p dev -- test-stores -- cargo nextest run -p <crate>`")
     })
 }
 
-/// Says on standard error, and at the end of `make test`, that the calling test did not check what it is for, and why. Return after it.
+/// Reports a skipped test and the reason, on standard error and in the summary of `make test`. Return after calling it.
 pub fn skipped(test: &str, why: &str) {
     let line = format!("skipped {test}: {why}\n");
     drop(std::io::stderr().write_all(line.as_bytes()));
@@ -167,7 +168,7 @@ pub fn skipped(test: &str, why: &str) {
 }
 
 fn variable(name: &str) -> Option<String> {
-    #[expect(clippy::disallowed_methods, reason = "what `make test` tells tests has no config.rs to go through")]
+    #[expect(clippy::disallowed_methods, reason = "tests have no config.rs")]
     std::env::var(name).ok()
 }
 

@@ -1,4 +1,4 @@
-//! TLS: towards stores with certificates always verified, towards clients with one of ours. One crypto provider.
+//! TLS client and server configurations, with a single crypto provider. Server certificates are always verified.
 
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig, SignatureScheme,
@@ -37,9 +37,9 @@ pub fn roots(ca_file: Option<&Path>) -> Result<RootCertStore, String> {
     } else {
         roots.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
         for certificate in rustls_native_certs::load_native_certs().certs {
-            // A machine's store may hold certificates that rustls does not take; the others still count.
+            // The system store may contain certificates that rustls rejects. The others are still usable.
             if let Err(error) = roots.add(certificate) {
-                tracing::debug!(%error, "a root certificate of this machine was left out");
+                tracing::debug!(%error, "skipped an unusable system root certificate");
             }
         }
     }
@@ -130,7 +130,7 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// A server configuration with the certificate chain and the private key of these PEM files. Clients show no certificate.
+/// A server configuration from PEM files with a certificate chain and a private key, without client authentication.
 pub fn server_config(cert_file: &Path, key_file: &Path) -> Result<ServerConfig, String> {
     let at = |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
     let chain: Vec<_> =

@@ -7,7 +7,7 @@ use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
 use proto::token::{ISSUER, MEDIA_AUDIENCE, MediaClaims, PublicKey, TOKEN_LEN_MAX};
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Why a JWT is not good. Which part was wrong is for logs and metrics; a client hears "invalid token".
+/// Why a JWT is invalid. The reason is for logs and metrics; clients only get "invalid token".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// Longer than [`TOKEN_LEN_MAX`], not a JWT, or claims that are not ours.
@@ -36,7 +36,7 @@ impl std::fmt::Debug for MediaKeys {
 }
 
 impl MediaKeys {
-    /// Takes the published keys; one that cannot be read is left out and logged.
+    /// Loads the published keys. Invalid ones are logged and skipped.
     pub fn new(keys: &[PublicKey]) -> Self {
         let read = |key: &PublicKey| match DecodingKey::from_ed_components(&key.x) {
             Ok(decoding) => Some((key.kid.clone(), decoding)),
@@ -48,13 +48,14 @@ impl MediaKeys {
         Self(keys.iter().filter_map(read).collect())
     }
 
-    /// Verifies a publish or play token's signature, issuer, audience and times. Whether it was revoked or used is Redis's to say.
+    /// Verifies a publish or play token's signature, issuer, audience and expiry. Revocation and single use are checked
+    /// in Redis.
     pub fn verify(&self, token: &str, now_unix: u64) -> Result<MediaClaims, TokenError> {
         let claims = self.verify_signature(token)?;
         if now_unix >= claims.exp.saturating_add(LEEWAY_SECONDS) { Err(TokenError::Expired) } else { Ok(claims) }
     }
 
-    /// Verifies all but the times: a session's own requests may carry a token that has expired since.
+    /// Skips the expiry check, because a session's requests may carry a token that has expired since it started.
     pub fn verify_signature(&self, token: &str) -> Result<MediaClaims, TokenError> {
         let kid = kid_of(token)?;
         let (_, key) = self.0.iter().find(|(known, _)| *known == kid).ok_or(TokenError::UnknownKey)?;
@@ -100,7 +101,7 @@ impl std::fmt::Debug for SharedKeys {
 }
 
 impl SharedKeys {
-    /// Takes the current secret and the one before. A key's `kid` is made from the secret, so every process names it alike.
+    /// Takes the current and the previous secret. Each `kid` is derived from its secret, so all processes agree on it.
     pub fn new(current: &str, previous: Option<&str>) -> Self {
         let known = std::iter::once(current).chain(previous);
         let known = known.map(|secret| (kid_for(secret), DecodingKey::from_secret(secret.as_bytes()))).collect();
@@ -111,7 +112,7 @@ impl SharedKeys {
         encode(claims, &self.current.1, Algorithm::HS256, &self.current.0)
     }
 
-    /// Verifies signature, issuer and `audience`. Times are the caller's to compare.
+    /// Verifies signature, issuer and `audience`. The caller must check expiry.
     pub fn verify<T: DeserializeOwned>(&self, token: &str, audience: &str) -> Result<T, TokenError> {
         let kid = kid_of(token)?;
         let (_, key) = self.known.iter().find(|(known, _)| *known == kid).ok_or(TokenError::UnknownKey)?;
@@ -146,7 +147,7 @@ fn decode<T: DeserializeOwned>(
     validation.set_issuer(&[ISSUER]);
     validation.set_audience(&[audience]);
     validation.set_required_spec_claims(&["iss", "aud"]);
-    // The library would ask the clock itself.
+    // The library would read the system clock.
     validation.validate_exp = false;
     let decoded = jsonwebtoken::decode::<T>(token, key, &validation);
     decoded.map(|data| data.claims).map_err(|error| {
@@ -199,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_media_token_is_no_access_token_and_the_other_way() {
+    fn media_and_access_tokens_are_not_interchangeable() {
         let (signer, public) = pair("k1");
         let shared = SharedKeys::new("secret-one", None);
         let media = signer.sign(&claims(100)).unwrap();

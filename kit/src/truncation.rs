@@ -1,4 +1,4 @@
-//! Counts what a limit has made a process leave out, so that no limit is silent.
+//! Counts truncations, so that no limit drops entries silently.
 
 use prometheus::{IntCounterVec, Opts};
 use std::sync::LazyLock;
@@ -10,9 +10,9 @@ proto::labels! {
         Placements = "placements",
         /// The revoked tokens that an edge keeps in memory.
         Revocations = "revocations",
-        /// The ends of sessions that wait at an edge for control-api.
+        /// The session end reports that an edge queues for control-api.
         SessionEnds = "session_ends",
-        /// The rows that wait in Redis for PostgreSQL.
+        /// The rows queued in Redis for PostgreSQL.
         QueuedRows = "queued_rows",
         /// The streams of an account whose sessions it can list.
         OwnStreams = "own_streams",
@@ -27,7 +27,7 @@ pub(crate) static TRUNCATIONS: LazyLock<IntCounterVec> = LazyLock::new(|| {
 });
 
 impl Limit {
-    /// Logs the first time, and then ever more rarely.
+    /// Counts a truncation, and logs it with exponential backoff.
     pub fn exceeded(self) {
         let counter = TRUNCATIONS.with_label_values(&[self.as_str()]);
         counter.inc();

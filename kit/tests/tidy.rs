@@ -1,5 +1,5 @@
 //! Rules about the tree itself, as an ordinary test: sizes, purity of cores, module cycles and links.
-#![expect(clippy::unwrap_used, reason = "a checkout that cannot be read has nothing to say")]
+#![expect(clippy::unwrap_used, reason = "an unreadable checkout should fail the test")]
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     fs,
@@ -52,7 +52,7 @@ fn source_files_stay_short() {
         .map(|path| (without_tests(&read(&path)).lines().count(), path))
         .filter(|(lines, _)| *lines > LINES_MAX)
         .collect();
-    assert!(long.is_empty(), "over {LINES_MAX} lines; has one two reasons to change? {long:#?}");
+    assert!(long.is_empty(), "over {LINES_MAX} lines; split by responsibility: {long:#?}");
 }
 
 /// Crates and modules that take time, bytes and randomness as inputs.
@@ -92,7 +92,7 @@ fn cores_do_no_io() {
     for path in files().into_iter().filter(|path| ends_with(path, "rs") && is_core(path)) {
         for (number, line) in without_tests(&read(&path)).lines().enumerate() {
             let code = line.split("//").next().unwrap_or_default();
-            // What control-api coordinates waits and starts tasks; its Cargo.toml keeps stores and HTTP out.
+            // This crate needs timers and tasks. Its Cargo.toml keeps stores and HTTP out.
             let may_wait = path.starts_with("control/cluster");
             let forbidden = FORBIDDEN.iter().filter(|term| !(may_wait && **term == "tokio"));
             if let Some(term) = forbidden.into_iter().find(|term| code.contains(**term)) {
@@ -100,7 +100,7 @@ fn cores_do_no_io() {
             }
         }
     }
-    assert!(found.is_empty(), "a core reaches outside itself:\n{}", found.join("\n"));
+    assert!(found.is_empty(), "I/O in a pure module:\n{}", found.join("\n"));
 }
 
 #[test]
@@ -115,17 +115,17 @@ fn the_edge_starts_processes_in_one_place() {
     assert_eq!(found, [Path::new("edge/src/ffmpeg.rs")], "only that module confines its children");
 }
 
-/// What a crate's modules, files and folders directly under `src`, take from each other.
+/// The dependencies between a crate's top-level modules.
 type Uses = BTreeMap<String, BTreeSet<String>>;
 
-/// Crates whose modules still go round in circles, with the modules in them. The list may only get shorter.
-const IN_CIRCLES: [(&str, &str); 3] = [
+/// Crates that still have module cycles, and the modules involved. The list may only get shorter.
+const KNOWN_CYCLES: [(&str, &str); 3] = [
     ("tests/trials", "chaos cli hostile matrix"),
     ("control/gossip", "census codec core entry merge repair table"),
     ("tests/sim", "check control edge exec forward net redis srs world"),
 ];
 
-/// The first name of each path in what follows `crate::`: of one, or of those in a group.
+/// The first segment of the path after `crate::`, or of each path in a group.
 fn first_names(paths: &str) -> Vec<String> {
     let name = |text: &str| text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
     let Some(group) = paths.strip_prefix('{') else { return vec![name(paths)] };
@@ -210,8 +210,8 @@ fn flv_tags_stay_at_the_borders_of_the_edge() {
     assert!(found.is_empty(), "these should take frames: {found:?}");
 }
 
-/// The shortest way from a module back to itself.
-fn circle(uses: &Uses, module: &str) -> Option<String> {
+/// The shortest dependency cycle through `module`.
+fn shortest_cycle(uses: &Uses, module: &str) -> Option<String> {
     let mut ways = VecDeque::from([vec![module]]);
     let mut seen = BTreeSet::new();
     while let Some(way) = ways.pop_front() {
@@ -229,28 +229,27 @@ fn circle(uses: &Uses, module: &str) -> Option<String> {
 }
 
 #[test]
-fn modules_do_not_go_round_in_circles() {
+fn modules_have_no_cycles() {
     let mut wrong = Vec::new();
     for manifest in files().into_iter().filter(|path| path.ends_with("Cargo.toml")) {
         let krate = manifest.parent().unwrap();
         let uses = uses(krate);
-        let known = IN_CIRCLES.iter().find(|(name, _)| krate == Path::new(name)).map_or("", |(_, modules)| modules);
+        let known = KNOWN_CYCLES.iter().find(|(name, _)| krate == Path::new(name)).map_or("", |(_, modules)| modules);
         let known: BTreeSet<_> = known.split_whitespace().collect();
         for module in uses.keys().map(String::as_str).chain(known.iter().copied()).collect::<BTreeSet<_>>() {
-            match uses.get(module).and_then(|_| circle(&uses, module)) {
+            match uses.get(module).and_then(|_| shortest_cycle(&uses, module)) {
                 Some(way) if !known.contains(module) => wrong.push(format!("{}: {way}", krate.display())),
                 None if known.contains(module) => {
-                    wrong.push(format!("{}: {module} is in no circle any more; take it off the list", krate.display()));
+                    wrong.push(format!(
+                        "{}: {module} is no longer in a cycle; remove it from the list",
+                        krate.display()
+                    ));
                 }
                 Some(_) | None => {}
             }
         }
     }
-    assert!(
-        wrong.is_empty(),
-        "modules that need each other are one module, or lack one below them:\n{}",
-        wrong.join("\n")
-    );
+    assert!(wrong.is_empty(), "module cycles; merge the modules or extract what they share:\n{}", wrong.join("\n"));
 }
 
 #[test]
@@ -272,7 +271,7 @@ fn documents_link_to_files_that_exist() {
 }
 
 #[test]
-fn no_machine_path_is_written_down() {
+fn no_file_contains_a_machine_specific_path() {
     // Written in pieces so that this file does not find itself.
     let words = [concat!("/wo", "rk/"), concat!("/home", "/runner"), concat!("/root", "/.cargo")];
     let binary = ["png", "jpg", "ico", "woff2", "lock", "h264", "opus", "bin"];
@@ -283,7 +282,7 @@ fn no_machine_path_is_written_down() {
             found.push(format!("{}: {term}", path.display()));
         }
     }
-    assert!(found.is_empty(), "paths of one machine:\n{}", found.join("\n"));
+    assert!(found.is_empty(), "machine-specific paths:\n{}", found.join("\n"));
 }
 
 #[test]

@@ -20,7 +20,7 @@ struct Clocks {
 }
 
 impl Clocks {
-    /// What to add to the host's clock. Redis alone is not believed, because its clock may be the wrong one.
+    /// The offset to add to the host's clock. Redis alone is not trusted, because its clock may be the wrong one.
     fn correction_ms(self, current: i64) -> i64 {
         let is_confirmed = |time: u64| self.witness.is_some_and(|witness| witness.abs_diff(time) < FLEET_ALIVE_MS);
         let error = self.redis.cast_signed().saturating_sub(self.host.cast_signed());

@@ -35,7 +35,7 @@ impl Cmd {
         Self::on("GET", key)
     }
 
-    /// `SET`, for good or for `ttl` (whole milliseconds, at least one).
+    /// `SET`, with an optional `ttl` (whole milliseconds, at least one).
     pub fn set(key: &str, value: impl AsRef<[u8]>, ttl: Option<Duration>) -> Self {
         let set = Self::on("SET", key).arg(value);
         match ttl {
@@ -44,12 +44,12 @@ impl Cmd {
         }
     }
 
-    /// `SET NX PX`: text `OK`, or nil when the key is there already.
+    /// `SET NX PX`: returns `OK`, or nil if the key exists.
     pub fn set_new(key: &str, value: impl AsRef<[u8]>, ttl: Duration) -> Self {
         Self::on("SET", key).arg(value).arg("NX").arg("PX").num(ttl.as_millis().max(1))
     }
 
-    /// `DEL`: how many were there.
+    /// `DEL`: returns the number of keys removed.
     pub fn del(key: &str) -> Self {
         Self::on("DEL", key)
     }
@@ -79,7 +79,7 @@ impl Cmd {
         Self::on("ZADD", key).num(score).arg(member)
     }
 
-    /// `PUBLISH`: how many received it.
+    /// `PUBLISH`: returns the number of receivers.
     pub fn publish(channel: &str, payload: impl AsRef<[u8]>) -> Self {
         Self::new("PUBLISH").arg(channel).arg(payload)
     }
@@ -96,7 +96,7 @@ pub enum Reply {
     Int(i64),
     /// Bytes or text.
     Text(Bytes),
-    /// Several; a map is its keys and values in turn.
+    /// An array. A map is sent as alternating keys and values.
     List(Vec<Reply>),
 }
 
@@ -117,7 +117,7 @@ impl Reply {
         std::str::from_utf8(self.bytes()?).ok()
     }
 
-    /// A number, also one that came as text.
+    /// An integer reply, or a string reply parsed as one.
     pub fn int(&self) -> Result<i64, KvError> {
         match self {
             Self::Int(number) => Ok(*number),
@@ -135,7 +135,7 @@ impl Reply {
         }
     }
 
-    /// The elements as texts; what is no text is left out.
+    /// The elements as strings, skipping those that are not UTF-8 text.
     pub fn texts(self) -> Result<Vec<String>, KvError> {
         Ok(self.list()?.iter().filter_map(|item| item.text().map(str::to_owned)).collect())
     }
@@ -150,14 +150,14 @@ impl Reply {
         Ok(pairs.collect())
     }
 
-    /// The text read as JSON; nil and what does not read are `None`.
+    /// Parses the reply as JSON. `None` for nil or a parse error.
     pub fn json<T: serde::de::DeserializeOwned>(&self) -> Result<Option<T>, KvError> {
         match self {
             Self::Nil => Ok(None),
             Self::Text(bytes) => Ok(match serde_json::from_slice(bytes) {
                 Ok(value) => Some(value),
                 Err(error) => {
-                    tracing::warn!(%error, wanted = std::any::type_name::<T>(), "a Redis value does not read as what its key holds");
+                    tracing::warn!(%error, wanted = std::any::type_name::<T>(), "cannot parse a Redis value");
                     None
                 }
             }),
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_are_read_by_shape() {
+    fn replies_are_converted_by_type() {
         let pairs = Reply::List(vec![Reply::Text("a".into()), Reply::Text("1".into())]);
         assert_eq!(pairs.map().unwrap()["a"], Bytes::from("1"));
         assert_eq!(Reply::Text("12".into()).int(), Ok(12));

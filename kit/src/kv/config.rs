@@ -20,7 +20,7 @@ enum Topology {
     Cluster,
 }
 
-/// Where Redis is.
+/// Redis connection settings.
 #[derive(Clone)]
 pub struct RedisConfig {
     topology: Topology,
@@ -79,7 +79,7 @@ impl RedisConfig {
                 Err(why) => env.mistake("REDIS_CA_FILE", &why),
             }
         } else if authority.is_some() {
-            env.mistake("REDIS_CA_FILE", "is set, and REDIS_URL is none with TLS (rediss://)");
+            env.mistake("REDIS_CA_FILE", "is set, but REDIS_URL does not use TLS (rediss://)");
         }
         config
     }
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_of_its_own_is_for_a_url_without_one() {
+    fn redis_password_applies_only_if_the_url_has_none() {
         let read = |url: &str| {
             let vars = [("REDIS_URL", url), ("REDIS_PASSWORD", "other")].map(|(k, v)| (k.to_owned(), v.to_owned()));
             let config = RedisConfig::read(&mut Env::new(vars));

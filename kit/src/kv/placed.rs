@@ -26,7 +26,7 @@ if was then
 end
 return redis.call('DEL', KEYS[1])";
 
-/// The commands that make a placement known for `ttl`.
+/// The commands that store a placement for `ttl`.
 pub fn place(placement: &Placement, ttl: Duration) -> [Cmd; 2] {
     let json = serde_json::to_vec(placement).unwrap_or_default();
     let write = Cmd::eval(PLACE, &keys::placement(&placement.stream)).arg(json).num(placement.epoch);

@@ -62,8 +62,8 @@ impl fmt::Debug for Redis {
 }
 
 impl Redis {
-    /// Starts connecting and waits a little for it. An unavailable Redis is no error: calls fail until it is back.
-    /// Fails with a text for the operator when the settings cannot work at all.
+    /// Starts connecting and waits briefly. An unavailable Redis is not an error: calls fail until it is back. Returns
+    /// a message for the operator if the settings are invalid.
     pub async fn connect(config: &RedisConfig) -> Result<Kv, String> {
         config.validate()?;
         let shared = Arc::new(Shared {
@@ -83,7 +83,7 @@ impl Redis {
             }
         };
         if timeout(RESPONSE_TIMEOUT, connected).await.is_err() {
-            tracing::warn!("Redis does not answer yet; starting without it");
+            tracing::warn!("Redis is not responding yet; starting without it");
         }
         Ok(Kv::new(Self { shared, next: AtomicUsize::new(0), _tasks: tasks }))
     }
@@ -162,7 +162,7 @@ impl Shared {
         bounded(async { Ok(connection.subscribe(channels).await?) }).await?;
         self.subscriber.send_replace(Some(connection.clone()));
         if was_subscribed {
-            // Having no receiver is no failure.
+            // There may be no receivers.
             self.messages.send(PubSubMessage::Reconnected).ok();
         }
         let forward = async {
@@ -303,7 +303,7 @@ mod tests {
         assert_eq!(messages.recv().await.unwrap(), PubSubMessage::Reconnected);
         let received = async {
             loop {
-                // The subscription is made anew some time after the reconnect.
+                // The client resubscribes some time after the reconnect.
                 kv.one(Cmd::publish("c", "again")).await.unwrap();
                 let next = tokio::time::timeout(Duration::from_millis(50), messages.recv()).await;
                 if let Ok(Ok(PubSubMessage::Message { payload, .. })) = next {
