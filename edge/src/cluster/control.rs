@@ -1,7 +1,7 @@
 //! Client of control-api's internal API: claims, keys, visibility, routes, sessions.
 //!
-//! Any control-api will do. One that refuses the connection, is too slow or says 503 is passed over for the next; the one that answered
-//! last is asked first.
+//! Any control-api can serve a request. After a refused connection, a timeout or a 503, the next one is tried. The one
+//! that responded last is tried first.
 
 mod sources;
 mod work;
@@ -40,33 +40,33 @@ use url::Url;
 const CONNECT_MAX: Duration = Duration::from_millis(300);
 /// control-api closes idle connections after 5 s, and a request that is sent at that moment would fail.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
-/// How long a look-up may take, over all control-apis asked.
+/// Total timeout of a lookup, across all control-apis.
 const LOOKUP_MAX: Duration = Duration::from_secs(1);
-/// How long one control-api may take for a look-up before the next is asked.
+/// Timeout of a lookup at one control-api, before the next is tried.
 const LOOKUP_TRY_MAX: Duration = Duration::from_millis(500);
 /// How long a reservation may take: control-api may watch a silent publisher for 2 s before it decides about a takeover.
 const RESERVE_MAX: Duration = Duration::from_millis(2_800);
-/// How long it may take to write a batch of journal entries down.
+/// Timeout for storing a batch of journal entries.
 const JOURNAL_MAX: Duration = Duration::from_secs(5);
-/// How long it may take to put a batch of sessions into the table.
+/// Timeout for reporting a batch of sessions.
 const SESSIONS_MAX: Duration = Duration::from_secs(5);
 /// Assigning recordings takes several statements.
 const RECORDINGS_TIMEOUT: Duration = Duration::from_secs(2);
-/// Largest answer that is read, in bytes.
+/// Maximum response size, in bytes.
 const ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Most control-apis that are tried for one call.
+/// Maximum number of control-apis tried per call.
 const TRIED_MAX: usize = 4;
 
-/// Why there is no answer.
+/// Why a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ControlError {
-    /// None could be asked, or none could decide.
+    /// No control-api was reachable or able to decide.
     #[error("no control-api answers")]
     Unavailable,
-    /// There is no such thing.
-    #[error("control-api knows none")]
+    /// The resource does not exist.
+    #[error("control-api reports not found")]
     NotFound,
-    #[error("control-api says it is taken")]
+    #[error("control-api reports a conflict")]
     Busy {
         /// Seconds after which to try again.
         retry_after: u64,
@@ -92,7 +92,7 @@ impl From<ControlError> for ApiError {
 
 #[derive(Debug, Clone)]
 pub struct Control {
-    /// Connections are kept: towards control-api, unlike towards SRS, that is safe.
+    /// Pools connections, which is safe with control-api but not with SRS.
     pub(crate) http: reqwest::Client,
     /// Added to every timeout.
     margin: Duration,
@@ -139,7 +139,7 @@ impl Control {
         self.post("/internal/v1/claims", request, RESERVE_MAX).await?.ok_or(ControlError::Unavailable)
     }
 
-    /// Gives a reservation back; one that is not ends by itself.
+    /// Releases a reservation, which would otherwise expire.
     pub async fn release(&self, request: &ReleaseRequest) -> Result<(), ControlError> {
         self.tell("/internal/v1/claims:release", request, LOOKUP_MAX).await
     }
@@ -176,7 +176,7 @@ impl Control {
         found(self.get(&format!("/internal/v1/sessions/{session}")).await)
     }
 
-    /// Tells of sessions that only this edge knows, and hears what became of them.
+    /// Reports the sessions that only this edge knows, and returns their state.
     pub async fn sessions(&self, request: &SessionsRequest) -> Result<SessionsAnswer, ControlError> {
         self.post("/internal/v1/sessions", request, SESSIONS_MAX).await?.ok_or(ControlError::Unavailable)
     }
@@ -191,7 +191,7 @@ impl Control {
         self.exchange(("/internal/v1/transcoding", request), |all| &mut all.transcoding, |all| &all.transcoding).await
     }
 
-    /// Tells why a publisher's session is about to end.
+    /// Reports why a publisher's session is about to end.
     pub async fn ending(&self, ended: &EndedSession) -> Result<(), ControlError> {
         self.tell("/internal/v1/sessions:ending", ended, LOOKUP_MAX).await
     }
@@ -207,7 +207,7 @@ impl Control {
         self.post("/internal/v1/publishers:standby", request, RESERVE_MAX).await?.ok_or(ControlError::Unavailable)
     }
 
-    /// Tells what became of recordings, and asks for those to work on.
+    /// Reports the progress of recordings, and returns those assigned to this edge.
     pub async fn recordings(&self, request: &RecordingsRequest) -> Result<RecordingsResponse, ControlError> {
         self.exchange(("/internal/v1/recordings", request), |all| &mut all.recordings, |all| &all.recordings).await
     }
@@ -226,20 +226,20 @@ impl Control {
         self.post("/internal/v1/recordings:list", &request, RECORDINGS_TIMEOUT).await?.ok_or(ControlError::Unavailable)
     }
 
-    /// Tells how outputs do, and asks where to send streams.
+    /// Reports the status of outputs, and returns those assigned to this edge.
     pub async fn outputs(&self, request: &OutputsRequest) -> Result<Vec<OutputWork>, ControlError> {
         self.exchange(("/internal/v1/outputs", request), |all| &mut all.outputs, |all| &all.outputs).await
     }
 
-    /// Tells what was met at a media node; what still lasts is told again.
+    /// Reports an observation of a media node. Callers repeat it while the condition lasts.
     pub async fn report(&self, node: &NodeId, report: &NodeReport) -> Result<(), ControlError> {
         self.tell(&format!("/internal/v1/nodes/{node}:report"), report, LOOKUP_MAX).await
     }
 
-    /// Whether any control-api is there at all: tells a hook that was refused from one that nobody heard.
+    /// Whether any control-api is reachable. Distinguishes a rejected hook from one that was never delivered.
     pub async fn answers(&self) -> bool {
-        let looks = self.origins().into_iter().take(TRIED_MAX).map(|url| self.is_alive(url));
-        futures_util::future::join_all(looks).await.contains(&true)
+        let probes = self.origins().into_iter().take(TRIED_MAX).map(|url| self.is_alive(url));
+        futures_util::future::join_all(probes).await.contains(&true)
     }
 
     /// Asks only after a failed request, so that it costs nothing in a healthy cluster.
@@ -255,7 +255,7 @@ impl Control {
         answer.is_ok_and(|response| !response.status().is_server_error())
     }
 
-    /// Returns once a control-api that was asked for something long does not even say that it is alive.
+    /// Returns when a control-api fails a liveness check during a slow request.
     async fn until_dead(&self, url: Url) {
         loop {
             tokio::time::sleep(LOOKUP_TRY_MAX).await;
@@ -265,23 +265,23 @@ impl Control {
         }
     }
 
-    /// Hands journal entries in; they are written down, or void, when this is `Ok`.
+    /// Submits journal entries. On `Ok`, each has been stored or discarded as obsolete.
     pub async fn journal(&self, request: &JournalRequest) -> Result<(), ControlError> {
-        // Only an answer without a body says so: the entries are dropped here after it.
+        // The caller then drops the entries, so only an empty response counts as an acknowledgement.
         match self.post::<_, serde_json::Value>("/internal/v1/journal", request, JOURNAL_MAX).await? {
             None => Ok(()),
             Some(_) => Err(ControlError::Unavailable),
         }
     }
 
-    /// One that was asked first did not answer: the next is asked first from now on.
+    /// Records that the preferred control-api failed, and prefers the next one.
     pub(crate) fn passed_over(&self) {
         self.metrics.edge.control_unavailable.inc();
         self.preferred.fetch_add(1, Ordering::Relaxed);
         self.has_failed.store(true, Ordering::Relaxed);
     }
 
-    /// Where they are, the one that answered last first.
+    /// The origins of the control-apis, starting with the one that responded last.
     pub(crate) fn origins(&self) -> Vec<Url> {
         let mut origins = if self.fixed.is_empty() { self.replica.controls() } else { self.fixed.to_vec() };
         if !origins.is_empty() {
@@ -307,7 +307,7 @@ impl Control {
         self.post::<_, serde_json::Value>(path, body, within).await.map(drop)
     }
 
-    /// Asks one control-api after the other; `None` is an answer without a body.
+    /// Tries the control-apis in turn. `None` is a response without a body.
     async fn call<B, T>(
         &self,
         method: Method,
@@ -329,8 +329,8 @@ impl Control {
             let bearer = proto::internal::bearer(&secrets.keyring.current, &self.edge, kit::clock::unix());
             let mut url = origin.clone();
             url.set_path(path);
-            let patience = if within > LOOKUP_MAX { left } else { left.min(LOOKUP_TRY_MAX + self.margin) };
-            let mut request = self.http.request(method.clone(), url).bearer_auth(bearer).timeout(patience);
+            let attempt_timeout = if within > LOOKUP_MAX { left } else { left.min(LOOKUP_TRY_MAX + self.margin) };
+            let mut request = self.http.request(method.clone(), url).bearer_auth(bearer).timeout(attempt_timeout);
             if let Some(body) = body {
                 request = request.json(body);
             }
@@ -390,7 +390,7 @@ async fn ask<T: DeserializeOwned>(request: RequestBuilder) -> Result<Option<T>, 
     }
     let body = srs::read(response, ANSWER_BYTES_MAX).await.map_err(|_| ControlError::Unavailable)?;
     serde_json::from_slice(&body).map(Some).map_err(|error| {
-        tracing::error!(%error, "control-api answered what cannot be read");
+        tracing::error!(%error, "cannot parse control-api's response");
         ControlError::Unavailable
     })
 }

@@ -1,7 +1,7 @@
-//! The media nodes: who they are, which run, whether they answer, and in which order a stream would like them.
+//! The media nodes: their ids, instances and health, and their order of preference for a stream.
 //!
-//! They come from the membership that control-api publishes, and from `SRS_UPSTREAM`. [`table`](NodeTable) holds what is known, [`witness`] what is
-//! told of a node that misbehaves; both are pure. [`watch`] asks the nodes.
+//! They come from the membership that control-api publishes, and from `SRS_UPSTREAM`. [`NodeTable`] holds their state,
+//! and [`watch::Witness`] decides when to probe and report a failing node; both are pure. [`watch`] does the I/O.
 
 mod activity;
 mod table;
@@ -40,14 +40,14 @@ use table::{Change, NodeAnswer};
 use tokio::sync::{mpsc, watch::Sender};
 use watch::Input;
 
-/// Experiences waiting for the watch at most; more are dropped: each is met again.
-const SIGNS_MAX: usize = 1_024;
+/// Maximum number of observations queued for the watch. Further ones are dropped: a lasting failure is observed again.
+const OBSERVATIONS_MAX: usize = 1_024;
 
-/// The table, shared.
+/// A shared handle to the node table.
 #[derive(Debug, Clone)]
 pub struct Nodes {
     table: Arc<RwLock<NodeTable>>,
-    signs: mpsc::Sender<Input>,
+    watch_inbox: mpsc::Sender<Input>,
     zone: Option<Zone>,
     pub(crate) region: Option<String>,
     /// Signals a new membership, and a node that has failed or recovered.
@@ -55,14 +55,14 @@ pub struct Nodes {
 }
 
 impl Nodes {
-    /// Nothing is known of them yet. `zone` is whose nodes are preferred. What is met at nodes comes out of the receiver.
+    /// Nodes in `zone` are preferred. The receiver yields observations of nodes, for the watch.
     pub fn new(upstreams: &[Upstream], zone: Option<&str>, region: Option<String>) -> (Self, mpsc::Receiver<Input>) {
-        let (signs, inbox) = mpsc::channel(SIGNS_MAX);
+        let (watch_inbox, inbox) = mpsc::channel(OBSERVATIONS_MAX);
         let table = Arc::new(RwLock::new(NodeTable::new(upstreams)));
-        (Self { table, signs, zone: zone.map(|name| Zone(name.into())), region, changed: Sender::new(()) }, inbox)
+        (Self { table, watch_inbox, zone: zone.map(|name| Zone(name.into())), region, changed: Sender::new(()) }, inbox)
     }
 
-    /// Looks at the table.
+    /// Reads the table.
     pub fn look<T>(&self, look: impl FnOnce(&NodeTable) -> T) -> T {
         look(&self.table.read().unwrap_or_else(PoisonError::into_inner))
     }
@@ -92,14 +92,14 @@ impl Nodes {
             tracing::error!(node = %at.node, "a stream is on a node that neither the membership nor SRS_UPSTREAM names");
             return Err(ApiError::NodeUnavailable);
         };
-        // The node is gone, or was restarted since: whoever published there is gone too.
+        // The node is down or has restarted, so its publisher is gone too.
         if node.lost || node.service.as_ref().is_some_and(|run| *run != at.service) {
             return Err(ApiError::StreamNotLive);
         }
         if node.up { Ok(node) } else { Err(ApiError::NodeUnavailable) }
     }
 
-    /// Notes that a node that was in trouble answered a request. Costs a look when it was not.
+    /// Records a successful request to a node. Takes only a read lock unless the node had been failing.
     pub fn fine(&self, node: &NodeId, service: &ServiceId) {
         if self.look(|table| table.in_trouble(node)) && self.service(node).as_ref() == Some(service) {
             drop(self.change(|table| table.answers(node, service)));
@@ -112,7 +112,8 @@ impl Nodes {
         }
     }
 
-    /// Nodes that answer and have room, in the order to propose them for a new publisher of `stream`; `srt` is the kind of port it needs. Loads are the live streams heard of.
+    /// Reachable nodes with capacity, in order of preference for a new publisher of `stream`. `srt` is the kind of port
+    /// it needs. A node's load is its number of known live streams.
     pub fn proposed(
         &self,
         stream: &StreamId,
@@ -138,9 +139,10 @@ impl Nodes {
         })
     }
 
-    /// Where a publisher may try while every control-api is unavailable: only at the stream's last known home, else the ring's home of the last
-    /// membership. The node itself refuses a second one, and whoever journals the hook has the last word.
-    /// Refused where somebody publishes, as far as is known, or where the node that all edges would choose cannot be used here.
+    /// A reservation for use while every control-api is unavailable: on the stream's last known home, or else its home
+    /// on the last known ring. The node itself rejects a second publisher, and the edge that journals the hook makes
+    /// the final decision. Fails if the stream is known to be live, or if this edge cannot use the node that all edges
+    /// would choose.
     pub(crate) fn provisional(&self, stream: &StreamId, replica: &Replica) -> Result<Reservation, ApiError> {
         let (live, last) = replica.placements(|all| (all.get(stream).cloned(), all.last_home(stream).cloned()));
         self.look(|table| {
@@ -158,12 +160,12 @@ impl Nodes {
     }
 
     fn sign(&self, sign: Input) {
-        if self.signs.try_send(sign).is_err() {
+        if self.watch_inbox.try_send(sign).is_err() {
             tracing::debug!("a report about a media node was dropped: the queue is full");
         }
     }
 
-    /// The run a node had when it was last heard of.
+    /// The node's last known instance.
     pub fn service(&self, node: &NodeId) -> Option<ServiceId> {
         self.get(node).and_then(|at| at.service)
     }
@@ -180,7 +182,7 @@ pub trait StreamEvents: std::fmt::Debug + Send + Sync {
     fn node_doubted(&self, node: &NodeId);
 }
 
-/// Carries what changed about the nodes to those who act on it: streams and their sessions, the replica, the watch.
+/// Propagates node changes to the streams and their sessions, the replica and the watch.
 #[derive(Debug, Clone)]
 pub struct Keeper {
     pub nodes: Nodes,
@@ -196,7 +198,7 @@ impl Keeper {
         self.streams.event(event);
     }
 
-    /// A node answered this edge: a new run ends everything on the one before.
+    /// Handles a node's response. A new instance ends everything on the previous one.
     pub fn record_answer(&self, answer: &NodeAnswer) {
         if answer.came_up || answer.before.is_some() {
             let restarted = answer.before.is_some();
@@ -209,7 +211,8 @@ impl Keeper {
         self.count();
     }
 
-    /// A node refused a connection, or was silent. True if it is not used from now on, until it answers again: streams on it are asked for again.
+    /// Records a refused connection or a timeout. Returns true if that takes the node out of use until it responds
+    /// again. Its streams then look up their placement again.
     pub(crate) fn failed(&self, node: &NodeId, service: &ServiceId, outcome: ProbeOutcome) -> bool {
         let went_down = self.nodes.change(|table| table.fails(node, outcome));
         if went_down {
@@ -221,7 +224,7 @@ impl Keeper {
         went_down
     }
 
-    /// Notes what a failed request tells of its node. One that was not answered may also be the hook's doing: then the node is looked at.
+    /// Records a failed request. A missing response may also be the hook's fault, so it only triggers a probe.
     pub(crate) fn erred(&self, node: &NodeId, service: &ServiceId, error: SrsError) {
         match error {
             SrsError::NotListening => drop(self.failed(node, service, ProbeOutcome::Refused)),
@@ -233,19 +236,19 @@ impl Keeper {
         }
     }
 
-    /// Writes down how many nodes are used.
+    /// Updates the node count metrics.
     pub fn count(&self) {
         let ((up, all), version) = self.nodes.look(|table| (table.counts(), table.version));
         self.metrics.nodes.known(up, all, version);
     }
 
-    /// Everything on a node is gone but what is on its present run, if it has one.
+    /// Ends everything on a node, except on its current instance, if it has one.
     fn ended(&self, node: &NodeId, service: Option<&ServiceId>) {
         let streams = self.replica.change_placements(|all| all.node_changed(node, service));
         self.streams.node_changed(node, service);
         self.nodes.changed.send_replace(());
         self.metrics.nodes.lost.inc();
-        tracing::warn!(node = %node, streams, "what a media node carried is gone");
+        tracing::warn!(node = %node, streams, "media node lost its sessions");
     }
 
     fn change(&self, change: Change) {
@@ -283,14 +286,14 @@ impl Listener for Keeper {
                 changes.into_iter().for_each(|change| self.change(change));
             }
             Err(error) => {
-                tracing::error!(%error, version = membership.version, "the membership cannot be used; the last one stays");
+                tracing::error!(%error, version = membership.version, "invalid membership; keeping the previous one");
             }
         }
         self.count();
     }
 }
 
-/// Finds an address; a name must be resolved `within` that time.
+/// Resolves an endpoint, with `within` as the DNS timeout.
 pub(crate) async fn resolve(endpoint: &str, within: Duration) -> io::Result<SocketAddr> {
     if let Ok(address) = endpoint.parse() {
         return Ok(address);
@@ -299,7 +302,7 @@ pub(crate) async fn resolve(endpoint: &str, within: Duration) -> io::Result<Sock
     found.next().ok_or_else(|| ErrorKind::NotFound.into())
 }
 
-/// A socket for datagrams of one session: SRS tells sessions apart by the address they come from.
+/// A UDP socket for one session, because SRS identifies sessions by their source address.
 pub(crate) fn connect(node: SocketAddr) -> io::Result<UdpSocket> {
     let any: SocketAddr =
         if node.is_ipv4() { (Ipv4Addr::UNSPECIFIED, 0).into() } else { (Ipv6Addr::UNSPECIFIED, 0).into() };

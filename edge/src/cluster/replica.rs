@@ -1,7 +1,7 @@
-//! What the edge keeps of Redis in memory, so that it goes on while Redis is unavailable: secrets, control-apis, revocations, placements, closed
-//! sessions.
+//! The edge's in-memory copy of Redis state, which lets it work during an outage: secrets, control-apis, revocations,
+//! placements and closed sessions.
 //!
-//! Filled by [`feed`]: read whole at start, after every lost connection and every few seconds, and kept fresh by events in between.
+//! [`feed`] loads it at startup, after every reconnect and periodically, and applies events in between.
 
 pub mod feed;
 mod placements;
@@ -30,15 +30,15 @@ use std::{
 };
 use url::Url;
 
-/// Revocations kept at most; the ones that expire first are the first to go.
+/// Maximum number of revocations. Those that expire first are evicted first.
 pub const REVOKED_MAX: usize = 100_000;
-/// Streams whose visibility is remembered at most, and for how long.
+/// Capacity and TTL of the visibility cache.
 const VISIBILITY_MAX: u64 = 100_000;
-const VISIBILITY_FOR: Duration = Duration::from_secs(3600);
-/// Closed sessions remembered at most.
+const VISIBILITY_TTL: Duration = Duration::from_secs(3600);
+/// Capacity of the cache of closed sessions.
 const CLOSED_MAX: u64 = 100_000;
 
-/// What tickets, handles, keys and tokens are made and checked with.
+/// The key material for tickets, handles, stream keys and tokens.
 #[derive(Clone)]
 pub struct Secrets {
     /// The cluster secret and the one before.
@@ -60,7 +60,7 @@ struct State {
     events_healthy: bool,
 }
 
-/// The replica; every clone is the same one.
+/// Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Replica {
     state: Arc<RwLock<State>>,
@@ -75,7 +75,7 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// An empty one. `fixed` is `EDGE_SECRET`, which stands above what Redis says.
+    /// An empty replica. `fixed` is `EDGE_SECRET`, which overrides the secret in Redis.
     pub fn new(fixed: Option<Keyring>) -> Self {
         let closed = moka::sync::Cache::builder()
             .max_capacity(CLOSED_MAX)
@@ -83,7 +83,7 @@ impl Replica {
             .build();
         let secrets =
             fixed.clone().map(|keyring| Arc::new(Secrets { keyring, stream_key: None, tokens: MediaKeys::default() }));
-        let visibility = moka::sync::Cache::builder().max_capacity(VISIBILITY_MAX).time_to_live(VISIBILITY_FOR).build();
+        let visibility = moka::sync::Cache::builder().max_capacity(VISIBILITY_MAX).time_to_live(VISIBILITY_TTL).build();
         Self {
             state: Arc::new(RwLock::new(State { secrets, ..State::default() })),
             fixed,
@@ -108,7 +108,7 @@ impl Replica {
         self.read(|state| state.secrets.clone())
     }
 
-    /// Takes published secrets; what cannot be read is logged and changes nothing.
+    /// Applies the published secrets. Invalid ones are logged and ignored.
     pub fn learn_secrets(&self, published: &PublishedSecrets) {
         let current = ClusterSecret::decode(&published.current);
         let stream_key = BASE64URL_NOPAD.decode(published.stream_key.as_bytes()).ok();
@@ -123,12 +123,12 @@ impl Replica {
         self.write(|state| state.secrets = Some(secrets));
     }
 
-    /// Origins of the control-apis that were alive when last heard, in the order of their ids.
+    /// The origins of the control-apis last known to be alive, ordered by id.
     pub fn controls(&self) -> Vec<Url> {
         self.read(|state| state.controls.iter().filter_map(|c| c.url.parse().ok()).collect())
     }
 
-    /// Takes the list of control-apis. While none looks alive the last ones heard stay: a Redis that was flushed knows none.
+    /// Updates the list of control-apis. If none is alive, the old list is kept, because Redis may have been flushed.
     pub fn learn_controls(&self, list: impl Iterator<Item = ControlInfo>, now_ms: u64) {
         let oldest = now_ms.saturating_sub(FLEET_ALIVE_MS);
         let mut alive: Vec<_> = list.filter(|control| control.seen_at_ms >= oldest).collect();
@@ -138,7 +138,8 @@ impl Replica {
         }
     }
 
-    /// Whether every control-api reads tickets that tell what let their client in. While none is known, one of the version before may be there.
+    /// Whether every control-api supports tickets that name the client's credential. False while none is known, because
+    /// an older version may be running.
     pub fn tickets_name_credentials(&self) -> bool {
         self.read(|state| {
             !state.controls.is_empty() && state.controls.iter().all(|c| c.newest_ticket >= ticket::NEWEST)
@@ -168,7 +169,7 @@ impl Replica {
         self.write(|state| state.revoked.retain(|_, expires_at| *expires_at >= kept));
     }
 
-    /// Looks at the placements.
+    /// Reads the placements.
     pub fn placements<T>(&self, look: impl FnOnce(&Placements) -> T) -> T {
         self.read(|state| look(&state.placements))
     }
@@ -177,7 +178,7 @@ impl Replica {
         self.write(|state| change(&mut state.placements))
     }
 
-    /// Whether events arrive: without them, what is known grows stale within a second.
+    /// Whether events are arriving. Without them, the replica is stale within a second.
     pub fn events_healthy(&self) -> bool {
         self.read(|state| state.events_healthy)
     }
@@ -186,12 +187,12 @@ impl Replica {
         self.write(|state| state.events_healthy = healthy);
     }
 
-    /// How often streams were said to have changed, or may have. What was asked of one when the number was another is not to be believed.
+    /// Counts actual and possible stream changes. A lookup that started at another count may be stale.
     pub fn changes(&self) -> u64 {
         self.changes.load(Ordering::Acquire)
     }
 
-    /// Remembers who may play a stream, for when nobody can be asked. `asked_at`: [`Replica::changes`] before it was.
+    /// Caches who may play a stream, for use during an outage. `asked_at` is [`Replica::changes`] before the lookup.
     pub fn learn_visibility(&self, stream: &StreamId, access: &StreamAccess, asked_at: u64) {
         if self.visibility.get(stream).as_ref() != Some(access) {
             self.visibility.insert(stream.clone(), access.clone());
@@ -201,24 +202,24 @@ impl Replica {
         }
     }
 
-    /// Who might play a stream when it was last asked; forgotten when the stream changes.
+    /// The cached access rules of a stream. They are invalidated when it changes.
     pub fn visibility(&self, stream: &StreamId) -> Option<StreamAccess> {
         self.visibility.get(stream)
     }
 
-    /// Forgets what was known of a stream.
+    /// Invalidates a stream's cached access rules.
     pub fn forget_stream(&self, stream: &StreamId) {
         self.changes.fetch_add(1, Ordering::AcqRel);
         self.visibility.invalidate(stream);
     }
 
-    /// Forgets what was known of all streams: events of their changes may be missed.
+    /// Invalidates the access rules of all streams, after change events may have been missed.
     pub fn forget_streams(&self) {
         self.changes.fetch_add(1, Ordering::AcqRel);
         self.visibility.invalidate_all();
     }
 
-    /// Remembers that a session ended, and ends its relay if it passes here.
+    /// Records that a session has ended, and closes it if it is on this edge.
     pub fn learn_closed(&self, session: SessionId) {
         if !self.closed.contains_key(&session) {
             self.closed.insert(session, None);
@@ -235,7 +236,7 @@ impl Replica {
         self.sessions.end(&session);
     }
 
-    /// Takes back that a session ended: an edge opened it anew.
+    /// Clears a session's closed mark, because an edge has reopened it.
     pub fn learn_opened(&self, session: &SessionId) {
         self.closed.invalidate(session);
     }
@@ -288,7 +289,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn silent_controls_are_passed_over_unless_all_are() {
+    fn stale_controls_are_skipped_unless_all_are_stale() {
         let replica = Replica::new(None);
         replica.learn_controls([control("b", 20_000), control("a", 20_000), control("c", 1)].into_iter(), 20_000);
         let hosts = |r: &Replica| r.controls().iter().map(|u| u.host_str().unwrap().to_owned()).collect::<Vec<_>>();
@@ -309,7 +310,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn the_operators_secret_stands_above_redis() {
+    fn the_configured_secret_overrides_redis() {
         let ours = Keyring { current: ClusterSecret::from_setting("operator"), previous: None };
         let replica = Replica::new(Some(ours.clone()));
         assert!(replica.secrets().unwrap().stream_key.is_none());
@@ -325,7 +326,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn an_answer_that_was_on_its_way_while_the_stream_changed_is_not_kept() {
+    fn a_lookup_that_races_a_stream_change_is_not_cached() {
         let (replica, cam) = (Replica::new(None), StreamId::parse("cam").unwrap());
         let asked_at = replica.changes();
         replica.forget_stream(&cam);

@@ -1,8 +1,8 @@
-//! Client of a media node's HTTP API: opens and ends WebRTC sessions, asks for its version.
+//! Client of a media node's HTTP API: opens and ends WebRTC sessions, and requests its version.
 //!
-//! SRS answers most failures by closing the connection (docs/srs.md), so what a hang-up means is decided by the caller, who knows what was
-//! checked before. Nothing of a client's query, headers or path gets here: every URL is built from parsed values. One connection a
-//! request, closed after it, because two sessions on one connection share a client id in SRS.
+//! SRS signals most failures by closing the connection (docs/srs.md). The caller interprets that, because it knows what
+//! was already validated. No client query, header or path reaches this module: every URL is built from parsed values.
+//! Each request has its own connection, because two sessions on one connection share a client id in SRS.
 
 use crate::{
     error::{ApiError, BUSY_RETRY_SECONDS},
@@ -15,22 +15,22 @@ use std::time::Duration;
 use url::Url;
 
 /// How long a node may take to accept the connection.
-const CONNECT_MAX: Duration = Duration::from_secs(1);
-/// How long a node may take for everything but opening, which has the caller's deadline.
-const CALL_MAX: Duration = Duration::from_secs(2);
-/// Largest answer that is read, in bytes; SRS writes under 8 KiB.
-const ANSWER_BYTES_MAX: usize = 64 * 1024;
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout of a DELETE. Other requests use the caller's deadline.
+const DELETE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum response size, in bytes. SRS sends less than 8 KiB.
+const RESPONSE_BYTES_MAX: usize = 64 * 1024;
 
-/// What opens a session at a node.
+/// The parameters for opening a session at a node.
 #[derive(Clone, Copy)]
 pub struct OpenAt<'a> {
     pub stream: &'a StreamId,
     pub role: Role,
-    /// What the hook will see of the admission.
+    /// Proof of admission, which SRS passes to the hook.
     pub ticket: &'a str,
-    /// The client's address; SRS believes it.
+    /// The client's address, which SRS trusts.
     pub client: &'a str,
-    /// How long all of it may take.
+    /// The total timeout.
     pub within: Duration,
 }
 
@@ -39,43 +39,43 @@ proto::debug_fields!(OpenAt<'_> { stream });
 /// A session that SRS accepted.
 #[derive(Debug, Clone)]
 pub struct Accepted {
-    /// SRS's own names for it.
+    /// SRS's identifiers for it.
     pub session: SrsSession,
-    /// The answer as SRS wrote it.
+    /// SRS's unmodified SDP answer.
     pub answer: String,
 }
 
-/// Why a node did not do what was asked.
+/// Why a request to a node failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SrsError {
     /// The connection was refused: nothing listens there, and nothing was opened.
     #[error("the node refuses connections")]
     NotListening,
-    /// No connection in time, or no way there: nothing was opened.
+    /// Connect timeout, or no route. Nothing was opened.
     #[error("the node cannot be reached")]
     Unreachable,
-    /// It closed the connection without a word: its way to refuse.
+    /// It closed the connection without a response, which is how SRS rejects a request.
     #[error("the node hung up")]
     HungUp,
-    /// The same, and no control-api is there to answer its hook: what it was waiting for is known.
+    /// It closed the connection, and the cause is known: no control-api is available for its hook.
     #[error("the node hung up, and no control-api answers its hooks")]
     NoHook,
-    /// No answer in time: a session may have been opened and dies by SRS's own timeout.
+    /// Response timeout. A session may have been opened, which SRS will time out.
     #[error("the node did not answer in time")]
     TimedOut,
-    /// Its answer says that the stream is published already (409, SRS 7.0.121 and later).
+    /// The stream is already published (409, SRS 7.0.121 and later).
     #[error("the node says the stream is busy")]
     Busy,
     /// Its hook refused (401, 403).
     #[error("the node's hook refused")]
     Refused,
-    /// It does not like the offer (400).
+    /// It rejected the offer (400).
     #[error("the node refuses the offer")]
     Offer,
-    /// It knew a session of the name that was chosen, and drew another.
+    /// The chosen session name was in use, so it generated another.
     #[error("the node had a session of that name")]
     NameTaken,
-    /// Another status, no `Location`, or a body that is no answer.
+    /// An unexpected status, no `Location`, or an invalid body.
     #[error("the node's answer cannot be used: {0}")]
     BadAnswer(&'static str),
 }
@@ -93,14 +93,14 @@ impl SrsError {
         }
     }
 
-    /// Whether another attempt may go better: nothing was opened that lasts, and another name or node is to be had. A node hangs up on a stream that
-    /// control-api has just reserved there when its hook was lost.
+    /// Whether a retry may succeed: no lasting session was opened, and another name or node can be tried. A node also
+    /// hangs up on a newly reserved stream if its hook was lost.
     pub(crate) const fn again(self) -> bool {
         matches!(self, Self::NameTaken | Self::NotListening | Self::Unreachable | Self::HungUp)
     }
 }
 
-/// What a client is told whose offer, credential and claim had been found good before the node was asked.
+/// The error for a client whose offer, credential and claim were validated before the request to the node.
 impl From<SrsError> for ApiError {
     fn from(error: SrsError) -> Self {
         match error {
@@ -152,15 +152,15 @@ impl SrsClient {
         Ok(Accepted { session, answer: text(response).await? })
     }
 
-    /// Ends a session. SRS says yes also for one that is gone.
-    /// [`SrsError::HungUp`]: SRS does not take the token, which only a session of another run has.
+    /// Ends a session. SRS also reports success if it no longer exists. [`SrsError::HungUp`] means that SRS rejected
+    /// the token, which happens only for a session of another instance.
     pub async fn delete(&self, api: &Url, stream: &StreamId, session: &SrsSession) -> Result<(), SrsError> {
         let request = self.http.delete(delete_url(api, stream, session)).header(header::CONNECTION, "close");
-        let response = request.timeout(CALL_MAX).send().await.map_err(|e| classify(&e))?;
+        let response = request.timeout(DELETE_TIMEOUT).send().await.map_err(|e| classify(&e))?;
         if response.status().is_success() { Ok(()) } else { Err(SrsError::BadAnswer("status is not 2xx")) }
     }
 
-    /// Asks who the node is, which run, and which version.
+    /// Requests the node's id, instance and version.
     pub async fn versions(&self, api: &Url, within: Duration) -> Result<Versions, SrsError> {
         let request = self.http.get(url(api, proto::srs::VERSIONS_PATH, None)).header(header::CONNECTION, "close");
         let response = request.timeout(within).send().await.map_err(|e| classify(&e))?;
@@ -171,7 +171,7 @@ impl SrsClient {
     }
 }
 
-/// What every call of a media node is made with.
+/// The HTTP client for all requests to media nodes.
 pub(crate) fn http_client() -> reqwest::Result<reqwest::Client> {
     reqwest::Client::builder()
         .pool_max_idle_per_host(0)
@@ -180,13 +180,13 @@ pub(crate) fn http_client() -> reqwest::Result<reqwest::Client> {
         .retry(reqwest::retry::never())
         .no_proxy()
         .referer(false)
-        .connect_timeout(CONNECT_MAX)
+        .connect_timeout(CONNECT_TIMEOUT)
         .tcp_nodelay(true)
         .build()
 }
 
 async fn text(response: reqwest::Response) -> Result<String, SrsError> {
-    String::from_utf8(read(response, ANSWER_BYTES_MAX).await?.into()).map_err(|_| SrsError::BadAnswer("not UTF-8"))
+    String::from_utf8(read(response, RESPONSE_BYTES_MAX).await?.into()).map_err(|_| SrsError::BadAnswer("not UTF-8"))
 }
 
 /// Reads a body of at most `limit` bytes.
@@ -212,7 +212,7 @@ pub(crate) fn classify(error: &reqwest::Error) -> SrsError {
     }
 }
 
-/// Whether a connection was refused, which only an operating system without a listener does.
+/// Whether the connection was refused, which means that nothing is listening.
 fn refused(error: &reqwest::Error) -> bool {
     let mut cause = std::error::Error::source(error);
     while let Some(inner) = cause {
@@ -224,12 +224,12 @@ fn refused(error: &reqwest::Error) -> bool {
     false
 }
 
-/// SRS's own names for a session, as its DELETE wants them back.
+/// SRS's identifiers for a session, which its DELETE requires.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SrsSession {
     /// `{server ufrag}:{client ufrag}`.
     pub name: Box<str>,
-    /// What DELETE must show.
+    /// Authorizes the DELETE.
     pub token: Box<str>,
 }
 
@@ -245,7 +245,7 @@ impl SrsSession {
         Self::of(name, token)
     }
 
-    /// Takes the two values, e.g. out of a session handle, by the same rules.
+    /// Validates the two values, for example from a session handle, by the same rules.
     pub fn of(name: &str, token: &str) -> Option<Self> {
         // ICE characters and the colon that joins two ufrags (RFC 8839 section 5.4).
         let usable = |text: &str| {
@@ -255,7 +255,7 @@ impl SrsSession {
         (usable(name) && usable(token)).then(|| Self { name: name.into(), token: token.into() })
     }
 
-    /// The ufrag SRS gave to its side: another than the one asked for means that SRS knew a session of that name.
+    /// SRS's own ufrag. If it differs from the requested one, SRS already had a session of that name.
     pub fn server_ufrag(&self) -> &str {
         self.name.split(':').next().unwrap_or_default()
     }
@@ -287,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn srs_5_writes_this() {
+    fn parses_the_location_of_srs_5() {
         let text = "/rtc/v1/whip/?action=delete&token=2f9h4b3z0&app=live&stream=w1&session=5b2k4j10:aB+/";
         let session = SrsSession::parse(text).unwrap();
         assert_eq!(
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_change_the_next_url_is_not_taken() {
+    fn values_that_could_alter_the_delete_url_are_rejected() {
         for bad in ["", "/x", "/x?token=a", "/x?session=a&token=", "/x?session=a;b&token=c", "/x?session=a%20b&token=c"]
         {
             assert_eq!(SrsSession::parse(bad), None, "{bad}");
@@ -311,7 +311,7 @@ mod query_tests {
     use super::*;
 
     #[test]
-    fn upstream_urls_are_made_of_our_values_alone() {
+    fn upstream_urls_contain_only_parsed_values() {
         let api: Url = "http://127.0.0.1:1985".parse().unwrap();
         let stream = StreamId::parse("cam-1").unwrap();
         let (within, ice) = (Duration::ZERO, ("abcdef", "0123"));

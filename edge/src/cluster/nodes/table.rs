@@ -1,5 +1,5 @@
-//! What is known of each node: what the membership says, what `SRS_UPSTREAM` says, and what this edge met itself. Pure: events, answers and silences
-//! come in as values.
+//! The state of each node, combined from the membership, `SRS_UPSTREAM` and this edge's own observations. Pure: events,
+//! responses and timeouts are passed in.
 
 mod node;
 
@@ -15,49 +15,49 @@ use proto::{
 use std::collections::{BTreeMap, BTreeSet};
 use url::Url;
 
-/// Answers that may fail in a row before this edge counts a node as down.
+/// Consecutive timeouts after which this edge considers a node down.
 const SILENCES_MAX: u32 = 2;
-/// What is wrong with a node whose `code` is not 0, or whose id or run are none.
-const NAMELESS: &str = "does not say who it is";
+/// The error for a node whose `code` is not 0, or whose id or instance is invalid.
+const NAMELESS: &str = "reports no valid identity";
 
-/// A node to talk to.
+/// A node's addresses and health.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeAddress {
     pub id: NodeId,
     pub api: Url,
     /// Where its media ports are; `None` for one it does not have.
     pub at: NodeAddresses,
-    /// Its run, once it is known.
+    /// Its instance, once known.
     pub service: Option<ServiceId>,
-    /// As far as is known here, it answers.
+    /// It is reachable, as far as this edge knows.
     pub up: bool,
-    /// The cluster says that it is gone, and with it all it carried.
+    /// The cluster has declared it down, so its sessions are lost.
     pub lost: bool,
-    /// The cluster says that one witness misses it.
+    /// One witness has reported it as unreachable.
     pub suspect: bool,
     /// Its version of SRS can delete a stream while a client is opening it.
     pub needs_priming: bool,
 }
 
-/// What an answer changed.
+/// The effect of a node's response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeAnswer {
     pub id: NodeId,
     pub service: ServiceId,
-    /// The run before, which is gone with all its sessions.
+    /// The previous instance, whose sessions are lost.
     pub before: Option<ServiceId>,
-    /// It counted as down, or was never heard.
+    /// It was considered down, or had never responded.
     pub came_up: bool,
 }
 
 /// What a membership changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
-    /// It is down, or no longer enrolled: everything it carried is gone.
+    /// It is down or no longer enrolled, so its sessions are lost.
     Lost(NodeId),
-    /// It has another run: everything on the one before is gone.
+    /// It has a new instance, so the previous one's sessions are lost.
     Restarted(NodeId, ServiceId),
-    /// One witness misses it: have a look.
+    /// One witness cannot reach it, so it should be probed.
     Suspect(NodeId),
 }
 
@@ -79,10 +79,11 @@ pub struct NodeTable {
 }
 
 impl NodeTable {
-    /// Nothing is known yet, besides what `SRS_UPSTREAM` names.
+    /// Starts with the nodes of `SRS_UPSTREAM`.
     ///
     /// # Panics
-    /// Never: what the setting's grammar lets through fits a ring.
+    ///
+    /// Never: every valid value of the setting fits a ring.
     pub fn new(upstreams: &[Upstream]) -> Self {
         let fixed: Vec<Fixed> =
             upstreams.iter().map(|upstream| Fixed { id: upstream.id.clone(), upstream: upstream.clone() }).collect();
@@ -93,7 +94,7 @@ impl NodeTable {
         Self { fixed, nodes, version: 0, ring }
     }
 
-    /// Origins of the nodes of `SRS_UPSTREAM` to be asked who they are, by position: all but those that failed and are looked at anyway.
+    /// The indexes and origins of the `SRS_UPSTREAM` nodes to poll. Omits failing ones, which are already being probed.
     pub fn to_poll(&self) -> Vec<(usize, Url)> {
         let fails = |id: &NodeId| self.nodes.get(id).is_some_and(|node| node.own == Own::Fails);
         let asked = self.fixed.iter().enumerate().filter(|(_, one)| !one.id.as_ref().is_some_and(fails));
@@ -105,7 +106,7 @@ impl NodeTable {
         self.fixed.get(index).and_then(|one| one.id.clone())
     }
 
-    /// Nodes that take or keep streams, and nodes there are.
+    /// The number of nodes in use, and the total.
     pub fn counts(&self) -> (usize, usize) {
         let nameless = self.fixed.iter().filter(|one| one.id.is_none()).count();
         let up = self.nodes.values().filter(|node| !matches!(node.state(), State::Down | State::Joining)).count();
@@ -153,14 +154,15 @@ impl NodeTable {
         self.nodes.iter().filter(|(_, node)| unfit(node)).map(|(id, _)| id.clone()).collect()
     }
 
-    /// Whether the streams on a node's run stay there: it answers, and is not to be emptied.
+    /// Whether streams can stay on this instance: it is reachable, and is not evicting them.
     pub fn keeps(&self, id: &NodeId, service: &ServiceId) -> bool {
         let Some(node) = self.nodes.get(id) else { return false };
         let same = node.service.as_ref().is_none_or(|run| run == service);
         same && !node.fails() && !node.lost() && !node.member.as_ref().is_some_and(|member| member.evicts)
     }
 
-    /// Where a stream goes when it leaves its node: the ring's next node that is up, in the same region if possible, by the membership alone, so that all edges say the same.
+    /// A stream's failover node: the next one on the ring that is up, in the same region if possible. It depends only
+    /// on the membership, so all edges agree.
     pub fn successor(&self, stream: &StreamId, home: &NodeId) -> Option<ProposedNode> {
         let up = |id: &NodeId| self.nodes.get(id).filter(|node| node.member_state().unwrap_or(State::Up) == State::Up);
         let order = self.ring.owners(stream.as_str().as_bytes()).map(|member| &member.id).filter(|id| *id != home);
@@ -173,19 +175,19 @@ impl NodeTable {
         self.nodes.values().any(|node| node.at.srt_port() == Some(wanted))
     }
 
-    /// Whether the cluster knows the node: only then is it told what was met there.
+    /// Whether the node is in the membership. Only members are reported to control-api.
     pub fn is_member(&self, id: &NodeId) -> bool {
         self.nodes.get(id).is_some_and(|node| node.member.is_some())
     }
 
-    /// Whether this edge had a bad experience with a node that was not made good since.
+    /// Whether a request from this edge to the node has failed, and none has succeeded since.
     pub fn in_trouble(&self, id: &NodeId) -> bool {
         self.nodes.get(id).is_some_and(|node| node.own == Own::Fails || node.silences > 0)
     }
 
-    /// The node for a stream when nobody can be asked: where it was last, else the ring's home, by the membership alone, so that all edges that
-    /// know the same membership choose the same node. `None` when there is none, or when it fails here: another edge may still reach it, so
-    /// taking the next one could make two publishers.
+    /// A stream's node while control-api is unavailable: its last one, or else its home on the ring. This depends only
+    /// on the membership, so edges with the same membership agree. `None` if there is none, or if this edge cannot
+    /// reach it: another edge still might, so choosing the next one could admit two publishers.
     pub fn home(&self, stream: &[u8], last: Option<&NodeId>) -> Option<(NodeId, ServiceId)> {
         let state = |id: &NodeId| self.nodes.get(id).map(|node| node.member_state().unwrap_or(State::Up));
         let last = last.filter(|id| matches!(state(id), Some(State::Up | State::Suspect)));
@@ -195,8 +197,7 @@ impl NodeTable {
         Some((id.clone(), node.service.clone()?))
     }
 
-    /// Takes a membership, unless it is not newer than the last.
-    /// One that does not fit a ring changes nothing.
+    /// Applies a membership if it is newer than the last. One that does not fit a ring changes nothing.
     pub fn learn(&mut self, membership: &Membership) -> Result<Vec<Change>, RingError> {
         if membership.version <= self.version {
             return Ok(Vec::new());
@@ -227,10 +228,12 @@ impl NodeTable {
         Ok(changes)
     }
 
-    /// Notes a bad experience with a node: true when it counts as down here from now on and did not before. One refused connection is enough,
-    /// one silence is not. Of nodes that the cluster holds up only one at a time counts as down for its silence: if more are silent, this edge or the whole
-    /// machine is busy, and moving every stream would make it worse. The cluster soon says which are down. The last node that can be used stays in use:
-    /// there is nowhere else to go.
+    /// Records a failure, and returns true if it marks the node down at this edge. One refused connection is enough,
+    /// but one timeout is not.
+    ///
+    /// Of the nodes that the cluster considers up, only one at a time is marked down for timeouts. If more time out,
+    /// this edge or its host is overloaded, and moving every stream would make that worse. The cluster soon reports
+    /// which are really down. Timeouts never remove the last usable node, because there is no alternative.
     pub fn fails(&mut self, id: &NodeId, outcome: ProbeOutcome) -> bool {
         let others = || self.nodes.iter().filter(|(other, _)| *other != id).map(|(_, node)| node);
         let another = others().any(Node::is_silent_alone);
@@ -248,7 +251,7 @@ impl NodeTable {
         was != Own::Fails && answered
     }
 
-    /// Notes that a node answered under a run.
+    /// Records a response from an instance of a node.
     pub fn answers(&mut self, id: &NodeId, service: &ServiceId) -> Option<NodeAnswer> {
         let node = self.nodes.get_mut(id)?;
         let before = node.service.replace(service.clone()).filter(|old| old != service);
@@ -260,7 +263,7 @@ impl NodeTable {
         Some(NodeAnswer { id: id.clone(), service: service.clone(), before, came_up })
     }
 
-    /// Takes the answer of a node of `SRS_UPSTREAM`, or says why it is not used.
+    /// Records the response of an `SRS_UPSTREAM` node. Fails with the reason why the node cannot be used.
     pub fn record_versions(&mut self, index: usize, versions: &Versions) -> Result<NodeAnswer, String> {
         let (id, service) = match self.check(index, versions) {
             Ok(names) => names,
@@ -304,7 +307,7 @@ impl NodeTable {
     }
 }
 
-/// Who a node says it is.
+/// The id and instance that a node reports.
 pub(super) fn names(versions: &Versions) -> Option<(NodeId, ServiceId)> {
     let good = versions.head.code == 0;
     let names = (NodeId::parse(&versions.head.server).ok()?, ServiceId::parse(&versions.head.service).ok()?);

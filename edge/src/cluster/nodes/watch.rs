@@ -1,4 +1,4 @@
-//! Asks nodes: each of `SRS_UPSTREAM` now and then, and those in trouble as [`Witness`] says. Holds no rules.
+//! Polls the nodes of `SRS_UPSTREAM`, and probes failing nodes as [`Witness`] decides.
 
 use super::{Keeper, table::names};
 use crate::cluster::{
@@ -18,21 +18,22 @@ use std::{collections::BTreeMap, time::Duration};
 use tokio::{sync::mpsc, time::Instant};
 use tokio_util::sync::CancellationToken;
 
-/// Between two rounds of asking the nodes of `SRS_UPSTREAM` for their version: that tells their id, their run and that they answer. Members are not
-/// polled.
-const POLL_EVERY: Duration = Duration::from_secs(2);
-/// How long a node may take.
-const WITHIN: Duration = Duration::from_secs(1);
-/// When nothing is to be looked at.
+/// How often `SRS_UPSTREAM` nodes are asked for their version, which shows their id, instance and reachability. Other
+/// members are not polled.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// Also the timeout of a poll.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The sleep while no probe is scheduled.
 const IDLE: Duration = Duration::from_secs(3600);
 
-/// One call that ended.
+/// A completed call.
 enum Done {
     Probed(NodeId, ProbeOutcome),
     Reported(NodeId),
 }
 
-/// Looks at nodes in trouble and tells of them. Bounds: one look and one report a node under way, one report waiting.
+/// Probes and reports failing nodes. Per node, at most one probe and one report are in flight, and one report is
+/// queued.
 pub struct Watch {
     keeper: Keeper,
     srs: SrsClient,
@@ -41,17 +42,26 @@ pub struct Watch {
     witness: Witness,
     started: Instant,
     calls: FuturesUnordered<BoxFuture<'static, Done>>,
-    /// Nodes that are being told of, with what is to be told next.
-    telling: BTreeMap<NodeId, Option<NodeReport>>,
+    /// Nodes with a report in flight, and the report queued behind it.
+    reports_in_flight: BTreeMap<NodeId, Option<NodeReport>>,
 }
 
 proto::debug_fields!(Watch { witness });
 
 impl Watch {
-    /// Hears what is met from `inbox`.
+    /// Receives observations from `inbox`.
     pub fn new(keeper: Keeper, srs: SrsClient, control: Control, inbox: mpsc::Receiver<Input>) -> Self {
         let (witness, calls) = (Witness::default(), FuturesUnordered::new());
-        Self { keeper, srs, control, inbox, witness, started: Instant::now(), calls, telling: BTreeMap::new() }
+        Self {
+            keeper,
+            srs,
+            control,
+            inbox,
+            witness,
+            started: Instant::now(),
+            calls,
+            reports_in_flight: BTreeMap::new(),
+        }
     }
 
     /// Runs until `stop`.
@@ -94,17 +104,17 @@ impl Watch {
         if !self.keeper.nodes.look(|table| table.is_member(&node)) {
             return;
         }
-        if let Some(next) = self.telling.get_mut(&node) {
+        if let Some(next) = self.reports_in_flight.get_mut(&node) {
             *next = Some(report);
             return;
         }
-        self.telling.insert(node.clone(), None);
+        self.reports_in_flight.insert(node.clone(), None);
         self.keeper.metrics.nodes.reports.with_label_values(&[report.met.as_str()]).inc();
-        tracing::info!(node = %node, service = %report.service, outcome = ?report.met, "telling control-api of a media node");
+        tracing::info!(node = %node, service = %report.service, outcome = ?report.met, "reporting a media node to control-api");
         let control = self.control.clone();
         let tell = async move {
             if let Err(error) = control.report(&node, &report).await {
-                tracing::debug!(node = %node, %error, "no control-api took a report");
+                tracing::debug!(node = %node, %error, "cannot deliver a node report");
             }
             Done::Reported(node)
         };
@@ -112,17 +122,17 @@ impl Watch {
     }
 
     fn reported(&mut self, node: NodeId) {
-        if let Some(Some(next)) = self.telling.remove(&node) {
+        if let Some(Some(next)) = self.reports_in_flight.remove(&node) {
             self.report(node, next);
         }
     }
 }
 
-/// Asks a node who it is, and lets streams and table know.
+/// Requests a node's identity, and updates the table and the streams.
 async fn look(keeper: &Keeper, srs: &SrsClient, node: &NodeId) -> ProbeOutcome {
-    // Gone from the table: nobody waits for the answer.
+    // The node has left the table, so the result does not matter.
     let Some(at) = keeper.nodes.get(node) else { return ProbeOutcome::Answered };
-    let outcome = match srs.versions(&at.api, WITHIN).await {
+    let outcome = match srs.versions(&at.api, PROBE_TIMEOUT).await {
         Ok(versions) => match names(&versions).filter(|(id, _)| id == node) {
             Some((_, service)) => {
                 if let Some(answer) = keeper.nodes.change(|table| table.answers(node, &service)) {
@@ -146,16 +156,16 @@ async fn look(keeper: &Keeper, srs: &SrsClient, node: &NodeId) -> ProbeOutcome {
     outcome
 }
 
-/// What a failed call tells of its node.
+/// The probe outcome for a failed call.
 fn outcome(error: SrsError) -> ProbeOutcome {
     if error == SrsError::NotListening { ProbeOutcome::Refused } else { ProbeOutcome::Silent }
 }
 
-/// Asks all nodes of the setting once, side by side; takes at most a second.
+/// Polls the nodes of `SRS_UPSTREAM` once, concurrently. Takes at most a second.
 pub async fn round(keeper: &Keeper, srs: &SrsClient) {
     let nodes = &keeper.nodes;
     let asked = nodes.look(super::NodeTable::to_poll);
-    let answers = join_all(asked.iter().map(|(_, api)| srs.versions(api, WITHIN))).await;
+    let answers = join_all(asked.iter().map(|(_, api)| srs.versions(api, PROBE_TIMEOUT))).await;
     for ((index, api), answer) in asked.iter().zip(answers) {
         match answer {
             Ok(versions) => match nodes.change(|table| table.record_versions(*index, &versions)) {
@@ -181,9 +191,9 @@ pub async fn round(keeper: &Keeper, srs: &SrsClient) {
     keeper.count();
 }
 
-/// Asks for ever, until `stop`.
+/// Polls until `stop`.
 pub async fn poll(keeper: Keeper, srs: SrsClient, stop: CancellationToken) {
-    let mut ticks = tokio::time::interval(POLL_EVERY);
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let forever = async {
         loop {
@@ -194,32 +204,33 @@ pub async fn poll(keeper: Keeper, srs: SrsClient, stop: CancellationToken) {
     stop.run_until_cancelled(forever).await;
 }
 
-/// Time since the edge started. A plain number, so that tests can write it down.
+/// Time since the edge started. Not an `Instant`, so that tests can construct it.
 pub type Mono = Duration;
 
-/// Between two looks at a node, and between two reports of it.
-pub const EVERY: Duration = Duration::from_secs(1);
-/// Nodes looked at at once at most: as many as a ring has.
+/// The interval between probes of a node, and between reports about it.
+pub const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum number of watched nodes: the capacity of a ring.
 pub const NODES_MAX: usize = placement::MEMBERS_MAX;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
-    /// How a request to a node ended, whose run was thought to be `service`.
+    /// The outcome of a request to a node whose expected instance was `service`.
     Observation { node: NodeId, service: ServiceId, outcome: ProbeOutcome },
-    /// Somebody misses the node, or a request ended in a way that may mean this: have a look, and with `tell` say so also when it answers.
+    /// Probe the node, because a witness or a failed request suggests that it is down. With `tell`, success is reported
+    /// too.
     Look { node: NodeId, service: ServiceId, tell: bool },
     /// The answer to [`Output::Probe`].
     Probed { node: NodeId, outcome: ProbeOutcome },
-    /// The cluster says that it is gone, or has another run: nothing is left to be found out.
+    /// The cluster has declared the node down or restarted, so probing can stop.
     Over(NodeId),
     /// The deadline of [`Witness::next_at`] passed.
     Timeout,
 }
 
-/// What the shell must do.
+/// The I/O that the caller must perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
-    /// Ask the node who it is, and give the answer back as [`Input::Probed`], in any case.
+    /// Request the node's identity. The result must always be passed back as [`Input::Probed`].
     Probe(NodeId),
     Report(NodeId, NodeReport),
 }
@@ -227,21 +238,21 @@ pub enum Output {
 #[derive(Debug)]
 struct Watched {
     service: ServiceId,
-    /// When to look again; `None` while a look is under way.
-    look_at: Option<Mono>,
+    /// When to probe again; `None` while a probe is in flight.
+    probe_at: Option<Mono>,
     reported_at: Option<Mono>,
-    /// Say so when it answers.
-    tell_good: bool,
+    /// Whether to report a successful response.
+    report_success: bool,
 }
 
-/// The nodes that are looked at.
+/// Decides when to probe and report nodes.
 #[derive(Debug, Default)]
 pub struct Witness {
     watched: BTreeMap<NodeId, Watched>,
 }
 
 impl Witness {
-    /// Applies one input and returns everything to do about it.
+    /// Applies one input and returns the resulting actions.
     pub fn handle(&mut self, now: Mono, input: Input) -> Vec<Output> {
         let mut out = Vec::new();
         match input {
@@ -253,14 +264,14 @@ impl Witness {
                 self.settled(&node, Some(service), outcome, &mut out);
             }
             Input::Observation { node, service, outcome } => {
-                if let Some(watched) = self.watch(&node, service, Some(now + EVERY)) {
+                if let Some(watched) = self.watch(&node, service, Some(now + PROBE_INTERVAL)) {
                     bad(now, &node, watched, outcome, &mut out);
                 }
             }
             Input::Look { node, service, tell } => {
                 let known = self.watched.contains_key(&node);
                 if let Some(watched) = self.watch(&node, service, None) {
-                    watched.tell_good |= tell;
+                    watched.report_success |= tell;
                     if !known {
                         out.push(Output::Probe(node));
                     }
@@ -271,15 +282,15 @@ impl Witness {
             }
             Input::Probed { node, outcome } => {
                 if let Some(watched) = self.watched.get_mut(&node) {
-                    watched.look_at = Some(now + EVERY);
+                    watched.probe_at = Some(now + PROBE_INTERVAL);
                     bad(now, &node, watched, outcome, &mut out);
                 }
             }
             Input::Over(node) => drop(self.watched.remove(&node)),
             Input::Timeout => {
                 for (node, watched) in &mut self.watched {
-                    if watched.look_at.is_some_and(|at| now >= at) {
-                        watched.look_at = None;
+                    if watched.probe_at.is_some_and(|at| now >= at) {
+                        watched.probe_at = None;
                         out.push(Output::Probe(node.clone()));
                     }
                 }
@@ -288,25 +299,26 @@ impl Witness {
         out
     }
 
-    /// When the next look is due.
+    /// When the next probe is due.
     pub fn next_at(&self) -> Option<Mono> {
-        self.watched.values().filter_map(|watched| watched.look_at).min()
+        self.watched.values().filter_map(|watched| watched.probe_at).min()
     }
 
-    fn watch(&mut self, node: &NodeId, service: ServiceId, look_at: Option<Mono>) -> Option<&mut Watched> {
+    fn watch(&mut self, node: &NodeId, service: ServiceId, probe_at: Option<Mono>) -> Option<&mut Watched> {
         if self.watched.len() >= NODES_MAX && !self.watched.contains_key(node) {
             return None;
         }
-        let fresh = || Watched { service, look_at, reported_at: None, tell_good: false };
+        let fresh = || Watched { service, probe_at, reported_at: None, report_success: false };
         Some(self.watched.entry(node.clone()).or_insert_with(fresh))
     }
 
-    /// The node answered, under the run that was expected or another one.
+    /// Handles a response from the expected instance or a new one.
     fn settled(&mut self, node: &NodeId, service: Option<ServiceId>, outcome: ProbeOutcome, out: &mut Vec<Output>) {
         let watched = self.watched.remove(node);
-        let owed = watched.as_ref().is_some_and(|watched| watched.tell_good) || outcome == ProbeOutcome::OtherRun;
+        let should_report =
+            watched.as_ref().is_some_and(|watched| watched.report_success) || outcome == ProbeOutcome::OtherRun;
         if let Some(service) = watched.map(|watched| watched.service).or(service)
-            && owed
+            && should_report
         {
             out.push(Output::Report(node.clone(), NodeReport { service, met: outcome }));
         }
@@ -314,9 +326,9 @@ impl Witness {
 }
 
 fn bad(now: Mono, node: &NodeId, watched: &mut Watched, outcome: ProbeOutcome, out: &mut Vec<Output>) {
-    if watched.reported_at.is_none_or(|at| now >= at + EVERY) {
+    if watched.reported_at.is_none_or(|at| now >= at + PROBE_INTERVAL) {
         watched.reported_at = Some(now);
-        watched.tell_good = true;
+        watched.report_success = true;
         out.push(Output::Report(node.clone(), NodeReport { service: watched.service.clone(), met: outcome }));
     }
 }
@@ -365,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_somebody_misses_is_probed_at_once_and_the_result_is_reported() {
+    fn a_suspect_node_is_probed_at_once_and_the_result_is_reported() {
         let mut witness = Witness::default();
         let look = |tell| Input::Look { node: node(), service: run(), tell };
         assert_eq!(witness.handle(at(0), look(true)), [Output::Probe(node())]);

@@ -1,4 +1,4 @@
-//! Keeps the replica filled: whole at start and after every lost connection, in part every few seconds, and by events in between.
+//! Updates the replica: fully at startup and after a reconnect, partially every few seconds, and by events in between.
 
 mod numbers;
 
@@ -25,24 +25,24 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Between two readings of what is small: secrets, control-apis, revocations.
-const REFRESH_EVERY: Duration = Duration::from_secs(3);
-/// Every so many refreshes the placements are read whole as well: 1 min.
-const WHOLE_EVERY: u32 = 20;
-/// How long an event may be on its way after its number was read.
-const ON_ITS_WAY: Duration = Duration::from_millis(250);
+/// How often the small data sets are reloaded: secrets, control-apis and revocations.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(3);
+/// Placements are reloaded once in this many refreshes, which is every minute.
+const FULL_REFRESH_TICKS: u32 = 20;
+/// How long an event may still be in flight after its sequence number was polled.
+const EVENT_TIMEOUT: Duration = Duration::from_millis(250);
 
-/// Who else receives the events.
+/// Another consumer of the events.
 pub trait Listener: Send + Sync {
-    /// One event, after the replica took it.
+    /// Called after the replica has applied the event.
     fn event(&self, event: &Event);
-    /// Events were missed, or arrive again: what they say must be asked for.
+    /// Events were missed, or are arriving again. The state that they carry must be fetched.
     fn healthy(&self, healthy: bool);
     /// A membership was read; it may be known already.
     fn members(&self, membership: &Membership);
 }
 
-/// The number of a message, also of one whose event cannot be read.
+/// A message's sequence number, which is readable even if its event is not.
 #[derive(Debug, Default, Deserialize)]
 struct Numbered {
     #[serde(default)]
@@ -51,17 +51,17 @@ struct Numbered {
 
 pub struct Feed {
     kv: Kv,
-    /// That of all edges, and this edge's own.
+    /// The channel for all edges, and this edge's own.
     channels: [String; 2],
     replica: Replica,
     listener: Arc<dyn Listener>,
     metrics: Metrics,
     messages: broadcast::Receiver<PubSubMessage>,
     subscribed: bool,
-    /// What is read every few seconds has changed.
+    /// The periodically loaded data has changed.
     is_stale: bool,
     numbers: Numbers,
-    /// When the event whose number was read must have come.
+    /// The deadline for the event whose sequence number was polled.
     late_at: Option<Instant>,
 }
 
@@ -97,9 +97,9 @@ impl Feed {
     }
 
     async fn forever(&mut self) {
-        let mut ticks = tokio::time::interval(REFRESH_EVERY);
+        let mut ticks = tokio::time::interval(REFRESH_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        // Everything was read by `first`; if it was not, the subscription is not healthy and the next reading is whole anyhow.
+        // `first` has loaded everything. If it failed, the subscription is unhealthy, which forces a full refresh.
         let mut count = 1_u32;
         loop {
             let late_at = self.late_at;
@@ -112,15 +112,15 @@ impl Feed {
             let verdict = tokio::select! {
                 biased;
                 item = self.messages.recv() => match item {
-                    // A channel of another reader of this Redis.
+                    // Another subscriber's channel.
                     Ok(PubSubMessage::Message { channel, .. }) if !self.channels.contains(&channel) => Verdict::Fine,
                     Ok(PubSubMessage::Message { payload, .. }) => self.message(&payload),
                     Ok(PubSubMessage::Reconnected) | Err(RecvError::Lagged(_)) => Verdict::Missed,
                     Err(RecvError::Closed) => return,
                 },
                 _ = ticks.tick() => {
-                    // A reading that failed is tried again whole.
-                    let (read, verdict) = self.tick(count.is_multiple_of(WHOLE_EVERY)).await;
+                    // A failed refresh is retried as a full one.
+                    let (read, verdict) = self.tick(count.is_multiple_of(FULL_REFRESH_TICKS)).await;
                     count = if read { count.wrapping_add(1) } else { 0 };
                     verdict
                 }
@@ -134,9 +134,9 @@ impl Feed {
             }
             match verdict {
                 Verdict::Fine => {}
-                Verdict::Wait => self.late_at = Some(Instant::now() + ON_ITS_WAY),
+                Verdict::Wait => self.late_at = Some(Instant::now() + EVENT_TIMEOUT),
                 Verdict::Missed => {
-                    tracing::warn!("events from Redis were missed; everything is read again");
+                    tracing::warn!("events from Redis were missed; reloading all state");
                     self.metrics.edge.events_missed.inc();
                     self.replica.forget_streams();
                     self.set_healthy(false);
@@ -147,9 +147,9 @@ impl Feed {
         }
     }
 
-    /// Reads once; false when Redis is unavailable. Also what the number of the last event says.
+    /// Refreshes once. Returns whether Redis was available, and the verdict on the latest sequence number.
     async fn tick(&mut self, whole: bool) -> (bool, Verdict) {
-        // What was missed while events were missed is read whole, whenever that succeeds.
+        // After missed events, every refresh is a full one until one succeeds.
         let whole = whole || !self.replica.events_healthy();
         if !self.subscribed {
             self.subscribed = self.kv.subscribe(self.channels.to_vec()).await.is_ok();
@@ -185,7 +185,7 @@ impl Feed {
         match serde_json::from_slice(payload) {
             Ok(event) => self.take(&event),
             // A newer control-api may publish events that this edge does not know.
-            Err(error) => tracing::debug!(%error, "an event that cannot be read"),
+            Err(error) => tracing::debug!(%error, "cannot parse an event"),
         }
         self.numbers.message(number)
     }
@@ -214,7 +214,7 @@ impl Feed {
         self.listener.event(event);
     }
 
-    /// Reads what is small, and if `whole` the placements too. Returns the number of the last event before it.
+    /// Loads the small data sets, and with `whole` the placements. Returns the last event's number before the read.
     async fn refresh(&self, whole: bool) -> Result<u64, KvError> {
         let now = kit::clock::unix();
         let revoked = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(now).arg("+inf").arg("WITHSCORES");

@@ -1,9 +1,10 @@
-//! Where streams are live, as far as this edge heard: routes viewers while Redis is unavailable, and counts streams a node for bounded loads.
+//! This edge's view of where streams are live. It routes viewers while Redis is unavailable, and counts streams per
+//! node for bounded-load placement.
 
 use proto::{NodeId, ServiceId, StreamId, event::Event, fleet::Placement};
 use std::collections::{HashMap, VecDeque};
 
-/// Placements kept at most; more are not taken, and are then asked for one by one.
+/// Maximum number of cached placements. Further ones are looked up individually.
 const PLACEMENTS_MAX: usize = 200_000;
 
 /// The placements known. Epochs only grow: an older event never replaces a newer one.
@@ -24,12 +25,12 @@ impl Placements {
         self.by_stream.keys()
     }
 
-    /// Streams known to be on a node.
+    /// The number of known streams on a node.
     pub fn on_node(&self, node: &NodeId) -> u64 {
         self.by_node.get(node).copied().unwrap_or(0)
     }
 
-    /// Streams known.
+    /// The number of known streams.
     pub fn len(&self) -> usize {
         self.by_stream.len()
     }
@@ -39,7 +40,7 @@ impl Placements {
         self.by_stream.is_empty()
     }
 
-    /// Takes an event, if it is about where a stream is.
+    /// Applies an event, if it affects a placement.
     pub fn event(&mut self, event: &Event, now_ms: u64) {
         if let Event::StreamLive { placement, .. } = event {
             self.live(placement.clone());
@@ -51,7 +52,7 @@ impl Placements {
         }
     }
 
-    /// Takes the event of a live stream.
+    /// Records that a stream is live.
     pub fn live(&mut self, placement: Placement) {
         let known = self.by_stream.get(&placement.stream);
         if known.is_some_and(|old| old.epoch > placement.epoch) {
@@ -65,14 +66,14 @@ impl Placements {
         self.by_stream.insert(placement.stream.clone(), placement);
     }
 
-    /// Takes the event that a stream ended at `epoch`.
+    /// Records that a stream ended at `epoch`.
     pub fn ended(&mut self, stream: &StreamId, epoch: u64) {
         if self.by_stream.get(stream).is_some_and(|known| known.epoch <= epoch) {
             self.end(stream);
         }
     }
 
-    /// Replaces everything by what Redis holds. Where the streams were that are not there any more is remembered.
+    /// Replaces all placements with a snapshot from Redis. Streams that are no longer live keep their last home.
     pub fn replace(&mut self, all: impl Iterator<Item = Placement>) {
         let before = std::mem::take(&mut self.by_stream);
         self.by_node.clear();
@@ -86,7 +87,7 @@ impl Placements {
         }
     }
 
-    /// A node has another run, or none: streams on any other run of it are gone. Returns how many.
+    /// Ends a node's streams, except those on the instance `service`. Returns how many were ended.
     pub fn node_changed(&mut self, node: &NodeId, service: Option<&ServiceId>) -> usize {
         if self.on_node(node) == 0 {
             return 0;
@@ -97,7 +98,7 @@ impl Placements {
         streams.len()
     }
 
-    /// Where a stream was that nobody publishes now.
+    /// The last placement of an offline stream.
     pub fn last_home(&self, stream: &StreamId) -> Option<&Placement> {
         self.homes.by_stream.get(stream).map(|home| &home.placement)
     }
@@ -131,7 +132,7 @@ impl Placements {
     }
 }
 
-/// Ended streams remembered at most, about 300 bytes each; the ones that ended first are the first to go.
+/// Maximum number of ended streams, about 300 bytes each. The oldest are evicted first.
 const HOMES_MAX: usize = 50_000;
 
 /// The last publish of an ended stream.
@@ -148,7 +149,7 @@ struct Home {
 #[derive(Debug, Default)]
 struct Homes {
     by_stream: HashMap<StreamId, Home>,
-    /// In the order of their end, each with the number it was noted under; an older note of a stream has no effect.
+    /// In order of ending, each with its sequence number. A stream's superseded entries are ignored.
     order: VecDeque<(u64, StreamId)>,
     noted: u64,
 }
@@ -203,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_changes_loses_its_streams_and_where_they_were_is_remembered() {
+    fn a_node_change_ends_its_streams_and_keeps_their_homes() {
         let mut all = Placements::default();
         let (cam, pub_) = (StreamId::parse("cam").unwrap(), StreamId::parse("pub").unwrap());
         all.live(placement("cam", "n1", 4));

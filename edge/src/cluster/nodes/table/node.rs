@@ -1,4 +1,4 @@
-//! One node: what the cluster says of it, and what this edge met.
+//! One node: its state in the membership, and this edge's own observations.
 
 use super::{Change, SILENCES_MAX};
 use crate::config::Upstream;
@@ -9,7 +9,7 @@ use proto::{
 };
 use url::Url;
 
-/// What this edge met at a node.
+/// This edge's own view of a node's health.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Own {
     #[default]
@@ -18,7 +18,7 @@ pub(super) enum Own {
     Fails,
 }
 
-/// By itself one that only the membership names, and says the rest of.
+/// The default is a node outside `SRS_UPSTREAM`, whose fields the membership fills in.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Node {
     /// `None`: its enrolment has no address that can be used.
@@ -29,9 +29,9 @@ pub(super) struct Node {
     pub(super) region: Option<String>,
     limits: Limits,
     pub(super) service: Option<ServiceId>,
-    /// What the membership said last; `None`: only `SRS_UPSTREAM` names it.
+    /// Its latest membership entry; `None` if it is only in `SRS_UPSTREAM`.
     pub(super) member: Option<ClusterMember>,
-    /// `SRS_UPSTREAM` names it, and stands above the membership for address, weight and zone.
+    /// It is in `SRS_UPSTREAM`, which overrides the membership's address, weight and zone.
     pub(super) fixed: bool,
     pub(super) own: Own,
     pub(super) silences: u32,
@@ -39,7 +39,7 @@ pub(super) struct Node {
 }
 
 impl Node {
-    /// One of `SRS_UPSTREAM`.
+    /// A node from `SRS_UPSTREAM`.
     pub(super) fn fixed(upstream: &Upstream) -> Self {
         Self {
             api: Some(upstream.api.clone()),
@@ -63,7 +63,8 @@ impl Node {
         })
     }
 
-    /// Whether this edge's own experience is against it. A node of the setting has to answer first; a member is believed in until it fails.
+    /// Whether this edge considers it down. An `SRS_UPSTREAM` node must respond first; other members are presumed up
+    /// until they fail.
     pub(super) fn fails(&self) -> bool {
         match self.own {
             Own::Nothing => self.fixed,
@@ -72,7 +73,7 @@ impl Node {
         }
     }
 
-    /// Whether it counts as down for its silence towards this edge, while the cluster holds it up.
+    /// Whether this edge has marked it down for timeouts, although the cluster considers it up.
     pub(super) fn is_silent_alone(&self) -> bool {
         self.own == Own::Fails && self.silences >= SILENCES_MAX && self.member_state() == Some(State::Up)
     }
@@ -82,12 +83,12 @@ impl Node {
         if self.fails() { State::Down } else { self.member_state().unwrap_or(State::Up) }
     }
 
-    /// The cluster says that it is gone.
+    /// Whether the cluster has declared it down.
     pub(super) fn lost(&self) -> bool {
         self.member.as_ref().is_some_and(|member| member.state == NodeState::Down)
     }
 
-    /// Takes what the membership says and tells what that changed.
+    /// Applies a membership entry, and returns the resulting change.
     pub(super) fn learn(&mut self, member: &ClusterMember) -> Option<Change> {
         let before = self.member.replace(member.clone());
         self.limits = Limits {
@@ -110,7 +111,7 @@ impl Node {
             self.service = Some(run.clone());
         }
         let back = was == Some(NodeState::Down) && member.state != NodeState::Down;
-        // One of the setting has to answer first, and is asked for it again only while nothing stands against it.
+        // An `SRS_UPSTREAM` node must respond first, and is polled only while it is not marked as failing.
         if (restarted.is_some() || back) && (!self.fixed || self.own == Own::Fails) {
             (self.own, self.silences) = (Own::Nothing, 0);
         }
@@ -124,7 +125,7 @@ impl Node {
         suspect.then(|| Change::Suspect(member.id.clone()))
     }
 
-    /// As the ring has it.
+    /// Its entry on the ring.
     pub(super) fn member(&self, id: &NodeId) -> Member {
         Member {
             weight: self.weight,
@@ -137,7 +138,7 @@ impl Node {
     }
 }
 
-/// As `SRS_UPSTREAM` says; what it leaves out is where SRS has it by itself, beside its API.
+/// The addresses from `SRS_UPSTREAM`. Omitted ones use the API's host and SRS's default ports.
 fn addresses(upstream: &Upstream) -> NodeAddresses {
     let one = |name: &str, port: u16| {
         let host = upstream.api.host_str()?;

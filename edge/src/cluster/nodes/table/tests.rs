@@ -50,7 +50,7 @@ fn members(version: u64, members: &[Member]) -> Membership {
 }
 
 #[test]
-fn media_ports_are_those_of_the_setting_or_srs_s_defaults() {
+fn media_ports_are_configured_or_srs_defaults() {
     let mut named = upstream(1985, Some("n1"));
     named.endpoints = BTreeMap::from([("rtmp", "1936".to_owned()), ("srt", "10.0.0.9:10081".to_owned())]);
     let mut table = NodeTable::new(&[named]);
@@ -88,7 +88,7 @@ fn a_node_with_another_name_is_not_used() {
 }
 
 #[test]
-fn two_silences_or_one_refused_connection_take_a_node_out() {
+fn two_timeouts_or_one_refused_connection_mark_a_node_down() {
     let mut table = NodeTable::new(&[upstream(1, None), upstream(2, None)]);
     let id = table.record_versions(0, &says("n1", "run1")).unwrap().id;
     assert!((0..5).all(|_| !table.fails(&id, ProbeOutcome::Silent)), "there is no other");
@@ -105,7 +105,7 @@ fn two_silences_or_one_refused_connection_take_a_node_out() {
 }
 
 #[test]
-fn of_silent_nodes_that_the_cluster_holds_up_one_at_a_time_is_taken_out() {
+fn timeouts_mark_only_one_healthy_member_down_at_a_time() {
     let mut table = NodeTable::new(&[]);
     let (one, other) = (node("n1"), node("n2"));
     let both = |version, state| members(version, &[member("n1", "r", state), member("n2", "r", NodeState::Up)]);
@@ -121,7 +121,7 @@ fn of_silent_nodes_that_the_cluster_holds_up_one_at_a_time_is_taken_out() {
 }
 
 #[test]
-fn members_are_believed_until_they_fail_here() {
+fn members_are_presumed_up_until_they_fail() {
     let mut table = NodeTable::new(&[]);
     let up = member("n1", "run1", NodeState::Up);
     assert_eq!(table.learn(&members(7, &[up.clone(), member("n2", "r", NodeState::Joining)])), Ok(Vec::new()));
@@ -136,12 +136,12 @@ fn members_are_believed_until_they_fail_here() {
 }
 
 #[test]
-fn one_of_the_setting_that_failed_is_asked_again_when_the_cluster_has_it_back() {
+fn a_failed_static_node_is_polled_again_when_the_cluster_reports_it_up() {
     let mut table = NodeTable::new(&[upstream(1, Some("n1"))]);
     table.record_versions(0, &says("n1", "run1")).unwrap();
     table.learn(&members(1, &[member("n1", "run1", NodeState::Up)])).unwrap();
     assert!(table.fails(&node("n1"), ProbeOutcome::Refused));
-    // From here on the watch does not look at it any more: it is over.
+    // The watch stops probing a node that the cluster has declared down.
     assert_eq!(table.learn(&members(2, &[member("n1", "run1", NodeState::Down)])).unwrap(), [Change::Lost(node("n1"))]);
     assert_eq!((table.counts(), table.to_poll().len()), ((0, 1), 0));
     table.learn(&members(3, &[member("n1", "run2", NodeState::Up)])).unwrap();
@@ -174,7 +174,7 @@ fn a_restart_seen_here_is_not_undone_by_an_unchanged_membership() {
 }
 
 #[test]
-fn the_setting_stands_above_the_membership_for_addresses_and_below_it_for_states() {
+fn addresses_come_from_the_setting_and_states_from_the_membership() {
     let mut table = NodeTable::new(&[Upstream { weight: 3, ..upstream(1, Some("n1")) }]);
     let drained = Member { draining: true, weight: 9, ..member("n1", "run1", NodeState::Up) };
     table.learn(&members(1, &[drained])).unwrap();
@@ -189,7 +189,7 @@ fn the_setting_stands_above_the_membership_for_addresses_and_below_it_for_states
 }
 
 #[test]
-fn without_anybody_to_ask_all_edges_choose_the_same_home_or_none() {
+fn without_control_api_all_edges_choose_the_same_home_or_none() {
     let all = ["n1", "n2", "n3"].map(|id| member(id, "run", NodeState::Up));
     let (mut here, mut there) = (NodeTable::new(&[]), NodeTable::new(&[]));
     here.learn(&members(1, &all)).unwrap();

@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_in_order_are_fine_and_one_left_out_is_not() {
+    fn a_gap_in_the_sequence_is_detected() {
         let mut numbers = at(10);
         assert_eq!([8, 9, 10, 11, 12].map(|n| numbers.message(n)), [Fine; 5], "the first were on their way");
         assert_eq!(numbers.message(0), Fine, "not numbered");
@@ -124,14 +124,14 @@ mod tests {
     }
 
     #[test]
-    fn a_redis_that_counts_anew_is_noticed() {
+    fn a_counter_reset_is_detected() {
         assert_eq!(at(10).asked(0), Missed);
         let mut numbers = at(10);
         assert_eq!((numbers.message(11), numbers.message(1)), (Fine, Missed));
     }
 
     proptest! {
-        /// Whatever is lost is noticed at the latest with the next reading; when nothing is lost, nothing is read again.
+        /// Every loss is detected by the next poll, and nothing is reloaded without a loss.
         #[test]
         fn every_loss_is_noticed_and_only_losses(lost in proptest::collection::vec(any::<bool>(), 1..40), reads in proptest::collection::vec(any::<bool>(), 40), start in 0_u64..1000) {
             let mut numbers = at(start);
