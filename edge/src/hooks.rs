@@ -1,8 +1,10 @@
-//! Hooks of media nodes, forwarded: an address that outlives any one control-api (`/v1/hooks/…` of the edge beside a node).
+//! Forwards media nodes' hooks, which gives them an address that outlives any one control-api: `/v1/hooks/…` of the
+//! edge next to the node.
 //!
-//! A hook goes to the control-apis in turn (`forward`) and their answer goes back as it is. When none answers, [`core`] decides by the ticket
-//! alone; what was let in or ended so is told to the replica and the other edges, kept in the [`journal`], and handed in ([`Courier`]) as soon
-//! as a control-api takes it. While the journal has an entry of a client, what that client tells next goes behind it, so that order is kept.
+//! A hook is sent to the control-apis in turn (`forward`), and the response is returned unchanged. If none responds,
+//! [`core`] decides from the ticket alone. Such admissions and ends are applied to the replica, published to the other
+//! edges, and kept in the [`journal`] until the [`Courier`] can submit them to a control-api. While a client has a
+//! journal entry, its later hooks are journaled too, which preserves their order.
 
 pub mod core;
 mod forward;
@@ -42,21 +44,21 @@ use std::{
 };
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
-/// Hooks and heartbeats under way at once at most.
+/// Maximum number of hooks and heartbeats in flight.
 const IN_FLIGHT_MAX: usize = 1024;
-/// Hooks from one address: a node whose thousands of clients all come back within seconds stays under it.
+/// The hook rate limit per address. It allows a node's thousands of clients to reconnect within seconds.
 const HOOK_LIMIT: RateLimit = RateLimit::On { per_second: 2_000, burst: 10_000 };
 /// Heartbeats and registrations from one address: SRS sends one in a few seconds, and several nodes may share an address.
-const BEAT_LIMIT: RateLimit = RateLimit::On { per_second: 50, burst: 200 };
-/// Events waiting to be published at most; more reach this edge's own replica only.
+const HEARTBEAT_LIMIT: RateLimit = RateLimit::On { per_second: 50, burst: 200 };
+/// Maximum number of events queued for publishing. Further ones reach only this edge's replica.
 const EVENTS_MAX: usize = 1_024;
-/// How long a hook that asks waits for the journal to be handed in before it is forwarded.
-const SETTLE_MAX: Duration = Duration::from_millis(300);
+/// How long an admission hook waits for the journal to be flushed before it is forwarded.
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The secret a node showed: in the path, never in a log.
+/// The credentials that a node presents in the URL path. The secret must never be logged.
 #[derive(Debug)]
 pub(crate) struct Shown {
-    /// The node it says it is.
+    /// The id that the node claims.
     pub(crate) node: NodeId,
     pub(crate) secret: SecretString,
 }
@@ -86,17 +88,17 @@ pub(crate) struct Hooks {
     state: Mutex<State>,
     events: mpsc::Sender<Event>,
     wake: Notify,
-    /// Whether entries are left, and how often handing in failed.
+    /// The number of journal entries, and of failed flushes.
     left: watch::Sender<(usize, u64)>,
     hooks: Limiter,
     beats: Limiter,
-    /// Whether the last heartbeat was not answered: said once.
+    /// Whether the last heartbeat got no response, so that an outage is logged once.
     unanswered: AtomicBool,
     slots: Semaphore,
 }
 
 impl Hooks {
-    /// The courier is to be run.
+    /// The caller must run the returned courier.
     pub(crate) fn new(control: Control, keeper: Keeper, kv: Kv) -> (Arc<Self>, Courier) {
         let (events, receiver) = mpsc::channel(EVENTS_MAX);
         let hooks = Arc::new(Self {
@@ -107,7 +109,7 @@ impl Hooks {
             wake: Notify::new(),
             left: watch::Sender::new((0, 0)),
             hooks: Limiter::new(HOOK_LIMIT),
-            beats: Limiter::new(BEAT_LIMIT),
+            beats: Limiter::new(HEARTBEAT_LIMIT),
             unanswered: AtomicBool::new(false),
             slots: Semaphore::new(IN_FLIGHT_MAX),
         });
@@ -118,7 +120,7 @@ impl Hooks {
         with(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Notes what became of a hook.
+    /// Counts a hook's outcome.
     pub(crate) fn count(&self, kind: &str, outcome: &str) {
         self.keeper.metrics.hooks.hooks.with_label_values(&[kind, outcome]).inc();
     }
@@ -139,29 +141,31 @@ impl Hooks {
             self.count("unread", "limited");
             return Err(ApiError::RateLimited { retry_after: 1 });
         };
-        // A node that speaks under another's name is for control-api to refuse.
+        // A hook with another node's id is left for control-api to reject.
         let hook: Option<Hook> =
             serde_json::from_slice(&body).ok().filter(|h: &Hook| h.server_id == shown.node.as_str());
         let kind = hook.as_ref().map_or("unread", |hook| hook.action.as_str());
-        let mine = hook.as_ref().filter(|_| body.len() <= core::BODY_BYTES_MAX);
+        let decidable = hook.as_ref().filter(|_| body.len() <= core::BODY_BYTES_MAX);
         let digest = shown.digest();
-        if let Some(answer) = mine.and_then(|hook| self.behind_the_journal(hook, &digest, &body)) {
+        if let Some(answer) = decidable.and_then(|hook| self.behind_the_journal(hook, &digest, &body)) {
             self.wake.notify_one();
             self.count(kind, "accepted");
             return Ok(answer);
         }
         if hook.as_ref().is_some_and(|hook| core::asks(hook.action).is_some()) {
-            self.settle().await;
+            self.wait_for_flush().await;
         }
-        let sure = mine.is_some_and(|hook| !matches!(self.state(|s| self.decide(s, hook, &digest)), Own::No(_)));
+        let can_accept =
+            decidable.is_some_and(|hook| !matches!(self.state(|s| self.decide(s, hook, &digest)), Own::No(_)));
         let outgoing = Outgoing { path: shown.path("srs"), from, body: body.clone(), bearer: None };
-        if let Some(answer) = self.forward(&outgoing, !sure).await {
+        if let Some(answer) = self.forward(&outgoing, !can_accept).await {
             self.learn(hook.as_ref(), digest, &answer);
             self.count(kind, "forwarded");
             return Ok(answer);
         }
-        let verdict = mine.map_or(Err(No::Malformed), |hook| {
-            let verdict = self.state(|state| self.carry_out(state, self.decide(state, hook, &digest), hook, &body));
+        let verdict = decidable.map_or(Err(No::Malformed), |hook| {
+            let verdict =
+                self.state(|state| self.apply_decision(state, self.decide(state, hook, &digest), hook, &body));
             self.wake.notify_one();
             verdict
         });
@@ -169,7 +173,7 @@ impl Hooks {
         Ok(Answer::own(verdict))
     }
 
-    /// Passes a heartbeat or registration on; nobody else can say anything to it.
+    /// Forwards a heartbeat or registration. Only control-api can handle these.
     pub(crate) async fn beat(
         &self,
         kind: &str,
@@ -223,16 +227,17 @@ impl Hooks {
         core::decide(hook, &facts, |session| self.keeper.replica.closed(session))
     }
 
-    /// The answer to what must come after something that is still in the journal.
+    /// Handles a hook locally if it must be ordered after a pending journal entry.
     fn behind_the_journal(&self, hook: &Hook, digest: &[u8; 32], body: &Bytes) -> Option<Answer> {
         let client = core::client(hook)?;
         self.state(|state| {
             let own = state.journal.has(&client).then(|| self.decide(state, hook, digest))?;
-            matches!(own, Own::Opens(..) | Own::Ends(..)).then(|| Answer::own(self.carry_out(state, own, hook, body)))
+            matches!(own, Own::Opens(..) | Own::Ends(..))
+                .then(|| Answer::own(self.apply_decision(state, own, hook, body)))
         })
     }
 
-    fn carry_out(&self, state: &mut State, own: Own, hook: &Hook, body: &Bytes) -> Result<Action, No> {
+    fn apply_decision(&self, state: &mut State, own: Own, hook: &Hook, body: &Bytes) -> Result<Action, No> {
         let now_ms = kit::clock::unix_ms();
         let (client, event) = match own {
             Own::Yes => return Ok(hook.action),
@@ -240,7 +245,7 @@ impl Hooks {
                 tracing::info!(
                     action = hook.action.as_str(),
                     reason = no.as_str(),
-                    "no control-api answers; a hook was refused here"
+                    "control-api is unavailable; hook rejected by the edge"
                 );
                 return Err(no);
             }
@@ -271,33 +276,33 @@ impl Hooks {
         let entry = JournalEntry { node: client.node.clone(), body, at_ms: now_ms };
         let dropped = state.journal.push(client, entry);
         if dropped > 0 {
-            tracing::warn!(dropped, "the journal of hooks is full: its oldest entries are lost");
+            tracing::warn!(dropped, "hook journal is full: dropped its oldest entries");
             self.keeper.metrics.hooks.dropped.inc_by(dropped as u64);
         }
-        self.show(state, false);
+        self.publish_journal_len(state, false);
         if let Some(event) = event {
-            self.tell(&event);
+            self.announce(&event);
         }
         Ok(hook.action)
     }
 
-    /// Tells this edge, and through the courier the others.
-    fn tell(&self, event: &Event) {
+    /// Applies an event at this edge, and queues it for the other edges.
+    fn announce(&self, event: &Event) {
         self.keeper.apply(event);
         if self.events.try_send(event.clone()).is_err() {
-            tracing::debug!("an event of a stream was not published: the queue is full");
+            tracing::debug!("stream event not published: the queue is full");
         }
     }
 
-    /// Shows how long the journal is.
-    fn show(&self, state: &State, failed: bool) {
+    /// Publishes the journal's length to the metric and to waiting hooks.
+    fn publish_journal_len(&self, state: &State, failed: bool) {
         let left = state.journal.len();
         self.keeper.metrics.hooks.journal.set(gauge(left));
         self.left.send_modify(|now| *now = (left, now.1.wrapping_add(u64::from(failed))));
     }
 
-    /// Waits until control-api has the journal, or could not take it, but not long: what it does not know of yet came before this hook.
-    async fn settle(&self) {
+    /// Waits briefly for a journal flush to succeed or fail, because its entries precede this hook.
+    async fn wait_for_flush(&self) {
         let mut left = self.left.subscribe();
         let (entries, failed) = *left.borrow();
         if entries == 0 {
@@ -305,10 +310,10 @@ impl Hooks {
         }
         self.wake.notify_one();
         let settled = left.wait_for(|now| now.0 == 0 || now.1 != failed);
-        drop(tokio::time::timeout(SETTLE_MAX, settled).await);
+        drop(tokio::time::timeout(FLUSH_TIMEOUT, settled).await);
     }
 
-    /// What a control-api's answer says for later, when none answers.
+    /// Remembers control-api's decision, for use during a later outage.
     fn learn(&self, hook: Option<&Hook>, digest: [u8; 32], answer: &Answer) {
         self.state(|state| state.trusted_secrets.record(digest, answer.status));
         let Some((hook, from)) = hook.and_then(|hook| Some((hook, core::client(hook)?))) else { return };

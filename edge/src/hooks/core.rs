@@ -1,9 +1,9 @@
-//! What the edge answers a media node by itself, when no control-api does.
+//! Decides a media node's hooks locally while no control-api responds.
 //!
-//! An edge does not know the nodes' secrets. What stands for authenticity here is the MAC of the ticket alone: it was made by an edge of this
-//! cluster for one node, run and stream, and only a client that was admitted has it. A hook that asks and carries none is refused. One that tells
-//! of an end is believed if its ticket verifies, if its client was let in here, or if a control-api took hooks with the same secret from this node
-//! before; any other is answered with yes, since SRS ignores the answer, and forgotten.
+//! An edge does not know the nodes' secrets, so it relies on the ticket's MAC. An edge of this cluster issued the
+//! ticket for one node, instance and stream, and only an admitted client has it. An admission hook without a ticket is
+//! rejected. An end hook is trusted if its ticket is valid, if its client was admitted here, or if a control-api has
+//! accepted the same secret from this node. Any other is acknowledged, since SRS ignores the response, and discarded.
 
 use proto::{
     ClientId, NodeId, ServiceId, SessionId, StreamId,
@@ -17,28 +17,28 @@ use proto::{
 };
 use std::collections::{HashMap, HashSet, VecDeque};
 
-/// Longest body of a hook that the edge decides itself and writes into its journal, in bytes; SRS sends under 4 KiB.
+/// Maximum size of a hook that the edge decides and journals, in bytes. SRS sends less than 4 KiB.
 pub const BODY_BYTES_MAX: usize = 16 * 1024;
 
 proto::labels! {
-    /// Why SRS is told no.
+    /// Why a hook is rejected.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
     pub enum No {
-        /// Not a hook, or one whose node, run, client or stream is no name.
+        /// Not a hook, or its node, instance, client or stream id is invalid.
         Malformed = "malformed",
         /// It carries no ticket: only control-api can decide about it.
         NoTicket = "no_ticket",
         /// The cluster's secret is not known yet.
         NoSecret = "no_secret",
-        /// Not a ticket of this cluster for this node, run and stream.
+        /// Not a ticket of this cluster for this node, instance and stream.
         Ticket = "ticket",
         /// The ticket is for the other role, or for another ICE session.
         Misfit = "misfit",
-        /// The ticket's first hook comes too late.
+        /// The ticket expired before its first hook.
         Expired = "expired",
-        /// The ticket came with another client before, or its session has ended.
+        /// Another client has used the ticket, or its session has ended.
         Replayed = "replayed",
-        /// Somebody else publishes the stream.
+        /// The stream has another publisher.
         Busy = "busy",
         /// The stream is on another node.
         NotHome = "not_home",
@@ -46,7 +46,7 @@ proto::labels! {
 }
 
 impl No {
-    /// The `code` SRS hears: any integer but 0 refuses; these are the ones control-api would say.
+    /// The `code` returned to SRS. Any integer but 0 is a rejection; these match control-api's.
     pub const fn code(self) -> u16 {
         match self {
             Self::Malformed => 400,
@@ -57,27 +57,27 @@ impl No {
     }
 }
 
-/// What the edge would do with a hook by itself.
+/// The edge's local decision on a hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Own {
     Yes,
-    /// Yes: the client is let in, which is journaled.
+    /// Admit the client, and journal that.
     Opens(Client, Held),
-    /// Yes: what the client held is over, which is journaled. With a placement, the stream is known here to end with it.
+    /// End the client's session, and journal that. With a placement, the stream ends too.
     Ends(Client, Option<Placement>),
-    /// No.
+    /// Reject the hook.
     No(No),
 }
 
-/// What is known when a hook comes.
+/// The state on which a decision is based.
 #[derive(Debug)]
 pub struct Facts<'a> {
     /// Opens tickets; `None` while no secret is known.
     pub keyring: Option<&'a Keyring>,
-    /// Where the hook's stream is, as last heard.
+    /// The last known placement of the hook's stream.
     pub placement: Option<&'a Placement>,
     pub bound: &'a Bound,
-    /// A control-api took hooks with this secret from this node before, or this edge let the client in.
+    /// A control-api has accepted this secret from this node, or this edge admitted the client.
     pub trusted: bool,
     /// Unix milliseconds.
     pub now_ms: u64,
@@ -103,7 +103,7 @@ pub const fn asks(action: Action) -> Option<Role> {
     }
 }
 
-/// Whether a hook tells of an end.
+/// Whether a hook reports the end of a session.
 pub const fn ends(action: Action) -> bool {
     matches!(action, Action::OnUnpublish | Action::OnStop | Action::OnClose)
 }
@@ -144,12 +144,12 @@ fn opens(
         Misfit::Role | Misfit::Ufrag => No::Misfit,
     })?;
     if ticket.pull {
-        // An edge that takes the stream for its viewers: that is nobody's session.
+        // An edge is pulling the stream for its viewers, which is not a session.
         return if ticket.expired(facts.now_ms / 1000) { Err(No::Expired) } else { Ok(None) };
     }
     match facts.bound.client(&ticket.session) {
         Some(known) if known == from => {}
-        // Its edge took the publisher to another node, under the next epoch.
+        // Its edge has moved the publisher to another node, under the next epoch.
         Some(known) if role == Role::Publish && facts.bound.of(known).is_some_and(|held| held.epoch < ticket.epoch) => {
         }
         Some(_) => return Err(No::Replayed),
@@ -173,7 +173,7 @@ fn opens(
 fn ended(hook: &Hook, from: Client, facts: &Facts<'_>) -> Own {
     let session = match (facts.bound.of(&from), ticket(hook, &from, facts.keyring)) {
         (Some(held), _) => Some(held.session),
-        // A second client with the same ticket was refused, and SRS tells of its end all the same: that is nobody's.
+        // SRS also reports the end of a second client that was rejected for reusing the ticket. It has no session.
         (None, Ok((_, ticket))) if facts.bound.client(&ticket.session).is_some_and(|known| *known != from) => {
             return Own::Yes;
         }
@@ -186,19 +186,19 @@ fn ended(hook: &Hook, from: Client, facts: &Facts<'_>) -> Own {
     Own::Ends(from, over.cloned())
 }
 
-/// Clients remembered at most, about 400 bytes each; the ones met first are the first to be forgotten.
+/// Maximum number of tracked clients, about 400 bytes each. The oldest are evicted first.
 pub const BOUND_MAX: usize = 65_536;
 
-/// A connection at a media node: node, its run, and its name there.
+/// A connection at a media node, identified by node, instance and client id.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Client {
     pub node: NodeId,
     pub service: ServiceId,
-    /// What that run calls the connection.
+    /// The instance's id for the connection.
     pub id: ClientId,
 }
 
-/// What a client was let in for.
+/// The session for which a client was admitted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Held {
     pub stream: StreamId,
@@ -213,7 +213,7 @@ pub struct Held {
 }
 
 impl Held {
-    /// Where the stream is by this publisher.
+    /// The stream's placement with this publisher.
     pub fn placement(&self, client: &Client) -> Placement {
         Placement {
             stream: self.stream.clone(),
@@ -232,17 +232,17 @@ impl Held {
 pub struct Bound {
     by_client: HashMap<Client, Held>,
     by_session: HashMap<SessionId, Client>,
-    /// In the order they were met; those that ended stay until they come to the front.
+    /// In insertion order. Ended sessions stay until they reach the front.
     order: VecDeque<SessionId>,
 }
 
 impl Bound {
-    /// What a client holds.
+    /// A client's session.
     pub fn of(&self, client: &Client) -> Option<&Held> {
         self.by_client.get(client)
     }
 
-    /// Who holds a session.
+    /// A session's client.
     pub fn client(&self, session: &SessionId) -> Option<&Client> {
         self.by_session.get(session)
     }
@@ -274,32 +274,32 @@ impl Bound {
         }
     }
 
-    /// A client is gone. Its session stays bound to it, so that its ticket opens nothing for somebody else.
+    /// Removes a client. Its session stays bound to it, so that no other client can replay its ticket.
     pub fn release(&mut self, client: &Client) -> Option<Held> {
         self.by_client.remove(client)
     }
 
-    /// Publishers that are here, with their placements.
+    /// The connected publishers, with their placements.
     pub fn publishers(&self) -> impl Iterator<Item = (&Client, Placement)> {
         let here = self.by_client.iter().filter(|(_, held)| held.role == Role::Publish);
         here.map(|(client, held)| (client, held.placement(client)))
     }
 }
 
-/// Secrets remembered at most, by their hash; all are forgotten when there are more.
+/// Maximum number of secret hashes. The set is cleared when it overflows.
 pub(super) const TRUSTED_MAX: usize = 4_096;
 
-/// The memory: hashes of a node's id with its secret.
+/// Hashes of the node ids and secrets that control-api has accepted.
 #[derive(Debug, Default)]
 pub(super) struct TrustedSecrets(HashSet<[u8; 32]>);
 
 impl TrustedSecrets {
-    /// Whether a control-api took this secret.
+    /// Whether a control-api has accepted this secret.
     pub(super) fn has(&self, digest: &[u8; 32]) -> bool {
         self.0.contains(digest)
     }
 
-    /// What a control-api's status says of a secret: 200 that it is the node's, a refusal that it is not; any other says nothing.
+    /// Trusts a secret after a 200 from control-api, and removes it after a rejection. Other statuses change nothing.
     pub(super) fn record(&mut self, digest: [u8; 32], status: u16) {
         match status {
             200 => {
@@ -381,7 +381,7 @@ mod trusted_secrets_tests {
     use super::*;
 
     #[test]
-    fn a_secret_is_believed_until_it_is_refused_and_memory_is_bounded() {
+    fn a_secret_is_trusted_until_it_is_rejected_and_memory_is_bounded() {
         let mut trusted_secrets = TrustedSecrets::default();
         trusted_secrets.record([1; 32], 200);
         trusted_secrets.record([1; 32], 503);

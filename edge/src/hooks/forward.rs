@@ -1,4 +1,4 @@
-//! Hooks and heartbeats on their way to a control-api, and its answer on the way back.
+//! Forwards hooks and heartbeats to a control-api, and returns its response.
 
 use super::{Hooks, core::No};
 use crate::cluster::srs;
@@ -11,28 +11,29 @@ use std::{net::IpAddr, time::Duration};
 use tokio::time::{Instant, sleep_until};
 use url::Url;
 
-/// How long a control-api has the field to itself before the next is asked as well.
-const EACH: Duration = Duration::from_millis(300);
-/// How long an answer is waited for when the edge could only say no: control-api watches a silent publisher for 2 s before a takeover.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// Control-apis asked for one hook at most.
-const TRIED_MAX: usize = 8;
-/// Largest answer that is passed on, in bytes; control-api's have under 200.
-const ANSWER_BYTES_MAX: usize = 16 * 1024;
+/// How long to wait for a control-api before also trying the next.
+const HEDGE_DELAY: Duration = Duration::from_millis(300);
+/// The timeout if the edge itself could only reject the hook. control-api watches a silent publisher for 2 s before a
+/// takeover.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Maximum number of control-apis tried per hook.
+const ATTEMPTS_MAX: usize = 8;
+/// Maximum response size, in bytes. control-api sends fewer than 200.
+const RESPONSE_BYTES_MAX: usize = 16 * 1024;
 
-/// What is sent on.
+/// A request to forward.
 #[derive(Debug)]
 pub(super) struct Outgoing {
     /// The path: it may hold a node's secret.
     pub(super) path: SecretString,
     pub(super) from: IpAddr,
-    /// The body as it came.
+    /// The unmodified body.
     pub(super) body: Bytes,
     /// `Authorization` of a registration.
     pub(super) bearer: Option<SecretString>,
 }
 
-/// What a control-api said.
+/// The response to a hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
@@ -42,7 +43,7 @@ pub(crate) struct Answer {
 }
 
 impl Answer {
-    /// What SRS takes as yes or no from the edge itself: HTTP 200 with a body whose `code` is the integer 0, or is not.
+    /// The edge's own response. SRS expects HTTP 200 with an integer `code`, where 0 accepts.
     pub(super) fn own(verdict: Result<Action, No>) -> Self {
         let body = match verdict {
             Ok(Action::OnForward) => r#"{"code":0,"data":{"urls":[]}}"#.to_owned(),
@@ -52,7 +53,7 @@ impl Answer {
         Self { status: 200, kind: Some("application/json".to_owned()), body: body.into() }
     }
 
-    /// Whether SRS takes it as yes.
+    /// Whether SRS treats it as an acceptance.
     pub(super) fn is_yes(&self) -> bool {
         let code = || serde_json::from_slice::<serde_json::Value>(&self.body).ok()?.get("code")?.as_i64();
         self.status == 200 && code() == Some(0)
@@ -60,21 +61,21 @@ impl Answer {
 }
 
 impl Hooks {
-    /// The first answer. Each control-api that does not answer within [`EACH`], refuses the connection or says 5xx is passed over for the next;
-    /// one that is only slow may still answer. `None`: none did, by the end of their turns or, with `patient`, of [`PATIENCE`].
+    /// Returns the first response. The next control-api is tried after [`HEDGE_DELAY`], a refused connection or a 5xx; a slow
+    /// one may still respond. `None` if none has by the end of the last delay or, with `patient`, within [`RESPONSE_TIMEOUT`].
     pub(super) async fn forward(&self, request: &Outgoing, patient: bool) -> Option<Answer> {
-        let mut waiting = self.control.origins().into_iter().take(TRIED_MAX);
-        let give_up = Instant::now() + PATIENCE;
+        let mut waiting = self.control.origins().into_iter().take(ATTEMPTS_MAX);
+        let give_up = Instant::now() + RESPONSE_TIMEOUT;
         let mut asked = FuturesUnordered::new();
         let mut turn = Instant::now();
         loop {
             match waiting.next() {
                 Some(origin) => {
                     asked.push(self.one(origin, request));
-                    turn = Instant::now() + EACH;
+                    turn = Instant::now() + HEDGE_DELAY;
                 }
                 None if asked.is_empty() => return None,
-                // All had their turn and it is over: nobody is left to wait for, unless there is patience.
+                // Every control-api has been tried, and the last delay has passed.
                 None if Instant::now() >= turn && !patient => return None,
                 None if Instant::now() >= turn => turn = give_up,
                 None => {}
@@ -98,21 +99,22 @@ impl Hooks {
     async fn one(&self, origin: Url, request: &Outgoing) -> Option<Answer> {
         let mut url = origin;
         url.set_path(request.path.expose_secret());
-        let mut post = self.control.http.post(url).timeout(PATIENCE).header(header::CONTENT_TYPE, "application/json");
+        let mut post =
+            self.control.http.post(url).timeout(RESPONSE_TIMEOUT).header(header::CONTENT_TYPE, "application/json");
         post = post.header("x-forwarded-for", request.from.to_canonical().to_string()).body(request.body.clone());
         if let Some(bearer) = &request.bearer {
             post = post.header(header::AUTHORIZATION, bearer.expose_secret());
         }
-        // The URL holds the node's secret: it is in no log.
-        let log = |error: reqwest::Error| tracing::debug!(error = %error.without_url(), "a control-api took no hook");
+        // The URL contains the node's secret, so it must not be logged.
+        let log = |error: reqwest::Error| tracing::debug!(error = %error.without_url(), "cannot forward a hook to a control-api");
         let response = post.send().await.map_err(log).ok()?;
         let status = response.status();
         if status.is_server_error() || status == reqwest::StatusCode::REQUEST_TIMEOUT {
-            tracing::debug!(%status, "a control-api took no hook");
+            tracing::debug!(%status, "cannot forward a hook to a control-api");
             return None;
         }
         let kind = response.headers().get(header::CONTENT_TYPE).and_then(|v| v.to_str().ok()).map(str::to_owned);
-        let body = srs::read(response, ANSWER_BYTES_MAX).await.ok()?;
+        let body = srs::read(response, RESPONSE_BYTES_MAX).await.ok()?;
         Some(Answer { status: status.as_u16(), kind, body })
     }
 }

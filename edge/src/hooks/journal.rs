@@ -1,4 +1,4 @@
-//! Hooks that were answered here and that no control-api knows of yet, in their order.
+//! An ordered journal of the hooks that this edge has decided and not yet submitted to a control-api.
 
 use super::{Hooks, core::Client};
 use crate::cluster::control::ControlError;
@@ -18,9 +18,9 @@ use std::{
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-/// Bytes of bodies kept at most. A hook of SRS has about 600, so [`ENTRIES_MAX`] is reached first unless a node writes long ones.
+/// Maximum total size of the bodies. An SRS hook has about 600 bytes, so [`ENTRIES_MAX`] is normally reached first.
 pub const BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Bytes of bodies handed in at once at most.
+/// Maximum size of the bodies in one batch.
 pub const BATCH_BYTES_MAX: usize = 512 * 1024;
 
 #[derive(Debug)]
@@ -48,7 +48,7 @@ pub struct Batch {
 }
 
 impl Journal {
-    /// Appends; says how many of the oldest had to go to make room.
+    /// Appends an entry. Returns how many old entries were dropped to make room.
     pub fn push(&mut self, client: Client, entry: JournalEntry) -> usize {
         let mut dropped = 0;
         while self.lines.len() >= ENTRIES_MAX || (self.bytes + entry.body.len() > BYTES_MAX && !self.lines.is_empty()) {
@@ -77,12 +77,12 @@ impl Journal {
         self.lines.len()
     }
 
-    /// Whether there is none.
+    /// Whether the journal is empty.
     pub fn is_empty(&self) -> bool {
         self.lines.is_empty()
     }
 
-    /// Whether a client has an entry here: what it tells next must come after it.
+    /// Whether a client has an entry, which its later hooks must follow.
     pub fn has(&self, client: &Client) -> bool {
         self.clients.contains_key(client)
     }
@@ -102,7 +102,7 @@ impl Journal {
         (!batch.entries.is_empty()).then_some(batch)
     }
 
-    /// A batch was taken: its entries are dropped, those of them that are still here.
+    /// Removes the remaining entries of an acknowledged batch.
     pub fn taken(&mut self, batch: &Batch) {
         while self.lines.front().is_some_and(|line| line.number <= batch.last) {
             self.pop();
@@ -110,23 +110,23 @@ impl Journal {
     }
 }
 
-/// Between two tries while no control-api takes the journal.
-const AGAIN: Duration = Duration::from_millis(500);
-/// How long Redis keeps a placement that no control-api knows of, unless it is told again: control-api may find it void.
-const PLACED_FOR: Duration = Duration::from_secs(60);
-/// Every so many tries, about 5 s, streams that only the journal knows of are published again: a Redis that was unavailable or flushed lacks them.
-const TELL_AGAIN_EVERY: u32 = 10;
-/// Streams told again at once at most.
+/// The delay between attempts while no control-api accepts the journal.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+/// The TTL of a placement that no control-api knows yet. It must expire, because control-api may reject it.
+const PLACEMENT_TTL: Duration = Duration::from_secs(60);
+/// Journaled streams are republished after this many attempts (about 5 s), in case Redis was unavailable or flushed.
+const REPUBLISH_ATTEMPTS: u32 = 10;
+/// Maximum number of streams republished at once.
 const REPUBLISHED_MAX: usize = 1_000;
-/// How long the last try may take when the process ends.
-const LAST_TRY: Duration = Duration::from_secs(2);
+/// Limits the last flush, at shutdown.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(crate) struct Courier {
     pub(super) hooks: Arc<Hooks>,
     pub(super) kv: Kv,
     pub(super) events: mpsc::Receiver<Event>,
-    /// Entries handed in at once; 1 while it is looked for the one that control-api refuses.
+    /// The batch size; 1 while isolating an entry that control-api rejects.
     pub(super) batch: usize,
 }
 
@@ -134,11 +134,11 @@ impl Courier {
     /// Runs until `stop`, then tries once more.
     pub(crate) async fn run(mut self, stop: CancellationToken) {
         stop.run_until_cancelled(self.forever()).await;
-        if tokio::time::timeout(LAST_TRY, self.hand_in()).await != Ok(true) {
+        if tokio::time::timeout(SHUTDOWN_TIMEOUT, self.flush()).await != Ok(true) {
             let left = self.hooks.state(|state| state.journal.len());
             tracing::warn!(
                 left,
-                "hooks that no control-api knows of are lost with this edge: the next reconciliation finds what they were about"
+                "hook journal not flushed before shutdown; the next reconciliation will restore the state"
             );
         }
     }
@@ -154,15 +154,15 @@ impl Courier {
                     continue;
                 }
                 () = self.hooks.wake.notified() => {}
-                () = tokio::time::sleep(AGAIN), if left => {}
+                () = tokio::time::sleep(RETRY_INTERVAL), if left => {}
             }
-            if self.hand_in().await {
+            if self.flush().await {
                 tries = 0;
                 continue;
             }
             tries = tries.wrapping_add(1);
-            if tries.is_multiple_of(TELL_AGAIN_EVERY) {
-                self.tell_again();
+            if tries.is_multiple_of(REPUBLISH_ATTEMPTS) {
+                self.republish();
             }
         }
     }
@@ -170,30 +170,30 @@ impl Courier {
     async fn publish(&self, event: Event) {
         let mut commands = Vec::new();
         if let Event::StreamLive { placement, .. } = &event {
-            commands.extend(placed::place(placement, PLACED_FOR));
+            commands.extend(placed::place(placement, PLACEMENT_TTL));
         } else if let Event::StreamEnded { stream, epoch, .. } = &event {
             commands.push(placed::unplace(stream, *epoch));
         }
-        // Unnumbered: the numbers are those of control-api's events, none of which this stands for.
+        // Only control-api's events have sequence numbers.
         let Ok(json) = serde_json::to_vec(&EventEnvelope { n: 0, total: 0, event }) else { return };
         commands.push(Cmd::publish(keys::EVENTS, json));
         if let Err(error) = self.kv.run(commands).await {
-            tracing::debug!(%error, "an event of a stream could not be published");
+            tracing::debug!(%error, "cannot publish a stream event");
         }
     }
 
-    fn tell_again(&self) {
+    fn republish(&self) {
         let unknown: Vec<Placement> = self.hooks.state(|state| {
             let here = state.bound.publishers().filter(|(client, _)| state.journal.has(client));
             here.map(|(_, placement)| placement).take(REPUBLISHED_MAX).collect()
         });
         for placement in unknown {
-            self.hooks.tell(&Event::StreamLive { placement, owner: None, moved: false });
+            self.hooks.announce(&Event::StreamLive { placement, owner: None, moved: false });
         }
     }
 
-    /// Hands in batch by batch; whether nothing is left.
-    async fn hand_in(&mut self) -> bool {
+    /// Submits the journal in batches. Returns whether it is now empty.
+    async fn flush(&mut self) -> bool {
         loop {
             let Some(batch) = self.hooks.state(|state| state.journal.batch(self.batch)) else { return true };
             let count = batch.entries.len();
@@ -202,7 +202,7 @@ impl Courier {
                 Ok(()) => {
                     self.batch = BATCH_MAX;
                     self.hooks.keeper.metrics.hooks.handed_in.inc_by(count as u64);
-                    tracing::info!(count, "control-api took hooks that were answered here");
+                    tracing::info!(count, "submitted journaled hooks to control-api");
                 }
                 Err(ControlError::Refused(status)) if is_about_content(status) && count > 1 => {
                     self.batch = 1;
@@ -211,23 +211,23 @@ impl Courier {
                 Err(ControlError::Refused(status)) if is_about_content(status) => {
                     self.batch = BATCH_MAX;
                     self.hooks.keeper.metrics.hooks.dropped.inc_by(count as u64);
-                    tracing::error!(%status, "control-api refuses an entry of the journal of hooks; it is dropped");
+                    tracing::error!(%status, "control-api rejected a hook journal entry; dropping it");
                 }
                 Err(error) => {
-                    tracing::debug!(%error, "the journal of hooks could not be handed in");
-                    self.hooks.state(|state| self.hooks.show(state, true));
+                    tracing::debug!(%error, "cannot submit the hook journal");
+                    self.hooks.state(|state| self.hooks.publish_journal_len(state, true));
                     return false;
                 }
             }
             self.hooks.state(|state| {
                 state.journal.taken(&batch);
-                self.hooks.show(state, false);
+                self.hooks.publish_journal_len(state, false);
             });
         }
     }
 }
 
-/// Whether trying the same again is of no use.
+/// Whether the content was rejected, so that a retry cannot succeed.
 fn is_about_content(status: StatusCode) -> bool {
     matches!(status, StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE | StatusCode::UNPROCESSABLE_ENTITY)
 }
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_came_while_a_batch_was_out_stays() {
+    fn entries_added_while_a_batch_is_in_flight_are_kept() {
         let mut journal = Journal::default();
         (0..3).for_each(|at| {
             journal.push(client("a"), entry(at, 1));

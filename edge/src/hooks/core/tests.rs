@@ -30,7 +30,7 @@ impl Case {
         decide(hook, &facts, |session| *session == SessionId::from_bytes([66; 16]))
     }
 
-    /// A ticket for node `n1`, run `run1`, stream `cam`, good for another second.
+    /// A ticket for node `n1`, instance `run1` and stream `cam`, valid for another second.
     fn ticket(&self, role: Role, session: u8) -> String {
         self.ticket_of(role, session, 4)
     }
@@ -52,7 +52,7 @@ impl Case {
         ticket.seal(&self.keys.current, Scope { node: &node, service: &service, stream: &stream })
     }
 
-    /// Decides and takes in what follows, as the shell does.
+    /// Decides and applies the result, as `Hooks` does.
     fn step(&mut self, hook: &Hook) -> Own {
         let own = self.decide(hook);
         match own.clone() {
@@ -107,7 +107,7 @@ fn at(node: &str, epoch: u64, session: u8) -> Placement {
 }
 
 #[test]
-fn a_publisher_comes_and_goes() {
+fn a_publisher_is_admitted_and_ended() {
     let mut case = Case::new();
     let ticket = case.ticket(Role::Publish, 1);
     assert!(matches!(case.step(&hook("on_publish", "a", &ticket)), Own::Opens(_, held) if held.epoch == 4));
@@ -122,7 +122,7 @@ fn a_publisher_comes_and_goes() {
 }
 
 #[test]
-fn a_publisher_that_moved_is_let_in_under_the_next_epoch() {
+fn a_publisher_that_moved_is_admitted_under_the_next_epoch() {
     let mut case = Case::new();
     let (first, next) = (case.ticket(Role::Publish, 1), case.ticket_of(Role::Publish, 1, 5));
     case.step(&hook("on_publish", "a", &first));
@@ -141,7 +141,7 @@ fn on_close_names_no_stream_and_ends_what_its_client_held() {
 }
 
 #[test]
-fn only_tickets_for_this_very_place_and_time_open_anything() {
+fn admission_needs_an_unexpired_ticket_with_the_right_scope() {
     let mut case = Case::new();
     let (publish, play) = (case.ticket(Role::Publish, 1), case.ticket(Role::Play, 2));
     assert_eq!(case.decide(&bare("on_publish", "a")), Own::No(No::NoTicket));
@@ -168,7 +168,7 @@ fn only_tickets_for_this_very_place_and_time_open_anything() {
 }
 
 #[test]
-fn without_secrets_nobody_is_let_in() {
+fn without_secrets_no_client_is_admitted() {
     let case = Case::new();
     let facts = Facts { keyring: None, placement: None, bound: &case.bound, trusted: true, now_ms: NOW_MS };
     let hook = hook("on_publish", "a", &case.ticket(Role::Publish, 1));
@@ -176,7 +176,7 @@ fn without_secrets_nobody_is_let_in() {
 }
 
 #[test]
-fn a_newer_publisher_stands_and_viewers_stay_at_its_home() {
+fn a_newer_publisher_wins_and_viewers_stay_at_its_home() {
     let mut case = Case::new();
     let (publish, play) = (case.ticket(Role::Publish, 1), case.ticket(Role::Play, 2));
     let of = |case: &mut Case, placement, hook: &Hook| {
@@ -192,7 +192,7 @@ fn a_newer_publisher_stands_and_viewers_stay_at_its_home() {
 }
 
 #[test]
-fn an_end_needs_somebody_who_vouches_for_it() {
+fn an_end_hook_must_be_authenticated() {
     let mut case = Case::new();
     case.placement = Some(at("n1", 4, 1));
     assert_eq!(case.decide(&bare("on_unpublish", "a")), Own::Yes);
@@ -219,7 +219,7 @@ fn a_viewers_end_is_not_the_publishers() {
 }
 
 proptest! {
-    /// Whatever comes in whatever order, one session never has two clients, and a stream has one publisher.
+    /// For any sequence of hooks, a session has at most one client and a stream at most one publisher.
     #[test]
     fn one_client_a_session(steps in proptest::collection::vec((0_usize..5, 0_u8..3, 1_u8..4), 0..60)) {
         let mut case = Case::new();
