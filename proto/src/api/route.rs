@@ -7,7 +7,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 
-/// The response to `GET /v1/streams/{stream}/route`. Fields other than `stream`, `placement` and `relays` need `?explain=1`.
+/// The response to `GET /v1/streams/{stream}/route`. Fields other than `stream` and `placement` need `?explain=1`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct Route {
     /// The stream.
