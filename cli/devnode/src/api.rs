@@ -1,7 +1,8 @@
-//! The part of SRS's HTTP API that services use: `/api/v1/{versions,streams,clients}`, and what its exporter says.
+//! The subset of SRS's HTTP API that the services use: `/api/v1/{versions,streams,clients}`, and its exporter's
+//! metrics.
 //!
-//! Errors are `{"code":N}` with status 200, an unknown path answers the root listing, `count` is at least 10: all as
-//! at SRS 5.0.216 (`srs_app_http_api.cpp`).
+//! As in SRS 5.0.216 (`srs_app_http_api.cpp`), errors are `{"code":N}` with status 200, an unknown path returns the
+//! root listing, and `count` is at least 10.
 
 use super::{
     heartbeat::memory_kib,
@@ -16,7 +17,7 @@ use serde_json::{Value, json};
 
 /// SRS: `ERROR_RTMP_CLIENT_NOT_FOUND`.
 const CLIENT_NOT_FOUND: u32 = 2049;
-/// Smallest and default page.
+/// The minimum and default page size.
 const PAGE_MIN: usize = 10;
 /// The one virtual host.
 const VHOST: &str = "vid-default";
@@ -45,7 +46,7 @@ pub(crate) async fn handle(node: Node, call: Call) -> Answer {
         }
     };
     let Identity { server_id, service_id, pid } = &node.identity;
-    // What every good answer begins with.
+    // The fields of every successful response.
     let mut body = json!({"code": 0, "server": server_id, "service": service_id, "pid": pid.to_string()});
     body[name] = value;
     reply(StatusCode::OK, "application/json", body.to_string())
@@ -57,7 +58,7 @@ fn versions() -> Value {
            "software": concat!("keystone-devnode/", env!("CARGO_PKG_VERSION"))})
 }
 
-/// What SRS's exporter says, under the same names; it has no metrics of single streams.
+/// The metrics of SRS's exporter, under the same names. It has no per-stream metrics.
 fn metrics(node: &Node) -> String {
     let registry = node.registry();
     let (received, sent) = registry.traffic();

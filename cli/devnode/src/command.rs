@@ -5,11 +5,11 @@ use str0m::Rtc;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-/// What others ask of the media task.
+/// A request to the media task.
 #[derive(Debug)]
 pub(crate) enum Command {
     Join(Box<Joining>),
-    /// Take a session's media down; `done` is answered when it is.
+    /// Stops a session's media, then signals `done`.
     Leave {
         client_id: String,
         done: oneshot::Sender<()>,

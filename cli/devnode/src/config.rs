@@ -26,7 +26,7 @@ pub struct Devnode {
     pub rtc: u16,
 }
 
-/// Where the built-in node sends its hooks and heartbeats. The node's secret is in both, so they are no arguments.
+/// The hook and heartbeat URLs. Both contain the node's secret, so they are not command line arguments.
 #[derive(Default)]
 pub(crate) struct HookUrls {
     /// `DEVNODE_HOOK_URL`.
@@ -38,7 +38,7 @@ pub(crate) struct HookUrls {
 proto::debug_fields!(HookUrls {});
 
 impl HookUrls {
-    /// Reads the process environment; an empty variable is an absent one.
+    /// Reads the process environment. An empty variable counts as unset.
     #[expect(clippy::disallowed_methods, reason = "this is config.rs")]
     pub(crate) fn from_process() -> Self {
         let get = |name| std::env::var(name).ok().filter(|url| !url.is_empty());

@@ -1,25 +1,26 @@
-//! The heartbeat: one POST an interval with load and ports. First beat after one interval, none at the end.
+//! The heartbeat: a periodic POST with load and ports. The first is sent after one interval, and none at shutdown.
 
 use super::{identity::VERSION, shared::Node};
 use reqwest::header;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// Beats until it is dropped.
+/// Sends heartbeats until it is dropped.
 pub(crate) async fn run(node: Node, http: reqwest::Client, url: String, interval: Duration) {
     let mut beats = tokio::time::interval_at(tokio::time::Instant::now() + interval, interval);
     beats.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         beats.tick().await;
         let request = http.post(&url).header(header::CONTENT_TYPE, "application/json").body(body(&node).to_string());
-        // The reply is not looked at, as at SRS; the URL holds a secret and stays out of the log.
+        // Like SRS, this ignores the response. The URL contains a secret, so it is not logged.
         if let Err(error) = request.send().await {
             tracing::warn!(error = %error.without_url(), "heartbeat not delivered");
         }
     }
 }
 
-/// Of SRS's summaries what control-api reads. Ports are in SRS's grammar: a bare RTMP port, `ip:port`, `udp://ip:port`. There is no `srt` key: no SRT here.
+/// The fields of SRS's summaries that control-api reads. Ports use SRS's syntax: a bare RTMP port, `ip:port`,
+/// `udp://ip:port`. There is no `srt` key, because this node has no SRT.
 fn body(node: &Node) -> Value {
     let (identity, ends) = (&node.identity, &node.endpoints);
     let clients = node.registry().clients.len();
@@ -35,7 +36,7 @@ fn body(node: &Node) -> Value {
     })
 }
 
-/// Resident memory of this process; 0 where the system does not tell.
+/// Resident memory of this process; 0 if unavailable.
 pub(crate) fn memory_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));

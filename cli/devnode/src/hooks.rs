@@ -1,7 +1,7 @@
-//! HTTP hooks in SRS's form: bodies, headers, the strict rule of what counts as yes.
+//! SRS-compatible HTTP hooks: the same bodies and headers, and the same strict check of the response.
 //!
-//! `on_connect`, `on_publish` and `on_play` are asked and awaited; ends of WebRTC sessions are told by one
-//! serial worker, so a slow receiver delays the ones behind it, as it does at SRS. No retry, ever.
+//! `on_connect`, `on_publish` and `on_play` are awaited. One worker reports the ends of WebRTC sessions serially, so a
+//! slow receiver delays later ones, as in SRS. Hooks are never retried.
 //!
 //! Source: SRS 5.0.216 `srs_app_http_hooks.cpp`; bodies and reply matrix captured from it.
 
@@ -13,12 +13,12 @@ use tokio::sync::mpsc;
 
 /// SRS gives a hook 30 s to connect, and 30 s to answer.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Ends waiting to be told; beyond that they are dropped with an error in the log.
+/// Maximum number of queued end hooks. Further ones are dropped and logged.
 const QUEUE_MAX: usize = 1_024;
-/// Longest reply looked at, bytes.
+/// Maximum response size, in bytes.
 const REPLY_BYTES_MAX: usize = 64 * 1024;
 
-/// Caller of one hook URL; without one everything is allowed and nothing is told.
+/// The client for one hook URL. Without a URL, every client is admitted and no hooks are sent.
 pub(crate) struct Hooks {
     identity: Identity,
     target: Option<(reqwest::Client, String)>,
@@ -29,7 +29,7 @@ pub(crate) struct Hooks {
 proto::debug_fields!(Hooks {});
 
 impl Hooks {
-    /// The second half is the worker's queue, for [`Hooks::tell_in_order`].
+    /// Also returns the worker's queue, for [`Hooks::tell_in_order`].
     pub(crate) fn new(identity: Identity, target: Option<(reqwest::Client, String)>) -> (Self, mpsc::Receiver<Hook>) {
         let (queue, jobs) = mpsc::channel(QUEUE_MAX);
         (Self { identity, target, queue }, jobs)
@@ -37,7 +37,7 @@ impl Hooks {
 
     /// A hook about a client.
     pub(crate) fn about(&self, action: Action, subject: &Subject) -> Hook {
-        // The end of a connection names no stream, and its begin no URL of one.
+        // `on_close` has no stream name, and `on_connect` no stream URL.
         let unless = |none: &[Action], text: &str| if none.contains(&action) { String::new() } else { text.to_owned() };
         let close = &[Action::OnClose];
         Hook {
@@ -55,12 +55,12 @@ impl Hooks {
         }
     }
 
-    /// Asks about a client; true means go on.
+    /// Sends a hook about a client, and returns whether it was accepted.
     pub(crate) async fn ask(&self, action: Action, subject: &Subject) -> bool {
         self.send(&self.about(action, subject)).await
     }
 
-    /// Posts a hook; true is a yes.
+    /// Posts a hook, and returns whether it was accepted.
     pub(crate) async fn send(&self, hook: &Hook) -> bool {
         let Some((http, url)) = &self.target else { return true };
         let posted = post(http, url, hook).await;
@@ -70,7 +70,7 @@ impl Hooks {
         posted.is_ok()
     }
 
-    /// Queues what nobody waits for.
+    /// Queues a hook whose response does not matter.
     pub(crate) fn tell(&self, hook: Hook) {
         let (action, client_id) = (hook.action, hook.client_id.clone());
         if self.target.is_some() && self.queue.try_send(hook).is_err() {
@@ -78,7 +78,7 @@ impl Hooks {
         }
     }
 
-    /// The worker: one hook after the other.
+    /// The worker, which sends the queued hooks one at a time.
     pub(crate) async fn tell_in_order(&self, mut jobs: mpsc::Receiver<Hook>) {
         while let Some(hook) = jobs.recv().await {
             self.send(&hook).await;
@@ -98,7 +98,7 @@ pub(crate) fn client(identity: &Identity) -> Result<reqwest::Client, reqwest::Er
         .build()
 }
 
-/// Why a reply is no yes.
+/// Why a hook was not accepted.
 #[derive(Debug, thiserror::Error)]
 enum NotAccepted {
     #[error("no answer: {0}")]
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_strict_yes_is_a_yes() {
+    fn only_an_exact_zero_is_accepted() {
         for yes in ["0", r#"{"code":0}"#, r#"{"code":0,"more":[1]}"#] {
             assert!(accepted(yes.as_bytes()), "{yes}");
         }

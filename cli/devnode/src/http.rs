@@ -1,5 +1,4 @@
-//! HTTP/1.1 the way SRS 5 speaks it: every answer closes the connection, and an error is a connection closed without a
-//! single byte of answer ([`Hangup`]).
+//! HTTP/1.1 as in SRS 5: every response closes the connection, and an error closes it without a response ([`Hangup`]).
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
@@ -19,19 +18,19 @@ use tokio::{
     task::JoinSet,
 };
 
-/// Longest body read, bytes; a browser's offer has about 7,000.
+/// Maximum body size, in bytes. A browser's offer has about 7,000.
 const BODY_BYTES_MAX: usize = 128 * 1024;
-/// Connections of one listener at once.
+/// Maximum number of concurrent connections per listener.
 const CONNECTIONS_MAX: usize = 512;
 /// A client that does not finish its header within this is cut off.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The handler wants the connection closed without a word.
+/// Closes the connection without a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("closed without an answer")]
 pub(crate) struct Hangup;
 
-/// A request, body read.
+/// A request with its complete body.
 #[derive(Debug)]
 pub(crate) struct Call {
     pub(crate) method: Method,
@@ -43,7 +42,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// The client's address: the first `X-Forwarded-For`, believed blindly as SRS does, else the TCP peer.
+    /// The client's address: the first `X-Forwarded-For` entry, which SRS trusts blindly too, or else the TCP peer.
     pub(crate) fn ip(&self) -> String {
         let forwarded = self.headers.get("x-forwarded-for").and_then(|value| value.to_str().ok());
         let first = forwarded.and_then(|value| value.split(',').next()).map(str::trim).filter(|ip| !ip.is_empty());
@@ -51,7 +50,7 @@ impl Call {
     }
 }
 
-/// What a handler answers.
+/// A handler's result.
 pub(crate) type Answer = Result<Response<Full<Bytes>>, Hangup>;
 
 pub(crate) fn reply(status: StatusCode, content_type: &'static str, body: impl Into<Bytes>) -> Answer {
@@ -66,7 +65,7 @@ pub(crate) fn empty() -> Response<Full<Bytes>> {
     Response::new(Full::default())
 }
 
-/// Hands each connection to a task of its own; more than `most` wait in the kernel's backlog. All end with it.
+/// Spawns a task per connection. Beyond `most`, connections wait in the kernel's backlog. Dropping this ends all tasks.
 pub(crate) async fn accept<F>(listener: TcpListener, most: usize, one: impl Fn(TcpStream, SocketAddr) -> F)
 where
     F: Future<Output = ()> + Send + 'static,

@@ -3,7 +3,7 @@
 /// Reported in place of an SRS version.
 pub(crate) const VERSION: &str = "built-in";
 
-/// Who this node says it is.
+/// The node's identity.
 #[derive(Debug, Clone)]
 pub(crate) struct Identity {
     pub(crate) server_id: String,

@@ -1,7 +1,7 @@
 //! `keystone-devnode`: a small stand-in for an SRS media node that carries real media, for evaluation, development and tests.
 //!
 //! It speaks SRS 5's WHIP and WHEP, RTMP in and out, HTTP hooks, heartbeat and the part of the
-//! HTTP API that services use, with SRS's orders and oddities (`docs/srs.md`): errors are connections closed without a
+//! HTTP API that services use, with SRS's ordering and quirks (`docs/srs.md`): errors are connections closed without a
 //! word, a publisher takes its name before the hook is asked, queries are read as loosely. It names itself in the
 //! `Server` header and in `data.software` of `/api/v1/versions`, and its version is `built-in`.
 //!
@@ -59,7 +59,7 @@ use tokio::{
     task::JoinSet,
 };
 
-/// UDP socket buffers asked of the kernel, bytes.
+/// The requested size of the UDP socket buffers, in bytes.
 const SOCKET_BUFFER_BYTES: usize = 4 * 1024 * 1024;
 
 /// Settings of one node. For port 0 the system chooses one; [`DevNode::endpoints`] says which.
@@ -75,7 +75,7 @@ pub struct DevNodeConfig {
     pub rtc: u16,
     /// One URL for all hooks; `None` allows everything. It holds a secret.
     pub hook_url: Option<String>,
-    /// Where to beat; it holds a secret.
+    /// Contains the node's secret.
     pub heartbeat_url: Option<String>,
     pub heartbeat_interval: Duration,
     /// A WebRTC session without packets ends after this, and a refused publisher's name is free again; SRS's `stun_timeout`.
@@ -125,7 +125,7 @@ impl DevNode {
     }
 }
 
-/// `keystone-dev devnode`: one node as a process of its own, as SRS would be, until a signal comes.
+/// `keystone-dev devnode`: runs one node as a separate process, like SRS, until it receives a signal.
 pub async fn run(args: Devnode, config: Config) -> anyhow::Result<ExitCode> {
     kit::telemetry::start(LogFormat::Text, config.log_filter.as_deref(), None).map_err(anyhow::Error::msg)?;
     let cancel = cancel_on_signal()?;

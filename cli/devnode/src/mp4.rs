@@ -29,7 +29,7 @@ pub(crate) fn fragment(frame: &Frame) -> Vec<u8> {
     let track = atom(
         b"traf",
         &[
-            // Offsets count from the fragment's begin.
+            // Offsets are relative to the start of the fragment.
             &atom(b"tfhd", &[&words([0x2_0000, TRACK_ID])]),
             &atom(b"tfdt", &[&words([0x0100_0000]), &frame.dts.ticks(SAMPLE_RATE).to_be_bytes()]),
             &atom(b"trun", &[&words([0x301, 1, HEAD_BYTES, PACKET_SAMPLES, size])]),
@@ -62,7 +62,7 @@ fn track() -> Vec<u8> {
     // The data is in this file.
     let place = atom(b"dinf", &[&atom(b"dref", &[&words([0, 1]), &atom(b"url ", &[&words([1])])])]);
     let media = [
-        // In no language.
+        // The language is undetermined (`und`).
         atom(b"mdhd", &[&words([0, 0, 0, SAMPLE_RATE, 0, 0x55c4_0000])]),
         atom(b"hdlr", &[&words([0, 0]), b"soun", &[0; 13]]),
         atom(b"minf", &[&atom(b"smhd", &[&words([0, 0])]), &place, &atom(b"stbl", &[&samples.concat()])]),
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fragment_says_where_its_sample_begins() {
+    fn the_data_offset_points_at_the_sample() {
         let frame = crate::frame::from_rtp(media::TrackKind::Audio, 960, false, [7, 8, 9].into());
         assert_eq!(fragment(&frame)[usize::try_from(HEAD_BYTES).unwrap()..], [7, 8, 9]);
     }

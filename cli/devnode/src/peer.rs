@@ -56,7 +56,7 @@ impl Peer {
         }
     }
 
-    /// Sends what there is to send and sets the next deadline.
+    /// Sends pending packets and sets the next deadline.
     pub(crate) fn drain(&mut self, socket: &UdpSocket) -> Vec<Event> {
         let mut events = Vec::new();
         while self.rtc.is_alive() {
@@ -82,7 +82,7 @@ impl Peer {
         events
     }
 
-    /// Packs a frame for this viewer; a track it did not ask for is left out.
+    /// Packetizes a frame for this viewer, unless it did not negotiate the track.
     pub(crate) fn write(&mut self, frame: &Frame) -> Result<(), RtcError> {
         let (mid, codec, frequency) = match frame.kind() {
             TrackKind::Audio => (self.audio, Codec::Opus, Frequency::FORTY_EIGHT_KHZ),
@@ -104,12 +104,12 @@ impl Peer {
         if let Some(mut writer) = self.video.and_then(|mid| self.rtc.writer(mid))
             && let Err(error) = writer.request_keyframe(None, KeyframeRequestKind::Pli)
         {
-            tracing::debug!(%error, "keyframe cannot be asked for");
+            tracing::debug!(%error, "cannot request a keyframe");
         }
     }
 }
 
-/// A publisher's data as a frame; `None` when it is of no track or damaged beyond use.
+/// A publisher's data as a frame; `None` if its track is unknown or it is too damaged to use.
 pub(crate) fn frame_of(peer: &Peer, data: &MediaData) -> Option<Frame> {
     let track = if Some(data.mid) == peer.audio {
         TrackKind::Audio

@@ -1,14 +1,14 @@
-//! Query strings and names the way SRS 5 reads them, faults included.
+//! Parses query strings and names as SRS 5 does, including its bugs.
 //!
-//! SRS cuts a query at `=`, `,`, `&&`, `&` and `;` alike and pairs the pieces blindly, the last one winning and nothing
-//! percent-decoded. A gateway that forwards a client's query can therefore be made to publish another stream; the
-//! stand-in must be as gullible, or tests against it would prove nothing.
+//! SRS splits a query at `=`, `,`, `&&`, `&` and `;` alike and pairs the pieces blindly. The last value wins, and
+//! nothing is percent-decoded. A gateway that forwards a client's query can therefore be tricked into publishing
+//! another stream. This node must have the same weakness, or tests against it would prove nothing.
 //!
 //! Source: SRS 5.0.216 `srs_protocol_utility.cpp` `srs_parse_query_string`, `srs_generate_stream_url`.
 
 use std::collections::BTreeMap;
 
-/// More pieces than this are not looked at.
+/// Further pieces are ignored.
 const PIECES_MAX: usize = 128;
 
 /// Parameters of a query.
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn an_extension_is_no_part_of_a_key() {
+    fn the_stream_url_omits_the_extension() {
         assert_eq!(stream_url("live", "s"), "/live/s");
         assert_eq!(stream_url("live", "secret.zzz"), "/live/secret");
     }

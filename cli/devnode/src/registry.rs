@@ -1,7 +1,7 @@
-//! Who is connected and which stream has a publisher: the rules of an SRS node, without sockets or clock.
+//! Tracks clients and publishers by the rules of an SRS node, without sockets or a clock.
 //!
-//! The rule everything else here follows: a name is *taken* before the hook is asked and is free again only when the
-//! session ends, also when the hook said no. Time is passed in as the time since start.
+//! The central rule: a stream name is *taken* before the hook is sent, and is released only when the session ends, even
+//! if the hook was rejected. Times are passed in, as durations since startup.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -15,10 +15,10 @@ use tokio_util::sync::CancellationToken;
 
 /// Seconds over which a bit rate is averaged.
 const RATE_SAMPLES: usize = 30;
-/// Clients a node takes at once.
+/// Maximum number of concurrent clients.
 const CLIENTS_MAX: usize = 1_000;
 
-/// How a client is connected, in SRS's words.
+/// SRS's client types.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     RtcPublish,
@@ -42,7 +42,7 @@ impl Kind {
     }
 }
 
-/// Bytes of one client, counted where the sockets are.
+/// One client's byte counters, updated by the I/O tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Traffic {
     received: AtomicU64,
@@ -63,7 +63,7 @@ impl Traffic {
     }
 }
 
-/// What a hook tells about a client.
+/// The client's details that are sent in hooks.
 #[derive(Clone)]
 pub(crate) struct Subject {
     /// 8 characters, random.
@@ -72,9 +72,9 @@ pub(crate) struct Subject {
     pub(crate) app: String,
     pub(crate) stream: String,
     pub(crate) tc_url: String,
-    /// The page that the client names.
+    /// The page URL that the client reports.
     pub(crate) page_url: String,
-    /// The client's query, in the shape its protocol gives it.
+    /// The client's query, in its protocol's format.
     pub(crate) param: String,
     /// `/app/stream`.
     pub(crate) url: String,
@@ -90,7 +90,7 @@ pub(crate) struct Client {
     pub(crate) traffic: Arc<Traffic>,
     /// WebRTC: `server ufrag:client ufrag`; empty for others.
     pub(crate) session: String,
-    /// WebRTC: the token that `DELETE` must bring.
+    /// WebRTC: the token that `DELETE` requires.
     pub(crate) delete_token: String,
     /// Tells the task that holds the connection to end it.
     pub(crate) cancel: CancellationToken,
@@ -115,7 +115,7 @@ impl Client {
         }
     }
 
-    /// Kilobits a second received and sent, over the last half minute at most.
+    /// Received and sent kbit/s, averaged over at most 30 s.
     pub(crate) fn kbps(&self) -> (u64, u64) {
         let (Some(first), Some(last)) = (self.samples.front(), self.samples.back()) else { return (0, 0) };
         let seconds = u64::try_from(self.samples.len().saturating_sub(1)).unwrap_or(1).max(1);
@@ -124,7 +124,7 @@ impl Client {
     }
 }
 
-/// One stream that somebody publishes, waits for, or blocks.
+/// A stream with a publisher, a waiting viewer, or a rejected publisher that blocks it.
 #[derive(Debug)]
 pub(crate) struct Stream {
     pub(crate) id: String,
@@ -132,7 +132,7 @@ pub(crate) struct Stream {
     pub(crate) name: String,
     /// Client that holds the name.
     pub(crate) holder: Option<String>,
-    /// The holder's media is on.
+    /// Marks the holder as publishing.
     pub(crate) active: bool,
 }
 
@@ -155,7 +155,7 @@ pub(crate) struct Registry {
 }
 
 impl Registry {
-    /// Lists a client; a publisher does not hold the name yet.
+    /// Registers a client. A publisher does not hold the stream name yet.
     pub(crate) fn add(&mut self, client: Client) -> Result<(), Refused> {
         if self.clients.len() >= CLIENTS_MAX {
             return Err(Refused::Full);
@@ -172,7 +172,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Takes the name for a listed publisher.
+    /// Takes the stream name for a registered publisher.
     pub(crate) fn take(&mut self, client_id: &str) -> Result<(), Refused> {
         let stream = self.clients.get(client_id).and_then(|client| self.streams.get_mut(&client.subject.url));
         match stream {
@@ -189,7 +189,7 @@ impl Registry {
         self.streams.get(url).is_some_and(|stream| stream.holder.is_some())
     }
 
-    /// The holder's media is on.
+    /// Marks the holder as publishing.
     pub(crate) fn activate(&mut self, client_id: &str) {
         if let Some(stream) = self.held(client_id) {
             stream.active = true;
@@ -209,7 +209,7 @@ impl Registry {
         }
     }
 
-    /// Refused publishers whose time is up.
+    /// Rejected publishers that have timed out.
     pub(crate) fn expired(&self, now: Duration) -> Vec<String> {
         let over = |client: &&Client| client.zombie_until.is_some_and(|until| until <= now);
         self.clients.values().filter(over).map(|client| client.subject.client_id.clone()).collect()
@@ -236,13 +236,13 @@ impl Registry {
         self.clients.values().find(|client| !client.session.is_empty() && client.session == session)
     }
 
-    /// Bytes received from and sent to all who are connected.
+    /// Total bytes received from and sent to the connected clients.
     pub(crate) fn traffic(&self) -> (u64, u64) {
         let all = self.clients.values().map(|client| client.traffic.totals());
         all.fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))
     }
 
-    /// Notes everybody's byte counts; called once a second.
+    /// Samples every client's byte counters. Called once per second.
     pub(crate) fn sample(&mut self) {
         for client in self.clients.values_mut() {
             client.samples.push_back(client.traffic.totals());
@@ -280,11 +280,11 @@ mod tests {
     }
 
     #[test]
-    fn one_holder_a_name() {
+    fn a_stream_name_has_one_holder() {
         let mut registry = registry(&[("a", Kind::RtcPublish), ("b", Kind::RtmpPublish)]);
         assert_eq!(registry.take("a"), Ok(()));
         assert_eq!(registry.take("b"), Err(Refused::Busy));
-        // The loser's end frees nothing.
+        // Removing the rejected client does not release the name.
         registry.remove("b");
         assert!(registry.is_taken("/live/s"));
         registry.remove("a");

@@ -1,8 +1,8 @@
-//! RTMP in and out: hooks in SRS's order, and media to RTMP players.
+//! RTMP ingest and playback, with hooks in SRS's order.
 //!
-//! Publish: connect, publish (asked), the name is taken, ..., unpublish, close. A busy name therefore ends with close
-//! alone, as at SRS. Play: connect, the client is told that it plays, play (asked), ..., stop, close. A viewer of a
-//! stream that nobody publishes waits. A refusal is a closed connection.
+//! Publishing: `on_connect`, `on_publish`, the name is taken, ..., `on_unpublish`, `on_close`. If the name is busy,
+//! only `on_close` follows, as in SRS. Playback: `on_connect`, the play response, `on_play`, ..., `on_stop`,
+//! `on_close`. A viewer of an offline stream waits. A rejection closes the connection.
 
 use super::{
     http::accept,
@@ -28,16 +28,16 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// RTMP connections at once.
+/// Maximum number of concurrent RTMP connections.
 const CONNECTIONS_MAX: usize = 200;
-/// Between two commands of a client that has not said what it wants.
+/// The timeout between commands, before `publish` or `play`.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Until a publisher's first message, and between two later ones (SRS: `publish_1stpkt_timeout`,
 /// `publish_normal_timeout`).
 const FIRST_MESSAGE_TIMEOUT: Duration = Duration::from_secs(20);
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The end of the node ends connections without hooks, as when SRS is stopped.
+/// Stopping the node closes connections without hooks, as in SRS.
 pub(crate) async fn serve(node: Node, listener: TcpListener) {
     accept(listener, CONNECTIONS_MAX, |stream, peer| connection(Arc::clone(&node), stream, peer)).await;
 }
@@ -55,23 +55,23 @@ async fn connection(node: Node, stream: TcpStream, peer: SocketAddr) {
     }
 }
 
-/// What must be told when a connection ends.
+/// The state for the hooks at the end of a connection.
 #[derive(Debug)]
 struct Known {
     subject: Subject,
-    /// The end that is due before the close: of a publisher whose name was taken, of a viewer that was let in.
+    /// The hook to send before `on_close`, for a publisher that holds its name or an admitted viewer.
     due: Option<Action>,
 }
 
 async fn finish(node: &Node, known: &Known) {
     let subject = &known.subject;
     if known.due == Some(Action::OnUnpublish) {
-        // Before the name is free, so that it cannot clear the next publisher's pictures.
+        // Before the name is released, so that this cannot clear the next publisher's frames.
         node.taps.end(&subject.url);
     }
     node.registry().remove(&subject.client_id);
     if let Some(end) = known.due {
-        // Nobody can refuse an end.
+        // An end hook cannot be rejected.
         node.hooks.ask(end, subject).await;
     }
     node.hooks.send(&node.hooks.about(Action::OnClose, subject)).await;
@@ -109,7 +109,7 @@ impl Session {
         }
     }
 
-    /// Asks whether the client may connect, and lists it.
+    /// Sends `on_connect`, and registers the client.
     async fn admit(&mut self, app: (&str, &str), name: &str, kind: Kind) -> Result<(Subject, Arc<Traffic>), Fault> {
         let subject = self.subject(app, name);
         let mut client = Client::new(subject.clone(), kind, self.node.now());
@@ -123,8 +123,8 @@ impl Session {
         Ok((subject, traffic))
     }
 
-    /// From now on this end is due.
-    fn owes(&mut self, end: Action) {
+    /// Sets the hook to send when the connection ends.
+    fn set_end_hook(&mut self, end: Action) {
         if let Some(known) = &mut self.known {
             known.due = Some(end);
         }
@@ -140,7 +140,7 @@ impl Session {
             registry.take(&subject.client_id).map_err(|_| Fault::Refused)?;
             registry.activate(&subject.client_id);
         }
-        self.owes(Action::OnUnpublish);
+        self.set_end_hook(Action::OnUnpublish);
         self.node.taps.begin(&subject.url);
         wire.begin(&["NetStream.Publish.Start"]);
         let mut patience = FIRST_MESSAGE_TIMEOUT;
@@ -148,7 +148,7 @@ impl Session {
             wire.flush().await?;
             let message = timeout(patience, wire.next()).await??;
             let received = message.payload.len();
-            // A second publish on the same connection is not taken.
+            // A second publish on the same connection is not supported.
             if ends(&message)? {
                 return Ok(());
             }
@@ -166,7 +166,7 @@ impl Session {
         if !self.node.hooks.ask(Action::OnPlay, &subject).await {
             return Err(Fault::Refused);
         }
-        self.owes(Action::OnStop);
+        self.set_end_hook(Action::OnStop);
         let mut watch = self.node.taps.watch(&subject.url);
         loop {
             let tag = tokio::select! {
@@ -185,7 +185,7 @@ impl Session {
         }
     }
 
-    /// Names as SRS puts them: a query on the app is part of `tcUrl` and comes twice in `param`.
+    /// As in SRS, a query on the app is part of `tcUrl` and appears twice in `param`.
     fn subject(&self, (app, page): (&str, &str), name: &str) -> Subject {
         let (app, app_query) = app.split_once('?').map_or((app, String::new()), |(app, q)| (app, format!("?{q}")));
         let (name, query) = name.split_once('?').map_or((name, String::new()), |(name, q)| (name, format!("?{q}")));
@@ -207,7 +207,7 @@ fn command(message: &Message) -> Result<Option<Command>, Fault> {
     Ok(is_command.then(|| Command::read(message.header.kind, &message.payload)).transpose()?)
 }
 
-/// Whether a message ends what the connection is for.
+/// Whether a message ends publishing or playback.
 fn ends(message: &Message) -> Result<bool, Fault> {
     let name = command(message)?.map(|command| command.name);
     Ok(matches!(name.as_deref(), Some("deleteStream" | "closeStream" | "FCUnpublish")))

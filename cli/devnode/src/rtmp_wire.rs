@@ -1,4 +1,4 @@
-//! One RTMP connection's bytes: handshake, messages in, answers out. What the messages mean is `rtmp`'s.
+//! The transport of one RTMP connection: the handshake, and reading and writing messages. `rtmp` interprets them.
 
 use bytes::{Buf, BytesMut};
 use media::format::flv::Tag;
@@ -50,7 +50,7 @@ pub(crate) struct Wire {
     input: BytesMut,
     reader: Reader,
     acks: Acks,
-    /// What waits for [`Wire::flush`].
+    /// Output buffered until [`Wire::flush`].
     out: Vec<u8>,
 }
 
@@ -128,7 +128,7 @@ impl Wire {
         self.command(COMMAND_CSID, 0, &Command::new("_result", transaction, vec![Value::Null, value]));
     }
 
-    /// Says that the one stream begins, and how it is doing.
+    /// Sends Stream Begin, and a status message for each code.
     pub(crate) fn begin(&mut self, codes: &[&str]) {
         message::push_stream_begin(STREAM, &mut self.out);
         for code in codes {

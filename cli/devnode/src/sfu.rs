@@ -1,9 +1,8 @@
 //! The media task: every WebRTC session of the node on one UDP socket.
 //!
-//! One task owns all sessions; nothing is locked while a packet is handled. Frames go through whole: a publisher's
-//! packets are put together, and packed again for each viewer with that viewer's payload type and SSRC.
-//! Bounds: the command queue, the sessions (the registry's limit), the frame
-//! cache of each stream, and str0m's own send queues.
+//! One task owns all sessions, so no lock is held while a packet is handled. A publisher's packets are reassembled into
+//! frames, and packetized again with each viewer's payload type and SSRC. These are bounded: the command queue, the
+//! sessions (by the registry), each stream's frame cache, and str0m's send queues.
 
 use super::{
     bridge::RtcToRtmp,
@@ -26,18 +25,18 @@ use str0m::{
 };
 use tokio::{net::UdpSocket, sync::mpsc};
 
-/// Commands waiting.
+/// The capacity of the command queue.
 pub(crate) const COMMANDS_MAX: usize = 512;
-/// Largest datagram taken, bytes.
+/// Maximum datagram size, in bytes.
 const DATAGRAM_BYTES_MAX: usize = 2_000;
 /// Datagrams read before timers get their turn.
 const DATAGRAMS_AT_ONCE: usize = 64;
 /// A publisher is asked for a keyframe at most this often.
 const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_millis(300);
-/// Without a keyframe for this long a WebRTC publisher is asked for one, so that HLS has where to cut (SRS:
+/// A keyframe is requested from a WebRTC publisher after this long without one, so that HLS can start a segment (SRS:
 /// `pli_for_rtmp`).
-const KEYFRAME_EVERY: Duration = Duration::from_secs(2);
-/// Addresses remembered for one session; a client that moves brings new ones.
+const KEYFRAME_INTERVAL: Duration = Duration::from_secs(2);
+/// At this many client addresses, those of ended sessions are pruned. A roaming client adds new ones.
 const ADDRESSES_MAX: usize = 10_000;
 
 pub(crate) struct Sfu {
@@ -47,12 +46,12 @@ pub(crate) struct Sfu {
     by_session: HashMap<String, String>,
     by_addr: HashMap<SocketAddr, String>,
     streams: HashMap<String, Stream>,
-    /// What sessions said while they were drained.
+    /// Events collected while sessions were drained.
     events: VecDeque<(String, Event)>,
     buffer: Vec<u8>,
 }
 
-/// One stream's frames and who is on it.
+/// One stream's frames, publisher and viewers.
 #[derive(Debug, Default)]
 struct Stream {
     fanout: Fanout,
@@ -90,10 +89,10 @@ impl Sfu {
             let far = Instant::now() + Duration::from_secs(1);
             let deadline = self.peers.values().map(|peer| peer.deadline).min().unwrap_or(far).min(far);
             tokio::select! {
-                // Commands first (few), then the network, then time.
+                // Commands first (there are few), then the network, then timers.
                 biased;
                 Some(command) = commands.recv() => self.command(command),
-                // A socket error is one lost datagram of somebody's.
+                // A socket error loses only one datagram.
                 _ = self.socket.readable() => self.receive(),
                 () = tokio::time::sleep_until(deadline.into()) => {}
             }
@@ -107,7 +106,7 @@ impl Sfu {
             Command::Join(joining) => self.join(*joining),
             Command::Leave { client_id, done } => {
                 self.forget(&client_id);
-                // Whoever asked may have gone.
+                // The receiver may have been dropped.
                 done.send(()).ok();
             }
         }
@@ -144,7 +143,7 @@ impl Sfu {
         self.buffer = buffer;
     }
 
-    /// An ICE check finds its session by the names in it, everything else by its source address.
+    /// Routes an ICE check by its ufrags, and any other datagram by its source address.
     fn datagram(&mut self, data: &[u8], source: SocketAddr) {
         let check = Message::parse(data).ok().filter(Message::is_check);
         let names = check.and_then(|check| check.ufrags()).map(|(ours, theirs)| format!("{ours}:{theirs}"));
@@ -199,7 +198,7 @@ impl Sfu {
         self.events.extend(events.into_iter().map(|event| (client_id.to_owned(), event)));
     }
 
-    /// Works through events, and through those that follow from them, then removes what is dead.
+    /// Handles queued events and those that they cause, then removes dead sessions.
     fn settle(&mut self) {
         while let Some((client_id, event)) = self.events.pop_front() {
             self.event(&client_id, event);
@@ -260,7 +259,7 @@ impl Sfu {
         if frame.keyframe {
             stream.last_keyframe = now;
         }
-        let wanted = now.saturating_sub(stream.last_keyframe) >= KEYFRAME_EVERY;
+        let wanted = now.saturating_sub(stream.last_keyframe) >= KEYFRAME_INTERVAL;
         if let Some(bridge) = &mut stream.to_rtmp {
             for tag in bridge.push(&frame, now) {
                 self.node.taps.push(url, tag);
@@ -283,7 +282,7 @@ impl Sfu {
         self.drain(client_id);
     }
 
-    /// Asks the stream's WebRTC publisher; an RTMP publisher cannot be asked.
+    /// Requests a keyframe from a WebRTC publisher. RTMP has no such request.
     fn ask_keyframe(&mut self, url: &str) {
         let Some(stream) = self.streams.get_mut(url) else { return };
         if stream.keyframe_asked.is_some_and(|at| at.elapsed() < KEYFRAME_REQUEST_INTERVAL) {
@@ -311,7 +310,7 @@ impl Sfu {
         });
     }
 
-    /// Changes a stream and drops it when nobody is left on it.
+    /// Modifies a stream, and removes it if it has no clients left.
     fn tidy(&mut self, url: &str, change: impl FnOnce(&mut Stream)) {
         let Some(stream) = self.streams.get_mut(url) else { return };
         change(stream);

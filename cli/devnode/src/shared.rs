@@ -1,4 +1,4 @@
-//! What the parts of one node share, and the few steps in which a client comes and goes.
+//! The node's shared state, and the steps of a client's lifecycle.
 
 use super::{
     command::Command,
@@ -16,7 +16,7 @@ use std::{
 use str0m::config::DtlsCert;
 use tokio::sync::mpsc;
 
-/// Where the node listens, ports filled in.
+/// The node's bound addresses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Endpoints {
     /// HTTP API, WHIP and WHEP.
@@ -56,7 +56,7 @@ impl Shared {
         self.registry.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A WebRTC session or an HTTP viewer is over, however it ended: forget it and tell.
+    /// Removes a WebRTC session, however it ended, and queues its end hook.
     pub(crate) fn ended(&self, client_id: &str) {
         let Some(client) = self.registry().remove(client_id) else { return };
         client.cancel.cancel();
@@ -64,7 +64,7 @@ impl Shared {
         self.hooks.tell(self.hooks.about(action, &client.subject));
     }
 
-    /// Ends a client as an operator does; false when there is none. The peer is not told, as at SRS.
+    /// Kicks a client; false if it does not exist. As in SRS, the peer is not notified.
     pub(crate) async fn kick(&self, client_id: &str) -> bool {
         let kind = self.registry().clients.get(client_id).map(|client| (client.kind, client.cancel.clone()));
         let Some((kind, cancel)) = kind else { return false };
@@ -72,7 +72,7 @@ impl Shared {
             // The connection's own task sends the hooks of its end, in order.
             Kind::RtmpPublish | Kind::RtmpPlay => cancel.cancel(),
             Kind::RtcPublish | Kind::RtcPlay => {
-                // A session whose hook is still being asked has not joined yet, and shall not.
+                // Prevents a session from joining if its hook is still in flight.
                 cancel.cancel();
                 self.drop_rtc(client_id).await;
             }
@@ -80,18 +80,18 @@ impl Shared {
         true
     }
 
-    /// Takes a session's media down first, so that none flows after the hook said it ended.
+    /// Stops a session's media first, so that none flows after its end hook.
     pub(crate) async fn drop_rtc(&self, client_id: &str) {
         let (done, gone) = tokio::sync::oneshot::channel();
         let leave = Command::Leave { client_id: client_id.to_owned(), done };
         if self.sfu.send(leave).await.is_ok() {
-            // A media task that ended has no media left to take down.
+            // If the media task has exited, the media has stopped too.
             drop(gone.await);
         }
         self.ended(client_id);
     }
 
-    /// Once a second: refused publishers whose time is up, byte counts, unused streams.
+    /// Runs every second: expires rejected publishers, samples byte counters and removes unused streams.
     pub(crate) fn sweep(&self) {
         let expired = {
             let mut registry = self.registry();
@@ -105,5 +105,5 @@ impl Shared {
     }
 }
 
-/// What every task of a node holds.
+/// The handle that a node's tasks share.
 pub(crate) type Node = Arc<Shared>;

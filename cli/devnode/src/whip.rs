@@ -1,7 +1,7 @@
-//! `POST` and `DELETE /rtc/v1/whip/` and `/rtc/v1/whep/`, in SRS 5's form and order.
+//! `POST` and `DELETE` of `/rtc/v1/whip/` and `/rtc/v1/whep/`, as in SRS 5.
 //!
-//! Publish: session and name first, then `on_publish`; a refused one keeps the name until its time is up. Play:
-//! `on_play` first, then the session. Nothing that fails is answered.
+//! Publishing creates the session and takes the name before `on_publish`; a rejected publisher keeps the name until it
+//! times out. Playback sends `on_play` before it creates the session. Failures get no response.
 //!
 //! Source: SRS 5.0.216 `srs_app_rtc_api.cpp`.
 
@@ -31,10 +31,10 @@ pub(crate) async fn handle(node: Node, call: Call) -> Answer {
     }
     let role = if call.path.ends_with("/whep/") { Role::Play } else { Role::Publish };
     let refused = |error: &dyn std::fmt::Display| {
-        tracing::info!(%error, "offer not taken");
+        tracing::info!(%error, "offer rejected");
         Hangup
     };
-    // By SRS's rules; it tells nobody what is wrong.
+    // Validates by SRS's rules. SRS does not report the reason either.
     let inspected = Offer::inspect(&call.body, role).map_err(|error| refused(&error))?;
     let remote_ufrag = inspected.ufrag();
     // So that the answer is DTLS-passive, like SRS's.
@@ -62,7 +62,7 @@ pub(crate) async fn handle(node: Node, call: Call) -> Answer {
     Ok(response)
 }
 
-/// Lists the client and asks the hook, in the order of its role.
+/// Registers the client and sends its hook. The order depends on the role.
 async fn admit(node: &Node, client: Client, role: Role) -> Result<(), Hangup> {
     let subject = client.subject.clone();
     match role {
@@ -91,7 +91,7 @@ async fn admit(node: &Node, client: Client, role: Role) -> Result<(), Hangup> {
     }
 }
 
-/// `DELETE`: the token must be the session's; a session that is gone is deleted already.
+/// `DELETE` requires the session's token, and succeeds if the session no longer exists.
 async fn delete(node: &Node, query: &Query) -> Answer {
     let (Some(token), Some(session)) = (query.get("token"), query.get("session")) else { return Err(Hangup) };
     let found = {
