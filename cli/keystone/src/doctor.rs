@@ -1,7 +1,7 @@
-//! `keystone doctor`: a cluster against the production checklist of docs/hosting.md.
+//! `keystone doctor`: checks a cluster against the production checklist of docs/hosting.md.
 //!
-//! [`gather`] asks stores, services, nodes and addresses, and decides nothing; [`judge`] decides, and asks nobody. What could not be asked is
-//! told as skipped, never as well.
+//! [`gather`] queries the stores, services, nodes and addresses, and [`judge`] evaluates the results without I/O. A
+//! check that could not run is reported as skipped, never as passed.
 
 pub mod facts;
 mod gather;

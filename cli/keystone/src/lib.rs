@@ -1,4 +1,4 @@
-//! `keystone`: the operator's commands. What runs a cluster on one machine is the crate `local`.
+//! `keystone`: the operator's commands. The crate `local` runs a cluster on one machine.
 
 pub mod backup;
 pub mod cli;

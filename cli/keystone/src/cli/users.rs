@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 
-/// As the API calls them.
+/// The API's role names.
 const ROLES: [&str; 2] = ["user", "admin"];
 
 /// What can be done with accounts.

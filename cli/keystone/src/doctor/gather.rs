@@ -1,4 +1,4 @@
-//! Asks everybody, and decides nothing.
+//! Gathers the facts, without evaluating them.
 
 use super::{
     facts::{Answer, Facts, Node, Service},
@@ -14,10 +14,10 @@ use serde_json::Value;
 use std::path::Path;
 use url::Url;
 
-/// Entries of a list that are read.
+/// Maximum number of entries read per list.
 const LIST_MAX: usize = 1_000;
 
-/// Everything that can be found out from here.
+/// Gathers all facts that are available from this machine.
 pub(super) async fn gather(args: &Doctor, config: &Config) -> anyhow::Result<Facts> {
     let folder = (!uses_profile(&args.api, config)).then(|| folder(&args.api, config));
     let settings = settings::read(args, config, folder.as_deref())?;
@@ -44,7 +44,7 @@ pub(super) async fn gather(args: &Doctor, config: &Config) -> anyhow::Result<Fac
     Ok(facts)
 }
 
-/// What control-api tells, and what its processes and the edges answer themselves.
+/// Queries the API, and then each control-api and edge directly.
 async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     let mut client = match ApiClient::open(&args.api, config).await {
         Ok(client) => client,

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 /// The hooks that Keystone needs, `on_` left out. `on_hls` is a sign of life besides heartbeats, and may be absent.
 const HOOKS: [&str; 6] = ["connect", "close", "publish", "unpublish", "play", "stop"];
 
-/// What a configuration says of hooks.
+/// The hook directives of a configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HookLines {
     /// Name without `on_`, and URLs.
@@ -38,7 +38,7 @@ pub fn hook_lines(text: &str) -> HookLines {
 }
 
 impl HookLines {
-    /// What is wrong with it, in words that hold no secret.
+    /// Describes the problem, if any, without revealing a secret.
     pub fn fault(&self) -> Option<String> {
         let mut at: Option<SocketAddr> = None;
         if let Some(missing) = HOOKS.iter().find(|wanted| !self.hooks.iter().any(|(name, _)| name == *wanted)) {
@@ -67,7 +67,7 @@ impl HookLines {
     }
 }
 
-/// Where a URL leads; else its host.
+/// A URL's socket address. Fails with its host if that is not one.
 fn address(url: &str) -> Result<SocketAddr, String> {
     let rest = url.strip_prefix("http://").unwrap_or(url);
     let host = rest.split('/').next().unwrap_or_default();
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn one_numeric_address_is_well_and_everything_else_is_named_without_the_secret() {
+    fn hooks_need_one_ip_address_and_errors_omit_the_secret() {
         let good = "http://10.0.0.1:8082/v1/hooks/srs/n/s3cret";
         let beat = "http://10.0.0.1:8082/v1/hooks/heartbeat/n/s3cret";
         assert_eq!(hook_lines(&conf(good, beat)).fault(), None);

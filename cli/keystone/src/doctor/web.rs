@@ -1,25 +1,25 @@
-//! What the public addresses and the services answer.
+//! Probes the public addresses and the services.
 
 use super::facts::{Answer, Certificate, Path, Port, Service};
 use local::ready::root_cause;
 use std::{net::SocketAddr, time::Duration};
 use tokio::net::{TcpStream, UdpSocket};
 
-/// Longest wait for one answer.
-const ASK_FOR: Duration = Duration::from_secs(4);
-/// How long a UDP port has to say that nobody is there.
-const UDP_FOR: Duration = Duration::from_millis(700);
-/// Ports that strangers must not reach, at the public address.
+/// The timeout per probe.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
+/// How long to wait for an ICMP port unreachable message.
+const UDP_TIMEOUT: Duration = Duration::from_millis(700);
+/// Ports that must be closed on the public address.
 const PRIVATE: [(&str, u16); 4] = [("SRS API", 1985), ("Postgres", 5432), ("Redis", 6379), ("control-api", 8081)];
 /// RFC 8489: a binding request without attributes.
 const BINDING: [u8; 20] =
     [0, 1, 0, 0, 0x21, 0x12, 0xa4, 0x42, b'k', b'e', b'y', b's', b't', b'o', b'n', b'e', b'd', b'o', b'c', b't'];
 
-/// A client for these questions.
+/// The HTTP client for the probes.
 pub(super) fn client() -> reqwest::Client {
     reqwest::Client::builder()
         .no_proxy()
-        .timeout(ASK_FOR)
+        .timeout(PROBE_TIMEOUT)
         .tls_info(true)
         .redirect(reqwest::redirect::Policy::none())
         .build()
@@ -37,7 +37,7 @@ pub(super) async fn certificate(http: &reqwest::Client, origin: &str) -> Answer<
     Ok(Certificate { not_after })
 }
 
-/// Asks every public path that has to lead somewhere, or nowhere.
+/// Requests each public path that must be served or blocked.
 pub(super) async fn paths(http: &reqwest::Client, origin: &str, api: &str) -> Vec<Path> {
     let wanted: [(&'static str, String, &'static [u16]); 7] = [
         ("web UI", "/".to_owned(), &[200]),
@@ -61,7 +61,7 @@ async fn status(http: &reqwest::Client, url: &str) -> Answer<u16> {
     http.get(url).send().await.map(|answer| answer.status().as_u16()).map_err(|error| root_cause(&error))
 }
 
-/// Asks a service's process, and how far its clock is ahead.
+/// Probes a service's process. Also returns how far its clock is ahead.
 pub(super) async fn service(http: &reqwest::Client, mut service: Service) -> (Service, Option<i64>) {
     let mut ahead = None;
     for path in ["/healthz", "/readyz", "/metrics"] {
@@ -97,28 +97,28 @@ fn date(answer: &reqwest::Response) -> Option<i64> {
     Some(if ahead.abs() <= 1000 { 0 } else { ahead })
 }
 
-/// Knocks at TCP ports that must be open.
+/// Probes a TCP port that must be open.
 pub(super) async fn open_tcp(what: String, host: &str, port: u16) -> Port {
     Port { what, at: format!("{host}:{port}/tcp"), open: true, got: tcp(host, port).await }
 }
 
-/// Knocks at a UDP port that must be open: a closed one is told by its machine, an open one mostly says nothing.
+/// Probes a UDP port that must be open. A closed port causes an ICMP error; an open one is usually silent.
 pub(super) async fn open_udp(what: String, host: &str, port: u16) -> Port {
     Port { what, at: format!("{host}:{port}/udp"), open: true, got: udp(host, port).await }
 }
 
-/// Knocks at ports that must be closed.
+/// Probes the ports that must be closed.
 pub(super) async fn closed(host: &str) -> Vec<Port> {
-    let mut knocked = Vec::new();
+    let mut probed = Vec::new();
     for (what, port) in PRIVATE {
         let got = tcp(host, port).await;
-        knocked.push(Port { what: what.to_owned(), at: format!("{host}:{port}/tcp"), open: false, got });
+        probed.push(Port { what: what.to_owned(), at: format!("{host}:{port}/tcp"), open: false, got });
     }
-    knocked
+    probed
 }
 
 async fn tcp(host: &str, port: u16) -> Answer<bool> {
-    match tokio::time::timeout(ASK_FOR, TcpStream::connect((host, port))).await {
+    match tokio::time::timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await {
         Ok(Ok(_)) => Ok(true),
         Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused => Ok(false),
         Ok(Err(error)) => Err(error.to_string()),
@@ -140,13 +140,13 @@ async fn udp(host: &str, port: u16) -> Answer<bool> {
             Err(error) => return Err(error.to_string()),
             Ok(_) => {}
         }
-        match tokio::time::timeout(UDP_FOR, socket.recv(&mut answer)).await {
+        match tokio::time::timeout(UDP_TIMEOUT, socket.recv(&mut answer)).await {
             Ok(Err(error)) if error.kind() == std::io::ErrorKind::ConnectionRefused => return Ok(false),
             Ok(Err(error)) => return Err(error.to_string()),
             Ok(Ok(_)) => return Ok(true),
             Err(_) => {}
         }
     }
-    // Nobody refused: something listens there, or a firewall keeps it quiet.
+    // No ICMP error: the port is open, or a firewall drops the packets.
     Ok(true)
 }

@@ -1,4 +1,5 @@
-//! The way in: where control-api is and who we are, from the environment or from `admin.json` of the cluster on this machine.
+//! The authenticated API client. Its address and credentials come from the environment, a login profile, or the local
+//! cluster's `admin.json`.
 
 use super::{
     address::{bare_token, find_api},
@@ -15,15 +16,15 @@ use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
-/// An operator's command did not succeed. Each text says what to do.
+/// Why a command failed. Each message includes a remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    /// Nobody said where and who.
+    /// No address or credentials are configured.
     #[error(
         "no cluster configured: sign in to one with `keystone login URL`, set KEYSTONE_API and KEYSTONE_TOKEN, or start one with `keystone up` and use the same --data"
     )]
     NoCluster,
-    /// Nothing says which of two is meant.
+    /// Two clusters are configured, and neither was selected.
     #[error(
         "found both a local cluster in {} and a login to {api}: choose one with --data {} or --profile {}",
         folder.display(), folder.display(), super::profile::DEFAULT
@@ -55,17 +56,17 @@ pub enum ClientError {
         "cannot connect to {base} ({why}): check the address, and start it with http:// if the cluster has no HTTPS"
     )]
     HttpsAssumed { base: String, why: String },
-    /// The file is there and cannot be used.
+    /// A file cannot be read or written.
     #[error("{} can't be used: {why}", file.display())]
     File { file: PathBuf, why: String },
     #[error("cannot connect to {base} ({why}): check the address, and that the cluster is running")]
     Unreachable { base: String, why: String },
-    /// The token or the password is no longer good.
+    /// The token or password is no longer valid.
     #[error("{base} rejected the credentials: sign in with `keystone login`, or renew KEYSTONE_TOKEN")]
     Unknown { base: String },
     #[error("this command is for administrators only: create one with `control-api admin create`")]
     NotAdmin,
-    /// control-api said no, in its own words.
+    /// control-api returned an error.
     #[error("{code}: {detail}")]
     Refused {
         /// The stable code of the problem document, or the status.
@@ -75,25 +76,25 @@ pub enum ClientError {
     },
     #[error("the download of {url} ended early ({why}), and nothing was saved: run the command again")]
     CutShort { url: String, why: String },
-    /// An answer that is no answer of control-api.
+    /// The response does not match control-api's format.
     #[error("{0}")]
     UnexpectedResponse(String),
 }
 
-/// Signs in again when the access token has run out, which it does after 15 min: a drain takes longer.
+/// How to renew the access token. It expires after 15 min, and a drain can take longer.
 #[derive(Debug)]
-enum Again {
+enum Renewal {
     Never,
     Admin(Admin),
     Profile(Profile),
 }
 
-/// An open way to control-api.
+/// An authenticated client of control-api.
 #[derive(Debug)]
 pub(crate) struct ApiClient {
     api: Api,
     base: String,
-    again: Again,
+    again: Renewal,
     /// The data directory, if the cluster is on this machine.
     folder: PathBuf,
 }
@@ -105,19 +106,19 @@ impl ApiClient {
         let (base, again) = match (&config.api, &config.token) {
             (Some(base), Some(token)) => {
                 let (token, base) = (bare_token(token)?, find_api(base).await?);
-                return Ok(Self { api: Api::new(&base).with_bearer(token), base, again: Again::Never, folder });
+                return Ok(Self { api: Api::new(&base).with_bearer(token), base, again: Renewal::Never, folder });
             }
             (None, Some(_)) => return Err(ClientError::NoAddress),
             (base, None) => match sign_in_of(args, config)? {
-                Again::Admin(admin) => match base {
+                Renewal::Admin(admin) => match base {
                     Some(base) => {
                         let api = find_api(base).await?;
-                        (api.clone(), Again::Admin(Admin { api, ..admin }))
+                        (api.clone(), Renewal::Admin(Admin { api, ..admin }))
                     }
-                    None => (admin.api.clone(), Again::Admin(admin)),
+                    None => (admin.api.clone(), Renewal::Admin(admin)),
                 },
-                Again::Profile(profile) => (profile.api.clone(), Again::Profile(profile)),
-                Again::Never => return Err(ClientError::NoCluster),
+                Renewal::Profile(profile) => (profile.api.clone(), Renewal::Profile(profile)),
+                Renewal::Never => return Err(ClientError::NoCluster),
             },
         };
         let mut client = Self { api: Api::new(&base), base, again, folder };
@@ -133,8 +134,8 @@ impl ApiClient {
     /// The origin of the web UI, if it is known.
     pub(crate) fn web_origin(&self) -> Option<&str> {
         match &self.again {
-            Again::Admin(Admin { web: Some(origin), .. }) => Some(origin),
-            Again::Admin(_) | Again::Profile(_) | Again::Never => self.base.strip_suffix("/api"),
+            Renewal::Admin(Admin { web: Some(origin), .. }) => Some(origin),
+            Renewal::Admin(_) | Renewal::Profile(_) | Renewal::Never => self.base.strip_suffix("/api"),
         }
     }
 
@@ -190,7 +191,7 @@ impl ApiClient {
         request: impl AsyncFn(&Api) -> Result<Value, ApiError>,
     ) -> Result<Value, ClientError> {
         match request(&self.api).await {
-            Err(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. }) if !matches!(self.again, Again::Never) => {
+            Err(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. }) if !matches!(self.again, Renewal::Never) => {
                 self.sign_in(true).await?;
                 request(&self.api).await.map_err(|error| self.explain(error))
             }
@@ -202,15 +203,15 @@ impl ApiClient {
     async fn sign_in(&mut self, anew: bool) -> Result<(), ClientError> {
         let base = Some(self.base.clone());
         match &mut self.again {
-            Again::Never => {}
-            Again::Admin(admin) => {
+            Renewal::Never => {}
+            Renewal::Admin(admin) => {
                 // A restarted cluster has a new token.
                 if anew && let Some(current) = read_admin(&self.folder)? {
                     admin.token = current.token;
                 }
                 self.api = admin.connect().await.map_err(|error| explain(&self.base, error))?;
             }
-            Again::Profile(profile) => match profile.client(anew).await {
+            Renewal::Profile(profile) => match profile.client(anew).await {
                 Ok(api) => self.api = api,
                 Err(ApiOrClient::Api(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. })) => {
                     return Err(ClientError::SignedOut { base });
@@ -227,7 +228,7 @@ impl ApiClient {
     }
 }
 
-/// What the operator is to do about a failed call.
+/// Converts a failed call into an error with a remedy.
 pub(crate) fn explain(base: &str, error: ApiError) -> ClientError {
     match error {
         ApiError::Transport { why, .. } => ClientError::Unreachable { base: base.to_owned(), why },
@@ -244,11 +245,11 @@ pub(crate) fn explain(base: &str, error: ApiError) -> ClientError {
     }
 }
 
-/// The sign-in that is meant: the one named, else the only one there is.
-fn sign_in_of(args: &ApiArgs, config: &Config) -> Result<Again, ClientError> {
+/// The credentials that were selected, or else the only ones available.
+fn sign_in_of(args: &ApiArgs, config: &Config) -> Result<Renewal, ClientError> {
     let folder = folder(args, config);
     if args.data.is_some() {
-        return read_admin(&folder)?.map(Again::Admin).ok_or(ClientError::NoCluster);
+        return read_admin(&folder)?.map(Renewal::Admin).ok_or(ClientError::NoCluster);
     }
     let named = args.profile.is_some() || config.profile.is_some();
     let profile = match profile_file(args, config) {
@@ -257,14 +258,14 @@ fn sign_in_of(args: &ApiArgs, config: &Config) -> Result<Again, ClientError> {
         Err(error) => return Err(error),
     };
     if named {
-        return profile.map(Again::Profile).ok_or(ClientError::SignedOut { base: None });
+        return profile.map(Renewal::Profile).ok_or(ClientError::SignedOut { base: None });
     }
     match (read_admin(&folder)?, profile) {
         (Some(admin), Some(profile)) if admin.api != profile.api => {
             Err(ClientError::Ambiguous { folder, api: profile.api })
         }
-        (Some(admin), None) => Ok(Again::Admin(admin)),
-        (_, Some(profile)) => Ok(Again::Profile(profile)),
+        (Some(admin), None) => Ok(Renewal::Admin(admin)),
+        (_, Some(profile)) => Ok(Renewal::Profile(profile)),
         (None, None) if config.api.is_some() => Err(ClientError::NoToken),
         (None, None) => Err(ClientError::NoCluster),
     }
@@ -273,14 +274,14 @@ fn sign_in_of(args: &ApiArgs, config: &Config) -> Result<Again, ClientError> {
 /// Whether commands go to a cluster of `keystone login` instead of one on this machine.
 pub(crate) fn uses_profile(args: &ApiArgs, config: &Config) -> bool {
     config.token.is_none()
-        && matches!(sign_in_of(args, config), Ok(Again::Profile(_)) | Err(ClientError::SignedOut { .. }))
+        && matches!(sign_in_of(args, config), Ok(Renewal::Profile(_)) | Err(ClientError::SignedOut { .. }))
 }
 
 fn joint(path: &str) -> char {
     if path.contains('?') { '&' } else { '?' }
 }
 
-/// A refusal in the words of its problem document.
+/// Builds an error from a problem document.
 pub(super) fn refused(status: StatusCode, body: &str) -> ClientError {
     let problem: Value = serde_json::from_str(body).unwrap_or_default();
     let text = |name: &str| problem[name].as_str().map(str::to_owned);
@@ -289,7 +290,7 @@ pub(super) fn refused(status: StatusCode, body: &str) -> ClientError {
     ClientError::Refused { code, detail: words.unwrap_or_else(|| body.to_owned()), status }
 }
 
-/// The folder of the cluster that is meant.
+/// The data directory of the selected cluster.
 pub(crate) fn folder(args: &ApiArgs, config: &Config) -> PathBuf {
     match (&args.data, std::env::current_dir()) {
         (Some(data), _) => data.clone(),
@@ -316,14 +317,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_in_the_words_of_the_problem() {
+    fn an_error_uses_the_text_of_the_problem_document() {
         let body = r#"{"code":"node-not-found","title":"No such node","detail":"there is no node x"}"#;
         assert_eq!(refused(StatusCode::NOT_FOUND, body).to_string(), "node-not-found: there is no node x");
         assert_eq!(refused(StatusCode::BAD_GATEWAY, "oops").to_string(), "502 Bad Gateway: oops");
     }
 
     #[test]
-    fn a_key_without_the_scope_is_not_taken_for_a_user_without_rights() {
+    fn a_missing_scope_is_distinguished_from_a_missing_role() {
         let explained = |body: &str| {
             let (method, url, body) = (Method::GET, String::new(), body.to_owned());
             explain("", ApiError::Status { method, url, status: StatusCode::FORBIDDEN, body }).to_string()
@@ -334,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_or_damaged_file_says_what_to_do_and_nothing_secret() {
+    fn a_missing_or_damaged_file_gives_a_remedy_and_no_secret() {
         let dir = std::env::temp_dir().join(format!("keystone-door-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         assert!(read_admin(&dir).unwrap().is_none());

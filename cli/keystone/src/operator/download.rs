@@ -1,4 +1,4 @@
-//! Downloads to a file, which has its name only once it is whole.
+//! Downloads to a temporary file, which is renamed once it is complete.
 
 use super::{
     client::{ClientError, refused},
@@ -15,11 +15,11 @@ use tokio::{
     io::{AsyncReadExt as _, AsyncSeekExt as _, AsyncWriteExt as _},
 };
 
-/// Longest wait for the connection, and for the next bytes.
-const CONNECT_WITHIN: Duration = Duration::from_secs(10);
-const NEXT_WITHIN: Duration = Duration::from_secs(60);
+/// Timeouts for connecting and for each read.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const READ_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Saves what is at `url`; its size. On a terminal, a line shows the size as it grows, unless `quiet`.
+/// Downloads `url` and returns its size. Shows progress on a terminal, unless `quiet`.
 pub(super) async fn save(url: &str, token: &str, file: &Path, quiet: bool) -> Result<u64, ClientError> {
     let failed = |error: &io::Error| ClientError::File { file: file.to_owned(), why: error.to_string() };
     if file.is_dir() {
@@ -49,7 +49,7 @@ pub(super) async fn save(url: &str, token: &str, file: &Path, quiet: bool) -> Re
 async fn write(url: &str, token: &str, partial: &Path, quiet: bool) -> Result<u64, ClientError> {
     let ended = |error: reqwest::Error| cut_short(url, &root_cause(&error));
     let failed = |error: io::Error| ClientError::File { file: partial.to_owned(), why: error.to_string() };
-    let http = reqwest::Client::builder().no_proxy().connect_timeout(CONNECT_WITHIN).read_timeout(NEXT_WITHIN);
+    let http = reqwest::Client::builder().no_proxy().connect_timeout(CONNECT_TIMEOUT).read_timeout(READ_TIMEOUT);
     let mut answer = http.build().map_err(ended)?.get(url).bearer_auth(token).send().await.map_err(ended)?;
     if !answer.status().is_success() {
         return Err(refused(answer.status(), &answer.text().await.unwrap_or_default()));

@@ -13,7 +13,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use serde_json::json;
 use std::{io::BufRead as _, path::PathBuf};
 
-/// Where the profile is that is meant.
+/// The path of the selected profile.
 pub(crate) fn profile_file(args: &ApiArgs, config: &Config) -> Result<PathBuf, ClientError> {
     let folder = config.config_dir.as_ref().ok_or(ClientError::NoHome)?.join("keystone");
     file(&folder, args.profile.as_deref().or(config.profile.as_deref()).unwrap_or(DEFAULT))
@@ -56,7 +56,7 @@ pub(crate) async fn logout(args: &ApiArgs, config: &Config) -> Result<Shown, Cli
     Ok(Shown::line(line, json!({})))
 }
 
-/// Asks on the terminal, without an echo for secrets. What is piped in is read all the same.
+/// Prompts on the terminal, without echo for secrets. Piped input works too.
 fn answer(question: &str, echo: bool) -> Result<String, ClientError> {
     let stdin = std::io::stdin();
     let failed = |why: String| ClientError::UnexpectedResponse(format!("the terminal can't be read: {why}"));

@@ -11,10 +11,10 @@ use local::say;
 use serde_json::{Map, Value, json};
 use std::{io::IsTerminal as _, time::Duration};
 
-/// Nodes read at most.
+/// The maximum number of nodes listed.
 const NODES_MAX: usize = 10_000;
-/// Between two lines of a drain.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// How often a drain's progress is polled.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The table of nodes, also for `keystone status`.
 pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
@@ -60,7 +60,7 @@ fn api_address(node: &Value) -> String {
     }
 }
 
-/// What it was found lacking when it came.
+/// The checks that the node failed when it joined.
 fn failed_checks(node: &Value) -> String {
     let failed = node["checks"].as_array().into_iter().flatten().filter(|check| check["ok"] == false);
     failed
@@ -69,7 +69,7 @@ fn failed_checks(node: &Value) -> String {
         .join("; ")
 }
 
-/// Its state, with what stands beside it.
+/// The node's state, with a qualifier such as draining.
 fn state(node: &Value) -> String {
     let state = text(node, &["/state"]);
     let beside = if node["draining"] == true || !node["drain"].is_null() {
@@ -158,7 +158,7 @@ pub(crate) async fn add(client: &mut ApiClient, add: &AddNode) -> Result<Shown, 
     Ok(secret(created, &format!("Node {} is added.", add.node)))
 }
 
-/// The secret alone on standard output, for scripts; beside it what goes into `srs.conf`.
+/// Standard output has only the secret, for scripts. The lines for `srs.conf` go to standard error.
 fn secret(created: Value, what: &str) -> Shown {
     let lines = text(&created, &["/srs_conf"]);
     Shown::line(text(&created, &["/secret"]), created)
@@ -221,7 +221,7 @@ pub(crate) async fn rotate(
     Ok(secret(created, &format!("{node} has a new secret. The old one works until {until}.")))
 }
 
-/// Drains, and shows what remains until nothing does or Ctrl-C. The drain goes on either way.
+/// Starts a drain, and shows its progress until the node is empty. Ctrl-C does not cancel the drain.
 pub(crate) async fn drain(
     client: &mut ApiClient,
     node: &str,
@@ -256,7 +256,7 @@ async fn follow(client: &mut ApiClient, node: &str, quiet: bool) -> Result<Shown
         if left.nothing() {
             return Ok(Shown::line(format!("{node} is empty."), now));
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -308,7 +308,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_drain_tells_what_is_left_and_until_when() {
+    fn drain_progress_shows_the_remainder_and_the_deadline() {
         let node = json!({"id": "n", "streams": 2, "sessions": 9, "drain": {"deadline_ms": 31_000, "remaining": {"publish": {"srt": 2}, "play": {"webrtc": 7, "hls": 0}}}});
         let left = Left::of(&node);
         assert!(!left.nothing());
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn an_enrolment_says_only_what_was_given() {
+    fn an_enrolment_contains_only_the_given_fields() {
         let add = AddNode {
             node: "n1".into(),
             api: Some("10.0.0.5:1985".into()),
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_beside_a_state_is_shown() {
+    fn a_state_is_shown_with_its_qualifier() {
         assert_eq!(state(&json!({"state": "up"})), "up");
         let checks =
             json!({"checks": [{"check": "api", "ok": true}, {"check": "rtmp", "ok": false, "why": "refused"}]});

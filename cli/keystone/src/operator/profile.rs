@@ -1,4 +1,4 @@
-//! Sign-ins that `keystone login` keeps: one file a profile, readable by its owner only.
+//! The credentials that `keystone login` saves: one file per profile, readable only by its owner.
 
 use super::client::ClientError;
 use local::{
@@ -15,8 +15,8 @@ use std::{
 
 /// The profile that is used when none is named.
 pub(crate) const DEFAULT: &str = "default";
-/// An access token that is good for less, in seconds, is renewed first.
-const LEAST_SECONDS: u64 = 30;
+/// An access token that expires within this many seconds is renewed first.
+const RENEW_MARGIN_SECONDS: u64 = 30;
 
 /// A sign-in to a cluster.
 #[derive(Clone, Serialize, Deserialize)]
@@ -41,7 +41,7 @@ pub(crate) fn file(folder: &Path, name: &str) -> Result<PathBuf, ClientError> {
 }
 
 impl Profile {
-    /// Keeps a sign-in.
+    /// Saves a new profile.
     pub(crate) fn create(api: &str, signed_in: AccessToken, file: PathBuf) -> Result<Self, ClientError> {
         let mut profile = Self {
             api: api.to_owned(),
@@ -55,7 +55,7 @@ impl Profile {
         Ok(profile)
     }
 
-    /// Reads one; `None` when there is none.
+    /// Reads a profile; `None` if it does not exist.
     pub(crate) fn read(file: &Path) -> Result<Option<Self>, ClientError> {
         let damaged = |why: String| ClientError::File { file: file.to_owned(), why };
         match std::fs::read(file) {
@@ -69,7 +69,7 @@ impl Profile {
         }
     }
 
-    /// Each refresh token is good once, so the next is written before it is used.
+    /// Refresh tokens are single-use, so the new one is saved before it is used.
     fn keep(&mut self, token: AccessToken) -> Result<(), ClientError> {
         self.expires_at = kit::clock::unix().saturating_add(token.expires_in);
         self.access_token = token.access_token;
@@ -81,22 +81,22 @@ impl Profile {
         write_private(&self.file, json.as_bytes()).map_err(|error| failed(error.to_string()))
     }
 
-    /// A client with an access token that is still good.
+    /// A client with a valid access token.
     pub(crate) async fn client(&mut self, anew: bool) -> Result<Api, ApiOrClient> {
         let api = Api::new(&self.api);
-        if anew || self.expires_at < kit::clock::unix().saturating_add(LEAST_SECONDS) {
+        if anew || self.expires_at < kit::clock::unix().saturating_add(RENEW_MARGIN_SECONDS) {
             self.keep(api.refresh(&self.refresh_token).await?)?;
         }
         Ok(api.with_bearer(&self.access_token))
     }
 
-    /// Signs out, and forgets it.
+    /// Signs out and deletes the profile.
     pub(crate) async fn end(self) -> Result<(), ClientError> {
         let over = Api::new(&self.api).sign_out(&self.refresh_token).await;
         std::fs::remove_file(&self.file)
             .map_err(|error| ClientError::File { file: self.file.clone(), why: error.to_string() })?;
         match over {
-            // A sign-in that is over already needs no end.
+            // A 401 means that the sign-in has already ended.
             Ok(()) | Err(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. }) => Ok(()),
             Err(error) => Err(ClientError::UnexpectedResponse(format!(
                 "the profile is removed, but the cluster was not informed: {error}"
@@ -105,7 +105,7 @@ impl Profile {
     }
 }
 
-/// What may go wrong while a client is made.
+/// Why a client could not be created.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ApiOrClient {
     #[error(transparent)]

@@ -1,9 +1,9 @@
-//! Reading answers by name, tolerant of what is absent.
+//! Reads fields of JSON responses, and tolerates missing ones.
 
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-/// The text, number or truth at the first of `pointers` that is there; `-` when none is.
+/// The string, number or boolean at the first of `pointers` that exists, or `-`.
 pub(crate) fn text(value: &Value, pointers: &[&str]) -> String {
     let found = pointers.iter().filter_map(|pointer| value.pointer(pointer)).find(|found| !found.is_null());
     match found {
@@ -30,7 +30,7 @@ pub(crate) fn age(value: &Value, pointers: &[&str], now_ms: u64) -> String {
         .map_or_else(|| "-".to_owned(), |at_ms| format!("{} ago", span(now_ms.saturating_sub(at_ms))))
 }
 
-/// The same for a time as the API writes it.
+/// The same for an RFC 3339 timestamp.
 pub(crate) fn since(value: &Value, pointer: &str, now_ms: u64) -> String {
     let at = value.pointer(pointer).and_then(|at| OffsetDateTime::parse(at.as_str()?, &Rfc3339).ok());
     at.map_or_else(
@@ -72,7 +72,7 @@ fn rounded(value: u64, unit: u64) -> u64 {
     value.saturating_add(unit / 2) / unit
 }
 
-/// JSON for people.
+/// Pretty-printed JSON.
 pub(crate) fn pretty(value: &Value) -> String {
     serde_json::to_string_pretty(value).unwrap_or_default()
 }
@@ -83,7 +83,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn the_first_that_is_there_is_read() {
+    fn the_first_existing_field_is_read() {
         let value = json!({"a": null, "b": {"c": 7}, "d": ["x", "y"], "e": ""});
         assert_eq!(text(&value, &["/a", "/b/c"]), "7");
         assert_eq!(text(&value, &["/d"]), "x, y");

@@ -21,7 +21,7 @@ use std::{
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::Instant;
 
-/// Recordings read at most.
+/// The maximum number of recordings listed.
 const RECORDINGS_MAX: usize = 10_000;
 /// How long the token of a download can be used to begin it.
 const TOKEN_SECONDS: u64 = 60;
@@ -189,7 +189,7 @@ pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<Shown, 
     Ok(Shown::line(line, stopped))
 }
 
-/// The recording that still grows; a stream has at most one.
+/// The recording in progress. A stream has at most one.
 fn running(recordings: &Value) -> Option<&str> {
     recordings.as_array()?.iter().find(|recording| recording["state"] == "recording")?["id"].as_str()
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use serde_json::Value;
 
-/// The answer of `GET /v1/streams/{id}/route?explain=1` for people.
+/// Formats the response of `GET /v1/streams/{id}/route?explain=1`.
 pub(crate) fn lines(stream: &str, explained: &Value) -> Vec<String> {
     let live = explained.get("placement").filter(|placement| !placement.is_null());
     let first = match (live, explained["choice"].as_str()) {
@@ -66,7 +66,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_dry_run_names_the_node_it_would_take_and_why_others_were_passed_over() {
+    fn a_dry_run_shows_the_chosen_node_and_why_others_were_skipped() {
         let answer = json!({"placement": null, "choice": "node-1", "why": "node-1: the first in order that is up", "nodes": [
             {"node": "node-0", "order": 1, "state": "down", "weight": 1, "streams": 0, "clients": 0, "kbps": 0, "verdict": "passed_over", "why": "down"},
             {"node": "node-1", "order": 2, "state": "up", "weight": 1, "streams": 0, "bound": 2, "clients": 3, "kbps": 9, "heartbeat_ms_ago": 400,
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn a_live_stream_is_where_it_is() {
+    fn a_live_stream_shows_its_node() {
         let live = json!({"placement": {"node": "node-2", "epoch": 4, "protocol": "rtmp", "age_ms": 61_000}});
         assert_eq!(lines("cam1", &live)[0], "cam1 is live on node-2 (rtmp, epoch 4, uptime 61 s)");
         let nowhere = json!({"placement": null, "refusal": "every node is down"});

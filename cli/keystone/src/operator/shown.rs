@@ -1,4 +1,4 @@
-//! What a command prints: text for people, or the API's answer for programs.
+//! A command's output: human-readable text, or the API's JSON response.
 
 use super::read::pretty;
 use local::say;
@@ -7,7 +7,7 @@ use serde_json::Value;
 /// The result of a command.
 #[derive(Debug)]
 pub(crate) struct Shown {
-    /// Beside the output, so that it doesn't reach a pipe.
+    /// Printed to standard error, so that they do not reach a pipe.
     notes: Vec<String>,
     lines: Vec<String>,
     value: Value,

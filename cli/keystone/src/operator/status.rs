@@ -1,4 +1,4 @@
-//! `keystone status`: what the cluster says of itself, part by part. A part that does not answer says so and the others are shown all the same.
+//! `keystone status`: the state of each part of the cluster. If one part is unavailable, the others are still shown.
 
 use super::{
     client::{ApiClient, ClientError},
@@ -12,15 +12,15 @@ use proto::api::ClusterTotals;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Sessions read at most; the API gives 200 at a time.
+/// The maximum number of sessions read. The API returns 200 per page.
 const SESSIONS_MAX: usize = 10_000;
-/// Rows of the table of streams at most.
+/// The maximum number of rows in the table of streams.
 const STREAMS_SHOWN: usize = 50;
 
-/// One list, or why it is not there.
+/// One list, or the error from fetching it.
 type Part = Result<Vec<Value>, ClientError>;
 
-/// Everything that was seen.
+/// A snapshot of the cluster's state.
 #[derive(Debug)]
 pub(crate) struct Seen {
     /// `None` if control-api is too old for them, or did not respond.
@@ -247,7 +247,7 @@ fn edge_state(edge: &Value, now_ms: u64) -> String {
 /// A time, which is shown as an age.
 const OPENED: &str = "/opened_at";
 
-/// Columns of the table of sessions, and where each has its text.
+/// The columns of the session table, with their JSON pointers.
 const SESSION: [(&str, &str); 13] = [
     ("session", "/id"),
     ("stream", "/stream"),
@@ -305,7 +305,7 @@ impl Stream {
     }
 }
 
-/// Every stream that somebody publishes or plays.
+/// Every stream with a publisher or viewer.
 fn streams(sessions: &[Value]) -> BTreeMap<String, Stream> {
     let mut all: BTreeMap<String, Stream> = BTreeMap::new();
     for session in sessions {

@@ -11,7 +11,7 @@ use anyhow::Context as _;
 use serde_json::{Value, json};
 use std::{io::Read as _, path::Path};
 
-/// Streams read at most.
+/// The maximum number of streams listed.
 const STREAMS_MAX: usize = 10_000;
 /// The limit of control-api.
 const LIST_BYTES_MAX: u64 = 1024 * 1024;

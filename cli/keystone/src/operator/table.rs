@@ -2,7 +2,7 @@
 //!
 //! Scripts read columns by position, so a new one goes at the end (`tests/operations/columns.txt`).
 
-/// A head and rows of the same length.
+/// A header and rows of the same length.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Table {
     head: Vec<&'static str>,
@@ -18,7 +18,7 @@ impl Table {
         self.rows.push(cells);
     }
 
-    /// The lines, without blanks at their ends.
+    /// The lines, without trailing spaces.
     pub(crate) fn lines(&self) -> Vec<String> {
         let columns: Vec<Column> = (0..self.head.len()).map(|at| self.column(at)).collect();
         let head: Vec<String> = self.head.iter().map(|title| (*title).to_owned()).collect();
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_stand_right_and_words_left() {
+    fn numbers_are_right_aligned_and_text_left_aligned() {
         let mut table = Table::new(&["node", "sessions"]);
         table.row(vec!["a".into(), "7".into()]);
         table.row(vec!["node-10".into(), "-".into()]);
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn no_rows_is_only_the_head() {
+    fn an_empty_table_has_only_its_header() {
         assert_eq!(Table::new(&["a", "b"]).lines(), ["a  b"]);
     }
 }

@@ -10,7 +10,7 @@ use crate::cli::{Limit, QuotaArgs};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-/// Accounts read at most.
+/// The maximum number of accounts listed.
 const USERS_MAX: usize = 10_000;
 
 pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {

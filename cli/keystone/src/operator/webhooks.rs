@@ -8,9 +8,9 @@ use super::{
 };
 use serde_json::{Value, json};
 
-/// Webhooks read at most.
+/// The maximum number of webhooks listed.
 const WEBHOOKS_MAX: usize = 10_000;
-/// Deliveries read at most.
+/// The maximum number of deliveries listed.
 const DELIVERIES_MAX: usize = 1_000;
 
 pub(crate) async fn list(client: &mut ApiClient) -> Result<Shown, ClientError> {
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_delivery_shows_why_it_failed_else_the_answer() {
+    fn a_delivery_shows_its_error_or_its_response() {
         let deliveries = [
             json!({"type": "stream.live", "subject": "stream/cam1", "at": "1970-01-01T00:00:01Z", "state": "pending", "tries": 3,
                 "status": 500, "error": "answered 500"}),

@@ -1,4 +1,5 @@
-//! Public addresses agree with each other and lead where they should; hooks are numeric; media can be reached; what is private is closed.
+//! Checks that public addresses are consistent and correctly routed, hook URLs use IP addresses, media ports are
+//! reachable, and private ports are closed.
 
 use super::{Finding, NO_SETTINGS, Verdict, fail, finding, ok, skipped, warn};
 use crate::doctor::facts::Facts;
@@ -21,7 +22,7 @@ fn host(facts: &Facts, name: &str) -> Option<Result<(Url, String), Finding>> {
     Some(parsed.ok_or_else(wrong))
 }
 
-/// Loopback, as a name or a number.
+/// Whether `host` is `localhost` or a loopback address.
 fn is_here(host: &str) -> bool {
     host == "localhost" || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
@@ -152,7 +153,7 @@ fn hooks(facts: &Facts) -> Vec<Finding> {
             ));
         }
     }
-    // Heartbeats take the hooks' way, so a fresh one shows that the way is open from the node's side.
+    // Heartbeats use the same route as hooks, so a recent one shows that the node can deliver both.
     match &facts.nodes {
         Some(Ok(nodes)) => {
             for node in nodes.iter().filter(|node| node.state != "down" && node.heartbeat_rejection().is_none()) {

@@ -98,7 +98,7 @@ fn version(nodes: &[Node]) -> Finding {
     if warnings.is_empty() {
         return ok("srs-version", format!("{listed}: no known issues"));
     }
-    // Known and dealt with: accepted, and said.
+    // These issues are known and mitigated, so they are mentioned but pass.
     ok("srs-version", format!("{listed}; `keystone nodes show` lists known SRS issues ({})", warnings.len()))
 }
 

@@ -1,16 +1,16 @@
-//! Secrets are there, strong, and none is one that stands in an example.
+//! Checks that secrets are set, strong, and not copied from an example.
 
 use super::{Finding, fail, ok, skipped};
 use crate::doctor::facts::Facts;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Bytes a secret has at least, as control-api itself wants of `JWT_SECRET`.
+/// The minimum length that control-api requires of `JWT_SECRET`, in bytes.
 const JWT_BYTES_MIN: usize = 32;
-/// Bytes other secrets should have.
+/// The recommended minimum length of other secrets, in bytes.
 const BYTES_MIN: usize = 16;
-/// Different characters of a secret that was drawn: 32 hexadecimal digits have fewer than this once in ten million draws.
+/// Minimum number of distinct characters. 32 random hexadecimal digits have fewer once in ten million times.
 const DISTINCT_MIN: usize = 8;
-/// Words of secrets that nobody drew.
+/// Substrings that indicate a placeholder instead of a random secret.
 const PLACEHOLDERS: [&str; 9] =
     ["change", "secret", "example", "password", "default", "insecure", "keystone", "12345", "qwert"];
 
