@@ -1,4 +1,4 @@
-//! A client of control-api's REST interface, as little as the commands here need.
+//! A minimal client of control-api's REST API.
 
 use crate::ready::root_cause;
 use proto::{
@@ -13,28 +13,28 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use std::time::Duration;
 
-/// Longest wait for one answer.
-const ANSWER_WITHIN: Duration = Duration::from_secs(10);
+/// Applies to every request but uploads.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters of an unexpected body that are shown.
 const BODY_SHOWN: usize = 2_000;
 
-/// A call did not give what it should.
+/// Why a request failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {
-    /// No answer.
+    /// No response.
     #[error("{method} {url}: {why}")]
     Transport { method: Method, url: String, why: String },
-    /// An answer of another kind.
+    /// An unexpected status.
     #[error("{method} {url}: {status}: {body}")]
     Status {
         method: Method,
         url: String,
         status: StatusCode,
-        /// The begin of the body, usually problem+json.
+        /// The start of the body, usually problem+json.
         body: String,
     },
-    /// The body is not what the API promises.
+    /// The body does not match the API's schema.
     #[error("{url}: unexpected response: {why}")]
     Body { url: String, why: String },
 }
@@ -57,19 +57,24 @@ pub struct Api {
 proto::debug_fields!(Api { base });
 
 impl Api {
-    /// An anonymous client; `base` is what stands before `/v1`, such as `http://127.0.0.1:8880/api`.
+    /// An anonymous client. `base` is the URL before `/v1`, such as `http://127.0.0.1:8880/api`.
     ///
     /// # Panics
-    /// When the system has no randomness for TLS.
+    ///
+    /// If the system's random number generator, which TLS needs, is unavailable.
     pub fn new(base: &str) -> Self {
-        let http =
-            reqwest::Client::builder().no_proxy().timeout(ANSWER_WITHIN).build().expect("a plain client can be built");
+        let http = reqwest::Client::builder()
+            .no_proxy()
+            .timeout(REQUEST_TIMEOUT)
+            .build()
+            .expect("a plain client can be built");
         Self { http, base: base.trim_end_matches('/').to_owned(), bearer: None }
     }
 
-    /// The same address as another user.
+    /// Returns a client that is signed in as this user.
     ///
     /// # Errors
+    ///
     /// [`ApiError`]; 401 for a wrong password.
     pub async fn sign_in(&self, email: &str, password: &str) -> Result<Self, ApiError> {
         let signed_in = self.login(email, password, None).await?;
@@ -82,7 +87,7 @@ impl Api {
         self.send(Method::POST, "/v1/auth/login", Some(&body)).await
     }
 
-    /// Renews a sign-in. The refresh token is good once.
+    /// Renews a sign-in. The refresh token is single-use.
     pub async fn refresh(&self, token: &str) -> Result<AccessToken, ApiError> {
         self.send(Method::POST, "/v1/auth/refresh", Some(&Refresh { refresh_token: token.to_owned() })).await
     }
@@ -93,7 +98,7 @@ impl Api {
         self.call(Method::POST, "/v1/auth/logout", Some(&body)).await.map(|_| ())
     }
 
-    /// The same address with an access token got elsewhere.
+    /// Returns a client that uses this access token.
     pub fn with_bearer(&self, token: &str) -> Self {
         Self { bearer: Some(token.to_owned()), ..self.clone() }
     }
@@ -103,7 +108,7 @@ impl Api {
         self.bearer.as_deref()
     }
 
-    /// Any call, its answer as JSON; `null` where there is no body.
+    /// Sends any request and returns its JSON response; `null` for an empty body.
     pub async fn value(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, ApiError> {
         let response = self.call(method, path, body).await?;
         let url = response.url().to_string();
@@ -115,10 +120,11 @@ impl Api {
         serde_json::from_slice(&bytes).map_err(|error| understood(error.to_string()))
     }
 
-    /// Makes a user; the address must be new.
+    /// Registers a user.
     ///
     /// # Errors
-    /// [`ApiError`]; 409 for a known address.
+    ///
+    /// [`ApiError`]; 409 if the email is taken.
     pub async fn register(&self, email: &str, password: &str, display_name: &str) -> Result<(), ApiError> {
         let body = Register {
             email: email.to_owned(),
@@ -128,12 +134,12 @@ impl Api {
         self.call(Method::POST, "/v1/auth/register", Some(&body)).await.map(|_| ())
     }
 
-    /// Makes a stream.
+    /// Creates a stream.
     pub async fn create_stream(&self, body: &CreateStream) -> Result<NewStream, ApiError> {
         self.send(Method::POST, "/v1/streams", Some(body)).await
     }
 
-    /// Makes a token for one of our streams.
+    /// Creates a token for one of the user's streams.
     pub async fn create_token(&self, stream: &StreamId, body: &CreateToken) -> Result<IssuedToken, ApiError> {
         self.send(Method::POST, &format!("/v1/streams/{stream}/tokens"), Some(body)).await
     }
@@ -143,7 +149,7 @@ impl Api {
         self.call(Method::DELETE, &format!("/v1/streams/{stream}/tokens/{token}"), None::<&()>).await.map(|_| ())
     }
 
-    /// One stream, with who publishes and how many watch.
+    /// A stream, with its publisher and viewer count.
     pub async fn stream(&self, stream: &StreamId) -> Result<Stream, ApiError> {
         self.send(Method::GET, &format!("/v1/streams/{stream}"), None::<&()>).await
     }
@@ -153,7 +159,7 @@ impl Api {
         self.send(Method::GET, "/v1/nodes", None::<&()>).await
     }
 
-    /// Drains a media node, or takes that back; for administrators.
+    /// Drains or undrains a media node; for administrators.
     pub async fn drain(&self, node: &str, drains: bool) -> Result<(), ApiError> {
         let path = format!("/v1/nodes/{node}:{}", if drains { "drain" } else { "undrain" });
         self.value(Method::POST, &path, Some(&Value::Object(serde_json::Map::new()))).await.map(|_| ())

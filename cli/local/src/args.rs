@@ -1,4 +1,4 @@
-//! What the command lines of all programs here share.
+//! Command line arguments that the programs share.
 
 use crate::{
     config::{Config, Media},
@@ -66,7 +66,7 @@ pub struct ClusterArgs {
 }
 
 impl ClusterArgs {
-    /// As the cluster takes them, with the repository at `root`.
+    /// Converts the arguments to cluster options, with the repository at `root`.
     pub fn options(&self, root: &Path, config: &Config, scope: Scope) -> Options {
         let defaults = Options::in_repository(root);
         let web_root = std::env::current_exe().ok().and_then(|program| paths::web_root_of(&program));

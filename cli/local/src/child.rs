@@ -1,4 +1,4 @@
-//! One child process: what it is, how it starts, and the task that owns it until it is reaped.
+//! A child process: its specification, its start, and the task that owns it until it is reaped.
 
 use crate::{ready::Ready, redact, users::RunAs};
 use rustix::process::{Pid, Signal, kill_process};
@@ -26,10 +26,10 @@ const TAIL_LINES: usize = 12;
 /// Bytes of a log read for its last lines.
 const TAIL_BYTES: u64 = 8 * 1024;
 
-/// Variables of an environment.
+/// Environment variables.
 pub type Env = Vec<(OsString, OsString)>;
 
-/// What a child is. Cloned to start it again.
+/// The specification of a child. It is cloned for a restart.
 #[derive(Clone)]
 pub struct Spec {
     /// Unique; also the name of its log.
@@ -43,13 +43,13 @@ pub struct Spec {
     pub log: PathBuf,
     /// Removed from its output if that goes to [`STDOUT`]. Log files are as private as the secrets beside them.
     pub secret: Option<String>,
-    /// When it counts as started.
+    /// The readiness check.
     pub ready: Ready,
-    /// How long that may take.
+    /// The startup timeout.
     pub ready_within: Duration,
-    /// How it is asked to end.
+    /// The signal for a graceful stop.
     pub stop: Signal,
-    /// How long ending may take before it is killed.
+    /// The grace period before it is killed.
     pub stop_within: Duration,
 }
 
@@ -76,7 +76,7 @@ impl Default for Spec {
     }
 }
 
-/// A child did not do what it should.
+/// Why a child failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ChildError {
     /// It could not be run at all.
@@ -87,18 +87,18 @@ pub enum ChildError {
     Ended {
         name: String,
         status: ExitStatus,
-        /// The end of its log, and where that is.
+        /// The tail and path of its log.
         log: String,
     },
-    /// It runs and does not become ready.
+    /// It is running, but did not become ready in time.
     #[error("{name} was not ready within {within:?} (waiting for {want}: {last}); {log}")]
     NotReady {
         name: String,
         within: Duration,
         want: String,
-        /// What the last look saw.
+        /// The result of the last readiness check.
         last: String,
-        /// The end of its log, and where that is.
+        /// The tail and path of its log.
         log: String,
     },
     /// There is no child of that name.
@@ -106,13 +106,13 @@ pub enum ChildError {
     Unknown(String),
 }
 
-/// What a running child can be told.
+/// A command for a running child.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Order {
-    /// End as your `Spec` says, then be killed.
+    /// Stop it gracefully as its `Spec` defines, and kill it after the grace period.
     Stop,
     Kill,
-    /// Be sent a signal and go on.
+    /// Send it a signal and keep supervising it.
     Signal(Signal),
 }
 
@@ -125,7 +125,7 @@ pub(crate) struct Running {
     pub(crate) gone: watch::Receiver<Option<ExitStatus>>,
 }
 
-/// A child that ended without having been told to.
+/// A child that exited without being stopped.
 #[derive(Debug, Clone)]
 pub struct Death {
     pub name: String,
@@ -146,12 +146,12 @@ impl Spec {
         ChildError::Spawn { name: self.name.clone(), program: self.program.clone(), source }
     }
 
-    /// Starts the process. It ends with us even when we are killed: the kernel signals the child when the thread that started it goes.
+    /// Starts the process. It exits even if this one is killed: the kernel signals it when its parent thread exits.
     ///
-    /// `setpriv` sets the death signal after it changed the user, which would clear it. The child has a process group of its own, so that
-    /// Ctrl-C in a terminal reaches only us and the order of ending is ours.
+    /// `setpriv` sets the parent death signal after changing the user, which would clear it. The child has its own
+    /// process group, so that Ctrl-C reaches only this process, which controls the shutdown order.
     pub(crate) fn spawn(&self, stdin: Stdio) -> std::io::Result<Child> {
-        // Where every Linux has it; a PATH that lacks it would be blamed on the child.
+        // Try the standard locations first, because an incomplete PATH would look like the child's failure.
         let setpriv =
             ["/usr/bin/setpriv", "/bin/setpriv"].into_iter().find(|path| Path::new(path).exists()).unwrap_or("setpriv");
         let log: OwnedFd = match (&self.secret, fresh_log(&self.log)?) {
@@ -168,18 +168,18 @@ impl Spec {
     }
 }
 
-/// Starts the child and the task that owns it. The task reports on `deaths` unless the end was ordered.
+/// Starts the child and the task that owns it. The task reports unrequested exits on `deaths`.
 pub(crate) fn start(spec: Spec, deaths: mpsc::Sender<Death>) -> Result<Running, ChildError> {
     let child = spec.spawn(Stdio::null()).map_err(|source| spec.failed(source))?;
     let pid = child.id().expect("a child that was not waited for has a pid");
     let (orders, inbox) = mpsc::channel(4);
     let (tell, gone) = watch::channel(None);
-    tokio::spawn(tend(child, spec.clone(), inbox, tell, deaths));
+    tokio::spawn(supervise(child, spec.clone(), inbox, tell, deaths));
     Ok(Running { spec, pid, orders, gone })
 }
 
-/// Owns the process: no other code signals or reaps it, so a pid is never used after it was given away.
-async fn tend(
+/// Owns the process. No other code signals or reaps it, so a recycled pid is never used.
+async fn supervise(
     mut child: Child,
     spec: Spec,
     mut inbox: mpsc::Receiver<Order>,
@@ -192,7 +192,7 @@ async fn tend(
             status = child.wait() => {
                 let status = status.unwrap_or_default();
                 tell.send_replace(Some(status));
-                // Full or closed: nobody is looking any more.
+                // If the channel is full or closed, it is no longer being read.
                 drop(deaths.try_send(Death { name: spec.name, status, log: spec.log }));
                 return;
             }
@@ -202,7 +202,7 @@ async fn tend(
                     crate::say::note(&format!("Cannot rotate {}: {error}", spec.log.display()));
                 }
             }
-            // A supervisor that was dropped wants its children gone.
+            // Dropping the supervisor stops its children.
             order = inbox.recv() => match order.unwrap_or(Order::Stop) {
                 Order::Signal(number) => signal(&child, number),
                 Order::Kill => break Duration::ZERO,
@@ -256,7 +256,7 @@ fn rotate(log: &Path, bytes_max: u64) -> std::io::Result<()> {
     copied.map(drop)
 }
 
-/// The last lines of a log, indented, behind its path; what is not text is replaced.
+/// A log's path and its last lines, indented. Invalid UTF-8 is replaced.
 pub(crate) fn tail(log: &Path) -> String {
     if log == Path::new(STDOUT) {
         return "its output is above".to_owned();
@@ -282,7 +282,7 @@ pub(crate) fn tail(log: &Path) -> String {
     format!("last lines of {}:{shown}", log.display())
 }
 
-/// Text as a terminal shows it, without its colours.
+/// Strips ANSI colour codes.
 pub fn without_colour(line: &str) -> String {
     let mut plain = String::with_capacity(line.len());
     let mut rest = line;

@@ -1,4 +1,4 @@
-//! A whole cluster on one machine: the one entry for `keystone up`, the demo, trials and whole-system tests.
+//! A whole cluster on one machine: the entry point for `keystone up`, the demo, trials and system tests.
 
 use crate::{
     admin::{self, Admin},
@@ -15,13 +15,13 @@ use std::{path::PathBuf, time::Duration};
 use tokio_util::sync::CancellationToken;
 
 /// Nodes send a heartbeat every 2 s.
-const NODES_UP_WITHIN: Duration = Duration::from_secs(30);
-/// How often free ports are drawn: another program may take one before its child does.
-const DRAWS_MAX: usize = 5;
-/// Between two looks at the list of nodes.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const NODES_UP_TIMEOUT: Duration = Duration::from_secs(30);
+/// Attempts to pick free ports. Another program may take one before the child binds it.
+const PORT_ATTEMPTS_MAX: usize = 5;
+/// How often the list of nodes is polled.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A running cluster. [`Cluster::stop`] ends it in order; dropping it ends the children as well, only less politely.
+/// A running cluster. [`Cluster::stop`] shuts it down in order. Dropping it stops all children at once.
 #[derive(Debug)]
 pub struct Cluster {
     plan: Plan,
@@ -29,16 +29,17 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts everything and returns when it can be used: the stores answer, the services are ready, the API answers through Caddy, and
-    /// control-api has heard of every media node.
+    /// Starts everything, and returns when the stores and services are ready, the API responds through Caddy, and every
+    /// media node has reported to control-api.
     ///
-    /// Call it on a task or thread that lives as long as the cluster (see [`Supervisor::start`]). When `cancel` fires, what was
-    /// started is ended again.
+    /// Call it on a task or thread that lives as long as the cluster (see [`Supervisor::start`]). `cancel` stops
+    /// whatever has been started.
     ///
     /// # Errors
-    /// [`ClusterError`]: nothing runs any more when it is returned.
+    ///
+    /// [`ClusterError`]. No child is left running.
     pub async fn start(options: Options, config: &Config, cancel: &CancellationToken) -> Result<Self, ClusterError> {
-        for _ in 1..DRAWS_MAX {
+        for _ in 1..PORT_ATTEMPTS_MAX {
             match Self::start_once(options.clone(), config, cancel).await {
                 Err(error) if options.ports == PortBase::Free && error.is_port_taken() => {}
                 started => return started,
@@ -90,7 +91,7 @@ impl Cluster {
         &mut self.supervisor
     }
 
-    /// The next child that ends by itself.
+    /// Waits for the next child to exit unexpectedly.
     pub async fn died(&mut self) -> Death {
         self.supervisor.died().await
     }
@@ -146,7 +147,7 @@ async fn migrate(plan: &Plan) -> Result<(), ClusterError> {
     Ok(())
 }
 
-/// PostgreSQL and Redis, but for those that a public cluster has elsewhere.
+/// Starts PostgreSQL and Redis, unless a public cluster uses external ones.
 async fn start_stores(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), ClusterError> {
     let elsewhere = plan.options.public.clone().unwrap_or_default();
     let mut specs = Vec::new();
@@ -172,7 +173,7 @@ fn admin_file(plan: &Plan) -> PathBuf {
     plan.data.join(admin::FILE)
 }
 
-/// Makes the administrator once; the file is written after it, and again at each start since the address may have moved.
+/// Creates the administrator once, then writes the file. Each start rewrites it, because the address may have changed.
 async fn make_admin(plan: &Plan, programs: &Programs) -> Result<(), ClusterError> {
     let admin = admin_of(plan);
     let file = admin_file(plan);
@@ -187,10 +188,10 @@ async fn make_admin(plan: &Plan, programs: &Programs) -> Result<(), ClusterError
     Ok(write_private(&file, &text)?)
 }
 
-/// Waits until control-api has heard every node: only then can a publisher be placed.
+/// Waits until every node has reported to control-api, so that publishers can be placed.
 async fn nodes_up(plan: &Plan) -> Result<(), ClusterError> {
     let api = admin_of(plan).connect().await?;
-    let deadline = tokio::time::Instant::now() + NODES_UP_WITHIN;
+    let deadline = tokio::time::Instant::now() + NODES_UP_TIMEOUT;
     loop {
         let known = api.nodes().await?.items;
         let is_up = |id: &str| known.iter().any(|node| node.id == id && node.state == "up");
@@ -199,8 +200,8 @@ async fn nodes_up(plan: &Plan) -> Result<(), ClusterError> {
         }
         if tokio::time::Instant::now() >= deadline {
             let states = known.iter().map(|node| format!("{} {}", node.id, node.state)).collect::<Vec<_>>().join(", ");
-            return Err(ClusterError::NodesSilent { within: NODES_UP_WITHIN, states, logs: plan.data.join("log") });
+            return Err(ClusterError::NodesSilent { within: NODES_UP_TIMEOUT, states, logs: plan.data.join("log") });
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

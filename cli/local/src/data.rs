@@ -1,7 +1,7 @@
-//! The folder that holds a cluster between two runs, `.keystone/` by default. One process at a time has it.
+//! A cluster's data directory, `.keystone/` by default. One process at a time can lock it.
 //!
-//! `lock` (with our pid), `version`, `secrets.json`, `admin.json`, `pg/`, `redis/`, `node-*/`, `caddy/`, `log/`. What `make setup`
-//! puts there (`venv/`, `bin/`) is not ours and is left alone.
+//! It contains `lock` (with the pid), `version`, `secrets.json`, `admin.json`, `pg/`, `redis/`, `node-*/`, `caddy/` and
+//! `log/`. The files of `make setup` (`venv/`, `bin/`) are left alone.
 
 use crate::{
     template::TemplateError,
@@ -14,9 +14,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// How the folder is laid out. A change that an older or newer program cannot read takes the next number.
+/// The layout version. Increment it for a change that an older or newer program cannot read.
 const LAYOUT: &str = "1";
-/// What only a cluster makes; its presence without a `version` is a start that was cut short, or somebody else's folder.
+/// Entries that only a cluster creates. Without a `version`, they indicate an interrupted start or an unrelated folder.
 const CONTENT: [&str; 3] = ["pg", "redis", "secrets.json"];
 const RECOVER: &str = "restore a backup with `keystone restore`, or start a new cluster with another --data";
 /// Followed by the cluster's ID.
@@ -25,12 +25,12 @@ const STORES_ELSEWHERE: &str = "/var/tmp/keystone-";
 /// Links to the folder of PostgreSQL and Redis, if that is not the data directory.
 pub const STORES_LINK: &str = "stores";
 
-/// Why a folder cannot be used. Each text says what to do.
+/// Why a data directory cannot be used. Each message includes a remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
     #[error("{} is in use by process {pid}: stop it (Ctrl-C in its terminal, or `kill {pid}`), or use another folder with --data", dir.display())]
     InUse { dir: PathBuf, pid: String },
-    /// The folder is somebody else's.
+    /// It belongs to another user.
     #[error("{} belongs to user id {owner}, not to the current user ({us}): run as that user (`sudo -u '#{owner}' keystone …`), or use another folder with --data", path.display())]
     Foreign { path: PathBuf, owner: u32, us: u32 },
     /// Made by a program with another layout.
@@ -39,17 +39,17 @@ pub enum DataError {
     /// There is content without a version.
     #[error("{} is not a complete cluster folder ({what} is there, `version` is not): {RECOVER}", dir.display())]
     HalfMade { dir: PathBuf, what: &'static str },
-    /// A file of ours cannot be understood.
+    /// A file cannot be parsed.
     #[error("{} is damaged ({why}): {RECOVER}", path.display())]
     Damaged { path: PathBuf, why: String },
     #[error(transparent)]
     Template(#[from] TemplateError),
-    /// The file system says no.
+    /// A file system error.
     #[error("{}: {source}: it must exist or be creatable, and be readable and writable for the current user", path.display())]
     Io { path: PathBuf, source: std::io::Error },
 }
 
-/// An open folder; the lock ends with the value.
+/// A data directory that stays locked until this is dropped.
 #[derive(Debug)]
 pub struct DataDir {
     root: PathBuf,
@@ -62,7 +62,7 @@ pub(crate) fn at(path: &Path) -> impl FnOnce(std::io::Error) -> DataError + '_ {
 }
 
 impl DataDir {
-    /// Takes `root` for this process, making it when it is not there.
+    /// Locks `root`, creating it if necessary.
     pub fn open(root: &Path) -> Result<Self, DataError> {
         Self::open_with(root, check_layout)
     }
@@ -179,7 +179,7 @@ pub(crate) fn remove(path: &Path) -> Result<(), DataError> {
     }
 }
 
-/// Writes a whole file of mode 0600, or leaves the old one: no reader sees half of it.
+/// Atomically writes a file with mode 0600.
 pub fn write_private(path: &Path, bytes: &[u8]) -> Result<(), DataError> {
     let mut fresh = path.as_os_str().to_owned();
     fresh.push(".new");
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_is_ours_alone_until_dropped() {
+    fn the_directory_is_locked_until_dropped() {
         let dir = scratch("lock");
         let first = DataDir::open(&dir).unwrap();
         let error = DataDir::open(&dir).unwrap_err();
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn another_layout_and_a_half_made_folder_are_distinguished() {
+    fn another_layout_and_an_incomplete_directory_are_distinguished() {
         let dir = scratch("layout");
         drop(DataDir::open(&dir).unwrap());
         std::fs::write(dir.join("version"), "7\n").unwrap();

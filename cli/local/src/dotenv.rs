@@ -21,7 +21,7 @@ pub fn write(file: &Path, plan: &Plan) -> Result<(), DataError> {
     write_private(file, render(&with_settings(plan, vars)).as_bytes())
 }
 
-/// One `NAME='value'` a line, for `. ./.env` of a shell; the first of two equal names counts.
+/// One `NAME='value'` per line, for a shell's `. ./.env`. The first of two equal names wins.
 fn render(vars: &[(String, String)]) -> String {
     let mut text = String::from("# Written by `make up` at each start; changes are lost.\n");
     let mut seen = std::collections::HashSet::new();
@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_quoted_for_a_shell_and_names_come_once() {
+    fn values_are_shell_quoted_and_names_are_unique() {
         let text = render(&[("A", "x?id=1&b"), ("A", "second"), ("B", "it's")].map(|(n, v)| (n.into(), v.into())));
         assert_eq!(text.lines().skip(1).collect::<Vec<_>>(), ["A='x?id=1&b'", "B='it'\\''s'"]);
     }

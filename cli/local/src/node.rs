@@ -12,7 +12,7 @@ use crate::{
 use std::{net::Ipv4Addr, time::Duration};
 
 const TEMPLATE: &str = include_str!("../../../deploy/srs.conf.local");
-/// Each setting of the template that 0.2 had otherwise.
+/// The template's settings that differed in 0.2.
 const SETTINGS_OF_0_2: [(&str, &str); 3] = [
     ("mw_latency 0;", "mw_latency 100;"),
     ("rtmp_to_rtc     off;", "rtmp_to_rtc     on;"),
@@ -24,7 +24,7 @@ const SETTINGS_OF_0_2: [(&str, &str); 3] = [
 
 #[derive(Clone)]
 pub struct Node {
-    /// Its number from 0.
+    /// Counted from 0.
     pub index: u16,
     pub ports: Ports,
     /// Its secret, a path segment of its hooks.
@@ -33,7 +33,7 @@ pub struct Node {
     pub srt_passphrase: Option<String>,
     /// See [`Options::nodes_convert`](crate::plan::Options::nodes_convert).
     pub converts: bool,
-    /// Port on loopback that takes its hooks and heartbeats.
+    /// The loopback port that receives its hooks and heartbeats.
     pub hooks: u16,
 }
 
@@ -50,7 +50,7 @@ impl Node {
         id(self.index)
     }
 
-    /// Where it sends its hooks. Numeric: SRS resolves names on its only thread.
+    /// Its hook URL. It has an IP address, because DNS lookups block SRS's only thread.
     pub fn hook_url(&self) -> String {
         format!("http://127.0.0.1:{}/v1/hooks/srs/{}/{}", self.hooks, self.id(), self.secret)
     }
@@ -92,7 +92,7 @@ impl Node {
     /// SRS's whole configuration.
     fn srs_conf(&self) -> Result<String, TemplateError> {
         let (p, k) = (self.ports, self.index);
-        // A directive without a value is a mistake to SRS, so the line is there or not.
+        // SRS rejects a directive without a value, so the whole line is optional.
         let encryption = if self.srt_passphrase.is_some() { "passphrase {$SRT_PASSPHRASE}; pbkeylen 16;" } else { "" };
         let mut template = TEMPLATE.replace("# srt-encryption", encryption);
         if self.converts {
@@ -109,7 +109,7 @@ impl Node {
                 ("SRT_PORT", p.node_srt(k).to_string()),
                 ("METRICS_PORT", p.node_metrics(k).to_string()),
                 ("SRT_PASSPHRASE", self.srt_passphrase.clone().unwrap_or_default()),
-                // Nobody but the edges goes there, and they put their own address into answers.
+                // Only edges connect to it, and they put their own address into SDP answers.
                 ("CANDIDATE", Ipv4Addr::LOCALHOST.to_string()),
                 ("HOOK_URL", self.hook_url()),
                 ("HEARTBEAT_URL", self.heartbeat_url()),
@@ -117,7 +117,7 @@ impl Node {
         )
     }
 
-    /// The node as a child like `base`.
+    /// The node's process specification, derived from `base`.
     pub fn spec(&self, media: &MediaChoice, mut base: Spec) -> Spec {
         let (p, k) = (self.ports, self.index);
         let (program, args, vars) = match media {
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_passphrase_is_the_srt_servers() {
+    fn the_passphrase_is_set_on_the_srt_server() {
         let text = Node { srt_passphrase: Some("ten-letters-and-more".into()), ..node(0) }.srs_conf().unwrap();
         let (_, server) = text.split_once("srt_server {").unwrap();
         let (server, _) = server.split_once('}').unwrap();
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upstream_says_all_its_ports() {
+    fn an_upstream_lists_all_its_ports() {
         assert_eq!(node(0).upstream(), "http://127.0.0.1:19850?id=node-0&rtmp=19350&http=18080&rtc=18000&srt=20080");
     }
 

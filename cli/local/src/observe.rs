@@ -22,10 +22,10 @@ const DASHBOARDS: [(&str, &str); 5] = [
     ("keystone-stream.json", include_str!("../../../deploy/grafana/keystone-stream.json")),
     ("keystone-control.json", include_str!("../../../deploy/grafana/keystone-control.json")),
 ];
-/// Debian's packages of Grafana keep its page here.
+/// Where Debian packages install Grafana's web files.
 const GRAFANA_HOME: &str = "/usr/share/grafana";
 
-/// Writes the configurations and gives the children: Prometheus, and Grafana if it is there.
+/// Writes the configurations, and returns the specifications of Prometheus and, if installed, Grafana.
 pub fn specs(plan: &Plan, config: &Config) -> Result<Vec<Spec>, ClusterError> {
     let program = tools::system(config, "prometheus", "prometheus")?;
     let spec = plan.spec("prometheus");

@@ -49,7 +49,7 @@ impl EmbeddedWebUi {
     }
 }
 
-/// The repository around the working folder, else the working folder.
+/// The checkout that contains `from`, or else `from` itself.
 pub fn repository(from: &Path) -> PathBuf {
     from.ancestors().find(|dir| is_checkout(dir)).unwrap_or(from).to_path_buf()
 }

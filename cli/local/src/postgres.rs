@@ -1,4 +1,4 @@
-//! PostgreSQL as a private child: made once by `initdb`, reached on 127.0.0.1 by password only.
+//! PostgreSQL as a child process: created once by `initdb`, listening on 127.0.0.1, with password authentication.
 
 use crate::{
     child::{ChildError, Env, Spec},
@@ -24,17 +24,17 @@ pub const USER: &str = "keystone";
 /// Two services with their pools, tests, and a few `psql`.
 const CONNECTIONS_MAX: u32 = 200;
 /// `initdb` writes some 40 MiB and waits for the disk.
-const INIT_WITHIN: Duration = Duration::from_secs(120);
+const INIT_TIMEOUT: Duration = Duration::from_secs(120);
 /// It copies every file of the database.
-const UPGRADE_WITHIN: Duration = Duration::from_secs(3600);
+const UPGRADE_TIMEOUT: Duration = Duration::from_secs(3600);
 /// After a kill it replays its log first.
-const READY_WITHIN: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// A server that was killed with its `keystone` is gone as soon as the system has reaped it.
-const OLD_GONE_WITHIN: Duration = Duration::from_secs(10);
-/// Between two looks at the old server.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const OLD_SERVER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often to check whether the old server has exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What is wrong with the database's folder or with talking to it.
+/// A problem with the database's files or connection.
 #[derive(Debug, thiserror::Error)]
 pub enum PostgresError {
     /// The files were written by another major version.
@@ -45,7 +45,7 @@ pub enum PostgresError {
     /// `initdb` failed.
     #[error(transparent)]
     Child(#[from] ChildError),
-    /// The file system says no.
+    /// A file system error.
     #[error(transparent)]
     Data(#[from] DataError),
 }
@@ -55,7 +55,7 @@ pub enum PostgresError {
 pub struct Postgres {
     /// Folder of `postgres` and `initdb`.
     pub bin: PathBuf,
-    /// Folder that holds (or will hold) `pg/`; every folder above it can be passed by `user`.
+    /// The parent of `pg/`. `user` must be able to traverse all its ancestors.
     pub stores: PathBuf,
     pub user: RunAs,
     /// TCP port on 127.0.0.1.
@@ -64,7 +64,7 @@ pub struct Postgres {
     pub password: String,
     pub log: PathBuf,
     pub env: Env,
-    /// Whether its data outlives a power cut. Tests say no and run several times faster.
+    /// Whether its data survives a power cut. Tests turn this off and run several times faster.
     pub durable: bool,
 }
 
@@ -95,9 +95,10 @@ impl Postgres {
         self.stores.join("pg")
     }
 
-    /// Makes the database's folder unless there is one, and upgrades one of an older major version. True when it was made now.
+    /// Creates the database's folder if it is missing, or upgrades one of an older major version. Returns whether it
+    /// was created.
     ///
-    /// It is made under another name and then renamed, so a start that was cut short leaves nothing that looks whole.
+    /// It is created under another name and then renamed, so an interrupted start leaves nothing that looks complete.
     pub async fn prepare(&self) -> Result<bool, PostgresError> {
         if self.dir().exists() {
             let found = self.other_version()?;
@@ -128,16 +129,16 @@ impl Postgres {
         Ok(fresh)
     }
 
-    /// Converts the files of PostgreSQL `found` to ours. They stay, as `pg-15` or so, for the way back.
+    /// Upgrades the files of PostgreSQL `found`. The old ones are kept for a rollback, for example as `pg-15`.
     async fn upgrade(&self, found: &str) -> Result<(), PostgresError> {
         let (dir, fresh) = (self.dir(), self.init().await?);
-        // `pg_upgrade` wants files that were closed in order, which those of a killed server are after one more run.
+        // `pg_upgrade` requires a clean shutdown, so a killed server must run once more.
         let last_run = Spec {
             name: "postgres-single".to_owned(),
             program: self.bin_of(found).join("postgres"),
             args: vec!["--single".into(), "-D".into(), dir.clone().into(), "postgres".into()],
             log: self.log.with_file_name("postgres-single.log"),
-            ready_within: UPGRADE_WITHIN,
+            ready_within: UPGRADE_TIMEOUT,
             ..self.spec()
         };
         run_once(&last_run, "").await?;
@@ -158,11 +159,11 @@ impl Postgres {
             // It keeps its socket there.
             dir: fresh.clone(),
             log: self.log.with_file_name("pg_upgrade.log"),
-            ready_within: UPGRADE_WITHIN,
+            ready_within: UPGRADE_TIMEOUT,
             ..self.spec()
         };
         run_once(&spec, "").await?;
-        // In one step, so that there is a whole database at every moment.
+        // An atomic swap, so that a complete database exists at all times.
         renameat_with(CWD, &fresh, CWD, &dir, RenameFlags::EXCHANGE).map_err(|error| at(&dir)(error.into()))?;
         let old = self.stores.join(format!("pg-{found}"));
         Ok(std::fs::rename(&fresh, &old).map_err(at(&old))?)
@@ -173,7 +174,7 @@ impl Postgres {
         self.bin.join("../..").join(version).join("bin")
     }
 
-    /// The major version that wrote the files, if it is another than ours and its programs are there.
+    /// The major version that wrote the files, if it differs from the current one and is installed.
     fn other_version(&self) -> Result<Option<String>, PostgresError> {
         use std::os::unix::fs::MetadataExt;
         let dir = self.dir();
@@ -193,22 +194,22 @@ impl Postgres {
         }
     }
 
-    /// Waits for a server of the last run that is just ending; the cluster's folder is ours, so no other will come. When it stays, the
-    /// new server says so itself.
+    /// Waits for the previous run's server to exit. The data directory is locked, so no other can start. If it keeps
+    /// running, the new server reports that.
     async fn old_server_gone(&self) -> Result<(), DataError> {
         let file = self.dir().join("postmaster.pid");
         let pid_file = std::fs::read_to_string(&file).unwrap_or_default();
         let Some(Ok(pid)) = pid_file.lines().next().map(str::parse::<u32>) else { return Ok(()) };
         let name_file = format!("/proc/{pid}/comm");
-        let deadline = tokio::time::Instant::now() + OLD_GONE_WITHIN;
+        let deadline = tokio::time::Instant::now() + OLD_SERVER_TIMEOUT;
         let runs = || std::fs::read_to_string(&name_file).is_ok_and(|name| name.trim() == "postgres");
         while runs() && tokio::time::Instant::now() < deadline {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         if runs() {
             return Ok(());
         }
-        // In a container, where few numbers are in use, another process soon has this one, and the new server would take it for the old.
+        // Containers reuse pids quickly, and the new server would mistake another process for the old one.
         remove(&file)
     }
 
@@ -219,7 +220,7 @@ impl Postgres {
                 .into();
         args.extend([
             "--no-instructions".into(),
-            // As PostgreSQL 18 does by itself: an upgrade wants the same on both sides.
+            // The default of PostgreSQL 18. An upgrade requires the same setting on both sides.
             "--data-checksums".into(),
             "--pwfile".into(),
             password_file.into(),
@@ -234,7 +235,7 @@ impl Postgres {
             program: self.bin.join("initdb"),
             args,
             log: self.log.with_file_name("initdb.log"),
-            ready_within: INIT_WITHIN,
+            ready_within: INIT_TIMEOUT,
             ..self.spec()
         }
     }
@@ -264,7 +265,7 @@ impl Postgres {
             log: self.log.clone(),
             secret: None,
             ready: Ready::Postgres { url: self.url("postgres") },
-            ready_within: READY_WITHIN,
+            ready_within: READY_TIMEOUT,
             stop_within: Duration::from_secs(20),
             // "Fast": sessions are ended, everything is written. TERM would wait for clients to leave.
             stop: rustix::process::Signal::INT,
@@ -276,7 +277,7 @@ impl Postgres {
         url(&self.password, self.port, database)
     }
 
-    /// Makes an empty database unless it is there.
+    /// Creates an empty database unless it exists.
     pub async fn ensure_database(&self, name: &'static str) -> Result<(), PostgresError> {
         let client = connect(&self.url("postgres")).await?;
         if client.query_opt("select 1 from pg_database where datname = $1", &[&name]).await?.is_none() {
@@ -307,7 +308,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_major_version_is_read_from_what_postgres_says() {
+    fn the_major_version_is_parsed() {
         assert_eq!(major_in("postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)\n").as_deref(), Some("15"));
         assert_eq!(major_in("postgres (PostgreSQL) 18beta1").as_deref(), Some("18"));
         assert_eq!(major_in("nonsense"), None);

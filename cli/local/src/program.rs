@@ -1,4 +1,4 @@
-//! What every program here does around its command.
+//! The setup and error handling that all programs share.
 
 use crate::{config::Config, say};
 use std::process::ExitCode;
@@ -19,7 +19,7 @@ pub async fn run(name: &str, command: impl AsyncFnOnce(Config) -> anyhow::Result
     })
 }
 
-/// An error and its causes, but for those that its text has already.
+/// An error and its causes, omitting those that its message already contains.
 fn with_causes(error: &anyhow::Error) -> String {
     let texts = error.chain().map(ToString::to_string);
     let joined = |text: String, cause: String| if text.contains(&cause) { text } else { format!("{text}: {cause}") };

@@ -1,4 +1,4 @@
-//! How a child shows that it is ready. Each look is one short try; the supervisor repeats it until a deadline.
+//! Readiness checks for children. Each is one short attempt, which the supervisor repeats until a deadline.
 
 use std::{
     fmt,
@@ -12,10 +12,10 @@ use tokio::{
 };
 use tokio_postgres::{Client, NoTls};
 
-/// Time for one look: loopback answers at once or is not there yet.
-const LOOK_WITHIN: Duration = Duration::from_secs(2);
+/// Short, because a server on loopback either responds at once or has not started.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What to ask, and which answer counts.
+/// A readiness condition.
 #[derive(Clone)]
 pub enum Ready {
     /// It runs: enough for a command that ends by itself.
@@ -59,11 +59,13 @@ impl Ready {
                 Self::Srs { url } => srs(url).await,
             }
         };
-        tokio::time::timeout(LOOK_WITHIN, look).await.unwrap_or_else(|_| Err(format!("no answer in {LOOK_WITHIN:?}")))
+        tokio::time::timeout(CHECK_TIMEOUT, look)
+            .await
+            .unwrap_or_else(|_| Err(format!("no answer in {CHECK_TIMEOUT:?}")))
     }
 }
 
-/// A session at Postgres; the task that drives it ends with the client.
+/// Connects to PostgreSQL. The connection's task ends when the client is dropped.
 pub async fn connect(url: &str) -> Result<Client, tokio_postgres::Error> {
     let (client, connection) = tokio_postgres::connect(url, NoTls).await?;
     tokio::spawn(async move {

@@ -15,7 +15,7 @@ use std::{
 pub struct Redis {
     /// `redis-server`.
     pub program: PathBuf,
-    /// Its folder; every folder above it can be passed by `user`.
+    /// Its folder. `user` must be able to traverse all its ancestors.
     pub dir: PathBuf,
     pub user: RunAs,
     /// TCP port on 127.0.0.1.
@@ -26,7 +26,7 @@ pub struct Redis {
 proto::debug_fields!(Redis { dir, port });
 
 impl Redis {
-    /// Writes its configuration: a file and not arguments, which every user of the machine can read.
+    /// Writes its configuration to a file, because every user of the machine could read arguments.
     pub fn prepare(&self) -> Result<(), DataError> {
         self.user.make_dir(&self.dir).map_err(at(&self.dir))?;
         let file = self.dir.join("redis.conf");
@@ -34,7 +34,7 @@ impl Redis {
         self.user.own(&file).map_err(at(&file))
     }
 
-    /// The server as a child like `base`. The configuration's paths are relative to its folder.
+    /// The server's process specification, derived from `base`. The configuration's paths are relative to its folder.
     pub fn spec(&self, base: Spec) -> Spec {
         Spec {
             program: self.program.clone(),

@@ -2,36 +2,36 @@
 
 use std::io::{IsTerminal as _, Write as _};
 
-/// Goes to the begin of a terminal's line and clears it.
-const ANEW: &str = "\r\x1b[K";
+/// Moves the cursor to the start of the line and clears it.
+const CLEAR_LINE: &str = "\r\x1b[K";
 
-/// One line for the reader of standard output.
+/// Prints a line to standard output.
 pub fn out(line: &str) {
     write(line);
 }
 
-/// The same. False: nobody reads it any more, as after `| head`.
+/// The same. Returns false if the reader has closed it, as with `| head`.
 pub fn write(line: &str) -> bool {
     writeln!(std::io::stdout(), "{line}").is_ok()
 }
 
-/// A line that the next one replaces, where standard output is a terminal. False: it is none, and nothing was printed.
+/// Prints a line that the next one overwrites. Prints nothing and returns false unless standard output is a terminal.
 pub fn status(line: &str) -> bool {
     let mut out = std::io::stdout();
-    // A terminal that is gone ends the program by its signal.
-    out.is_terminal() && write!(out, "{ANEW}{line}").and_then(|()| out.flush()).is_ok()
+    // If the terminal has closed, SIGHUP ends the program.
+    out.is_terminal() && write!(out, "{CLEAR_LINE}{line}").and_then(|()| out.flush()).is_ok()
 }
 
-/// One line beside the output: progress, or what went wrong.
+/// Prints progress or an error to standard error.
 pub fn note(line: &str) {
-    let anew = if std::io::stderr().is_terminal() { ANEW } else { "" };
+    let anew = if std::io::stderr().is_terminal() { CLEAR_LINE } else { "" };
     #[expect(clippy::print_stderr, reason = "progress does not belong into a pipe")]
     {
         eprintln!("{anew}{line}");
     }
 }
 
-/// A question whose answer is typed behind it.
+/// Prints a prompt, without a newline.
 pub fn ask(question: &str) {
     #[expect(clippy::print_stderr, reason = "a question does not belong into a pipe")]
     {

@@ -1,4 +1,4 @@
-//! The secrets of a cluster on one machine, drawn once and kept in `secrets.json` (mode 0600).
+//! The secrets of a local cluster, generated once and stored in `secrets.json` (mode 0600).
 
 use crate::data::{DataDir, DataError, at, write_private};
 use data_encoding::BASE64URL_NOPAD;
@@ -12,7 +12,7 @@ const SECRET_BYTES: usize = 32;
 /// What `secrets.json` holds. All secrets are URL-safe text.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secrets {
-    /// Names what this cluster keeps outside its folder. Not secret; new whenever the rest is.
+    /// Identifies this cluster's files outside its data directory. Not secret, but generated with the secrets.
     pub cluster: String,
     /// `JWT_SECRET` of control-api. Its loss makes the sealed signing keys in the database unreadable.
     pub jwt: String,
@@ -31,10 +31,11 @@ pub struct Secrets {
 proto::debug_fields!(Secrets { cluster });
 
 impl Secrets {
-    /// Reads the kept secrets, draws what is missing for `nodes`, and keeps the result.
+    /// Reads the stored secrets, generates those missing for `nodes`, and saves the result.
     ///
     /// # Panics
-    /// When the system has no randomness to give.
+    ///
+    /// If the system's random number generator fails.
     pub fn load(data: &DataDir, nodes: impl Iterator<Item = String>) -> Result<Self, DataError> {
         let mut secrets = Self::read(data.root())?.unwrap_or_else(Self::draw);
         for id in nodes {
@@ -80,10 +81,11 @@ impl Secrets {
     }
 }
 
-/// 43 URL-safe characters from the system's random source.
+/// 43 random URL-safe characters.
 ///
 /// # Panics
-/// When the system has no randomness to give, which leaves nothing safe to do.
+///
+/// If the system's random number generator fails, because there is no safe fallback.
 pub fn random_text() -> String {
     let mut bytes = [0; SECRET_BYTES];
     aws_lc_rs::rand::fill(&mut bytes).expect("the system's random source works");
@@ -103,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_stay_and_new_nodes_get_theirs() {
+    fn secrets_persist_and_are_generated_for_new_nodes() {
         let dir = std::env::temp_dir().join(format!("keystone-secrets-{}", std::process::id()));
         let data = DataDir::open(&dir).unwrap();
         let first = Secrets::load(&data, ["node-0".to_owned()].into_iter()).unwrap();

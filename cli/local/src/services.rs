@@ -15,13 +15,13 @@ use std::{
     time::Duration,
 };
 
-/// The database that control-api has.
+/// The name of control-api's database.
 pub const DATABASE: &str = "keystone";
 /// The file in a cluster's folder that `keystone doctor` reads its settings from.
 pub const DOCTOR_FILE: &str = "doctor.env";
 /// Migrations of an empty database, and making the first administrator (argon2id on a slow machine).
-const ONE_OFF_WITHIN: Duration = Duration::from_secs(120);
-/// Where `npm run dev` serves the page while it is being worked on.
+const ONE_OFF_TIMEOUT: Duration = Duration::from_secs(120);
+/// The origins of the web UI's development server (`npm run dev`).
 const VITE_ORIGINS: &str = "http://localhost:5173,http://127.0.0.1:5173";
 
 /// Name and value of one variable.
@@ -32,7 +32,7 @@ pub(crate) fn is_off(plan: &Plan, name: &str) -> bool {
     plan.settings.get(name).is_some_and(|value| value == "off")
 }
 
-/// What both services get.
+/// The settings that both services get.
 fn both(plan: &Plan) -> Vec<Var> {
     let mut vars = vec![("TRUSTED_PROXIES", LOOPBACK.to_owned())];
     if !plan.options.public.as_ref().is_some_and(Public::has_redis) {
@@ -74,7 +74,7 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         vars.push(("SRT_BASE_URL", base("srt", plan.ports.edge_srt(0))));
     }
     if public.is_none() {
-        // Whoever tries webhooks here has their receiver here, too.
+        // The webhook receivers of a local cluster run on the same machine.
         vars.push(("WEBHOOK_NETWORKS", LOOPBACK.to_owned()));
     }
     vars
@@ -87,7 +87,7 @@ pub fn edge(plan: &Plan, origin: &str) -> Vec<Var> {
         ("SRS_UPSTREAM", plan.nodes.iter().map(Node::upstream).collect::<Vec<_>>().join(",")),
         base_url(plan, origin),
         ("RECORDINGS_SPOOL", plan.data.join("recordings-waiting").display().to_string()),
-        // For Caddy to notice; one edge alone has nobody to hand over to.
+        // Gives Caddy time to notice. A single edge has no other to hand over to.
         ("EDGE_DRAIN_SECONDS", u8::from(plan.options.shape.edges > 1).to_string()),
     ]);
     if plan.options.public.is_none() {
@@ -165,13 +165,13 @@ pub fn edge_spec(plan: &Plan, programs: &Programs, i: u16) -> Spec {
     spec
 }
 
-/// A command of control-api that ends by itself, e.g. `migrate`.
+/// A one-off command of control-api, such as `migrate`.
 pub fn control_command(plan: &Plan, programs: &Programs, name: &str, args: &[&str]) -> Spec {
     Spec {
         name: name.to_owned(),
         args: args.iter().map(Into::into).collect(),
         log: plan.data.log(name),
-        ready_within: ONE_OFF_WITHIN,
+        ready_within: ONE_OFF_TIMEOUT,
         ..control_spec(plan, programs, 0)
     }
 }

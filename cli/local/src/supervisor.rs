@@ -1,6 +1,6 @@
-//! Starts children in the order given, waits until each is ready, tells when one dies, ends them in reverse.
+//! Starts children in order, waits until each is ready, reports exits, and stops them in reverse order.
 //!
-//! It restarts nothing by itself: a death is told ([`Supervisor::died`]), and whoever hears of it decides.
+//! It restarts nothing by itself: the caller of [`Supervisor::died`] decides.
 
 use crate::{
     child::{ChildError, Death, Order, Running, STDOUT, Spec, start, tail},
@@ -17,15 +17,15 @@ use tokio::{
     time::Instant,
 };
 
-/// Between two looks at a child that is starting.
-const LOOK_EVERY: Duration = Duration::from_millis(40);
-/// Deaths kept for a reader that is busy; more children than this cannot be told apart anyway.
+/// How often a starting child is checked for readiness.
+const POLL_INTERVAL: Duration = Duration::from_millis(40);
+/// Maximum number of exits queued for a busy reader. A cluster has fewer children than this.
 const DEATHS_QUEUED: usize = 256;
 
 /// A set of running children. Dropping it asks them all to end; [`Supervisor::stop`] does so in order and waits.
 #[derive(Debug)]
 pub struct Supervisor {
-    /// In the order of their start; those of one group ran up together.
+    /// In start order. The children of a group are started concurrently.
     groups: Vec<Vec<Running>>,
     deaths: mpsc::Receiver<Death>,
     report: mpsc::Sender<Death>,
@@ -74,7 +74,7 @@ impl Supervisor {
         }
     }
 
-    /// The next child that ends without having been told to.
+    /// Waits for the next child to exit unexpectedly.
     pub async fn died(&mut self) -> Death {
         match self.deaths.recv().await {
             Some(death) => death,
@@ -93,8 +93,8 @@ impl Supervisor {
         self.groups.iter().flatten().any(|child| child.gone.borrow().is_some())
     }
 
-    /// Starts every child again that has ended, in the groups of their first start, and waits until they are ready: those of one group may wait for
-    /// each other. Gives what came of each.
+    /// Restarts every child that has exited, waits until it is ready, and returns each result. The original groups
+    /// start together, because their members may wait for each other.
     pub async fn start_ended(&mut self) -> Vec<(String, Result<(), ChildError>)> {
         let mut started = Vec::new();
         for group in &mut self.groups {
@@ -124,21 +124,21 @@ impl Supervisor {
         Ok(end(child, Order::Kill).await)
     }
 
-    /// Sends a signal that does not end it, such as `STOP` and `CONT`, to one child; a dead one hears nothing.
+    /// Sends a non-fatal signal, such as `STOP` or `CONT`, to one child. Does nothing if it has exited.
     pub fn signal(&mut self, name: &str, signal: rustix::process::Signal) -> Result<(), ChildError> {
         let child = self.find(name)?;
-        // Full: four orders wait already; closed: it is gone.
+        // Fails if four commands are already queued, or if the child has exited.
         child.orders.try_send(Order::Signal(signal)).ok();
         Ok(())
     }
 
-    /// Ends one child as its [`Spec`] says and waits until it is gone.
+    /// Stops one child gracefully, and waits for it to exit.
     pub async fn stop_one(&mut self, name: &str) -> Result<ExitStatus, ChildError> {
         let child = self.find(name)?;
         Ok(end(child, Order::Stop).await)
     }
 
-    /// Starts a child again that has ended, and waits until it is ready.
+    /// Restarts a child that has exited, and waits until it is ready.
     pub async fn start_again(&mut self, name: &str) -> Result<(), ChildError> {
         let report = self.report.clone();
         let child = self.find(name)?;
@@ -146,7 +146,7 @@ impl Supervisor {
         restart(child, report).await
     }
 
-    /// Ends all children, the last started first, and returns when they are gone. Gives the names of those that had to be killed.
+    /// Stops all children in reverse start order, and waits for them. Returns the names of those that had to be killed.
     pub async fn stop(mut self) -> Vec<String> {
         let mut killed = Vec::new();
         while let Some(mut group) = self.groups.pop() {
@@ -192,12 +192,12 @@ async fn end(child: &mut Running, order: Order) -> ExitStatus {
 async fn ended(gone: &mut watch::Receiver<Option<ExitStatus>>) -> ExitStatus {
     match gone.wait_for(Option::is_some).await {
         Ok(status) => status.unwrap_or_default(),
-        // The task ended with its runtime, and took the child along.
+        // The runtime has shut down, which ended both the task and the child.
         Err(_) => ExitStatus::default(),
     }
 }
 
-/// Starts a child that has ended once more, and waits until it is ready.
+/// Restarts a child that has exited, and waits until it is ready.
 async fn restart(child: &mut Running, report: mpsc::Sender<Death>) -> Result<(), ChildError> {
     *child = start(child.spec.clone(), report)?;
     until_ready(child).await
@@ -228,7 +228,7 @@ async fn look_until(ready: &Ready, within: Duration) -> Result<(), String> {
         match ready.look().await {
             Ok(()) => return Ok(()),
             Err(last) if Instant::now() >= deadline => return Err(last),
-            Err(_) => tokio::time::sleep(LOOK_EVERY).await,
+            Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
 }

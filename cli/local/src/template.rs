@@ -3,12 +3,12 @@
 /// A template could not be filled.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TemplateError {
-    /// The text names something nobody gave.
+    /// A placeholder has no value.
     #[error("the template wants {{${0}}}, which has no value")]
     Missing(String),
     #[error("the template has an open {{$ without its }}")]
     Open,
-    /// A value that would end its line and begin a directive.
+    /// A value could inject a directive.
     #[error("the value of {{${0}}} has a line break, a quote, a brace or a semicolon")]
     Unsafe(String),
 }
@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_is_missing_open_or_unsafe() {
+    fn missing_unclosed_and_unsafe_placeholders_are_reported() {
         assert_eq!(fill("{$C}", &values()), Err(TemplateError::Missing("C".into())));
         assert_eq!(fill("{$A", &values()), Err(TemplateError::Open));
         assert_eq!(fill("{$B}", &values()), Err(TemplateError::Unsafe("B".into())));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 /// Where Debian keeps one folder per PostgreSQL version.
 const DEBIAN_POSTGRES: &str = "/usr/lib/postgresql";
-/// Oldest SRS major that speaks what Keystone needs.
+/// The oldest supported major version of SRS.
 const SRS_MAJOR_MIN: u32 = 5;
 /// Executables that contain the built-in media node: that of a checkout, and that of an installation. The production image has neither.
 const BUILTIN_NODES: [&str; 2] = ["keystone-dev", "keystone-devnode"];
@@ -49,13 +49,13 @@ pub(crate) fn require_all(lookups: impl IntoIterator<Item = Result<PathBuf, Tool
 pub enum MediaChoice {
     Srs {
         program: PathBuf,
-        /// What `-v` said.
+        /// The output of `-v`.
         version: String,
     },
     Builtin {
-        /// The program that has it.
+        /// The executable that contains it.
         program: PathBuf,
-        /// Why not SRS.
+        /// Why SRS is not used.
         why: String,
     },
 }
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn auto_takes_a_new_srs_and_passes_over_an_old_one_with_the_reason() {
+    fn auto_uses_a_recent_srs_and_explains_skipping_an_old_one() {
         let (file, config) = fake_srs("5.0.200");
         assert_eq!(media(&config, Media::Auto), Ok(MediaChoice::Srs { program: file, version: "5.0.200".into() }));
         let (old, config) = fake_srs("SRS 4.0.271");
@@ -228,7 +228,7 @@ mod tests {
 
     /// As in the production image, which has neither.
     #[test]
-    fn without_srs_and_the_program_for_development_the_error_says_how_to_get_them() {
+    fn without_any_media_node_the_error_explains_how_to_get_one() {
         let dir = std::env::temp_dir();
         let config = Config { bin_dir: Some(dir.join("no-such-folder")), ..Config::default() };
         let error = media(&config, Media::Auto).unwrap_err().to_string();
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn a_named_srs_that_is_not_there_is_an_error_even_in_auto() {
+    fn a_missing_srs_bin_is_an_error_even_in_auto() {
         let config = Config { srs_bin: Some("/nowhere/srs".into()), ..Config::default() };
         assert!(matches!(media(&config, Media::Auto), Err(ToolError::NoSrs { .. })));
     }

@@ -1,11 +1,11 @@
-//! As whom a child runs. PostgreSQL refuses to run as root, so root hands the stores to their own users.
+//! The user that a child runs as. PostgreSQL refuses to run as root, so root runs the stores as their own users.
 
 use std::{
     os::unix::fs::{MetadataExt, PermissionsExt, chown},
     path::{Path, PathBuf},
 };
 
-/// Whom a child runs as.
+/// The user that a child runs as.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RunAs {
     Us,
@@ -17,7 +17,7 @@ pub enum RunAs {
     },
 }
 
-/// The user of the package that brings a store, when we are root; ourselves otherwise, or when the package made none.
+/// When running as root, the user that the store's package created, if any. Otherwise the current user.
 pub fn of_store(name: &str) -> RunAs {
     if our_uid() != 0 {
         return RunAs::Us;
@@ -41,7 +41,7 @@ fn find(passwd: &str, name: &str) -> Option<RunAs> {
 }
 
 impl RunAs {
-    /// The user id in the end.
+    /// The resulting user id.
     pub fn uid(&self) -> u32 {
         match self {
             Self::Us => our_uid(),
@@ -56,7 +56,7 @@ impl RunAs {
         self.own(dir)
     }
 
-    /// Gives one file or folder to this user.
+    /// Makes this user the owner of a file or folder.
     pub fn own(&self, path: &Path) -> std::io::Result<()> {
         match self {
             Self::Us => Ok(()),
@@ -64,7 +64,7 @@ impl RunAs {
         }
     }
 
-    /// The first folder on the way to `path` that this user may not pass. `path` is absolute.
+    /// The first ancestor of the absolute `path` that this user cannot traverse.
     pub fn barred_at(&self, path: &Path) -> Option<PathBuf> {
         let Self::Other { uid, gid, .. } = self else { return None };
         let mut ways: Vec<_> = path.ancestors().collect();
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_folder_bars_others_and_never_ourselves() {
+    fn a_private_folder_blocks_only_other_users() {
         let dir = std::env::temp_dir().join(format!("keystone-barred-{}", std::process::id()));
         std::fs::create_dir_all(dir.join("inside")).unwrap();
         std::fs::set_permissions(&dir, std::fs::Permissions::from_mode(0o700)).unwrap();

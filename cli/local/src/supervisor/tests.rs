@@ -33,7 +33,7 @@ impl Dir {
         }
     }
 
-    /// A shell sets its traps some time after it was started, and says so behind them.
+    /// A shell sets its traps some time after it starts, so the scripts log a line once they have.
     async fn until_logged(&self, name: &str, text: &str) {
         let log = self.0.join(format!("{name}.log"));
         while !std::fs::read_to_string(&log).unwrap_or_default().contains(text) {
@@ -48,7 +48,7 @@ impl Drop for Dir {
     }
 }
 
-/// Something that answers like a Redis that is ready.
+/// A fake Redis that is ready.
 async fn pong() -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
@@ -62,13 +62,13 @@ async fn pong() -> SocketAddr {
     address
 }
 
-/// A port that refuses.
+/// A port that refuses connections.
 async fn nobody() -> SocketAddr {
     TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap()
 }
 
 #[tokio::test]
-async fn a_child_that_ends_at_once_is_named_with_its_code_and_last_words() {
+async fn an_early_exit_is_reported_with_its_code_and_log() {
     let dir = Dir::new("ends");
     let mut supervisor = Supervisor::default();
     let spec = dir.child("quick", "echo first; printf '\\033[31mlast words\\033[0m\\n' >&2; exit 3", nobody().await);
@@ -90,7 +90,7 @@ async fn a_child_that_is_never_ready_is_reported_at_its_deadline() {
 }
 
 #[tokio::test]
-async fn a_program_that_is_not_there_is_reported_and_the_rest_can_be_stopped() {
+async fn a_missing_program_is_reported_and_the_rest_can_be_stopped() {
     let dir = Dir::new("missing");
     let mut supervisor = Supervisor::default();
     let here = dir.child("here", "exec sleep 100", pong().await);
@@ -101,7 +101,7 @@ async fn a_program_that_is_not_there_is_reported_and_the_rest_can_be_stopped() {
 }
 
 #[tokio::test]
-async fn the_last_started_is_ended_first_and_each_in_its_own_way() {
+async fn children_stop_in_reverse_order_with_their_own_signals() {
     let dir = Dir::new("order");
     let ready = pong().await;
     let script = |name: &str, signal: &str| {
@@ -118,7 +118,7 @@ async fn the_last_started_is_ended_first_and_each_in_its_own_way() {
 }
 
 #[tokio::test]
-async fn a_child_that_will_not_end_is_killed_after_its_deadline_and_named() {
+async fn a_stuck_child_is_killed_after_its_deadline_and_reported() {
     let dir = Dir::new("stubborn");
     let ready = pong().await;
     let mut supervisor = Supervisor::default();
@@ -130,7 +130,7 @@ async fn a_child_that_will_not_end_is_killed_after_its_deadline_and_named() {
 }
 
 #[tokio::test]
-async fn a_crash_is_reported_and_an_ordered_end_is_not() {
+async fn a_crash_is_reported_and_a_requested_stop_is_not() {
     let dir = Dir::new("death");
     let ready = pong().await;
     let mut supervisor = Supervisor::default();
