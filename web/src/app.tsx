@@ -1,4 +1,4 @@
-/** The frame around every page: who is signed in, where one can go, and whether the server answers. */
+/** The layout around every page: the account, navigation, and the connection status. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { client, useReached, useWho } from "./api/keystone";
@@ -31,12 +31,12 @@ const NodePage = lazy(() => admin().then((module) => module.NodePage));
 const Enrol = lazy(() => admin().then((module) => module.Enrol));
 const Placement = lazy(() => admin().then((module) => module.Placement));
 
-/** Pages of people with an account, and those of operators. */
+/** Pages that need an account, and pages for administrators. */
 const OWN: readonly Route["page"][] = ["account", "streams", "wall", "stream"];
 const OPERATORS: readonly Route["page"][] = ["admin", "admin-node", "admin-enrol", "admin-stream"];
 
 export function App(): JSX.Element {
-  // Every text below is read anew when it changes.
+  // Re-renders all text when the language changes.
   useLanguage();
   const site = useSite();
   const path = usePath();
@@ -51,7 +51,7 @@ export function App(): JSX.Element {
     route.page !== "recording";
   const main = useRef<HTMLElement>(null);
   const before = useRef(path);
-  // Whoever cannot see the page change hears where they are now.
+  // Announces navigation to screen reader users.
   useEffect(() => {
     if (before.current === path) return;
     before.current = path;
@@ -102,14 +102,14 @@ function Nav({ path }: { path: string }): JSX.Element {
   );
 }
 
-/** Shown while control-api does not answer. It is asked again meanwhile, so that this goes away by itself. */
+/** Shown while control-api is unreachable. It keeps retrying, and disappears on success. */
 function Away(): JSX.Element | null {
   const reached = useReached();
   const who = useWho();
   useEffect(() => {
     if (reached) return;
     const timer = setInterval(() => {
-      // A sign-in that could not be renewed may be good all the same.
+      // A sign-in that could not be renewed may still be valid.
       if (client.who.phase === "out") void client.start();
       void queries.refetchQueries({ type: "active" });
     }, 3_000);
@@ -124,7 +124,7 @@ function Away(): JSX.Element | null {
   );
 }
 
-/** Whoever is live and looks at another page is not left wondering. */
+/** Reminds users that they are live while they browse other pages. */
 function LiveBar({ path }: { path: string }): JSX.Element | null {
   const onAir = useOnAir();
   useAwake(onAir !== undefined);

@@ -4,7 +4,7 @@ export const API_BASE: string = strip(import.meta.env.VITE_API_BASE ?? "/api");
 /** Where the edges' WHIP and WHEP endpoints are: `{RTC_BASE}/v1/whip/{stream}`. Another origin only when the pages are hosted apart from them. */
 export const RTC_BASE: string = strip(import.meta.env.VITE_RTC_BASE ?? "/rtc");
 
-/** Where the edges' playlists and pictures are: `{LIVE_BASE}/{stream}.m3u8`, `.jpg`. */
+/** The base of the edges' playlists and thumbnails: `{LIVE_BASE}/{stream}.m3u8`, `.jpg`. */
 export const LIVE_BASE: string = strip(import.meta.env.VITE_LIVE_BASE ?? "/live");
 
 /** Resolves a URL under one of these bases against `server`, for a player on another site. */

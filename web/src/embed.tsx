@@ -1,4 +1,7 @@
-/** `/embed/{stream}[/{recording}]`: the player alone, for other sites' frames. Nobody is signed in here: other sites' pages get no cookie of ours. */
+/**
+ * `/embed/{stream}[/{recording}]`: the player alone, for iframes. Always anonymous, because our cookies are not sent
+ * cross-site.
+ */
 import { render } from "preact";
 import { useRef, useState } from "preact/hooks";
 import "./styles/tokens.css";

@@ -13,10 +13,10 @@ import { loadSite } from "./ui/site";
 import { apply, theme } from "./ui/theme";
 
 apply(theme());
-// Without an answer the page keeps the name and color that it has.
+// On failure the page keeps its current name and color.
 void loadSite().catch(() => undefined);
 void client.start(new URLSearchParams(location.search).get("from") === "company");
-// Should its texts not load, a page in English is better than none.
+// Falls back to English if the translation does not load.
 void speak(preferred()).finally(() =>
   render(
     <QueryClientProvider client={queries}>

@@ -1,4 +1,4 @@
-/** Paths of these pages. The server answers any of them with index.html. */
+/** Client-side routes. The server responds to all of them with index.html. */
 import { useEffect } from "preact/hooks";
 import { useSite } from "./ui/site";
 import { useStore } from "./ui/store";
@@ -26,7 +26,7 @@ export type Route =
   | { page: "admin-stream"; id: string }
   | { page: "lost" };
 
-/** Stream ids as proto makes them; anything else is nowhere. */
+/** Stream ids as `proto` defines them. Anything else is not found. */
 const ID = /^[A-Za-z0-9_-]{1,64}$/;
 const RECORDING = /^[0-9a-f]{32}$/;
 /** Node ids may have dots. */
@@ -78,7 +78,7 @@ function admin(parts: string[]): Route {
   return LOST;
 }
 
-/** Goes to another page of ours; `replace` when the present one should not be come back to. */
+/** Navigates within the app. `replace` overwrites the current history entry. */
 export function go(path: string, replace = false): void {
   if (replace) history.replaceState(null, "", path);
   else history.pushState(null, "", path);
@@ -91,14 +91,14 @@ const subscribe = (listener: () => void) => {
   return () => removeEventListener("popstate", listener);
 };
 
-/** The path now. Clicks on links of ours change it without loading the page again. */
+/** The current path. Clicks on internal links change it without a page load. */
 export function usePath(): string {
   useEffect(() => {
     const clicked = (event: MouseEvent) => {
       const plain = event.button === 0 && !event.metaKey && !event.ctrlKey && !event.shiftKey && !event.altKey;
       const link = event.target instanceof Element ? event.target.closest("a") : null;
       if (!plain || event.defaultPrevented || !link || link.target !== "" || link.origin !== location.origin) return;
-      // These are other programs' pages; and a link within this page is the browser's.
+      // Leave other services' paths and in-page anchors to the browser.
       if (/^\/(api|rtc|live|hls|embed)\//.test(link.pathname) || link.getAttribute("href")?.startsWith("#")) return;
       event.preventDefault();
       go(link.pathname + link.search + link.hash);
@@ -109,17 +109,17 @@ export function usePath(): string {
   return useStore(subscribe, () => location.pathname);
 }
 
-/** What is behind the path, as `?q=chess`. */
+/** The query string, such as `?q=chess`. */
 export const useQueryString = (): string => useStore(subscribe, () => location.search);
 
-/** Writes it anew; the page stays where it is, and so does the way back. */
+/** Replaces the query string without navigating or adding a history entry. */
 export function setQueryString(parameters: Record<string, string>): void {
   const query = String(new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== "")));
   history.replaceState(null, "", location.pathname + (query && `?${query}`));
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
-/** Names the browser's tab. */
+/** Sets the document title. */
 export function useTitle(title: string | undefined): void {
   const { name } = useSite();
   useEffect(() => {

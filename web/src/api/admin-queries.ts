@@ -36,7 +36,7 @@ export const nodes = queryOptions({
   refetchInterval: SOON_MS,
 });
 
-/** With its drain, which moves by the second. */
+/** Includes the progress of its drain, which changes every second. */
 export const node = (id: string) =>
   queryOptions({
     queryKey: ["nodes", id],
@@ -62,7 +62,7 @@ export const controls = queryOptions({
   refetchInterval: SOON_MS,
 });
 
-/** How many of them wait changes by itself. */
+/** Polled, because the number of pending events changes. */
 export const webhooks = queryOptions({
   queryKey: ["webhooks"],
   queryFn: ({ signal }) => call("GET /v1/webhooks", { signal }),

@@ -1,20 +1,20 @@
 /**
- * One caller of control-api. The access token lives here, in memory only; the refresh token is a cookie that no script can read.
- * Before it ends, or when a request is answered 401, the token is renewed once, however many requests wait for it.
+ * The control-api client. The access token is kept in memory only; the refresh token is an HttpOnly cookie. The token
+ * is renewed before it expires or after a 401, and concurrent requests share one renewal.
  */
 import { networkProblem, Problem, problemOf } from "../../rtc/src/problem";
 import type { AccessToken, User } from "./schema";
 
-/** Renew this long before the token ends, so that no request meets its end on the way. */
-const EARLY_MS = 30_000;
-/** Says that a cookie is worth trying; holds no secret. */
+/** Renew this long before expiry, so that the token does not expire in flight. */
+const RENEW_MARGIN_MS = 30_000;
+/** Indicates that a refresh cookie may exist. Holds no secret. */
 const HINT = "keystone.signed-in";
-/** What makes a cookie request ours: a form on another site cannot send it. */
-const COOKIE_FORM = { "X-Keystone": "1" };
+/** CSRF protection: a form on another site cannot send this header. */
+const CSRF_HEADER = { "X-Keystone": "1" };
 
 export type Who =
   | { phase: "starting" }
-  /** `expired`: somebody was signed in here until the server ended it. */
+  /** `expired`: the server ended the user's sign-in. */
   | { phase: "out"; expired: boolean }
   | { phase: "in"; user: User };
 
@@ -45,14 +45,16 @@ export class Client {
     return this.#reached;
   }
 
-  /** Calls back whenever `who` or `reached` changes; the answer ends that. */
+  /** Calls `listener` whenever `who` or `reached` changes. Returns the function that unsubscribes. */
   subscribe = (listener: () => void): (() => void) => {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   };
 
-  /** Finds out whether the browser is still signed in. If nobody answers, it is not for now; asked again later, it may be.
-   * `returned`: the company's login sent it here signed in. */
+  /**
+   * Restores the browser's sign-in. If the server is unreachable, the user stays signed out until a later call
+   * succeeds. `returned`: the browser has just signed in through SSO.
+   */
   async start(returned = false): Promise<void> {
     if (this.storage.getItem(HINT) === null && !returned) return this.#become({ phase: "out", expired: false });
     await this.#renew().catch(() => this.#who.phase === "starting" && this.#become({ phase: "out", expired: false }));
@@ -61,7 +63,7 @@ export class Client {
   /** `code`: of the authenticator app, for accounts that have one. */
   async login(email: string, password: string, code?: string): Promise<void> {
     const body = { email, password, ...(code ? { code } : {}) };
-    const answer = await this.#post("/v1/auth/login?session=cookie", body, COOKIE_FORM);
+    const answer = await this.#post("/v1/auth/login?session=cookie", body, CSRF_HEADER);
     this.#signedIn((await answer.json()) as AccessToken);
   }
 
@@ -71,9 +73,9 @@ export class Client {
     await this.login(email, password);
   }
 
-  /** Ends the sign-in. Here at once; at the server as soon as it hears of it. */
+  /** Signs out locally at once, and then at the server. */
   async logout(): Promise<void> {
-    const headers = { ...COOKIE_FORM, ...this.#bearer() };
+    const headers = { ...CSRF_HEADER, ...this.#bearer() };
     this.#signedOut(false);
     await this.#send(new Request(absolute(`${this.base}/v1/auth/logout?session=cookie`), { method: "POST", headers }));
   }
@@ -85,7 +87,7 @@ export class Client {
 
   /** One request, with the user's token if somebody is signed in. Throws a {@link Problem} unless it succeeds. */
   fetch = async (request: Request): Promise<Response> => {
-    if (this.#held && this.#held.endsAt - EARLY_MS <= this.now()) await this.#renew();
+    if (this.#held && this.#held.endsAt - RENEW_MARGIN_MS <= this.now()) await this.#renew();
     const again = request.clone();
     try {
       return await this.#send(this.#dressed(request));
@@ -122,15 +124,15 @@ export class Client {
       return answer;
     }
     const problem = await problemOf(answer);
-    // A proxy's own page in place of an answer: nobody is behind it.
+    // A proxy's own error page means that control-api is unreachable.
     this.#reach(!(problem.status >= 502 && problem.code === `http-${problem.status}`));
     throw problem;
   }
 
-  /** A refused renewal signs out; one that was not answered leaves the old token for another try. */
+  /** A rejected renewal signs out. Without a response, the old token is kept for another attempt. */
   #renew(): Promise<void> {
     const path = absolute(`${this.base}/v1/auth/refresh?session=cookie`);
-    this.#renewing ??= this.#send(new Request(path, { method: "POST", headers: COOKIE_FORM }))
+    this.#renewing ??= this.#send(new Request(path, { method: "POST", headers: CSRF_HEADER }))
       .then(async (answer) => this.#signedIn((await answer.json()) as AccessToken))
       .catch((problem: unknown) => {
         if (problem instanceof Problem && problem.status >= 400 && problem.status < 500 && problem.status !== 429)
@@ -180,7 +182,7 @@ export class Client {
   }
 }
 
-/** `Request` takes no path alone everywhere. */
+/** Not every environment accepts a relative URL in `Request`. */
 function absolute(path: string): string {
   return new URL(path, location.href).href;
 }

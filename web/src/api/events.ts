@@ -1,13 +1,11 @@
-/**
- * Server-sent events by `fetch`, because an `EventSource` can send no bearer. Page not found knows what an event means.
- */
+/** Server-sent events over `fetch`, because `EventSource` cannot send a bearer token. Callers interpret the events. */
 
 export interface ServerEvent {
   name: string;
   data: string;
 }
 
-/** Most characters of one event; a longer one is dropped. */
+/** Maximum event length, in characters. Longer events are dropped. */
 const EVENT_MAX = 256 * 1024;
 
 /** Cuts a stream of text into events (HTML Living Standard, 9.2.6): lines end with LF, CRLF or CR, an empty line ends an event. */
@@ -59,7 +57,7 @@ export class EventParser {
   }
 }
 
-/** Between tries to connect, ms: doubled up to the second, with a share of chance so that a restarted server is not met by everybody at once. */
+/** Exponential reconnect backoff, with jitter so that clients do not all hit a restarted server at once. */
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 30_000;
 /** control-api sends a comment every 15 s; a connection that is silent for longer is dead. */
@@ -69,15 +67,15 @@ export interface Listening {
   /** Opens the stream; rejects when it is refused. */
   open(signal: AbortSignal): Promise<Response>;
   heard(event: ServerEvent): void;
-  /** After each connect: whatever happened in between was not heard. */
+  /** Called after each connect. Events since the previous connection were missed. */
   connected(): void;
   lost(): void;
-  /** Whether trying again after this may help. */
+  /** Whether the error is permanent, so that reconnecting should stop. */
   hopeless?(problem: unknown): boolean;
   random?(): number;
 }
 
-/** Listens until the answer is called. */
+/** Listens until the returned function is called. */
 export function listen({
   open,
   heard,

@@ -1,4 +1,4 @@
-/** The page's one client, and control-api's calls with the types of its own description. */
+/** The page's shared client, and control-api's calls with types from its OpenAPI document. */
 import { API_BASE } from "../config";
 import { useStore } from "../ui/store";
 import { Client, type Who } from "./client";
@@ -16,10 +16,10 @@ interface AnyTakes {
   anonymous?: boolean;
 }
 
-/** `call("GET /v1/streams/{stream}", { path: { stream } })`: the answer's body. Throws a `Problem` when it is refused. */
+/** `call("GET /v1/streams/{stream}", { path: { stream } })` returns the response body, or throws a `Problem`. */
 export async function call<Name extends keyof Calls>(
   name: Name,
-  // Left out where nothing is needed.
+  // Optional if the call has no required parameters.
   ...[takes = {}]: Partial<Calls[Name]["takes"]> extends Calls[Name]["takes"] ? [Takes<Name>?] : [Takes<Name>]
 ): Promise<Calls[Name]["answer"]> {
   const { path, query = {}, header = {}, body, signal = null, anonymous }: AnyTakes = takes;
@@ -36,7 +36,7 @@ export async function call<Name extends keyof Calls>(
   return answer.status === 204 ? undefined : answer.json();
 }
 
-/** Has the browser save an answer that is a file, under the server's file name if it gives one. */
+/** Saves a response as a download, under the server's file name if it gives one. */
 export async function save(path: string, query: Record<string, string>, name: string): Promise<void> {
   const answer = await client.fetch(
     new Request(new URL(`${API_BASE}${path}?${new URLSearchParams(query)}`, location.href)),
@@ -53,7 +53,7 @@ export const isAdmin = (): boolean => client.who.phase === "in" && client.who.us
 export const owns = (stream: Stream | undefined): boolean =>
   isAdmin() || (client.who.phase === "in" && client.who.user.id === stream?.owner);
 
-/** Also true for managers. Anybody else sees of a stream what anonymous viewers do. */
+/** Also true for managers. Other users see only what anonymous viewers do. */
 export const manages = (stream: Stream | undefined): boolean => Boolean(stream?.can_manage) || owns(stream);
 
 /** Who is signed in, kept current. */
@@ -61,17 +61,20 @@ export function useWho(): Who {
   return useStore(client.subscribe, () => client.who);
 }
 
-/** Whether control-api answers, as far as the last request tells. */
+/** Whether the last request reached control-api. */
 export function useReached(): boolean {
   return useStore(client.subscribe, () => client.reached);
 }
 
-/** Seconds that a token made for one start of this page's player or publisher lives. */
+/** The lifetime of a token for one start of this page's player or publisher. */
 const TOKEN_SECONDS = 120;
-/** HLS shows its token again with every playlist. */
+/** HLS sends its token with every playlist request. */
 const HLS_TOKEN_SECONDS = 4 * 3600;
 
-/** A token of one's own stream for one start, now; for HLS, for an evening. A `preview` does not count as a viewer, and ends with its token. */
+/**
+ * A short-lived token for one of the user's streams; for HLS it lasts hours. A `preview` does not count as a viewer,
+ * and ends when its token expires.
+ */
 export async function tokenFor(
   stream: string,
   action: "publish" | "play",

@@ -1,4 +1,4 @@
-/** News of the cluster (`GET /v1/events`): what each piece voids of what the pages have read, and the last pieces for those who want to look. */
+/** Cluster events (`GET /v1/events`): invalidates the queries that they affect, and keeps the latest for display. */
 import { useEffect } from "preact/hooks";
 import { Problem } from "../../rtc/src/problem";
 import { API_BASE } from "../config";
@@ -7,21 +7,23 @@ import { listen, type ServerEvent } from "./events";
 import { client, useWho } from "./keystone";
 import { queries } from "./queries";
 
-/** Pieces of news that are kept to look at. */
+/** Maximum number of events kept for display. */
 const KEPT_MAX = 200;
-/** Pieces within this time void what they void together, ms. */
-const TOGETHER_MS = 250;
-/** A page that cannot be seen stops listening after this time, ms: browsers open six connections to a plain-http host, over all windows. */
-const HIDDEN_MS = 60_000;
+/** Invalidations within this time are batched. */
+const BATCH_DELAY_MS = 250;
+/**
+ * A hidden page disconnects after this time: browsers allow six connections per plain-HTTP host, across all windows.
+ */
+const HIDDEN_TIMEOUT_MS = 60_000;
 
 export interface News {
-  /** Grows. */
+  /** A sequence number. */
   number: number;
   at: number;
   name: string;
   stream: string | undefined;
   node: string | undefined;
-  /** What else it says, for people. */
+  /** Human-readable details. */
   says: string;
 }
 
@@ -31,7 +33,7 @@ const text = (fields: unknown, name: string): string | undefined => {
   return typeof value === "string" ? value : undefined;
 };
 
-/** Reads an event. `undefined` for one without a body that reads. */
+/** Parses an event. Returns `undefined` if its body is not JSON. */
 export function read({ name, data }: ServerEvent): Omit<News, "number" | "at"> | undefined {
   let body: Fields;
   try {
@@ -50,7 +52,7 @@ export function read({ name, data }: ServerEvent): Omit<News, "number" | "at"> |
   };
 }
 
-/** Beginnings of the keys (`queries.ts`) that hold something else now. */
+/** The prefixes of the query keys (`queries.ts`) that an event invalidates. */
 export function voided({ name, stream }: Pick<News, "name" | "stream">): string[][] {
   const ofStream =
     stream === undefined
@@ -85,21 +87,21 @@ const subscribe = (listener: () => void) => {
   listeners.add(listener);
   return () => listeners.delete(listener);
 };
-const tell = () => {
+const notify = () => {
   for (const listener of listeners) listener();
 };
 
 let due: Map<string, string[]> | "all" | undefined;
-/** Without keys everything: news was lost, or none was heard for a while. */
-function voidSoon(keys?: string[][]): void {
+/** Without `keys`, invalidates everything, because events may have been missed. */
+function invalidateSoon(keys?: string[][]): void {
   if (keys?.length === 0) return;
-  if (due === undefined) setTimeout(voidNow, TOGETHER_MS);
+  if (due === undefined) setTimeout(invalidateNow, BATCH_DELAY_MS);
   if (keys === undefined) due = "all";
   if (keys === undefined || due === "all") return;
   due ??= new Map();
   for (const key of keys) due.set(key.join("\n"), key);
 }
-function voidNow(): void {
+function invalidateNow(): void {
   if (due === "all") void queries.invalidateQueries();
   else for (const queryKey of due?.values() ?? []) void queries.invalidateQueries({ queryKey });
   due = undefined;
@@ -108,11 +110,11 @@ function voidNow(): void {
 function heard(event: ServerEvent): void {
   const news = read(event);
   if (!news) return;
-  // `gap` and `overrun` are about the listening, which ends with them: the next connection voids everything.
+  // `gap` and `overrun` end the connection, and the next one invalidates everything.
   if (event.name === "gap" || event.name === "overrun") return;
-  voidSoon(voided(news));
+  invalidateSoon(voided(news));
   kept = [{ ...news, number: ++count, at: Date.now() }, ...kept].slice(0, KEPT_MAX);
-  tell();
+  notify();
 }
 
 function start(): () => void {
@@ -121,18 +123,18 @@ function start(): () => void {
     heard,
     connected: () => {
       on = true;
-      tell();
-      voidSoon();
+      notify();
+      invalidateSoon();
     },
     lost: () => {
       on = false;
-      tell();
+      notify();
     },
     hopeless: (problem) => problem instanceof Problem && (problem.status === 401 || problem.status === 403),
   });
 }
 
-/** Listens while somebody is signed in and the page can be seen. Only one may be mounted. */
+/** Listens while the user is signed in and the page is visible. Only one may be mounted. */
 export function Listener(): null {
   const who = useWho();
   const user = who.phase === "in" ? who.user.id : undefined;
@@ -148,8 +150,8 @@ export function Listener(): null {
           stop?.();
           stop = undefined;
           on = false;
-          tell();
-        }, HIDDEN_MS);
+          notify();
+        }, HIDDEN_TIMEOUT_MS);
     };
     document.addEventListener("visibilitychange", seen);
     return () => {
@@ -158,18 +160,18 @@ export function Listener(): null {
       stop?.();
       kept = [];
       on = false;
-      tell();
+      notify();
     };
   }, [user]);
   return null;
 }
 
-/** The last news, newest first. */
+/** The latest events, newest first. */
 export function useNews(): readonly News[] {
   return useStore(subscribe, () => kept);
 }
 
-/** Whether news is heard now. */
+/** Whether the event stream is connected. */
 export function useHearing(): boolean {
   return useStore(subscribe, () => on);
 }

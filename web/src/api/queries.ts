@@ -1,4 +1,6 @@
-/** What the pages ask of control-api, by name. Keys begin with what the thing is, so that news of it can void all of them (`news.ts`). */
+/**
+ * The pages' queries. Keys start with the resource type, so that an event can invalidate them by prefix (`news.ts`).
+ */
 import { infiniteQueryOptions, keepPreviousData, QueryClient, queryOptions } from "@tanstack/preact-query";
 import { Problem } from "../../rtc/src/problem";
 import { statusToken } from "../play/given";
@@ -6,22 +8,22 @@ import { call, client, manages } from "./keystone";
 import { hasJoined, join, leave, leaveAll } from "./membership";
 import type { Stream } from "./schema";
 
-/** Lists of what changes by itself are looked at again this often even without news. */
+/** Polling intervals for data that can change without an event. */
 export const SOON_MS = 5_000;
 export const LATER_MS = 20_000;
 
-/** Tried again: what may pass by itself. */
-function passing(problem: unknown): boolean {
+/** Only transient errors are retried. */
+function isTransient(problem: unknown): boolean {
   return problem instanceof Problem && (problem.status === 0 || problem.status >= 500 || problem.status === 429);
 }
 
 export const queries = new QueryClient({
   defaultOptions: {
     queries: {
-      // The browser's own idea of being online knows nothing of a cluster on this machine.
+      // A cluster on this machine is reachable even while the browser reports being offline.
       networkMode: "always",
       staleTime: 2_000,
-      retry: (tries, problem) => tries < 2 && passing(problem),
+      retry: (tries, problem) => tries < 2 && isTransient(problem),
       retryDelay: (tries, problem) =>
         ((problem instanceof Problem && problem.retryAfter) || 2 ** tries) * 1000 * (1 + Math.random()),
     },
@@ -29,7 +31,7 @@ export const queries = new QueryClient({
   },
 });
 
-/** Whoever signs in or out sees other things. */
+/** Cached results depend on who is signed in. */
 let seenBy: string | undefined;
 client.subscribe(() => {
   const who = client.who.phase === "in" ? client.who.user.id : client.who.phase;
@@ -40,7 +42,7 @@ client.subscribe(() => {
   seenBy = who;
 });
 
-/** A list that comes in pages; `read` asks for the one at a cursor. */
+/** A paginated list. `read` fetches the page at a cursor. */
 export const paged = <Page extends { next_cursor?: string | null | undefined }>(
   queryKey: string[],
   read: (cursor: string | undefined, signal: AbortSignal) => Promise<Page>,
@@ -61,7 +63,7 @@ export const directory = (search: string, sort: Sort) =>
   queryOptions({
     queryKey: ["streams", "live", search, sort],
     queryFn: ({ signal }) => call("GET /v1/streams", { query: { limit: 100, sort, q: search || undefined }, signal }),
-    // What was found before stays until something else is.
+    // Keep the previous results until the new ones arrive.
     placeholderData: keepPreviousData,
     refetchInterval: SOON_MS,
   });
@@ -76,7 +78,9 @@ const streamsOf = (owner: "me" | "all") =>
 export const ownStreams = streamsOf("me");
 export const allStreams = streamsOf("all");
 
-/** `who` is part of the question: a private stream is there for its owner, and for whoever came by a link with a `token` that plays it. */
+/**
+ * `who` is part of the key, because a private stream is visible to its owner and through a link with a play `token`.
+ */
 export const stream = (id: string, who: string, interval: (stream: Stream | undefined) => number = () => SOON_MS) =>
   queryOptions({
     queryKey: ["stream", id, who],

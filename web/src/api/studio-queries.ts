@@ -49,7 +49,7 @@ export const tokens = (stream: string) =>
 export const viewers = (stream: string) =>
   queryOptions({
     queryKey: ["sessions", stream],
-    // The streamer first: among the newest of many sessions theirs would be missing.
+    // The publisher is fetched separately, because it would be missing from the newest of many sessions.
     queryFn: async ({ signal }) => {
       const of = (role: Role) =>
         call("GET /v1/streams/{stream}/sessions", { path: { stream }, query: { role, limit: 200 }, signal });
@@ -64,7 +64,7 @@ export const broadcasts = (stream: string) =>
     call("GET /v1/streams/{stream}/broadcasts", { path: { stream }, query: { limit: 20, cursor }, signal }),
   );
 
-/** Viewers and bitrates; `from` and `to` are RFC 3339. A span that goes on has no `to` and is looked at again. */
+/** Viewers and bitrates. `from` and `to` are RFC 3339. An open range has no `to`, and is polled. */
 export const history = (stream: string, from: string, to?: string) =>
   queryOptions({
     queryKey: ["history", stream, from, to],

@@ -100,7 +100,7 @@ export function Account({ register }: { register: boolean }): JSX.Element {
   );
 }
 
-/** Why the company's login sent somebody back. */
+/** The error with which SSO redirected back. */
 function returned(problems: Record<string, string>): Problem | undefined {
   const code = new URLSearchParams(location.search).get("problem") ?? "";
   return Object.hasOwn(problems, code) ? new Problem(401, code, problems[code] ?? code) : undefined;

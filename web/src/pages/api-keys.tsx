@@ -1,4 +1,4 @@
-/** Keys by which a user's own programs use the API, on `/account`. */
+/** The user's API keys, on `/account`. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

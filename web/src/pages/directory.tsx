@@ -13,8 +13,8 @@ import { Refusal } from "../ui/notice";
 import { Empty, Head, Waiting } from "../ui/parts";
 import { Section, useSchedule } from "./event/schedule";
 
-/** Typing pauses this long before it is searched for, ms. */
-const TYPED_MS = 300;
+/** The pause in typing after which a search starts. */
+const DEBOUNCE_MS = 300;
 
 export function Directory(): JSX.Element {
   useTitle(directoryTexts.title);
@@ -66,17 +66,17 @@ export function Directory(): JSX.Element {
   );
 }
 
-/** Searches for what was typed once it is typed; at once with Enter. */
+/** Searches after a pause in typing, or immediately on Enter. */
 function SearchField({ value, onSearch }: { value: string; onSearch: (text: string) => void }): JSX.Element {
   const [typed, setTyped] = useState(value);
   const field = useRef<HTMLInputElement>(null);
   const latest = useRef(onSearch);
   latest.current = onSearch;
-  // The way back changes it too.
+  // The Back button also changes the value.
   useEffect(() => setTyped((now) => (now.trim() === value ? now : value)), [value]);
   useEffect(() => {
     if (typed.trim() === value) return;
-    const timer = setTimeout(() => latest.current(typed.trim()), TYPED_MS);
+    const timer = setTimeout(() => latest.current(typed.trim()), DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [typed]);
   return (

@@ -1,4 +1,4 @@
-/** The address of one's own page, on the account page. */
+/** Changes the user's handle, on the account page. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

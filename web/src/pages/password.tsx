@@ -11,11 +11,11 @@ import { Note, Refusal } from "../ui/notice";
 import { useSite } from "../ui/site";
 import { useWork } from "../ui/work";
 
-/** As control-api asks. */
+/** control-api's limits. */
 export const PASSWORD_MIN = 10;
 const PASSWORD_MAX = 256;
 
-/** Where a new password is typed; browsers offer one of their own making. */
+/** The field for a new password. Browsers offer to generate one. */
 export function NewPassword({ label }: { label: string }): JSX.Element {
   return (
     <label>
@@ -32,7 +32,7 @@ export function NewPassword({ label }: { label: string }): JSX.Element {
   );
 }
 
-/** Where the password until now is typed. */
+/** The field for the current password. */
 export function CurrentPassword(): JSX.Element {
   return (
     <label>
@@ -42,7 +42,7 @@ export function CurrentPassword(): JSX.Element {
   );
 }
 
-/** Does `send` with what a form holds, and says how that went. */
+/** Calls `send` with the form's values, and tracks the result. */
 function useForm(send: (text: (field: string) => string) => Promise<unknown>) {
   const { busy, problem, run } = useWork();
   const [done, setDone] = useState(false);
@@ -68,7 +68,7 @@ export function ChangePassword({ email }: { email: string }): JSX.Element {
     <form class="panel" onSubmit={(event) => void submit(event)}>
       <h2>{studio.password.password}</h2>
       <p class="soft">{studio.password.signsOut}</p>
-      {/* Tells the browser's password store whose it is. */}
+      {/* Identifies the account for password managers. */}
       <input type="email" name="username" value={email} autocomplete="username" hidden readOnly />
       <CurrentPassword />
       <NewPassword label={studio.password.new} />

@@ -1,4 +1,4 @@
-/** `/account`: what people change of their own account, where they are signed in, and its end. */
+/** `/account`: account settings, sign-ins, and account deletion. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Problem } from "../../rtc/src/problem";
@@ -131,7 +131,7 @@ function Delete({ user }: { user: User }): JSX.Element {
     event.preventDefault();
     const password = String(new FormData(event.currentTarget as HTMLFormElement).get("current") ?? "");
     if (!(await run(() => call("DELETE /v1/auth/me", { body: bySso ? {} : { current_password: password } })))) return;
-    // The sign-in is gone with the account; its cookie goes by this.
+    // Deleting the account has ended the sign-in. This clears its cookie.
     void client.logout().catch(() => undefined);
     go("/");
   };

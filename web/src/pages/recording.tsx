@@ -24,14 +24,14 @@ import { Clip } from "./clip";
 import { EventDetails } from "./event/recording";
 import { Gate } from "./event/viewer";
 
-/** How far `?rewind` goes back from what is live, s. */
+/** How far behind live `?rewind` starts. */
 const REWIND_S = 20;
 
-/** Pictures of a recording at most, and how far apart they are at least, s. */
+/** The maximum number of thumbnails, and their minimum spacing in seconds. */
 const SCENES_MAX = 8;
 const SCENES_APART = 10;
 
-/** The seconds that have a picture to jump to. */
+/** The positions of the thumbnails, in seconds. */
 export function scenes(seconds: number): number[] {
   const count = Math.min(SCENES_MAX, Math.floor(seconds / SCENES_APART));
   return count < 2 ? [] : Array.from({ length: count }, (_, at) => Math.floor((at * seconds) / count));

@@ -1,4 +1,4 @@
-/** `/@{handle}`: what is live, scheduled and past of one streamer. */
+/** `/@{handle}`: one streamer's live, scheduled and past streams. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
@@ -14,7 +14,7 @@ import { ago, between, span } from "../ui/time";
 export function StreamerPage({ handle }: { handle: string }): JSX.Element {
   const { data, error, refetch } = useQuery(streamer(handle));
   useTitle(data?.display_name ?? `@${handle}`);
-  // A former handle leads to the present one.
+  // A former handle redirects to the current one.
   useEffect(() => {
     if (data && data.handle !== handle) go(`/@${data.handle}`, true);
   }, [data?.handle]);

@@ -30,7 +30,7 @@ export function Streams(): JSX.Element {
   const none = query.data !== undefined && streams.length === 0;
   const made = async ({ stream, stream_key }: NewStream) => {
     keepKey(stream.id, stream_key);
-    // Whoever comes back at once finds it in the list.
+    // The list must include the stream if the user navigates straight back.
     await queries.invalidateQueries({ queryKey: ["streams"] });
     go(`/streams/${stream.id}`);
   };
@@ -118,7 +118,7 @@ function Create({
   onClose?: () => void;
 }): JSX.Element {
   const work = useWork();
-  // One key for one intended stream: pressing again after a lost answer makes no second one.
+  // An idempotency key, so that retrying after a lost response does not create a second stream.
   const intent = useRef<{ wanted: string; key: string } | undefined>(undefined);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();

@@ -1,4 +1,7 @@
-/** `/watch/{stream}`: the player and what is known of its stream. A link to a private stream has more behind it (`play/given.ts`). */
+/**
+ * `/watch/{stream}`: the player and the stream's details. A private stream's link also has a credential
+ * (`play/given.ts`).
+ */
 import { type UseQueryResult, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
@@ -62,7 +65,7 @@ function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): J
     refresh: () => refetch({ cancelRefetch: false }),
     ready: who.phase !== "starting",
     turn: `${turn} ${me}`,
-    // Asked without the link, and anew: what the link showed a moment ago says nothing about whether it is still good.
+    // A fresh request without the link's token, because a cached response does not prove that the link is still valid.
     token: (way) => credential(id, me, way, () => call("GET /v1/streams/{stream}", { path: { stream: id } })),
   });
   const again = useLinkCheck(
@@ -151,7 +154,7 @@ function Page({ id, status }: { id: string; status: UseQueryResult<Stream> }): J
   );
 }
 
-/** A page of the installation's own, such as a chat, which is told who watches what. */
+/** A page that the operator has configured, such as a chat. It receives the viewer and the stream. */
 function SidePanel({ id }: { id: string }): JSX.Element | null {
   const { panel } = useSite();
   const who = useWho();

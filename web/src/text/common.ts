@@ -1,4 +1,4 @@
-/** Texts of the frame, the player and the parts that all pages share, in the reader's language. */
+/** Texts of the layout, the player and shared components, in the reader's language. */
 import { common as english } from "./en/common";
 import { texts } from "./language";
 

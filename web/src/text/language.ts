@@ -1,13 +1,13 @@
 /**
- * The language of the page's texts: the one that was chosen here, else the browser's. English comes with the pages that show it; any other
- * language is one script, loaded before anything is shown in it.
+ * The UI language: the user's choice, or else the browser's. English is bundled with each page. Any other language is
+ * one script, which is loaded before rendering.
  */
 import { recall, remember } from "../ui/storage";
 import { useStore } from "../ui/store";
 
 type Translation = typeof import("./de");
 
-/** Each by its own name. */
+/** Each language's native name. */
 export const LANGUAGES = { en: "English", de: "Deutsch" } as const;
 export type Language = keyof typeof LANGUAGES;
 
@@ -36,7 +36,7 @@ export async function speak(language: Language, root: { lang: string } = documen
   for (const listener of listeners) listener();
 }
 
-/** The same, from now on. */
+/** Switches the language and saves the choice. */
 export function choose(language: Language): Promise<void> {
   remember(KEY, language);
   return speak(language);
@@ -44,7 +44,9 @@ export function choose(language: Language): Promise<void> {
 
 export const useLanguage = (): Language => useStore(subscribe, () => now);
 
-/** The texts of some pages. A change of the language replaces them in place, so they are read when they are shown, never kept. */
+/**
+ * The texts of one area. A language change replaces them in place, so read them at render time and never cache them.
+ */
 export function texts<Area extends keyof Translation>(area: Area, english: Translation[Area]): Translation[Area] {
   return follow(() => translation?.[area] ?? english);
 }
@@ -58,7 +60,7 @@ function follow<Texts extends object>(current: () => Texts): Texts {
   return shown;
 }
 
-/** For `Intl`: the reader's own kind of the language, as `en-GB`. */
+/** The reader's regional variant of the language, such as `en-GB`, for `Intl`. */
 export const locale = (): string => navigator.languages.find((tag) => base(tag) === now) ?? now;
 
 export function number(value: number, digits = 0): string {

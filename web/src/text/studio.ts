@@ -1,4 +1,4 @@
-/** Texts of the pages of people with an account, in the reader's language. */
+/** Texts of the pages for signed-in users, in the reader's language. */
 import { problemTexts } from "./common";
 import { studio as english } from "./en/studio";
 import { texts } from "./language";

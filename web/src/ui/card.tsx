@@ -7,7 +7,7 @@ import { Countdown, Since, Streamer, StreamLamp, watchPath } from "./parts";
 import { Cover, Picture } from "./picture";
 import { day } from "./time";
 
-/** Streams that are live or scheduled, as people choose among them. On the streamer's own page they need no name. */
+/** Cards for live or scheduled streams. A streamer's own page omits the streamer's name. */
 export function Cards({ streams, named = true }: { streams: Stream[]; named?: boolean }): JSX.Element {
   return (
     <ul class="cards">

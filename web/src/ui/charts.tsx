@@ -7,9 +7,9 @@ import { common } from "../text/common";
 import { studio } from "../text/studio";
 import { bitrate, clock, hour } from "./time";
 
-/** Times at the foot of a chart are whole minutes, s apart. */
+/** The tick intervals of the time axis: whole minutes, converted to seconds. */
 const MINUTES = [1, 2, 5, 10, 15, 30, 60, 120, 360, 720, 1440, 10_080].map((minutes) => minutes * 60);
-/** A pause in the samples longer than this is drawn as one, s; they come every 15 s. */
+/** Samples come every 15 s. Those further apart than this are drawn with a gap. */
 const GAP_S = 45;
 const HEIGHT = 190;
 
@@ -18,13 +18,13 @@ export interface Line {
   /** Name of a colour in `tokens.css`. */
   colour: string;
   values: (number | null)[];
-  /** Which of the two axes, and how its numbers read. */
+  /** The axis, and the formatter of its values. */
   scale: string;
   reads: (value: number) => string;
   filled?: boolean;
 }
 
-/** Times in s, and for each line a value or a hole. A hole stands where nothing was sampled for a while. */
+/** Timestamps in seconds, and each line's values. `null` marks a gap in the samples. */
 export function columns(
   samples: readonly Sample[],
   gap = GAP_S,
@@ -90,7 +90,7 @@ export function History({
   return <Chart times={times} lines={lines} says={studio.chart.says(common.viewers(peak), bitrate(mean))} />;
 }
 
-/** `says` is the drawing in words. */
+/** `says` is the chart's text alternative. */
 export function Chart({ times, lines, says }: { times: number[]; lines: Line[]; says: string }): JSX.Element {
   const root = useRef<HTMLDivElement>(null);
   const [at, setAt] = useState<number>();
@@ -108,7 +108,7 @@ export function Chart({ times, lines, says }: { times: number[]; lines: Line[]; 
     void draw();
     const sizes = new ResizeObserver(() => plot?.setSize({ width: element.clientWidth, height: HEIGHT }));
     sizes.observe(element);
-    // Colours are read once, so another theme is another drawing.
+    // Colours are read once, so a theme change needs a redraw.
     const themes = new MutationObserver(() => void draw());
     themes.observe(document.documentElement, { attributeFilter: ["data-theme"] });
     const dark = matchMedia("(prefers-color-scheme: dark)");
@@ -144,7 +144,7 @@ function options(element: HTMLElement, lines: Line[], point: (at: number | undef
   const font = `12px ${style.fontFamily}`;
   const axis = { stroke: colour("--soft"), font, grid: { stroke: colour("--line"), width: 1 }, ticks: { show: false } };
   const scales = [...new Set(lines.map(({ scale }) => scale))];
-  // Of less than a minute, the next whole one would be drawn outside.
+  // In a range shorter than a minute, the next tick would be drawn outside the chart.
   const within = (plot: uPlot, ticks: number[]) =>
     ticks.map((tick) => (tick > (plot.scales.x?.max ?? tick) ? null : tick)) as number[];
   return {

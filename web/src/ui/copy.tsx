@@ -6,7 +6,7 @@ import { Icon } from "./icons";
 /** Its length is fixed, so it reveals nothing about the secret. */
 const MASK = "•".repeat(16);
 
-/** A text to take along, with a button that takes it. */
+/** A value with a copy button. */
 export function Copy({
   label,
   value,
@@ -57,7 +57,7 @@ export function Copy({
     <div ref={box} class={block ? "copy block" : "copy"}>
       <span class="label">{label}</span>
       <div class="copy-row">
-        {/* A long line scrolls, which a keyboard must be able to do too. */}
+        {/* A long line scrolls, so it must be focusable for keyboard users. */}
         {block ? (
           // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls
           <pre tabIndex={0}>{code}</pre>
@@ -85,7 +85,7 @@ export function Copy({
   );
 }
 
-/** Clipboards exist on https and localhost only; elsewhere the old way works. */
+/** The Clipboard API needs HTTPS or localhost. Elsewhere this falls back to the legacy method. */
 async function put(text: string): Promise<void> {
   if (navigator.clipboard) return navigator.clipboard.writeText(text);
   const area = document.createElement("textarea");

@@ -38,7 +38,7 @@ export function Dialog({
   );
 }
 
-/** The end of a form, in a dialog or not: why it was refused, and the buttons. */
+/** A form's footer, with its error and buttons. */
 export function FormEnd({
   work: { busy, problem },
   verb,
@@ -65,7 +65,7 @@ export function FormEnd({
   );
 }
 
-/** Asks before something that cannot be undone, does it, and says so when it was refused. */
+/** Confirms and runs an irreversible action, and shows any error. */
 export function Confirm({
   title,
   children,

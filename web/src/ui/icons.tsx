@@ -1,4 +1,4 @@
-/** The few pictograms of these pages, drawn with the text's colour. */
+/** Icons, drawn in the current text colour. */
 import type { JSX } from "preact";
 
 const PATHS = {
@@ -38,7 +38,7 @@ const PATHS = {
 
 export type IconName = keyof typeof PATHS;
 
-/** Says nothing to screen readers: a text beside it, or the label of its button, does. */
+/** Hidden from screen readers. Adjacent text or the button's label provides the name. */
 export function Icon({ name }: { name: IconName }): JSX.Element {
   return (
     <svg class="icon" viewBox="0 0 24 24" width="20" height="20" aria-hidden="true" focusable="false">

@@ -4,7 +4,7 @@ import { common } from "../text/common";
 import { Refusal } from "./notice";
 import { Waiting } from "./waiting";
 
-/** A page whose script is loaded when it is first shown. One that cannot be loaded offers to reload: after an update its file has another name. */
+/** A lazily loaded component. If loading fails it offers a reload, because an update changes the script's file name. */
 export function lazy<P extends object>(
   load: () => Promise<ComponentType<P>>,
   placeholder: JSX.Element | null = <Waiting />,

@@ -1,4 +1,4 @@
-/** A table of all that the cluster has of one kind: loaded page by page, searched and sorted. */
+/** A paginated, searchable and sortable table. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { common } from "../text/common";
@@ -15,7 +15,7 @@ export interface Pages<T> {
   fetchNextPage: () => unknown;
 }
 
-/** A list that is there already. */
+/** Wraps a list that is already loaded. */
 export const loaded = <T,>(items: T[]): Pages<T> => ({
   data: { pages: [{ items }] },
   error: null,
@@ -25,12 +25,12 @@ export const loaded = <T,>(items: T[]): Pages<T> => ({
   fetchNextPage: () => undefined,
 });
 
-/** What stands in each column. */
+/** The cell renderer of each column. */
 export type Columns<T, Column extends string = string> = Record<Column, (item: T) => ComponentChildren>;
-/** By what a column is sorted; the first click shows the smallest first. */
+/** The sort key of each column. The first click sorts in ascending order. */
 export type Sorts<T, Column extends string = string> = Partial<Record<Column, (item: T) => string | number>>;
 
-/** Those that have all words of a search, by the chosen column. */
+/** The items that match all search words, sorted by the selected column. */
 export function arrange<T>(
   items: readonly T[],
   words: string,
@@ -60,15 +60,15 @@ export function Listing<T extends { id: string | number }, Column extends string
   sortedBy,
   empty,
 }: {
-  /** What they are. */
+  /** The table's accessible name. */
   label: string;
   text: { loading: string; heads: Record<NoInfer<Column>, string> };
   query: Pages<T>;
   columns: Columns<T, Column>;
-  /** What a search looks at; without it there is none. */
+  /** An item's searchable text. Without it, there is no search field. */
   textOf?: (item: T) => string;
   sorts?: Sorts<T, NoInfer<Column>>;
-  /** The column by which they are sorted at first, the largest first. */
+  /** The initial sort column, in descending order. */
   sortedBy?: NoInfer<Column>;
   empty?: JSX.Element;
 }): JSX.Element {

@@ -1,4 +1,4 @@
-/** The right end of the bar: the language, light or dark, and the account. */
+/** The right side of the top bar: language, theme and account. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -16,7 +16,7 @@ import { apply, next, type Theme, theme } from "./theme";
 const ICONS = { auto: "auto", light: "sun", dark: "moon" } as const;
 
 /** A viewer returns to the stream after signing in. */
-const wayBack = (): string =>
+const returnHash = (): string =>
   location.pathname.startsWith("/watch/") ? `#${location.pathname}${location.search}` : "";
 
 export function Menu(): JSX.Element {
@@ -27,7 +27,7 @@ export function Menu(): JSX.Element {
       <ThemeButton />
       {who.phase === "out" && (
         <>
-          <a class="button quiet" href={`/signin${wayBack()}`}>
+          <a class="button quiet" href={`/signin${returnHash()}`}>
             {common.signIn}
           </a>
           <Register />
@@ -38,12 +38,12 @@ export function Menu(): JSX.Element {
   );
 }
 
-/** Shown unless it is known that only operators make accounts. */
+/** Shown unless registration is known to be closed. */
 function Register(): JSX.Element | null {
   const { data } = useQuery(registration);
   if (data?.open === false) return null;
   return (
-    <a class="button primary" href={`/register${wayBack()}`}>
+    <a class="button primary" href={`/register${returnHash()}`}>
       {common.signUp}
     </a>
   );

@@ -1,10 +1,10 @@
-/** The one place that shows refusals: what happened, in words, and what to do. */
+/** Displays errors, with an explanation and a remedy. */
 import type { ComponentChildren, JSX } from "preact";
 import { Problem } from "../../rtc/src/problem";
 import { common, knownProblems } from "../text/common";
 import { Icon } from "./icons";
 
-/** A refusal in plain words. `again` offers another try; children are further ways out. */
+/** An error message. `again` adds a retry button, and children are further actions. */
 export function Refusal({
   problem,
   again,
@@ -33,7 +33,7 @@ export function Refusal({
   );
 }
 
-/** Something to know that is not a failed request. */
+/** A notice other than a failed request. */
 export function Note({
   children,
   tone = "info",
@@ -49,7 +49,10 @@ export function Note({
   );
 }
 
-/** A known refusal in the reader's language. The services' own texts are for people too, but start in lower case because they also stand in logs. */
+/**
+ * An error's message, translated if it is known. The services' own messages are readable too, but start in lower case
+ * because they are also logged.
+ */
 export function words(problem: unknown): string {
   if (problem instanceof Problem) {
     // A proxy's own error page has no code of ours.
@@ -61,8 +64,8 @@ export function words(problem: unknown): string {
   return /[.!?]$/.test(start) ? start : `${start}.`;
 }
 
-/** Refusals with 403 that have nothing to do with whose a thing is. */
-const SAYS_ALL: readonly string[] = [
+/** 403 errors that are unrelated to ownership. */
+const SELF_EXPLANATORY: readonly string[] = [
   "site-not-allowed",
   "ended-on-purpose",
   "wrong-password",
@@ -74,7 +77,7 @@ const SAYS_ALL: readonly string[] = [
   "wrong-code",
 ];
 
-/** What to do, where the text itself does not say. */
+/** A remedy, if the message does not include one. */
 export function adviceFor(problem: unknown): string | undefined {
   const { advice } = common;
   if (!(problem instanceof Problem)) return advice.reload;
@@ -82,7 +85,7 @@ export function adviceFor(problem: unknown): string | undefined {
   const again = advice.again(retryAfter && Math.ceil(retryAfter));
   if (status === 0) return code === "network" ? advice.network : undefined;
   if (status === 429) return again;
-  if (SAYS_ALL.includes(code)) return undefined;
+  if (SELF_EXPLANATORY.includes(code)) return undefined;
   if (status === 403) return advice.owner;
   if (code === "internal") return advice.internal;
   if (status === 502 || status === 503 || status === 504) return `${again} ${advice.keepsPlaying}`;

@@ -1,4 +1,4 @@
-/** Whether this window publishes, for the frame around the pages; who does so says it here (`pages/live/publisher.ts`). */
+/** Whether this window is publishing, for the page layout. `pages/live/publisher.ts` sets it. */
 import { useEffect } from "preact/hooks";
 import { useStore } from "./store";
 
@@ -31,7 +31,7 @@ export function useAwake(wanted: boolean): void {
   useEffect(() => {
     if (!wanted || !navigator.wakeLock) return;
     let lock: Promise<WakeLockSentinel | undefined> | undefined;
-    // The browser ends it whenever the page is hidden.
+    // The browser releases the lock whenever the page is hidden.
     const take = () => {
       if (!document.hidden) lock = navigator.wakeLock.request("screen").catch(() => undefined);
     };

@@ -1,4 +1,4 @@
-/** Small parts that every page is put together from. */
+/** Small shared components. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Stream, Visibility } from "../api/schema";
@@ -6,7 +6,7 @@ import { common } from "../text/common";
 import { Icon, type IconName } from "./icons";
 import { ago, span } from "./time";
 
-/** Page head: a title, what belongs beside it, and a way back. */
+/** The page header: a title, the items beside it, and a back link. */
 export function Head({
   title,
   back,
@@ -34,7 +34,7 @@ export function Head({
   );
 }
 
-/** What stands where a list would, while there is nothing in it: why, and what to do. */
+/** A list's empty state, with an explanation and a next step. */
 export function Empty({
   icon,
   title,
@@ -58,7 +58,7 @@ export function Empty({
 // In its own file, so that embedded players do not load this one.
 export { Waiting } from "./waiting";
 
-/** Whether a stream is on. */
+/** A live or offline indicator. */
 export function Lamp({ on, label }: { on: boolean; label?: string }): JSX.Element {
   return <span class={on ? "lamp live" : "lamp"}>{label ?? (on ? common.live : common.offline)}</span>;
 }
@@ -85,10 +85,10 @@ export function VisibilityTag({
   );
 }
 
-/** How often a time that goes by is written anew, ms. */
+/** How often relative times are refreshed. */
 const TICK_MS = 5_000;
 
-/** Words that time alone changes, as in "3 min ago": what is read from the server stays the same meanwhile. */
+/** Text that changes with time although its data does not, such as "3 min ago". */
 export function Ticking({ text, every = TICK_MS }: { text: () => string; every?: number }): JSX.Element {
   const [, turn] = useState(0);
   useEffect(() => {
@@ -109,7 +109,7 @@ export function Countdown({ to }: { to: string }): JSX.Element {
   return <Ticking every={1_000} text={() => (left() > 0 ? common.startsIn(span(left())) : common.startsSoon)} />;
 }
 
-/** A streamer's name; it leads to their page, which they have with their first public stream. */
+/** A streamer's name, linked to their page. That page exists once they have a public stream. */
 export function Streamer({ of }: { of: Stream }): JSX.Element {
   return of.visibility === "public" ? (
     <a href={`/@${of.owner_handle}`}>{of.owner_name}</a>
@@ -118,12 +118,12 @@ export function Streamer({ of }: { of: Stream }): JSX.Element {
   );
 }
 
-/** A tag whose colour says how well something is. */
+/** A colour-coded status tag. */
 export function State({ is, tone }: { is: string; tone: "good" | "warn" | "bad" | "plain" }): JSX.Element {
   return <span class={`tag ${tone}`}>{is}</span>;
 }
 
-/** One number that people look for, with its name. */
+/** A key figure with its label. */
 export function Figure({
   label,
   value,
@@ -146,7 +146,7 @@ export function Figure({
   );
 }
 
-/** A part of a share that can be seen, 0 to 1. */
+/** A bar that shows a fraction, 0 to 1. */
 export function Bar({ share, label, tone = "" }: { share: number; label: string; tone?: string }): JSX.Element {
   const part = Math.max(0, Math.min(1, share));
   return (
@@ -158,10 +158,10 @@ export function Bar({ share, label, tone = "" }: { share: number; label: string;
   );
 }
 
-/** Where a stream's picture is looked at. */
+/** The path of a stream's watch page. */
 export const watchPath = ({ id }: Pick<Stream, "id">): string => `/watch/${id}`;
 
-/** Ways through one thing's pages. */
+/** Tab navigation. */
 export function Tabs({ label, tabs, now }: { label: string; tabs: [string, string][]; now: string }): JSX.Element {
   return (
     <nav class="tabs" aria-label={label}>
@@ -174,7 +174,7 @@ export function Tabs({ label, tabs, now }: { label: string; tabs: [string, strin
   );
 }
 
-/** Something that may be wider than the page. It scrolls, which a keyboard must be able to do too. */
+/** A scroll container for wide content. It is focusable for keyboard users. */
 export function Scroll({
   label,
   panel = false,
@@ -192,7 +192,7 @@ export function Scroll({
   );
 }
 
-/** A button that goes on with a list. */
+/** A button that loads a list's next page. */
 export function More({
   query,
 }: {

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { API_BASE, LIVE_BASE } from "../config";
 import { initial } from "./words";
 
-/** The edge cuts a new picture this often, ms. */
+/** How often the edge generates a thumbnail. */
 const FRESH_MS = 10_000;
 
 /** With `once`, the attempts after which a stream is taken to have no thumbnail. */
@@ -47,13 +47,13 @@ export function Picture({
 interface Covered {
   id: string;
   title: string;
-  /** The id of the picture that its owner gave it. */
+  /** The id of the uploaded image. */
   picture?: string | null | undefined;
 }
 
 export const pictureAt = (picture: string): string => `${API_BASE}/v1/pictures/${picture}`;
 
-/** The picture that something was given, or its first letter. */
+/** The uploaded image, or else the title's first letter. */
 export function Cover({ id, title, picture }: Covered): JSX.Element {
   if (picture) return <img class="picture" src={pictureAt(picture)} alt="" />;
   return (

@@ -1,4 +1,4 @@
-/** A part that opens over the page: a click elsewhere or Escape closes it. */
+/** A popover that closes on an outside click or Escape. */
 import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { encode } from "uqr";
 
-/** A text as a QR code. Always dark on light: not all readers take the reverse. */
+/** A QR code. Always dark on light, because some scanners cannot read inverted codes. */
 export function Qr({ text, label }: { text: string; label: string }): JSX.Element {
   const { size, path } = useMemo(() => {
     const { size, data } = encode(text, { ecc: "M", border: 2 });

@@ -1,4 +1,4 @@
-/** Recordings of a stream as people choose among them. */
+/** The list of a stream's recordings, for viewers. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -18,11 +18,14 @@ import { between, day, span } from "./time";
 
 const TimelinePanel = lazy(() => import("../pages/timeline/panel").then((module) => module.TimelinePanel));
 
-/** How long a token that plays recordings is used before there is a new one, ms. */
+/** How often the play token for recordings is renewed. */
 const TOKEN_MS = 3_600_000;
 const LIST_INTERVAL_MS = 5_000;
 
-/** What lets the reader play a stream's recordings; most need nothing. Administrators get a token only when `managing`, because it is audited. */
+/**
+ * The token for a stream's recordings; most need none. Administrators get one only when `managing`, because it is
+ * audited.
+ */
 export function usePlayToken(stream: string, managing = false): { ready: boolean; value: string | undefined } {
   const who = useWho();
   const me = who.phase === "in" ? who.user.id : undefined;
@@ -41,13 +44,13 @@ export function usePlayToken(stream: string, managing = false): { ready: boolean
   return { ready: isFetched, value: data ?? undefined };
 }
 
-/** How long it is, also while it grows. */
+/** A recording's duration, which ticks while it is in progress. */
 export function Length({ of }: { of: Recording }): JSX.Element {
   if (of.state === "recording") return <Ticking text={() => span(between(of.started_at, undefined))} />;
   return <>{of.state === "ready" ? span(of.duration_ms / 1000) : common.recordings.saving}</>;
 }
 
-/** One that still grows looks like its stream now. */
+/** A recording in progress uses its stream's live thumbnail. */
 export function RecordingPicture({
   of,
   token,
@@ -65,7 +68,7 @@ export function RecordingPicture({
   return <img class="picture" src={src} alt="" loading="lazy" onError={() => setMissing(true)} />;
 }
 
-/** Below the player: what was recorded of its stream. Nothing is shown where there is nothing. `onRunning` hears which one still grows. */
+/** The stream's recordings, if any, below the player. `onRunning` receives the one in progress. */
 export function PastRecordings({
   stream,
   version,

@@ -1,4 +1,4 @@
-/** What this installation is called and looks like: settings of control-api. Remembered, so that the next visit begins with them. */
+/** The installation's name and branding, from control-api. Cached, so that the next visit starts with them. */
 import { call } from "../api/keystone";
 import type { Site } from "../api/schema";
 import { useStore } from "./store";
@@ -12,7 +12,7 @@ function remembered(): Site {
     const known: unknown = JSON.parse(localStorage.getItem(KEY) ?? "null");
     if (typeof known === "object" && known && "name" in known) return known as Site;
   } catch {
-    // Blocked or broken: the server tells it again.
+    // The cache is unavailable or corrupt. The server will provide the values.
   }
   return { name: "Keystone" };
 }

@@ -1,11 +1,11 @@
 import { useEffect, useState } from "preact/hooks";
 
-/** A value that lives outside of components, read again whenever its owner calls back. */
+/** Subscribes a component to an external store. */
 export function useStore<T>(subscribe: (listener: () => void) => () => void, get: () => T): T {
   const [value, set] = useState(get);
   useEffect(() => {
     const read = () => set(() => get());
-    // It may have changed before this listened.
+    // The value may have changed before the subscription.
     read();
     return subscribe(read);
   }, []);

@@ -1,4 +1,4 @@
-/** Dark, light, or as the system says. What is kept in the browser is this word only. */
+/** The dark, light or system theme. Only its name is stored in the browser. */
 export type Theme = "auto" | "light" | "dark";
 
 const KEY = "keystone.theme";

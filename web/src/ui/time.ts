@@ -1,4 +1,4 @@
-/** Times, spans and amounts as people read them. */
+/** Formats times, durations and quantities. */
 import { common } from "../text/common";
 import { locale, number } from "../text/language";
 
@@ -18,21 +18,21 @@ export function span(seconds: number): string {
   return time.days(Math.floor(whole / DAY), Math.floor((whole % DAY) / HOUR));
 }
 
-/** A place in a video, as players write it: `1:02:05`, `4:07`. */
+/** A playback position: `1:02:05`, `4:07`. */
 export function position(seconds: number): string {
   const parts = [Math.floor(seconds / HOUR), Math.floor((seconds % HOUR) / MINUTE), Math.floor(seconds % MINUTE)];
   const shown = seconds < HOUR ? parts.slice(1) : parts;
   return shown.map((part, at) => (at === 0 ? String(part) : String(part).padStart(2, "0"))).join(":");
 }
 
-/** A time that is chosen, in its largest whole unit: `15 minutes`, `1 week`. */
+/** A duration in its largest whole unit: `15 minutes`, `1 week`. */
 export function period(seconds: number): string {
   const units = { week: WEEK, day: DAY, hour: HOUR, minute: MINUTE, second: 1 };
   const [unit, length] = Object.entries(units).find(([, length]) => seconds % length === 0) as [string, number];
   return new Intl.NumberFormat(locale(), { style: "unit", unit, unitDisplay: "long" }).format(seconds / length);
 }
 
-/** Seconds between two times; to now without the second. */
+/** The seconds between two times. `to` defaults to now. */
 export function between(from: string, to: string | null | undefined, now = Date.now()): number {
   return (((to ? Date.parse(to) : now) || now) - Date.parse(from)) / 1000;
 }
@@ -43,18 +43,18 @@ export function ago(at: string | number, now = Date.now()): string {
   return seconds < 5 ? common.time.justNow : common.time.ago(span(seconds));
 }
 
-/** A day and a time of the reader's. */
+/** A date and time in the reader's locale and time zone. */
 export function day(at: string): string {
   return new Intl.DateTimeFormat(locale(), { dateStyle: "medium", timeStyle: "short" }).format(new Date(at));
 }
 
-/** From when to when: the day once, if it is the same. */
+/** A time range. The date appears once if both ends share it. */
 export function during(from: string, to: string): string {
   const format = new Intl.DateTimeFormat(locale(), { dateStyle: "medium", timeStyle: "short" });
   return format.formatRange(new Date(from), new Date(to));
 }
 
-/** The same to the second. */
+/** A date and time with seconds. */
 export function moment(at: string): string {
   return new Intl.DateTimeFormat(locale(), { dateStyle: "medium", timeStyle: "medium" }).format(new Date(at));
 }
@@ -82,7 +82,7 @@ export function percent(share: number, digits = 0): string {
   return new Intl.NumberFormat(locale(), { style: "percent", maximumFractionDigits: digits }).format(share);
 }
 
-/** A time as the field for it takes it, in the reader's time zone. */
+/** The value of a `datetime-local` input, in the reader's time zone. */
 export function local(at: number): string {
   return new Date(at - new Date(at).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }

@@ -1,14 +1,14 @@
-/** Sessions as bars over time: who came when, and who is still there. */
+/** Sessions as bars on a time axis. */
 import type { JSX } from "preact";
 import type { SessionRead } from "../api/schema";
 import { common } from "../text/common";
 import { studio } from "../text/studio";
 import { clock } from "./time";
 
-/** More rows than this are a wall, not a picture. */
+/** More rows would be unreadable. */
 const ROWS_MAX = 24;
 const ROW = 10;
-/** A shorter time would make every bar a full one. */
+/** With a shorter range, every bar would fill the width. */
 const SPAN_MIN_MS = 60_000;
 
 export function Timeline({ sessions }: { sessions: readonly SessionRead[] }): JSX.Element | null {

@@ -1,4 +1,4 @@
-/** A picture of an account or a stream: chosen, cut to its shape, sent, removed. */
+/** Selects, crops, uploads and removes the image of an account or stream. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { client } from "../api/keystone";
@@ -8,9 +8,9 @@ import { uploadTexts } from "../text/upload";
 import { Refusal } from "./notice";
 import { useWork } from "./work";
 
-/** What control-api takes. */
+/** control-api's limit. */
 const BYTES_MAX = 256 * 1024;
-/** The first that makes it small enough is taken. */
+/** The first quality that fits the limit is used. */
 const QUALITIES = [0.9, 0.75, 0.5, 0.25];
 
 export interface Shape {
@@ -27,13 +27,13 @@ export function PictureField({
   children,
 }: {
   label: string;
-  /** Of what it is, below `/v1/`. */
+  /** The API path, below `/v1/`. */
   path: string;
   shape: Shape;
-  /** There is one. */
+  /** Whether an image is set. */
   has: boolean;
   onChanged: (picture: string | undefined) => void;
-  /** What it looks like now. */
+  /** The current image. */
   children: ComponentChildren;
 }): JSX.Element {
   const text = uploadTexts;
@@ -80,7 +80,7 @@ export function PictureField({
   );
 }
 
-/** The middle of a picture in another shape. What its file says of place and camera is left behind. */
+/** Crops an image around its centre. Re-encoding also strips location and camera metadata. */
 async function cut(file: File, { width, height }: Shape): Promise<Blob> {
   const picture = await createImageBitmap(file).catch(() => {
     throw new Error(uploadTexts.unreadable);

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { common } from "../text/common";
 
-/** Grey shapes in place of what is on its way. */
+/** A loading skeleton. */
 export function Waiting({ rows = 3, what = common.loading }: { rows?: number; what?: string }): JSX.Element {
   return (
     <div class="waiting" role="status">

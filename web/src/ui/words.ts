@@ -1,4 +1,4 @@
-/** What the API's words are called on these pages. */
+/** Display names for API values. */
 import type { Protocol } from "../api/schema";
 
 const PROTOCOLS: Record<Protocol, string> = {
@@ -9,10 +9,10 @@ const PROTOCOLS: Record<Protocol, string> = {
   http_flv: "HTTP-FLV",
 };
 
-/** A newer server may know more words than this page. */
+/** A newer server may send protocols that this page does not know. */
 export const protocolName = (protocol: string): string => PROTOCOLS[protocol as Protocol] ?? protocol;
 
-/** The first letter, as people of all scripts count letters. */
+/** The first letter, by code point so that it works in every script. */
 export function initial(name: string): string {
   return ([...name.trim()][0] ?? "?").toUpperCase();
 }

@@ -1,12 +1,12 @@
-/** Something that a page does on request: whether it is under way, and why it was refused. */
+/** The state of an asynchronous action: whether it is running, and its error. */
 import { useState } from "preact/hooks";
 import { rememberFocus } from "./focus";
 
 export interface Work {
   busy: boolean;
-  /** The last refusal, until the next try. */
+  /** The last error, until the next attempt. */
   problem: unknown;
-  /** Does it; true when it succeeded. */
+  /** Runs the action, and returns whether it succeeded. */
   run: (work: () => Promise<unknown>) => Promise<boolean>;
 }
 

@@ -1,4 +1,4 @@
-/** Who has an account, and what was done by whom. */
+/** The list of accounts, and the audit log. */
 import { useInfiniteQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -91,7 +91,7 @@ function ResetLink({ label, reset, to }: { label: string; reset: PasswordReset; 
   );
 }
 
-/** Makes an account for somebody else. */
+/** Creates an account for another person. */
 function Add(): JSX.Element {
   const { busy, problem, run } = useWork();
   const { mail } = useSite();
@@ -134,7 +134,7 @@ function Add(): JSX.Element {
   );
 }
 
-/** What an operator can do about somebody's account. */
+/** An administrator's actions on an account. */
 function Change({ user, onClose }: { user: User; onClose: () => void }): JSX.Element {
   const text = admin.users;
   const { busy, problem, run } = useWork();

@@ -12,7 +12,7 @@ import { Note, Refusal } from "../../ui/notice";
 import { Head } from "../../ui/parts";
 import { useWork } from "../../ui/work";
 
-/** What the form says, as the API takes it. Empty fields are absent. */
+/** Converts the form to a request body, omitting empty fields. */
 export function enrolment(form: FormData): EnrolNode {
   const text = (name: string): string => String(form.get(name) ?? "").trim();
   const optional = (name: string): Record<string, string> => (text(name) === "" ? {} : { [name]: text(name) });

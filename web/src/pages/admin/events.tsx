@@ -1,4 +1,4 @@
-/** What happens in the cluster, as it happens, and the broadcasts before. */
+/** Live cluster events, and past broadcasts. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { allBroadcasts } from "../../api/admin-queries";
@@ -18,7 +18,7 @@ import type { Tone } from "./shares";
 
 const TONES: Record<string, Tone> = { stream_live: "good", node_up: "good", node_down: "bad" };
 
-/** A newer server may know more words than this page. */
+/** A newer server may send codes that this page does not know. */
 function nameOf(code: string): string {
   const known: Record<string, string> = { ...admin.events.names, ...admin.events.details };
   return known[code] ?? protocolName(code).replaceAll("_", " ");

@@ -1,4 +1,4 @@
-/** `/admin/nodes/{node}`: one media node, and taking it in and out. */
+/** `/admin/nodes/{node}`: one media node, with the controls that take it in and out of service. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";

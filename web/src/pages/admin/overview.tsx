@@ -1,4 +1,4 @@
-/** The media nodes at a glance. */
+/** An overview of the media nodes. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { lastDay, nodes as nodesQuery, totals as totalsQuery } from "../../api/admin-queries";
@@ -14,10 +14,10 @@ import { Bar, Empty, Figure, State, Ticking, Waiting } from "../../ui/parts";
 import { ago, bitrate, percent, span } from "../../ui/time";
 import { shares, standing } from "./shares";
 
-/** Between two of its points that belong together, s. */
+/** Samples further apart than this are drawn with a gap. */
 const DAY_GAP_S = 700;
 
-/** Addresses of documentation, to be replaced by one's own. */
+/** Example values, which the operator replaces. */
 const PUBLIC_SETTINGS = "KEYSTONE_DOMAIN=live.example.com\nPUBLIC_IP=203.0.113.7";
 
 export function Overview(): JSX.Element {
@@ -66,7 +66,7 @@ export function Overview(): JSX.Element {
   );
 }
 
-/** What is missing before others can be let in. */
+/** Explains what to set up before inviting other users. */
 function NoHttps(): JSX.Element {
   const text = admin.overview;
   return (

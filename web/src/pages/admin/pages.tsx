@@ -1,4 +1,4 @@
-/** The operators' pages, loaded together: whoever opens one opens others. */
+/** The admin pages share one chunk, because they are usually visited together. */
 export { Admin } from "./admin";
 export { Enrol } from "./enrol";
 export { NodePage } from "./node";

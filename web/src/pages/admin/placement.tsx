@@ -1,4 +1,4 @@
-/** `/admin/streams/{stream}`: where a stream is or would go, and how every node stands towards it. */
+/** `/admin/streams/{stream}`: a stream's current or expected node, and each node's eligibility. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { route as routeQuery } from "../../api/admin-queries";

@@ -1,12 +1,12 @@
-/** How streams are, and should be, spread over the nodes. Pure, so that a test reads it. */
+/** The actual and target distribution of streams over nodes. Pure, for testing. */
 import type { Node } from "../../api/schema";
 import { admin } from "../../text/admin";
 
 export interface Share {
   id: string;
-  /** Of the ring, 0 to 1: by weight, among nodes that take streams. */
+  /** The target share, 0 to 1: by weight, among the nodes that accept streams. */
   due: number;
-  /** Of the live streams, 0 to 1. */
+  /** The actual share of the live streams, 0 to 1. */
   has: number;
   streams: number;
 }
@@ -28,7 +28,7 @@ export function shares(nodes: readonly Node[]): Share[] {
 
 export type Tone = "good" | "warn" | "bad" | "plain";
 
-/** A node's state, and how well that is. */
+/** The label and tone for a node's state. */
 export function standing(node: Pick<Node, "state" | "draining" | "cordoned">): { word: string; tone: Tone } {
   const { states } = admin;
   if (node.state === "down") return { word: states.down, tone: "bad" };
@@ -39,7 +39,7 @@ export function standing(node: Pick<Node, "state" | "draining" | "cordoned">): {
   return { word: states.up, tone: "good" };
 }
 
-/** Sessions left by a drain, and how much of what there was is gone, 0 to 1. */
+/** A drain's progress, 0 to 1, from the remaining and the peak number of sessions. */
 export function drained(left: number, most: number): number {
   return most <= 0 ? 1 : Math.max(0, Math.min(1, 1 - left / most));
 }

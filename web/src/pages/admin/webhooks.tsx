@@ -1,4 +1,4 @@
-/** `/admin/webhooks`: where events are sent, and what became of them. */
+/** `/admin/webhooks`: webhooks and their deliveries. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -17,7 +17,7 @@ import { between, local, moment, span } from "../../ui/time";
 import { useWork } from "../../ui/work";
 import type { Tone } from "./shares";
 
-/** Those that a webhook can ask for. */
+/** The event types that a webhook can subscribe to. */
 const TYPES = (Object.keys(admin.webhooks.types) as EventType[]).filter((type) => type !== "webhook.test");
 const OPT_IN: readonly EventType[] = [
   "session.started",

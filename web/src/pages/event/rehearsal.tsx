@@ -1,4 +1,4 @@
-/** Rehearsing, going live, and the way to the replay. */
+/** Rehearsing, going live, and the link to the replay. */
 import { useInfiniteQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

@@ -1,4 +1,4 @@
-/** What the watch page shows around an event: the way in, the announcement and the replay. Loaded after the player. */
+/** The watch page's sign-in prompt, announcement and replay for an event. Loaded after the player. */
 import type { JSX, RefObject } from "preact";
 import { client, save, useWho } from "../../api/keystone";
 import type { Stream } from "../../api/schema";

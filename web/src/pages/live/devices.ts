@@ -5,7 +5,7 @@ import { studio } from "../../text/studio";
 export interface Quality {
   label: string;
   height: number;
-  /** Bits a second, at most. */
+  /** The maximum, in bit/s. */
   bitrate: number;
 }
 
@@ -27,7 +27,7 @@ export interface CaptureSettings {
   facing?: "user" | "environment";
 }
 
-/** Phones have none to share. */
+/** Phones do not support screen sharing. */
 export const canShareScreen = (): boolean => "getDisplayMedia" in (navigator.mediaDevices ?? {});
 
 export interface Device {
@@ -35,7 +35,7 @@ export interface Device {
   label: string;
 }
 
-/** What is on, and by which settings. */
+/** The active capture and its settings. */
 export interface On {
   settings: CaptureSettings;
   media: MediaStream;
@@ -43,7 +43,7 @@ export interface On {
 
 const SOUND = { echoCancellation: true, channelCount: { ideal: 2 } };
 
-/** What a picture is asked to be. */
+/** The video constraints. */
 export function size({ source, quality }: CaptureSettings): MediaTrackConstraints {
   return {
     height: { ideal: quality.height },
@@ -66,8 +66,8 @@ export async function capture(settings: CaptureSettings, on?: On): Promise<Media
   if (!navigator.mediaDevices?.getUserMedia) {
     throw new Problem(0, "insecure", studio.problems.insecure);
   }
-  const video = on && samePicture(settings, on.settings) ? track(on.media, "video") : undefined;
-  const audio = on && sameSound(settings, on.settings) ? track(on.media, "audio") : undefined;
+  const video = on && sameVideo(settings, on.settings) ? track(on.media, "video") : undefined;
+  const audio = on && sameAudio(settings, on.settings) ? track(on.media, "audio") : undefined;
   const open = async (): Promise<MediaStream> => {
     if (video) return new MediaStream([video, ...(await voice(settings, audio))]);
     return settings.source === "screen" ? screen(settings, audio) : camera(settings, audio);
@@ -92,15 +92,15 @@ export async function flipped({ facingMode, deviceId }: MediaTrackSettings): Pro
   return { camera: cameras[(cameras.findIndex(({ id }) => id === deviceId) + 1) % cameras.length]?.id ?? "" };
 }
 
-/** A screen's own sound comes only with its picture. */
-function samePicture(settings: CaptureSettings, on: CaptureSettings): boolean {
+/** A screen's audio can only be captured together with its video. */
+function sameVideo(settings: CaptureSettings, on: CaptureSettings): boolean {
   if (settings.source !== on.source) return false;
   if (settings.source === "screen") return settings.microphone !== "";
   return settings.camera === on.camera && settings.facing === on.facing;
 }
 
-/** With no microphone chosen, it may be a screen's own sound. */
-function sameSound(settings: CaptureSettings, on: CaptureSettings): boolean {
+/** With no microphone selected, the audio may come from the screen. */
+function sameAudio(settings: CaptureSettings, on: CaptureSettings): boolean {
   const cameras = settings.source === "camera" && on.source === "camera";
   return settings.microphone === on.microphone && (cameras || settings.microphone !== "");
 }
@@ -127,13 +127,13 @@ async function camera(settings: CaptureSettings, sound: MediaStreamTrack | undef
   try {
     return await get(soundOf(settings.microphone));
   } catch (cause) {
-    // A machine with a camera and no microphone has a picture to show all the same.
+    // Without a microphone, capture video only.
     if (nameOf(cause) === "NotFoundError") return await get(false);
     throw cause;
   }
 }
 
-/** A screen with the microphone that was chosen; with none chosen, with its own sound, else with whatever microphone there is. */
+/** Captures a screen. Audio comes from the selected microphone, else from the screen, else from any microphone. */
 async function screen(settings: CaptureSettings, sound: MediaStreamTrack | undefined): Promise<MediaStream> {
   if (!canShareScreen()) throw new Problem(0, "no-screen", studio.problems.cannotShare);
   const chosen = settings.microphone !== "";
@@ -153,7 +153,7 @@ async function screen(settings: CaptureSettings, sound: MediaStreamTrack | undef
 function problemOf(cause: unknown, source: Source): Problem {
   if (cause instanceof Problem) return cause;
   const name = nameOf(cause);
-  // What a browser says as well when the dialog was closed.
+  // Browsers also report this when the user dismisses the picker.
   if (source === "screen" && name === "NotAllowedError") return new Problem(0, "no-screen", studio.problems.noScreen);
   const known: Record<string, string> = studio.problems.devices;
   return new Problem(
@@ -167,7 +167,7 @@ function nameOf(cause: unknown): string {
   return cause instanceof DOMException || cause instanceof Error ? cause.name : "";
 }
 
-/** What can be chosen. Names are there only after the user has allowed the camera once. */
+/** The available devices. They have labels only after the user has granted camera access. */
 export async function devices(): Promise<{ cameras: Device[]; microphones: Device[] }> {
   const all = (await navigator.mediaDevices?.enumerateDevices?.()) ?? [];
   const of = (kind: MediaDeviceKind, name: string): Device[] =>
@@ -177,7 +177,7 @@ export async function devices(): Promise<{ cameras: Device[]; microphones: Devic
   return { cameras: of("videoinput", studio.live.camera), microphones: of("audioinput", studio.live.microphone) };
 }
 
-/** Devices off, but for those that `kept` uses too. */
+/** Stops all tracks except those that `kept` also uses. */
 export function stopAll(media: MediaStream | undefined, kept?: MediaStream): void {
   for (const each of media?.getTracks() ?? []) if (!kept?.getTracks().includes(each)) each.stop();
 }

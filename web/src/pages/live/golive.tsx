@@ -74,7 +74,7 @@ function useDevices(media: MediaStream | undefined): Devices {
 function Here({ stream }: { stream: Stream }): JSX.Element {
   const [publisher, shown] = usePublisher(stream.id);
   const { phase, media, problem, settings, rates } = shown;
-  /** Devices were on in this page, or shall be. */
+  /** Devices have been opened or requested on this page. */
   const [chosen, setChosen] = useState(false);
   useEffect(() => {
     if (phase !== "off") setChosen(true);

@@ -1,4 +1,4 @@
-/** How loud the microphone is, so that nobody goes live without sound. */
+/** The microphone level, so that users do not go live without audio. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { studio } from "../../text/studio";

@@ -1,6 +1,6 @@
 /**
- * What the "Go live" page does: devices on and off, a session kept alive, tracks changed on the way. It lives outside of the page, so that whoever is
- * live may look at other pages meanwhile; there is one in a window.
+ * The state of the "Go live" page: opens and closes devices, maintains the session and replaces its tracks. There is
+ * one per window. It outlives the page, so that the user can navigate while live.
  */
 import { useEffect } from "preact/hooks";
 import { Problem } from "../../../rtc/src/problem";
@@ -19,7 +19,7 @@ export type Phase = "off" | "opening" | "idle" | "starting" | "live" | "reconnec
 
 export interface Shown {
   phase: Phase;
-  /** What `media` answers, or will when it is turned on. */
+  /** The settings of `media`, or of the next capture. */
   settings: CaptureSettings;
   simulcast: boolean;
   media: MediaStream | undefined;
@@ -49,11 +49,11 @@ const ON_AIR: readonly Phase[] = ["starting", "live", "reconnecting"];
 
 export class Publisher {
   shown: Shown = OFF;
-  /** What is being turned on. */
+  /** The settings of the pending capture. */
   #wanted: CaptureSettings | undefined;
   #listeners = new Set<() => void>();
   #broadcast: Broadcast | undefined;
-  /** Count starts and openings, so that one which was given up does not go live behind the user's back. */
+  /** Generation counters, so that a cancelled start or capture cannot go live later. */
   #turn = 0;
   #opening = 0;
   /** Of the video track when it was opened. An ended track may report nothing. */
@@ -99,12 +99,12 @@ export class Publisher {
     if (this.shown.media && !this.shown.switching) await this.open(change);
   }
 
-  /** For when it is turned on. */
+  /** Changes the settings for the next capture. */
   prefer(change: Partial<CaptureSettings>): void {
     this.#show({ settings: { ...this.shown.settings, ...change } });
   }
 
-  /** What is on is made to fit; a device that cannot is sent as it is. */
+  /** Applies a quality to the active capture. A device that does not support it is sent unchanged. */
   choose(quality: Quality): void {
     const settings = { ...this.shown.settings, quality };
     this.#show({ settings });
@@ -139,7 +139,7 @@ export class Publisher {
       },
       onSession: async (session) => {
         own.push(session);
-        // Nobody else can begin from here on; somebody may have come and gone since the first look.
+        // This session now excludes other publishers, but one may have come and gone since the first check.
         if (wasLive) await assertMayResume(this.stream, own, interrupted);
       },
       onRates: (rates) => this.#show({ rates }),
@@ -150,7 +150,7 @@ export class Publisher {
           own = own.slice(-1);
         }
         if (now.state !== "failed") return this.#show({ phase: now.state });
-        // Who is off air without having wished it may not be looking: no camera stays on then.
+        // The user may not notice that the broadcast has ended, so the camera must not stay on.
         if (wasLive) this.close();
         else this.stop();
         const isBlocked = !wasLive && now.problem instanceof Problem && now.problem.code === "media-lost";
@@ -160,13 +160,13 @@ export class Publisher {
     });
   }
 
-  /** Devices on, and live. */
+  /** Opens the devices and goes live. */
   async restart(): Promise<void> {
     await this.open({});
     if (this.shown.phase === "idle") this.start(false);
   }
 
-  /** Off air; the preview stays. */
+  /** Ends the broadcast and keeps the preview. */
   stop(): void {
     this.#turn++;
     this.#broadcast?.stop();
@@ -174,7 +174,7 @@ export class Publisher {
     this.#show({ rates: undefined, phase: this.shown.media ? "idle" : "off" });
   }
 
-  /** Devices off, and off air. */
+  /** Ends the broadcast and closes the devices. */
   close(): void {
     this.#opening++;
     this.#wanted = undefined;
@@ -186,7 +186,7 @@ export class Publisher {
 
   async #adopt(next: MediaStream, change: Partial<Shown> = {}): Promise<void> {
     const before = this.shown.media;
-    staysOff(before, next);
+    keepMuted(before, next);
     for (const track of next.getTracks()) {
       if (before?.getTracks().includes(track)) continue;
       if (track.kind === "video") this.#camera = track.getSettings();
@@ -260,8 +260,8 @@ export class Publisher {
   }
 }
 
-/** A microphone that was muted, or a picture hidden, is so after another device took its place. */
-function staysOff(before: MediaStream | undefined, next: MediaStream): void {
+/** Muted audio and hidden video stay that way when their device is replaced. */
+function keepMuted(before: MediaStream | undefined, next: MediaStream): void {
   for (const track of next.getTracks()) {
     const same = before?.getTracks().filter(({ kind }) => kind === track.kind) ?? [];
     if (same.length > 0 && same.every(({ enabled }) => !enabled)) track.enabled = false;
@@ -270,7 +270,7 @@ function staysOff(before: MediaStream | undefined, next: MediaStream): void {
 
 let present: Publisher | undefined;
 
-/** This window's publisher, for a stream; one of another stream is ended. */
+/** This window's publisher for a stream. Closes the publisher of any other stream. */
 function publisherFor(stream: string): Publisher {
   if (present?.stream !== stream) {
     present?.close();
@@ -288,7 +288,7 @@ client.subscribe(() => {
   if (client.who.phase === "out") present?.close();
 });
 
-/** The publisher of a stream and what it shows, while a page of its is open; after that, devices that nobody sees go off. */
+/** A stream's publisher and its state. On unmount, the devices are closed unless they are on air. */
 export function usePublisher(stream: string): [Publisher, Shown] {
   const publisher = publisherFor(stream);
   const shown = useStore(publisher.subscribe, () => publisher.shown);

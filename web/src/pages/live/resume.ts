@@ -1,13 +1,14 @@
 /**
- * Whether a page that was live may publish again without a click. It puts a camera on air, so it must be certain that its very broadcast was lost:
- * not taken over, ended by somebody, or followed by another. While nobody can tell, it waits.
+ * Decides whether a page that was live may publish again without a click. That puts a camera on air, so its own
+ * broadcast must have been interrupted: not taken over, ended deliberately, or followed by another. While that is
+ * unknown, the page waits.
  */
 
 import { Problem } from "../../../rtc/src/problem";
 import { call } from "../../api/keystone";
 import { studio } from "../../text/studio";
 
-/** More than one loss is answered with. */
+/** More broadcasts than the reconnects after one interruption create. */
 const BROADCASTS = 20;
 
 const ended = (how: string) => new Problem(403, "ended-on-purpose", how);

@@ -26,7 +26,7 @@ import { revokeKey } from "./keys";
 import { Outputs } from "./outputs";
 import { RecordingStatus } from "./recordings";
 
-/** The charts of a long broadcast show this much of its end. */
+/** The charts show at most this much recent history. */
 const DRAWN_MS = 3 * 3600 * 1000;
 
 const reload = ({ id }: Stream) => queries.invalidateQueries({ queryKey: ["stream", id] }, { cancelRefetch: false });

@@ -1,4 +1,4 @@
-/** Ready settings for programs that publish. */
+/** Ready-made encoder settings. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

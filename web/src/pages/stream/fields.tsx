@@ -1,4 +1,4 @@
-/** What a stream is made and changed with: its title, who may watch, whether it is recorded, and when it starts. */
+/** The fields for creating and editing a stream: title, visibility, recording and start time. */
 import type { JSX } from "preact";
 import type { Stream } from "../../api/schema";
 import { studio } from "../../text/studio";
@@ -6,7 +6,7 @@ import { useSite } from "../../ui/site";
 import { local } from "../../ui/time";
 import { AccessFields, accessOf } from "./access";
 
-/** The fields of a form, with what they begin with. */
+/** The form fields, with their initial values. */
 export function StreamFields({
   title,
   starts_at,
@@ -47,13 +47,13 @@ export function StreamFields({
   );
 }
 
-/** A start that has passed is none any more. */
+/** Ignores a start time in the past. */
 function upcoming(start: string | null | undefined): string | undefined {
   const at = Date.parse(start ?? "");
   return at > Date.now() ? local(at) : undefined;
 }
 
-/** What such a form says. */
+/** Reads the submitted values. */
 export function fieldsOf(event: SubmitEvent, saved: Partial<Stream> = {}) {
   const data = new FormData(event.currentTarget as HTMLFormElement);
   const text = (name: string) => String(data.get(name) ?? "").trim();

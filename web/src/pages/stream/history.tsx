@@ -1,4 +1,4 @@
-/** Past broadcasts, and how each of them did. */
+/** Past broadcasts and their statistics. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -47,7 +47,7 @@ export function Broadcasts({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-/** The last broadcast of a stream that is off: why it ended is what its owner wants to know first. */
+/** The last broadcast of an offline stream, because its owner first wants to know why it ended. */
 export function Last({ stream }: { stream: Stream }): JSX.Element | null {
   const last = useInfiniteQuery(broadcasts(stream.id)).data?.pages[0]?.items[0];
   if (!last?.ended_at) return null;
@@ -109,6 +109,6 @@ function Chart({ broadcast }: { broadcast: Broadcast }): JSX.Element | null {
   const { data, error } = useQuery(history(stream, started_at, ended_at ?? undefined));
   if (data === undefined)
     return error ? <Refusal problem={error} /> : <Waiting rows={2} what={studio.loadingFigures} />;
-  // Of a very short one there is nothing to draw.
+  // A very short broadcast has too few samples for a chart.
   return ended_at && data.items.length < 2 ? null : <History samples={data.items} />;
 }

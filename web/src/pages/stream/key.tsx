@@ -1,4 +1,4 @@
-/** A stream key just made: shown in this window, and never again. */
+/** A newly created stream key. Only this window can show it. */
 import type { JSX } from "preact";
 import type { Stream } from "../../api/schema";
 import { studio } from "../../text/studio";

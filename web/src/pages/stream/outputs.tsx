@@ -1,4 +1,4 @@
-/** Other platforms that one's stream is sent to while it is live. */
+/** Restreams to other platforms. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";

@@ -1,4 +1,4 @@
-/** What is going on with a stream now: whether it is on, how it does, and how people get to it. */
+/** A stream's current status, health and links. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { owns } from "../../api/keystone";

@@ -1,4 +1,4 @@
-/** `/streams/{stream}` and what is below it: one of the user's streams. */
+/** `/streams/{stream}` and its tabs: one of the user's streams. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";

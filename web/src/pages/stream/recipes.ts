@@ -1,4 +1,4 @@
-/** Ready settings for encoders. Pure, so that a test reads them. */
+/** Ready-made encoder settings. Pure, for testing. */
 import type { Ingest } from "../../api/schema";
 import { studio } from "../../text/studio";
 
@@ -28,7 +28,7 @@ export interface AppLink {
   url: string;
 }
 
-/** Stands where the key would, while this window does not know it. */
+/** The placeholder while this window does not know the key. */
 export const NO_KEY = "YOUR_STREAM_KEY";
 const NO_PASSPHRASE = "YOUR_PASSPHRASE";
 /** Encoders disagree about percent-decoding, so other passphrases are not put into URLs. */

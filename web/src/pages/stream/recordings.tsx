@@ -1,4 +1,4 @@
-/** What was recorded of one's own stream: watch, download, rename, delete; and record now. */
+/** A stream's recordings: watch, download, rename, delete, and start recording. */
 import { useInfiniteQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -193,7 +193,7 @@ export function RecordingStatus({ stream, since }: { stream: Stream; since: stri
   );
 }
 
-/** Starts to record what is live, or stops it. */
+/** Starts or stops recording a live stream. */
 function Now({
   stream,
   running,

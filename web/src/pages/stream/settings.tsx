@@ -1,4 +1,4 @@
-/** Title, who may watch, stream keys, and the end of a stream. */
+/** A stream's title, visibility, keys and deletion. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, owns } from "../../api/keystone";

@@ -1,4 +1,4 @@
-/** Share links of a private stream: play tokens with an end, each of which can be taken back. */
+/** Share links of a private stream: expiring, revocable play tokens. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -19,9 +19,9 @@ import { Addresses } from "./addresses";
 /** Stands for a lifetime that control-api counts from the event. */
 const INVITATION = 0;
 /** Lifetimes of a link, in seconds. */
-const LIVES = [3_600, 86_400, 604_800, 2_592_000, INVITATION];
+const LIFETIMES = [3_600, 86_400, 604_800, 2_592_000, INVITATION];
 
-/** What to send to those who are to watch. */
+/** The link to send to viewers. */
 export function WatchLink({ stream }: { stream: Stream }): JSX.Element {
   const isPrivate = stream.visibility === "private";
   if (isPrivate && !stream.audience) return <ShareLinks stream={stream} />;
@@ -78,7 +78,7 @@ function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
         <label class="inline">
           {studio.share.expiresAfter}
           <select value={String(seconds)} onChange={({ currentTarget }) => setSeconds(Number(currentTarget.value))}>
-            {LIVES.map((value) => (
+            {LIFETIMES.map((value) => (
               <option key={value} value={String(value)}>
                 {value === INVITATION ? eventTexts.share.invitation : period(value)}
               </option>
@@ -105,7 +105,7 @@ function ShareLinks({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-/** Those that still let somebody in. Players have tokens, too, which are nobody's links. */
+/** The share links that are still valid. Players' tokens are not links. */
 export function open(all: readonly Token[], now: number): Token[] {
   return all.filter((token) => token.link && !token.revoked_at && Date.parse(token.expires_at) > now);
 }

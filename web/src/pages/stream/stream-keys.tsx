@@ -144,7 +144,7 @@ function Create({ stream, onClose }: { stream: Stream; onClose: () => void }): J
   );
 }
 
-/** What an old key may go on for, s. */
+/** The choices for how long the old key stays valid, in seconds. */
 const OVERLAPS = [0, 3_600, 86_400, 604_800];
 
 function Replace({ stream, onClose }: { stream: Stream; onClose: () => void }): JSX.Element {

@@ -1,4 +1,4 @@
-/** Who publishes and who watches now, since when, and the end of it. */
+/** The current publisher and viewers, with their start times and a way to disconnect them. */
 import { useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
@@ -37,7 +37,7 @@ export function Viewers({ stream }: { stream: Stream }): JSX.Element {
   );
 }
 
-/** What is not known is no 0. */
+/** An unknown value must not be shown as 0. */
 export const measured = (number: number | null | undefined, reads: (known: number) => string): string =>
   number == null ? "–" : reads(number);
 
@@ -60,7 +60,7 @@ const SORTS: Sorts<SessionRead, "since" | "bitrate" | "loss" | "jitter" | "round
   firstPicture: ({ first_picture_ms }) => first_picture_ms ?? 0,
 };
 
-/** Sessions with a way to end each. */
+/** A table of sessions, each with a disconnect button. */
 export function SessionTable({
   sessions,
   withStream = false,

@@ -1,4 +1,4 @@
-/** Who watched a broadcast, and how well. */
+/** A broadcast's views and their playback quality. */
 import { useInfiniteQuery, useQuery } from "@tanstack/preact-query";
 import type { JSX } from "preact";
 import { save } from "../../api/keystone";
@@ -53,7 +53,7 @@ export function Views({ broadcast }: { broadcast: Broadcast }): JSX.Element {
     const none = broadcast.peak_viewers > 0 ? text.deleted : text.none;
     return <p class="soft">{to ? none : text.noneYet}</p>;
   }
-  // Half of the views, and all but 1 of 20.
+  // The median and the 95th percentile.
   const both = ({ p50, p95 }: Percentiles, reads: (known: number) => string) =>
     p50 == null ? "–" : `${reads(p50)} · ${measured(p95, reads)}`;
   return (

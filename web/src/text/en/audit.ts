@@ -1,4 +1,4 @@
-/** More about an entry of the audit log. */
+/** The details of an audit log entry. */
 type AuditDetail = Record<string, unknown>;
 
 export const audit = {
@@ -6,7 +6,7 @@ export const audit = {
   heads: { when: "Time", what: "Action", to: "Target", from: "IP address" },
   cluster: "System",
   deletedUser: "A deleted user",
-  /** By the names that the API has for them. */
+  /** Keyed by the API's action names. */
   actions: {
     "node.cordon": (who: string, what: string) => `${who} cordoned node ${what}`,
     "edge.drain": (who: string, what: string) => `${who} started draining edge ${what}`,

@@ -1,4 +1,4 @@
-/** Texts of the page that goes live. */
+/** Texts of the "Go live" page. */
 import type { Phase } from "../../pages/live/publisher";
 
 export const live = {
@@ -64,7 +64,7 @@ export const problems = {
   networkBlocks:
     "Your network blocks live video (WebRTC). Try another network, such as mobile data, or ask its administrator.",
   insecure: "Browsers allow the camera only on https pages and on localhost. Open this page there.",
-  /** By the browser's names. */
+  /** Keyed by the browser's error names. */
   devices: {
     NotAllowedError:
       "Camera and microphone are blocked for this page. Allow them in the browser's address bar, then try again.",
