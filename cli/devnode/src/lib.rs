@@ -2,7 +2,7 @@
 //!
 //! It speaks SRS 5's WHIP and WHEP, RTMP in and out, HTTP hooks, heartbeat and the part of the
 //! HTTP API that services use, with SRS's ordering and quirks (`docs/srs.md`): errors are connections closed without a
-//! word, a publisher takes its name before the hook is asked, queries are read as loosely. It names itself in the
+//! response, a publisher takes its name before its hook, and queries are parsed as loosely. It names itself in the
 //! `Server` header and in `data.software` of `/api/v1/versions`, and its version is `built-in`.
 //!
 //! What it lacks, on purpose or not:

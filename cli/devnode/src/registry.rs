@@ -132,7 +132,7 @@ pub(crate) struct Stream {
     pub(crate) name: String,
     /// Client that holds the name.
     pub(crate) holder: Option<String>,
-    /// Marks the holder as publishing.
+    /// The holder is publishing.
     pub(crate) active: bool,
 }
 
