@@ -178,7 +178,7 @@ kit::metrics! {
         membership: IntGauge("keystone_edge_membership_version",
             "Version of the membership in use; 0 before the first."),
         lost: IntCounter("keystone_edge_nodes_lost_total",
-            "Times that a media node was lost or restarted, so that its streams were gone."),
+            "Times that a media node was lost or restarted, which ended its streams."),
         reports: IntCounterVec("keystone_edge_node_reports_total", ["outcome"],
             "Reports about media nodes sent to control-api, by outcome of the request to the node."),
         region_bytes: IntCounterVec("keystone_edge_region_bytes_total", ["direction"],
@@ -252,12 +252,12 @@ kit::metrics! {
     /// The hook forwarder. `kind` is SRS's action, `heartbeat`, `register` or `unread`.
     pub struct HookMetrics {
         hooks: IntCounterVec("keystone_edge_hooks_total", ["kind", "outcome"],
-            "Hooks and heartbeats of media nodes that came here, by kind and outcome."),
+            "Hooks and heartbeats of media nodes received, by kind and outcome."),
         journal: IntGauge("keystone_edge_hook_journal_entries",
-            "Hooks answered here that no control-api knows of yet."),
+            "Hooks decided by this edge and not yet submitted to control-api."),
         dropped: IntCounter("keystone_edge_hook_journal_dropped_total",
             "Journal entries that were lost: too many, or refused by control-api."),
-        handed_in: IntCounter("keystone_edge_hook_journal_handed_in_total", "Journal entries that control-api took."),
+        handed_in: IntCounter("keystone_edge_hook_journal_handed_in_total", "Journal entries accepted by control-api."),
     }
 }
 
