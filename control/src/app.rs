@@ -137,7 +137,7 @@ impl App {
             match error {
                 SecretsError::Store(error) => {
                     let cause = kit::telemetry::chain(&error);
-                    tracing::warn!(cause, "the cluster's secrets cannot be read yet; not ready until they can");
+                    tracing::warn!(cause, "cannot load the cluster's secrets; not ready until they are loaded");
                 }
                 fatal @ (SecretsError::Seal(_) | SecretsError::Damaged { .. }) => {
                     return Err(fatal.into());
@@ -146,10 +146,7 @@ impl App {
         }
         if let Err(error) = parts.jobs.enrolments.load().await {
             let cause = kit::telemetry::chain(&error);
-            tracing::warn!(
-                cause,
-                "the enrolled nodes cannot be read yet; those of NODES_BOOTSTRAP count until they can"
-            );
+            tracing::warn!(cause, "cannot load the enrolled nodes; using NODES_BOOTSTRAP until they are loaded");
         }
         crate::clock::check(&parts.ports.kv).await;
         let server = serve(parts.clone(), listener)?;

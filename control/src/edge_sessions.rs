@@ -148,7 +148,7 @@ impl EdgeSessions {
                     Ok(Some(present)) => Some(present.owner),
                     Ok(None) => continue,
                     Err(error) => {
-                        tracing::debug!(%error, %stream, "the owner of a stream that is watched is not known");
+                        tracing::debug!(%error, %stream, "cannot look up the owner of a watched stream");
                         None
                     }
                 },

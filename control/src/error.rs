@@ -68,9 +68,9 @@ kit::problems! {
         #[error("`?session=cookie` needs the header `X-Keystone: 1`")]
         HeaderMissing = FORBIDDEN "header-missing" "Header missing",
         /// Nobody was signed in by the company's login; the log has the cause.
-        #[error("signing in with the company's account failed; try again")]
+        #[error("SSO sign-in failed; try again")]
         CompanyLogin(#[source] Failure) = FORBIDDEN "company-login-failed" "Company login failed",
-        #[error("the company's login does not say that this email is verified")]
+        #[error("the SSO provider has not verified this email")]
         EmailUnverified = FORBIDDEN "email-unverified" "Email not verified",
         #[error("your account is not in a domain or group that may sign in here")]
         SsoNotAllowed(#[source] Failure) = FORBIDDEN "sso-not-allowed" "Not allowed to sign in",
@@ -88,7 +88,7 @@ kit::problems! {
         Forbidden = FORBIDDEN "forbidden" "Not allowed",
         #[error("you are signed in with this account; another administrator can change it")]
         OwnAccount = CONFLICT "own-account" "Own account",
-        #[error("you are the only administrator; make somebody else one first")]
+        #[error("you are the only administrator; appoint another one first")]
         LastAdmin = CONFLICT "last-admin" "Last administrator",
         #[error("sign in to watch this stream")]
         SignInNeeded = FORBIDDEN "sign-in-needed" "Sign-in needed",
@@ -112,14 +112,14 @@ kit::problems! {
         StreamNotFound = NOT_FOUND "stream-not-found" "Stream not found",
         #[error("this stream has no such token")]
         TokenNotFound = NOT_FOUND "token-not-found" "Token not found",
-        #[error("there is no such node, or its secret is another")]
+        #[error("unknown node or wrong secret")]
         NodeUnknown = FORBIDDEN "node-unknown" "Node not known",
         /// A node's heartbeat says what cannot be; nothing of it was taken in.
         #[error("{why}")]
         HeartbeatRefused { why: String } = UNPROCESSABLE_ENTITY "heartbeat-refused" "Heartbeat refused",
         #[error("no such node is enrolled")]
         NodeNotFound = NOT_FOUND "node-not-found" "Node not found",
-        #[error("a node of this id is enrolled; change it with PATCH, or take another id")]
+        #[error("a node with this id is already enrolled; change it with PATCH, or choose another id")]
         NodeExists = CONFLICT "node-exists" "Node exists",
         #[error("a cluster may have {limit} nodes; remove some")]
         TooManyNodes { limit: i64 } = CONFLICT "too-many-nodes" "Too many nodes",
@@ -173,7 +173,7 @@ kit::problems! {
         /// The account has as many event streams open as one may have at one process.
         #[error("an account may have {limit} event streams open at one control-api; close some")]
         TooManyEventStreams { limit: usize } = CONFLICT "too-many-event-streams" "Too many event streams",
-        #[error("this path takes {allow}")]
+        #[error("this path allows only {allow}")]
         MethodNotAllowed { allow: String } = METHOD_NOT_ALLOWED "method-not-allowed" "Method not allowed",
         #[error("this site is invite-only; ask an administrator for an invitation")]
         RegistrationClosed = FORBIDDEN "registration-closed" "Registration closed",
@@ -185,7 +185,7 @@ kit::problems! {
         TooManyStreams { limit: i64 } = CONFLICT "too-many-streams" "Too many streams",
         #[error("a stream may have {limit} valid tokens; revoke some")]
         TooManyTokens { limit: i64 } = CONFLICT "too-many-tokens" "Too many tokens",
-        #[error("a stream may have {limit} stream keys with a name; revoke some")]
+        #[error("a stream may have {limit} named stream keys; revoke some")]
         TooManyKeys { limit: i64 } = CONFLICT "too-many-keys" "Too many stream keys",
         #[error("there is no such webhook")]
         WebhookNotFound = NOT_FOUND "webhook-not-found" "Webhook not found",
@@ -209,7 +209,7 @@ kit::problems! {
         /// It took longer than [`crate::routes::ANSWER_MAX`]; the work goes on to its end.
         #[error("the request timed out; it may still complete, so check before you try again")]
         TimedOut = SERVICE_UNAVAILABLE "timed-out" "Took too long",
-        #[error("internal error; the request id names it in the log")]
+        #[error("internal error; search the log for the request id")]
         Internal(#[source] Box<dyn std::error::Error + Send + Sync>) = INTERNAL_SERVER_ERROR "internal" "Internal error",
     }
 }

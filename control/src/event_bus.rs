@@ -36,7 +36,7 @@ pub enum Item {
 type Open = HashMap<UserId, usize>;
 
 /// The right to one event stream of an account; given back when dropped.
-#[must_use = "dropped, it is over"]
+#[must_use = "dropping it releases the slot"]
 #[derive(Debug)]
 pub struct Permit {
     account: UserId,
@@ -99,7 +99,7 @@ impl EventBus {
     pub fn account_changed(&self, payload: &[u8]) {
         match std::str::from_utf8(payload).ok().and_then(|text| UserId::parse(text).ok()) {
             Some(user) => self.send(Item::AccountChanged(user)),
-            None => tracing::warn!("a message on the channel of accounts names no user"),
+            None => tracing::warn!("invalid user id on the accounts channel"),
         }
     }
 
@@ -112,7 +112,7 @@ impl EventBus {
                 Some((event, n.max(total)))
             }
             Err(error) => {
-                tracing::warn!(%error, "a message on the event channel is no event");
+                tracing::warn!(%error, "invalid message on the event channel");
                 None
             }
         }

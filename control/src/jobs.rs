@@ -151,12 +151,12 @@ fn report(ports: &Ports, name: &'static str, failing: &mut bool, done: Result<()
         Ok(()) => {
             ports.metrics.media.job_ran(name, clock::unix());
             if std::mem::take(failing) {
-                tracing::info!(job = name, "job works again");
+                tracing::info!(job = name, "job recovered");
             }
         }
         Err(error) if *failing => tracing::debug!(job = name, %error, "job failed again"),
         Err(error) => {
-            tracing::warn!(job = name, error = %kit::telemetry::chain(&*error), "job failed; it is tried again");
+            tracing::warn!(job = name, error = %kit::telemetry::chain(&*error), "job failed; retrying");
             *failing = true;
         }
     }
@@ -287,7 +287,7 @@ async fn end_edges(ports: &Ports, seen: &Mutex<Leases>) -> Result<(), Failure> {
     }
     for edge in gone {
         let count = ports.sessions.lose_edge(&edge);
-        tracing::warn!(%edge, count, "an edge is gone: the sessions it carried alone are over");
+        tracing::warn!(%edge, count, "edge lost; its sessions were ended");
     }
     Ok(())
 }
@@ -328,7 +328,7 @@ async fn publish_secrets(ports: &Ports) {
         tokio::time::sleep(pause).await;
         let read = ports.secrets.load().await;
         if let (Err(error), true) = (&read, readable) {
-            tracing::warn!(cause = %kit::telemetry::chain(error), "the secrets cannot be read; going on with those held");
+            tracing::warn!(cause = %kit::telemetry::chain(error), "cannot reload the secrets; keeping the loaded ones");
         }
         readable = read.is_ok();
     }

@@ -164,7 +164,7 @@ impl Limits {
             Ok(wait) => u64::try_from(wait).unwrap_or_default(),
             Err(error) => {
                 if error != KvError::Unavailable {
-                    tracing::error!(%error, limit = rule.name, "a rate limit cannot be counted in Redis");
+                    tracing::error!(%error, limit = rule.name, "cannot update a rate limit in Redis");
                 }
                 self.metrics.api.limited_here.with_label_values(&[rule.name]).inc();
                 self.charge_locally(rule, key, charge)

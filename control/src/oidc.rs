@@ -37,7 +37,7 @@ pub enum OidcError {
     /// Too old, of another browser, or not ours.
     #[error("the sign-in took too long or began in another window")]
     Flow,
-    #[error("the provider cannot be reached or does not answer as it should: {0}")]
+    #[error("the provider is unreachable or sent an invalid response: {0}")]
     Provider(String),
     #[error("the provider's token is not valid: {0}")]
     Token(#[from] TokenError),
@@ -210,7 +210,7 @@ impl Oidc {
         let description: Description = answer(self.http.get(at).send().await).await?;
         // Auth0's issuer ends with a slash, which its dashboard does not show.
         if description.issuer.trim_end_matches('/') != issuer.trim_end_matches('/') {
-            return Err(OidcError::Provider(format!("it calls itself {}", description.issuer)));
+            return Err(OidcError::Provider(format!("it reports a different issuer: {}", description.issuer)));
         }
         let keys: serde_json::Value = answer(self.http.get(&description.jwks_uri).send().await).await?;
         let keys = IssuerKeys::read(keys.to_string().as_bytes()).map_err(|e| OidcError::Provider(e.to_string()))?;
@@ -227,7 +227,7 @@ async fn answer<T: DeserializeOwned>(answer: reqwest::Result<Response>) -> Resul
     let mut body = Vec::new();
     while let Some(piece) = answer.chunk().await.map_err(failed)? {
         if body.len() + piece.len() > ANSWER_BYTES_MAX {
-            return Err(OidcError::Provider("an answer is too long".to_owned()));
+            return Err(OidcError::Provider("the response is too large".to_owned()));
         }
         body.extend_from_slice(&piece);
     }

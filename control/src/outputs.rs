@@ -100,7 +100,7 @@ impl Outputs {
         asked: &OutputsRequest,
     ) -> Result<Vec<OutputWork>, ApiError> {
         if asked.edge != *edge {
-            return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
+            return Err(ApiError::bad_request("`edge` does not match the bearer token"));
         }
         if asked.reports.len() > WORK_ENTRIES_MAX {
             return Err(ApiError::bad_request(format!("`reports` may have at most {WORK_ENTRIES_MAX} entries")));

@@ -99,7 +99,7 @@ pub async fn ensure(pg: &Pg, sealer: &Sealer) -> Result<(), SecretsError> {
     for kind in Kind::ALL {
         if !rows.iter().any(|row| row.kind == kind.as_str() && row.honoured_until.is_none()) {
             make(&transaction, sealer, kind, 0).await?;
-            tracing::info!(kind = kind.as_str(), "a secret was made");
+            tracing::info!(kind = kind.as_str(), "generated a secret");
         }
     }
     transaction.commit().await?;
@@ -170,7 +170,7 @@ async fn read(pg: &Pg, sealer: &Sealer) -> Result<Secrets, SecretsError> {
         if opened.stale {
             let again = sealer.seal(&purpose, &opened.plain)?;
             store::reseal(pg, row.id, &row.sealed, &again).await?;
-            tracing::info!(kind = row.kind, "a secret was sealed again under the current JWT_SECRET");
+            tracing::info!(kind = row.kind, "resealed a secret under the current JWT_SECRET");
         }
         open.push((kind, row, opened.plain));
     }

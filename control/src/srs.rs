@@ -95,7 +95,7 @@ impl Srs {
         let answer: Head = read(self.0.delete(format!("{api}/api/v1/clients/{client}"))).await?;
         match answer.code {
             0 | CODE_CLIENT_NOT_FOUND => Ok(()),
-            code => Err(NodeError::Unavailable(format!("SRS answered code {code} to a kick").into())),
+            code => Err(NodeError::Unavailable(format!("SRS returned code {code} for a kick").into())),
         }
     }
 }
@@ -103,7 +103,7 @@ impl Srs {
 /// An error answer names no run, so only a run that is named can be another one.
 fn same_run(head: &Head, service: &ServiceId) -> Result<(), NodeError> {
     if head.code != 0 {
-        return Err(NodeError::Unavailable(format!("SRS answered code {}", head.code).into()));
+        return Err(NodeError::Unavailable(format!("SRS returned code {}", head.code).into()));
     }
     if head.service == service.as_str() { Ok(()) } else { Err(NodeError::Restarted) }
 }
@@ -117,7 +117,7 @@ async fn read<T: DeserializeOwned>(request: reqwest::RequestBuilder) -> Result<T
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(|error| NodeError::Unavailable(error.into()))? {
         if body.len().saturating_add(chunk.len()) > BODY_BYTES_MAX {
-            return Err(NodeError::Unavailable("the answer is longer than any node's should be".into()));
+            return Err(NodeError::Unavailable("the response exceeds the size limit".into()));
         }
         body.extend_from_slice(&chunk);
     }

@@ -272,7 +272,7 @@ async fn insert(db: &impl Db, owner: UserId, title: &str, body: &CreateStream) -
             return Ok(id);
         }
     }
-    Err(ApiError::internal("every drawn stream id was taken"))
+    Err(ApiError::internal("every generated stream id was taken"))
 }
 
 /// How long it is given without asking again.
@@ -331,7 +331,7 @@ impl Directory {
                 }
                 Ok(Arc::clone(listing))
             }
-            _ => Err(ApiError::PostgresUnavailable(StoreError::Unavailable("asked a moment ago".into()))),
+            _ => Err(ApiError::PostgresUnavailable(StoreError::Unavailable("the last query failed".into()))),
         }
     }
 }

@@ -12,26 +12,26 @@ pub enum Error {
     #[error("the message was not sealed by this cluster")]
     Stranger,
     /// Its sender is older than any we can read. Update it.
-    #[error("the message is of format {got}, older than can be read")]
+    #[error("message format {got} is too old")]
     TooOld { got: u8 },
     /// Its sender is newer, and says that we cannot read it. Update this node.
     #[error("the message needs a reader of format {needs}")]
     TooNew { needs: u8 },
-    #[error("the message is of kind {kind}, which is not known")]
+    #[error("unknown message kind {kind}")]
     UnknownKind { kind: u8 },
     /// It was made long ago, or its sender's clock is wrong. Check the clocks.
     #[error("the message is {off_ms} ms off our clock")]
     Clock { off_ms: u64 },
     /// It speaks of changes that nobody can have made yet.
-    #[error("the message tells of changes from the future")]
+    #[error("the message refers to changes that do not exist yet")]
     Future,
     /// It speaks for somebody else, or of more processes than a cluster has.
-    #[error("the message tells what its sender cannot know")]
+    #[error("the message names invalid or too many origins")]
     NotTheirs,
     #[error("the message is for another node")]
     NotForUs,
     /// Its sender asks more often than it could use.
-    #[error("the sender asks too often")]
+    #[error("the sender makes too many repair requests")]
     TooOften,
 }
 

@@ -25,11 +25,11 @@ impl Destination {
         let (url, key) = split_key(url.as_str(), stream_key.trim());
         let is_printable = |text: &str| text.bytes().all(|b| b.is_ascii_graphic());
         if !(usize::from(!is_srt)..=TEXT_LEN_MAX).contains(&key.len()) || !is_printable(key) {
-            let rule = "must have 1 to 500 letters, digits and signs, and no spaces";
+            let rule = "must have 1 to 500 printable ASCII characters without spaces";
             return Err(Invalid { field: "stream_key", rule });
         }
         if passphrase.is_some_and(|text| !is_srt || !proto::wire::srt::is_valid_passphrase(text)) {
-            let rule = "is for SRT only, and must have 10 to 79 letters, digits and signs, and no spaces";
+            let rule = "is for SRT only, and must have 10 to 79 printable ASCII characters without spaces";
             return Err(Invalid { field: "passphrase", rule });
         }
         Ok(Self { url: url.to_owned(), stream_key: key.to_owned(), passphrase: passphrase.map(str::to_owned) })

@@ -38,7 +38,7 @@ pub fn lifetime(asked: &CreateToken, starts_in: u64) -> Result<u64, Invalid> {
 pub fn has_code(asked: &CreateToken) -> Result<bool, Invalid> {
     let is_link = asked.link || asked.invitation;
     if is_link && (asked.action != Role::Play || asked.single_use) {
-        return Err(Invalid { field: "link", rule: "needs a play token that is not for a single use" });
+        return Err(Invalid { field: "link", rule: "needs a play token that is not single-use" });
     }
     Ok(is_link)
 }

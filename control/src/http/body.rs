@@ -14,7 +14,7 @@ pub async fn read(mut payload: web::Payload, limit: usize) -> Result<Vec<u8>, Ap
     let whole = async {
         let mut body = Vec::new();
         while let Some(chunk) = payload.next().await {
-            let chunk = chunk.map_err(|_| ApiError::bad_request("the body broke off"))?;
+            let chunk = chunk.map_err(|_| ApiError::bad_request("the request body is incomplete"))?;
             if body.len() + chunk.len() > limit {
                 return Err(ApiError::BodyTooLarge { limit });
             }

@@ -352,7 +352,7 @@ impl Guard for Edge {
         let secrets = part::<SharedSecrets>(req).get()?;
         let text = bearer(req).ok_or(ApiError::Unauthenticated)?;
         let edge = open_bearer(text, &secrets.keyring, clock::unix()).map_err(|why| {
-            tracing::debug!(%why, "an internal bearer was refused");
+            tracing::debug!(%why, "rejected an internal bearer token");
             ApiError::Unauthenticated
         })?;
         Ok(Self { edge })

@@ -61,7 +61,7 @@ pub async fn readyz(_: Probe, req: HttpRequest, ports: Data<Ports>) -> Result<Ht
     let mut ready = true;
     for name in only.split(',') {
         let Some((_, good)) = known.iter().find(|(known, _)| *known == name) else {
-            return Err(ApiError::bad_request(format!("there is no dependency {name}")));
+            return Err(ApiError::bad_request(format!("unknown dependency {name}")));
         };
         ready &= *good;
     }
@@ -71,7 +71,7 @@ pub async fn readyz(_: Probe, req: HttpRequest, ports: Data<Ports>) -> Result<Ht
         postgres: state_of(postgres.is_ok()),
         redis: state_of(redis.is_ok()),
         secrets: if secrets { "ok" } else { "not read yet: has `control-api migrate` run?" },
-        sessions: if sessions { "ok" } else { "asking the other control nodes for their table" },
+        sessions: if sessions { "ok" } else { "loading the session table from other control-apis" },
     }))
 }
 

@@ -52,7 +52,7 @@ pub async fn srs(
     let bytes = body::read(payload, BODY_BYTES_MAX).await?;
     let Ok(hook) = serde_json::from_slice::<Hook>(&bytes) else {
         metrics.media.hooks.with_label_values(&["unread", Refusal::Malformed.as_str()]).inc();
-        tracing::info!(%node, bytes = bytes.len(), "a hook's body is no hook");
+        tracing::info!(%node, bytes = bytes.len(), "invalid hook body");
         return Ok(no(Refusal::Malformed));
     };
     // One that speaks under another's name is a stranger.

@@ -52,7 +52,7 @@ pub async fn reserve(
     let asked = body.value;
     kit::telemetry::record_session(&asked.stream, &asked.session);
     if asked.edge != edge.edge {
-        return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
+        return Err(ApiError::bad_request("`edge` does not match the bearer token"));
     }
     if asked.nodes.is_empty() || asked.nodes.len() > PROPOSED_NODES_MAX {
         return Err(ApiError::bad_request("`nodes` must name 1 to 64 nodes"));
@@ -151,7 +151,7 @@ pub async fn tell(
     let bytes = body::read(payload, SESSIONS_BYTES_MAX).await?;
     let asked: SessionsRequest = body::parse(&bytes)?;
     if asked.edge != edge.edge {
-        return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
+        return Err(ApiError::bad_request("`edge` does not match the bearer token"));
     }
     if [asked.opened.len(), asked.closed.len(), asked.alive.len()].into_iter().any(|count| count > SESSIONS_BATCH_MAX) {
         return Err(ApiError::bad_request(format!("a list may have at most {SESSIONS_BATCH_MAX} sessions")));

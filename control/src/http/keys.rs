@@ -22,7 +22,7 @@ use uuid::Uuid;
 /// It is returned only once.
 #[utoipa::path(post, path = "/v1/streams/{stream}/keys", tag = "keys", request_body = CreateKey, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"),
-        ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+        ("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 201, body = NewKey), (status = 404, description = "stream-not-found"),
         (status = 409, description = "too-many-keys"), (status = 422, description = "invalid-value")))]
 pub async fn create(

@@ -153,7 +153,7 @@ pub async fn controls(_: Admin, kv: Data<Kv>) -> Result<web::Json<Page<ControlIn
 ///
 /// Its secret is returned only once.
 #[utoipa::path(post, path = "/v1/nodes", tag = "cluster", request_body = EnrolNode, security(("bearer" = [])),
-    params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+    params(("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 201, body = NewNode), (status = 409, description = "node-exists, too-many-nodes"), (status = 422, description = "invalid-value")))]
 pub async fn create(
     admin: Admin,
@@ -194,7 +194,7 @@ pub async fn update(
 /// The old secret stays valid for the overlap, a day by default.
 #[utoipa::path(post, path = "/v1/nodes/{node}:rotate-secret", tag = "cluster", request_body = Option<RotateNodeSecret>, security(("bearer" = [])),
     params(("node" = String, Path, description = "Node id"),
-        ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+        ("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 200, body = RotatedNodeSecret), (status = 404, description = "node-not-found"), (status = 422, description = "invalid-value")))]
 pub async fn rotate_secret(
     admin: Admin,

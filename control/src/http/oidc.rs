@@ -53,7 +53,7 @@ fn found(location: &str) -> HttpResponse {
 
 /// Back to the sign-in page, which tells why in the reader's language.
 fn refused(error: &ApiError) -> HttpResponse {
-    tracing::warn!(error = %kit::telemetry::chain(error), "a sign-in with the company's account failed");
+    tracing::warn!(error = %kit::telemetry::chain(error), "SSO sign-in failed");
     found(&format!("/signin?problem={}", error.row().code))
 }
 
@@ -72,7 +72,7 @@ fn provider(accounts: &Accounts) -> Result<&Oidc, ApiError> {
 ///
 /// Redirects the browser to the identity provider.
 #[utoipa::path(get, path = "/v1/auth/oidc", tag = "auth", params(BeginQuery),
-    responses((status = 302, description = "to the provider, or back to the sign-in page"), (status = 404, description = "route-not-found")))]
+    responses((status = 302, description = "Redirect to the provider, or back to the sign-in page"), (status = 404, description = "route-not-found")))]
 pub async fn begin(
     anyone: Anyone,
     req: HttpRequest,
@@ -100,7 +100,7 @@ pub async fn begin(
 ///
 /// The identity provider redirects the browser here.
 #[utoipa::path(get, path = "/v1/auth/oidc/callback", tag = "auth", params(ReturnQuery),
-    responses((status = 302, description = "to the page"), (status = 404, description = "route-not-found")))]
+    responses((status = 302, description = "Redirect to the web UI"), (status = 404, description = "route-not-found")))]
 pub async fn callback(
     anyone: Anyone,
     req: HttpRequest,

@@ -87,7 +87,7 @@ fn seal(place: &impl Serialize) -> String {
 
 fn open<T: DeserializeOwned>(cursor: &str) -> Result<T, ApiError> {
     let wrong =
-        || ApiError::BadRequest { field: Some("cursor".to_owned()), detail: "not a cursor of this list".to_owned() };
+        || ApiError::BadRequest { field: Some("cursor".to_owned()), detail: "invalid cursor for this list".to_owned() };
     if cursor.len() > CURSOR_LEN_MAX {
         return Err(wrong());
     }

@@ -55,7 +55,7 @@ pub async fn standby(
     claims: Data<Claims<Ports>>,
 ) -> Result<web::Json<StandbyAnswer>, ApiError> {
     if body.value.edge != edge.edge {
-        return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
+        return Err(ApiError::bad_request("`edge` does not match the bearer token"));
     }
     Ok(web::Json(claims.standby(&body.value).await?))
 }

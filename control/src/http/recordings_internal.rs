@@ -31,7 +31,7 @@ pub async fn exchange(
 ) -> Result<RecordingsResponse, ApiError> {
     let (RecordingsRequest { edge, room, finished, deleted, mut status }, pg) = (request, &ports.pg);
     if edge != *caller {
-        return Err(ApiError::bad_request("`edge` is not the edge of the bearer"));
+        return Err(ApiError::bad_request("`edge` does not match the bearer token"));
     }
     let RecorderStatus { batches, checks, spans, .. } = &status;
     if finished.len().max(deleted.len()).max(batches.len()).max(checks.len()).max(spans.len()) > WORK_ENTRIES_MAX {

@@ -147,7 +147,7 @@ pub async fn get(
 ///
 /// Idempotent.
 #[utoipa::path(delete, path = "/v1/sessions/{session}", tag = "sessions", security(("bearer" = [])), params(("session" = String, Path, description = "Session id")),
-    responses((status = 204, description = "its kick is written down and under way"), (status = 404, description = "session-not-found")))]
+    responses((status = 204, description = "Disconnect queued"), (status = 404, description = "session-not-found")))]
 pub async fn kick(
     user: User,
     path: web::Path<String>,

@@ -20,7 +20,7 @@ const RECENT_MAX: i64 = 10;
 /// Get a streamer's public page
 ///
 /// Live and scheduled streams, and recent broadcasts. An account without a public stream gets 404.
-#[utoipa::path(get, path = "/v1/streamers/{handle}", tag = "streamers", params(("handle" = String, Path, description = "As in `/@ann`, or the one before that")),
+#[utoipa::path(get, path = "/v1/streamers/{handle}", tag = "streamers", params(("handle" = String, Path, description = "The current or previous handle, as in `/@ann`")),
     responses((status = 200, body = Streamer), (status = 404, description = "user-not-found")))]
 pub async fn get(
     _: Anyone,

@@ -125,7 +125,7 @@ pub async fn list(
 ///
 /// Returns the URLs to publish, play and embed it, and a play token if it is private. The stream key is returned only once.
 #[utoipa::path(post, path = "/v1/streams", tag = "streams", request_body = CreateStream, security(("bearer" = [])),
-    params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+    params(("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 201, body = NewStream), (status = 409, description = "too-many-streams"), (status = 422, description = "invalid-value")))]
 pub async fn create(
     user: User,
@@ -203,7 +203,7 @@ pub async fn delete(owner: Owner, streams: Data<Streams>) -> Result<HttpResponse
 /// The old key stays valid for the overlap. Named keys are unchanged.
 #[utoipa::path(post, path = "/v1/streams/{stream}:rotate-key", tag = "streams", request_body = Option<RotateKey>, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"),
-        ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+        ("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 200, body = RotatedKey), (status = 404, description = "stream-not-found"), (status = 422, description = "invalid-value")))]
 pub async fn rotate_key(
     owner: Owner,
@@ -271,7 +271,7 @@ pub async fn route(
     let explain = match query.explain {
         None | Some(0) => false,
         Some(1) => true,
-        Some(_) => return Err(ApiError::bad_request("explain is 0 or 1")),
+        Some(_) => return Err(ApiError::bad_request("explain must be 0 or 1")),
     };
     let present = pg.of_stream(&stream).await?.ok_or(ApiError::StreamNotFound)?;
     let placement = present.live.map(|held| held.placement());

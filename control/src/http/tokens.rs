@@ -29,7 +29,7 @@ use proto::{
 /// It is returned only once.
 #[utoipa::path(post, path = "/v1/streams/{stream}/tokens", tag = "tokens", request_body = CreateToken, security(("bearer" = [])),
     params(("stream" = String, Path, description = "Stream id"),
-        ("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+        ("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 201, body = IssuedToken), (status = 404, description = "stream-not-found"),
         (status = 409, description = "too-many-tokens"), (status = 422, description = "invalid-value")))]
 pub async fn issue(

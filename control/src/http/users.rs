@@ -63,7 +63,7 @@ pub async fn list(_: Admin, query: Query<UsersQuery>, pg: Data<Pg>) -> Result<we
 ///
 /// Returns, only once, a link that sets its first password within a week. With `SMTP_URL`, the link is also mailed.
 #[utoipa::path(post, path = "/v1/users", tag = "users", request_body = CreateUser, security(("bearer" = [])),
-    params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+    params(("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 201, body = NewUser), (status = 409, description = "email-taken"), (status = 422, description = "invalid-value")))]
 pub async fn create(
     admin: Admin,

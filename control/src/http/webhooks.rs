@@ -57,7 +57,7 @@ pub async fn list(user: User, query: Query<ListQuery>, pg: Data<Pg>) -> Result<w
 ///
 /// It gets the events of your streams or, if you are an administrator, all events. Its secret is returned only once.
 #[utoipa::path(post, path = "/v1/webhooks", tag = "webhooks", request_body = CreateWebhook, security(("bearer" = [])),
-    params(("Idempotency-Key" = Option<String>, Header, description = "Sent again, the same request gets the same answer.")),
+    params(("Idempotency-Key" = Option<String>, Header, description = "A retry with the same key gets the original response.")),
     responses((status = 201, body = NewWebhook), (status = 409, description = "too-many-webhooks"), (status = 422, description = "invalid-value")))]
 pub async fn create(
     user: User,

@@ -42,7 +42,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
 
 async fn give_up_kicks(ports: &Ports) -> StoreResult<()> {
     for kick in kicks::give_up(&ports.pg).await? {
-        tracing::warn!(node = %kick.node, client = %kick.client, "a kick is given up: its node did not answer for long");
+        tracing::warn!(node = %kick.node, client = %kick.client, "dropped a pending kick: node unreachable for too long");
         ports.metrics.media.kicks.with_label_values(&["given_up"]).inc();
     }
     Ok(())

@@ -73,9 +73,9 @@ impl Dialback {
             return;
         }
         if ok {
-            tracing::info!(node = %info.id, service = %info.service, "every port of a media node answers");
+            tracing::info!(node = %info.id, service = %info.service, "media node passed its port checks");
         } else {
-            tracing::warn!(node = %info.id, service = %info.service, ?failed, "a node was dialled back and does not join");
+            tracing::warn!(node = %info.id, service = %info.service, ?failed, "media node failed its checks and cannot join");
         }
     }
 

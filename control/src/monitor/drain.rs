@@ -78,7 +78,7 @@ impl Drains {
         self.ports.metrics.nodes.drained.with_label_values(&["publish"]).inc_by(publishers.len() as u64);
         self.ports.metrics.nodes.drained.with_label_values(&["play"]).inc_by(viewers.len() as u64);
         if !goes.is_empty() {
-            tracing::info!(%node, ended = goes.len(), "the drain's deadline is over; sessions are ended");
+            tracing::info!(%node, ended = goes.len(), "drain deadline passed; ending sessions");
         }
         Ok(())
     }

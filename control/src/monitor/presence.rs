@@ -182,7 +182,7 @@ impl Heartbeats {
     pub async fn accept(&self, info: NodeInfo) {
         let beat = self.ports.nodes.hear(info.clone());
         if beat == Beat::Stale {
-            tracing::info!(node = %info.id, "a heartbeat came late: its run is over, or its node no longer enrolled");
+            tracing::info!(node = %info.id, "ignored a stale heartbeat: the instance has ended or the node was removed");
             return;
         }
         // With the bandwidth that follows from the beat before.
@@ -198,7 +198,7 @@ impl Heartbeats {
         }
         let (verdict, lines) = version(&info.version, self.config.allow_unknown_srs);
         if verdict != VersionVerdict::Fine {
-            tracing::warn!(node = %info.id, version = %info.version.escape_debug(), known = ?lines, "SRS of this version has known faults");
+            tracing::warn!(node = %info.id, version = %info.version.escape_debug(), known = ?lines, "this SRS version has known issues");
         }
     }
 

@@ -75,7 +75,7 @@ impl Ports {
             Ok(reply) => reply,
             Err(error) => {
                 if error != KvError::Unavailable {
-                    tracing::error!(%error, "a token cannot be asked of Redis");
+                    tracing::error!(%error, "cannot look up a token in Redis");
                 }
                 return TokenState::Unknown;
             }

@@ -156,7 +156,7 @@ impl Ports {
         let bearer = bearer(&secrets.keyring.current, by, clock::unix());
         let request = self.srs.http().post(url).bearer_auth(bearer).timeout(ANSWER_MAX).json(body);
         request.send().await.map(Some).map_err(|error| {
-            tracing::debug!(%control, error = %kit::telemetry::chain(&error), "another control-api does not answer");
+            tracing::debug!(%control, error = %kit::telemetry::chain(&error), "another control-api is not responding");
             ControlUnavailable
         })
     }

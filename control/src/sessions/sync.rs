@@ -157,7 +157,7 @@ impl Task<'_> {
         self.table.metrics.gossip.refused.with_label_values(&[error.as_str()]).inc();
         if self.warned.is_none_or(|at| at.elapsed() >= WARN_EVERY) {
             self.warned = Some(Instant::now());
-            tracing::warn!(%error, "a message of the gossip was refused; more are counted only");
+            tracing::warn!(%error, "rejected a gossip message; further ones are only counted");
         }
     }
 
@@ -232,7 +232,7 @@ impl Task<'_> {
                     }
                 }
                 Output::Reconcile { nodes, why } => {
-                    tracing::info!(?why, nodes = nodes.len(), "sessions are to be compared with their media nodes");
+                    tracing::info!(?why, nodes = nodes.len(), "scheduling session reconciliation with the media nodes");
                     self.table.compare_all();
                 }
                 Output::Event(event) => self.event(&event),
@@ -257,16 +257,16 @@ impl Task<'_> {
         self.table.metrics.gossip.event(event);
         match event {
             Event::Adopted { from, entries } => {
-                tracing::info!(%from, entries, "sessions of a dead control node were adopted")
+                tracing::info!(%from, entries, "adopted the sessions of a lost control-api")
             }
             Event::Dropped { entries } => {
                 tracing::warn!(
                     entries,
-                    "disconnected for long: the session tables of others were dropped, a snapshot is requested"
+                    "disconnected for too long; dropped replicated sessions and requested a snapshot"
                 );
             }
             Event::Diverged { peer } => {
-                tracing::warn!(%peer, "a control node received the same changes and has another session table; both are compared with the media nodes");
+                tracing::warn!(%peer, "session table has diverged from a peer's; reconciling both with the media nodes");
             }
             Event::Ready => tracing::info!(sessions = self.table.size().open, "the session table is ready"),
             Event::Applied { .. } | Event::Asked { .. } | Event::Answered { .. } | Event::Unanswered => {}

@@ -28,7 +28,7 @@ impl Streams {
         if !is_valid_passphrase(&passphrase) {
             return Err(Invalid {
                 field: "passphrase",
-                rule: "must have 10 to 79 letters, digits and signs, and no spaces",
+                rule: "must have 10 to 79 printable ASCII characters without spaces",
             }
             .into());
         }

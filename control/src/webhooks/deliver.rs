@@ -83,7 +83,7 @@ impl Webhooks {
             StoreResult::Ok(())
         };
         if let Err(error) = all.await {
-            tracing::debug!(%error, webhook = %id, "what became of events cannot be written down; they are sent again");
+            tracing::debug!(%error, webhook = %id, "cannot store delivery results; the events will be resent");
         }
         id
     }

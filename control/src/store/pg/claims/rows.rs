@@ -21,7 +21,7 @@ pub(super) fn credential_words(credential: &Credential) -> (&'static str, String
 
 /// A row that cannot be what it should be: only a foreign hand or a bug writes one.
 fn broken(what: &str) -> StoreError {
-    StoreError::Refused(format!("the claims table holds a {what} that does not read").into())
+    StoreError::Refused(format!("the claims table holds an invalid {what}").into())
 }
 
 pub(super) fn credential_in(row: &Row, kind: &str, value: &str) -> StoreResult<Credential> {
