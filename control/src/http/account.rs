@@ -1,4 +1,4 @@
-//! `/v1/auth/me`, `/v1/auth/password`, `/v1/auth/sign-ins`: what people change of their own account.
+//! `/v1/auth/me`, `/v1/auth/password`, `/v1/auth/sign-ins`: self-service account management.
 
 use super::{
     body::Json,

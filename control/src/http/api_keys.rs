@@ -62,7 +62,7 @@ pub async fn revoke(
         return Err(ApiError::ApiKeyNotFound);
     }
     audit::commit(transaction, by, "user.revoke_api_key", ("user", by.user), json!({ "key": id })).await?;
-    // Its event streams end.
+    // Closes the key's event streams.
     accounts.rights_changed(by.user).await;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -47,9 +47,9 @@ pub struct AttendanceQuery {
     #[serde(default, with = "proto::api::timestamp::option")]
     #[param(value_type = Option<String>, format = DateTime)]
     to: Option<OffsetDateTime>,
-    /// From the previous page.
+    /// The `next_cursor` of the previous page.
     cursor: Option<String>,
-    /// Items in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     limit: Option<u32>,
 }
 

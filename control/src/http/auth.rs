@@ -31,10 +31,10 @@ use std::net::IpAddr;
 
 /// Name of the refresh cookie.
 pub const COOKIE: &str = "ks_refresh";
-/// The header that a page of another origin cannot send without asking: with it a cookie is ours to use.
+/// CSRF protection for the cookie: another origin cannot send this header without a preflight.
 pub const HEADER: &str = "x-keystone";
 
-/// Where the refresh token travels.
+/// How the refresh token is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Session {
@@ -47,7 +47,7 @@ pub enum Session {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct SessionQuery {
-    /// How the refresh token travels: in the JSON bodies, or as a cookie.
+    /// How the refresh token is sent: in the JSON bodies, or as a cookie.
     #[param(inline)]
     session: Option<Session>,
 }
@@ -57,7 +57,7 @@ pub struct SessionQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct LogoutQuery {
-    /// How the refresh token travels: in the JSON body, or as a cookie.
+    /// How the refresh token is sent: in the JSON body, or as a cookie.
     #[param(inline)]
     session: Option<Session>,
     /// `1`: sign out of every device.

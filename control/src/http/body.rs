@@ -1,4 +1,4 @@
-//! JSON bodies: bounded in size and time, every unknown, missing or malformed field named.
+//! JSON bodies with size and time limits. Errors name the unknown, missing or malformed field.
 
 use crate::error::ApiError;
 use actix_web::{FromRequest, HttpRequest, dev::Payload, http::header, web};
@@ -6,7 +6,7 @@ use futures_util::{StreamExt as _, future::LocalBoxFuture};
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
-/// Most bytes in a JSON body: the largest of ours, a reservation with 64 nodes, has 6 KiB.
+/// The maximum size of a JSON body. Our largest, a reservation with 64 nodes, is 6 KiB.
 pub const BODY_BYTES_MAX: usize = 16 * 1024;
 pub const BODY_SECONDS_MAX: u64 = 10;
 
@@ -39,7 +39,7 @@ pub fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
 pub(super) fn bad_field(error: &serde_path_to_error::Error<impl std::fmt::Display>) -> ApiError {
     let path = error.path().to_string();
     let detail = error.inner().to_string();
-    // serde names a missing field only in its words, and then the path is that of the object.
+    // serde names a missing field only in its message; the path is that of the enclosing object.
     let missing = detail.strip_prefix("missing field `").and_then(|rest| rest.split('`').next());
     let field = match (path.as_str(), missing) {
         (".", Some(name)) => Some(name.to_owned()),
@@ -50,7 +50,7 @@ pub(super) fn bad_field(error: &serde_path_to_error::Error<impl std::fmt::Displa
     ApiError::BadRequest { field, detail }
 }
 
-/// SHA-256 in hexadecimal, to tell whether a request is sent again or another one.
+/// The body's SHA-256 in hexadecimal, which distinguishes a retry from a different request.
 type Hash = String;
 
 /// The value of a body, if there is one, and its hash.
@@ -85,7 +85,7 @@ impl<T: DeserializeOwned + 'static> FromRequest for Json<T> {
     }
 }
 
-/// A JSON body that may be left out.
+/// An optional JSON body.
 #[derive(Debug)]
 pub struct MaybeJson<T> {
     pub value: Option<T>,

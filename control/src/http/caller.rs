@@ -1,4 +1,4 @@
-//! Who calls: the first argument of every handler, so that one without it cannot be mounted.
+//! Authentication guards. A guard is the first argument of every handler, so a handler without one cannot be mounted.
 
 use super::Right;
 use crate::{
@@ -39,14 +39,15 @@ use time::OffsetDateTime;
 
 pub trait Guard: Sized + 'static {
     const RIGHT: Right;
-    /// Lets pass only those with [`Self::RIGHT`].
+    /// Rejects callers without [`Self::RIGHT`].
     fn check(req: &HttpRequest) -> impl Future<Output = Result<Self, ApiError>>;
 }
 
 /// A handler's arguments, of which the first is a [`Guard`].
 pub trait Guarded: Sized {
     const RIGHT: Right;
-    /// The guard first, then the rest one by one: who may not pass learns nothing of what else is wrong, and costs nothing more.
+    /// Extracts the guard first, then the other arguments in order. A rejected caller thus sees no validation errors, and causes no further
+    /// work.
     fn in_order(req: &HttpRequest, payload: Payload) -> LocalBoxFuture<'static, Result<Self, Error>>;
 }
 
@@ -75,7 +76,7 @@ guarded!(A B C D);
 guarded!(A B C D E);
 guarded!(A B C D E F);
 
-/// Extracts a handler's arguments [`Guarded::in_order`]; actix alone would do so all at once.
+/// Extracts a handler's arguments with [`Guarded::in_order`]; actix would extract them concurrently.
 #[derive(Debug)]
 pub struct InOrder<T>(pub T);
 
@@ -100,10 +101,10 @@ fn address(req: &HttpRequest) -> IpAddr {
     req.extensions().get::<Address>().expect("the observe middleware is around every route").0
 }
 
-/// A part of the service, for what runs before a handler has its arguments.
+/// A component of the service, for code that runs before a handler's arguments are extracted.
 ///
 /// # Panics
-/// Only without the part, which `app.rs` gives to every route.
+/// If the component is missing. `app.rs` registers all of them for every route.
 pub fn part<T: 'static>(req: &HttpRequest) -> web::Data<T> {
     req.app_data::<web::Data<T>>().cloned().expect("app.rs gives every part to every route")
 }
@@ -120,22 +121,22 @@ pub struct AccessClaims {
     pub family: uuid::Uuid,
     /// Unix seconds.
     pub iat: u64,
-    /// Unix seconds; not good at or after this.
+    /// Unix seconds; invalid from this time on.
     pub exp: u64,
 }
 
-/// An event stream that an API key opened ends after this, in seconds.
+/// The lifetime of an event stream opened with an API key, in seconds.
 const KEY_SECONDS: u64 = 24 * 3600;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Identity {
     pub user: UserId,
     pub role: UserRole,
-    /// The sign-in, as named in the database; the key, if it is one.
+    /// The database id of the sign-in or API key.
     pub family: uuid::Uuid,
-    /// When their access token ends, unix seconds.
+    /// When the access token expires, in Unix seconds.
     pub until: u64,
-    /// By an API key or the local token, whose account was looked up in the database just now.
+    /// Authenticated by an API key or the local token, so the account has just been read from the database.
     pub by_key: bool,
 }
 
@@ -150,7 +151,7 @@ impl Identity {
     }
 }
 
-/// The text behind `Authorization: Bearer`.
+/// The token in `Authorization: Bearer`.
 pub fn bearer(req: &HttpRequest) -> Option<&str> {
     let value = req.headers().get(header::AUTHORIZATION)?.to_str().ok()?;
     let (scheme, token) = value.split_once(' ')?;
@@ -185,7 +186,7 @@ async fn by_local_token(req: &HttpRequest) -> Result<Identity, ApiError> {
 }
 
 async fn by_key(req: &HttpRequest, key: &str) -> Result<Identity, ApiError> {
-    // Keys that are none cost a look into the database, too.
+    // Invalid keys also cost a database lookup.
     part::<Limits>(req).take_read(None, address(req))?;
     let found = api_keys::find(&**part::<Pg>(req), &sha256_hex(key.as_bytes())).await?;
     let Holder { id, user, role, scopes } = found.ok_or(ApiError::Unauthenticated)?;
@@ -197,11 +198,11 @@ async fn by_key(req: &HttpRequest, key: &str) -> Result<Identity, ApiError> {
     Ok(Identity { user, role, family: id, until: clock::unix() + KEY_SECONDS, by_key: true })
 }
 
-/// Anybody; signed in or not. Reads are counted here, everything else by its handler.
+/// Any caller, signed in or not. Reads are rate-limited here, and other requests by their handlers.
 #[derive(Debug)]
 pub struct Anyone {
     pub ip: IpAddr,
-    /// Who is signed in, if anybody. Failed: a bearer was sent that is not good.
+    /// The signed-in user, if any. An error means that the bearer token is invalid.
     pub identity: Result<Option<Identity>, ApiError>,
 }
 
@@ -225,8 +226,8 @@ pub struct User {
 
 impl Guard for User {
     const RIGHT: Right = Right::User;
-    /// Whoever changes something is asked after in Postgres: a sign-in that was ended, an account that was disabled and rights that were taken away change
-    /// nothing more, though the access token says otherwise for up to a quarter of an hour.
+    /// Writes check the caller in PostgreSQL. An ended sign-in, a disabled account or a lost role thus blocks them at once, although the
+    /// access token stays valid for up to 15 minutes.
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let mut identity = identity(req).await?.ok_or(ApiError::Unauthenticated)?;
         let by = Actor { user: identity.user, ip: address(req) };
@@ -291,13 +292,13 @@ impl Guard for Owner {
     }
 }
 
-/// The stream named by `{stream}` in the path. A text that is no stream id names none.
+/// The stream named by `{stream}` in the path. A malformed id counts as not found.
 pub async fn stream_in_path(req: &HttpRequest) -> Result<StreamRow, ApiError> {
     let id = StreamId::parse(req.match_info().query("stream")).map_err(|_| ApiError::StreamNotFound)?;
     streams::get(&**part::<Pg>(req), &id).await?.ok_or(ApiError::StreamNotFound)
 }
 
-/// The media node named by `{node}` in the path, known by `{secret}`.
+/// The media node named by `{node}` in the path, authenticated by `{secret}`.
 #[derive(Debug)]
 pub struct Node {
     pub node: NodeId,
@@ -305,7 +306,7 @@ pub struct Node {
 
 impl Guard for Node {
     const RIGHT: Right = Right::Node;
-    /// Asks memory only: a stranger costs no store anything.
+    /// Uses only memory, so unauthenticated requests put no load on the stores.
     async fn check(req: &HttpRequest) -> Result<Self, ApiError> {
         let node = NodeId::parse(req.match_info().query("node")).ok();
         let enrolment = node.and_then(|node| part::<Nodes>(req).enrolment(&node));
@@ -320,7 +321,7 @@ fn stranger(req: &HttpRequest) -> ApiError {
     ApiError::NodeUnknown
 }
 
-/// Some media node, known by its secret as bearer; which one it says it is stands in the body.
+/// A media node that sends its secret as a bearer token. The body says which node it claims to be.
 #[derive(Debug)]
 pub struct NodeBearer {
     secret: SecretString,

@@ -16,7 +16,7 @@ use actix_web::{
 const PLAYER_ROUTES: [&str; 3] =
     ["/v1/streams/{stream}", "/v1/streams/{stream}/recordings", "/v1/streams/{stream}/timeline"];
 
-/// Seconds for which a browser may keep the answer to a preflight.
+/// How long a browser may cache a preflight response, in seconds.
 const PREFLIGHT_SECONDS: usize = 3600;
 
 /// Lets pages of these origins call the API, with credentials (the refresh cookie).

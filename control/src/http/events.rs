@@ -1,10 +1,11 @@
-//! `GET /v1/events`: server-sent events, each named by its kind with the event's JSON as data.
+//! `GET /v1/events`: server-sent events, named by their kind, with the event's JSON as data.
 //!
-//! An event stream ends with the access token that opened it, and at once when the account's rights or sign-ins change: whoever may still read
-//! opens another.
+//! A stream closes when its access token expires, or as soon as the account's rights or sign-ins change. A client that is still authorized
+//! reconnects.
 //!
-//! There is no backlog: `Last-Event-ID` is not honoured, because Redis keeps none. A reader that comes back asks the lists anew. One that is too
-//! slow for its queue is cut with a last event `overrun`, and so is everybody when news was lost on the way here (`gap`).
+//! `Last-Event-ID` is ignored, because Redis keeps no backlog; a reconnecting client fetches the lists again. A client that overflows its
+//! queue is disconnected with a final `overrun` event. All clients are disconnected with `gap` if events were lost before they reached this
+//! process.
 
 use super::{caller::User, query::Query};
 use crate::{
@@ -27,9 +28,9 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Between comments that keep proxies from closing a silent connection.
-const COMMENT_EVERY: Duration = Duration::from_secs(15);
-/// What a browser waits before it comes back, in milliseconds.
+/// The interval between the comments that keep proxies from closing an idle connection.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
+/// Sets the browser's reconnection delay, in milliseconds.
 const HELLO: &[u8] = b"retry: 2000\n\n";
 
 /// `?stream=`.
@@ -72,12 +73,12 @@ pub async fn events(
     let only = query.stream.as_deref().map(StreamId::parse).transpose().map_err(|_| ApiError::StreamNotFound)?;
     let identity = user.identity;
     let permit = bus.permit(identity.user)?;
-    // Listening comes first: a change that Postgres does not show yet is heard.
+    // Subscribe first, so that a change that PostgreSQL does not show yet arrives as an event.
     let events = bus.listen().ok_or(ApiError::TooManyListeners)?;
     let role = if identity.by_key { Some(identity.role) } else { refresh::role_of(&**pg, identity.family).await? };
     let role = role.ok_or(ApiError::Unauthenticated)?;
     let left = Duration::from_millis(identity.until.saturating_mul(1000).saturating_sub(clock::unix_ms()));
-    let mut comments = interval(COMMENT_EVERY);
+    let mut comments = interval(KEEPALIVE_INTERVAL);
     comments.set_missed_tick_behavior(MissedTickBehavior::Delay);
     comments.reset();
     let managed = people::streams_of(&**pg, identity.user).await?.into_iter().collect();
@@ -138,7 +139,7 @@ impl Listener {
             return false;
         }
         match &event.event {
-            // Edges and controls need these; a user is told by the end of the sessions that follows.
+            // These are for edges and control-apis. Users see the resulting session ends instead.
             Event::SecretsChanged
             | Event::StreamLive { moved: true, .. }
             | Event::MembersChanged { .. }

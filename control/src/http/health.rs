@@ -1,4 +1,4 @@
-//! `/healthz` (alive; depends on nothing), `/readyz` (each dependency named), `/metrics`.
+//! `/healthz` (liveness, without dependencies), `/readyz` (the state of each dependency) and `/metrics`.
 
 use super::{Right, caller::Guard};
 use crate::{config::Config, error::ApiError, metrics::RANKED, ports::Ports, store::pg::StoreError};
@@ -13,10 +13,10 @@ use proto::node::NodeState;
 use serde::Serialize;
 use std::time::Duration;
 
-/// How long a scrape waits for Postgres; one that takes longer is away as far as anybody can tell.
-const SCRAPE_ASKS_FOR: Duration = Duration::from_secs(2);
+/// How long a scrape waits for PostgreSQL before reporting it as down.
+const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Anybody, uncounted: an orchestrator that met a rate limit would end a process that is well.
+/// Any caller, without a rate limit, which would make an orchestrator kill a healthy process.
 #[derive(Debug)]
 pub struct Probe;
 
@@ -44,20 +44,20 @@ const fn state_of(good: bool) -> &'static str {
     if good { "ok" } else { "unavailable" }
 }
 
-/// What readiness is judged by, unless the query says. Redis is named, but without it the API goes on.
-const JUDGED_BY: &str = "postgres,secrets,sessions";
+/// The default readiness checks. Redis is only reported, because the API works without it.
+const DEFAULT_CHECKS: &str = "postgres,secrets,sessions";
 
-/// Ready while Postgres answers, the secrets were read and the session table was taken over from another control node, if there is one.
+/// Ready if PostgreSQL responds, the secrets are loaded, and the session table has been copied from another control-api, if any.
 ///
-/// `?only=secrets,sessions` judges by these alone and names the others all the same: an orchestrator that took every control-api out of
-/// its balancer because Postgres is away would end what goes on without it.
+/// `?only=secrets,sessions` checks only these, and still reports the others. Otherwise an orchestrator would remove every control-api from
+/// its load balancer during a PostgreSQL outage, and stop what works without the database.
 pub async fn readyz(_: Probe, req: HttpRequest, ports: Data<Ports>) -> Result<HttpResponse, ApiError> {
     let (postgres, redis) = tokio::join!(ports.pg.ping(), ports.kv.ping());
     let secrets = ports.secrets.get().is_ok();
     let sessions = ports.sessions.ready();
     let known =
         [("postgres", postgres.is_ok()), ("redis", redis.is_ok()), ("secrets", secrets), ("sessions", sessions)];
-    let only = req.query_string().split('&').find_map(|pair| pair.strip_prefix("only=")).unwrap_or(JUDGED_BY);
+    let only = req.query_string().split('&').find_map(|pair| pair.strip_prefix("only=")).unwrap_or(DEFAULT_CHECKS);
     let mut ready = true;
     for name in only.split(',') {
         let Some((_, good)) = known.iter().find(|(known, _)| *known == name) else {
@@ -76,8 +76,8 @@ pub async fn readyz(_: Probe, req: HttpRequest, ports: Data<Ports>) -> Result<Ht
 }
 
 pub async fn metrics(_: Probe, ports: Data<Ports>, config: Data<Config>) -> Result<HttpResponse, ApiError> {
-    let asked = tokio::time::timeout(SCRAPE_ASKS_FOR, ports.pg.ping()).await;
-    // A pool that is in use says nothing of Postgres.
+    let asked = tokio::time::timeout(SCRAPE_TIMEOUT, ports.pg.ping()).await;
+    // An exhausted pool does not mean that PostgreSQL is down.
     let up = matches!(asked, Ok(Ok(()) | Err(StoreError::Busy(_))));
     ports.metrics.api.postgres_up.set(i64::from(up));
     read_gauges(&ports, config.allow_unknown_srs);
@@ -85,7 +85,7 @@ pub async fn metrics(_: Probe, ports: Data<Ports>, config: Data<Config>) -> Resu
     Ok(HttpResponse::Ok().content_type("text/plain; version=0.0.4").body(text))
 }
 
-/// Gauges of stored things are read when somebody asks.
+/// Gauges of stored state are updated at scrape time.
 fn read_gauges(ports: &Ports, allow_unknown_srs: bool) {
     ports.metrics.stores(ports.pg.in_use(), ports.kv.connected());
     ports.sessions.size_at_scrape();

@@ -17,7 +17,7 @@ use proto::{
 use serde::Deserialize;
 use time::{Duration, OffsetDateTime};
 
-/// Most points of one answer: a day at one every 10 s.
+/// The maximum number of points in a response: one day at 10 s intervals.
 const POINTS_MAX: i64 = 8_640;
 const STEP_SECONDS: i64 = 300;
 
@@ -61,7 +61,7 @@ pub async fn all_broadcasts(
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct Span {
-    /// Points at or after this time; the latest 8640 when absent.
+    /// Points at or after this time. Default: the latest 8640.
     #[serde(default, with = "proto::api::timestamp::option")]
     #[param(value_type = Option<String>, format = DateTime)]
     pub from: Option<OffsetDateTime>,

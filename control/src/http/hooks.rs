@@ -1,10 +1,10 @@
-//! What media nodes send: hooks, and signs of life.
+//! Hooks and heartbeats from media nodes.
 //!
-//! Hooks come to `POST /v1/hooks/srs/{node}/{secret}`, signs of life to `POST /v1/hooks/heartbeat/{node}/{secret}`, which SRS 8 sends to
-//! `POST /api/v1/srs/register` with its secret as bearer.
+//! Hooks arrive at `POST /v1/hooks/srs/{node}/{secret}`, and heartbeats at `POST /v1/hooks/heartbeat/{node}/{secret}`. SRS 8 sends
+//! heartbeats to `POST /api/v1/srs/register`, with its secret as a bearer token.
 //!
-//! SRS takes only HTTP 200 with a body whose `code` is the integer 0 as yes. Whoever is not the node of the path gets a problem document, which
-//! SRS reads as no. Heartbeats are rate-limited and validated from memory before any store or node is contacted.
+//! SRS treats only HTTP 200 with the integer `code` 0 as approval. A caller that is not the node in the path gets a problem document, which
+//! SRS treats as a rejection. Heartbeats are rate-limited and validated from memory before any store or node is contacted.
 
 use super::{
     body,
@@ -31,7 +31,7 @@ use proto::{
 use std::time::Instant;
 
 const YES: &str = r#"{"code":0}"#;
-/// SRS wants a list of places to forward to; there are none.
+/// SRS expects a list of forwarding destinations; there are none.
 const FORWARD: &str = r#"{"code":0,"data":{"urls":[]}}"#;
 
 fn reply(body: impl Into<String>) -> HttpResponse {
@@ -55,7 +55,7 @@ pub async fn srs(
         tracing::info!(%node, bytes = bytes.len(), "invalid hook body");
         return Ok(no(Refusal::Malformed));
     };
-    // One that speaks under another's name is a stranger.
+    // A node that uses another node's id counts as unauthenticated.
     if node.as_str() != hook.server_id {
         metrics.media.strangers.with_label_values(&["name"]).inc();
         tracing::warn!(%node, says = %hook.server_id.escape_debug(), "a node's hook names another node");
@@ -103,14 +103,14 @@ fn count(ports: &Ports, verdict: Verdict) {
     ports.metrics.media.heartbeats.with_label_values(&[verdict.as_str()]).inc();
 }
 
-/// A node's sign of life.
+/// Handles a node's heartbeat.
 pub async fn beat(node: Node, payload: web::Payload, heartbeats: Data<Heartbeats>) -> Result<HttpResponse, ApiError> {
     limited(&heartbeats.ports, &node.node)?;
     let beat = read(&heartbeats, Some(&node.node), payload).await?;
     take(&heartbeats, &node.node, beat).await
 }
 
-/// The same as SRS 8 sends it: which node it is stands in the body only.
+/// Handles a heartbeat from SRS 8, which names the node only in the body.
 pub async fn register(
     bearer: NodeBearer,
     payload: web::Payload,

@@ -1,4 +1,4 @@
-//! What edges and other control nodes ask, under `/internal/v1`.
+//! `/internal/v1`: requests from edges and other control-apis.
 
 use super::{
     body::{self, Json},
@@ -41,7 +41,7 @@ use proto::{
 };
 use serde::Deserialize;
 
-/// `POST /internal/v1/claims`: reserves a stream on the first proposed node that is fit; where none is, on the one that control-api would choose.
+/// `POST /internal/v1/claims`: reserves a stream on the first eligible proposed node or, if there is none, on one that control-api chooses.
 pub async fn reserve(
     edge: Edge,
     body: Json<ReserveRequest>,
@@ -59,7 +59,7 @@ pub async fn reserve(
     }
     quotas.check_publish(&asked.stream).await?;
     let mut reserved = claims.reserve(&asked).await;
-    // An open edge admits everybody, also to streams that nobody made.
+    // An open edge admits everyone, even to streams that do not exist yet.
     if matches!(reserved, Err(ReserveError::NoStream))
         && asked.credential == Credential::Open
         && streams.create_open(&asked.stream).await?
@@ -71,7 +71,7 @@ pub async fn reserve(
     Ok(web::Json(Reservation { node: taken.node, service: taken.service, epoch: taken.epoch }))
 }
 
-/// `POST /internal/v1/claims:release`: 204, also when nothing was held. With Postgres unavailable the reservation runs out by itself.
+/// `POST /internal/v1/claims:release`: 204, even if nothing was reserved. If PostgreSQL is unavailable, the reservation expires instead.
 pub async fn release(
     _: Edge,
     body: Json<ReleaseRequest>,
@@ -80,7 +80,7 @@ pub async fn release(
     metrics: Data<Metrics>,
 ) -> Result<HttpResponse, ApiError> {
     let ReleaseRequest { stream, session, epoch, refused_by } = body.value;
-    // Looked for while nobody else may publish the stream.
+    // Look it up while the reservation still excludes other publishers.
     let left = match &refused_by {
         Some((node, service)) => claims.kicks.find_leftover(&stream, node, service).await,
         None => None,
@@ -110,7 +110,7 @@ fn stream_id(text: &str) -> Result<StreamId, ApiError> {
     StreamId::parse(text).map_err(|_| ApiError::StreamNotFound)
 }
 
-/// `GET /internal/v1/streams/{stream}`: what admission needs, from Postgres, and put into Redis again.
+/// `GET /internal/v1/streams/{stream}`: reads the admission data from PostgreSQL, and caches it in Redis again.
 pub async fn stream(
     _: Edge,
     path: web::Path<String>,
@@ -124,7 +124,7 @@ pub async fn stream(
     Ok(web::Json(facts.for_edges()))
 }
 
-/// `GET /internal/v1/route/{stream}`: where it is live.
+/// `GET /internal/v1/route/{stream}`: the placement of a live stream.
 pub async fn route(_: Edge, path: web::Path<String>, pg: Data<Pg>) -> Result<web::Json<RouteAnswer>, ApiError> {
     let present = pg.of_stream(&stream_id(&path)?).await?.ok_or(ApiError::StreamNotFound)?;
     Ok(web::Json(RouteAnswer { placement: present.live.map(|held| held.placement()) }))
@@ -139,10 +139,10 @@ pub async fn session(
     claims.current_session(id).await.map(web::Json).ok_or(ApiError::SessionNotFound)
 }
 
-/// Most bytes of one request: three lists of [`SESSIONS_BATCH_MAX`], of which openings have less than 600 bytes each and ends less than 300.
+/// The maximum request size: three lists of [`SESSIONS_BATCH_MAX`]. An opened session takes under 600 bytes, and a closed one under 300.
 const SESSIONS_BYTES_MAX: usize = 256 * 1024;
 
-/// Answers 200 with what became of the sessions. Telling the same again changes nothing.
+/// Responds with 200 and the outcomes of the reported sessions. Idempotent.
 pub async fn tell(
     edge: Edge,
     payload: web::Payload,
@@ -159,10 +159,10 @@ pub async fn tell(
     Ok(web::Json(edge_sessions.report(asked).await))
 }
 
-/// Most bytes of one request: [`BATCH_MAX`] hooks, which SRS sends with less than 4 KiB each.
+/// The maximum request size: [`BATCH_MAX`] hooks of under 4 KiB each.
 const JOURNAL_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Answers 204 once every entry is written down or void. Handing in the same entries again changes nothing. With Postgres unavailable they are to be handed in again.
+/// Responds with 204 once every entry is stored or discarded as obsolete. Idempotent. The edge must retry if PostgreSQL is unavailable.
 pub async fn hand_in(_: Edge, payload: web::Payload, hooks: Data<Hooks<Ports>>) -> Result<HttpResponse, ApiError> {
     let bytes = body::read(payload, JOURNAL_BYTES_MAX).await?;
     let asked: JournalRequest = body::parse(&bytes)?;
@@ -185,7 +185,7 @@ fn enrolled(health: &HealthTable, text: &str) -> Result<NodeId, ApiError> {
     known.then_some(node).ok_or(ApiError::NodeNotFound)
 }
 
-/// `POST /internal/v1/nodes/{node}:report`: an edge tells what it met at a node. 204.
+/// `POST /internal/v1/nodes/{node}:report`: an edge reports what it observed at a node. 204.
 pub async fn report(
     edge: Edge,
     path: web::Path<String>,
@@ -199,7 +199,8 @@ pub async fn report(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// `POST /internal/v1/nodes/{node}:look`: another control-api misses a node and asks this one to look once. Busy: too many looks go on, or the node's address is not known here yet.
+/// `POST /internal/v1/nodes/{node}:look`: probes a node once for another control-api that cannot reach it. Fails with `busy` if too many
+/// probes are running, or the node's address is not known here yet.
 pub async fn look(
     _: Edge,
     path: web::Path<String>,

@@ -98,11 +98,11 @@ impl NodeList {
                 info,
             })
         };
-        // One that was removed this moment is left out.
+        // Skips a node that has just been removed.
         Ok(nodes.into_iter().filter_map(show).collect())
     }
 
-    /// What came of dialling it back, and why its heartbeats are refused if they are.
+    /// The dial-back results, and the reason if its heartbeats are rejected.
     fn checks(&self, id: &NodeId, rejection: Option<String>) -> Vec<NodeCheck> {
         let mut checks = self.ports.nodes.checks(id).map(|checked| checked.checks).unwrap_or_default();
         let refused = |why| NodeCheck { check: "heartbeat".to_owned(), ok: false, why };
@@ -126,7 +126,7 @@ fn recent_rejection(entry: &[u8], now_ms: u64) -> Option<String> {
     (now_ms.saturating_sub(at_ms.parse().ok()?) < REJECTION_TTL_MS).then(|| why.to_owned())
 }
 
-/// Entries of a hash of processes that were alive a moment ago, by id.
+/// The recently active processes in a Redis hash, ordered by id.
 pub(super) async fn alive<T: DeserializeOwned>(
     kv: &Kv,
     hash: &str,
@@ -215,7 +215,7 @@ pub async fn rotate_secret(
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct Force {
-    /// 1: ends what the node carries. 0 when absent.
+    /// `1` skips the safety check. Removing a node then ends its sessions. Default: 0.
     #[serde(default)]
     #[param(maximum = 1)]
     force: u8,

@@ -1,4 +1,4 @@
-//! Around every request: its id, its client's address, its span, its metrics, and the one log line of a failure.
+//! Middleware for every request: request id, client address, span, metrics, and one log line per failure.
 
 use super::caller::{Address, part};
 use crate::{config::Config, error::ApiError, metrics::Metrics};
@@ -13,9 +13,9 @@ use std::{net::IpAddr, time::Instant};
 use tracing::Instrument as _;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
-/// Longest request id taken over from a client.
+/// The maximum length of a client-supplied request id.
 const REQUEST_ID_LEN_MAX: usize = 64;
-/// The route label of what matches no route.
+/// The route label for requests that match no route.
 const UNMATCHED: &str = "unmatched";
 
 pub async fn observe(
@@ -25,10 +25,11 @@ pub async fn observe(
     let started = Instant::now();
     let given = req.headers().get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(|id| is_request_id(id));
     let request_id = given.map_or_else(|| uuid::Uuid::now_v7().simple().to_string(), str::to_owned);
-    // Never the path: a hook's has a secret in it, and streams are no label.
+    // Never use the path: a hook's path contains a secret, and stream ids must not become labels.
     let route = req.match_pattern().unwrap_or_else(|| UNMATCHED.to_owned());
     let method = req.method().clone();
-    // Handlers fill in stream and session when they know them ([`kit::telemetry::record_session`]): then they stand in every line of the log, and make the trace.
+    // Handlers record the stream and session once they know them ([`kit::telemetry::record_session`]). Both then appear in every log line,
+    // and identify the trace.
     let span = tracing::info_span!(
         "request", request.id = %request_id, method = %method, route = %route,
         stream.id = tracing::field::Empty, session.id = tracing::field::Empty
@@ -72,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn request_ids_of_strangers_are_harmless_or_replaced() {
+    fn unsafe_request_ids_are_rejected() {
         assert!(is_request_id("01JD-x_1.2"));
         for bad in ["", "a b", "a\nb", "ä", &"x".repeat(65)] {
             assert!(!is_request_id(bad), "{bad:?}");

@@ -1,4 +1,4 @@
-//! Signing in with the company's account. Browsers come here from the page and from the provider, and go on to the page.
+//! SSO sign-in: the redirects between the web UI and the identity provider.
 
 use super::{
     auth::{client, cookie},
@@ -22,21 +22,21 @@ use actix_web::{
 };
 use serde::Deserialize;
 
-/// What the browser keeps while it is at the provider.
+/// Holds the flow's state while the browser is at the provider.
 const COOKIE: &str = "ks_oidc";
-/// Longest path of a page to come back to.
+/// The maximum length of the return path.
 const TO_LEN_MAX: usize = 500;
 
 /// `?to=`.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct BeginQuery {
-    /// Path of the page to go on with.
+    /// The path to return to after signing in.
     #[serde(default)]
     to: String,
 }
 
-/// What the provider sends back.
+/// The provider's callback parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ReturnQuery {
@@ -51,14 +51,14 @@ fn found(location: &str) -> HttpResponse {
         .finish()
 }
 
-/// Back to the sign-in page, which tells why in the reader's language.
+/// Redirects to the sign-in page, which shows the reason in the user's language.
 fn refused(error: &ApiError) -> HttpResponse {
     tracing::warn!(error = %kit::telemetry::chain(error), "SSO sign-in failed");
     found(&format!("/signin?problem={}", error.row().code))
 }
 
 fn flow_cookie(req: &HttpRequest, config: &Config, value: String) -> Cookie<'static> {
-    // The provider's page leads back here: a stricter cookie would not come along.
+    // A stricter cookie would not be sent with the provider's cross-site redirect.
     let cookie = Cookie::build(COOKIE, value).path(format!("{}/v1/auth/oidc", config.public_path)).http_only(true);
     let secure = super::public::is_https(req, config);
     cookie.same_site(SameSite::Lax).secure(secure).max_age(Duration::seconds(FLOW_SECONDS.cast_signed())).finish()
@@ -120,7 +120,7 @@ pub async fn callback(
     gone.make_removal();
     let mut answer = match accounts.limits.attempt(limits::SSO, anyone.ip, Box::pin(signed_in)).await {
         Ok((Granted { token, .. }, to)) => {
-            // The page itself sees to it that this is one of its own.
+            // The web UI checks that this is a local path.
             let to: String = url::form_urlencoded::byte_serialize(to.as_bytes()).collect();
             let mut answer = found(&format!("/signin?from=company#{}", to.replace("%2F", "/")));
             answer.add_cookie(&cookie(&req, &config, token.expose())).map_err(ApiError::internal)?;

@@ -1,7 +1,7 @@
-//! `Idempotency-Key` on creating POSTs: a request sent again gets the first one's answer.
+//! `Idempotency-Key` for POSTs that create something: a retry gets the original response.
 //!
-//! Answers hold stream keys and tokens, so they are sealed in Redis. With Redis unavailable a request that carries a key is refused, because the
-//! promise could not be kept; one without a key goes on.
+//! Responses contain stream keys and tokens, so they are sealed in Redis. While Redis is unavailable, requests with a key are rejected,
+//! because idempotency cannot be guaranteed. Requests without a key proceed.
 
 use crate::{error::ApiError, secrets::SharedSecrets, store::cache::Cache};
 use actix_web::{
@@ -13,10 +13,10 @@ use proto::{keys, secret::sha256_hex};
 use serde::{Deserialize, Serialize};
 use std::{fmt::Display, future::Future, sync::Arc, time::Duration};
 
-const KEPT: Duration = Duration::from_secs(24 * 3600);
-/// How long a request may be under way before its key is free again: far longer than any takes.
-const UNDER_WAY: Duration = Duration::from_secs(60);
-/// What stands in Redis meanwhile.
+const RESPONSE_TTL: Duration = Duration::from_secs(24 * 3600);
+/// How long a request in progress holds its key. This is far longer than any request takes.
+const PENDING_TTL: Duration = Duration::from_secs(60);
+/// The value in Redis while the request is in progress.
 const PENDING: &str = "pending";
 const KEY_LEN_MAX: usize = 128;
 
@@ -58,7 +58,7 @@ impl Answer {
     }
 }
 
-/// Keeps answers under their keys.
+/// Stores responses by idempotency key.
 #[derive(Debug)]
 pub struct Idempotency {
     pub(crate) kv: Kv,
@@ -67,7 +67,7 @@ pub struct Idempotency {
 }
 
 impl Idempotency {
-    /// Does `work` once per key and `scope` (the user, or the address of somebody not signed in). Failures are not kept.
+    /// Runs `work` once per key and `scope` (the user, or an anonymous caller's address). Failures are not stored.
     pub async fn once(
         &self,
         req: &HttpRequest,
@@ -78,7 +78,7 @@ impl Idempotency {
         let Some(key) = key(req)? else { return Ok(work.await?.response(false)) };
         let request = sha256_hex(format!("{} {} {body_hash}", req.method(), req.path()).as_bytes());
         let key = keys::idempotency(&scope.to_string(), &sha256_hex(key.as_bytes()));
-        let free = self.kv.one(Cmd::set_new(&key, PENDING, UNDER_WAY)).await?;
+        let free = self.kv.one(Cmd::set_new(&key, PENDING, PENDING_TTL)).await?;
         if free.is_nil() {
             return self.earlier(&key, &request).await;
         }
@@ -108,7 +108,7 @@ impl Idempotency {
     async fn keep(&self, key: &str, answer: &Answer) {
         let plain = serde_json::to_vec(answer).unwrap_or_default();
         match self.secrets.sealer.seal(key, &plain) {
-            Ok(sealed) => _ = self.cache.write("idempotency", vec![Cmd::set(key, sealed, Some(KEPT))]).await,
+            Ok(sealed) => _ = self.cache.write("idempotency", vec![Cmd::set(key, sealed, Some(RESPONSE_TTL))]).await,
             Err(_) => self.cache.skipped("idempotency"),
         }
     }

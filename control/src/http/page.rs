@@ -1,4 +1,4 @@
-//! Pages of lists: `?limit=` and an opaque `?cursor=`.
+//! Pagination: `?limit=` and an opaque `?cursor=`.
 
 use crate::error::ApiError;
 use cluster::Invalid;
@@ -12,14 +12,14 @@ use time::OffsetDateTime;
 
 const CURSOR_LEN_MAX: usize = 256;
 
-/// `?cursor=&limit=`. To be flattened by hand into a list's own query, because serde cannot refuse unknown fields there.
+/// `?cursor=&limit=`. A list with more parameters repeats these fields, because serde cannot reject unknown fields with `flatten`.
 #[derive(Debug, Clone, Default, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct PageQuery {
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     pub cursor: Option<String>,
-    /// Items in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     pub limit: Option<u32>,
 }
 
@@ -36,7 +36,7 @@ impl PageQuery {
     }
 }
 
-/// Place in a list ordered by time, newest first, then id. A cursor is a client's to write: both are parsed before any store sees them.
+/// A position in a list ordered by time, newest first, then by id. Cursors are untrusted, so both are parsed before they reach a store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ByTime<Id> {
     #[serde(rename = "t", with = "unix_micros")]
@@ -45,7 +45,7 @@ pub struct ByTime<Id> {
     pub id: Id,
 }
 
-/// Place in the directory, whatever its order.
+/// A position in the directory, in either sort order.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ByViewers {
     #[serde(rename = "v")]
@@ -56,7 +56,7 @@ pub struct ByViewers {
     pub id: StreamId,
 }
 
-/// A time as unix microseconds: Postgres keeps no more.
+/// A timestamp as Unix microseconds, which is PostgreSQL's precision.
 mod unix_micros {
     use serde::{Deserialize as _, Deserializer, Serializer, de::Error as _, ser::Error as _};
     use time::OffsetDateTime;
@@ -71,7 +71,7 @@ mod unix_micros {
     }
 }
 
-/// Makes a page of `limit` items out of up to `limit + 1` rows: one more than asked for tells whether there is a next page.
+/// Builds a page of `limit` items from up to `limit + 1` rows. The extra row shows that there is a next page.
 pub fn page<T, C: Serialize>(mut items: Vec<T>, limit: i64, place: impl FnOnce(&T) -> C) -> Page<T> {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let more = items.len() > limit;
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn junk_is_no_cursor() {
+    fn malformed_cursors_are_rejected() {
         for junk in ["x", "e30", "????", &"A".repeat(300)] {
             let query = PageQuery { cursor: Some(junk.to_owned()), limit: None };
             assert!(query.after::<ByTime<StreamId>>().is_err(), "{junk}");

@@ -1,4 +1,4 @@
-//! What other sites show of a link to a public stream: `/v1/streams/{stream}/preview` and `/v1/oembed`.
+//! Link previews of public streams: `/v1/streams/{stream}/preview` and `/v1/oembed`.
 
 use super::{caller::Anyone, public, query::Query};
 use crate::{
@@ -18,7 +18,7 @@ use actix_web::{
 use proto::{StreamId, api::Embed, stream::Visibility};
 use serde::Deserialize;
 
-/// A stream by the text of its id. Those that are not public are as absent here as those that never were.
+/// Looks up a public stream. Other streams are indistinguishable from nonexistent ones.
 async fn public_stream(pg: &Pg, id: Option<StreamId>) -> Result<StreamRow, ApiError> {
     let id = id.ok_or(ApiError::StreamNotFound)?;
     let found = streams::get(pg, &id).await?;
@@ -59,7 +59,7 @@ pub async fn page(
     };
     Ok(HttpResponse::Ok()
         .content_type(ContentType::html())
-        // People get another document at the page's address.
+        // Browsers get a different document at the same URL.
         .insert_header((header::CACHE_CONTROL, "no-store"))
         .insert_header((header::CONTENT_SECURITY_POLICY, "default-src 'none'"))
         .body(preview.html()))
@@ -69,13 +69,13 @@ pub async fn page(
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct EmbedQuery {
-    /// Address of the stream's page.
+    /// The URL of the stream's page.
     url: String,
-    /// Widest frame, in pixels.
+    /// The maximum width of the iframe, in pixels.
     maxwidth: Option<u32>,
-    /// Highest frame, in pixels.
+    /// The maximum height of the iframe, in pixels.
     maxheight: Option<u32>,
-    /// Only JSON is there.
+    /// Only `json` is supported.
     #[param(inline)]
     #[expect(dead_code, reason = "read so that any other format is refused")]
     format: Option<Format>,

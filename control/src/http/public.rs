@@ -1,4 +1,4 @@
-//! How clients see this cluster: its public addresses, from the settings or from the request.
+//! The cluster's public URLs, from the settings or the request.
 
 use crate::config::Config;
 use actix_web::{HttpRequest, http::header};
@@ -11,7 +11,7 @@ use url::{Position, Url};
 const RTMP_PORT: u16 = 1935;
 const SRT_PORT: u16 = 10080;
 
-/// Whether clients reach us by TLS: the base URL says so, or the proxy in front of us does.
+/// Whether clients use TLS, according to the base URL or else the proxy.
 pub fn is_https(req: &HttpRequest, config: &Config) -> bool {
     match &config.urls.edge {
         Some(base) => base.scheme() == "https",
@@ -19,7 +19,7 @@ pub fn is_https(req: &HttpRequest, config: &Config) -> bool {
     }
 }
 
-/// The origin of the page: that of the request, which came by the same proxy.
+/// The web UI's origin. It equals the request's, because both pass through the same proxy.
 pub fn page_origin(req: &HttpRequest, config: &Config) -> String {
     let scheme = if is_https(req, config) { "https" } else { "http" };
     format!("{scheme}://{}", &request_origin(req, config)[Position::BeforeHost..Position::AfterPort])
@@ -33,7 +33,7 @@ fn text(url: &Url) -> String {
     url.as_str().trim_end_matches('/').to_owned()
 }
 
-/// Bases without a slash at the end.
+/// Base URLs without a trailing slash.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Bases {
     pub edge: String,
@@ -94,7 +94,7 @@ pub fn bases(req: &HttpRequest, config: &Config) -> Bases {
     }
 }
 
-/// The origin the client used: of the request, or as a trusted proxy tells it.
+/// The origin that the client used, from the request or a trusted proxy's headers.
 fn request_origin(req: &HttpRequest, config: &Config) -> Url {
     let proxied = req.peer_addr().is_some_and(|peer| config.trusted_proxies.contains(peer.ip()));
     let text = |name: &str| req.headers().get(name).and_then(|value| value.to_str().ok());
@@ -104,7 +104,7 @@ fn request_origin(req: &HttpRequest, config: &Config) -> Url {
     origin_of(scheme, host)
 }
 
-/// A host header is the client's to write: only its host and port are taken.
+/// The `Host` header is untrusted, so only a plain host and port are accepted.
 fn origin_of(scheme: &str, host: &str) -> Url {
     let read = Url::parse(&format!("{scheme}://{host}/"));
     let plain = read.ok().filter(|url| {

@@ -1,4 +1,4 @@
-//! `/v1/streams/{stream}/recordings`. What is recorded is at the edges, under the addresses that these answers name.
+//! `/v1/streams/{stream}/recordings`. Edges serve the media, at the URLs in these responses.
 
 pub mod retention;
 pub mod timeline;
@@ -48,7 +48,7 @@ fn recording_in_path(req: &HttpRequest) -> Result<RecordingId, ApiError> {
     RecordingId::parse(req.match_info().query("recording")).map_err(|_| ApiError::RecordingNotFound)
 }
 
-/// Adds the addresses.
+/// Adds the media URLs.
 fn shown(recording: Recording, req: &HttpRequest, config: &Config) -> Recording {
     let at = format!("{}/live/{}/{}", public::bases(req, config).hls, recording.stream, recording.id);
     let [hls, mp4, picture] = ["m3u8", "mp4", "jpg"].map(|extension| format!("{at}.{extension}"));
@@ -59,9 +59,9 @@ fn shown(recording: Recording, req: &HttpRequest, config: &Config) -> Recording 
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub struct ListQuery {
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     cursor: Option<String>,
-    /// Items in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     limit: Option<u32>,
 }
 
@@ -88,7 +88,7 @@ pub async fn list(
         let count = usize::try_from(limit + 1).unwrap_or_default();
         snapshot.newest_recordings(&pg, audience).await?.iter().take(count).cloned().collect()
     } else {
-        // The snapshot may have been free of charge, but this statement is not.
+        // The snapshot may not have counted towards the rate limit, but this query does.
         limits.take_read(None, ip)?;
         store::list(&**pg, snapshot.id(), audience, after, limit + 1).await?
     };

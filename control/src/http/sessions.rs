@@ -26,7 +26,7 @@ use proto::{
 use serde::Deserialize;
 use serde_json::json;
 
-/// Streams of one owner that are looked through for their sessions: more than one may have.
+/// How many of an account's streams are searched for sessions. This exceeds the number that it can own.
 const STREAMS_MAX: i64 = 2_000;
 
 /// `?stream=&node=&role=&cursor=&limit=`.
@@ -34,15 +34,15 @@ const STREAMS_MAX: i64 = 2_000;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ListQuery {
-    /// Only of this stream.
+    /// Only sessions of this stream.
     pub stream: Option<String>,
-    /// Only on this media node.
+    /// Only sessions on this media node.
     pub node: Option<String>,
     /// Only `publish` or only `play`.
     pub role: Option<Role>,
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     pub cursor: Option<String>,
-    /// Sessions in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     pub limit: Option<u32>,
 }
 
@@ -53,9 +53,9 @@ pub struct ListQuery {
 pub struct OfStreamQuery {
     /// Only `publish` or only `play`.
     pub role: Option<Role>,
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     pub cursor: Option<String>,
-    /// Sessions in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     pub limit: Option<u32>,
 }
 

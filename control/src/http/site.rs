@@ -1,4 +1,4 @@
-//! What this installation says of itself: `/v1/site`, and the description of its API with its pages under `/docs`.
+//! `/v1/site`, the OpenAPI document, and its viewer under `/docs`.
 
 use super::{caller::Anyone, openapi};
 use crate::{config::Config, error::ApiError, streams::Streams};
@@ -32,7 +32,7 @@ pub async fn logo(_: Anyone, config: Data<Config>) -> Result<HttpResponse, ApiEr
     Ok(HttpResponse::Ok()
         .content_type(logo.kind)
         .insert_header((header::CACHE_CONTROL, "public, max-age=3600"))
-        // An SVG that is opened by itself is a document.
+        // An SVG that is opened directly is a document, and could run scripts.
         .insert_header((header::CONTENT_SECURITY_POLICY, "default-src 'none'; style-src 'unsafe-inline'; sandbox"))
         .body(logo.bytes.clone()))
 }
@@ -41,7 +41,7 @@ pub async fn describe(_: Anyone, config: Data<Config>) -> web::Json<serde_json::
     web::Json(openapi::describe(&config.public_path))
 }
 
-/// To the page; relative, because a proxy may have cut off a prefix.
+/// Redirects to the viewer. The URL is relative, because a proxy may have stripped a prefix.
 pub async fn index(_: Anyone) -> HttpResponse {
     HttpResponse::Found().insert_header((header::LOCATION, "docs/")).finish()
 }

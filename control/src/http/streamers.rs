@@ -1,4 +1,4 @@
-//! `/v1/streamers/{handle}`, and one's own handle.
+//! `/v1/streamers/{handle}`, and the caller's handle.
 
 use super::{
     body::Json,

@@ -1,4 +1,4 @@
-//! `/v1/streams`: the directory, one's own streams, and where a stream is, or would go, and why.
+//! `/v1/streams`: the directory, the caller's streams, and their placement.
 
 use super::{
     body::{Json, MaybeJson},
@@ -53,23 +53,23 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ListQuery {
-    /// Absent: live public streams of everybody. `me`: those that you own or manage. `all`: every stream (admins).
+    /// Default: all live public streams. `me`: those that you own or manage. `all`: every stream (admins).
     #[param(inline)]
     owner: Option<OwnerFilter>,
     /// `KEY:VALUE`: only streams with this entry in their `metadata`. Without `owner`, it searches your own streams.
     metadata: Option<String>,
-    /// Live public streams whose title or streamer has all these words, without regard to case; at most 80 characters.
+    /// Only live public streams whose title or streamer contains all these words. Case-insensitive, at most 80 characters.
     q: Option<String>,
-    /// Order of live public streams; the newest first when absent.
+    /// The order of live public streams. Default: newest first.
     #[param(inline)]
     sort: Option<Sort>,
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     cursor: Option<String>,
-    /// Items in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     limit: Option<u32>,
 }
 
-/// Whose streams.
+/// Whose streams to list.
 #[derive(Debug, Clone, Copy, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OwnerFilter {
@@ -247,7 +247,7 @@ pub async fn playback(anyone: Anyone, req: HttpRequest, config: Data<Config>) ->
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct RouteQuery {
-    /// `1`: say of every node how it stands towards the stream. `0` or nothing: only where the stream is.
+    /// `1` adds each node's eligibility for the stream. The default, `0`, returns only its placement.
     #[serde(default)]
     explain: Option<u8>,
 }

@@ -36,11 +36,11 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct UsersQuery {
-    /// Only the account with this email, without regard to case.
+    /// Only the account with this email. Case-insensitive.
     email: Option<String>,
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     cursor: Option<String>,
-    /// Items in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     limit: Option<u32>,
 }
 
@@ -135,7 +135,7 @@ pub async fn unlink_sso(
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Longest `?target=`, in bytes.
+/// The maximum length of `?target=`, in bytes.
 const TARGET_LEN_MAX: usize = 128;
 
 /// `?actor=&target=&cursor=&limit=`.
@@ -143,16 +143,16 @@ const TARGET_LEN_MAX: usize = 128;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct AuditQuery {
-    /// Only what this user did.
+    /// Only this user's actions.
     #[param(value_type = Option<String>)]
     actor: Option<UserId>,
-    /// Only what was done to this, e.g. `stream/cam1`.
+    /// Only actions on this resource, such as `stream/cam1`.
     target: Option<String>,
     /// Only entries that have all of these words in their action, target, address, or the names of those.
     q: Option<String>,
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     cursor: Option<String>,
-    /// Items in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     limit: Option<u32>,
 }
 

@@ -1,4 +1,4 @@
-//! `GET /v1/streams/{stream}/views`: who watched, and how well.
+//! `GET /v1/streams/{stream}/views`: finished viewer sessions and their playback quality.
 
 use super::{
     caller::Owner,
@@ -27,7 +27,7 @@ use serde_json::json;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use url::form_urlencoded;
 
-/// Most rows of a CSV file.
+/// The maximum number of rows in a CSV file.
 pub(super) const CSV_ROWS_MAX: i64 = 50_000;
 /// Every row repeats the stream's metadata, so a file with much of it has fewer rows.
 const CSV_METADATA_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -46,13 +46,12 @@ pub struct ViewsQuery {
     #[serde(default, with = "proto::api::timestamp::option")]
     #[param(value_type = Option<String>, format = DateTime)]
     to: Option<OffsetDateTime>,
-    /// `true`: only views whose first picture took over 3 s, whose round trip was over 400 ms, that lost over 5% of the packets, or
-    /// whose picture stood still for over 3 s.
+    /// `true`: only views with over 3 s to the first frame, a round-trip time over 400 ms, over 5% packet loss, or over 3 s of stalls.
     #[serde(default)]
     poor: bool,
-    /// From the page before.
+    /// The `next_cursor` of the previous page.
     cursor: Option<String>,
-    /// Items in a page, 1 to 200; 50 when absent.
+    /// The page size, 1 to 200. Default: 50.
     limit: Option<u32>,
 }
 

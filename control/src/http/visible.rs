@@ -21,7 +21,7 @@ use std::sync::Arc;
 #[derive(Debug, Default, Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct TokenQuery {
-    /// A play token of the stream, as in its share links: shows a private stream to whoever may watch it.
+    /// A play token, such as one from a share link. It grants access to a private stream.
     token: Option<String>,
 }
 

@@ -109,7 +109,7 @@ pub async fn get_timeline(
     let Excerpt { recordings, oldest_ms } = if query.from.or(query.to).is_none() {
         snapshot.recent_timeline(pg, audience, &range).await?
     } else {
-        // The snapshot may have been free of charge, but these statements are not.
+        // The snapshot may not have counted towards the rate limit, but these queries do.
         limits.take_read(None, ip)?;
         &store::excerpt(pg, stream, audience, &range).await?
     };
