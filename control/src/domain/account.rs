@@ -1,4 +1,4 @@
-//! Accounts: what an email, password and display name must be, and what a refresh token that comes back means.
+//! Validation of emails, passwords and display names, and the rules for refresh tokens.
 
 use super::text::{is_forbidden, name};
 use cluster::Invalid;
@@ -15,11 +15,11 @@ pub const PASSWORD_CHARS: std::ops::RangeInclusive<usize> = 10..=256;
 pub const EMAIL_BYTES_MAX: usize = 254;
 pub const DISPLAY_NAME_CHARS_MAX: usize = 80;
 pub const ACCESS_LIFE: Duration = Duration::minutes(15);
-/// How long a refresh token is good when it is not used.
+/// The lifetime of an unused refresh token.
 pub const REFRESH_LIFE: Duration = Duration::days(30);
-/// How long a code is good by which a forgotten password is replaced.
+/// The lifetime of a password reset code.
 pub const RESET_LIFE: Duration = Duration::hours(24);
-/// How long the code is good with which somebody begins whose account an admin made.
+/// The lifetime of an invitation code.
 pub const INVITATION_LIFE: Duration = Duration::days(7);
 /// Two tabs that refresh at once send the same token; within this time the second gets the first one's successor.
 pub const REUSE_GRACE: Duration = Duration::seconds(10);
@@ -29,7 +29,7 @@ pub const REUSE_GRACE: Duration = Duration::seconds(10);
 pub struct Email(String);
 
 impl Email {
-    /// Reads an email. Case is kept; comparing ignores it.
+    /// Parses an email. Case is preserved, but ignored in comparisons.
     pub fn parse(text: &str) -> Result<Self, Invalid> {
         let text = text.trim();
         let plausible = text.len() <= EMAIL_BYTES_MAX
@@ -65,12 +65,12 @@ pub enum PasswordRefused {
     Common,
 }
 
-/// Common passwords that are long enough, in lower case, one a line: 20 kB, read in microseconds where a hash takes 50 ms.
+/// Common passwords of valid length, in lower case, one per line. Scanning these 20 kB takes microseconds, far less than a hash.
 const COMMON_PASSWORDS: &str = include_str!("common_passwords.txt");
 
-/// Checks a new password. Old ones are compared, never checked.
+/// Validates a new password. Existing passwords are only compared, never validated.
 pub fn check_password(text: &str) -> Result<(), PasswordRefused> {
-    // Bytes first: counting the characters of a megabyte is work for nothing.
+    // Check the byte length first, to avoid counting the characters of a huge input.
     if text.len() > PASSWORD_CHARS.end() * 4 || !PASSWORD_CHARS.contains(&text.chars().count()) {
         return Err(PasswordRefused::Length);
     }
@@ -95,7 +95,7 @@ pub fn check_display_name(text: &str) -> Result<String, Invalid> {
     name(text, DISPLAY_NAME_CHARS_MAX).ok_or(Invalid { field: "display_name", rule })
 }
 
-/// Whether the deletion of an account would leave nobody to run the cluster. `admins`: those who can sign in.
+/// Whether deleting this account would leave no administrator. `admins` are those who can sign in.
 pub fn is_last_admin(user: UserId, admins: &[UserId]) -> bool {
     admins == [user]
 }
@@ -103,8 +103,8 @@ pub fn is_last_admin(user: UserId, admins: &[UserId]) -> bool {
 /// Bytes in the salt of a refresh token's successor.
 pub const REFRESH_BYTES: usize = 32;
 
-/// Declares 256 random bits as people hold them: a prefix and base64url.
-macro_rules! drawn {
+/// Declares a 256-bit random token, encoded as a prefix and base64url.
+macro_rules! random_token {
     ($(#[$meta:meta])* $name:ident = $prefix:literal) => {
         $(#[$meta])*
         #[derive(Clone, PartialEq, Eq)]
@@ -113,23 +113,23 @@ macro_rules! drawn {
         proto::debug_fields!($name {});
 
         impl $name {
-            /// Wraps bytes drawn by the caller.
+            /// Wraps random bytes supplied by the caller.
             pub const fn from_bytes(bytes: [u8; 32]) -> Self {
                 Self(bytes)
             }
 
-            /// `None` if it was not made here.
+            /// `None` if the text is malformed.
             pub fn parse(text: &str) -> Option<Self> {
                 let body = text.strip_prefix($prefix).filter(|body| body.len() == 43)?;
                 BASE64URL_NOPAD.decode(body.as_bytes()).ok()?.try_into().ok().map(Self)
             }
 
-            /// The text that is given out.
+            /// The encoded token, for the client.
             pub fn expose(&self) -> String {
                 format!("{}{}", $prefix, BASE64URL_NOPAD.encode(&self.0))
             }
 
-            /// What is stored: SHA-256 in hexadecimal. 256 random bits need no slow hash.
+            /// The stored form: SHA-256 in hexadecimal. 256 random bits need no slow hash.
             pub fn hash(&self) -> String {
                 sha256_hex(&self.0)
             }
@@ -137,8 +137,8 @@ macro_rules! drawn {
     };
 }
 
-drawn! { RefreshToken = "rt_" }
-drawn! {
+random_token! { RefreshToken = "rt_" }
+random_token! {
     /// Sets a new password.
     ResetCode = "pr_"
 }
@@ -150,10 +150,10 @@ impl RefreshToken {
     }
 }
 
-/// What the database knows of a refresh token.
+/// The stored state of a refresh token.
 #[derive(Debug, Clone)]
 pub struct RefreshRecord {
-    /// Not good at or after this.
+    /// Invalid from this time on.
     pub expires_at: OffsetDateTime,
     pub revoked: bool,
     /// When it was exchanged, by whom and with which salt.
@@ -171,25 +171,25 @@ pub struct RefreshUse {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RefreshDecision {
-    /// Mark it used and give a new successor.
+    /// Mark it as used, and issue a new successor.
     Rotate,
-    /// Give the successor again that this salt makes.
+    /// Reissue the successor derived from this salt.
     Repeat(Vec<u8>),
     Refuse(RefreshRefused),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RefreshRefused {
-    /// It was never given out, or is forgotten.
+    /// It was never issued, or has been pruned.
     #[error("the refresh token is not known; sign in again")]
     Unknown,
-    /// Nobody used it in time.
+    /// It was not used in time.
     #[error("the refresh token has expired; sign in again")]
     Expired,
     /// Its session was signed out.
     #[error("this session was signed out; sign in again")]
     Revoked,
-    /// It was used before: somebody has a copy. The whole family ends.
+    /// It was already used, so someone has a copy. The whole family is revoked.
     #[error("the refresh token was used before, so this session was ended; sign in again")]
     Reused,
 }
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn one_admin_has_to_stay() {
+    fn the_last_admin_is_detected() {
         let [ann, root] = [1, 2].map(|n| UserId::from_bytes([n; 16]));
         assert!(is_last_admin(root, &[root]));
         assert!(!is_last_admin(root, &[ann, root]) && !is_last_admin(ann, &[root]) && !is_last_admin(ann, &[]));
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_use_is_a_second_tab_or_a_thief() {
+    fn reuse_is_allowed_only_for_a_concurrent_tab() {
         let start = OffsetDateTime::UNIX_EPOCH;
         let fresh = RefreshRecord { expires_at: start + REFRESH_LIFE, revoked: false, used: None };
         let used = RefreshRecord {

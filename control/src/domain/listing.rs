@@ -8,18 +8,18 @@ use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 
 pub const SEARCH_CHARS_MAX: usize = 80;
 
-/// What comes first.
+/// The sort order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Sort {
-    /// The stream that went live last.
+    /// Most recently started first.
     #[default]
     Newest,
-    /// The stream with the most viewers.
+    /// Most viewers first.
     Viewers,
 }
 
-/// Words that a title or streamer's name must all have, without regard to case and accents. None match everything.
+/// Words that must all occur in the title or streamer's name, ignoring case and accents. An empty search matches everything.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Search(Vec<String>);
 
@@ -37,7 +37,7 @@ fn plain(text: &str) -> String {
     text.nfkd().filter(|&letter| !is_combining_mark(letter)).flat_map(char::to_lowercase).collect()
 }
 
-/// A stream's place in a list: viewers, start, id. Greater ones come first.
+/// A stream's sort key: viewers, start and id, in descending order.
 pub type Place = (u64, OffsetDateTime, String);
 
 pub fn place(stream: &Stream) -> Place {
@@ -83,7 +83,7 @@ impl Listing {
         Self { newest, by_viewers }
     }
 
-    /// Up to `count` streams that match, behind a place.
+    /// Up to `count` matching streams after the given position.
     pub fn page(&self, sort: Sort, search: &Search, after: Option<&Place>, count: usize) -> Vec<Stream> {
         let all = match sort {
             Sort::Newest => &self.newest,

@@ -1,13 +1,13 @@
-//! Which pictures are taken.
+//! Validation of uploaded images.
 
 use cluster::Invalid;
 use imagesize::{ImageSize, ImageType, blob_size, image_type};
 
 pub const PICTURE_BYTES_MAX: usize = 256 * 1024;
-/// A small file can be a picture that fills a browser's memory.
+/// A small file can decode to an image that exhausts a browser's memory.
 const SIDE_MAX: usize = 2_048;
 
-/// The content type of a picture, by its own bytes: what its sender calls it does not count.
+/// Detects the content type from the image's bytes. The declared type is ignored.
 pub fn content_type(bytes: &[u8]) -> Result<&'static str, Invalid> {
     let wrong = |rule| Invalid { field: "picture", rule };
     let kind = match image_type(bytes) {
@@ -32,7 +32,7 @@ mod tests {
     }
 
     #[test]
-    fn pictures_are_known_by_their_bytes_and_have_a_size() {
+    fn image_type_and_size_are_checked_from_the_bytes() {
         assert_eq!(content_type(&png(960, 540)), Ok("image/png"));
         for refused in [png(0, 1), png(2_049, 1), png(1, 60_000), png(1, 1)[..18].to_vec(), Vec::new()] {
             assert!(content_type(&refused).is_err(), "{refused:?}");

@@ -1,37 +1,37 @@
-//! What chats, social networks and other sites show of a link to a stream: a document with Open Graph tags, and a frame (oEmbed).
+//! Link previews for chats, social networks and other sites: an Open Graph document, and an oEmbed iframe.
 
 use proto::{StreamId, api::Embed};
 use std::fmt::Write as _;
 use url::Url;
 
-/// Size of the frame that other sites are given when they set no limits, in pixels.
+/// The default iframe size, in pixels.
 const FRAME: (u32, u32) = (640, 360);
 
-/// A public stream as a preview shows it. Addresses are complete.
+/// The preview data of a public stream. URLs are absolute.
 #[derive(Debug)]
 pub struct Preview<'a> {
     pub stream: &'a StreamId,
     pub title: &'a str,
     pub streamer: &'a str,
-    /// The page's name.
+    /// The site's name.
     pub site: &'a str,
-    /// Origin of the page.
+    /// The web UI's origin.
     pub origin: &'a str,
-    /// A picture of it: a still while it is live, else its cover.
+    /// A thumbnail while it is live, and otherwise its cover.
     pub picture: Option<String>,
     /// Base URL of this API.
     pub api: &'a str,
 }
 
 impl Preview<'_> {
-    /// A document for robots that run no scripts. A person who gets it finds a link to the page.
+    /// A document for crawlers, which run no scripts. It links to the watch page in case a person opens it.
     pub fn html(&self) -> String {
         let Self { stream, origin, api, .. } = self;
         let page = format!("{origin}/watch/{stream}");
         let mut oembed = format!("{api}/v1/oembed?url=");
         oembed.extend(url::form_urlencoded::byte_serialize(page.as_bytes()));
         let [title, streamer, site, page, oembed] = [self.title, self.streamer, self.site, &page, &oembed].map(escape);
-        // X reads Open Graph's tags too, but for the kind of its card.
+        // X also reads Open Graph tags, except for the card type.
         let (card, picture) = match &self.picture {
             Some(picture) => {
                 ("summary_large_image", format!("<meta property=\"og:image\" content=\"{}\">\n", escape(picture)))
@@ -49,7 +49,7 @@ impl Preview<'_> {
         )
     }
 
-    /// The player as a frame, within the limits of the site that asks.
+    /// The player as an iframe, within the requested size limits.
     pub fn embed(&self, width_max: Option<u32>, height_max: Option<u32>) -> Embed {
         let Self { stream, origin, .. } = self;
         let (width, height) = fit(width_max, height_max);
@@ -73,7 +73,7 @@ impl Preview<'_> {
     }
 }
 
-/// The largest frame of 16:9 within the limits, at most [`FRAME`].
+/// The largest 16:9 size within the limits, at most [`FRAME`].
 fn fit(width_max: Option<u32>, height_max: Option<u32>) -> (u32, u32) {
     let (width, height) = (width_max.unwrap_or(FRAME.0).min(FRAME.0), height_max.unwrap_or(FRAME.1).min(FRAME.1));
     if width * FRAME.1 > height * FRAME.0 {
@@ -83,7 +83,7 @@ fn fit(width_max: Option<u32>, height_max: Option<u32>) -> (u32, u32) {
     }
 }
 
-/// The stream whose page or frame a URL shows, if the URL is one of `origin`.
+/// The stream of a watch or embed URL, if the URL belongs to `origin`.
 pub fn stream_at(url: &str, origin: &str) -> Option<StreamId> {
     let (url, origin) = (Url::parse(url).ok()?, Url::parse(origin).ok()?);
     let mut path = url.path_segments().filter(|_| url.host() == origin.host() && url.port() == origin.port())?;
@@ -92,7 +92,7 @@ pub fn stream_at(url: &str, origin: &str) -> Option<StreamId> {
     StreamId::parse(stream).ok().filter(|_| is_last)
 }
 
-/// Text as it stands in HTML, between tags or in a quoted attribute.
+/// Escapes text for HTML content or a quoted attribute.
 fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_title_or_name_gets_out_of_its_place() {
+    fn titles_and_names_are_escaped() {
         let stream = StreamId::parse("cam1").unwrap();
         let hostile = "\"><script>alert('1')</script>&amp;";
         let preview = |title| Preview {
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn only_pages_of_this_site_have_frames() {
+    fn only_this_sites_urls_can_be_embedded() {
         let origin = "https://k.example";
         for good in
             ["https://k.example/watch/cam1", "http://k.example/watch/cam1/?k=1#x", "https://k.example/embed/cam1"]
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_keeps_to_the_limits_and_its_shape() {
+    fn an_iframe_fits_the_limits_and_keeps_its_aspect_ratio() {
         assert_eq!(fit(None, None), (640, 360));
         assert_eq!(fit(Some(320), None), (320, 180));
         assert_eq!(fit(Some(4000), Some(90)), (160, 90));

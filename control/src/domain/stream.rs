@@ -1,4 +1,4 @@
-//! Streams and the pages of streamers: what titles, names of keys, handles and schedules must be, and who may know of a stream and its sessions.
+//! Validation of titles, key names, handles and schedules, and access rules for streams and their sessions.
 
 use super::text::name;
 use cluster::{Invalid, claims::records::Present};
@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 use time::{Duration, OffsetDateTime};
 use url::Url;
 
-/// Characters of an id made here: 12 out of 36, 62 bits.
+/// The length of a generated id: 12 base-36 characters, or 62 bits.
 pub const ID_LEN: usize = 12;
 pub const TITLE_CHARS_MAX: usize = 120;
 pub const STREAMS_PER_OWNER_MAX: i64 = 1_000;
@@ -21,10 +21,10 @@ pub const STREAMS_PER_OWNER_MAX: i64 = 1_000;
 pub const KEY_OVERLAP_SECONDS_MAX: u32 = 604_800;
 
 pub const KEY_NAME_CHARS_MAX: usize = 60;
-/// Keys a stream may have beside its main one: one for each encoder that a person looks after.
+/// Named keys per stream, besides the main key: enough for one per encoder.
 pub const KEYS_PER_STREAM_MAX: i64 = 20;
 
-/// Checks and trims the name that somebody gives to a key or an output.
+/// Checks and trims the name of a key or an output.
 pub fn key_name(text: &str) -> Result<String, Invalid> {
     let rule = "must have 1 to 60 visible characters, without control or text direction characters";
     name(text, KEY_NAME_CHARS_MAX).ok_or(Invalid { field: "name", rule })
@@ -106,11 +106,11 @@ impl Facts {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Run it: its owner, a manager or an administrator.
+    /// May manage it: its owner, a manager or an administrator.
     Full,
-    /// See that it is there, and play it.
+    /// May see and play it.
     See,
-    /// Not even know of it.
+    /// May not know that it exists.
     Nothing,
 }
 

@@ -1,4 +1,4 @@
-//! Publish and play tokens: how long they live, and the codes of share links that open them.
+//! The lifetimes of publish and play tokens, and share link codes.
 
 use cluster::Invalid;
 use proto::{
@@ -11,9 +11,10 @@ use proto::{
 
 pub const TOKENS_PER_STREAM_MAX: i64 = 10_000;
 
-/// Letters of a share link's code: 16 out of 36, 82 bits.
+/// The length of a share link's code: 16 base-36 characters, or 82 bits.
 pub const CODE_LEN: usize = 16;
-/// How long a token lives that a share link was exchanged for, in seconds: an evening, because players of HLS show it with every playlist.
+/// The lifetime of a token obtained from a share link, in seconds. It covers a whole event, because HLS players send it with every playlist
+/// request.
 pub const OPENED_SECONDS: u64 = 4 * 3600;
 
 /// How long an invitation lasts after the event's start, in seconds.
@@ -34,7 +35,7 @@ pub fn lifetime(asked: &CreateToken, starts_in: u64) -> Result<u64, Invalid> {
     }
 }
 
-/// Whether the token is to have a code. Whoever has a link comes again, and does not publish.
+/// Whether the token gets a share link code. Links are reusable, and only for playback.
 pub fn has_code(asked: &CreateToken) -> Result<bool, Invalid> {
     let is_link = asked.link || asked.invitation;
     if is_link && (asked.action != Role::Play || asked.single_use) {
@@ -57,12 +58,12 @@ pub fn token_id(asked: &CreateToken, random: [u8; 16]) -> Result<TokenId, Invali
     })
 }
 
-/// What is stored of a code. It has too many bits to be found by trying, so that a plain hash will do.
+/// The stored form of a code. It has too much entropy for brute force, so a fast hash is enough.
 pub fn code_hash(code: &str) -> String {
     sha256_hex(code.as_bytes())
 }
 
-/// The life asked for, or the default.
+/// The requested lifetime, or the default.
 fn ttl_seconds(asked: Option<u64>) -> Result<u64, Invalid> {
     match asked.unwrap_or(TTL_DEFAULT_SECONDS) {
         ttl @ 1..=TTL_MAX_SECONDS => Ok(ttl),
@@ -75,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_plays_more_than_once_has_a_link() {
+    fn only_reusable_play_tokens_have_links() {
         let asked = |action, single_use, link| CreateToken { single_use, link, ..CreateToken::new(action) };
         assert_eq!(has_code(&asked(Role::Play, false, true)), Ok(true));
         assert_eq!(has_code(&asked(Role::Publish, true, false)), Ok(false));

@@ -1,6 +1,6 @@
-//! What a `User-Agent` header says in words that people know their devices by.
+//! Derives familiar browser and operating system names from a `User-Agent` header.
 
-/// A text in the header, and the name it stands for. The first that is found counts: most browsers name others behind themselves.
+/// Pairs of a substring and its display name. The first match wins, because most browsers also name other browsers.
 type Names = &'static [(&'static str, &'static str)];
 
 const BROWSERS: Names = &[
@@ -29,7 +29,7 @@ fn find(names: Names, header: &str) -> Option<&'static str> {
     names.iter().find(|(text, _)| header.contains(text)).map(|(_, name)| *name)
 }
 
-/// What somebody signed in with, as far as it is known.
+/// The device of a sign-in, as far as it is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Device {
     /// The browser, or another program.
