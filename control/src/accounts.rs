@@ -1,4 +1,4 @@
-//! Accounts and their sign-ins: the rules of [`crate::domain::account`] carried out on Postgres.
+//! Accounts and sign-ins: applies the rules of [`crate::domain::account`] to PostgreSQL.
 
 mod company;
 mod own;
@@ -49,14 +49,14 @@ use std::{net::IpAddr, sync::Arc};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// Successors walked when several tabs refresh at once; more in ten seconds is not two tabs.
+/// How many successors are followed when tabs refresh concurrently. Tabs do not explain more than this within ten seconds.
 const REPEATS_MAX: usize = 4;
 
-/// Who presents a credential.
+/// The client that presents a credential.
 #[derive(Debug, Clone)]
 pub struct Client {
     pub ip: IpAddr,
-    /// Address and user agent, hashed: two tabs have the same.
+    /// A hash of the address and user agent, which tabs of one browser share.
     pub fingerprint: String,
     pub device: Device,
 }
@@ -68,7 +68,7 @@ impl Client {
     }
 }
 
-/// A sign-in that was granted or went on.
+/// A new or refreshed sign-in.
 #[derive(Debug)]
 pub struct Granted {
     pub user: User,
@@ -76,8 +76,8 @@ pub struct Granted {
     pub token: RefreshToken,
 }
 
-/// What tries at an account's password are counted under. A hash: emails are nothing to leave in Redis.
-fn limited_as(email: &Email) -> String {
+/// The rate limit key for an account's password attempts. It is a hash, to keep emails out of Redis.
+fn rate_limit_key(email: &Email) -> String {
     sha256_hex(email.folded().as_bytes())
 }
 
@@ -93,7 +93,7 @@ pub struct Accounts {
     pub(crate) quotas: Arc<AccountQuotas>,
     pub(crate) metrics: Metrics,
     pub(crate) registration_open: bool,
-    /// The company's own login, if there is one.
+    /// The SSO provider, if one is configured.
     pub company: Option<Oidc>,
 }
 
@@ -114,7 +114,7 @@ impl Accounts {
         Ok(user)
     }
 
-    /// Makes an account for somebody else, with a code for its first password.
+    /// Creates an account for someone else, with a code that sets its first password.
     pub async fn create(&self, body: &CreateUser, by: &Actor) -> Result<NewUser, ApiError> {
         let email = Email::parse(&body.email)?;
         let name = display_name(body.display_name.as_deref(), &email)?;
@@ -129,10 +129,10 @@ impl Accounts {
         Ok(NewUser { user, reset })
     }
 
-    /// Signs in. An email nobody has costs as much as a wrong password.
+    /// Signs in. An unknown email takes as long as a wrong password.
     pub async fn login(&self, body: Login, client: &Client) -> Result<Granted, ApiError> {
         let email = Email::parse(&body.email)?;
-        let account = limited_as(&email);
+        let account = rate_limit_key(&email);
         let attempt = Box::pin(self.try_login(&email, &account, body, client));
         let outcome = self.limits.attempt_password(client.ip, attempt).await;
         let label = match &outcome {
@@ -169,7 +169,7 @@ impl Accounts {
         self.grant(self.pg.begin().await?, user, &hash, client).await
     }
 
-    /// Begins a sign-in of whoever has the password of this hash.
+    /// Starts a sign-in, provided that the account still has this password hash.
     async fn grant(
         &self,
         transaction: Transaction,
@@ -179,7 +179,7 @@ impl Accounts {
     ) -> Result<Granted, ApiError> {
         let (family, token) = (Uuid::from_bytes(kit::random::bytes()), RefreshToken::from_bytes(kit::random::bytes()));
         if !store::insert_family(&transaction, family, user.id, hash).await? {
-            // The password was changed, or the account disabled, while this one was compared.
+            // The password was changed, or the account disabled, during verification.
             return Err(ApiError::BadLogin);
         }
         store::set_used(&transaction, family, client.device, client.ip).await?;
@@ -189,7 +189,7 @@ impl Accounts {
         Ok(Granted { user, family, token })
     }
 
-    /// Exchanges a refresh token. After a re-use the whole sign-in is over.
+    /// Exchanges a refresh token. Reusing one revokes the whole sign-in.
     pub async fn refresh(&self, token: &RefreshToken, client: &Client) -> Result<Granted, ApiError> {
         let transaction = self.pg.begin().await?;
         let now = crate::clock::now();
@@ -213,7 +213,7 @@ impl Accounts {
                         self.metrics.api.refreshes.with_label_values(&["repeated"]).inc();
                         return Ok(Granted { user, family: found.family, token: next });
                     }
-                    // The other tab went on already: so does this one.
+                    // The other tab has already used the successor, so follow the chain.
                     token = next;
                 }
                 (RefreshDecision::Refuse(RefreshRefused::Reused), Some(found)) => {
@@ -236,7 +236,7 @@ impl Accounts {
         Err(ApiError::Busy)
     }
 
-    /// Signs out by refresh token. One that is not known, or of a sign-in that is over, is signed out already.
+    /// Signs out by refresh token. An unknown or revoked token counts as already signed out.
     pub async fn logout(&self, token: &RefreshToken, everywhere: bool, ip: IpAddr) -> Result<(), ApiError> {
         match store::lock(&self.pg, token).await? {
             Some(found) if !found.record.revoked => {
@@ -246,7 +246,7 @@ impl Accounts {
         }
     }
 
-    /// Ends one sign-in, or all of its user.
+    /// Ends one sign-in, or all of the user's sign-ins.
     pub async fn logout_family(&self, family: Uuid, by: &Actor, everywhere: bool) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
         let action = if everywhere {
@@ -259,8 +259,8 @@ impl Accounts {
         self.commit_own(transaction, action, by).await
     }
 
-    /// Changes an account. Disabling it ends its sign-ins, and the sessions of its streams; enabling it begins none of them again.
-    /// One's own stay, so that somebody is left who can undo it.
+    /// Updates an account. Disabling it ends its sign-ins and the sessions of its streams; enabling it restores none of them.
+    /// Administrators cannot change their own rights, so that someone can always undo a change.
     pub async fn update_rights(&self, id: UserId, change: &UpdateUser, by: &Actor) -> Result<User, ApiError> {
         if id == by.user {
             return Err(ApiError::OwnAccount);
@@ -303,7 +303,7 @@ impl Accounts {
             }
         }
         if disabled {
-            // Committed before: whoever publishes again from now on is refused.
+            // The change is already committed, so publishers that reconnect are rejected.
             for stream in claims::held_by(&self.pg, id).await? {
                 self.claims.end_sessions(&SessionSelector::Stream(stream), EndReason::Revoked).await?;
             }
@@ -311,7 +311,7 @@ impl Accounts {
         self.streams.disconnect(withdrawn).await.map(|()| user)
     }
 
-    /// Commits what somebody did to their own account. Their event streams end.
+    /// Commits a user's change to their own account, and closes their event streams.
     async fn commit_own(&self, transaction: Transaction, action: &str, by: &Actor) -> Result<(), ApiError> {
         audit::commit(transaction, by, action, ("user", by.user), json!({})).await?;
         self.rights_changed(by.user).await;

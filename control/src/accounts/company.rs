@@ -1,4 +1,4 @@
-//! Accounts of people who sign in with the company's account.
+//! SSO accounts.
 
 use super::{Accounts, Client, Granted, takeover};
 use crate::{
@@ -103,7 +103,7 @@ impl Accounts {
     }
 }
 
-/// Gives an account the role that its groups mean. The last administrator stays one.
+/// Sets an account's role from its groups. The last administrator is never demoted.
 async fn with_role(transaction: &Transaction, user: User, admin: Option<bool>) -> Result<User, ApiError> {
     let role = match admin {
         Some(true) => UserRole::Admin,

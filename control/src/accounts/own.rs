@@ -1,4 +1,4 @@
-//! What people change of their own account: name, email, password, sign-ins, and whether there is one; and the codes for those who forgot their password.
+//! Self-service for accounts: name, email, password, sign-ins, deletion and password reset codes.
 
 use super::Accounts;
 use crate::{
@@ -24,7 +24,7 @@ use std::net::IpAddr;
 use time::Duration;
 use uuid::Uuid;
 
-/// Email and password are asked for together.
+/// Changing the email requires the password.
 const PASSWORD_NEEDED: Invalid = Invalid { field: "current_password", rule: "is needed to change the email" };
 
 /// How long a sign-in stands in for the password of an SSO account.
@@ -45,14 +45,14 @@ impl Accounts {
         };
         let transaction = self.pg.begin().await?;
         let updated = users::update_own(&transaction, by.user, known.as_deref(), &change).await.map_err(email_taken)?;
-        // Asked only now that the account's row is locked: whoever changed it before has committed.
+        // Checked after locking the account's row, so that any earlier change has committed.
         refresh::role_of(&transaction, family).await?.ok_or(ApiError::Unauthenticated)?;
         let user = updated.ok_or(ApiError::WrongPassword)?;
         if change.email.is_some() {
             resets::forget(&transaction, by.user).await?;
             refresh::end_all(&transaction, by.user, Some(family), Ended::Email).await?;
         }
-        // What changed, not to what: the log outlives the account.
+        // Log which fields changed but not their values, because the log outlives the account.
         let detail = json!({ "display_name": change.display_name.is_some(), "email": change.email.is_some() });
         audit::commit(transaction, by, "user.change_profile", ("user", by.user), detail).await?;
         if change.email.is_some() {
@@ -62,7 +62,7 @@ impl Accounts {
     }
 
     /// Deletes the account with its streams, their keys and tokens, and ends their sessions. `role` is the account's.
-    /// The last administrator stays, so that somebody is left who runs the cluster.
+    /// The last administrator cannot be deleted, because the cluster needs one.
     pub async fn delete_own(&self, family: Uuid, role: UserRole, body: DeleteMe, by: &Actor) -> Result<(), ApiError> {
         let known = match body.current_password {
             Some(password) => self.verify_own(family, by.user, password).await?,
@@ -87,14 +87,15 @@ impl Accounts {
         self.streams.disconnect(withdrawn).await
     }
 
-    /// Changes a password and ends all sign-ins but `family`. Nothing changes when the password became another, or the sign-in ended, since it was checked.
+    /// Changes a password and ends all sign-ins but `family`. Fails if the password has changed or the sign-in has ended since
+    /// verification.
     pub async fn change_password(&self, family: Uuid, body: ChangePassword, by: &Actor) -> Result<(), ApiError> {
         check_password(&body.password)?;
         let known = self.verify_own(family, by.user, body.current_password).await?;
         let hash = self.hasher.hash(body.password).await?;
         let transaction = self.pg.begin().await?;
         let replaced = users::set_password(&transaction, by.user, Some(&known), &hash).await?;
-        // Asked only now that the account's row is locked: whoever changed it before has committed.
+        // Checked after locking the account's row, so that any earlier change has committed.
         refresh::role_of(&transaction, family).await?.ok_or(ApiError::Unauthenticated)?;
         if !replaced {
             return Err(ApiError::WrongPassword);
@@ -104,9 +105,9 @@ impl Accounts {
         self.commit_own(transaction, "user.change_password", by).await
     }
 
-    /// Checks the password of whoever is signed in. Answers with its hash, by which a change finds out whether it is still the same.
+    /// Verifies the signed-in user's password. Returns its hash, with which an update can detect a concurrent change.
     pub(super) async fn verify_own(&self, family: Uuid, user: UserId, password: String) -> Result<String, ApiError> {
-        // By sign-in: nobody else's tries count.
+        // Limited per sign-in, so that other people's attempts do not count.
         let tries = family.to_string();
         self.limits.take_for(limits::LOGIN_BY_ACCOUNT, &tries).await?;
         let known = users::password_hash(&self.pg, user).await?.ok_or(ApiError::Unauthenticated)?;
@@ -128,7 +129,7 @@ impl Accounts {
         users::password_hash(&self.pg, user).await?.ok_or(ApiError::Unauthenticated)
     }
 
-    /// Makes a code for an account; the one before is void.
+    /// Creates a reset code, which invalidates the account's previous one.
     pub async fn make_reset_code(&self, of: UserId, by: &Actor) -> Result<PasswordReset, ApiError> {
         let transaction = self.pg.begin().await?;
         let made = put_code(&transaction, of, RESET_LIFE).await?.ok_or(ApiError::UserNotFound)?;
@@ -157,18 +158,18 @@ impl Accounts {
     pub async fn reset_password(&self, body: ResetPassword, ip: IpAddr) -> Result<(), ApiError> {
         check_password(&body.password)?;
         let code = ResetCode::parse(&body.code).ok_or(ApiError::ResetInvalid)?;
-        // A hash takes long: nobody gets one for a code that is none.
+        // Hashing is expensive, so reject invalid codes first.
         let resets::Found { user_id: user, self_service } =
             resets::find(&self.pg, &code).await?.ok_or(ApiError::ResetInvalid)?;
         let hash = self.hasher.hash(body.password).await?;
         let transaction = self.pg.begin().await?;
-        // The account's row first, as whoever changes the password does: else the two could wait for each other.
-        // Naming the current hash keeps two-factor authentication on.
+        // Lock the account's row first, as a password change does, to avoid a deadlock. Passing the current hash keeps
+        // two-factor authentication on.
         let current = if self_service { users::password_hash(&transaction, user).await? } else { None };
         if !users::set_password(&transaction, user, current.as_deref(), &hash).await? {
             return Err(ApiError::ResetInvalid);
         }
-        // Of two at once one gets it.
+        // Only one of two concurrent requests can consume the code.
         if !resets::take(&transaction, &code).await? {
             return Err(ApiError::ResetInvalid);
         }
@@ -192,7 +193,7 @@ impl Accounts {
     }
 }
 
-/// Draws a code that is good for `life`; `None` when there is no such account.
+/// Generates a code that is valid for `life`. `None` if the account does not exist.
 pub(super) async fn put_code(db: &impl Db, of: UserId, life: Duration) -> StoreResult<Option<PasswordReset>> {
     let code = ResetCode::from_bytes(kit::random::bytes());
     let expires_at = crate::clock::now() + life;

@@ -1,4 +1,4 @@
-//! Two-factor codes: a second proof besides the password.
+//! Two-factor authentication with TOTP.
 
 use super::{Accounts, own::password_missing};
 use crate::{
@@ -24,13 +24,13 @@ fn purpose(user: UserId) -> String {
 }
 
 impl Accounts {
-    /// Draws a secret. It counts once a code of it was shown.
+    /// Generates a secret. It takes effect once the user confirms it with a code.
     pub fn new_totp(site: &str, email: &str) -> NewTotp {
         let secret = kit::random::bytes::<SECRET_BYTES>();
         NewTotp { uri: uri(&secret, site, email), secret: shown(&secret) }
     }
 
-    /// Asks for codes of this secret from now on.
+    /// Requires codes for this secret from now on.
     pub async fn enable_totp(&self, family: Uuid, body: EnableTotp, by: &Actor) -> Result<User, ApiError> {
         self.verify_own(family, by.user, body.current_password).await?;
         // Replacing the secret would bypass the code that turning it off requires.
@@ -76,7 +76,7 @@ impl Accounts {
         Ok(user)
     }
 
-    /// Passes whoever knows the account's code of now, which counts once. Without two-factor codes anybody passes.
+    /// Verifies and consumes the account's current code. Always succeeds if two-factor authentication is off.
     pub(super) async fn check_totp(&self, user: UserId, code: Option<&str>) -> Result<(), ApiError> {
         let Some(sealed) = users::totp(&self.pg, user).await? else { return Ok(()) };
         let code = code.filter(|code| !code.is_empty()).ok_or(ApiError::CodeNeeded)?;
