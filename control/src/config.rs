@@ -31,15 +31,15 @@ const JWT_SECRET_BYTES_MIN: usize = 32;
 const EDGE_SECRET_BYTES_MIN: usize = 16;
 const NODE_SECRET_BYTES_MIN: usize = 8;
 
-/// A secret and, while it is being rotated, the one before.
+/// A secret and, during a rotation, its predecessor.
 #[derive(Debug, Clone)]
 pub struct Rotating {
     pub current: SecretString,
-    /// Only opens.
+    /// Used only to verify and decrypt.
     pub previous: Option<SecretString>,
 }
 
-/// Where clients reach the cluster. What is `None` is taken from the request.
+/// The cluster's public URLs. Those that are `None` are derived from the request.
 #[derive(Debug, Clone, Default)]
 pub struct BaseUrls {
     /// Origin of the edges' HTTP. `EDGE_BASE_URL`.
@@ -58,25 +58,25 @@ pub struct Config {
     pub database_url: SecretString,
     /// Postgres without a pooler in between, for migrations. `DATABASE_URL_DIRECT`, default `DATABASE_URL`.
     pub database_url_direct: SecretString,
-    /// Most connections to Postgres. `DATABASE_POOL_SIZE`, default 16.
+    /// The maximum number of connections to Postgres. `DATABASE_POOL_SIZE`, default 16.
     pub pool_size: NonZeroUsize,
     /// Redis. `REDIS_ADDR`, `REDIS_PASSWORD`, `REDIS_URL`.
     pub redis: RedisConfig,
-    /// Signs users' access tokens and seals what Postgres keeps secret. `JWT_SECRET` (required, ≥ 32 bytes), `JWT_SECRET_PREVIOUS`.
+    /// Signs users' access tokens and seals the secrets stored in PostgreSQL. `JWT_SECRET` (required, ≥ 32 bytes), `JWT_SECRET_PREVIOUS`.
     pub jwt: Rotating,
-    /// Overrides the cluster secret that was made at migrate. `EDGE_SECRET` (≥ 16 bytes), `EDGE_SECRET_PREVIOUS`, default none.
+    /// Overrides the cluster secret that `migrate` generated. `EDGE_SECRET` (≥ 16 bytes), `EDGE_SECRET_PREVIOUS`, default none.
     pub edge_secret: Option<Rotating>,
     /// HTTP listen address. `CONTROL_LISTEN`, default `0.0.0.0:8081`.
     pub listen: SocketAddr,
     /// How edges reach this process. `CONTROL_ADVERTISE_URL`, default the listen address, or this machine's own when that is a wildcard.
     pub advertise: Option<Url>,
-    /// HTTP worker threads. `CONTROL_WORKERS`, default one a core.
+    /// HTTP worker threads. `CONTROL_WORKERS`, default one per core.
     pub workers: NonZeroUsize,
     /// Nodes that are enrolled from the start. `NODES_BOOTSTRAP` (`id:secret[,…]`), default none.
     pub nodes: BTreeMap<NodeId, SecretString>,
-    /// Those of them whose SRT port has a passphrase when they are enrolled. `NODES_SRT_ENCRYPTED` (`id[,…]`), default none.
+    /// The bootstrap nodes whose SRT port has a passphrase when they are enrolled. `NODES_SRT_ENCRYPTED` (`id[,…]`), default none.
     pub nodes_srt_encrypted: BTreeSet<NodeId>,
-    /// Where nodes may be that were enrolled without addresses. `NODES_CIDR` (CIDR list), default loopback and private networks.
+    /// The allowed networks for nodes enrolled without addresses. `NODES_CIDR` (CIDR list), default loopback and private networks.
     pub nodes_cidr: Networks,
     /// Private networks that administrators' webhooks may be sent to. `WEBHOOK_NETWORKS` (CIDR list), default none.
     pub webhook_networks: Networks,
@@ -87,7 +87,7 @@ pub struct Config {
     /// After how many days recordings are deleted. `RECORDING_DAYS`, default never.
     pub recording_days: Option<NonZeroU32>,
     pub rollover: RolloverPeriods,
-    /// For how many days it is kept who watched. `VIEW_DAYS`, default 30; `0` keeps nothing.
+    /// Retention of views. `VIEW_DAYS`, default 30; `0` keeps nothing.
     pub view_days: u32,
     /// `SOURCES_FOR_USERS`: every owner of a stream may set its source; default false.
     pub sources_for_users: bool,
@@ -103,10 +103,10 @@ pub struct Config {
     pub event_days: u32,
     /// Retention of expired tokens and stream keys. `TOKEN_DAYS`, default 30.
     pub token_days: u32,
-    /// Whether SRS of a major nobody has tried may join. `ALLOW_UNKNOWN_SRS` (`1`, `0`), default no.
+    /// Whether an untested major version of SRS may join. `ALLOW_UNKNOWN_SRS` (`1`, `0`), default no.
     pub allow_unknown_srs: bool,
-    /// Whose streams become those that a publisher of an edge with `EDGE_AUTH=open` names and that do not exist. `OPEN_STREAMS_OWNER` (an account's
-    /// email), default nobody's: such publishers are refused.
+    /// The owner of streams that are created by publishing to an edge with `EDGE_AUTH=open`. `OPEN_STREAMS_OWNER` (an account's email). By
+    /// default, publishers of unknown streams are rejected.
     pub open_streams_owner: Option<Email>,
     /// Whether anybody may register, or only admins make accounts. `REGISTRATION` (`open`, `closed`), default `open`.
     pub registration_open: bool,
@@ -118,22 +118,22 @@ pub struct Config {
     pub quotas: Quotas,
     pub oidc: Option<OidcConfig>,
     pub urls: BaseUrls,
-    /// Under which path a proxy shows this API. `PUBLIC_API_PATH`, default `/api`; cookies and the OpenAPI server carry it.
+    /// The path at which a proxy serves this API. `PUBLIC_API_PATH`, default `/api`; cookies and the OpenAPI server carry it.
     pub public_path: String,
     /// Origins whose pages may call the API. `CONTROL_API_CORS_ORIGINS` (comma list), default none.
     pub cors_origins: Vec<String>,
-    /// Whose `X-Forwarded-*` is believed. `TRUSTED_PROXIES` (CIDR list), default loopback.
+    /// Proxies whose `X-Forwarded-*` headers are trusted. `TRUSTED_PROXIES` (CIDR list), default loopback.
     pub trusted_proxies: TrustedProxies,
     pub site: SiteConfig,
     /// Origin of the web UI. `SITE_URL`.
     pub site_url: Option<Url>,
     /// `SMTP_URL`, `SMTP_FROM`, `SMTP_CA_FILE`; default none.
     pub mail: Option<Mailer>,
-    /// Shape of log lines. `LOG_FORMAT` (`json`, `text`), default `json`.
+    /// The log format. `LOG_FORMAT` (`json`, `text`), default `json`.
     pub log_format: LogFormat,
     /// Log filter. `RUST_LOG`, default `info` for our own crates.
     pub log_filter: Option<String>,
-    /// Where traces of sessions go.
+    /// Where session traces are exported.
     pub otlp: Option<Otlp>,
 }
 
@@ -196,7 +196,7 @@ impl Config {
         env.finish(config)
     }
 
-    /// The address told to edges: the setting, or `bound`, with this machine's own address in place of a wildcard.
+    /// The address advertised to edges: the setting, or `bound`, with this machine's own address in place of a wildcard.
     pub fn advertised(&self, bound: SocketAddr) -> String {
         match &self.advertise {
             Some(url) => url.as_str().trim_end_matches('/').to_owned(),
@@ -320,7 +320,7 @@ fn nodes(raw: &str) -> Result<BTreeMap<NodeId, SecretString>, String> {
     for part in raw.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         let (id, secret) = part.split_once(':').ok_or("each node must be id:secret")?;
         let id = NodeId::parse(id).map_err(|e| e.to_string())?;
-        // The secret travels in a URL path, so it has the alphabet of one.
+        // The secret is sent in a URL path, so it must be URL-safe.
         let plain = secret.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_');
         if secret.len() < NODE_SECRET_BYTES_MIN || !plain {
             return Err(format!("the secret of {id} must be at least {NODE_SECRET_BYTES_MIN} letters, digits, - or _"));

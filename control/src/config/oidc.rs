@@ -1,4 +1,4 @@
-//! The company's own login, by OpenID Connect.
+//! SSO settings (OpenID Connect).
 
 use crate::domain::sso::Policy;
 use kit::{env::Env, net::is_trustworthy};

@@ -1,4 +1,4 @@
-//! What the page is called and looks like.
+//! The site's branding and defaults.
 
 use crate::domain::stream;
 use kit::env::Env;
@@ -9,7 +9,7 @@ use url::Url;
 const NAME_CHARS_MAX: usize = 40;
 const LOGO_BYTES_MAX: u64 = 256 * 1024;
 
-/// A picture that is read at the start.
+/// An image that is loaded at startup.
 #[derive(Debug, Clone)]
 pub struct Logo {
     /// Media type.
@@ -20,7 +20,7 @@ pub struct Logo {
 /// `SITE_NAME`, `SITE_COLOR`, `SITE_PANEL_URL`, `SITE_LOGO`, `DEFAULT_LADDER`, `DEFAULT_LATENCY`; and whether the edges have a `RECORDINGS_URL`.
 #[derive(Debug, Clone)]
 pub struct SiteConfig {
-    /// Without the logo's address.
+    /// Without the logo's URL.
     pub site: Site,
     pub logo: Option<Logo>,
 }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_frames_that_the_page_allows_are_taken() {
+    fn panel_urls_must_satisfy_the_content_security_policy() {
         assert!(panel("https://chat.example.com/room?x=1").is_ok());
         assert!(panel("/chat").is_ok());
         for bad in ["http://chat.example.com", "//chat.example.com", "javascript:alert(1)", "chat"] {
