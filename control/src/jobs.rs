@@ -1,4 +1,4 @@
-//! What control-api does without being asked. Every job may run on several control nodes at once without harm; a lease only saves work.
+//! Background jobs. Each is safe to run on several control-apis at once; leases only avoid duplicate work.
 
 mod audience;
 pub mod events;
@@ -46,17 +46,17 @@ use proto::{
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// How often the enrolments are read when nobody tells of a change.
-const ENROLMENTS_EVERY: Duration = Duration::from_secs(5);
-/// Between two readings at the most often, however much is told.
-const ENROLMENTS_APART: Duration = Duration::from_millis(100);
+/// How often enrolments are reloaded without a change notification.
+const ENROLMENTS_INTERVAL: Duration = Duration::from_secs(5);
+/// The minimum time between reloads, however many notifications arrive.
+const ENROLMENTS_INTERVAL_MIN: Duration = Duration::from_millis(100);
 
 /// How often secrets are read from Postgres and published to Redis.
-const SECRETS_EVERY: Duration = Duration::from_secs(10);
-/// How often, while they were never read.
+const SECRETS_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval until the first successful read.
 const SECRETS_RETRY: Duration = Duration::from_secs(1);
 
-/// One control node ends edges at a time, and viewers of private streams; shorter than the period, so that any may do the next turn.
+/// One control-api at a time runs each of these jobs. A lease is shorter than its job's interval, so that any can take the next run.
 const EDGES_LEASE: Duration = Duration::from_millis(1_500);
 const PRIVATE_LEASE: Duration = Duration::from_millis(4_500);
 const NODE_EVENTS_LEASE: Duration = Duration::from_millis(1_500);
@@ -80,7 +80,7 @@ pub struct Jobs {
     pub outputs: Arc<Outputs>,
     pub quotas: Arc<AccountQuotas>,
     pub(crate) config: Arc<Config>,
-    /// When each edge that holds sessions was last seen to live.
+    /// When each edge with sessions was last seen alive.
     pub(crate) edges: Mutex<Leases>,
 }
 
@@ -97,7 +97,7 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(1_000, "drain", |jobs| Box::pin(jobs.drains.run_once()));
     every(5_000, "reconcile", |jobs| Box::pin(jobs.reconciler.compare_all()));
     every(2_000, "edges", |jobs| Box::pin(end_edges(&jobs.ports, &jobs.edges)));
-    // Two publishers of one stream are told apart within this time of the return of Postgres.
+    // Conflicting publishers of a stream are resolved within this time after PostgreSQL recovers.
     every(500, "journal", |jobs| Box::pin(jobs.hooks.write_journal()));
     every(5_000, "homes", |jobs| Box::pin(jobs.reconciler.compare_placements()));
     every(1_000, "rebuild", |jobs| Box::pin(jobs.reconciler.refill_redis()));
@@ -116,19 +116,19 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(3_600_000, "prune", |jobs| Box::pin(prune::run_once(&jobs.ports, &jobs.config).err_into()));
     every(5_000, "erase", |jobs| Box::pin(retention::erase_deleted_streams(&jobs.ports.pg).err_into()));
     tasks.spawn("kicks", kick(Arc::clone(jobs), tasks.token()));
-    // These may be broken off anywhere.
-    let mut on_and_on = |name: &'static str, run: for<'a> fn(&'a Jobs) -> BoxFuture<'a, ()>| {
+    // These can be cancelled at any point.
+    let mut spawn_loop = |name: &'static str, run: for<'a> fn(&'a Jobs) -> BoxFuture<'a, ()>| {
         let (jobs, stop) = (Arc::clone(jobs), tasks.token());
         tasks.spawn(name, async move { stop.run_until_cancelled(run(&jobs)).map(drop).await });
     };
-    on_and_on("clock", |jobs| Box::pin(keep_time(&jobs.ports)));
-    on_and_on("packet loss", |jobs| Box::pin(monitor_loss(jobs)));
-    on_and_on("health", |jobs| Box::pin(jobs.monitor.run()));
-    on_and_on("dialback", |jobs| Box::pin(jobs.dialback.run()));
-    on_and_on("enrolments", |jobs| Box::pin(enrol(jobs)));
-    on_and_on("publish secrets", |jobs| Box::pin(publish_secrets(&jobs.ports)));
-    on_and_on("events", |jobs| Box::pin(events::run(jobs)));
-    on_and_on("webhooks", |jobs| Box::pin(jobs.webhooks.run()));
+    spawn_loop("clock", |jobs| Box::pin(keep_time(&jobs.ports)));
+    spawn_loop("packet loss", |jobs| Box::pin(monitor_loss(jobs)));
+    spawn_loop("health", |jobs| Box::pin(jobs.monitor.run()));
+    spawn_loop("dialback", |jobs| Box::pin(jobs.dialback.run()));
+    spawn_loop("enrolments", |jobs| Box::pin(enrol(jobs)));
+    spawn_loop("publish secrets", |jobs| Box::pin(publish_secrets(&jobs.ports)));
+    spawn_loop("events", |jobs| Box::pin(events::run(jobs)));
+    spawn_loop("webhooks", |jobs| Box::pin(jobs.webhooks.run()));
 }
 
 async fn repeat(jobs: Arc<Jobs>, stop: CancellationToken, name: &'static str, period: Duration, turn: Turn) {
@@ -145,7 +145,7 @@ async fn repeat(jobs: Arc<Jobs>, stop: CancellationToken, name: &'static str, pe
     }
 }
 
-/// Counts a turn; a failure is told once, and again only after a success.
+/// Records a run. Only the first of consecutive failures is logged as a warning.
 fn report(ports: &Ports, name: &'static str, failing: &mut bool, done: Result<(), Failure>) {
     match done {
         Ok(()) => {
@@ -162,8 +162,8 @@ fn report(ports: &Ports, name: &'static str, failing: &mut bool, done: Result<()
     }
 }
 
-/// Carries out kicks: at once when woken and while there are more than a batch, again when those of refused clients are due, and now and then what
-/// others left.
+/// Executes kicks: immediately when woken or while more than a batch is pending, again when those of rejected clients are due, and
+/// periodically for those left by other control-apis.
 async fn kick(jobs: Arc<Jobs>, stop: CancellationToken) {
     let mut failing = false;
     let mut again = kicks::EVERY;
@@ -197,10 +197,10 @@ async fn monitor_loss(Jobs { ports, config, .. }: &Jobs) {
 async fn enrol(jobs: &Jobs) {
     let mut failing = false;
     loop {
-        tokio::time::timeout(ENROLMENTS_EVERY, jobs.ports.nodes.wait()).await.ok();
+        tokio::time::timeout(ENROLMENTS_INTERVAL, jobs.ports.nodes.wait()).await.ok();
         let done = jobs.enrolments.load().await.map_err(Failure::from);
         report(&jobs.ports, "enrolments", &mut failing, done);
-        tokio::time::sleep(ENROLMENTS_APART).await;
+        tokio::time::sleep(ENROLMENTS_INTERVAL_MIN).await;
     }
 }
 
@@ -210,7 +210,7 @@ async fn expire(ports: &Ports) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Writes an event when a media node comes or fails. What other control-apis know by now is not written again.
+/// Stores an event when a media node comes up or fails, unless another control-api has already done so.
 async fn node_events(ports: &Ports) -> Result<(), Failure> {
     let event = |member: &Member| match member.state {
         NodeState::Up => Some((member.id.clone(), EventType::NodeUp)),
@@ -224,7 +224,7 @@ async fn node_events(ports: &Ports) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Stores who came and who watched. It waits in Redis for Postgres.
+/// Moves started and ended views from their Redis queue to PostgreSQL.
 async fn store_views(jobs: &Jobs) -> Result<(), Failure> {
     let Jobs { ports, config, .. } = jobs;
     if !ports.lease("views", VIEWS_LEASE).await {
@@ -268,7 +268,8 @@ async fn measure_backlogs(ports: &Ports) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Ends the sessions of edges that are gone. Every control node watches; a lease only saves telling the same twice. No edge is judged without Redis, or while this host is cut off.
+/// Ends the sessions of lost edges. Every control-api monitors edges; the lease only avoids duplicate announcements. No edge is declared
+/// lost while Redis is unavailable or this host is isolated.
 async fn end_edges(ports: &Ports, seen: &Mutex<Leases>) -> Result<(), Failure> {
     let holding = ports.sessions.edges();
     let signs = match signs(ports).await {
@@ -298,8 +299,8 @@ async fn signs(ports: &Ports) -> Result<BTreeMap<EdgeId, u64>, Failure> {
     Ok(infos.map(|info| (info.id, info.seen_at_ms)).collect())
 }
 
-/// Ends viewers whom only a stream's visibility let in, once the stream is private. Whoever made the change does so too, and may have ended behind it; Redis may
-/// not have heard of it, or a viewer may have been on the way.
+/// Disconnects tokenless viewers of streams that have become private. The request that makes the change does this too, but its process may
+/// have died, Redis may have missed the change, or a viewer may have been connecting.
 async fn end_private_viewers(ports: &Ports, claims: &Claims<Ports>) -> Result<(), Failure> {
     let watched = ports.sessions.watched_openly();
     if watched.is_empty() || !ports.lease("private", PRIVATE_LEASE).await {
@@ -314,7 +315,7 @@ async fn end_private_viewers(ports: &Ports, claims: &Claims<Ports>) -> Result<()
     Ok(())
 }
 
-/// Keeps the cluster's secrets as Postgres has them, and published to Redis for the edges.
+/// Periodically reloads the cluster's secrets from PostgreSQL, and publishes them to Redis for the edges.
 async fn publish_secrets(ports: &Ports) {
     let mut readable = ports.secrets.get().is_ok();
     loop {
@@ -324,7 +325,7 @@ async fn publish_secrets(ports: &Ports) {
             ports.cache.skipped("secrets");
         }
         ports.cache.catch_up().await;
-        let pause = if ports.secrets.get().is_ok() { SECRETS_EVERY } else { SECRETS_RETRY };
+        let pause = if ports.secrets.get().is_ok() { SECRETS_INTERVAL } else { SECRETS_RETRY };
         tokio::time::sleep(pause).await;
         let read = ports.secrets.load().await;
         if let (Err(error), true) = (&read, readable) {

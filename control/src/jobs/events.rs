@@ -1,4 +1,4 @@
-//! Hears `ks:events` once for the whole process and hands each event to every open event stream.
+//! Subscribes to `ks:events` once per process, and forwards each event to all open event streams.
 
 use super::Jobs;
 use crate::event_bus::Item;
@@ -7,7 +7,7 @@ use proto::{event::Event, keys};
 use std::time::Duration;
 use tokio::sync::broadcast::error::RecvError;
 
-/// Between tries to subscribe.
+/// The delay between attempts to subscribe.
 const RETRY: Duration = Duration::from_secs(1);
 
 pub async fn run(jobs: &Jobs) {

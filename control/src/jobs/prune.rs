@@ -12,7 +12,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
     if let Some(oidc) = &config.oidc {
         results.push(users::adopt_issuer(pg, oidc.issuer.trim_end_matches('/')).await);
     }
-    results.extend([give_up_kicks(ports).await, refresh::forget_old(pg).await, resets::forget_old(pg).await]);
+    results.extend([expire_kicks(ports).await, refresh::forget_old(pg).await, resets::forget_old(pg).await]);
     for (table, days) in [
         (retention::VIEWS, Some(config.view_days)),
         (retention::ATTENDANCE, Some(config.view_days)),
@@ -40,7 +40,7 @@ pub async fn run_once(ports: &Ports, config: &Config) -> StoreResult<()> {
     results.into_iter().collect()
 }
 
-async fn give_up_kicks(ports: &Ports) -> StoreResult<()> {
+async fn expire_kicks(ports: &Ports) -> StoreResult<()> {
     for kick in kicks::give_up(&ports.pg).await? {
         tracing::warn!(node = %kick.node, client = %kick.client, "dropped a pending kick: node unreachable for too long");
         ports.metrics.media.kicks.with_label_values(&["given_up"]).inc();

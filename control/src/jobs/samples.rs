@@ -1,4 +1,4 @@
-//! History: viewers and bitrates of every live stream each 10 s. While Postgres is away the points wait in a capped stream in Redis.
+//! Samples every live stream's viewers and bitrates every 10 s. While PostgreSQL is unavailable, samples wait in a capped Redis stream.
 
 use crate::{
     ports::Ports,
@@ -16,7 +16,7 @@ use kit::clock;
 use proto::{StreamId, fleet::NodeInfo, keys};
 use std::{collections::HashMap, time::Duration};
 
-/// One control node samples at a time; shorter than the period.
+/// One control-api samples at a time. The lease is shorter than the interval.
 const LEASE: Duration = Duration::from_secs(9);
 
 pub async fn run_once(ports: &Ports) -> Result<(), Failure> {
