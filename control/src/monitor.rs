@@ -1,6 +1,6 @@
-//! What control-api does about media nodes beside judging them ([`cluster::monitor`]).
+//! Management of media nodes, apart from health decisions ([`cluster::monitor`]).
 //!
-//! It enrols them, takes their heartbeats, checks their ports, drains them, and exchanges with the other control-apis what each has of them.
+//! Covers enrolment, heartbeats, port checks, drains, and sharing node state with the other control-apis.
 
 pub mod dialback;
 pub mod drain;

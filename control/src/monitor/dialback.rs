@@ -1,8 +1,8 @@
-//! Dials back nodes that came, moved or failed before, where they say they are; what comes of it decides whether they join. Each port is asked, all side by
-//! side, 1 s each.
+//! Checks the advertised ports of nodes that are new, have changed address, or failed an earlier check. The result decides whether they
+//! join. Ports are checked concurrently, with a timeout of 1 s.
 //!
-//! WebRTC cannot be proven this way: SRS 5.0.216 answers a STUN request only for a name it gave out, so silence and a firewall look alike. There a
-//! closed port (the operating system says "refused") fails the check; silence passes, and the entry says so.
+//! WebRTC cannot be verified this way: SRS 5.0.216 responds to STUN only for usernames that it issued, so an open port looks like a
+//! firewalled one. A refused connection fails that check. No response passes it, with a note in the result.
 
 use crate::{
     nodes::{Checked, Due},
@@ -29,14 +29,14 @@ use tokio::{
     net::{TcpStream, UdpSocket, lookup_host},
 };
 
-const EVERY: Duration = Duration::from_secs(1);
-const SIDE_BY_SIDE: usize = 64;
-/// How long each port may take.
-const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// How long an SRT port may take: less than [`ANSWER_MAX`], so that it is told what was asked there.
-const INDUCTION_MAX: Duration = Duration::from_millis(900);
-/// How long a closed UDP port has to say so.
-const SILENCE: Duration = Duration::from_millis(400);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const CONCURRENCY: usize = 64;
+/// The timeout for each port.
+const PORT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Shorter than [`PORT_TIMEOUT`], so that the error names the SRT induction.
+const INDUCTION_TIMEOUT: Duration = Duration::from_millis(900);
+/// How long to wait for the error from a closed UDP port.
+const UDP_ERROR_TIMEOUT: Duration = Duration::from_millis(400);
 const DATAGRAM_MAX: usize = 1_500;
 
 #[derive(Debug)]
@@ -48,9 +48,9 @@ pub struct Dialback {
 impl Dialback {
     pub async fn run(&self) {
         loop {
-            tokio::time::timeout(EVERY, self.ports.nodes.wait_due()).await.ok();
+            tokio::time::timeout(CHECK_INTERVAL, self.ports.nodes.wait_due()).await.ok();
             let due = self.ports.nodes.due(clock::unix_ms());
-            stream::iter(due).for_each_concurrent(SIDE_BY_SIDE, |due| self.one(due)).await;
+            stream::iter(due).for_each_concurrent(CONCURRENCY, |due| self.one(due)).await;
             self.ports.metrics.media.job_ran("dialback", clock::unix());
         }
     }
@@ -79,7 +79,7 @@ impl Dialback {
         }
     }
 
-    /// Tries everything a node has an address for.
+    /// Checks every port that the node has an address for.
     async fn dial(&self, info: &NodeInfo, at: Option<&NodeAddresses>) -> Vec<NodeCheck> {
         let Some(at) = at else {
             let why = "its API address is unknown: enable SRS's `http_api`, or enrol the node's addresses";
@@ -100,7 +100,7 @@ impl Dialback {
     async fn api(&self, info: &NodeInfo, at: &str) -> Vec<NodeCheck> {
         let allow_unknown = self.allow_unknown_srs;
         let base = format!("http://{at}");
-        let asked = tokio::time::timeout(ANSWER_MAX, self.ports.srs.versions(&base)).await;
+        let asked = tokio::time::timeout(PORT_TIMEOUT, self.ports.srs.versions(&base)).await;
         let answer = asked.unwrap_or_else(|_| Err(NodeError::Unavailable("it took longer than 1 s".into())));
         match answer {
             Err(error) => {
@@ -116,13 +116,13 @@ impl Dialback {
     }
 }
 
-/// Within the time, and with the address in every failure.
+/// Checks a port, if configured, with a timeout. Errors include the address.
 async fn maybe<'a, F>(what: &str, at: Option<&'a str>, dial: impl FnOnce(&'a str) -> F) -> Option<NodeCheck>
 where
     F: Future<Output = Result<&'static str, String>>,
 {
     let at = at?;
-    let answer = tokio::time::timeout(ANSWER_MAX, dial(at)).await;
+    let answer = tokio::time::timeout(PORT_TIMEOUT, dial(at)).await;
     let answer = answer.unwrap_or_else(|_| Err("no answer within 1 s".to_owned()));
     Some(check(what, answer.map_err(|why| format!("{at}: {why}"))))
 }
@@ -148,7 +148,7 @@ async fn rtmp(at: &str) -> Result<&'static str, String> {
     rtmp_answers(first).map(|()| "")
 }
 
-/// Sends a datagram; the answer, or `None` when nothing came in time. The socket is connected, so that a closed port is told of.
+/// Sends a datagram and returns the response, or `None` on timeout. The socket is connected, so that a closed port causes an error.
 async fn datagram(at: &str, hello: &[u8], wait: Duration) -> Result<Option<Vec<u8>>, String> {
     let to = parse_endpoint(at).ok_or("no host:port")?;
     let to = lookup_host(to).await.map_err(|error| reason(&error))?.next().ok_or("the name has no address")?;
@@ -171,14 +171,14 @@ async fn datagram(at: &str, hello: &[u8], wait: Duration) -> Result<Option<Vec<u
 
 async fn srt(at: &str) -> Result<&'static str, String> {
     let socket = u32::from_be_bytes(kit::random::bytes()) | 1;
-    let answer = datagram(at, &srt_hello(socket), INDUCTION_MAX).await?;
+    let answer = datagram(at, &srt_hello(socket), INDUCTION_TIMEOUT).await?;
     let answer = answer.ok_or("no answer to an SRT induction within 1 s")?;
     srt_answers(&answer, socket).map(|()| "")
 }
 
 async fn rtc(at: &str) -> Result<&'static str, String> {
     let transaction = kit::random::bytes();
-    match datagram(at, &stun_hello(&transaction), SILENCE).await? {
+    match datagram(at, &stun_hello(&transaction), UDP_ERROR_TIMEOUT).await? {
         Some(answer) => stun_answers(&answer, &transaction).map(|()| ""),
         None => Ok("UDP port not verified: SRS answers STUN only for its own sessions"),
     }

@@ -1,4 +1,4 @@
-//! What a drain's deadline ends, batch by batch, and what is left until then.
+//! Node drains: reports the remaining sessions, and ends them in batches after the deadline.
 
 use super::enrolment::Enrolments;
 use crate::{
@@ -37,7 +37,7 @@ pub struct Drains {
 }
 
 impl Drains {
-    /// The drain of a node, with what is left on it; `None` when it does not drain.
+    /// A node's drain and its remaining sessions. `None` if it is not draining.
     pub fn shown(&self, node: &NodeId) -> Option<Drain> {
         let enrolment = self.ports.nodes.enrolment(node)?;
         let (since, deadline) = enrolment.cordoned_at.zip(enrolment.drain_deadline)?;
@@ -53,11 +53,11 @@ impl Drains {
     fn sessions(&self, node: &NodeId) -> Vec<Session> {
         let here = Filter { node: Some(node.clone()), ..Filter::default() };
         let open = self.ports.sessions.list(&here, None, SESSIONS_MAX).into_iter().map(|known| known.session);
-        // Viewers that an edge serves stay where they are: the edge follows their stream.
+        // Viewers served by an edge are unaffected, because the edge follows their stream.
         open.filter(|session| !session.is_edge_only()).collect()
     }
 
-    /// Ends the next batch of each node whose deadline is over and that this process judges.
+    /// Ends the next batch on each node that this process probes and whose deadline has passed.
     pub async fn run_once(&self) -> Result<(), Failure> {
         let now = crate::clock::now();
         let enrolled = self.ports.nodes.enrolments();
@@ -83,7 +83,7 @@ impl Drains {
         Ok(())
     }
 
-    /// Only these very connections: a stream that lives on another node by now is let be.
+    /// Ends only these connections, so a stream that has since moved to another node is unaffected.
     async fn end(&self, publishers: &[&Session], viewers: &[&Session]) -> StoreResult<()> {
         let reason = EndReason::StreamMoved;
         for session in publishers {
@@ -99,7 +99,7 @@ impl Drains {
         Ok(())
     }
 
-    /// Takes a node out of the choice for new streams. With a deadline, what it carries by then is ended.
+    /// Excludes a node from placement. With a deadline, the sessions that remain then are ended.
     pub async fn cordon(
         &self,
         id: &NodeId,
@@ -123,7 +123,7 @@ impl Drains {
         Ok(())
     }
 
-    /// Takes cordon and drain back. What was ended stays ended.
+    /// Cancels a cordon or drain. Ended sessions are not restored.
     pub async fn undrain(&self, id: &NodeId, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.ports.pg.begin().await?;
         if !store::uncordon(&transaction, id).await? {

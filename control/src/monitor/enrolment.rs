@@ -1,4 +1,4 @@
-//! Which media nodes belong to the cluster: rows in Postgres with their audit entry, then memory here and news to the other control nodes.
+//! Enrolment of media nodes. A change is stored in PostgreSQL with its audit entry, then loaded here and announced to other control-apis.
 
 use crate::{
     config::Config,
@@ -26,7 +26,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// What `NODES_BOOTSTRAP` says; it counts until Postgres was read.
+/// The nodes in `NODES_BOOTSTRAP`, which apply until PostgreSQL has been read.
 pub fn bootstrap(config: &Config) -> Vec<Enrolment> {
     let now = crate::clock::now();
     let enrolment = |(id, secret): (&NodeId, &SecretString)| Enrolment {
@@ -46,7 +46,8 @@ pub struct Enrolments {
 }
 
 impl Enrolments {
-    /// Reads the enrolments, after having enrolled what `NODES_BOOTSTRAP` names if this process has not done so yet. What was known before goes on if they cannot be read.
+    /// Loads the enrolments, first enrolling `NODES_BOOTSTRAP` if this process has not yet done so. On failure, the previous enrolments
+    /// stay in effect.
     pub async fn load(&self) -> StoreResult<()> {
         let mut bootstrapped = self.ports.nodes.reading().await;
         if !*bootstrapped {
@@ -59,7 +60,7 @@ impl Enrolments {
         Ok(())
     }
 
-    /// Enrols who is not yet, gives a new secret to whose secret is another now; the rest of a row that is there stays. True if anything changed.
+    /// Enrols missing nodes and updates changed secrets, leaving other columns as they are. Returns whether anything changed.
     async fn enrol_bootstrap(&self) -> StoreResult<bool> {
         let mut changed = false;
         if self.config.nodes.is_empty() {
@@ -81,19 +82,19 @@ impl Enrolments {
         Ok(changed)
     }
 
-    /// Tells the other control nodes that rows changed. One that misses it reads them within 5 s.
+    /// Notifies the other control-apis of a change. One that misses this reloads within 5 s.
     pub async fn tell(&self) {
         self.ports.cache.write("enrolments", vec![Cmd::on("PUBLISH", keys::ENROLMENTS).arg("")]).await;
     }
 
-    /// Takes a change in here and tells the others.
+    /// Reloads the enrolments, and notifies the other control-apis.
     pub(crate) async fn changed(&self) -> Result<(), ApiError> {
         self.load().await?;
         self.tell().await;
         Ok(())
     }
 
-    /// Enrols a node. Gives back its secret and the lines for its `srs.conf`.
+    /// Enrols a node. Returns its secret and the lines for its `srs.conf`.
     pub async fn create(&self, asked: &EnrolNode, by: &Actor) -> Result<(String, String), ApiError> {
         let base = hooks_base(asked.hooks_to.as_deref(), &self.url)?;
         let secret = kit::random::letters(SECRET_LEN);
@@ -138,7 +139,7 @@ impl Enrolments {
         Ok(RotatedNodeSecret { srs_conf: srs_conf(id, &secret, &base), secret, previous_valid_until })
     }
 
-    /// Removes a node. What it carries is in the way, or ended with `force`.
+    /// Removes a node. Fails if it has streams or sessions, unless `force` ends them.
     pub async fn delete(&self, id: &NodeId, force: bool, by: &Actor) -> Result<(), ApiError> {
         self.ports.nodes.enrolment(id).ok_or(ApiError::NodeNotFound)?;
         let streams = self.ports.pg.live(Some(id)).await?.len();

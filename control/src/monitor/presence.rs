@@ -1,5 +1,5 @@
-//! What nodes say of themselves, and what is exchanged with the other control-apis over Redis: who runs, the membership, and the last heartbeats and hooks of
-//! the nodes.
+//! Node heartbeats, and the state that control-apis share through Redis: their own presence, the membership, and each node's latest
+//! heartbeat and hook.
 
 use crate::{config::Config, nodes::Beat, ports::Ports};
 use cluster::{
@@ -25,17 +25,17 @@ use proto::{
 };
 use std::sync::Arc;
 
-/// A control node that was not heard for this long is forgotten, in milliseconds.
-const FORGOTTEN_MS: u64 = 3_600_000;
+/// A control-api is removed after this many milliseconds without an update.
+const PRESENCE_TTL_MS: u64 = 3_600_000;
 /// A rejection reason may quote the heartbeat, so it is cut to this length.
 const REASON_CHARS_MAX: usize = 400;
 
-/// This process among the others.
+/// This control-api's presence in the cluster.
 #[derive(Debug)]
 pub struct Presence {
     pub(crate) ports: Ports,
     pub(crate) monitor: Arc<Monitor<Ports>>,
-    /// How edges and the others reach it.
+    /// Its URL for edges and other control-apis.
     pub(crate) url: String,
 }
 
@@ -72,7 +72,7 @@ impl Presence {
     }
 
     async fn forget(&self, controls: &[ControlInfo], now_ms: u64) -> Result<(), Failure> {
-        let old = controls.iter().filter(|control| now_ms.saturating_sub(control.seen_at_ms) > FORGOTTEN_MS);
+        let old = controls.iter().filter(|control| now_ms.saturating_sub(control.seen_at_ms) > PRESENCE_TTL_MS);
         let commands: Vec<Cmd> = old.map(|control| Cmd::hdel(keys::CONTROLS, control.id.as_str())).collect();
         if !commands.is_empty() {
             self.ports.kv.run(commands).await?;
@@ -80,10 +80,10 @@ impl Presence {
         Ok(())
     }
 
-    /// Takes in heartbeats that went to other control-apis.
+    /// Merges heartbeats that other control-apis received.
     fn learn_heartbeats(&self, infos: Vec<NodeInfo>, now_ms: u64) {
         let newer = |info: &NodeInfo| match self.ports.nodes.info(&info.id) {
-            // Clocks differ: of one that was known, only that its time grew counts.
+            // Clocks differ, so for a known node it only matters that the timestamp has advanced.
             Some(known) => (info.seen_at_ms > known.seen_at_ms).then_some(now_ms),
             None => Some(now_ms.min(info.seen_at_ms)),
         };
@@ -178,14 +178,14 @@ impl Heartbeats {
         }
     }
 
-    /// Takes in a heartbeat. What follows from a restart is done after the answer: SRS sends heartbeats from a timer that must not wait.
+    /// Applies a heartbeat. A restart is handled after the response, because SRS sends heartbeats from a timer that must not block.
     pub async fn accept(&self, info: NodeInfo) {
         let beat = self.ports.nodes.hear(info.clone());
         if beat == Beat::Stale {
             tracing::info!(node = %info.id, "ignored a stale heartbeat: the instance has ended or the node was removed");
             return;
         }
-        // With the bandwidth that follows from the beat before.
+        // This copy includes the bandwidth, computed from the previous heartbeat.
         let info = self.ports.nodes.info(&info.id).unwrap_or(info);
         if let Err(error) = self.write(&info).await
             && error != KvError::Unavailable
