@@ -1,4 +1,4 @@
-//! What [`cluster`] reaches outside itself: PostgreSQL, Redis, the API of the media nodes, and what this process knows of them.
+//! Implements the ports of [`cluster`] with PostgreSQL, Redis, the media nodes' API and this process's cached state.
 
 mod hooks;
 mod monitor;
@@ -43,18 +43,18 @@ use proto::{
 };
 use std::{future::Future, sync::Arc, time::Duration};
 
-/// How long a look at a publisher's bytes is remembered, unless it is renewed.
+/// How long a sample of a publisher's byte count is kept, unless it is renewed.
 const WATCH_TTL: Duration = Duration::from_secs(60);
 const VIEWERS_MAX: usize = 100_000;
 
-/// All of it; clones share it.
+/// Clones share the same state.
 #[derive(Debug, Clone)]
 pub struct Ports {
-    /// This process, new at each start.
+    /// This process's id, which changes at each start.
     pub id: ControlId,
     pub pg: Pg,
     pub kv: Kv,
-    /// Redis, for what it may lack for a while.
+    /// Redis, for writes that may be delayed.
     pub cache: Arc<Cache>,
     pub srs: Srs,
     pub nodes: Arc<Nodes>,
@@ -195,7 +195,7 @@ impl NodeView for Ports {
         enrolled.keys().filter(unreachable).cloned().collect()
     }
 
-    /// Those this process heard itself while there is no membership.
+    /// Until there is a membership, uses the heartbeats known to this process.
     fn ring(&self) -> Result<Arc<placement::Nodes>, RingError> {
         match self.fleet.ring()? {
             Some(nodes) => Ok(nodes),
@@ -203,7 +203,7 @@ impl NodeView for Ports {
         }
     }
 
-    /// Clients are the greater of what SRS counts and of the open sessions; the latter are asked only where a limit needs them.
+    /// The client count is the greater of SRS's count and the open sessions. The latter are counted only if the node has a client limit.
     fn load(&self, node: &Member) -> (u32, u64) {
         let info = self.nodes.info(&node.id);
         let (counted, bandwidth_kbps) = info.map_or((0, 0), |info| (info.clients, info.bandwidth_kbps));
@@ -245,7 +245,7 @@ impl Leases for Ports {
     }
 
     async fn release(&self, name: &str) {
-        // One that cannot be given back runs out.
+        // If this fails, the lease expires.
         self.kv.one(Cmd::del(&keys::lease(name))).await.ok();
     }
 }

@@ -1,4 +1,4 @@
-//! What the hooks reach: the cluster's secrets, credentials and streams as Redis and Postgres have them, and the journal in Redis.
+//! The ports for hooks: the cluster's secrets, credentials and streams in Redis and PostgreSQL, and the journal in Redis.
 
 use super::Ports;
 use crate::{
@@ -35,7 +35,7 @@ use proto::{
 };
 use std::sync::Arc;
 
-/// Takes a token: `1` becomes the session that used it; once taken it is good for that session alone. Answers `ok`, `used` or `none`.
+/// Binds a single-use token to a session, by replacing `1` with the session's id. Returns `ok`, `used` or `none`.
 const TAKE: &str = "
 local was = redis.call('GET', KEYS[1])
 if not was then return 'none' end
@@ -43,12 +43,12 @@ if was == '1' then redis.call('SET', KEYS[1], ARGV[1], 'KEEPTTL') return 'ok' en
 if was == ARGV[1] then return 'ok' end
 return 'used'";
 
-/// Gives a token back that a session took.
-const GIVE_BACK: &str = "
+/// Releases a token that is bound to this session.
+const RELEASE: &str = "
 if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], '1', 'KEEPTTL') return 1 end
 return 0";
 
-/// Appends a hook to the journal and drops the oldest above the limit; how many were dropped.
+/// Appends a hook to the journal, and drops the oldest above the limit. Returns how many were dropped.
 const APPEND: &str = "
 redis.call('RPUSH', KEYS[1], ARGV[1])
 local over = redis.call('LLEN', KEYS[1]) - tonumber(ARGV[2])
@@ -60,7 +60,7 @@ impl Ports {
         self.secrets.get().map_err(|_| Refusal::Unavailable)
     }
 
-    /// Whether Redis holds what we put there; an empty one knows no token.
+    /// Whether Redis still has our data. An empty Redis would report every token as unknown.
     async fn is_filled(&self) -> bool {
         !matches!(self.kv.one(Cmd::get(keys::FILLED)).await, Ok(reply) if reply.text() != Some(WHOLE))
     }
@@ -130,7 +130,7 @@ impl HookPorts for Ports {
     }
 
     async fn return_token(&self, jti: &TokenId, by: SessionId) {
-        self.cache.write("token", vec![Cmd::eval(GIVE_BACK, &keys::token(jti)).arg(by.to_string())]).await;
+        self.cache.write("token", vec![Cmd::eval(RELEASE, &keys::token(jti)).arg(by.to_string())]).await;
     }
 
     async fn is_token_valid(&self, stream: &StreamId, jti: &TokenId) -> StoreResult<bool> {
@@ -154,7 +154,7 @@ impl HookPorts for Ports {
         Playing {
             placement: placement.and_then(|reply| reply.json().ok().flatten()),
             stream: known.and_then(|reply| reply.json().ok().flatten()),
-            // Without Redis the table alone knows whose session it is.
+            // Without Redis, only the session table has the session.
             session: opened.and_then(|reply| reply.json().ok().flatten()).or_else(|| self.sessions.find(session?)),
         }
     }
@@ -177,7 +177,7 @@ impl HookPorts for Ports {
     }
 
     async fn remove_hooks(&self, entries: Vec<Vec<u8>>) -> Result<(), RedisUnavailable> {
-        // By value: another control-api may have removed them when the lease had run out.
+        // Remove by value: another control-api may have removed them after the lease expired.
         let mut commands: Vec<Cmd> =
             entries.into_iter().map(|entry| Cmd::on("LREM", keys::JOURNAL).num(1).arg(entry)).collect();
         commands.push(Cmd::expire(&keys::lease("journal"), LEASE));

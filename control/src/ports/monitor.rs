@@ -1,4 +1,4 @@
-//! What the monitor of the media nodes reaches: enrolments, the other control-apis, and the membership in Redis.
+//! The ports for the node monitor: enrolments, the other control-apis, and the membership in Redis.
 
 use super::Ports;
 use crate::store::cache::event;
@@ -19,10 +19,10 @@ use proto::{
 };
 use std::time::{Duration, Instant};
 
-/// How long another control-api may take: a probe of a second, and the way there.
-const ANSWER_MAX: Duration = Duration::from_millis(1_500);
+/// The timeout for another control-api: a 1 s probe plus network latency.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 
-/// Replaces the document if its version is the expected one (0: there is none). Answers 1, else 0.
+/// Replaces the document if it has the expected version (0 if it is absent). Returns 1 on success, and otherwise 0.
 const REPLACE: &str = "
 local was = redis.call('GET', KEYS[1])
 local version = 0
@@ -108,7 +108,7 @@ impl MonitorPorts for Ports {
         };
         match replaced.await {
             Ok(1) => {
-                // Everybody reads the document each second anyway.
+                // Best effort, because every process also polls the document each second.
                 let changed = event(&Event::MembersChanged { version: next.version });
                 self.cache.write("members", vec![changed]).await;
                 Ok(true)
@@ -154,7 +154,7 @@ impl Ports {
     ) -> Result<Option<reqwest::Response>, ControlUnavailable> {
         let Ok(secrets) = self.secrets.get() else { return Ok(None) };
         let bearer = bearer(&secrets.keyring.current, by, clock::unix());
-        let request = self.srs.http().post(url).bearer_auth(bearer).timeout(ANSWER_MAX).json(body);
+        let request = self.srs.http().post(url).bearer_auth(bearer).timeout(RESPONSE_TIMEOUT).json(body);
         request.send().await.map(Some).map_err(|error| {
             tracing::debug!(%control, error = %kit::telemetry::chain(&error), "another control-api is not responding");
             ControlUnavailable

@@ -1,4 +1,4 @@
-//! What the reconciliation reaches: the session table, placements and byte counts in Redis, and what is written to a Redis that lost it.
+//! The ports for reconciliation: the session table, placements and byte counts in Redis, and refilling Redis after data loss.
 
 use super::{Ports, WATCH_TTL, read_watch, unavailable, watch_field, watch_text};
 use crate::{
@@ -124,7 +124,7 @@ const BATCH: i64 = 1_000;
 const COMMANDS_MAX: usize = 1_000;
 
 impl Ports {
-    /// Streams and keys that changed while what Redis knew of them from before may still be there.
+    /// Refreshes recently changed streams and keys, for which Redis may still have stale entries.
     async fn refill_changes(&self) -> Result<(), Failure> {
         let (changed, ended) = (streams::changed_lately(&self.pg).await?, stream_keys::ended_lately(&self.pg).await?);
         let stream = |(facts, deleted): &(Facts, bool)| {
@@ -138,7 +138,7 @@ impl Ports {
         Ok(())
     }
 
-    /// All tokens that are not expired; how many.
+    /// Restores all unexpired tokens, and returns their number.
     async fn refill_tokens(&self, lost: bool, whole_ms: u64) -> Result<usize, Failure> {
         let (mut after, mut count) = (None, 0_usize);
         loop {
@@ -163,7 +163,7 @@ impl Ports {
     }
 }
 
-/// Issued since Redis was last seen whole by this process (never: 0 tells nothing).
+/// Whether it was issued since this process last saw Redis intact. False if it never has (`whole_ms` is 0).
 fn is_new(token: &Token, whole_ms: u64) -> bool {
     whole_ms > 0 && token.created_at.unix_timestamp_nanos() / 1_000_000 >= i128::from(whole_ms)
 }
