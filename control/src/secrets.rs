@@ -1,4 +1,4 @@
-//! The cluster's secrets: made once, sealed in Postgres, held in memory, published to edges in Redis, rotated with overlap.
+//! The cluster's secrets: generated once, sealed in Postgres, held in memory, published to edges in Redis, rotated with overlap.
 
 pub mod reseal;
 pub mod rotate;
@@ -32,15 +32,15 @@ use uuid::Uuid;
 
 #[derive(Debug, thiserror::Error)]
 pub enum SecretsError {
-    /// Postgres is away, or was not migrated yet: try again.
+    /// PostgreSQL is unavailable or not migrated yet. Retry later.
     #[error("the secrets cannot be read from Postgres")]
     Store(#[from] StoreError),
-    /// They cannot be opened with the settings given; an operator must act.
+    /// The configured secrets cannot decrypt them; an operator must fix this.
     #[error(
         "the secrets in Postgres cannot be opened: set JWT_SECRET, or JWT_SECRET_PREVIOUS, to the secret they were sealed under"
     )]
     Seal(#[from] SealError),
-    /// A row holds something else than it should.
+    /// A row has invalid contents.
     #[error("a secret in Postgres is damaged: {what}")]
     Damaged { what: &'static str },
 }
@@ -51,12 +51,12 @@ pub struct Secrets {
     pub stream_key: ClusterSecret,
     pub signer: MediaSigner,
     pub media: MediaKeys,
-    /// Public halves of the token keys, newest first.
+    /// The public keys for tokens, newest first.
     pub token_keys: Vec<PublicKey>,
 }
 
 impl Secrets {
-    /// The secret behind stream keys' checks, as [`proto::stream_key::StreamKey`] takes it.
+    /// The secret for the check values of stream keys, in the form that [`proto::stream_key::StreamKey`] expects.
     pub fn stream_key_check(&self) -> Vec<u8> {
         // The encoded form is what edges get, so both sides take its bytes.
         BASE64URL_NOPAD.decode(self.stream_key.encode().as_bytes()).unwrap_or_default()
@@ -72,7 +72,7 @@ impl Secrets {
     }
 }
 
-/// What a secret's seal is for.
+/// The purpose that a secret's seal is bound to.
 fn purpose(kind: Kind, id: Uuid) -> String {
     format!("{} {}", kind.as_str(), id.simple())
 }
@@ -92,7 +92,7 @@ async fn lock_verified(db: &impl Db, sealer: &Sealer) -> Result<Vec<SecretRow>, 
     Ok(rows)
 }
 
-/// Makes those secrets that are missing. Safe when several processes start at once.
+/// Generates missing secrets. Safe when several processes start at once.
 pub async fn ensure(pg: &Pg, sealer: &Sealer) -> Result<(), SecretsError> {
     let transaction = pg.begin().await?;
     let rows = lock_verified(&transaction, sealer).await?;
@@ -125,14 +125,14 @@ async fn make(db: &impl Db, sealer: &Sealer, kind: Kind, active_in_seconds: i64)
 #[derive(Debug)]
 pub struct SharedSecrets {
     pg: Pg,
-    /// Seals what stores keep for us.
+    /// Seals the secrets that are written to the stores.
     pub sealer: Sealer,
     edge_secret: Option<Rotating>,
     last: RwLock<Option<Arc<Secrets>>>,
 }
 
 impl SharedSecrets {
-    /// Nothing was read yet. `edge_secret` overrides the cluster secret.
+    /// Does not load the secrets. `edge_secret` overrides the cluster secret.
     pub const fn new(pg: Pg, sealer: Sealer, edge_secret: Option<Rotating>) -> Self {
         Self { pg, sealer, edge_secret, last: RwLock::new(None) }
     }
@@ -141,7 +141,8 @@ impl SharedSecrets {
         self.last.read().clone().ok_or(ApiError::NotReady)
     }
 
-    /// Reads them, making missing ones and renewing seals made under the previous `JWT_SECRET`. When it fails, what was held before stays.
+    /// Loads the secrets, generating missing ones and resealing those under the previous `JWT_SECRET`. On failure, the loaded secrets stay
+    /// in use.
     pub async fn load(&self) -> Result<(), SecretsError> {
         let mut secrets = read(&self.pg, &self.sealer).await?;
         if let Some(edge) = &self.edge_secret {
@@ -177,7 +178,7 @@ async fn read(pg: &Pg, sealer: &Sealer) -> Result<Secrets, SecretsError> {
     assemble(&open)
 }
 
-/// Which secret makes and which only open. `rows` are newest first.
+/// Decides which secrets sign and which only verify. `rows` are newest first.
 fn assemble(rows: &[(Kind, SecretRow, Vec<u8>)]) -> Result<Secrets, SecretsError> {
     let of = |wanted: Kind| rows.iter().filter(move |(kind, ..)| *kind == wanted);
     let current = |wanted: Kind| {
@@ -188,7 +189,7 @@ fn assemble(rows: &[(Kind, SecretRow, Vec<u8>)]) -> Result<Secrets, SecretsError
         Ok::<_, SecretsError>(ClusterSecret::from_bytes(bytes))
     };
     let cluster = current(Kind::Cluster)?;
-    // While a new secret waits for its time it already opens: another process's clock may be ahead.
+    // A new secret verifies even before it is active, because another process's clock may be ahead.
     let other = of(Kind::Cluster).find(|(_, row, _)| row.id != cluster.1.id);
     let token = current(Kind::TokenKey)?;
     let token_keys: Vec<PublicKey> = of(Kind::TokenKey)
@@ -209,7 +210,7 @@ fn assemble(rows: &[(Kind, SecretRow, Vec<u8>)]) -> Result<Secrets, SecretsError
     })
 }
 
-/// Writes the secrets to Redis for the edges; tells them when they changed.
+/// Writes the secrets to Redis for the edges, and notifies them of a change.
 pub async fn publish(kv: &Kv, secrets: &Secrets) -> Result<(), KvError> {
     let json = serde_json::to_string(&secrets.published()).map_err(|_| KvError::Shape)?;
     let before = kv.run(vec![Cmd::get(keys::SECRETS), Cmd::set(keys::SECRETS, &json, None)]).await?;

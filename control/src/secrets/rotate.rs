@@ -1,4 +1,4 @@
-//! Rotation: a new secret is told to everybody first, makes from [`ACTIVE_IN_SECONDS`] on, and the old one opens for a while more.
+//! Rotation: a new secret is distributed first, and signs after [`ACTIVE_IN_SECONDS`]. The old one still verifies during an overlap.
 
 use super::{Sealer, SecretsError, lock_verified, make};
 use crate::store::pg::{
@@ -7,22 +7,22 @@ use crate::store::pg::{
 };
 use serde_json::json;
 
-/// Time for every control-api (which reads every 10 s) and every edge to learn of a new secret before it makes anything.
+/// The time for every control-api, which reloads every 10 s, and every edge to receive a new secret before it is used.
 pub const ACTIVE_IN_SECONDS: i64 = 30;
-/// How long the old cluster secret still opens: longer than most sessions live, because session URLs are sealed with it.
+/// How long the old cluster secret stays valid: longer than most sessions last, because session URLs are sealed with it.
 pub const CLUSTER_OVERLAP_SECONDS: i64 = 24 * 3600;
-/// How long the old token key still verifies: as long as its youngest token may live.
+/// How long the old token key still verifies: until the last token that it signed can expire.
 #[expect(clippy::cast_possible_wrap, reason = "a constant of 30 days")]
 pub const TOKEN_KEY_OVERLAP_SECONDS: i64 = proto::token::TTL_MAX_SECONDS as i64 + ACTIVE_IN_SECONDS;
 
 #[derive(Debug, thiserror::Error)]
 pub enum RotateError {
-    /// The cluster secret before the current one is still honoured, and only one can be.
+    /// The previous cluster secret is still valid, and there can be only one previous secret.
     #[error(
         "the last rotation of the cluster secret is in its overlap until {until}; --force ends the sessions that depend on it"
     )]
     Overlap { until: time::OffsetDateTime },
-    /// The new secret of a rotation a moment ago is not active yet.
+    /// The secret from a recent rotation is not active yet.
     #[error("a rotation is under way; try again in {ACTIVE_IN_SECONDS} s")]
     Pending,
     #[error(transparent)]

@@ -1,6 +1,6 @@
-//! Sealing under `JWT_SECRET`: what the database or Redis keeps for us but must not show.
+//! Encrypts secrets under `JWT_SECRET` for storage in PostgreSQL or Redis.
 //!
-//! Layout: nonce [12] | cipher text | tag [16], AES-256-GCM. What a seal is for is part of it, so one cannot stand in for another.
+//! Layout: nonce [12] | ciphertext | tag [16], AES-256-GCM. The purpose is associated data, so one sealed value cannot replace another.
 
 use crate::config::Rotating;
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -8,15 +8,15 @@ use kit::env::unquoted;
 use proto::secret::mac;
 use secrecy::ExposeSecret as _;
 
-/// A seal that does not open under any secret this process has.
+/// None of this process's secrets decrypts the value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("sealed under another JWT_SECRET")]
 pub struct SealError;
 
-/// Seals with the current secret, opens with that and the one before.
+/// Encrypts with the current secret, and decrypts with the current or previous one.
 pub struct Sealer {
     current: LessSafeKey,
-    /// Keys that only open.
+    /// Used only to decrypt.
     previous: Vec<LessSafeKey>,
 }
 
@@ -49,7 +49,7 @@ impl Sealer {
         !self.previous.is_empty()
     }
 
-    /// Seals. `purpose` says what for and for which row.
+    /// Encrypts a value. `purpose` identifies its use and its row.
     pub fn seal(&self, purpose: &str, plain: &[u8]) -> Result<Vec<u8>, SealError> {
         let nonce: [u8; NONCE_LEN] = kit::random::bytes();
         let mut sealed = plain.to_vec();
@@ -67,7 +67,7 @@ impl Sealer {
         plain.map(|plain| Opened { plain, stale: true }).ok_or(SealError)
     }
 
-    /// The same, sealed under the current secret; `None` if it is so already.
+    /// Reseals a value under the current secret. `None` if it already uses that secret.
     pub fn renew(&self, purpose: &str, sealed: &[u8]) -> Result<Option<Vec<u8>>, SealError> {
         let opened = self.open(purpose, sealed)?;
         opened.stale.then(|| self.seal(purpose, &opened.plain)).transpose()
