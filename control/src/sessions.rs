@@ -1,7 +1,7 @@
-//! The live session table of this process, the same on every control node (crate `gossip`).
+//! The table of live sessions, replicated to every control-api by the `gossip` crate.
 //!
-//! [`table`] is what hooks and readers use, [`sync`] talks to the other control nodes over Redis, `records` is what Redis keeps of single sessions, and
-//! [`traffic`] reads what sessions carry.
+//! [`table`] serves hooks and queries, [`sync`] replicates it through Redis, `records` keeps per-session keys in Redis, and [`traffic`]
+//! reads traffic statistics.
 
 mod batcher;
 mod records;

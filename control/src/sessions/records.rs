@@ -1,7 +1,7 @@
-//! What Redis keeps of single sessions, beside the table: who a ticket's session belongs to, and its end, for edges.
+//! Per-session keys in Redis, which record the client of a ticket's session, and its end.
 //!
-//! The first hook of a session binds it to its client. Two hooks may reach two control nodes at once, so Redis decides: the session's key is written if
-//! it is free. The same key tells edges that a session ended. Lists and counts never read it.
+//! A session's first hook binds it to its client. Two hooks may reach two control-apis at once, so Redis arbitrates: the key is written
+//! only if it is free. The same key tells edges that the session has ended. Lists and counts never read it.
 
 use super::{table::SessionTable, traffic};
 use crate::store::{
@@ -19,12 +19,13 @@ use proto::{
 };
 use std::time::Duration;
 
-/// How long an open session's key is kept. Its end shortens that; the loss of one only costs the check of a replayed ticket, which lives 30 s.
+/// The TTL of an open session's key; closing the session shortens it. Losing a key only disables the replay check for its ticket, which is
+/// valid for 30 s.
 const OPEN_TTL: Duration = Duration::from_secs(24 * 3600);
 const BATCH: usize = 256;
 
-/// Writes the session if its key is free, is this client's, or is closed and was this client's; answers what was there. A publisher that moved has another
-/// client at another node, and a higher epoch.
+/// Writes the session if its key is free, or is closed and belonged to this client. Returns the key's previous state. A publisher that has
+/// moved is accepted too: it has a new client on another node, and a higher epoch.
 const BIND: &str = "
 local was = redis.call('GET', KEYS[1])
 if was then
@@ -40,7 +41,7 @@ end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[3])
 return was and 'reopen' or 'open'";
 
-/// Writes a session's end unless it is written already, so that of all that hear of it one tells it.
+/// Records a session's end only once, so that only one control-api announces it.
 const END: &str = "
 local was = redis.call('GET', KEYS[1])
 if was then
@@ -55,7 +56,7 @@ pub(super) enum Bound {
     New,
     /// Its key was closed.
     Reopened,
-    /// It was this client's already.
+    /// It was already bound to this client.
     Again,
     Other,
 }
@@ -107,7 +108,8 @@ pub(super) async fn opened(kv: &Kv, known: &Known, is_reopened: bool) -> Result<
     kv.run(commands).await.map(drop)
 }
 
-/// Writes the ends of sessions and tells of those that nobody told of before. `carried`: by the edge of the only one.
+/// Records the ends of sessions, and announces those not yet announced. `carried` is the traffic that the edge
+/// reported, if there is only one session.
 pub(super) async fn ended(kv: &Kv, all: &[Known], carried: Option<Sample>) -> Result<(), KvError> {
     for batch in all.chunks(BATCH) {
         let mut ends = Vec::with_capacity(batch.len());
@@ -140,10 +142,10 @@ pub(super) async fn ended(kv: &Kv, all: &[Known], carried: Option<Sample>) -> Re
     Ok(())
 }
 
-/// Tells of ends that were heard of by gossip or came all at once, so that neither hooks nor gossip wait for it.
+/// Announces ends that arrived by gossip or in bulk. This runs separately, so that neither hooks nor gossip wait for it.
 pub(super) async fn tell(table: &SessionTable, ids: Vec<SessionId>) {
     for batch in ids.chunks(BATCH) {
-        // One that is open has moved: only its connection to the node before is over.
+        // A session that is still open has moved; only its connection to the previous node has ended.
         let over = batch.iter().filter_map(|id| table.find(*id)).filter(|known| known.session.closed_at.is_some());
         let known: Vec<Known> = over.collect();
         let kv = if batch.len() < BATCH { &table.batched } else { table.kv() };

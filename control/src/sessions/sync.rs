@@ -1,4 +1,4 @@
-//! The task that gossips: Redis's channels and a clock around the table. It subscribes again by itself, whatever Redis does.
+//! The gossip task, which connects the table to Redis pub/sub and a clock. It resubscribes after any Redis failure.
 
 use super::{SessionTable, records};
 use crate::secrets::{Secrets, SharedSecrets};
@@ -24,16 +24,16 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// How long a subscription may take before it is tried again.
-const SUBSCRIBE_MAX: Duration = Duration::from_secs(1);
-/// Messages taken in before the clock and what is to be sent get their turn.
+/// The timeout of an attempt to subscribe.
+const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How many messages are processed before timers and outgoing messages get a turn.
 const BURST: usize = 256;
 /// Messages published in one round trip: 64 of 64 KiB are 4 MiB.
 const PUBLISH_BATCH: usize = 64;
-/// Lists of ended sessions that wait to be told; a list is as long as a lost node had sessions.
-const TELL_QUEUE: usize = 1_024;
-/// A kind of refused message is logged once in so long.
-const WARN_EVERY: Duration = Duration::from_secs(60);
+/// Batches of ended sessions awaiting announcement. A batch can hold all sessions of a lost node.
+const ENDED_QUEUE: usize = 1_024;
+/// Each kind of rejected message is logged at most once per interval.
+const WARN_INTERVAL: Duration = Duration::from_secs(60);
 
 struct Task<'a> {
     table: &'a SessionTable,
@@ -48,10 +48,10 @@ struct Task<'a> {
     warned: Option<Instant>,
 }
 
-/// Gossips as `me` until `stop`, then says goodbye.
+/// Gossips as `me` until `stop`, then announces its departure.
 pub async fn run(table: Arc<SessionTable>, secrets: Arc<SharedSecrets>, me: ControlId, stop: CancellationToken) {
     let mut messages = table.kv().messages();
-    let (tell, ended) = mpsc::channel(TELL_QUEUE);
+    let (tell, ended) = mpsc::channel(ENDED_QUEUE);
     let mut task = Task {
         channels: [keys::GOSSIP.to_owned(), keys::control_channel(&me)],
         table: &table,
@@ -67,7 +67,7 @@ pub async fn run(table: Arc<SessionTable>, secrets: Arc<SharedSecrets>, me: Cont
     let gossip = async {
         while task.turn(&mut messages, &stop).await {}
         task.leave().await;
-        // Ends the teller when all is told.
+        // Closes the queue, so that `report_ends` returns once it is empty.
         drop(task);
     };
     tokio::join!(gossip, report_ends(&table, ended));
@@ -75,13 +75,13 @@ pub async fn run(table: Arc<SessionTable>, secrets: Arc<SharedSecrets>, me: Cont
 
 async fn report_ends(table: &SessionTable, mut ended: mpsc::Receiver<Vec<SessionId>>) {
     while let Some(mut ids) = ended.recv().await {
-        ids.extend(std::iter::from_fn(|| ended.try_recv().ok()).take(TELL_QUEUE).flatten());
+        ids.extend(std::iter::from_fn(|| ended.try_recv().ok()).take(ENDED_QUEUE).flatten());
         records::tell(table, ids).await;
     }
 }
 
 impl Task<'_> {
-    /// Waits for whatever comes first and does it; false when it is time to stop.
+    /// Waits for the next event and handles it. Returns false when the task should stop.
     async fn turn(&mut self, messages: &mut Receiver<PubSubMessage>, stop: &CancellationToken) -> bool {
         let wait = {
             let now = self.table.now();
@@ -97,9 +97,9 @@ impl Task<'_> {
         match item {
             Some(Ok(item)) => {
                 self.received(item);
-                self.hear_more(messages);
+                self.receive_more(messages);
             }
-            // What was lost is found out by the vectors.
+            // The version vectors reveal what was lost.
             Some(Err(RecvError::Lagged(_))) => self.table.metrics.gossip.gap("backlog"),
             Some(Err(RecvError::Closed)) => {
                 stop.cancelled().await;
@@ -112,11 +112,11 @@ impl Task<'_> {
             let now = self.table.now();
             self.table.core().tick(now);
         }
-        self.carry_out().await;
+        self.execute_outputs().await;
         true
     }
 
-    fn hear_more(&mut self, messages: &mut Receiver<PubSubMessage>) {
+    fn receive_more(&mut self, messages: &mut Receiver<PubSubMessage>) {
         for _ in 0..BURST {
             match messages.try_recv() {
                 Ok(item) => self.received(item),
@@ -126,7 +126,7 @@ impl Task<'_> {
         }
     }
 
-    /// Seals with the cluster's secret, also after a rotation.
+    /// Keeps the gossip keys in sync with the cluster secret across rotations.
     fn rekey(&mut self) {
         let Ok(secrets) = self.secrets.get() else { return };
         if self.keys_of.as_ref().is_none_or(|known| !Arc::ptr_eq(known, &secrets)) {
@@ -155,7 +155,7 @@ impl Task<'_> {
         let taken = self.table.core().message(now, payload);
         let Err(error) = taken else { return };
         self.table.metrics.gossip.refused.with_label_values(&[error.as_str()]).inc();
-        if self.warned.is_none_or(|at| at.elapsed() >= WARN_EVERY) {
+        if self.warned.is_none_or(|at| at.elapsed() >= WARN_INTERVAL) {
             self.warned = Some(Instant::now());
             tracing::warn!(%error, "rejected a gossip message; further ones are only counted");
         }
@@ -171,7 +171,7 @@ impl Task<'_> {
         if up { core.channel_up(now) } else { core.channel_down(now) }
     }
 
-    /// Subscribes, once the secrets are there and Redis is; sees when it goes.
+    /// Subscribes once the secrets are loaded and Redis is connected, and detects disconnects.
     async fn channel(&mut self) {
         if !self.table.kv().connected() {
             self.set_up(false);
@@ -184,9 +184,9 @@ impl Task<'_> {
             if self.retry > Instant::now() {
                 return;
             }
-            self.retry = Instant::now() + SUBSCRIBE_MAX;
+            self.retry = Instant::now() + SUBSCRIBE_TIMEOUT;
             let subscribe = self.table.kv().subscribe(self.channels.to_vec());
-            self.subscribed = matches!(tokio::time::timeout(SUBSCRIBE_MAX, subscribe).await, Ok(Ok(())));
+            self.subscribed = matches!(tokio::time::timeout(SUBSCRIBE_TIMEOUT, subscribe).await, Ok(Ok(())));
             if !self.subscribed {
                 return;
             }
@@ -197,7 +197,7 @@ impl Task<'_> {
         self.set_up(true);
     }
 
-    /// Whether no other control node told of itself of late.
+    /// Whether no other control-api has announced itself recently.
     async fn alone(&self) -> bool {
         let Ok(reply) = self.table.kv().one(Cmd::hgetall(keys::CONTROLS)).await else { return false };
         let now_ms = self.table.now().unix_ms;
@@ -209,11 +209,11 @@ impl Task<'_> {
     async fn leave(&mut self) {
         let now = self.table.now();
         self.table.core().leave(now);
-        self.carry_out().await;
+        self.execute_outputs().await;
     }
 
-    /// Does what the core wants done.
-    async fn carry_out(&mut self) {
+    /// Executes the core's outputs.
+    async fn execute_outputs(&mut self) {
         let outputs = self.table.core().outputs();
         if outputs.is_empty() {
             return;
@@ -226,7 +226,8 @@ impl Task<'_> {
                 Output::Opened { here, .. } => self.table.metrics.gossip.change("opened", here),
                 Output::Closed { session, reason, here, ours } => {
                     self.table.metrics.gossip.change("closed", here);
-                    // What ended here one by one is told by whoever ended it, what ended elsewhere perhaps by nobody who knew it.
+                    // An individual local end is announced by its caller. A remote end may come from a process that did not know the
+                    // session, and so could not announce it.
                     if if here { reason == EndReason::NodeLost } else { ours } {
                         ended.push(session);
                     }

@@ -1,6 +1,6 @@
-//! The table of this process, shared by hooks, readers and the task that gossips.
+//! This process's session table, shared by hooks, queries and the gossip task.
 //!
-//! One lock around the pure core, held for single changes and reads and never across an await; there is no queue in front of it that could grow.
+//! One lock guards the pure core. It is held for a single operation and never across an await, so there is no queue that could grow.
 
 use super::{
     Filter, Known, OnNode, Opened,
@@ -38,9 +38,9 @@ pub struct SessionTable {
 }
 
 impl SessionTable {
-    /// An empty table of a control node that begins now. It hears and says nothing until its task runs.
+    /// An empty table. It sends and receives nothing until the gossip task runs.
     pub fn new(id: &ControlId, kv: Kv, metrics: &Metrics) -> Self {
-        // Nobody can seal for these; the task puts the cluster's in their place.
+        // Random placeholder keys that no peer has. The task replaces them with the cluster's.
         let unknown = ClusterSecret::from_bytes(kit::random::bytes());
         let keys = Keys::new(&Keyring { current: unknown, previous: None });
         let me = Origin { control: id.clone(), incarnation: clock::unix_ms() };
@@ -77,7 +77,7 @@ impl SessionTable {
         if is_routine { &self.batched } else { &self.kv }
     }
 
-    /// Changes the table and wakes the task that tells others.
+    /// Changes the table, and wakes the gossip task.
     fn change<R>(&self, act: impl FnOnce(&mut Core, Now) -> R) -> R {
         let done = act(&mut self.core(), self.now());
         self.wake.notify_one();
@@ -88,17 +88,17 @@ impl SessionTable {
         self.metrics.api.redis_skipped.with_label_values(&["session"]).inc();
     }
 
-    /// Whether the table is as whole as it gets.
+    /// Whether the initial synchronization has finished.
     pub fn ready(&self) -> bool {
         self.core().ready()
     }
 
-    /// The next comparison with the media nodes is this node's too, whoever else makes one.
+    /// Makes this control-api run the next reconciliation, even if another one does too.
     pub(super) fn compare_all(&self) {
         self.compare.store(true, Ordering::Relaxed);
     }
 
-    /// Whether that was asked for since the last call.
+    /// Whether that was requested since the last call.
     pub fn take_compare_all(&self) -> bool {
         self.compare.swap(false, Ordering::Relaxed)
     }
@@ -115,7 +115,7 @@ impl SessionTable {
         self.core().open_by().collect()
     }
 
-    /// How many streams are live, and the viewers of the `most` that have the most.
+    /// The number of live streams, and the viewer counts of the `most` busiest.
     pub fn busiest(&self, most: usize) -> (usize, Vec<u32>) {
         self.core().busiest(most)
     }
@@ -128,17 +128,17 @@ impl SessionTable {
         self.core().publishers_by_node()
     }
 
-    /// A sum over the open sessions; equal tables have equal ones.
+    /// A checksum of the open sessions, for comparing tables.
     pub fn digest(&self) -> u64 {
         self.core().digest()
     }
 
-    /// A session in the table, open or ended of late.
+    /// An open or recently ended session in the table.
     pub fn find(&self, id: SessionId) -> Option<Known> {
         self.core().get(id)
     }
 
-    /// Opens a session and tells it.
+    /// Opens a session and announces it.
     pub async fn open(&self, known: Known) -> Opened {
         let kv = self.kv_for(&known);
         let bound = records::bind(kv, &known).await;
@@ -147,7 +147,7 @@ impl SessionTable {
         }
         let opened = self.change(|core, now| core.open(now, &known));
         if bound.is_err() {
-            // The table alone binds then.
+            // Only the table enforces the binding then.
             self.skipped();
         }
         if opened == Opened::Open
@@ -169,16 +169,16 @@ impl SessionTable {
         Some(known)
     }
 
-    /// One session, also one that ended in the last 10 minutes.
+    /// Looks up a session, including one that ended in the last 10 minutes.
     pub async fn get(&self, id: SessionId) -> Option<Known> {
         if let Some(known) = self.find(id) {
             return Some(known);
         }
-        // Opened a moment ago by another control node, or ended before this one began.
+        // Another control-api may have just opened it, or it ended before this one started.
         self.kv.json::<Known>(&keys::session(&id)).await.ok().flatten()
     }
 
-    /// Closes a session and tells it; `None` when it was closed before or never known. `carried`: by its edge, if that says so.
+    /// Closes a session and announces it. `None` if it is unknown or already closed. `carried` is the traffic that its edge reported.
     pub async fn close(&self, id: SessionId, reason: EndReason, carried: Option<Sample>) -> Option<Known> {
         if self.find(id).is_some() {
             let known = self.change(|core, now| core.close(now, id, reason));
@@ -192,15 +192,15 @@ impl SessionTable {
         self.ended(closed.or(Some(known)), carried).await
     }
 
-    /// The same for the session of a connection; true if there was one. An unknown one is remembered: its beginning may be on its way from another control
-    /// node.
+    /// Closes a connection's session, and returns whether it had one. An unknown connection is remembered, because its opening may still
+    /// arrive from another control-api.
     pub async fn close_client(&self, from: &ConnectionId, reason: EndReason) -> bool {
         let key = Key::new(from.node.clone(), from.service.clone(), from.client.clone());
         let known = self.change(|core, now| core.close_client(now, &key, reason));
         self.ended(known, None).await.is_some()
     }
 
-    /// Open sessions that the filter takes, newest first, from after `after` on, at most `limit`.
+    /// Up to `limit` matching open sessions after `after`, newest first.
     pub fn list(&self, filter: &Filter, after: Option<SessionId>, limit: usize) -> Vec<Known> {
         self.core().list(filter, after, limit)
     }
@@ -218,23 +218,23 @@ impl SessionTable {
         self.core().of_node(node)
     }
 
-    /// Its media node says that an open session is there: vouches for it, if nobody does since a long cut.
+    /// The media node has confirmed this session. Adopts it if a long partition has left it without an origin.
     pub fn confirm(&self, id: SessionId) {
         self.change(|core, now| core.confirm(now, id));
     }
 
-    /// What any run of a node but `except` carried is over, told by one change a run.
+    /// Ends the sessions of all of a node's instances but `except`, with one gossip change per instance.
     pub fn close_node(&self, node: &NodeId, except: Option<&ServiceId>) {
         log_end(node, self.change(|core, now| core.lost_other_runs(now, node, except)));
     }
 
-    /// What one run of a node carried is over, told by one change; what begins on it later stands.
+    /// Ends the sessions of a node's instance with one gossip change. Sessions that start later are unaffected.
     pub fn close_run(&self, node: &NodeId, service: &ServiceId) {
         let run = Run::Node { node: node.clone(), service: service.clone() };
         log_end(node, self.change(|core, now| core.lost(now, &run)));
     }
 
-    /// What an edge carried alone is over, told by one change. How many sessions that were.
+    /// Ends the sessions that exist only at this edge, with one gossip change. Returns their number.
     pub fn lose_edge(&self, edge: &EdgeId) -> usize {
         self.change(|core, now| core.lost(now, &Run::Edge(edge.clone())))
     }

@@ -1,4 +1,4 @@
-//! What sessions carry, as the edges that carry them wrote it into Redis.
+//! Session traffic statistics, which edges write to Redis.
 
 use crate::{
     domain::metadata::valid_viewer_id,
@@ -38,7 +38,7 @@ fn left_at(session: &Session, last_sample: Option<Sample>) -> Option<OffsetDateT
     Some(sampled_at.map_or(closed_at, |at| at.max(session.opened_at).min(closed_at)))
 }
 
-/// What is kept of viewers whose sessions ended. `carried`: by the edge of the only one, which knows it better than Redis.
+/// Builds the view records of ended sessions. `carried` is the edge's report for a single session, which is more accurate than Redis.
 pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<Ended> {
     let viewers: Vec<&Known> = ended.iter().copied().filter(|known| known.session.role == Role::Play).collect();
     // Only HLS viewers use several edges.
@@ -76,7 +76,8 @@ pub async fn views(kv: &Kv, ended: &[&Known], carried: Option<Sample>) -> Vec<En
         .collect()
 }
 
-/// Adds to sessions what they carry and the share link that let them in. Without Redis, or for those whose media passes no edge, nothing is carried.
+/// Adds traffic statistics and share link names to sessions. Statistics are absent without Redis, and for sessions whose media bypasses the
+/// edges.
 pub async fn shown(pg: &Pg, kv: &Kv, sessions: Vec<Known>) -> Vec<SessionRead> {
     let asked: Vec<&Session> = sessions.iter().map(|known| &known.session).collect();
     let tokens: Vec<TokenId> = sessions.iter().filter_map(token_of).collect();
