@@ -1,4 +1,4 @@
-//! Streams and their keys: the rules carried out on Postgres, then told to Redis and to live sessions.
+//! Streams and their keys. Changes are stored in PostgreSQL, then applied to Redis and live sessions.
 
 pub mod keys;
 pub mod managers;
@@ -47,10 +47,10 @@ use std::{
 };
 use tokio::sync::{Mutex, OnceCell};
 
-/// Ids drawn before giving up: two equal ones are less likely than a broken random source.
-const IDS_DRAWN_MAX: usize = 3;
+/// Attempts to generate a free id. A collision is less likely than a broken random source.
+const ID_ATTEMPTS_MAX: usize = 3;
 
-/// Streams in the directory at most: those that went live last.
+/// The directory's maximum size. The most recently started streams are kept.
 const LISTED_MAX: i64 = 100_000;
 /// Every page waits for the site's settings, also while the database is unavailable.
 const DEFAULTS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -106,14 +106,15 @@ impl Streams {
         Ok((made, key))
     }
 
-    /// Passes on whether a stream is to be recorded, if that is possible.
+    /// Returns `wanted`, or fails if recording is requested but not configured.
     pub(crate) const fn records(&self, wanted: bool) -> Result<bool, ApiError> {
         if wanted && !self.recordings { Err(ApiError::RecordingsOff) } else { Ok(wanted) }
     }
 
-    /// Makes the stream that a publisher of an open edge names, for the account of `OPEN_STREAMS_OWNER`.
+    /// Creates the stream that a publisher at an open edge names, owned by `OPEN_STREAMS_OWNER`.
     ///
-    /// It is public, titled by its id, and without a key. False when nobody is to own such streams, the owner has too many, or the id belonged to a stream that was deleted.
+    /// It is public, has its id as its title, and has no key. Returns false if no owner is configured, the owner has too many streams, or
+    /// the id belonged to a deleted stream.
     pub async fn create_open(&self, id: &StreamId) -> StoreResult<bool> {
         let Some(email) = &self.open_owner else { return Ok(false) };
         let transaction = self.pg.begin().await?;
@@ -213,7 +214,7 @@ impl Streams {
         self.end_deleted(&deleted).await
     }
 
-    /// Ends what a deleted stream let in. Call it once the deletion is committed: whoever comes again is refused then.
+    /// Revokes a deleted stream's credentials and ends its sessions. Call it after the commit, so that reconnects are rejected.
     pub async fn end_deleted(&self, Deleted { facts, key_hashes, tokens }: &Deleted) -> Result<(), ApiError> {
         for token in tokens {
             self.claims.degraded.revoke(token.id, cache::unix(token.expires_at), clock::unix());
@@ -223,7 +224,7 @@ impl Streams {
         Ok(())
     }
 
-    /// The directory: live public streams of everybody.
+    /// The directory of all live public streams.
     pub async fn directory(&self) -> Result<Arc<Listing>, ApiError> {
         let read = async {
             let rows = store::directory(&self.pg, LISTED_MAX).await?;
@@ -245,7 +246,7 @@ impl Streams {
     }
 }
 
-/// A stream that was deleted, and what ended with it.
+/// A deleted stream and its revoked credentials.
 #[derive(Debug)]
 pub struct Deleted {
     facts: Facts,
@@ -266,7 +267,7 @@ pub async fn delete(db: &impl Db, facts: &Facts, by: &Actor) -> Result<Option<De
 }
 
 async fn insert(db: &impl Db, owner: UserId, title: &str, body: &CreateStream) -> Result<StreamId, ApiError> {
-    for _ in 0..IDS_DRAWN_MAX {
+    for _ in 0..ID_ATTEMPTS_MAX {
         let id = StreamId::parse(&kit::random::letters(ID_LEN)).map_err(ApiError::internal)?;
         if store::insert(db, &id, owner, title, body.visibility).await? {
             return Ok(id);
@@ -275,19 +276,19 @@ async fn insert(db: &impl Db, owner: UserId, title: &str, body: &CreateStream) -
     Err(ApiError::internal("every generated stream id was taken"))
 }
 
-/// How long it is given without asking again.
-const FRESH: Duration = Duration::from_secs(1);
-/// And this many times as long as it took to read, so that a very long one does not occupy Postgres.
-const FRESH_PER_READ: u32 = 20;
-/// How long it is given while Postgres is unavailable.
+/// The minimum time for which the directory is cached.
+const DIRECTORY_TTL: Duration = Duration::from_secs(1);
+/// It is also cached for this multiple of the query's duration, so that a large directory does not overload PostgreSQL.
+const DIRECTORY_TTL_FACTOR: u32 = 20;
+/// How long a stale directory is served while PostgreSQL is unavailable.
 const STALE_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Default)]
 struct Kept {
     listing: Option<(Instant, Arc<Listing>)>,
-    /// No sooner is Postgres asked again.
+    /// The earliest time of the next query.
     next_read: Option<Instant>,
-    /// Postgres did not answer the last time.
+    /// The last query failed.
     stale: bool,
 }
 
@@ -302,7 +303,7 @@ impl Directory {
         Self { kept: Mutex::default(), metrics }
     }
 
-    /// The directory; `read` reads it anew where that is due. Of several requests one reads, and the others wait for it.
+    /// The cached directory, refreshed with `read` when due. Concurrent requests share one query.
     pub async fn listing(
         &self,
         read: impl Future<Output = Result<Vec<Stream>, ApiError>>,
@@ -312,11 +313,11 @@ impl Directory {
         if kept.next_read.is_none_or(|next| next <= started) {
             let read = read.await;
             let now = Instant::now();
-            kept.next_read = Some(now + FRESH);
+            kept.next_read = Some(now + DIRECTORY_TTL);
             match read {
                 Ok(streams) => {
                     let listing = Arc::new(Listing::new(streams));
-                    kept.next_read = Some(now + FRESH.max((now - started) * FRESH_PER_READ));
+                    kept.next_read = Some(now + DIRECTORY_TTL.max((now - started) * DIRECTORY_TTL_FACTOR));
                     (kept.listing, kept.stale) = (Some((now, Arc::clone(&listing))), false);
                     return Ok(listing);
                 }

@@ -1,4 +1,4 @@
-//! Stream keys: the main one, which is rotated, and those with a name.
+//! Stream keys: the main key, which can be rotated, and named keys.
 
 use super::Streams;
 use crate::{
@@ -29,7 +29,7 @@ impl Streams {
         Ok(StreamKey::make(stream, kit::random::bytes(), &self.secrets.get()?.stream_key_check()))
     }
 
-    /// Makes a key with a name.
+    /// Creates a named key.
     pub async fn create_key(&self, id: &StreamId, body: &CreateKey, by: &Actor) -> Result<NewKey, ApiError> {
         let name = key_name(&body.name)?;
         let key = self.draw_key(id)?;
@@ -43,7 +43,7 @@ impl Streams {
         Ok(NewKey { stream_key: key.expose().to_owned(), info })
     }
 
-    /// Ends a key, and whoever publishes with it.
+    /// Revokes a key, and disconnects its publishers.
     pub async fn revoke_key(&self, id: &StreamId, key: Uuid, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
         let retired = stream_keys::retire(&transaction, id, Which::One(key), 0).await?;
