@@ -30,9 +30,9 @@ const INSTALLATION_WEBHOOKS_MAX: i64 = 20;
 const WEBHOOKS_PER_ACCOUNT_MAX: i64 = 5;
 const URL_LEN_MAX: usize = 2_000;
 const SECRET_BYTES: usize = 32;
-/// How long requests are signed with the former secret, too, in seconds.
+/// How long requests are also signed with the previous secret, in seconds.
 const OVERLAP_SECONDS: i64 = 24 * 3600;
-/// Most events that one `:replay` sends again.
+/// The maximum number of events per `:replay`.
 const REPLAYED_MAX: i64 = 100_000;
 
 #[derive(Debug)]
@@ -107,7 +107,7 @@ impl Webhooks {
         store::test(&self.pg, id).await?.ok_or(ApiError::WebhookNotFound)
     }
 
-    /// Has events of a time sent again; how many.
+    /// Queues the events of a period for redelivery. Returns their number.
     pub async fn replay(&self, id: Uuid, body: &ReplayEvents, by: &Actor) -> Result<u64, ApiError> {
         let transaction = self.pg.begin().await?;
         let count = store::replay(&transaction, id, body.from, body.to, REPLAYED_MAX).await?;
@@ -175,7 +175,7 @@ fn events(wanted: &[EventType], owner: Option<UserId>) -> Result<Vec<EventType>,
 }
 
 fn detail(webhook: &Webhook) -> serde_json::Value {
-    // The path of an address may be a secret, as with chat services.
+    // A URL's path may be a secret, as with chat services.
     let host = Url::parse(&webhook.url).ok().and_then(|url| url.host_str().map(str::to_owned));
     json!({ "host": host, "events": webhook.events, "enabled": webhook.enabled })
 }

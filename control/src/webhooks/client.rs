@@ -14,8 +14,8 @@ use std::{
 use time::{OffsetDateTime, format_description::well_known::Rfc2822};
 use url::{Host, Url};
 
-/// How long a receiver may take to answer.
-const ANSWER_MAX: Duration = Duration::from_secs(15);
+/// The timeout for a receiver's response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Clone)]
 pub struct Client {
@@ -77,7 +77,7 @@ impl Client {
 
     fn new(allowed: Allowed) -> Result<Self, reqwest::Error> {
         let http = reqwest::Client::builder()
-            .timeout(ANSWER_MAX)
+            .timeout(RESPONSE_TIMEOUT)
             .redirect(reqwest::redirect::Policy::none())
             .no_proxy()
             .user_agent(concat!("Keystone/", env!("CARGO_PKG_VERSION")))
@@ -86,7 +86,7 @@ impl Client {
         Ok(Self { http, allowed })
     }
 
-    /// Whether the address itself is one that may be reached. What a name leads to is looked at when it is used.
+    /// Checks a URL with an IP address. Host names are checked when they are resolved.
     pub fn allows(&self, url: &Url) -> bool {
         match url.host() {
             Some(Host::Ipv4(ip)) => self.allowed.contains(ip.into()),
@@ -96,7 +96,7 @@ impl Client {
         }
     }
 
-    /// Posts JSON; the response, or why there is none.
+    /// Posts JSON. Returns the response, or an error message.
     pub(super) async fn post(&self, url: &str, headers: HeaderMap, body: Vec<u8>) -> Result<Response, String> {
         let url = Url::parse(url).map_err(|error| error.to_string())?;
         if !self.allows(&url) {
@@ -104,7 +104,7 @@ impl Client {
                 .to_string());
         }
         let request = self.http.post(url).headers(headers).header(CONTENT_TYPE, "application/json").body(body);
-        // The address may hold a secret.
+        // The URL may contain a secret.
         let answer = request.send().await.map_err(|error| kit::telemetry::chain(&error.without_url()).to_string())?;
         let header = answer.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
         let retry_after_seconds = header.and_then(|value| retry_after(value, crate::clock::now()));
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_name_that_leads_to_a_private_address_is_refused() {
+    async fn a_name_that_resolves_to_a_private_address_is_refused() {
         kit::tls::install_provider();
         let client = Client::for_installation(Networks::default()).unwrap();
         let error = client.post("http://localhost:1/secret", HeaderMap::new(), Vec::new()).await.unwrap_err();

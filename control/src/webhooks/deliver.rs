@@ -1,5 +1,5 @@
-//! Delivers events: those of a subject one after the other, those of different subjects side by side, each webhook on its own. Every control-api does so;
-//! a lease in Postgres keeps two from sending the same event at once.
+//! Delivers events: in order for each subject, concurrently across subjects, and independently for each webhook. Every control-api
+//! delivers; a lease in PostgreSQL keeps two from sending the same event at once.
 
 use super::{Webhooks, purpose};
 use crate::store::pg::{
@@ -21,17 +21,17 @@ use time::OffsetDateTime;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use uuid::Uuid;
 
-/// How often webhooks are looked for that have something to be sent.
-const EVERY: Duration = Duration::from_secs(1);
-/// Requests to one webhook side by side, from each control-api.
-const SIDE_BY_SIDE: i64 = 16;
+/// How often to poll for webhooks with due events.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Concurrent requests per webhook and control-api.
+const CONCURRENCY: i64 = 16;
 /// Webhooks of accounts that each control-api sends to at once. The installation's webhooks never wait for them.
 const ACCOUNT_WEBHOOKS_AT_ONCE: usize = 32;
 /// After this time a webhook with a backlog gives up its turn.
 const TURN: Duration = Duration::from_secs(10);
-/// Another control-api sends an event again after this, in seconds: longer than a try takes.
+/// Seconds after which another control-api may resend an event. This is longer than an attempt can take.
 const LEASE_SECONDS: i64 = 20;
-/// The first pause after a failure, and the longest, in seconds.
+/// The initial and maximum retry delay, in seconds.
 const PAUSE_SECONDS: u32 = 2;
 const PAUSE_SECONDS_MAX: u32 = 600;
 const RETRY_AFTER_SECONDS_MAX: i64 = 3_600;
@@ -49,7 +49,7 @@ struct Body<'a> {
 impl Webhooks {
     /// Delivers events until it is dropped.
     pub async fn run(&self) {
-        let mut ticks = interval(EVERY);
+        let mut ticks = interval(POLL_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (mut sending, mut busy) = (FuturesUnordered::new(), HashMap::new());
         loop {
@@ -73,7 +73,7 @@ impl Webhooks {
         let started = Instant::now();
         let all = async {
             while started.elapsed() < TURN {
-                let taken = store::take(&self.pg, id, SIDE_BY_SIDE, LEASE_SECONDS).await?;
+                let taken = store::take(&self.pg, id, CONCURRENCY, LEASE_SECONDS).await?;
                 if taken.is_empty() {
                     break;
                 }
@@ -110,7 +110,7 @@ impl Webhooks {
         let result = match state {
             Some(DeliveryState::Pending) => "failed",
             Some(DeliveryState::Failed) => "given_up",
-            // Another control-api was quicker, or the webhook is deleted: it arrived all the same.
+            // Another control-api finished first, or the webhook was deleted. The event still counts as delivered.
             Some(DeliveryState::Delivered) | None => "delivered",
         };
         self.metrics.media.deliveries.with_label_values(&[result]).inc();
@@ -175,7 +175,7 @@ fn sign(secret: &[u8], id: &str, now: &str, body: &[u8]) -> String {
     format!("v1,{}", BASE64.encode(context.sign().as_ref()))
 }
 
-/// Seconds until the next try after so many: twice as long each time, three quarters of that at least, by chance.
+/// The retry delay in seconds: exponential backoff, shortened by up to 25% of jitter.
 fn pause(tries: u32, chance: [u8; 1]) -> i64 {
     let doubled = PAUSE_SECONDS.saturating_mul(2_u32.saturating_pow(tries.saturating_sub(1)));
     let longest = i64::from(doubled.min(PAUSE_SECONDS_MAX));
