@@ -1,4 +1,4 @@
-//! All SQL ([`pg`]), the migrations that made its tables ([`migrate`]), and what Redis is told of changes ([`cache`]).
+//! All SQL ([`pg`]), the schema migrations ([`migrate`]), and the propagation of changes to Redis ([`cache`]).
 
 pub mod cache;
 pub mod migrate;

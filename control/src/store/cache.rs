@@ -1,5 +1,5 @@
-//! What Redis is told when Postgres changed. Redis may be away: then the change stands, the skip is counted, and Redis is refilled from
-//! Postgres once it is back ([`Cache::catch_up`]).
+//! Propagates changes from PostgreSQL to Redis. If Redis is unavailable, the change still holds, the skipped write is counted, and Redis is
+//! refilled once it recovers ([`Cache::catch_up`]).
 
 use super::snapshots::Snapshots;
 use crate::{domain::stream::Facts, metrics::Metrics};
@@ -21,17 +21,17 @@ use std::{
 
 pub use kit::kv::placed::unplace;
 
-/// How long a placement is kept unless it is renewed, which the reconciliation does every few seconds: a lost deletion heals by itself.
+/// Reconciliation renews placements every few seconds, so one whose deletion was lost expires by itself.
 const PLACEMENT_TTL: Duration = Duration::from_secs(600);
-/// How long the revocation of an expired token is kept, in seconds: clocks differ.
+/// How long the revocation of an expired token is kept, in seconds, to allow for clock skew.
 const REVOKED_KEPT_SECONDS: u64 = 3600;
 
-/// The value of [`keys::FILLED`] when Redis kept its data and lacks some changes; [`WHOLE`] when it lacks nothing.
+/// The value of [`keys::FILLED`] when Redis has kept its data but missed some changes. See also [`WHOLE`].
 pub const BEHIND: &str = "behind";
-/// The value of [`keys::FILLED`] when Redis holds what it should.
+/// The value of [`keys::FILLED`] when Redis is up to date.
 pub const WHOLE: &str = "1";
 
-/// Redis as this process writes to it, and what it knows of Redis's losses.
+/// Writes to Redis, and tracks whether it has missed any writes.
 #[derive(Debug)]
 pub struct Cache {
     kv: Kv,
@@ -47,7 +47,7 @@ impl Cache {
         Self { kv, metrics, behind: AtomicBool::new(false), snapshots: Snapshots::default() }
     }
 
-    /// Writes what Redis may lack for a while: a skip is counted. True if it was written.
+    /// A best-effort write; a failure is counted. Returns whether it succeeded.
     pub async fn write(&self, what: &'static str, commands: Vec<Cmd>) -> bool {
         let Err(error) = self.kv.run(commands).await else { return true };
         self.skipped(what);
@@ -61,19 +61,20 @@ impl Cache {
         self.metrics.api.redis_skipped.with_label_values(&[what]).inc();
     }
 
-    /// Writes what Redis must not lack: after a skip it is refilled.
-    async fn tell(&self, what: &'static str, commands: Vec<Cmd>) {
+    /// A required write; a failure schedules a refill.
+    async fn write_required(&self, what: &'static str, commands: Vec<Cmd>) {
         if !self.write(what, commands).await {
             self.behind.store(true, Ordering::Relaxed);
         }
     }
 
-    /// Asks for a refill when something was skipped and Redis is back: whoever finds [`keys::FILLED`] missing or [`BEHIND`] fills it from Postgres.
+    /// Requests a refill if a write was skipped and Redis has recovered. Any control-api that finds [`keys::FILLED`] missing or [`BEHIND`]
+    /// refills it from PostgreSQL.
     pub async fn catch_up(&self) {
         if !self.behind.swap(false, Ordering::Relaxed) {
             return;
         }
-        // Only where the mark still is: one that lost it lost all.
+        // Only if the key still exists, because its absence means that Redis has lost everything.
         if self.kv.one(Cmd::on("SET", keys::FILLED).arg(BEHIND).arg("XX")).await.is_err() {
             self.behind.store(true, Ordering::Relaxed);
         }
@@ -82,21 +83,21 @@ impl Cache {
     pub async fn stream_changed(&self, facts: &Facts) {
         self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
-        self.tell("stream", vec![stream(facts), event(&change)]).await;
+        self.write_required("stream", vec![stream(facts), event(&change)]).await;
     }
 
     /// The stream's owner is disabled: to edges it does not exist.
     pub async fn stream_hidden(&self, facts: &Facts) {
         self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
-        self.tell("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
+        self.write_required("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
     }
 
     /// A recording was deleted, published or made private, so edges must ask again who may play it.
     pub async fn recording_changed(&self, facts: &Facts) {
         self.snapshots.discard(&facts.id);
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: false };
-        self.tell("stream", vec![event(&change)]).await;
+        self.write_required("stream", vec![event(&change)]).await;
     }
 
     /// A stream was deleted, and with it its keys and tokens.
@@ -107,26 +108,26 @@ impl Cache {
             self.token_revoked(token).await;
         }
         let change = Event::StreamChanged { stream: facts.id.clone(), owner: Some(facts.owner), deleted: true };
-        self.tell("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
+        self.write_required("stream", vec![Cmd::del(&keys::stream(&facts.id)), event(&change)]).await;
     }
 
-    /// Stream keys ended at once.
+    /// Stream keys were revoked with immediate effect.
     pub async fn keys_revoked(&self, stream: &StreamId, hashes: &[String]) {
         let ended = KeyCache { stream: stream.clone(), expires_at: Some(clock::unix()) };
         for hash in hashes {
             let change = Event::KeyRevoked { hash: hash.clone() };
-            self.tell("stream_key", vec![stream_key(hash, &ended), event(&change)]).await;
+            self.write_required("stream_key", vec![stream_key(hash, &ended), event(&change)]).await;
         }
     }
 
-    /// A stream key goes on for a while beside its successor.
+    /// A replaced stream key stays valid during the overlap.
     pub async fn key_retired(&self, stream: &StreamId, hash: &str, expires_at: u64) {
         let key = KeyCache { stream: stream.clone(), expires_at: Some(expires_at) };
-        self.tell("stream_key", vec![stream_key(hash, &key)]).await;
+        self.write_required("stream_key", vec![stream_key(hash, &key)]).await;
     }
 
     pub async fn token_issued(&self, issued: &Token) {
-        self.tell("token", vec![token(&issued.id, unix(issued.expires_at))]).await;
+        self.write_required("token", vec![token(&issued.id, unix(issued.expires_at))]).await;
     }
 
     pub async fn token_revoked(&self, token: &Token) {
@@ -134,13 +135,14 @@ impl Cache {
         let mut commands = revocation(token);
         commands.push(Cmd::on("ZREMRANGEBYSCORE", keys::REVOKED).num(0).num(old));
         commands.push(event(&Event::TokenRevoked { jti: token.id, expires_at: revoked_until(token) }));
-        self.tell("token", commands).await;
+        self.write_required("token", commands).await;
     }
 }
 
-/// Counts an event and publishes it as a [`proto::event::EventEnvelope`]. The arguments are its JSON, the channels for all and for control-apis,
-/// the channel of one edge or nothing, and what to do: tell `all`, tell `some`, or `try` that edge and tell all if it does not listen.
-const TELL: &str = "
+/// Numbers an event and publishes it as a [`proto::event::EventEnvelope`]. The arguments are its JSON, the channels for everyone and for
+/// control-apis, an optional edge channel, and the mode: `all`, `some`, or `try`, which falls back to everyone if that edge is not
+/// subscribed.
+const PUBLISH_EVENT: &str = "
 local to_all = ARGV[5] == 'all'
 if ARGV[4] ~= '' and redis.call('PUBLISH', ARGV[4], ARGV[1]) == 0 and ARGV[5] == 'try' then to_all = true end
 local n = redis.call('INCR', KEYS[to_all and 1 or 2])
@@ -149,7 +151,7 @@ local head = string.format('{\"n\":%d,\"total\":%d,', to_all and n or 0, total)
 redis.call('PUBLISH', ARGV[to_all and 2 or 3], head .. string.sub(ARGV[1], 2))
 return n";
 
-/// Who hears an event besides the control-apis.
+/// Who receives an event besides the control-apis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Audience<'a> {
     AllEdges,
@@ -171,7 +173,7 @@ pub fn event_for(audience: Audience<'_>, event: &Event) -> Cmd {
         Audience::Edge(edge) => (keys::edge_channel(edge), "try"),
         Audience::LostEdge(edge) => (keys::edge_channel(edge), "some"),
     };
-    let script = Cmd::new("EVAL").arg(TELL).num(2).arg(keys::EVENTS_NUMBER).arg(keys::VIEWER_EVENTS_NUMBER);
+    let script = Cmd::new("EVAL").arg(PUBLISH_EVENT).num(2).arg(keys::EVENTS_NUMBER).arg(keys::VIEWER_EVENTS_NUMBER);
     script.arg(json(event)).arg(keys::EVENTS).arg(keys::VIEWER_EVENTS).arg(channel).arg(mode)
 }
 
@@ -183,7 +185,7 @@ pub fn place(placement: &Placement) -> [Cmd; 2] {
     placed::place(placement, PLACEMENT_TTL)
 }
 
-/// The command that keeps a placement from running out.
+/// The command that renews a placement's TTL.
 pub fn keep(stream: &StreamId) -> Cmd {
     Cmd::expire(&keys::placement(stream), PLACEMENT_TTL)
 }
@@ -193,58 +195,58 @@ pub fn account_changed(user: UserId) -> Cmd {
     Cmd::on("PUBLISH", keys::ACCOUNTS).arg(user.to_string())
 }
 
-/// How long what admission needs is cached.
-const CACHED_FOR: Duration = Duration::from_secs(keys::STREAM_TTL_SECONDS);
+/// How long admission data is cached.
+const ADMISSION_TTL: Duration = Duration::from_secs(keys::STREAM_TTL_SECONDS);
 
-/// The command that caches a stream for admission as a change has left it.
+/// The command that caches a stream's admission data after a change.
 pub fn stream(facts: &Facts) -> Cmd {
-    Cmd::set(&keys::stream(&facts.id), json(&facts.for_edges()), Some(CACHED_FOR))
+    Cmd::set(&keys::stream(&facts.id), json(&facts.for_edges()), Some(ADMISSION_TTL))
 }
 
-/// The command that caches a stream as it was read a moment ago. What a change wrote since then stands.
+/// The command that caches a stream after a read. It does not overwrite a concurrent change.
 pub fn stream_read(facts: &Facts) -> Cmd {
-    Cmd::set_new(&keys::stream(&facts.id), json(&facts.for_edges()), CACHED_FOR)
+    Cmd::set_new(&keys::stream(&facts.id), json(&facts.for_edges()), ADMISSION_TTL)
 }
 
-/// The command that caches a stream key for admission as a change has left it: until it ends, at most for a minute.
+/// The command that caches a stream key after a change: until it expires, and for at most a minute.
 ///
-/// One that has ended is kept for the minute too, so that nobody who read it before can write it behind that.
+/// An expired key is cached for the full minute, so that an earlier read cannot write back its stale value.
 pub fn stream_key(hash: &str, key: &KeyCache) -> Cmd {
-    Cmd::set(&keys::stream_key(hash), json(key), Some(key_cached_for(key)))
+    Cmd::set(&keys::stream_key(hash), json(key), Some(key_ttl(key)))
 }
 
-/// The command that caches a stream key as it was read a moment ago.
+/// The command that caches a stream key after a read.
 pub fn stream_key_read(hash: &str, key: &KeyCache) -> Cmd {
-    Cmd::set_new(&keys::stream_key(hash), json(key), key_cached_for(key))
+    Cmd::set_new(&keys::stream_key(hash), json(key), key_ttl(key))
 }
 
-fn key_cached_for(key: &KeyCache) -> Duration {
+fn key_ttl(key: &KeyCache) -> Duration {
     match key.expires_at.map(|end| Duration::from_secs(end.saturating_sub(clock::unix()))) {
-        None | Some(Duration::ZERO) => CACHED_FOR,
-        Some(left) => left.min(CACHED_FOR),
+        None | Some(Duration::ZERO) => ADMISSION_TTL,
+        Some(left) => left.min(ADMISSION_TTL),
     }
 }
 
-/// The command by which a token becomes valid. One that is there already stays: it may be taken.
+/// The command that makes a token valid. An existing entry is kept, because it may be bound to a session.
 pub fn token(jti: &TokenId, expires_at: u64) -> Cmd {
     let left = expires_at.saturating_sub(clock::unix()).max(1);
     Cmd::set_new(&keys::token(jti), "1", Duration::from_secs(left))
 }
 
-/// Makes a token for a single use count as used, by nobody, unless somebody holds it.
+/// Marks a single-use token as used, unless a session holds it.
 const SPEND: &str = "
 local was = redis.call('GET', KEYS[1])
 if was and was ~= '1' then return 0 end
 redis.call('SET', KEYS[1], '0', 'PX', ARGV[1])
 return 1";
 
-/// The command by which a token for a single use is good for nobody any more: whether it was used cannot be known.
+/// The command that invalidates a single-use token when it is unknown whether it was used.
 pub fn spent(jti: &TokenId, expires_at: u64) -> Cmd {
     let left = expires_at.saturating_sub(clock::unix()).max(1);
     Cmd::eval(SPEND, &keys::token(jti)).num(Duration::from_secs(left).as_millis())
 }
 
-/// The commands by which a token stops being valid.
+/// The commands that revoke a token.
 pub fn revocation(token: &Token) -> Vec<Cmd> {
     vec![Cmd::del(&keys::token(&token.id)), Cmd::zadd(keys::REVOKED, revoked_until(token), token.id.to_string())]
 }

@@ -1,4 +1,4 @@
-//! Rows that wait in Redis for Postgres: capped streams of JSON.
+//! Queues of rows for PostgreSQL, held as JSON in capped Redis streams.
 
 use cluster::{Failure, claims::ports::StoreResult};
 use kit::kv::{Cmd, Kv, Reply};
@@ -14,7 +14,7 @@ pub fn add(queue: &str, row: &impl Serialize) -> Result<Cmd, serde_json::Error> 
     Ok(add.arg("*").arg("p").arg(json))
 }
 
-/// Moves all that waits into Postgres. A row may be stored twice.
+/// Moves all queued rows into Postgres. A row may be stored twice.
 pub async fn drain<T: DeserializeOwned, F>(kv: &Kv, queue: &str, store: impl Fn(Vec<T>) -> F) -> Result<(), Failure>
 where
     F: Future<Output = StoreResult<()>>,
@@ -40,7 +40,7 @@ where
     }
 }
 
-/// The id of an entry, and the row in it if it still reads as one.
+/// An entry's id, and its row if that can be parsed.
 fn read<T: DeserializeOwned>(entry: Reply) -> Result<(String, Option<T>), Failure> {
     let mut parts = entry.list()?.into_iter();
     let id = parts.next().and_then(|id| id.text().map(str::to_owned)).ok_or("an entry without id")?;

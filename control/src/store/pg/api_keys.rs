@@ -1,4 +1,4 @@
-//! API keys, by the hash of their text.
+//! API keys, stored as hashes.
 
 use super::{Db, Row, StoreResult, column};
 use proto::{
@@ -24,7 +24,7 @@ pub async fn list(db: &impl Db, of: UserId) -> StoreResult<Vec<ApiKey>> {
     db.run(&sql, &[&of]).await?.all(info)
 }
 
-/// Adds a key unless the account has `max`; `None` then.
+/// Adds a key. `None` if the account already has `max`.
 pub async fn insert(
     db: &impl Db,
     of: UserId,
@@ -32,7 +32,7 @@ pub async fn insert(
     (name, scopes): (&str, &[Scope]),
     max: i64,
 ) -> StoreResult<Option<ApiKey>> {
-    // Two requests at once take turns.
+    // Serializes concurrent requests.
     db.run("SELECT 1 FROM users WHERE id = $1 FOR UPDATE", &[&of]).await?;
     let texts: Vec<&str> = scopes.iter().map(|scope| scope.as_str()).collect();
     let sql = format!(
@@ -42,7 +42,7 @@ pub async fn insert(
     db.run(&sql, &[&of, &hash, &name, &texts, &max]).await?.first(info)
 }
 
-/// Removes one of an account's keys. False when it has no such key.
+/// Deletes all of an account's keys.
 pub async fn delete_all(db: &impl Db, of: UserId) -> StoreResult<()> {
     db.run("DELETE FROM api_keys WHERE user_id = $1", &[&of]).await.map(drop)
 }
@@ -51,7 +51,7 @@ pub async fn delete(db: &impl Db, of: UserId, id: Uuid) -> StoreResult<bool> {
     Ok(db.run("DELETE FROM api_keys WHERE user_id = $1 AND id = $2", &[&of, &id]).await?.changed == 1)
 }
 
-/// Whom a key stands for, and what it may do.
+/// A key's account and scopes.
 #[derive(Debug)]
 pub struct Holder {
     pub id: Uuid,
@@ -60,7 +60,7 @@ pub struct Holder {
     pub scopes: Vec<Scope>,
 }
 
-/// Finds a key of an enabled account, and notes its use once a minute.
+/// Finds a key of an enabled account, and records its use at most once a minute.
 pub async fn find(db: &impl Db, hash: &str) -> StoreResult<Option<Holder>> {
     let sql = "WITH noted AS (
                    UPDATE api_keys SET last_used_at = now()

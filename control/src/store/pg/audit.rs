@@ -1,19 +1,19 @@
-//! The audit log: written in the transaction of what it tells.
+//! The audit log. Each entry is written in the transaction of its change.
 
 use super::{Db, Param, Pg, StoreResult, Transaction, column};
 use proto::{UserId, api::AuditEntry};
 use serde_json::Value;
 use std::{fmt::Display, net::IpAddr};
 
-/// Who changes something, and from where.
+/// The user who makes a change, and their address.
 #[derive(Debug, Clone)]
 pub struct Actor {
     pub user: UserId,
     pub ip: IpAddr,
 }
 
-/// Writes what was done, e.g. `stream.rotate_key`, to what, e.g. `("stream", id)`, with more to tell that is no secret. `by` is `None` for the system and the
-/// command line.
+/// Logs an action, such as `stream.rotate_key`, on a target, such as `("stream", id)`. `detail` must contain no secrets. `by` is `None` for
+/// the system and the command line.
 pub async fn log(
     db: &impl Db,
     by: impl Into<Option<&Actor>>,
@@ -42,9 +42,9 @@ pub async fn commit(
 pub struct Filter {
     pub before: Option<i64>,
     pub actor: Option<UserId>,
-    /// About this, e.g. `stream/cam1`.
+    /// The affected resource, such as `stream/cam1`.
     pub target: Option<String>,
-    /// All of them must be there, in any case.
+    /// All must match, ignoring case.
     pub words: Vec<String>,
 }
 

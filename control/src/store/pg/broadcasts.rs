@@ -1,4 +1,4 @@
-//! Broadcasts: what was published, from start to end. Rows begin and end inside the claim statements.
+//! The history of broadcasts. The claim statements start and end them.
 
 use super::{Pg, StoreResult};
 use proto::{BroadcastId, SessionId, StreamId, api::Broadcast};
@@ -26,7 +26,7 @@ pub async fn list(
     })
 }
 
-/// Has a broadcast that ended otherwise count as kicked: its publisher, who may be about to come back, was told to go.
+/// Marks an already ended broadcast as kicked, because its publisher, who may be about to reconnect, was kicked.
 pub async fn kicked(pg: &Pg, session: SessionId) -> StoreResult<()> {
     let sql = "UPDATE broadcasts SET reason = 'kicked'
                WHERE session_id = $1 AND ended_at IS NOT NULL AND reason NOT IN ('revoked', 'taken_over')";

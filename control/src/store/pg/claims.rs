@@ -1,9 +1,8 @@
-//! Publisher claims in Postgres: one statement a change, each carrying out a rule of [`cluster::claims::rules`] under the row's own lock.
+//! Publisher claims. Each change is one statement that applies a rule of [`cluster::claims::rules`] under the row's lock.
 //!
-//! A statement answers with what it did *and* with the row as it was before, so that the rule can say why when it did nothing. Epochs only
-//! ever go up here: no statement writes one but `epoch + 1` or the same.
+//! A statement returns its effect *and* the previous row, so that the rule can explain why nothing changed. Epochs never decrease.
 
-/// How a statement begins that gives $1 to a publisher: a stream that was deleted, or whose owner is disabled, is none.
+/// The start of a statement that gives stream $1 to a publisher. It excludes deleted streams and those of disabled owners.
 macro_rules! wanted {
     () => {
         "
@@ -45,7 +44,7 @@ macro_rules! eviction {
     };
 }
 
-/// How such a statement ends.
+/// The end of such a statement.
 macro_rules! before {
     () => {
         concat!(
@@ -77,15 +76,15 @@ use proto::{
 use rows::{asked, claim, credential_words, ended, held};
 use std::collections::BTreeMap;
 
-/// The state by which `claims_room` refuses (migration 5).
+/// The SQLSTATE that `claims_room` raises (migration 5).
 const OVER_BOUND: &str = "KS001";
 
-/// $1 stream, $2 session, $3 node, $4 service, $5 client (NULL: reserve), $6 edge, $7 protocol, $8 address, $9 credential kind, $10 credential,
-/// $11 broadcast (with $5), $12 seconds reserved, $13 and $14 epoch and state of a holder to put out; $15 to $19 the nodes that make the mean
-/// (NULL: no bound), per cent of it, the node's weight, all their weights, streams the node may have; $20 why the holder's broadcast ends, unless its
-/// edge has given a reason; $21 the reconnect window in milliseconds; $22 it is a backup encoder.
+/// $1 stream, $2 session, $3 node, $4 service, $5 client (NULL: reserve), $6 edge, $7 protocol, $8 address, $9 credential kind, $10
+/// credential, $11 broadcast (with $5), $12 seconds reserved, $13 and $14 epoch and state of a holder to evict; $15 to $19 the nodes in the
+/// mean (NULL: no bound), the bound in percent, the node's weight, the total weight, the node's stream limit; $20 why the holder's
+/// broadcast ends, unless its edge has given a reason; $21 the reconnect window in milliseconds; $22 it is a backup encoder.
 ///
-/// `claims_room` is asked with the node of the row just taken, so after the claim's own lock; it fails the whole statement.
+/// `claims_room` is called with the node of the row just taken, so it runs after the claim is locked. Its error aborts the whole statement.
 const TAKE: &str = concat!(
     wanted!(),
     ", before AS (
@@ -135,9 +134,9 @@ SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.node AS taken_node, t.serv
     before!()
 );
 
-/// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 epoch of the ticket, $7 broadcast, $8 the ticket's time is over.
+/// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 epoch of the ticket, $7 broadcast, $8 the ticket has expired.
 ///
-/// A live publisher whose ticket has a higher epoch has moved: its broadcast goes on, and its old connection is owed a kick.
+/// A live publisher whose ticket has a higher epoch has moved: its broadcast continues, and a kick is queued for its old connection.
 const CONFIRM: &str = concat!(
     wanted!(),
     ", before AS (
@@ -169,7 +168,7 @@ SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.broadcast_id AS taken_broa
 );
 
 impl ClaimStore for Pg {
-    /// Room is counted under the lock of the node's load, so it holds among all control nodes.
+    /// Capacity is checked under the node's load lock, so the bound holds across all control-apis.
     async fn reserve(
         &self,
         by: &Publisher<'_>,
@@ -235,7 +234,7 @@ impl ClaimStore for Pg {
         self.urgent(sql::REPLAY, &params).await?.one(asked)
     }
 
-    /// Where SRS does not know yet (a session that was asked to end, a reason like kicked, revoked or moved), the kick is written down in the same statement.
+    /// If SRS does not know of the end yet (it was requested, or is a kick, revocation or move), the same statement queues a kick.
     async fn end(&self, which: Which<'_>, reason: EndReason) -> StoreResult<Vec<Ended>> {
         let owe = matches!(reason, EndReason::Kicked | EndReason::Revoked | EndReason::StreamMoved)
             || matches!(which, Which::Session(_));
@@ -317,7 +316,7 @@ impl ClaimStore for Pg {
     }
 }
 
-/// With a `fence` that very holder is put out: its kick is written down and its broadcast ended in the same statement.
+/// With a `fence`, evicts exactly that holder: the same statement queues its kick and ends its broadcast.
 async fn take(
     pg: &Pg,
     by: &Publisher<'_>,
@@ -328,7 +327,7 @@ async fn take(
     let (kind, credential) = credential_words(by.credential);
     let (client, broadcast) = live.unzip();
     let epoch = fence.map(|fence| fence.epoch);
-    // Nobody took the stream from it, and it has not ended it either.
+    // The holder was not taken over, and did not end the stream itself.
     let lost = |reason| if reason == EndReason::ClientLeft { EndReason::ConnectionLost } else { reason };
     let reason = fence.map(|fence| lost(fence.reason));
     let state = fence.map(|fence| if fence.live { "live" } else { "reserved" });
@@ -363,7 +362,7 @@ async fn take(
     pg.urgent(TAKE, &params).await?.one(asked)
 }
 
-/// Frees a reservation that its edge gave up; another epoch or a confirmed claim is left alone. True if it was held.
+/// Releases an edge's reservation, unless the epoch differs or the claim is confirmed. Returns whether it was released.
 pub async fn give_up(pg: &Pg, stream: &StreamId, session: SessionId, epoch: u64) -> StoreResult<bool> {
     let sql =
         "UPDATE claims SET state = 'free', session_id = NULL, client_id = NULL, reserved_until = NULL, since = now()
@@ -371,7 +370,7 @@ pub async fn give_up(pg: &Pg, stream: &StreamId, session: SessionId, epoch: u64)
     Ok(pg.urgent(sql, &[stream, &session, &epoch]).await?.changed > 0)
 }
 
-/// Frees reservations that ran out; how many. What another control node frees right now is left to it.
+/// Frees expired reservations, and returns their number. Skips rows that another control-api has locked.
 pub async fn expire(pg: &Pg) -> StoreResult<u64> {
     let sql = "WITH old AS (SELECT stream_id FROM claims WHERE state = 'reserved' AND reserved_until <= now() FOR UPDATE SKIP LOCKED)
                UPDATE claims SET state = 'free', session_id = NULL, client_id = NULL, reserved_until = NULL, since = now()

@@ -1,4 +1,4 @@
-//! Connections that SRS still has to be told to drop. A row is written before the refusal that it follows from is answered.
+//! Pending kicks: connections that SRS must still be told to close. A kick is stored before the rejection that causes it is sent.
 
 use super::{Pg, Row, StoreResult};
 use cluster::{
@@ -8,9 +8,9 @@ use cluster::{
 use proto::{NodeId, ServiceId};
 use std::time::Duration;
 
-/// Tries of one control node before another may take a kick over, in seconds: longer than a try takes.
+/// Seconds before another control-api may take over a kick. This is longer than an attempt can take.
 const LEASE_SECONDS: i64 = 5;
-/// After this long a kick is given up, in seconds: SRS forgets a WebRTC session without media after 35 s by itself.
+/// Seconds after which a kick expires. SRS itself drops a WebRTC session after 35 s without media.
 const GIVE_UP_SECONDS: i64 = 600;
 
 impl KickQueue for Pg {
@@ -24,7 +24,7 @@ impl KickQueue for Pg {
         self.urgent(sql, &[&nodes, &services, &ids, &reason, &delay_ms]).await.map(drop)
     }
 
-    /// Takes them for [`LEASE_SECONDS`], so that no two control nodes try one at once.
+    /// Leases them for [`LEASE_SECONDS`], so that only one control-api attempts each.
     async fn due_kicks(&self, max: u8, unreachable: &[NodeId]) -> StoreResult<Vec<DueKick>> {
         let sql = "UPDATE owed_kicks SET next_at = now() + make_interval(secs => $2), tries = tries + 1
                    WHERE id IN (SELECT id FROM owed_kicks WHERE next_at <= now() AND node <> ALL ($3) ORDER BY next_at LIMIT $1 FOR UPDATE SKIP LOCKED)
@@ -51,7 +51,7 @@ fn connection(row: &Row) -> StoreResult<ConnectionId> {
     read!(row, ConnectionId { node, service, client })
 }
 
-/// Gives up what is too old; whom.
+/// Deletes expired kicks, and returns their connections.
 pub async fn give_up(pg: &Pg) -> StoreResult<Vec<ConnectionId>> {
     let sql = "DELETE FROM owed_kicks WHERE created_at < now() - make_interval(secs => $1)
                RETURNING node, service, client_id AS client";

@@ -43,12 +43,12 @@ fn enrolment(row: &Row) -> StoreResult<Enrolment> {
     )
 }
 
-/// All of them, by id.
+/// All nodes, ordered by id.
 pub async fn all(db: &impl Db) -> StoreResult<Vec<Enrolment>> {
     db.run(&format!("SELECT {COLUMNS} FROM nodes ORDER BY id"), &[]).await?.all(enrolment)
 }
 
-/// One, locked until the transaction ends.
+/// Reads a node, and locks it until the transaction ends.
 pub async fn lock(db: &impl Db, id: &NodeId) -> StoreResult<Option<Enrolment>> {
     db.run(&format!("SELECT {COLUMNS} FROM nodes WHERE id = $1 FOR UPDATE"), &[id]).await?.first(enrolment)
 }
@@ -57,9 +57,9 @@ pub async fn count(db: &impl Db) -> StoreResult<i64> {
     db.run("SELECT count(*) AS n FROM nodes", &[]).await?.one(|row| column(row, "n"))
 }
 
-/// Enrols a node unless it is; one with another secret gets this one, and the other goes on for the overlap. All else in its row stays.
+/// Enrols a node, or rotates its secret with an overlap if that differs. Other columns are unchanged.
 ///
-/// True when it was enrolled, false when it got another secret, `None` when nothing changed.
+/// Returns true if it was enrolled, false if its secret was rotated, and `None` if nothing changed.
 pub async fn bootstrap(
     db: &impl Db,
     id: &NodeId,
@@ -76,7 +76,7 @@ pub async fn bootstrap(
     answer.first(|row| column(row, "enrolled"))
 }
 
-/// Adds one; false when the id is taken. Secrets other than the present one, cordon and time are left to the table.
+/// Adds a node; false if the id is taken. The previous secret, cordon and enrolment time get their column defaults.
 pub async fn insert(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
     let sql = "INSERT INTO nodes (id, api, http, rtmp, srt, rtc, public, weight, zone, streams_max, clients_max, bandwidth_kbps_max,
                    srt_encrypted, region, secret_hash)
@@ -84,7 +84,7 @@ pub async fn insert(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
     write(db, sql, node, Some(&node.secrets.current)).await
 }
 
-/// Writes what an operator may change: addresses, weight, zone, limits. False when there is none.
+/// Updates a node's addresses, weight, zone, region and limits. False if it does not exist.
 pub async fn update(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
     let sql =
         "UPDATE nodes SET api = $2, http = $3, rtmp = $4, srt = $5, rtc = $6, public = $7, weight = $8, zone = $9,
@@ -117,7 +117,8 @@ async fn write(db: &impl Db, sql: &str, node: &Enrolment, secret: Option<&String
     Ok(db.run(sql, &params).await?.changed == 1)
 }
 
-/// Gives a node another secret; the one before goes on for the overlap, at once over when that is zero. Until when; `None` when there is no node.
+/// Replaces a node's secret. The old one stays valid for the overlap, which may be zero. Returns its expiry, or `None` if the node does not
+/// exist.
 pub async fn rotate(db: &impl Db, id: &NodeId, hash: &str, overlap: Duration) -> StoreResult<Option<OffsetDateTime>> {
     let sql = "UPDATE nodes SET secret_hash = $2, secret_previous_hash = secret_hash,
                    secret_previous_until = now() + $3 * interval '1 second' WHERE id = $1
@@ -126,28 +127,28 @@ pub async fn rotate(db: &impl Db, id: &NodeId, hash: &str, overlap: Duration) ->
     answer.first(|row| column(row, "secret_previous_until"))
 }
 
-/// Waits until no other cordon is under way, for the rest of the transaction, and says which nodes are cordoned.
+/// Serializes cordons until the transaction ends, and returns the cordoned nodes.
 ///
-/// Memberships say it a moment later, and two control-apis asked at once would each leave the other's node in.
+/// The membership lags behind, so two concurrent requests would each assume that the other's node stays available.
 pub async fn lock_cordons(db: &impl Db) -> StoreResult<BTreeSet<NodeId>> {
     db.run("SELECT pg_advisory_xact_lock(1801748582)", &[]).await?;
     let cordoned = db.run("SELECT id FROM nodes WHERE cordoned_at IS NOT NULL", &[]).await?;
     Ok(cordoned.all(|row| column(row, "id"))?.into_iter().collect())
 }
 
-/// Cordons a node: no new streams; with a deadline, what is left on it then is kicked. False when there is none.
+/// Cordons a node. With a deadline, the sessions that remain then are kicked. False if it does not exist.
 pub async fn cordon(db: &impl Db, id: &NodeId, deadline: Option<OffsetDateTime>) -> StoreResult<bool> {
     let sql = "UPDATE nodes SET cordoned_at = coalesce(cordoned_at, now()), drain_deadline = $2 WHERE id = $1";
     Ok(db.run(sql, &[id, &deadline]).await?.changed == 1)
 }
 
-/// Takes a cordon back. False when there is no node.
+/// Removes a cordon. False if the node does not exist.
 pub async fn uncordon(db: &impl Db, id: &NodeId) -> StoreResult<bool> {
     let sql = "UPDATE nodes SET cordoned_at = NULL, drain_deadline = NULL WHERE id = $1";
     Ok(db.run(sql, &[id]).await?.changed == 1)
 }
 
-/// Removes a node. False when there is none.
+/// Removes a node. False if it does not exist.
 pub async fn delete(db: &impl Db, id: &NodeId) -> StoreResult<bool> {
     Ok(db.run("DELETE FROM nodes WHERE id = $1", &[id]).await?.changed == 1)
 }

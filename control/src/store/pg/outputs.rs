@@ -1,4 +1,4 @@
-//! Outputs of streams. Edges take them as work while their streams are live, as with recordings.
+//! Restream outputs. Edges lease them while their streams are live, as with recordings.
 
 use super::{Column, Db, Row, StoreResult, column};
 use proto::{
@@ -32,13 +32,13 @@ fn output(row: &Row) -> StoreResult<Output> {
     )
 }
 
-/// Of a stream, oldest first.
+/// A stream's outputs, oldest first.
 pub async fn list(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<Output>> {
     let sql = format!("SELECT {COLUMNS} FROM outputs WHERE stream_id = $1 ORDER BY created_at, id");
     db.run(&sql, &[stream]).await?.all(output)
 }
 
-/// Adds one unless the stream has `max`; `None` then. Two at once may both be the last.
+/// Adds an output. `None` if the stream already has `max`. Concurrent requests can both take the last slot.
 pub async fn insert(
     db: &impl Db,
     (id, stream): (Uuid, &StreamId),
@@ -84,7 +84,7 @@ pub async fn disable_all(db: &impl Db, stream: &StreamId) -> StoreResult<()> {
     db.run("UPDATE outputs SET enabled = false WHERE stream_id = $1", &[stream]).await.map(drop)
 }
 
-/// Removes one; its name if it was there.
+/// Deletes an output, and returns its name if it existed.
 pub async fn delete(db: &impl Db, stream: &StreamId, id: Uuid) -> StoreResult<Option<String>> {
     let sql = "DELETE FROM outputs WHERE stream_id = $1 AND id = $2 RETURNING name";
     db.run(sql, &[stream, &id]).await?.first(|row| column(row, "name"))
@@ -100,7 +100,7 @@ pub async fn report(db: &impl Db, edge: &EdgeId, report: &OutputReport) -> Store
     db.run(sql, &[&report.id, edge, &state, &report.kbps, &report.error]).await.map(drop)
 }
 
-/// An output that is an edge's, its key still sealed.
+/// An output leased to an edge, with its key still sealed.
 #[derive(Debug)]
 pub struct Leased {
     pub id: Uuid,

@@ -4,7 +4,7 @@ use super::{Db, StoreResult, column};
 use proto::{StreamId, UserId, internal::Cover};
 use uuid::Uuid;
 
-/// Whose a picture is.
+/// The owner of a picture.
 #[derive(Debug, Clone, Copy)]
 pub enum Of<'a> {
     User(UserId),
@@ -20,7 +20,7 @@ impl<'a> Of<'a> {
     }
 }
 
-/// Puts a picture in the place of the one before; its id.
+/// Replaces the picture, and returns the new id.
 pub async fn put(db: &impl Db, of: Of<'_>, kind: &str, bytes: &[u8]) -> StoreResult<Uuid> {
     remove(db, of).await?;
     let (user, stream) = of.columns();

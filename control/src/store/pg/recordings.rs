@@ -1,4 +1,4 @@
-//! Recordings. Triggers begin them with their broadcasts; edges take them as work, for as long as a lease lasts.
+//! Recordings. Triggers start them with their broadcasts, and edges lease them.
 
 pub mod checks;
 pub mod leases;
@@ -59,7 +59,7 @@ impl Audience {
     }
 }
 
-/// Without its addresses.
+/// Leaves the URLs empty.
 fn recording(row: &Row) -> StoreResult<Recording> {
     let (hls, mp4, picture) = Default::default();
     read!(
@@ -134,7 +134,7 @@ pub async fn get(
     db.run(&sql, &[stream, &id]).await?.first(|row| audience.read(row))
 }
 
-/// Begins to record a live stream, unless somebody did; `None` when it is not live.
+/// Starts recording a live stream, unless it is already being recorded. `None` if it is not live.
 pub async fn start(db: &impl Db, stream: &StreamId) -> StoreResult<Option<Recording>> {
     let sql = "INSERT INTO recordings (stream_id, title) SELECT id, title FROM streams
                WHERE id = $1 AND EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = $1 AND (ended_at IS NULL OR interrupted))
@@ -171,7 +171,7 @@ pub async fn update(
     db.run(&sql, &[stream, &id, title, private, keep]).await?.first(recording)
 }
 
-/// Has a recording's files deleted; its title if there is one.
+/// Marks a recording for deletion, and returns its title if it exists.
 pub async fn delete(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreResult<Option<String>> {
     let sql = "UPDATE recordings SET deleted_at = now(), stopped_at = coalesce(stopped_at, now())
                WHERE stream_id = $1 AND id = $2 AND deleted_at IS NULL RETURNING title";
@@ -187,7 +187,7 @@ pub async fn stop_ended(pg: &Pg) -> StoreResult<()> {
     pg.run(sql, &[&DURATION_SECONDS_MIN, &LEGACY_WINDOW_SECONDS]).await.map(drop)
 }
 
-/// Forgets recordings whose files an edge deleted.
+/// Removes the rows of recordings whose files an edge has deleted.
 pub async fn forget(db: &impl Db, ids: &[RecordingId]) -> StoreResult<()> {
     db.run("DELETE FROM recordings WHERE id = ANY ($1) AND deleted_at IS NOT NULL", &[&ids]).await.map(drop)
 }

@@ -14,12 +14,12 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 proto::labels! {
-    /// Why a family ends, in the database's words.
+    /// Why a family was revoked, as stored in the database.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Ended {
         Logout = "logout",
         LogoutEverywhere = "logout_everywhere",
-        /// A token came back after its use.
+        /// A token was reused.
         Reuse = "reuse",
         Password = "password",
         Disabled = "disabled",
@@ -34,16 +34,16 @@ pub struct Found {
     pub user: UserId,
 }
 
-/// Begins a sign-in by the password of this hash; false when it is another by now, or the account is disabled.
+/// Starts a sign-in. False if the password hash has changed, or the account is disabled.
 ///
-/// The account's row is locked until the transaction ends, so that whoever changes it ends this sign-in too.
+/// The account's row is locked until the transaction ends, so that a concurrent change revokes this sign-in too.
 pub async fn insert_family(db: &impl Db, family: Uuid, user: UserId, password_hash: &str) -> StoreResult<bool> {
     let sql = "INSERT INTO refresh_families (id, user_id)
                SELECT $1, id FROM users WHERE id = $2 AND password_hash = $3 AND disabled_at IS NULL FOR SHARE";
     Ok(db.run(sql, &[&family, &user, &password_hash]).await?.changed == 1)
 }
 
-/// The role of whoever is signed in by a family; `None` when it is over or its account disabled.
+/// The role of a sign-in's account. `None` if the sign-in has ended, or the account is disabled.
 pub async fn role_of(db: &impl Db, family: Uuid) -> StoreResult<Option<UserRole>> {
     let sql = "SELECT u.role FROM refresh_families f JOIN users u ON u.id = f.user_id
                WHERE f.id = $1 AND f.revoked_at IS NULL AND u.disabled_at IS NULL";
@@ -56,13 +56,13 @@ pub async fn began_after(db: &impl Db, family: Uuid, since: OffsetDateTime) -> S
     Ok(db.run(sql, &[&family, &since]).await?.changed == 1)
 }
 
-/// Stores a token of a family. One that is there already is left alone: the same successor was made twice.
+/// Stores a family's token. A duplicate is ignored, because the same successor can be derived twice.
 pub async fn insert(db: &impl Db, token: &RefreshToken, family: Uuid, expires_at: OffsetDateTime) -> StoreResult<()> {
     let sql = "INSERT INTO refresh_tokens (hash, family_id, expires_at) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING";
     db.run(sql, &[&token.hash(), &family, &expires_at]).await.map(drop)
 }
 
-/// Finds a token and locks it until the transaction ends, so that of two refreshes at once one sees the other's.
+/// Finds a token and locks it until the transaction ends, which serializes concurrent refreshes.
 pub async fn lock(db: &impl Db, token: &RefreshToken) -> StoreResult<Option<Found>> {
     let sql = "SELECT t.family_id AS family, t.expires_at, t.used_at AS at, t.used_client, t.successor_salt AS salt, f.user_id AS user,
                       f.revoked_at IS NOT NULL AS revoked
@@ -84,13 +84,13 @@ pub async fn mark_used(db: &impl Db, token: &RefreshToken, by: &RefreshUse) -> S
     db.run(sql, &[&token.hash(), &by.at, &by.client, &by.salt]).await.map(drop)
 }
 
-/// Notes that a sign-in is used, with what and from where.
+/// Records the time, device and address of a sign-in's use.
 pub async fn set_used(db: &impl Db, family: Uuid, device: Device, ip: IpAddr) -> StoreResult<()> {
     let sql = "UPDATE refresh_families SET used_at = now(), browser = $2, system = $3, ip = $4 WHERE id = $1";
     db.run(sql, &[&family, &device.browser, &device.system, &ip]).await.map(drop)
 }
 
-/// Where a user is signed in, newest first. `current` is the sign-in of whoever asks.
+/// A user's sign-ins, newest first. `current` is the caller's.
 pub async fn list(
     db: &impl Db,
     user: UserId,
@@ -108,7 +108,7 @@ pub async fn list(
     answer.all(|row| read!(row, SignIn { id, current, browser, system, ip, created_at, last_used_at }))
 }
 
-/// Ends a sign-in of a user, and forgets where it was; false when they have no such sign-in.
+/// Ends a sign-in, and erases its device and address. False if the user has no such sign-in.
 pub async fn end_family(db: &impl Db, user: UserId, family: Uuid, why: Ended) -> StoreResult<bool> {
     let sql =
         "UPDATE refresh_families SET revoked_at = now(), revoked_reason = $3, browser = NULL, system = NULL, ip = NULL
@@ -116,7 +116,7 @@ pub async fn end_family(db: &impl Db, user: UserId, family: Uuid, why: Ended) ->
     Ok(db.run(sql, &[&family, &user, &why.as_str()]).await?.changed == 1)
 }
 
-/// Ends every sign-in of a user, but the one to `spare`.
+/// Ends all of a user's sign-ins except `spare`.
 pub async fn end_all(db: &impl Db, user: UserId, spare: Option<Uuid>, why: Ended) -> StoreResult<()> {
     let sql =
         "UPDATE refresh_families SET revoked_at = now(), revoked_reason = $2, browser = NULL, system = NULL, ip = NULL
@@ -124,7 +124,7 @@ pub async fn end_all(db: &impl Db, user: UserId, spare: Option<Uuid>, why: Ended
     db.run(sql, &[&user, &why.as_str(), &spare]).await.map(drop)
 }
 
-/// Forgets tokens that expired more than a week ago, and families that have none left.
+/// Deletes tokens that expired more than a week ago, and families that have none left.
 pub async fn forget_old(db: &impl Db) -> StoreResult<()> {
     db.run("DELETE FROM refresh_tokens WHERE expires_at < now() - interval '7 days'", &[]).await?;
     let sql = "DELETE FROM refresh_families f WHERE created_at < now() - interval '37 days'

@@ -1,11 +1,11 @@
-//! Codes that set a new password: hashes only, one an account.
+//! Password reset codes, stored as hashes, one per account.
 
 use super::{Db, StoreResult};
 use crate::domain::account::ResetCode;
 use proto::UserId;
 use time::OffsetDateTime;
 
-/// Puts a code in the place of the account's one before; false when there is no such account.
+/// Replaces the account's code. False if the account does not exist.
 pub async fn put(db: &impl Db, of: UserId, code: &ResetCode, expires_at: OffsetDateTime) -> StoreResult<bool> {
     let sql = "INSERT INTO password_resets (user_id, hash, expires_at) SELECT id, $2, $3 FROM users WHERE id = $1
                ON CONFLICT (user_id) DO UPDATE SET hash = excluded.hash, expires_at = excluded.expires_at, self_service = false";
@@ -29,7 +29,7 @@ pub async fn find(db: &impl Db, code: &ResetCode) -> StoreResult<Option<Found>> 
     db.run(sql, &[&code.hash()]).await?.first(|row| read!(row, Found { user_id, self_service }))
 }
 
-/// Uses a code up; false when it is not good.
+/// Consumes a code. False if it is invalid.
 pub async fn take(db: &impl Db, code: &ResetCode) -> StoreResult<bool> {
     let sql = "DELETE FROM password_resets WHERE hash = $1 AND expires_at > now()";
     Ok(db.run(sql, &[&code.hash()]).await?.changed == 1)

@@ -1,23 +1,23 @@
-//! Points of streams' history.
+//! Samples of streams' viewers and bitrates.
 
 use super::{Pg, Row, StoreResult};
 use proto::{StreamId, api::Sample};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-/// A point of one stream; also how it waits in Redis while Postgres is away.
+/// One sample of a stream. It is queued in Redis in this form while PostgreSQL is unavailable.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Point {
     pub stream: StreamId,
     pub at_ms: u64,
     pub viewers: u64,
-    /// Kilobits a second from the publisher.
+    /// The publisher's bitrate in kbit/s.
     pub kbps_in: i64,
-    /// Kilobits a second to all viewers.
+    /// The total bitrate to viewers in kbit/s.
     pub kbps_out: i64,
 }
 
-/// Stores points and lifts the running broadcasts' peaks. A point that is stored already, or of a stream that never was, is left out.
+/// Stores samples, and updates the peaks of running broadcasts. Ignores duplicates and unknown streams.
 pub async fn insert(pg: &Pg, points: &[Point]) -> StoreResult<()> {
     let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let numbers = |read: &dyn Fn(&Point) -> i64| points.iter().map(read).collect::<Vec<_>>();
@@ -56,7 +56,7 @@ pub async fn list(
     pg.urgent(sql, &[stream, &from, &to, &rows_max]).await?.all(sample)
 }
 
-/// What all streams had together between two times, a point for each `step` of seconds, oldest first.
+/// Totals over all streams between two times, with one point per `step` seconds, oldest first.
 pub async fn together(pg: &Pg, from: OffsetDateTime, to: OffsetDateTime, step: i64) -> StoreResult<Vec<Sample>> {
     // Each stream has one sample in the first 10 s of a step.
     let sql = "SELECT to_timestamp(step * $3) AS at, sum(viewers)::int8 AS viewers, sum(kbps_in)::int8 AS kbps_in,

@@ -8,17 +8,17 @@ proto::labels! {
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Kind {
         Cluster = "cluster",
-        /// The secret behind stream keys' checks.
+        /// The secret for the check values of stream keys.
         StreamKey = "stream_key",
         /// An Ed25519 key that signs publish and play tokens.
         TokenKey = "token_key",
     }
 }
 
-/// One secret that is current, pending or still honoured.
+/// A secret that is current, pending, or in its overlap.
 #[derive(Debug)]
 pub struct SecretRow {
-    /// Names it; a token key's `kid`.
+    /// Also the `kid` of a token key.
     pub id: Uuid,
     /// [`Kind::as_str`].
     pub kind: String,
@@ -26,13 +26,13 @@ pub struct SecretRow {
     pub public_key: Option<Vec<u8>>,
     /// See [`crate::secrets::seal`].
     pub sealed: Vec<u8>,
-    /// Makes; else it only opens.
+    /// Whether its activation time has passed. Until then, it only verifies.
     pub active: bool,
-    /// When it is forgotten, if it was rotated away.
+    /// When it expires, if it has been replaced.
     pub honoured_until: Option<OffsetDateTime>,
 }
 
-/// All secrets that are not over, newest first. The database's clock decides which are active, so that all processes agree.
+/// All unexpired secrets, newest first. The database's clock decides which are active, so that all processes agree.
 pub async fn all(db: &impl Db) -> StoreResult<Vec<SecretRow>> {
     let sql = "SELECT id, kind, public_key, sealed, active_from <= now() AS active, honoured_until FROM secrets
                WHERE honoured_until IS NULL OR honoured_until > now() ORDER BY active_from DESC";
@@ -42,11 +42,11 @@ pub async fn all(db: &impl Db) -> StoreResult<Vec<SecretRow>> {
 
 /// Lets one transaction at a time change secrets.
 pub async fn lock(db: &impl Db) -> StoreResult<()> {
-    // A number of our own; any would do that nothing else in this database locks.
+    // The number is arbitrary, but must be unique in this database.
     db.run("SELECT pg_advisory_xact_lock(1801748581)", &[]).await.map(drop)
 }
 
-/// Adds a secret that makes from `active_in_seconds` on.
+/// Adds a secret that becomes active after `active_in_seconds`.
 pub async fn insert(
     db: &impl Db,
     id: Uuid,
@@ -60,14 +60,14 @@ pub async fn insert(
     db.run(sql, &[&id, &kind.as_str(), &public_key, &sealed, &active_in_seconds]).await.map(drop)
 }
 
-/// Rotates the current secret of a kind away: honoured for `seconds` more.
+/// Retires the current secret of a kind. It stays valid for `seconds`.
 pub async fn retire(db: &impl Db, kind: Kind, seconds: i64) -> StoreResult<()> {
     let sql = "UPDATE secrets SET honoured_until = now() + $2 * interval '1 second'
                WHERE kind = $1 AND honoured_until IS NULL";
     db.run(sql, &[&kind.as_str(), &seconds]).await.map(drop)
 }
 
-/// Forgets at once what was rotated away earlier.
+/// Expires previously retired secrets immediately.
 pub async fn drop_retired(db: &impl Db, kind: Kind) -> StoreResult<()> {
     let sql = "UPDATE secrets SET honoured_until = now() WHERE kind = $1 AND honoured_until > now()";
     db.run(sql, &[&kind.as_str()]).await.map(drop)

@@ -1,14 +1,14 @@
-//! Stream keys, by the hash of their text.
+//! Stream keys, stored as hashes.
 
 use super::{Db, Row, StoreResult, column};
 use proto::{StreamId, UserId, api::KeyInfo, fleet::KeyCache};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// Most keys in a list: those with a name are few, but each rotation may leave one for a week.
+/// The maximum number of listed keys. Named keys are few, but each rotation can leave a key valid for a week.
 const LISTED_MAX: i64 = 200;
 
-/// Stores a new key. Without a name it is the stream's main key, and the one before must have been retired.
+/// Stores a new key. Without a name it is the stream's main key, and the previous one must have been retired.
 pub async fn insert(
     db: &impl Db,
     stream: &StreamId,
@@ -50,14 +50,14 @@ pub async fn count_named(db: &impl Db, stream: &StreamId) -> StoreResult<i64> {
     db.run(sql, &[stream]).await?.one(|row| column(row, "n"))
 }
 
-/// A key that was retired, and when it ends.
+/// A retired key and its expiry.
 #[derive(Debug, Clone)]
 pub struct Retired {
     pub hash: String,
     pub until: OffsetDateTime,
 }
 
-/// Which of a stream's keys end.
+/// Which of a stream's keys to retire.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Which {
     /// The main key, and those it replaced.
@@ -89,7 +89,7 @@ pub async fn find(db: &impl Db, hash: &str) -> StoreResult<Option<KeyCache>> {
     db.run(sql, &[&hash]).await?.first(cache)
 }
 
-/// Keys that ended in the last 2 minutes, by their hash: twice as long as a cache of them is believed.
+/// Keys that expired in the last 2 minutes, which is twice their cache TTL, with their hashes.
 pub async fn ended_lately(db: &impl Db) -> StoreResult<Vec<(String, KeyCache)>> {
     let sql =
         "SELECT hash, stream_id AS stream, floor(extract(epoch FROM expires_at))::int8 AS expires_at FROM stream_keys

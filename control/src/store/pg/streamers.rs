@@ -1,4 +1,4 @@
-//! Handles, and what everybody may see of an account.
+//! Handles and public profiles.
 
 use super::{
     Db, StoreResult, column,
@@ -13,7 +13,7 @@ pub async fn handle_of(db: &impl Db, id: UserId) -> StoreResult<Option<String>> 
     db.run("SELECT handle FROM users WHERE id = $1", &[&id]).await?.first(|row| column(row, "handle"))
 }
 
-/// Gives an account another handle, and keeps the one before for 90 days; false when it is somebody else's.
+/// Changes an account's handle, and reserves the previous one for 90 days. False if the handle is taken.
 pub async fn set_handle(db: &impl Db, id: UserId, handle: &str) -> StoreResult<bool> {
     let free = db.run("SELECT handle_is_free($1, $2) AS free", &[&handle, &id]).await?;
     if !free.one(|row| column(row, "free"))? {
@@ -30,7 +30,7 @@ pub async fn set_handle(db: &impl Db, id: UserId, handle: &str) -> StoreResult<b
     Ok(true)
 }
 
-/// An account that is enabled and has a public stream, by its handle or the one before. Its streams and broadcasts are left out.
+/// An account that is enabled and has a public stream, by its current or previous handle. Its streams and broadcasts are left out.
 pub async fn find(db: &impl Db, handle: &str) -> StoreResult<Option<(UserId, Streamer)>> {
     let sql = "SELECT u.id, u.handle, u.display_name, (SELECT id FROM pictures WHERE user_id = u.id) AS picture FROM users u
                WHERE u.id = coalesce((SELECT id FROM users WHERE handle = $1),

@@ -1,4 +1,4 @@
-//! Streams, with who publishes them now.
+//! Streams and their current publishers.
 
 use super::{Db, Row, StoreResult, column};
 use crate::domain::{
@@ -171,7 +171,7 @@ pub async fn rehearsing(db: &impl Db) -> StoreResult<Vec<Facts>> {
     db.run(&sql, &[]).await?.all(facts)
 }
 
-/// Streams that changed in the last 2 minutes, twice as long as a cache of them is believed, and whether each is deleted or hidden.
+/// Streams that changed in the last 2 minutes, which is twice their cache TTL, and whether each is deleted or hidden.
 pub async fn changed_lately(db: &impl Db) -> StoreResult<Vec<(Facts, bool)>> {
     let sql = format!("SELECT {FACTS}, deleted_at IS NOT NULL
                    OR EXISTS (SELECT 1 FROM users u WHERE u.id = owner_id AND u.disabled_at IS NOT NULL) AS deleted FROM streams
@@ -192,7 +192,7 @@ pub async fn touch_all(db: &impl Db, owner: UserId) -> StoreResult<Vec<Facts>> {
     db.run(&sql, &[&owner]).await?.all(facts)
 }
 
-/// Locks the owner's account until the transaction ends and counts their streams, so that two requests at once cannot pass the limit.
+/// Locks the owner's account until the transaction ends and counts their streams, so that concurrent requests cannot exceed the limit.
 /// `None`: the account was deleted.
 pub async fn count_of(db: &impl Db, owner: UserId) -> StoreResult<Option<i64>> {
     if db.run("SELECT 1 FROM users WHERE id = $1 FOR UPDATE", &[&owner]).await?.changed == 0 {
@@ -202,7 +202,7 @@ pub async fn count_of(db: &impl Db, owner: UserId) -> StoreResult<Option<i64>> {
     db.run(sql, &[&owner]).await?.first(|row| column(row, "n"))
 }
 
-/// Makes a stream; false when its id is taken.
+/// Creates a stream; false when its id is taken.
 pub async fn insert(
     db: &impl Db,
     id: &StreamId,

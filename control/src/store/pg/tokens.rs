@@ -1,4 +1,4 @@
-//! Publish and play tokens. The token itself is not stored: its signature makes it.
+//! Publish and play tokens. The token itself is not stored, because its signature authenticates it.
 
 use super::{Db, Param, Row, StoreResult, column};
 use crate::domain::token::ACCOUNT_PREFIX;
@@ -144,7 +144,7 @@ pub async fn revoke_all(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<Toke
     db.run(&sql, &[stream]).await?.all(token)
 }
 
-/// One page of what Redis must hold again after it lost its data: tokens that have not expired, by id.
+/// A page of unexpired tokens, ordered by id, for refilling Redis after data loss.
 pub async fn unexpired(db: &impl Db, after: Option<TokenId>, rows_max: i64) -> StoreResult<Vec<Token>> {
     let sql = format!(
         "SELECT {COLUMNS} FROM tokens WHERE expires_at > now() AND ($1::uuid IS NULL OR id > $1) ORDER BY id LIMIT $2"

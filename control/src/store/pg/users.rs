@@ -8,7 +8,7 @@ use proto::{
 };
 use time::OffsetDateTime;
 
-/// The constraint by which an email is one account's.
+/// The unique constraint on emails.
 pub const EMAIL_UNIQUE: &str = "users_email";
 
 const COLUMNS: &str = "id, email, display_name, role, created_at, disabled_at, totp IS NOT NULL AS two_factor,
@@ -23,7 +23,7 @@ fn user(row: &Row) -> StoreResult<User> {
     )
 }
 
-/// Makes an account; `None` when the email is taken.
+/// Creates an account; `None` when the email is taken.
 pub async fn insert(
     db: &impl Db,
     id: UserId,
@@ -56,7 +56,7 @@ pub async fn by_email(db: &impl Db, email: &Email) -> StoreResult<Option<(User, 
     db.run(&sql, &[email]).await?.first(|row| Ok((user(row)?, column(row, "password_hash")?)))
 }
 
-/// Sets or removes the secret of two-factor codes, with the period whose code was shown.
+/// Sets or removes the TOTP secret, with the period of the code that confirmed it.
 pub async fn set_totp(db: &impl Db, id: UserId, totp: Option<(&[u8], u64)>) -> StoreResult<Option<User>> {
     let sql = format!("UPDATE users SET totp = $2, totp_period = coalesce($3, 0) WHERE id = $1 RETURNING {COLUMNS}");
     let (secret, period) = totp.unzip();
@@ -68,7 +68,7 @@ pub async fn totp(db: &impl Db, id: UserId) -> StoreResult<Option<Vec<u8>>> {
     Ok(found.flatten())
 }
 
-/// Uses up the codes until this period; false when they are.
+/// Consumes the codes up to this period. False if they are already used.
 pub async fn use_totp(db: &impl Db, id: UserId, period: u64) -> StoreResult<bool> {
     let sql = "UPDATE users SET totp_period = $2 WHERE id = $1 AND totp_period < $2";
     Ok(db.run(sql, &[&id, &period]).await?.changed == 1)
@@ -120,8 +120,7 @@ pub async fn password_hash(db: &impl Db, id: UserId) -> StoreResult<Option<Strin
     db.run("SELECT password_hash FROM users WHERE id = $1", &[&id]).await?.first(|row| column(row, "password_hash"))
 }
 
-/// Gives an account another password, in the place of the one with the hash `known`, or of whatever it has: then two-factor codes end, too. False when it
-/// has another.
+/// Sets the password. With `known`, returns false unless that is the current hash. Without it, also disables two-factor authentication.
 pub async fn set_password(db: &impl Db, id: UserId, known: Option<&str>, password_hash: &str) -> StoreResult<bool> {
     let sql = "UPDATE users SET password_hash = $2, totp = CASE WHEN $3::text IS NOT NULL THEN totp END
                WHERE id = $1 AND ($3::text IS NULL OR password_hash = $3)";
@@ -134,7 +133,7 @@ pub struct OwnChange {
     pub email: Option<Email>,
 }
 
-/// Changes what is given, if the account still has the password of the hash `known`, where one is named; `None` when it has not.
+/// Updates the given fields. `None` if `known` is set and is no longer the account's password hash.
 pub async fn update_own(
     db: &impl Db,
     id: UserId,
@@ -162,12 +161,12 @@ pub async fn lock_admins(db: &impl Db) -> StoreResult<Vec<UserId>> {
     db.run(sql, &[]).await?.all(|row| column(row, "id"))
 }
 
-/// Deletes an account with its sign-ins and reset code, if it still has the password of the hash `known`; false when it has not.
+/// Deletes an account with its sign-ins and reset code. False if `known` is no longer its password hash.
 pub async fn delete(db: &impl Db, id: UserId, known: &str) -> StoreResult<bool> {
     Ok(db.run("DELETE FROM users WHERE id = $1 AND password_hash = $2", &[&id, &known]).await?.changed == 1)
 }
 
-/// Changes what is given; `None` when there is no such account. One that is disabled already keeps its time.
+/// Updates the given fields. `None` if the account does not exist. An already disabled account keeps its `disabled_at`.
 pub async fn update(db: &impl Db, id: UserId, change: &UpdateUser) -> StoreResult<Option<User>> {
     let sql = format!(
         "UPDATE users SET role = coalesce($2, role), watch_only = coalesce($4, watch_only),
@@ -186,7 +185,7 @@ pub async fn promote(db: &impl Db, email: &Email, password_hash: &str) -> StoreR
     db.run(&sql, &[email, &password_hash]).await?.first(user)
 }
 
-/// Accounts, newest first, after a place in the list; only that of an email, if one is given.
+/// A page of accounts, newest first, optionally filtered by email.
 pub async fn list(
     db: &impl Db,
     email: Option<&Email>,

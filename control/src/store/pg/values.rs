@@ -1,4 +1,4 @@
-//! How the database keeps values of ours: ids and closed words as text, drawn ids as UUIDs, counts as signed numbers.
+//! Database representations: names and enums as text, random ids as UUIDs, and counts as signed integers.
 
 use crate::domain::account::Email;
 use bytes::BytesMut;
@@ -31,7 +31,7 @@ pub trait Param: Sync {
 
 pub trait Column: Sized {
     type Raw<'a>: FromSql<'a>;
-    /// `None`: nothing of ours.
+    /// `None` if the value is invalid.
     fn read(raw: Self::Raw<'_>) -> Option<Self>;
 }
 
@@ -92,7 +92,7 @@ impl<T: Param> Param for Option<T> {
     }
 }
 
-/// Of any type.
+/// A NULL of any type.
 #[derive(Debug)]
 struct Null;
 
@@ -138,7 +138,7 @@ columns! {
     OffsetDateTime: OffsetDateTime, |at| Some(at);
 }
 
-/// What reads as it does in JSON.
+/// Types that are parsed from text as in JSON.
 macro_rules! texts {
     ($($of:ty)+) => {$(
         impl Column for $of {

@@ -1,4 +1,4 @@
-//! Who watched which stream, and how well.
+//! Finished viewer sessions and their playback quality.
 
 mod returning;
 
@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use time::OffsetDateTime;
 
-/// From this on a view is poor: a late first picture, a long round trip, much loss, or a picture that stood still. The index `views_poor` repeats it.
+/// A view is poor if it has a late first frame, a long round-trip time, high loss or long stalls. The index `views_poor` repeats this.
 const POOR: &str = "(first_picture_ms > 3000 OR round_trip_ms > 400 OR loss_percent > 5 OR stalled_ms > 3000)";
 
-/// What of a stream's views is asked for.
+/// A filter for a stream's views.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Wanted {
     /// Those that ended at this time or later.
@@ -22,7 +22,7 @@ pub struct Wanted {
     pub poor: bool,
 }
 
-/// What waits in Redis for Postgres.
+/// An entry of the Redis queue, awaiting insertion into PostgreSQL.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Viewing {
@@ -55,12 +55,12 @@ pub async fn store(pg: &Pg, rows: Vec<Viewing>) -> StoreResult<()> {
             Viewing::Ended(view) => ended.push(view),
         }
     }
-    // Who came and left at once came first.
+    // Starts go first, in case a session both starts and ends within this batch.
     started_events(pg, &started).await?;
     insert(pg, &ended).await
 }
 
-/// Writes an event for each viewer who came, if a webhook asks for them. Their ends are written by a trigger.
+/// Writes an event for each new viewer, if a webhook subscribes to them. A trigger writes the end events.
 async fn started_events(pg: &Pg, started: &[Viewing]) -> StoreResult<()> {
     let rows = serde_json::to_value(started).unwrap_or_default();
     let sql = "INSERT INTO events (type, subject, data)
@@ -74,7 +74,7 @@ async fn started_events(pg: &Pg, started: &[Viewing]) -> StoreResult<()> {
     pg.urgent(sql, &[&rows]).await.map(drop)
 }
 
-/// Stores views. One that is stored already, because its viewer came back or it was handed in twice, goes on.
+/// Stores views. An existing view is extended, because its viewer may have returned or it may be reported twice.
 async fn insert(pg: &Pg, views: &[Ended]) -> StoreResult<()> {
     let rows = serde_json::to_value(views).unwrap_or_default();
     let sql = "INSERT INTO views AS had (id, stream_id, protocol, edge, ip, started_at, ended_at, reason, bytes,

@@ -1,4 +1,4 @@
-//! Webhooks, events, and what became of each event at each webhook. Triggers write events of broadcasts, and a delivery for each webhook that gets one.
+//! Webhooks, events and deliveries. Triggers write the events of broadcasts, and a delivery for each subscribed webhook.
 
 use super::{Db, Pg, Row, StoreResult, column};
 use proto::{
@@ -9,8 +9,8 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-/// Of those that wait for a webhook, so many of the oldest are looked through for what can be sent.
-const LOOKED_THROUGH_MAX: i64 = 1_000;
+/// How many of a webhook's oldest pending deliveries are scanned for ones that can be sent.
+const SCANNED_MAX: i64 = 1_000;
 
 const COLUMNS: &str = "id, owner_id AS owner, url, events, enabled, created_at,
     CASE WHEN previous_until > now() THEN previous_until END AS previous_secret_valid_until,
@@ -67,7 +67,7 @@ pub async fn insert(
     db.run(&sql, &[&id, &url, &texts(events), &secret, &max, &owner]).await?.first(webhook)
 }
 
-/// Changes one; what is `None` stays.
+/// Updates a webhook. Fields that are `None` are unchanged.
 pub async fn update(
     db: &impl Db,
     id: Uuid,
@@ -82,7 +82,7 @@ pub async fn update(
     db.run(&sql, &[&id, &url, &events.map(texts), &enabled]).await?.first(webhook)
 }
 
-/// Gives one another secret; requests are signed with the one before, too, for so many seconds.
+/// Replaces the secret. Requests are also signed with the previous one during the overlap.
 pub async fn rotate(db: &impl Db, id: Uuid, secret: &[u8], overlap_seconds: i64) -> StoreResult<Option<Webhook>> {
     let sql = format!(
         "UPDATE webhooks SET previous_secret = secret, previous_until = now() + $3 * interval '1 second', secret = $2
@@ -91,7 +91,7 @@ pub async fn rotate(db: &impl Db, id: Uuid, secret: &[u8], overlap_seconds: i64)
     db.run(&sql, &[&id, &secret, &overlap_seconds]).await?.first(webhook)
 }
 
-/// Removes one with its deliveries. False when there is none.
+/// Deletes a webhook and its deliveries. False if it does not exist.
 pub async fn delete(db: &impl Db, id: Uuid) -> StoreResult<bool> {
     Ok(db.run("DELETE FROM webhooks WHERE id = $1", &[&id]).await?.changed == 1)
 }
@@ -160,7 +160,7 @@ pub async fn test(db: &impl Db, webhook: Uuid) -> StoreResult<Option<Delivery>> 
     Ok(found.map(|(_, delivery)| delivery))
 }
 
-/// Has events of a time sent again, the oldest first and at most `max`; how many.
+/// Queues up to `max` events of a period for redelivery, oldest first. Returns their number.
 pub async fn replay(
     db: &impl Db,
     webhook: Uuid,
@@ -192,7 +192,7 @@ pub async fn due(pg: &Pg) -> StoreResult<Vec<(Uuid, bool)>> {
     pg.urgent(&sql, &[]).await?.all(|row| Ok((column(row, "id")?, column(row, "of_account")?)))
 }
 
-/// An event on its way, and where to.
+/// An event to deliver, and its destination.
 #[derive(Debug)]
 pub struct Outgoing {
     /// The event's number.
@@ -202,7 +202,7 @@ pub struct Outgoing {
     pub r#type: EventType,
     pub at: OffsetDateTime,
     pub data: Value,
-    /// This one counted.
+    /// Including this attempt.
     pub tries: u32,
     pub url: String,
     /// The webhook's owner.
@@ -210,7 +210,7 @@ pub struct Outgoing {
     pub secrets: Sealed,
 }
 
-/// Takes events of a webhook that can be sent now, for so many seconds. Of each subject only the oldest event that waits, so that they arrive in order.
+/// Leases a webhook's due events. Takes only the oldest pending event of each subject, so that they arrive in order.
 pub async fn take(pg: &Pg, webhook: Uuid, max: i64, lease_seconds: i64) -> StoreResult<Vec<Outgoing>> {
     let sql = format!(
         "WITH oldest AS (
@@ -230,22 +230,22 @@ pub async fn take(pg: &Pg, webhook: Uuid, max: i64, lease_seconds: i64) -> Store
                       CASE WHEN w.previous_until > now() THEN w.previous_secret END AS previous
                FROM taken t JOIN events e ON e.seq = t.event JOIN webhooks w ON w.id = $1 AND w.enabled ORDER BY e.seq"
     );
-    let taken = pg.urgent(&sql, &[&webhook, &max, &lease_seconds, &LOOKED_THROUGH_MAX]).await?;
+    let taken = pg.urgent(&sql, &[&webhook, &max, &lease_seconds, &SCANNED_MAX]).await?;
     taken.all(|row| {
         let secrets = read!(row, Sealed { current, previous })?;
         read!(row, Outgoing { r#type: column(row, "type")?, secrets: secrets, seq, id, at, data, tries, url, owner })
     })
 }
 
-/// What came of sending an event once.
+/// The result of a delivery attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tried {
     pub status: Option<u32>,
-    /// Why it did not arrive.
+    /// Why it failed.
     pub error: Option<String>,
 }
 
-/// Writes down what came of a try. What did not arrive is sent again after `pause_seconds`, or given up when it waited for a day.
+/// Stores an attempt's result. A failed delivery is retried after `pause_seconds`, unless it has been pending for a day.
 pub async fn tried(
     pg: &Pg,
     (webhook, event): (Uuid, i64),

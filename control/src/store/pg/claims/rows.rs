@@ -1,4 +1,4 @@
-//! Rows of claims as the rules see them.
+//! Converts claim rows to the types that the rules use.
 
 use super::super::{Row, StoreError, StoreResult, column};
 use cluster::{
@@ -19,7 +19,7 @@ pub(super) fn credential_words(credential: &Credential) -> (&'static str, String
     }
 }
 
-/// A row that cannot be what it should be: only a foreign hand or a bug writes one.
+/// An invalid row, which only a bug or an external edit can cause.
 fn broken(what: &str) -> StoreError {
     StoreError::Refused(format!("the claims table holds an invalid {what}").into())
 }
@@ -58,7 +58,7 @@ pub(super) fn held(row: &Row) -> StoreResult<Option<Held>> {
     let Some(Claim { epoch, state: State::Live { session, owner: from }, credential }) = claim(row)? else {
         return Ok(None);
     };
-    // A word of a newer version counts as RTMP, the plainest.
+    // An unknown protocol from a newer version counts as RTMP, the simplest case.
     let protocol = column(row, "protocol").unwrap_or(Protocol::Rtmp);
     let (stream, ip, edge, owner) =
         (column(row, "stream")?, column(row, "ip")?, column(row, "edge")?, column(row, "owner")?);
@@ -66,7 +66,7 @@ pub(super) fn held(row: &Row) -> StoreResult<Option<Held>> {
     Ok(Some(Held { stream, epoch, session, from, protocol, ip, edge, credential, broadcast, since_ms, owner }))
 }
 
-/// Who published last while the row is free, also if it may not publish again.
+/// The last publisher of a free claim, even if it may not publish again.
 fn left(row: &Row) -> StoreResult<Option<Left>> {
     let of = (
         column::<Option<String>>(row, "state")?,

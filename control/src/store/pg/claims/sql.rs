@@ -1,7 +1,7 @@
-//! The statements that free claims, and those that write down late what was decided without Postgres. Times are Postgres's own, so that control nodes need
-//! not agree on the clock.
+//! Statements that free claims, and that replay decisions made while PostgreSQL was unavailable. They use PostgreSQL's clock, so the clocks
+//! of control-apis need not agree.
 
-/// What a statement answers of the claims that it freed.
+/// The columns returned for freed claims.
 macro_rules! ended {
     () => {
         concat!(
@@ -13,10 +13,10 @@ macro_rules! ended {
     };
 }
 
-/// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 edge, $7 protocol, $8 address, $9 credential kind, $10 credential, $11 broadcast,
-/// $12 least epoch, $13 unix milliseconds of the hook, $14 epoch of a live holder to put out, $15 the ticket's time was over. That broadcast,
-/// or one of the same session that ran at the time, says that the hook was written down before. A live publisher of the same session under a lower
-/// epoch has moved since. $16 is the reconnect window in milliseconds.
+/// $1 stream, $2 session, $3 node, $4 service, $5 client, $6 edge, $7 protocol, $8 address, $9 credential kind, $10 credential, $11
+/// broadcast, $12 minimum epoch, $13 unix milliseconds of the hook, $14 epoch of a live holder to evict, $15 the ticket had expired. That
+/// broadcast, or one of the same session that ran at the time, shows that the hook was already stored. A live publisher of the same session
+/// under a lower epoch has moved since. $16 is the reconnect window in milliseconds.
 pub(super) const REPLAY: &str = concat!(
     wanted!(),
     ", before AS (
@@ -74,8 +74,8 @@ SELECT w.owner_id AS owner, t.epoch AS taken_epoch, t.node AS taken_node, t.serv
     before!()
 );
 
-/// $1 stream or NULL, $2 node, $3 service, $4 client, $5 unix milliseconds of the hook: what was claimed later is not ended by it. $6 is the reconnect
-/// window in milliseconds.
+/// $1 stream or NULL, $2 node, $3 service, $4 client, $5 unix milliseconds of the hook, which does not end later claims. $6 is the
+/// reconnect window in milliseconds.
 pub(super) const REPLAY_END: &str = concat!(
     "
 WITH old AS (
@@ -98,9 +98,9 @@ WITH old AS (
     ended!()
 );
 
-/// $1 reason, $2 its session may not publish again, $3 stream, $4 session, $5 node, $6 service, $7 client, $8 credential kind, $9 credential, $10 the run to spare,
-/// $11 owe their kicks, $12 the reconnect window in milliseconds. A NULL is no condition; with a client only live claims end.
-/// The callers give at least one condition.
+/// $1 reason, $2 its session may not publish again, $3 stream, $4 session, $5 node, $6 service, $7 client, $8 credential kind, $9
+/// credential, $10 the instance to exclude, $11 queue kicks, $12 the reconnect window in milliseconds. NULL matches anything; with a client
+/// only live claims end. The callers give at least one condition.
 pub(super) const END: &str = concat!(
     "
 WITH old AS (
