@@ -1,4 +1,4 @@
-//! The service: everything is made in [`App::build`], runs in [`App::run`], and ends within a deadline.
+//! The service: [`App::build`] creates its components, and [`App::run`] runs them. Shutdown has a deadline.
 
 use crate::{
     accounts::Accounts,
@@ -52,15 +52,15 @@ use std::{future::Future, net::SocketAddr, sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
 /// How long requests and background tasks may take to end after the stop signal.
-const DRAIN: Duration = Duration::from_secs(10);
-/// How long a request's head may take to arrive.
-const HEAD_MAX: Duration = Duration::from_secs(5);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for receiving a request's headers.
+const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The parts of the service that handlers ask for by their types.
+/// The components that handlers extract by type.
 #[derive(Debug, Clone)]
 pub struct Parts {
     config: Data<Config>,
-    /// Stores, media nodes and this process's memory of them.
+    /// The stores, the media nodes, and this process's cached state of them.
     pub ports: Data<Ports>,
     pub jobs: Arc<Jobs>,
     /// Signs and verifies users' access tokens.
@@ -76,7 +76,7 @@ pub struct Parts {
     nodes: Data<NodeList>,
     edge_sessions: Data<EdgeSessions>,
     idempotency: Data<Idempotency>,
-    /// Cancelled when this process begins to stop: answers without an end must end then.
+    /// Cancelled at the start of shutdown, to end streaming responses.
     stopping: Data<CancellationToken>,
 }
 
@@ -125,7 +125,7 @@ pub struct App {
 proto::debug_fields!(App { address });
 
 impl App {
-    /// Binds and connects. Stores that are away are no error: readiness says so until they are back.
+    /// Binds and connects. An unavailable store is not an error; the readiness check reports it until it recovers.
     pub async fn build(config: Config) -> anyhow::Result<Self> {
         kit::process::raise_file_limit();
         let listener = std::net::TcpListener::bind(config.listen)?;
@@ -176,10 +176,10 @@ impl App {
                 tracing::info!("control-api stops");
                 self.parts.stopping.cancel();
                 let stopped = async { tokio::join!(handle.stop(true), &mut server).1 };
-                tokio::time::timeout(DRAIN, stopped).await.unwrap_or(Ok(()))
+                tokio::time::timeout(SHUTDOWN_TIMEOUT, stopped).await.unwrap_or(Ok(()))
             }
         };
-        tasks.stop(DRAIN).await;
+        tasks.stop(SHUTDOWN_TIMEOUT).await;
         let (ports, listed) = (&self.parts.ports, Duration::from_millis(cluster::problems::LOST_LISTED_MS));
         let sign_off = kit::kv::Cmd::set(&proto::keys::control_stopped(&ports.id), "true", Some(listed));
         if let Err(error) = ports.kv.one(sign_off).await {
@@ -189,7 +189,7 @@ impl App {
     }
 }
 
-/// Stores, media nodes, and what this process remembers of them.
+/// The stores, the media nodes, and this process's cached state of them.
 async fn ports(config: &Config) -> anyhow::Result<Ports> {
     let operator = |setting: &'static str| move |why: String| anyhow::anyhow!("{setting}: {why}");
     let pg = Pg::new(&config.database_url, config.pool_size.get()).map_err(operator("DATABASE_URL"))?;
@@ -214,7 +214,7 @@ async fn ports(config: &Config) -> anyhow::Result<Ports> {
     })
 }
 
-/// What decides about the cluster, and runs without being asked. `url` is how edges reach this process.
+/// The cluster's coordination and background jobs. `url` is how edges reach this process.
 fn jobs(ports: Ports, config: &Arc<Config>, url: String) -> Result<Jobs, reqwest::Error> {
     let (health, fleet, journal) = (&ports.health, &ports.fleet, Arc::default());
     let kicks = Arc::new(Kicks::new(ports.clone()));
@@ -349,8 +349,8 @@ fn serve(parts: Parts, listener: std::net::TcpListener) -> anyhow::Result<Server
     };
     let server = HttpServer::new(app)
         .workers(workers)
-        .client_request_timeout(HEAD_MAX)
-        .shutdown_timeout(DRAIN.as_secs())
+        .client_request_timeout(HEADER_TIMEOUT)
+        .shutdown_timeout(SHUTDOWN_TIMEOUT.as_secs())
         .disable_signals()
         .listen(listener)?;
     Ok(server.run())

@@ -31,7 +31,7 @@ use proto::{
 use serde_json::json;
 use std::io::{Read as _, Write as _};
 
-/// Longest password read from standard input, in bytes.
+/// The maximum length of a password on standard input, in bytes.
 const PASSWORD_BYTES_MAX: u64 = 4096;
 
 /// Keystone's control plane: REST API, hooks of media nodes.
@@ -43,7 +43,7 @@ pub struct Args {
 }
 
 impl Args {
-    /// The command; serving, when none is named.
+    /// The command, which defaults to serving.
     pub fn command(self) -> Command {
         self.command.unwrap_or(Command::Serve)
     }
@@ -112,7 +112,7 @@ pub async fn run(command: Command, config: Config) -> anyhow::Result<()> {
     }
 }
 
-/// Prints the description of the API, which `web/openapi.json` is a copy of.
+/// Prints the OpenAPI document. `web/openapi.json` is a copy of this output.
 pub fn print_description() -> anyhow::Result<()> {
     let mut text = serde_json::to_string_pretty(&crate::http::openapi::describe("/api"))?;
     text.push('\n');
@@ -132,7 +132,7 @@ async fn serve(config: Config) -> anyhow::Result<()> {
     Ok(app.run(shutdown).await?)
 }
 
-/// Brings the database up to date and makes missing secrets.
+/// Migrates the database and generates missing secrets.
 pub async fn set_up(config: &Config) -> anyhow::Result<()> {
     let applied = migrate(&config.database_url_direct).await.context("migrate")?;
     secrets::ensure(&direct(config)?, &Sealer::of(&config.jwt)).await?;
@@ -158,7 +158,7 @@ async fn create_admin(config: &Config, email: &str) -> anyhow::Result<()> {
     let was_there = made.is_none();
     let (admin, revoked) = match made {
         Some(user) => {
-            // Handles such as `admin` are reserved for admins, and the account was none when its handle was chosen.
+            // Handles such as `admin` are reserved for admins, and the account was not one when its handle was chosen.
             if let Ok(handle) = handle(&name) {
                 streamers::set_handle(&transaction, user.id, &handle).await?;
             }

@@ -1,4 +1,4 @@
-//! Sessions that only edges know, viewers by HLS and WebRTC: opened, vouched for and ended by what their edge tells.
+//! HLS and WebRTC viewer sessions, which only edges know. Edge reports open, confirm and close them.
 
 use crate::{
     ports::Ports,
@@ -28,8 +28,8 @@ use std::{
     sync::Arc,
 };
 
-/// Sessions ended at once: each takes up to three round trips to Redis.
-const AT_ONCE: usize = 128;
+/// How many sessions are closed concurrently. Each takes up to three round trips to Redis.
+const CONCURRENCY: usize = 128;
 
 enum Outcome {
     Open,
@@ -67,7 +67,9 @@ impl EdgeSessions {
         }
         let deleted = self.deleted(deletable).await;
         answer.ended.extend(&deleted);
-        stream::iter(closed.into_iter().chain(deleted)).for_each_concurrent(AT_ONCE, |ended| self.close(ended)).await;
+        stream::iter(closed.into_iter().chain(deleted))
+            .for_each_concurrent(CONCURRENCY, |ended| self.close(ended))
+            .await;
         for id in alive {
             match self.sessions.find(id).map(|known| known.session) {
                 Some(Session { closed_at: None, .. }) => self.sessions.confirm(id),
@@ -107,7 +109,7 @@ impl EdgeSessions {
         }
     }
 
-    /// Why is for its broadcast alone: a stream that "moved" would have its viewers disconnected.
+    /// The reason is recorded only on the broadcast, because ending the stream as "moved" would disconnect its viewers.
     async fn end_publisher(&self, ended: EndedSession) -> StoreResult<()> {
         self.claims.record_end_reason(ended.id, ended.reason).await?;
         self.claims.end_sessions(&SessionSelector::Session(ended.id), EndReason::ClientLeft).await.map(drop)
@@ -116,13 +118,13 @@ impl EdgeSessions {
     async fn open(&self, edge: &EdgeId, reported: EdgeSession, owner: Option<Option<UserId>>) -> Outcome {
         let id = reported.id;
         let ended = |reason| Outcome::Ended(EndedSession { id, reason, traffic: None });
-        // The stream is gone: nobody could see or end such a session.
+        // The stream was deleted, so nobody could list or end this session.
         let Some(owner) = owner else { return ended(EndReason::Revoked) };
         let before = self.sessions.find(id).and_then(|known| known.session.reason);
         if let Some(reason) = before.filter(|reason| reason.is_final()) {
             return ended(reason);
         }
-        // A session is its own client: no node knows it.
+        // No node knows this session, so its id also serves as the client id.
         let Ok(client) = ClientId::parse(&id.to_string()) else { return ended(EndReason::ClientLeft) };
         let from = ConnectionId { node: reported.node, service: reported.service, client };
         let session = viewer(id, from, reported.stream, reported.protocol, reported.epoch, reported.opened_ms);
@@ -134,7 +136,8 @@ impl EdgeSessions {
         }
     }
 
-    /// Who owns the streams: by Redis, else by Postgres. A stream that does not exist is absent; where nobody could be asked the owner is not known.
+    /// Looks up the streams' owners in Redis, then in PostgreSQL. Nonexistent streams are omitted. The owner is `None` if the lookup
+    /// failed.
     async fn owners(&self, opened: &[EdgeSession]) -> BTreeMap<StreamId, Option<UserId>> {
         let streams: BTreeSet<&StreamId> = opened.iter().map(|session| &session.stream).collect();
         let asked = streams.iter().map(|stream| Cmd::get(&keys::stream(stream))).collect();

@@ -1,4 +1,4 @@
-//! Everything a request can fail with, and the one table that maps it to HTTP. `docs/errors.md` lists the same rows.
+//! All request errors, and their mapping to HTTP. `docs/errors.md` lists the same rows.
 
 use crate::domain::{
     account::{PasswordRefused, RefreshRefused},
@@ -17,14 +17,14 @@ use cluster::{
 };
 use kit::{kv::KvError, problem::Problem, token::TokenError};
 
-/// Seconds after which a client may try again when a store is away.
+/// The `Retry-After` value while a store is unavailable, in seconds.
 pub const RETRY_UNAVAILABLE_SECONDS: u64 = 2;
 
 kit::problems! {
-    /// Failure of a request. The text of a variant is its `detail`: for clients, so it never carries the cause of a 5xx.
+    /// A request error. A variant's message is the `detail` that clients see, so it never includes the cause of a 5xx.
     #[derive(Debug, thiserror::Error)]
     pub enum ApiError {
-        /// The request cannot be read: JSON, query or header of another shape.
+        /// Malformed JSON, query or header.
         #[error("{detail}")]
         BadRequest {
             /// Path into the body, when one field is at fault.
@@ -45,7 +45,7 @@ kit::problems! {
         Unauthenticated = UNAUTHORIZED "unauthenticated" "Not signed in",
         #[error("the access token has expired; refresh it")]
         AccessExpired = UNAUTHORIZED "access-expired" "Access token expired",
-        /// Email or password is wrong; which one is not told.
+        /// Does not reveal whether the email or the password is wrong.
         #[error("wrong email or password")]
         BadLogin = UNAUTHORIZED "bad-login" "Sign-in refused",
         #[error("enter the code of your authenticator app")]
@@ -58,7 +58,7 @@ kit::problems! {
         WrongPassword = FORBIDDEN "wrong-password" "Wrong password",
         #[error("this link is invalid or has expired; ask an administrator for a new one")]
         ResetInvalid = FORBIDDEN "reset-invalid" "Code not valid",
-        /// The code of a share link is wrong, expired or revoked; which of these is not told.
+        /// Does not reveal whether the share link's code is wrong, expired or revoked.
         #[error("this link is invalid or has expired")]
         LinkInvalid = FORBIDDEN "link-invalid" "Link not valid",
         #[error(transparent)]
@@ -67,7 +67,7 @@ kit::problems! {
         RefreshInvalid(RefreshRefused) = UNAUTHORIZED "refresh-invalid" "Refresh token not valid",
         #[error("`?session=cookie` needs the header `X-Keystone: 1`")]
         HeaderMissing = FORBIDDEN "header-missing" "Header missing",
-        /// Nobody was signed in by the company's login; the log has the cause.
+        /// An SSO sign-in failed. The cause is logged.
         #[error("SSO sign-in failed; try again")]
         CompanyLogin(#[source] Failure) = FORBIDDEN "company-login-failed" "Company login failed",
         #[error("the SSO provider has not verified this email")]
@@ -114,7 +114,7 @@ kit::problems! {
         TokenNotFound = NOT_FOUND "token-not-found" "Token not found",
         #[error("unknown node or wrong secret")]
         NodeUnknown = FORBIDDEN "node-unknown" "Node not known",
-        /// A node's heartbeat says what cannot be; nothing of it was taken in.
+        /// An invalid heartbeat. None of it was applied.
         #[error("{why}")]
         HeartbeatRefused { why: String } = UNPROCESSABLE_ENTITY "heartbeat-refused" "Heartbeat refused",
         #[error("no such node is enrolled")]
@@ -133,7 +133,7 @@ kit::problems! {
         LastEdge = CONFLICT "last-edge" "Last edge",
         #[error("an edge of version 0.1 cannot be drained through the API; stop its process instead")]
         EdgeTooOld = CONFLICT "edge-too-old" "Edge is too old",
-        /// No such session, or not one the caller may know of; also one that ended more than 10 minutes ago.
+        /// The session does not exist, is hidden from the caller, or ended more than 10 minutes ago.
         #[error("there is no such session")]
         SessionNotFound = NOT_FOUND "session-not-found" "Session not found",
         #[error("another request is ending this session, or has ended it")]
@@ -170,7 +170,7 @@ kit::problems! {
         NoNode { why: String } = SERVICE_UNAVAILABLE "node-unavailable" "No node available",
         #[error("too many event streams are open here; try again")]
         TooManyListeners = SERVICE_UNAVAILABLE "too-many-listeners" "Too many event streams",
-        /// The account has as many event streams open as one may have at one process.
+        /// The account has reached its per-process limit of event streams.
         #[error("an account may have {limit} event streams open at one control-api; close some")]
         TooManyEventStreams { limit: usize } = CONFLICT "too-many-event-streams" "Too many event streams",
         #[error("this path allows only {allow}")]
@@ -203,10 +203,10 @@ kit::problems! {
         PostgresUnavailable(#[source] StoreError) = SERVICE_UNAVAILABLE "dependency-unavailable" "Temporarily unavailable",
         #[error("Redis is unavailable; retry later")]
         RedisUnavailable(#[source] KvError) = SERVICE_UNAVAILABLE "dependency-unavailable" "Temporarily unavailable",
-        /// This process has not read the cluster's secrets yet, because Postgres was away since its start.
+        /// The cluster's secrets are not loaded yet, because PostgreSQL has been unavailable since startup.
         #[error("not ready yet; try again")]
         NotReady = SERVICE_UNAVAILABLE "not-ready" "Not ready",
-        /// It took longer than [`crate::routes::ANSWER_MAX`]; the work goes on to its end.
+        /// It took longer than [`crate::routes::ANSWER_MAX`]; the handler still runs to completion.
         #[error("the request timed out; it may still complete, so check before you try again")]
         TimedOut = SERVICE_UNAVAILABLE "timed-out" "Took too long",
         #[error("internal error; search the log for the request id")]
@@ -215,7 +215,7 @@ kit::problems! {
 }
 
 impl ApiError {
-    /// A request that cannot be read, without a field to point at.
+    /// A malformed request where no single field is at fault.
     pub fn bad_request(detail: impl Into<String>) -> Self {
         Self::BadRequest { field: None, detail: detail.into() }
     }
@@ -225,12 +225,12 @@ impl ApiError {
         if crate::store::pg::timed_out(&error) { Self::QueryTooSlow } else { error.into() }
     }
 
-    /// A bug of ours, with its cause for the log.
+    /// An internal error, with its cause for the log.
     pub fn internal(cause: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
         Self::Internal(cause.into())
     }
 
-    /// A bug of ours, told as text because its cause cannot cross threads.
+    /// An internal error whose cause is converted to text, because it cannot be sent between threads.
     pub fn internal_text(cause: impl std::fmt::Display) -> Self {
         Self::Internal(cause.to_string().into())
     }

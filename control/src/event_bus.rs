@@ -1,4 +1,4 @@
-//! The event streams that are open at this process, and how each event reaches all of them.
+//! Fans events out to this process's open event streams.
 
 use crate::{error::ApiError, metrics::Metrics};
 use bytes::Bytes;
@@ -10,16 +10,16 @@ use proto::{
 use std::{collections::HashMap, sync::Arc};
 use tokio::sync::broadcast;
 
-/// Events an event stream may lag behind before it is cut.
+/// How many events a listener may lag behind before it is disconnected.
 const QUEUE: usize = 256;
 const LISTENERS_MAX: usize = 2_000;
-/// Event streams of one account at one process: a person's tabs and a few programs.
+/// Event streams per account and process: enough for a user's tabs and a few programs.
 const PER_ACCOUNT_MAX: usize = 20;
-/// An event, read and written once for all listeners.
+/// An event that is parsed and serialized once for all listeners.
 #[derive(Debug)]
 pub struct BusEvent {
     pub event: Event,
-    /// The stream it is about, if it is about one.
+    /// The affected stream, if any.
     pub stream: Option<StreamId>,
     pub text: Bytes,
 }
@@ -35,7 +35,7 @@ pub enum Item {
 
 type Open = HashMap<UserId, usize>;
 
-/// The right to one event stream of an account; given back when dropped.
+/// One of an account's event stream slots. Dropping it releases the slot.
 #[must_use = "dropping it releases the slot"]
 #[derive(Debug)]
 pub struct Permit {
@@ -84,18 +84,18 @@ impl EventBus {
         Ok(Permit { account, bus: self.clone() })
     }
 
-    /// A receiver of what is told from now on; `None` when there are too many.
+    /// Subscribes to future events. `None` if there are too many listeners.
     pub fn listen(&self) -> Option<broadcast::Receiver<Item>> {
         (self.to.receiver_count() < LISTENERS_MAX).then(|| self.to.subscribe())
     }
 
     pub fn send(&self, item: Item) {
         self.metrics.media.events.with_label_values(&["received"]).inc();
-        // Nobody listening is no failure.
+        // Having no listeners is not an error.
         self.to.send(item).ok();
     }
 
-    /// Takes a message of [`proto::keys::ACCOUNTS`].
+    /// Handles a message on [`proto::keys::ACCOUNTS`].
     pub fn account_changed(&self, payload: &[u8]) {
         match std::str::from_utf8(payload).ok().and_then(|text| UserId::parse(text).ok()) {
             Some(user) => self.send(Item::AccountChanged(user)),
@@ -103,7 +103,7 @@ impl EventBus {
         }
     }
 
-    /// Takes a message of [`proto::keys::EVENTS`]. Gives back the event and its number, if it is one.
+    /// Handles a message on [`proto::keys::EVENTS`]. Returns the event and its sequence number, if it is valid.
     pub fn message(&self, payload: &[u8]) -> Option<(Arc<BusEvent>, u64)> {
         match serde_json::from_slice::<EventEnvelope>(payload) {
             Ok(EventEnvelope { n, total, event }) => {
@@ -133,7 +133,7 @@ fn rendered(event: Event) -> BusEvent {
         | Event::NodeUp { .. }
         | Event::NodeDown { .. } => None,
     };
-    // JSON has no line breaks of its own, so one `data:` line holds it.
+    // Compact JSON has no line breaks, so it fits in one `data:` line.
     let json = serde_json::to_string(&event).unwrap_or_default();
     // Its kind comes first: `{"event":"stream_live",...`.
     let name = json.split('"').nth(3).unwrap_or_default();
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_those_of_the_json() {
+    fn event_names_match_the_json() {
         let event = Event::StreamEnded {
             stream: StreamId::parse("cam").unwrap(),
             epoch: 1,

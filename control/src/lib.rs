@@ -1,8 +1,8 @@
-//! control-api: who may do what, who is live, and what the media nodes ask.
+//! control-api: authorization, the state of live streams, and the hooks of media nodes.
 //!
-//! `http` has the handlers; each names the parts it works with (`accounts`, `streams`, `tokens` and more) among its arguments. [`app`] makes the parts from the
-//! bottom up. What the cluster decides is in the crate `cluster`, which reaches stores and media nodes by [`ports`]. Rules are pure, in `domain`; all SQL is
-//! in `store`. No module needs one that needs it.
+//! `http` has the handlers, which take the components that they use (`accounts`, `streams`, `tokens` and others) as arguments. [`app`]
+//! builds the components. Cluster decisions are in the `cluster` crate, which reaches stores and media nodes through [`ports`]. Pure rules
+//! are in `domain`, and all SQL is in `store`. Modules have no circular dependencies.
 
 pub mod accounts;
 pub mod app;

@@ -24,9 +24,9 @@ use std::{
 /// A limit: `burst` requests at once, then one every `every_ms`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rule {
-    /// Names it in keys and metrics.
+    /// Its name in Redis keys and metrics.
     pub name: &'static str,
-    /// Requests that may come at once, at least one.
+    /// The burst size, at least 1.
     pub burst: u64,
     /// Milliseconds after which one more is allowed.
     pub every_ms: u64,
@@ -34,17 +34,17 @@ pub struct Rule {
 
 /// Failed sign-ins from one address: 20, then 20 a minute.
 pub const LOGIN_BY_ADDRESS: Rule = Rule { name: "login", burst: 20, every_ms: 3_000 };
-/// Tries at one account's password from one address, or by one sign-in that changes it; given back when one succeeds: 10, then 2 a minute.
+/// Password attempts per account and address, or per sign-in when changing the password: 10, then 2 a minute. A success resets it.
 pub const LOGIN_BY_ACCOUNT: Rule = Rule { name: "login_account", burst: 10, every_ms: 30_000 };
-/// Sign-in tries on one account from all addresses together that it was not signed in from lately: 1,000, then 10 a minute.
+/// Sign-in attempts per account from all addresses that it has not used recently: 1,000, then 10 a minute.
 pub const LOGIN_FROM_NEW_ADDRESSES: Rule = Rule { name: "login_new_addresses", burst: 1_000, every_ms: 6_000 };
-/// New accounts from one address: a class room's worth, then 2 a minute.
+/// New accounts from one address: 30, enough for a classroom, then 2 a minute.
 pub const REGISTER: Rule = Rule { name: "register", burst: 30, every_ms: 30_000 };
-/// Changing requests of one user: 60, then 5 a second.
+/// Writes per user: 60, then 5 a second.
 pub const WRITE: Rule = Rule { name: "write", burst: 60, every_ms: 200 };
-/// Changing requests by one API key, as of a service that issues a token for each viewer: 500, then 100 a second.
+/// Writes per API key, sized for a service that issues a token for each viewer: 500, then 100 a second.
 pub const API_KEY: Rule = Rule { name: "api_key", burst: 500, every_ms: 10 };
-/// Reads of one user: 2,000, then 100 a second.
+/// Reads per user: 2,000, then 100 a second.
 pub const READ: Rule = Rule { name: "read", burst: 2_000, every_ms: 10 };
 /// Anonymous reads from one address. The burst lets a company open its pages together, and their polls are refunded.
 const READ_BY_ADDRESS: Rule = Rule { burst: 20_000, ..READ };
@@ -74,14 +74,14 @@ redis.call('SET', KEYS[1], string.format('%.0f', paid), 'PX', math.max(1, paid -
 return 0
 ";
 
-/// Counters kept while Redis is away. Keys share one by chance when there are many; memory stays at 512 KiB.
+/// Fallback counters for Redis outages. Keys may collide, which keeps memory at 512 KiB.
 const LOCAL_SLOTS: usize = 65_536;
 
 #[derive(Clone)]
 pub struct Limits {
     kv: Kv,
     local: Arc<[AtomicU64]>,
-    // Drawn per process, so that nobody can choose a key that shares another's counter.
+    // Random per process, so that an attacker cannot choose a key that collides with another's.
     hasher: RandomState,
     metrics: Metrics,
     attempts: Arc<attempts::State>,
@@ -107,7 +107,7 @@ impl Limits {
         self.answer(rule, self.charge(rule, &keys::limit_by_id(rule.name, id), Charge::Take).await)
     }
 
-    /// Counts one read, in this process alone: a read goes on without Redis and never waits for it.
+    /// Counts a read in this process only, so that reads never depend on Redis or wait for it.
     pub fn take_read(&self, who: Option<UserId>, address: IpAddr) -> Result<(), ApiError> {
         let (rule, key) = match who {
             Some(user) => (READ, keys::limit_by_id(READ.name, &user.to_string())),
@@ -121,10 +121,10 @@ impl Limits {
         self.charge_locally(READ_BY_ADDRESS, &keys::limit_by_address(READ.name, subnet(address)), Charge::Refund);
     }
 
-    /// Counts one try to sign in to an account.
+    /// Counts a sign-in attempt.
     ///
-    /// A stranger's wrong passwords count for the stranger's address, so they do not lock out the owner. Many addresses together have a bound too,
-    /// which does not hold where the account was signed in from lately.
+    /// An attacker's wrong passwords count against the attacker's address, so they do not lock out the owner. There is also a limit across
+    /// addresses, which exempts those that the account has recently signed in from.
     pub async fn take_sign_in(&self, account: &str, address: IpAddr) -> Result<(), ApiError> {
         self.take_for(LOGIN_BY_ACCOUNT, &account_at(account, address)).await?;
         let mark = self.kv.one(Cmd::get(&keys::signed_in_from(account, subnet(address)))).await;
@@ -134,7 +134,7 @@ impl Limits {
         self.take_for(LOGIN_FROM_NEW_ADDRESSES, account).await
     }
 
-    /// A try was good: its address has all tries again, and is known for as long as a sign-in lasts.
+    /// After a successful attempt, resets the address's limit and remembers the address for the lifetime of a sign-in.
     pub async fn signed_in(&self, account: &str, address: IpAddr) {
         self.forgive(LOGIN_BY_ACCOUNT, &account_at(account, address)).await;
         let key = keys::signed_in_from(account, subnet(address));
@@ -143,7 +143,7 @@ impl Limits {
         }
     }
 
-    /// Forgets what a user or account has used up.
+    /// Resets the counter of a user or account.
     pub async fn forgive(&self, rule: Rule, id: &str) {
         let key = keys::limit_by_id(rule.name, id);
         self.slot(&key).store(0, Ordering::Relaxed);

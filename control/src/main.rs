@@ -34,7 +34,7 @@ async fn main() -> ExitCode {
 }
 
 fn fail(why: &str, code: u8) -> ExitCode {
-    // Standard error may be closed; the exit code still tells.
+    // Standard error may be closed; the exit code still reports the failure.
     writeln!(std::io::stderr(), "control-api: {why}").ok();
     ExitCode::from(code)
 }

@@ -1,4 +1,4 @@
-//! What control-api counts. Labels are closed: route patterns, methods, statuses and our own words, never a stream or an address.
+//! control-api's metrics. Label values come from fixed sets (route patterns, methods, statuses, enums), never from streams or addresses.
 
 use ::gossip::{Error, Event, Size};
 use cluster::{
@@ -115,7 +115,7 @@ impl Metrics {
     }
 }
 
-/// Upper bounds of the hook histogram, in seconds; 5 ms is the bound wanted of p99.
+/// Upper bounds of the hook histogram, in seconds; the p99 target is 5 ms.
 const HOOK_SECONDS: [f64; 10] = [0.0005, 0.001, 0.002, 0.003, 0.005, 0.01, 0.025, 0.1, 0.5, 5.0];
 
 kit::metrics! {
@@ -164,9 +164,9 @@ impl MediaMetrics {
     }
 }
 
-/// Upper bounds of a probe's time, in seconds; it is given up after one.
+/// Histogram buckets for probe duration, in seconds. A probe times out after 1 s.
 const PROBE_SECONDS: [f64; 8] = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 0.6, 1.0];
-/// Upper bounds of the time from a node's last sign of life to the verdict, in seconds; 3 s is what is wanted.
+/// Histogram buckets for the time from a node's last activity until it is declared down, in seconds. The target is 3 s.
 const DETECT_SECONDS: [f64; 9] = [0.25, 0.5, 1.0, 1.5, 2.0, 3.0, 5.0, 15.0, 30.0];
 
 kit::metrics! {
@@ -194,7 +194,7 @@ impl NodeMetrics {
         }
     }
 
-    /// How many nodes run a version that is `fine`, has known faults (`warn`), or is not let in (`refuse`).
+    /// How many nodes run a version that is `fine`, has known issues (`warn`), or is rejected (`refuse`).
     pub fn count_versions(&self, nodes: &[VersionVerdict]) {
         for one in VersionVerdict::ALL {
             let count = nodes.iter().filter(|verdict| **verdict == one).count();
@@ -203,7 +203,7 @@ impl NodeMetrics {
     }
 }
 
-/// Streams whose viewers are shown one by one, by rank and without a name: as many series, however many streams there are.
+/// Per-stream viewer counts are labelled by rank instead of id, so the number of series is fixed.
 const RANKS: [&str; 10] = ["1", "2", "3", "4", "5", "6", "7", "8", "9", "10"];
 pub const RANKED: usize = RANKS.len();
 
@@ -224,8 +224,8 @@ kit::metrics! {
 }
 
 impl ClusterMetrics {
-    /// Sets them all: the open sessions by role and protocol, how many streams are live and the viewers of the [`RANKED`] busiest, the membership's version,
-    /// and of each node that takes streams how many it has and the age of its last heartbeat in milliseconds.
+    /// Sets all gauges: the open sessions by role and protocol, how many streams are live and the viewers of the [`RANKED`] busiest, the
+    /// membership's version, and for each node that takes streams, its stream count and the age of its last heartbeat in milliseconds.
     pub fn set(
         &self,
         sessions: Vec<(Role, Protocol, usize)>,
@@ -278,7 +278,7 @@ kit::metrics! {
 }
 
 impl GossipMetrics {
-    /// A message was `sent`, or `received`: the echoes of our own too.
+    /// Counts a message as `sent` or `received`. Echoes of our own messages count as received.
     pub fn message(&self, direction: &'static str, len: usize) {
         self.messages.with_label_values(&[direction]).inc();
         self.bytes.with_label_values(&[direction]).inc_by(len as u64);
@@ -289,7 +289,7 @@ impl GossipMetrics {
         self.changes.with_label_values(&[what, if here { "this_node" } else { "other_node" }]).inc();
     }
 
-    /// Something was missed: `backlog`, `reconnect`, `unsent`.
+    /// Counts missed messages by cause: `backlog`, `reconnect` or `unsent`.
     pub fn gap(&self, what: &'static str) {
         self.gaps.with_label_values(&[what]).inc();
     }

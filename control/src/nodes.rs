@@ -1,4 +1,4 @@
-//! What this process knows of the media nodes: who is enrolled, and its own copy of `ks:nodes`, so that decisions wait for no store.
+//! The enrolled media nodes and a copy of `ks:nodes`, held in memory so that decisions never wait for a store.
 
 mod checks;
 
@@ -16,14 +16,14 @@ use tokio::sync::{Mutex, MutexGuard, Notify};
 
 pub type Enrolments = BTreeMap<NodeId, Arc<Enrolment>>;
 
-/// The nodes. [`crate::monitor::enrolment`] keeps the enrolments as Postgres has them; while it is away the last ones count.
+/// [`crate::monitor::enrolment`] syncs the enrolments from PostgreSQL. During an outage, the last loaded ones apply.
 #[derive(Debug)]
 pub struct Nodes {
     enrolled: RwLock<Arc<Enrolments>>,
     secrets: RwLock<BTreeSet<String>>,
     last: RwLock<BTreeMap<NodeId, NodeInfo>>,
     checks: Checks,
-    /// Held while the enrolments are read, so that an older answer never comes after a newer one; true once `NODES_BOOTSTRAP` is in Postgres.
+    /// Held while loading enrolments, so that an older result never overwrites a newer one. True once `NODES_BOOTSTRAP` is stored.
     reading: Mutex<bool>,
     changed: Notify,
 }
@@ -31,22 +31,22 @@ pub struct Nodes {
 #[derive(Debug)]
 pub struct Due {
     pub info: NodeInfo,
-    /// Where; `None` when nobody knows.
+    /// The node's addresses, if known.
     pub at: Option<NodeAddresses>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Beat {
-    /// The first one this process hears of the node.
+    /// The first heartbeat that this process has seen from the node.
     First,
     Same,
     Restarted,
-    /// It came late: of a run that is over, or of a node that is no longer enrolled.
+    /// From an instance that has ended, or a node that is no longer enrolled.
     Stale,
 }
 
 impl Nodes {
-    /// Starts with what is enrolled; none was heard.
+    /// Starts with these enrolments and no heartbeats.
     pub fn new(enrolled: impl IntoIterator<Item = Enrolment>) -> Self {
         let nodes = Self {
             enrolled: RwLock::default(),
@@ -64,36 +64,36 @@ impl Nodes {
         Arc::clone(&self.enrolled.read())
     }
 
-    /// What the operator said of a node; `None` when it is not enrolled.
+    /// The node's enrolment, if it has one.
     pub fn enrolment(&self, node: &NodeId) -> Option<Arc<Enrolment>> {
         self.enrolments().get(node).cloned()
     }
 
-    /// Takes in who is enrolled; what was heard of others is forgotten.
+    /// Replaces the enrolments, and discards the state of all other nodes.
     pub fn enrol(&self, enrolled: impl IntoIterator<Item = Enrolment>) {
         let enrolled: Enrolments = enrolled.into_iter().map(|node| (node.id.clone(), Arc::new(node))).collect();
         let enrolled = Arc::new(enrolled);
         let all = enrolled.values().map(|node| &node.secrets);
         let hashes = all.flat_map(|own| own.previous.iter().map(|(hash, _)| hash).chain([&own.current]));
         *self.secrets.write() = hashes.cloned().collect();
-        // First, so that a heartbeat under way cannot bring back what is removed after it.
+        // This comes first, so that a concurrent heartbeat cannot restore what is removed below.
         *self.enrolled.write() = Arc::clone(&enrolled);
         self.last.write().retain(|node, _| enrolled.contains_key(node));
         self.checks.keep(|node| enrolled.contains_key(node));
     }
 
-    /// Whether any node has this secret, or had it. That tells by time nothing of a secret, because its hash is looked up.
+    /// Whether this is any node's current or previous secret. The lookup uses its hash, so timing reveals nothing.
     pub fn is_secret(&self, secret: &str) -> bool {
         let hash = sha256_hex(secret.as_bytes());
         self.secrets.read().contains(&hash)
     }
 
-    /// The right to read the enrolments; the value is true once `NODES_BOOTSTRAP` is in Postgres.
+    /// The lock for loading enrolments. Its value is true once `NODES_BOOTSTRAP` is stored.
     pub async fn reading(&self) -> MutexGuard<'_, bool> {
         self.reading.lock().await
     }
 
-    /// The enrolments may have changed elsewhere: they are read soon.
+    /// Schedules a reload, because the enrolments may have changed elsewhere.
     pub fn request_reload(&self) {
         self.changed.notify_one();
     }
@@ -123,7 +123,7 @@ impl Nodes {
         beat
     }
 
-    /// Takes in what other control nodes heard. Gives back the nodes that were restarted.
+    /// Merges heartbeats that other control-apis received. Returns the nodes that have restarted.
     pub fn merge(&self, infos: Vec<NodeInfo>) -> Vec<NodeInfo> {
         let enrolled = self.enrolments();
         let mut last = self.last.write();
@@ -143,12 +143,12 @@ impl Nodes {
         self.last.read().get(node).cloned()
     }
 
-    /// Whether this run of a node was dialled back and all was well.
+    /// Whether this instance of the node has passed its dial-back checks.
     pub fn is_checked(&self, node: &NodeId, run: &ServiceId) -> bool {
         self.checks(node).is_some_and(|checked| checked.ok && checked.service == *run)
     }
 
-    /// Where a node is: as enrolled, else as its heartbeat told.
+    /// A node's addresses, from its enrolment or else its heartbeat.
     pub fn addresses(&self, node: &NodeId) -> Option<NodeAddresses> {
         let enrolled = self.enrolment(node)?;
         let at =
@@ -160,7 +160,7 @@ impl Nodes {
         self.addresses(node).map(|at| format!("http://{}", at.api))
     }
 
-    /// What came of dialling a node back last; `None` when that was never done.
+    /// The node's latest dial-back result, if any.
     pub fn checks(&self, node: &NodeId) -> Option<Checked> {
         self.checks.of(node).0
     }
@@ -169,17 +169,17 @@ impl Nodes {
         self.checks.of(node).1
     }
 
-    /// Takes in what came of dialling a node back; true when that is another than before.
+    /// Stores a dial-back result. Returns whether it changed.
     pub fn checked(&self, node: &NodeId, checked: Checked) -> bool {
         self.enrolments().contains_key(node) && self.checks.learn(node, checked)
     }
 
-    /// A heartbeat was taken in (`None`) or refused; true when that is another than before.
+    /// Records that a heartbeat was accepted (`None`) or rejected. Returns whether that changed.
     pub fn beat_refused(&self, node: &NodeId, why: Option<String>) -> bool {
         self.enrolments().contains_key(node) && self.checks.refuse(node, why)
     }
 
-    /// Takes one of the heartbeats that a node may send. Fails with the milliseconds until the next is taken.
+    /// Applies the heartbeat rate limit. The error is the time to wait, in milliseconds.
     pub fn may_beat(&self, node: &NodeId, now_ms: u64) -> Result<(), u64> {
         self.checks.beat(node, now_ms)
     }
@@ -193,12 +193,12 @@ impl Nodes {
         last.map(|(at, info)| Due { info, at }).filter(is_due).collect()
     }
 
-    /// Waits until a node came that was not dialled back yet.
+    /// Waits until a new node needs its dial-back checks.
     pub async fn wait_due(&self) {
         self.checks.due.notified().await;
     }
 
-    /// Every enrolled node with what it said last.
+    /// Every enrolled node with its latest heartbeat.
     pub fn all(&self) -> Vec<(NodeId, Option<NodeInfo>)> {
         let last = self.last.read();
         self.enrolments().keys().map(|node| (node.clone(), last.get(node).cloned())).collect()

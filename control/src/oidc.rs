@@ -1,4 +1,4 @@
-//! Signing in with the company's account: OpenID Connect's code flow with PKCE.
+//! SSO by OpenID Connect's authorization code flow with PKCE.
 
 use crate::{
     config::OidcConfig,
@@ -19,22 +19,22 @@ use std::{
 };
 use url::Url;
 
-/// How long the provider may take for one answer, and how many bytes are read of it.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
-const ANSWER_BYTES_MAX: usize = 1024 * 1024;
-/// How long its description and keys are believed. A key that is not known is asked for sooner.
-const BELIEVED: Duration = Duration::from_secs(3_600);
-const KEYS_APART: Duration = Duration::from_secs(10);
-/// How long somebody may take at the provider, in seconds.
+/// The time and size limits for a response from the provider.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_BYTES_MAX: usize = 1024 * 1024;
+/// How long its metadata and keys are cached. An unknown key causes an earlier refresh.
+const METADATA_TTL: Duration = Duration::from_secs(3_600);
+const KEY_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
+/// How long a user has to sign in at the provider, in seconds.
 pub const FLOW_SECONDS: u64 = 600;
 const RANDOM_LETTERS: usize = 43;
-/// What a flow is sealed for.
+/// The purpose that a flow's seal is bound to.
 const PURPOSE: &str = "company login";
 
-/// Why nobody was signed in.
+/// Why a sign-in failed.
 #[derive(Debug, thiserror::Error)]
 pub enum OidcError {
-    /// Too old, of another browser, or not ours.
+    /// The flow has expired, belongs to another browser, or was not issued here.
     #[error("the sign-in took too long or began in another window")]
     Flow,
     #[error("the provider is unreachable or sent an invalid response: {0}")]
@@ -59,7 +59,7 @@ impl From<OidcError> for ApiError {
     }
 }
 
-/// What the browser keeps while it is at the provider, sealed.
+/// The sealed state that the browser holds while it is at the provider.
 #[derive(Debug, Serialize, Deserialize)]
 struct Flow {
     state: String,
@@ -104,13 +104,13 @@ pub struct Oidc {
 
 impl Oidc {
     pub fn new(config: OidcConfig) -> Result<Self, reqwest::Error> {
-        let http = reqwest::Client::builder().timeout(ANSWER_WITHIN).redirect(reqwest::redirect::Policy::none());
+        let http = reqwest::Client::builder().timeout(RESPONSE_TIMEOUT).redirect(reqwest::redirect::Policy::none());
         Ok(Self { config, http: http.build()?, provider: Mutex::default() })
     }
 
-    /// Where to send a browser that signs in, and what it is to bring back. `redirect` is our address for its return.
+    /// Returns the authorization URL and the sealed flow for the browser's cookie. `redirect` is our callback URL.
     pub async fn begin(&self, sealer: &Sealer, redirect: String, to: String) -> Result<(Url, String), OidcError> {
-        let provider = self.provider(BELIEVED).await?;
+        let provider = self.provider(METADATA_TTL).await?;
         let random = || kit::random::letters(RANDOM_LETTERS);
         let until = clock::unix().saturating_add(FLOW_SECONDS);
         let flow = Flow { state: random(), nonce: random(), verifier: random(), redirect, to, until };
@@ -131,7 +131,7 @@ impl Oidc {
         Ok((url, BASE64URL_NOPAD.encode(&sealed)))
     }
 
-    /// Exchanges the code that a browser came back with. Who it is, and the page to go on with.
+    /// Exchanges an authorization code. Returns the identity and the path to return to.
     pub async fn finish(
         &self,
         sealer: &Sealer,
@@ -145,7 +145,7 @@ impl Oidc {
         if flow.state != state || flow.until < clock::unix() {
             return Err(OidcError::Flow);
         }
-        let provider = self.provider(BELIEVED).await?;
+        let provider = self.provider(METADATA_TTL).await?;
         let tokens = self.exchange(&provider.description, &flow, code).await?;
         let mut claims = self.claims(Arc::clone(&provider), &tokens.id_token).await?;
         if claims.get("nonce").is_none_or(|nonce| *nonce != flow.nonce) {
@@ -177,7 +177,7 @@ impl Oidc {
         let by_header = methods.is_empty() || methods.iter().any(|method| method == "client_secret_basic");
         let mut request = self.http.post(&at.token_endpoint);
         if by_header {
-            // RFC 6749 section 2.3.1: both are written as in a form first.
+            // RFC 6749 section 2.3.1: both are form-encoded first.
             let encoded = |text: &str| url::form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
             request = request.basic_auth(encoded(id), Some(encoded(secret)));
         } else {
@@ -188,18 +188,18 @@ impl Oidc {
         answer(request.send().await).await
     }
 
-    /// The claims of an ID token. Keys that the provider has changed since are read anew.
+    /// Verifies an ID token and returns its claims. An unknown key refreshes the provider's keys.
     async fn claims(&self, provider: Arc<Provider>, token: &str) -> Result<Claims, OidcError> {
         let check = |provider: &Provider| {
             provider.keys.verify(token, &provider.description.issuer, &self.config.client_id, clock::unix())
         };
         match check(&provider) {
-            Err(TokenError::UnknownKey) => Ok(check(&*self.provider(KEYS_APART).await?)?),
+            Err(TokenError::UnknownKey) => Ok(check(&*self.provider(KEY_REFRESH_INTERVAL).await?)?),
             checked => Ok(checked?),
         }
     }
 
-    /// The provider's description and keys, read at most `age` ago.
+    /// The provider's metadata and keys, fetched at most `age` ago.
     async fn provider(&self, age: Duration) -> Result<Arc<Provider>, OidcError> {
         let known = self.provider.lock().clone();
         if let Some(known) = known.filter(|known| known.read_at.elapsed() < age) {
@@ -226,13 +226,13 @@ async fn answer<T: DeserializeOwned>(answer: reqwest::Result<Response>) -> Resul
     let status = answer.status();
     let mut body = Vec::new();
     while let Some(piece) = answer.chunk().await.map_err(failed)? {
-        if body.len() + piece.len() > ANSWER_BYTES_MAX {
+        if body.len() + piece.len() > RESPONSE_BYTES_MAX {
             return Err(OidcError::Provider("the response is too large".to_owned()));
         }
         body.extend_from_slice(&piece);
     }
     if !status.is_success() {
-        // The error's code, as `invalid_client`; the rest may hold what is secret.
+        // Keep only the error code, such as `invalid_client`; the rest may contain secrets.
         let why = serde_json::from_slice::<serde_json::Value>(&body).ok();
         let why = why.and_then(|why| why.get("error")?.as_str().map(str::to_owned)).unwrap_or_default();
         return Err(OidcError::Provider(format!("status {status} {why}")));

@@ -1,4 +1,4 @@
-//! Other platforms that streams are sent to, with their keys, which are sealed.
+//! Restream outputs and their sealed stream keys.
 
 use crate::{
     domain::{
@@ -92,7 +92,7 @@ impl Outputs {
         Ok(())
     }
 
-    /// Takes an edge's reports, and says what it is to send where.
+    /// Stores an edge's reports, and returns the restreams assigned to it.
     pub async fn work(
         &self,
         ports: &Ports,

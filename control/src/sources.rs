@@ -154,7 +154,7 @@ impl Sources {
         }))
     }
 
-    /// Also ends its broadcast, even if its edge cannot hear of this.
+    /// Also ends its broadcast, even if its edge is unreachable.
     pub async fn delete(&self, stream: &StreamId, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.ports.pg.begin().await?;
         if !store::delete(&transaction, stream).await? {
@@ -175,7 +175,7 @@ impl Sources {
         Ok(pictures::slate(&self.ports.pg, stream).await?)
     }
 
-    /// Takes an edge's reports, and returns what it is to pull.
+    /// Stores an edge's reports, and returns the sources assigned to it.
     pub async fn work(&self, edge: &EdgeId, request: &SourcesRequest) -> Result<Vec<SourceWork>, ApiError> {
         if request.reports.len().max(request.awaited.len()) > SOURCES_MAX {
             return Err(ApiError::bad_request(format!("a list may have at most {SOURCES_MAX} entries")));

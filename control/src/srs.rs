@@ -1,4 +1,4 @@
-//! A node's HTTP API, as far as control-api uses it: who is connected, what is published, end one client.
+//! A client for a media node's HTTP API: lists clients and streams, and kicks clients.
 
 use cluster::claims::ports::NodeError;
 use proto::{
@@ -10,20 +10,20 @@ use proto::{
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
-/// How long a node may take to answer; it does everything on one thread and answers in milliseconds.
-const ANSWER_MAX: Duration = Duration::from_secs(2);
+/// SRS is single-threaded, and normally responds within milliseconds.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 pub const PROBE_MAX: Duration = Duration::from_secs(1);
-/// Longest answer that is read, in bytes: 100,000 clients are about 40 MiB.
+/// The maximum response size in bytes. A list of 100,000 clients is about 40 MiB.
 const BODY_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Asks nodes. Every call has a connection of its own, as all calls to SRS (docs/srs.md).
+/// Uses a new connection for each request, like all calls to SRS (docs/srs.md).
 #[derive(Debug, Clone)]
 pub struct Srs(reqwest::Client);
 
 impl Srs {
     pub fn new() -> Result<Self, reqwest::Error> {
         let client = reqwest::Client::builder()
-            .timeout(ANSWER_MAX)
+            .timeout(RESPONSE_TIMEOUT)
             .pool_max_idle_per_host(0)
             .redirect(reqwest::redirect::Policy::none())
             .no_proxy()
@@ -31,12 +31,13 @@ impl Srs {
         Ok(Self(client))
     }
 
-    /// The client below, for calls between control nodes: a connection each, no proxy, no redirect.
+    /// The underlying client, for requests between control-apis. It uses no pooling, proxy or redirects.
     pub const fn http(&self) -> &reqwest::Client {
         &self.0
     }
 
-    /// Looks whether the node answers, and under which run: one request of a second at most. Another node's answer, or one that is none of SRS, is silence.
+    /// Returns the node's instance id, with one request and a timeout of 1 s. A response from another node, or from a server that is not
+    /// SRS, counts as no response.
     pub async fn probe(&self, api: &str, node: &NodeId) -> Result<ServiceId, ProbeOutcome> {
         let request = self.0.get(format!("{api}/api/v1/versions")).timeout(PROBE_MAX);
         match read::<Head>(request).await {
@@ -48,25 +49,25 @@ impl Srs {
         }
     }
 
-    /// Who answers there, and its version.
+    /// The identity and version of the server at this address.
     pub async fn versions(&self, api: &str) -> Result<Versions, NodeError> {
         read(self.0.get(format!("{api}/api/v1/versions"))).await
     }
 
-    /// What is published and waited for on `service`'s run.
+    /// The streams that are published or awaited on the instance `service`.
     pub async fn streams(&self, api: &str, service: &ServiceId) -> Result<Streams, NodeError> {
         let url = format!("{api}/api/v1/streams/?count={PAGE_COUNT}");
         let streams: Streams = read(self.0.get(url)).await?;
-        same_run(&streams.head, service)?;
+        check_instance(&streams.head, service)?;
         Ok(streams)
     }
 
-    /// Every client of `service`'s run, but edges that take a stream for all their viewers: those are nobody's session.
+    /// The clients of the instance `service`, except the pulls of edges, which are not sessions.
     pub async fn clients(&self, api: &str, service: &ServiceId) -> Result<Vec<Client>, NodeError> {
         let url = format!("{api}/api/v1/clients/?count={PAGE_COUNT}");
         let clients: Clients = read(self.0.get(url)).await?;
-        same_run(&clients.head, service)?;
-        // An edge that pulls says so in its address by WebRTC, in its page by RTMP. Of publishers both are the client's.
+        check_instance(&clients.head, service)?;
+        // A pull is marked by its address (WebRTC) or page URL (RTMP). For publishers, both come from the client.
         let is_pull = |client: &Client| !client.publish && client.ip == PULL_ADDRESS || client.page_url == PULL_ADDRESS;
         Ok(clients.clients.into_iter().filter(|client| !is_pull(client)).collect())
     }
@@ -84,14 +85,14 @@ impl Srs {
         if answer.head.code == CODE_CLIENT_NOT_FOUND {
             return Ok(None);
         }
-        same_run(&answer.head, service)?;
+        check_instance(&answer.head, service)?;
         Ok(answer.client)
     }
 
-    /// Ends a client that SRS may not know any more, after looking that the run is still the one it belongs to: another run reuses no ids on purpose, but might by chance.
+    /// Disconnects a client, which may already be gone. Checks the instance first, because a new one could reuse the id by chance.
     pub async fn kick(&self, api: &str, service: &ServiceId, client: &ClientId) -> Result<(), NodeError> {
         let head: Head = read(self.0.get(format!("{api}/api/v1/versions"))).await?;
-        same_run(&head, service)?;
+        check_instance(&head, service)?;
         let answer: Head = read(self.0.delete(format!("{api}/api/v1/clients/{client}"))).await?;
         match answer.code {
             0 | CODE_CLIENT_NOT_FOUND => Ok(()),
@@ -100,8 +101,8 @@ impl Srs {
     }
 }
 
-/// An error answer names no run, so only a run that is named can be another one.
-fn same_run(head: &Head, service: &ServiceId) -> Result<(), NodeError> {
+/// An error response has no instance id, so it does not indicate a restart.
+fn check_instance(head: &Head, service: &ServiceId) -> Result<(), NodeError> {
     if head.code != 0 {
         return Err(NodeError::Unavailable(format!("SRS returned code {}", head.code).into()));
     }

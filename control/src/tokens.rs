@@ -1,4 +1,4 @@
-//! Publish and play tokens: signed here, listed in Postgres, valid while Redis names them.
+//! Publish and play tokens: signed here, stored in PostgreSQL, and valid while Redis lists them.
 
 mod viewers;
 
@@ -44,7 +44,7 @@ pub struct Tokens {
 }
 
 impl Tokens {
-    /// Issues a token. With Redis away it is stored all the same, and valid once Redis is refilled.
+    /// Issues a token. If Redis is unavailable, it is still stored, and becomes valid once Redis is refilled.
     pub async fn issue(&self, of: &Stream, body: &CreateToken, by: &Actor) -> Result<IssuedToken, ApiError> {
         let stream = &of.id;
         let now = clock::unix();
@@ -62,7 +62,7 @@ impl Tokens {
             expires_at: at(now + ttl)?,
             revoked_at: None,
         };
-        // Only the code of an invitation lasts.
+        // Only an invitation's code is long-lived, not its token.
         let token =
             if body.invitation { self.for_viewer(stream, info.clone())?.token } else { self.sign(stream, &info)? };
         let transaction = self.pg.begin().await?;
@@ -72,7 +72,7 @@ impl Tokens {
             return Err(ApiError::TooManyTokens { limit: TOKENS_PER_STREAM_MAX });
         }
         store::insert(&transaction, stream, by.user, &info, code.as_deref().map(code_hash).as_deref()).await?;
-        // A streamer's own page takes a token for each start of its player: only the list of tokens has those.
+        // The owner's page requests a token whenever its player starts, so those are not audited. They still appear in the token list.
         if info.link || by.user != of.owner {
             let action = if info.link { "link.create" } else { "token.issue" };
             let detail =
@@ -85,13 +85,14 @@ impl Tokens {
         Ok(IssuedToken { token, code, identified: info.viewer_id.is_some(), info })
     }
 
-    /// Exchanges a share link's code for its token, signed anew with a short life. It keeps its id: whoever came by the link is out when it is revoked.
+    /// Exchanges a share link's code for a short-lived copy of its token. The id stays the same, so revoking the link disconnects everyone
+    /// who used it.
     pub async fn open(&self, stream: &StreamId, code: &str) -> Result<IssuedToken, ApiError> {
         let found = store::by_code(&self.pg, stream, &code_hash(code)).await?.ok_or(ApiError::LinkInvalid)?;
         self.for_viewer(stream, found)
     }
 
-    /// Signs a stored token for a few hours, without what its issuer noted about it.
+    /// Signs a stored token for a few hours, without its name and viewer id.
     fn for_viewer(&self, stream: &StreamId, found: Token) -> Result<IssuedToken, ApiError> {
         let identified = found.viewer_id.is_some();
         let now = clock::unix();
@@ -104,7 +105,7 @@ impl Tokens {
         self.secrets.get()?.signer.sign(&claims(stream, token)).map_err(ApiError::internal)
     }
 
-    /// Revokes a token and ends whom it let in. Doing so twice is no failure.
+    /// Revokes a token, and ends its sessions. Idempotent.
     pub async fn revoke(&self, stream: &StreamId, id: TokenId, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
         let token = store::revoke(&transaction, stream, id).await?.ok_or(ApiError::TokenNotFound)?;

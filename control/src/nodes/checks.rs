@@ -1,4 +1,4 @@
-//! What came of dialling nodes back, and how often they may speak.
+//! Dial-back results and heartbeat rate limits of media nodes.
 
 use cluster::nodes::heartbeat::SILENT_MS;
 use kit::rate::Rate;
@@ -7,15 +7,15 @@ use proto::{NodeId, ServiceId, api::NodeCheck, fleet::NodeInfo, node::NodeAddres
 use std::collections::BTreeMap;
 use tokio::sync::Notify;
 
-/// Heartbeats of one node: SRS sends one in 2 to 10 s.
+/// The heartbeat limit per node. SRS sends one every 2 to 10 s.
 const HEARTBEATS: Rate = Rate { every: 50, burst: 20 };
-/// A node that failed is dialled again after so long, in milliseconds.
-const AGAIN_MS: u64 = 5_000;
+/// The delay before a failed check is repeated, in milliseconds.
+const RETRY_INTERVAL_MS: u64 = 5_000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Checked {
     pub service: ServiceId,
-    /// Where; `None` when nobody knows.
+    /// The node's addresses, if known.
     pub at: Option<NodeAddresses>,
     pub ok: bool,
     pub checks: Vec<NodeCheck>,
@@ -23,13 +23,13 @@ pub struct Checked {
 }
 
 impl Checked {
-    /// Whether the node must be dialled (again): it is another run, elsewhere, or failed a while ago.
+    /// Whether the node needs a check: it is a new instance, its addresses changed, or a retry is due.
     pub fn is_due(last: Option<&Self>, info: &NodeInfo, at: Option<&NodeAddresses>, now_ms: u64) -> bool {
         if now_ms.saturating_sub(info.seen_at_ms) >= SILENT_MS {
             return false;
         }
         last.is_none_or(|last| {
-            let again = !last.ok && now_ms.saturating_sub(last.at_ms) >= AGAIN_MS;
+            let again = !last.ok && now_ms.saturating_sub(last.at_ms) >= RETRY_INTERVAL_MS;
             again || last.service != info.service || last.at.as_ref() != at
         })
     }
@@ -38,12 +38,12 @@ impl Checked {
 #[derive(Debug, Default)]
 struct One {
     checked: Option<Checked>,
-    /// Why its last heartbeat was not taken in.
+    /// Why its latest heartbeat was rejected.
     refused: Option<String>,
     beats_free_at_ms: u64,
 }
 
-/// All nodes'; as many as are enrolled.
+/// At most one entry per enrolled node.
 #[derive(Debug, Default)]
 pub(super) struct Checks {
     nodes: Mutex<BTreeMap<NodeId, One>>,
@@ -59,7 +59,7 @@ impl Checks {
         self.nodes.lock().get(node).map(|one| (one.checked.clone(), one.refused.clone())).unwrap_or_default()
     }
 
-    /// Whether a verdict is another than before.
+    /// Returns whether the result changed.
     pub(super) fn learn(&self, node: &NodeId, checked: Checked) -> bool {
         let mut nodes = self.nodes.lock();
         let one = nodes.entry(node.clone()).or_default();
@@ -68,7 +68,7 @@ impl Checks {
         changed
     }
 
-    /// Whether the reason is another than before.
+    /// Returns whether the reason changed.
     pub(super) fn refuse(&self, node: &NodeId, why: Option<String>) -> bool {
         let mut nodes = self.nodes.lock();
         let one = nodes.entry(node.clone()).or_default();
@@ -77,7 +77,7 @@ impl Checks {
         changed
     }
 
-    /// Takes one heartbeat; else milliseconds until one is taken.
+    /// Applies the heartbeat rate limit. The error is the time to wait, in milliseconds.
     pub(super) fn beat(&self, node: &NodeId, now_ms: u64) -> Result<(), u64> {
         let mut nodes = self.nodes.lock();
         let one = nodes.entry(node.clone()).or_default();
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_dialled_when_it_is_new_elsewhere_or_failed() {
+    fn new_moved_and_failed_nodes_are_checked() {
         let at = NodeAddresses { api: "192.0.2.1:1".into(), ..NodeAddresses::default() };
         let service = ServiceId::parse("s1").unwrap();
         let mut last = Checked { service, at: Some(at.clone()), ok: true, checks: Vec::new(), at_ms: 100_000 };
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn of_ten_thousand_heartbeats_in_a_second_forty_are_taken_and_others_are_not_kept_out() {
+    fn a_heartbeat_flood_is_limited_per_node() {
         let checks = Checks::default();
         let (one, two) = (NodeId::parse("n1").unwrap(), NodeId::parse("n2").unwrap());
         let taken = (0..10_000).filter(|at| checks.beat(&one, 1_000_000 + at / 10).is_ok()).count();
