@@ -1,4 +1,4 @@
-//! Control nodes that died: one survivor takes their entries over. Nodes that were cut off: what they do with what they have.
+//! Adoption of a dead control-api's entries by one survivor, and recovery after a long partition.
 
 use crate::{
     core::{Channel, Core, Event, Now, Output, Why},
@@ -11,17 +11,17 @@ use proto::NodeId;
 use std::collections::BTreeSet;
 
 impl OriginState {
-    /// Whether it belongs in our vector: it was heard itself not long ago, or something of it still stands.
+    /// Whether it belongs in our version vector: it sent a message recently, or some of its changes are still current.
     pub(crate) fn is_reported(&self, now_ms: u64) -> bool {
         !self.index.is_empty() || self.received_ms.is_some_and(|at| now_ms.saturating_sub(at) < FORGET_MS)
     }
 }
 
 impl Core {
-    /// Takes over entries of dead control nodes, some at a time, if it is this node's turn.
+    /// Adopts a batch of dead peers' entries, if this is the live node with the lowest id.
     ///
-    /// Whoever was heard last says nothing while our own channel is down, so nobody is judged then, nor before it was up for as long as it takes to
-    /// call a node dead.
+    /// A peer's silence means nothing while our own channel is down. So no peer times out until the channel has been up for the whole
+    /// timeout.
     pub(crate) fn adopt(&mut self, now: Now) {
         let Channel::Up { since_ms } = self.channel else { return };
         let hearing = now.mono_ms.saturating_sub(self.received_ms) < SILENT_MS;
@@ -48,7 +48,7 @@ impl Core {
             }
         }
         if room == ADOPT_BATCH && !self.adopted.is_empty() {
-            // All of them are ours now.
+            // Adoption is complete.
             let nodes = std::mem::take(&mut self.adopted);
             self.out.push(Output::Reconcile { nodes, why: Why::Adopted });
         }
@@ -59,7 +59,7 @@ impl Core {
             return false;
         }
         let silent = state.received_ms.is_none_or(|at| now.mono_ms.saturating_sub(at) >= DEAD_MS);
-        // One life of a control node ended when another began.
+        // An incarnation has also ended if a later one has started.
         state.left || (judges && silent) || self.table.origins.is_superseded(&state.name)
     }
 
@@ -99,12 +99,12 @@ impl Core {
         taken.len()
     }
 
-    /// Open entries and losses are taken over; other ends are forgotten before they are needed.
+    /// Open entries and run losses are adopted. Other tombstones expire before they would be needed.
     fn is_adoptable(&self, what: u32) -> bool {
         what & RUN_BIT != 0 || self.table.slots.get(what).is_some_and(|slot| slot.life == Life::Open)
     }
 
-    /// After a long cut: forgets what others told, and vouches no more for what this node told until the media nodes confirm it.
+    /// After a long partition, drops replicated entries, and marks our own as unconfirmed until the media nodes confirm them.
     pub(crate) fn drop_replica(&mut self) {
         let (mut dropped, mut nodes) = (0_usize, BTreeSet::new());
         let all: Vec<u32> = self.table.slots.iter().map(|(at, _)| at).collect();
@@ -133,7 +133,7 @@ impl Core {
         }
     }
 
-    /// Forgets control nodes that have nothing left, and peers that are silent.
+    /// Removes origins without entries, and silent peers.
     pub(crate) fn forget(&mut self, now: Now) {
         if now.mono_ms.saturating_sub(self.tidied_ms) < TIDY_MS {
             return;

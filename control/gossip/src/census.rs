@@ -1,4 +1,4 @@
-//! How the open sessions are made up, for metrics: kept as they come and go, so that nobody walks a million of them to be told.
+//! Session counts for metrics. They are updated incrementally, so that a scrape does not iterate over a million sessions.
 
 use crate::{core::Core, key::Run};
 use proto::{
@@ -29,7 +29,7 @@ impl Census {
 }
 
 impl Core {
-    /// Open sessions of each role and protocol, those of which there are none included.
+    /// Open sessions by role and protocol, including zero counts.
     pub fn open_by(&self) -> impl Iterator<Item = (Role, Protocol, usize)> + '_ {
         let of = |(role, counts)| {
             Protocol::ALL.into_iter().zip(counts).map(move |(protocol, count)| (role, protocol, count))
@@ -37,7 +37,7 @@ impl Core {
         Role::ALL.into_iter().zip(self.table.census.0).flat_map(of)
     }
 
-    /// How many streams have a publisher, and the viewers of the `most` that have the most, the greatest first. One pass over the streams.
+    /// The number of live streams, and the viewer counts of the `most` busiest, in descending order. Takes one pass over the streams.
     pub fn busiest(&self, most: usize) -> (usize, Vec<u32>) {
         let live = self.table.shared.streams.iter().filter(|(_, _, heads)| heads.open > heads.viewers);
         let mut viewers: Vec<u32> = live.map(|(_, _, heads)| heads.viewers).collect();

@@ -1,7 +1,7 @@
-//! Messages as bytes: a head, a body, and a seal made with the cluster's secret.
+//! The message encoding: a header, a body, and a MAC (the seal) keyed with the cluster secret.
 //!
-//! Head: format, lowest format of a reader, time (8 bytes), sender, its incarnation (8 bytes), receiver (empty: all), kind. A message that is
-//! cut, changed by one bit, or sealed by somebody else is refused whole.
+//! Header: format, minimum reader format, timestamp (8 bytes), sender, its incarnation (8 bytes), recipient (empty for all), kind. A
+//! message that is truncated, modified or sealed with another key is rejected entirely.
 
 use crate::{
     entry,
@@ -20,9 +20,9 @@ pub const FORMAT: u8 = 1;
 /// The lowest format a reader of our messages must know.
 const READABLE_BY: u8 = 1;
 const OLDEST: u8 = 1;
-/// Bytes of the seal: half of an HMAC-SHA256, which nobody guesses within the minutes a message is good for.
+/// Half of an HMAC-SHA256, which cannot be guessed within the minutes for which a message is valid.
 const SEAL_BYTES: usize = 16;
-/// Room left for head, seal and the bounds of sections.
+/// Space reserved for the header, the seal and section bounds.
 const MARGIN: usize = 512;
 
 const BEACON: u8 = 1;
@@ -53,7 +53,7 @@ impl Keys {
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Message {
     pub(crate) from: Origin,
-    /// `None` for everybody.
+    /// `None` for a broadcast.
     pub(crate) to: Option<ControlId>,
     /// The sender's clock, unix milliseconds.
     pub(crate) sent_ms: u64,
@@ -67,7 +67,7 @@ pub(crate) enum Body {
         id: u64,
         wants: Vec<Want>,
     },
-    /// Changes, and for which numbers they stand.
+    /// Changes, and the sequence ranges that they cover.
     Parts {
         answers: u64,
         last: bool,
@@ -75,16 +75,16 @@ pub(crate) enum Body {
     },
 }
 
-/// What a node has.
+/// A summary of a node's state.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Beacon {
-    /// It wants to hear everybody's at once.
+    /// Requests an immediate beacon from every peer.
     pub(crate) asks: bool,
     pub(crate) leaves: bool,
     /// [`crate::Core::digest`].
     pub(crate) digest: u64,
     pub(crate) open: u64,
-    /// How much it has of each origin.
+    /// The version vector.
     pub(crate) vector: Vec<(Origin, Have)>,
 }
 
@@ -96,7 +96,7 @@ pub(crate) struct Want {
     pub(crate) to: u64,
 }
 
-/// All that still stands of one origin's changes in a range of numbers.
+/// One origin's changes in a sequence range, without those that were superseded.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Section {
     pub(crate) origin: Origin,
@@ -166,7 +166,7 @@ pub(crate) struct PartsWriter {
     body: Vec<u8>,
     sent_ms: u64,
     sections: u64,
-    /// Of the section being written: its entries' bytes, how many, and the number before.
+    /// The current section: its encoded entries, their count, and the previous sequence number.
     section: (Vec<u8>, u64, u64),
 }
 
@@ -175,7 +175,7 @@ impl PartsWriter {
         Self { names: Names::default(), body: Vec::new(), sent_ms, sections: 0, section: (Vec::new(), 0, 0) }
     }
 
-    /// Whether another entry fits for sure.
+    /// Whether another entry is certain to fit.
     pub(crate) fn has_room(&self) -> bool {
         let used = self.body.len().saturating_add(self.section.0.len()).saturating_add(self.names.len());
         used.saturating_add(ENTRY_BYTES_MAX.saturating_mul(2)).saturating_add(MARGIN) < MESSAGE_BYTES_MAX
@@ -225,7 +225,7 @@ impl PartsWriter {
     }
 }
 
-/// Opens a message. Of one that is wrong nothing is to be believed.
+/// Authenticates and decodes a message. No part of an invalid one is trusted.
 pub(crate) fn open(keys: &Keys, bytes: &[u8]) -> Result<Message, Error> {
     if bytes.len() > MESSAGE_BYTES_MAX {
         return Err(Error::TooLong { got: bytes.len(), limit: MESSAGE_BYTES_MAX });
@@ -277,7 +277,7 @@ fn read_have(reader: &mut Reader<'_>) -> Result<Have, Error> {
     Ok(Have { upto, top, held, mark })
 }
 
-/// A number that somebody can have reached.
+/// Rejects an implausibly high sequence number.
 const fn seq(number: u64) -> Result<u64, Error> {
     if number > SEQ_MAX { Err(Error::Future) } else { Ok(number) }
 }

@@ -109,7 +109,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_changed_by_one_bit_is_a_strangers(values in proptest::collection::vec(values(), 1..4), at: prop::sample::Index, bit in 0_u8..8) {
+    fn a_flipped_bit_fails_authentication(values in proptest::collection::vec(values(), 1..4), at: prop::sample::Index, bit in 0_u8..8) {
         let mut bytes = parts(&values);
         let at = at.index(bytes.len());
         bytes[at] ^= 1 << bit;
@@ -117,15 +117,15 @@ proptest! {
     }
 
     #[test]
-    fn what_is_cut_is_refused(values in proptest::collection::vec(values(), 1..4), at: prop::sample::Index) {
+    fn truncated_messages_are_rejected(values in proptest::collection::vec(values(), 1..4), at: prop::sample::Index) {
         let bytes = parts(&values);
         let cut = &bytes[..at.index(bytes.len())];
         prop_assert!(matches!(open(&keys("k"), cut), Err(Error::Stranger | Error::Damaged)));
     }
 
     #[test]
-    fn a_damaged_body_under_a_right_seal_never_panics(values in proptest::collection::vec(values(), 1..4), kind in 0_u8..5, flips in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..6)) {
-        // The secret's holder may have a fault too: the seal is right, what is under it is not.
+    fn a_corrupt_body_with_a_valid_seal_never_panics(values in proptest::collection::vec(values(), 1..4), kind in 0_u8..5, flips in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..6)) {
+        // An authenticated sender can have a bug: the seal is valid, but the body is not.
         let whole = parts(&values);
         let head = 2 + 8 + 1 + 3 + 8 + 1 + 1;
         let mut body = whole[head..whole.len() - SEAL_BYTES].to_vec();
@@ -146,7 +146,7 @@ proptest! {
 }
 
 #[test]
-fn vectors_and_wishes_round_trip() {
+fn beacons_and_repair_requests_round_trip() {
     let vector =
         vec![(origin("c-a"), Have { upto: 1, top: 9, held: 3, mark: 77 }), (origin("c-b"), Have::all(SEQ_MAX))];
     let sent = Beacon { asks: true, leaves: true, digest: 5, open: 1_000_000, vector };
@@ -192,8 +192,8 @@ fn a_rotation_of_the_secret_loses_no_message() {
 }
 
 #[test]
-fn what_a_newer_version_adds_is_skipped() {
-    // An entry of an unknown kind, and a known one with a field more at its end.
+fn unknown_entries_and_fields_are_skipped() {
+    // An entry of an unknown kind, and a known one with an extra field at its end.
     let run = Run::Edge(EdgeId::parse("e-1").unwrap());
     let value = Value::Lost { run, era: 1, term: 0, at_ms: SENT_MS, ago_ms: 4 };
     let mut names = Names::default();
@@ -229,10 +229,10 @@ fn golden_bytes() {
     assert_eq!(
         text,
         concat!(
-            // formats, time, sender and its life, nobody in particular, kind
+            // formats, timestamp, sender and incarnation, no recipient, kind
             "0101000001a0c4506c7b03632d61000000000000000700",
             "03",
-            // the answer to 9, the last one; two names; one section of c-b, after 3, 997 numbers, one entry
+            // the last response to request 9; two names; one section of c-b, after 3, 997 numbers, one entry
             "0901",
             "02026e300173",
             "01",
@@ -240,7 +240,7 @@ fn golden_bytes() {
             "03",
             "e507",
             "01",
-            // the second number; an end of 11 bytes
+            // the second sequence number; a close of 11 bytes
             "02",
             "020b",
             "000100",

@@ -1,4 +1,4 @@
-//! The state machine of one control node: changes and messages in, messages and notices out. Time is an input.
+//! One control-api's state machine. Its inputs are changes, messages and time; its outputs are messages and notifications.
 
 use crate::{
     codec::{self, Beacon, Body, Keys, PartsWriter},
@@ -16,16 +16,16 @@ use crate::{
 use proto::{ControlId, NodeId, SessionId, session::EndReason};
 use std::collections::BTreeMap;
 
-/// A moment on two clocks.
+/// The current monotonic and wall-clock time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Now {
-    /// Milliseconds since some start; never goes back. All periods are measured on it.
+    /// Monotonic milliseconds, used for all durations.
     pub mono_ms: u64,
-    /// Unix milliseconds of the wall clock. Only stamps of messages are compared with it.
+    /// Unix milliseconds of the wall clock. Only message timestamps are compared with it.
     pub unix_ms: u64,
 }
 
-/// What the shell has to do, in order.
+/// Actions for the caller to execute in order.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Output {
     /// Publish to all control nodes (`keys::GOSSIP`), this one included.
@@ -34,30 +34,30 @@ pub enum Output {
     Send { to: ControlId, bytes: Vec<u8> },
     Opened {
         session: SessionId,
-        /// This node did it; else it was heard of.
+        /// The change is local, not replicated.
         here: bool,
     },
     Closed {
         session: SessionId,
         reason: EndReason,
-        /// This node did it; else it was heard of.
+        /// The change is local, not replicated.
         here: bool,
-        /// This node vouched for it until now: it knows the session best, and may have to tell others of its end.
+        /// This node was the session's origin, so it has the full record, and may have to announce the end.
         ours: bool,
     },
-    /// Compare the table with what these media nodes say, soon: some of their sessions may be gone, or missing.
+    /// Reconcile the table with these media nodes soon, because it may have stale or missing sessions.
     Reconcile { nodes: Vec<NodeId>, why: Why },
-    /// Something to count and to log.
+    /// An event for metrics and logs.
     Event(Event),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Why {
-    /// Entries of a control node that died were adopted: it may have known more than it told.
+    /// A dead peer's entries were adopted, and it may have had unsent changes.
     Adopted,
-    /// This node was cut off for long: others may have forgotten what ended meanwhile.
+    /// This node was partitioned for so long that the others' tombstones may have expired.
     CutOff,
-    /// A peer that has heard the same has another table. Both compare theirs, and make the changes that are missing anew.
+    /// A peer with the same version vector has a different table. Both reconcile, which recreates the missing changes.
     Diverged,
 }
 
@@ -69,30 +69,31 @@ pub enum Event {
         /// How old the message was, in milliseconds, by the two wall clocks.
         lag_ms: u64,
     },
-    /// Something was missed and is asked for.
+    /// Missing changes were requested.
     Asked {
         ranges: usize,
-        /// Nothing was known before: the answer is a snapshot.
+        /// Nothing had been received yet, so the response is a snapshot.
         snapshot: bool,
     },
     Answered {
         messages: usize,
     },
     Unanswered,
-    /// Entries of a dead control node are this node's now.
+    /// This node adopted a dead peer's entries.
     Adopted {
         from: ControlId,
         entries: usize,
     },
-    /// The replica was dropped after a long cut.
+    /// The replica was dropped after a long partition.
     Dropped {
         entries: usize,
     },
-    /// A peer that has heard the same has another table: a change died with all that knew it, after it had kept another one from being passed on.
+    /// A peer with the same version vector has a different table. A change superseded another, and was then lost with all nodes that had
+    /// it.
     Diverged {
         peer: ControlId,
     },
-    /// The table is whole, or nobody has more.
+    /// The initial synchronization has finished.
     Ready,
 }
 
@@ -109,7 +110,7 @@ pub struct Core {
     pub(crate) my: u16,
     pub(crate) keys: Keys,
     pub(crate) table: Table,
-    /// Number of the last change of ours, and of the last one that was sent.
+    /// The sequence numbers of our latest change, and of the latest one sent.
     pub(crate) issued: u64,
     flushed: u64,
     pending_ms: Option<u64>,
@@ -131,7 +132,7 @@ pub struct Core {
 }
 
 impl Core {
-    /// An empty table of a control node that begins now. `seed` makes the hashes of this process its own; any number will do in a test.
+    /// An empty table. `seed` randomizes this process's hashes; tests can use any value.
     pub fn new(me: Origin, keys: Keys, seed: u64, now: Now) -> Self {
         let mut table = Table::new(seed);
         let my = table.origins.take(&me).unwrap_or_default();
@@ -161,17 +162,17 @@ impl Core {
         }
     }
 
-    /// Seals and opens with other secrets from now on.
+    /// Replaces the keys that authenticate messages.
     pub fn rekey(&mut self, keys: Keys) {
         self.keys = keys;
     }
 
-    /// What is to be done, since the last call.
+    /// Takes the outputs produced since the last call.
     pub fn outputs(&mut self) -> Vec<Output> {
         std::mem::take(&mut self.out)
     }
 
-    /// The table is as whole as it gets: a peer's was taken over, or there is no peer that answers.
+    /// Whether the initial synchronization has finished: a peer's table was copied, or no peer responds.
     pub const fn ready(&self) -> bool {
         self.ready
     }
@@ -194,14 +195,14 @@ impl Core {
         }));
     }
 
-    /// The channel carries messages from now on: subscribed, and published to.
+    /// The channel is subscribed, and ready for publishing.
     pub fn channel_up(&mut self, now: Now) {
         self.channel = Channel::Up { since_ms: now.mono_ms };
         self.joined_ms.get_or_insert(now.mono_ms);
         self.send_beacon(now, true, false);
     }
 
-    /// There is no other control node as far as the shell can tell, so nobody needs to be waited for.
+    /// The caller knows of no other control-api, so there is no need to wait for peers.
     pub const fn alone(&mut self) {
         self.alone = true;
     }
@@ -211,12 +212,12 @@ impl Core {
         self.pull = None;
     }
 
-    /// This process ends: what is not sent yet is sent, and others are told, so that they need not wait to adopt its entries.
+    /// On shutdown, flushes pending changes and notifies the peers, so that they adopt its entries without waiting.
     pub fn leave(&mut self, now: Now) {
         self.send_beacon(now, false, true);
     }
 
-    /// Time passes. Call it when [`Core::due`] says so, or more often.
+    /// Advances time. Call it no later than [`Core::due`].
     pub fn tick(&mut self, now: Now) {
         let waited = self.pending_ms.map_or(0, |since| now.mono_ms.saturating_sub(since));
         if self.pending_ms.is_some()
@@ -244,11 +245,11 @@ impl Core {
         [flush, asked, repair].into_iter().flatten().fold(idle, u64::min)
     }
 
-    /// Sends what changed here since the last time.
+    /// Sends the pending local changes.
     fn flush(&mut self, now: Now) {
         self.pending_ms = None;
         if self.channel == Channel::Down {
-            // Whoever was cut off asks for it by its vector.
+            // Peers detect the gap from the version vector, and request these changes.
             self.flushed = self.issued;
             return;
         }
@@ -260,7 +261,7 @@ impl Core {
         }
     }
 
-    /// Writes what still stands of a range, until the message is full; up to which number it went.
+    /// Writes a range's current changes until the message is full. Returns the last sequence number covered.
     pub(crate) fn write_section(&self, writer: &mut PartsWriter, origin: u16, after: u64, to: u64, now: Now) -> u64 {
         let Some(state) = self.table.origins.get(origin) else { return to };
         let mut upto = to;
@@ -282,7 +283,7 @@ impl Core {
         if self.channel == Channel::Down {
             return;
         }
-        // So that the vector and the sum speak of the same table.
+        // Flush first, so that the vector and the digest describe the same state.
         self.flush(now);
         self.beacon_ms = Some(now.mono_ms);
         self.beacon_asked = false;
@@ -299,7 +300,7 @@ impl Core {
         self.out.push(Output::Publish(codec::beacon(&self.keys, &self.me, now.unix_ms, &beacon)));
     }
 
-    /// Takes a message in, from either channel.
+    /// Handles a message from either channel.
     pub fn message(&mut self, now: Now, bytes: &[u8]) -> Result<(), Error> {
         let message = codec::open(&self.keys, bytes)?;
         if message.to.as_ref().is_some_and(|to| *to != self.me.control) {
@@ -316,7 +317,7 @@ impl Core {
         if let Channel::Up { since_ms } = &mut self.channel
             && now.mono_ms.saturating_sub(self.received_ms) >= SILENT_MS
         {
-            // It was dead, whatever it said; nobody is judged by what was not heard meanwhile.
+            // The channel was effectively down, so that silence must not count against any peer.
             *since_ms = now.mono_ms;
         }
         self.received_ms = now.mono_ms;
@@ -337,7 +338,7 @@ impl Core {
         Ok(())
     }
 
-    /// Whether a new node knows enough to speak for the cluster.
+    /// Marks a new node as ready once it has caught up with the cluster.
     fn join(&mut self, now: Now) {
         if self.ready {
             return;

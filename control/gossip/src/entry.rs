@@ -1,4 +1,4 @@
-//! One change as bytes. What follows the known fields is skipped, so that a newer version can add to them.
+//! The encoding of one change. Bytes after the known fields are skipped, so that newer versions can add fields.
 
 use crate::{
     error::Error,
@@ -29,7 +29,7 @@ const BY_TOKEN: u8 = 2 << 2;
 const BY_NOTHING: u8 = 3 << 2;
 const CREDENTIALS: u8 = 3 << 2;
 
-/// The place of a protocol or reason among all: their order is part of the format, and new ones go to the end.
+/// The index of a protocol or reason. Their order is part of the format, so new ones must be appended.
 fn place<T: PartialEq>(all: &[T], one: &T) -> u8 {
     all.iter().position(|each| each == one).and_then(|at| u8::try_from(at).ok()).unwrap_or(0)
 }

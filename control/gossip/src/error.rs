@@ -2,41 +2,41 @@
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// It is longer than any of ours.
+    /// It exceeds the maximum message size.
     #[error("the message has {got} bytes, at most {limit} are read")]
     TooLong { got: usize, limit: usize },
-    /// It ends in the middle, or its parts do not fit together.
+    /// It is truncated or inconsistent.
     #[error("the message is damaged")]
     Damaged,
     /// Its seal was not made with the cluster's secret. Check that all control nodes read the same Postgres, or have the same `EDGE_SECRET`.
     #[error("the message was not sealed by this cluster")]
     Stranger,
-    /// Its sender is older than any we can read. Update it.
+    /// Its format is too old. Upgrade the sender.
     #[error("message format {got} is too old")]
     TooOld { got: u8 },
-    /// Its sender is newer, and says that we cannot read it. Update this node.
+    /// It requires a newer reader. Upgrade this node.
     #[error("the message needs a reader of format {needs}")]
     TooNew { needs: u8 },
     #[error("unknown message kind {kind}")]
     UnknownKind { kind: u8 },
-    /// It was made long ago, or its sender's clock is wrong. Check the clocks.
+    /// It is stale, or the sender's clock is wrong. Check the clocks.
     #[error("the message is {off_ms} ms off our clock")]
     Clock { off_ms: u64 },
-    /// It speaks of changes that nobody can have made yet.
+    /// It refers to sequence numbers that cannot have been issued yet.
     #[error("the message refers to changes that do not exist yet")]
     Future,
-    /// It speaks for somebody else, or of more processes than a cluster has.
+    /// It claims another node's changes, or names more processes than a cluster can have.
     #[error("the message names invalid or too many origins")]
     NotTheirs,
     #[error("the message is for another node")]
     NotForUs,
-    /// Its sender asks more often than it could use.
+    /// Its sender exceeds the rate limit for repair requests.
     #[error("the sender makes too many repair requests")]
     TooOften,
 }
 
 impl Error {
-    /// All of them by the word that metrics use.
+    /// The metric labels of all variants.
     pub const WORDS: [&'static str; 11] = [
         "too_long",
         "damaged",

@@ -1,4 +1,4 @@
-//! Names that many sessions share are kept once, and a session holds a number of 4 bytes.
+//! Interns names that many sessions share, so that a session holds only a 4-byte index.
 
 use crate::slab::Slab;
 use hashbrown::HashTable;
@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 pub(crate) const NONE: u32 = u32::MAX;
 
-/// Feeds what a name writes into one buffer, so that short names are hashed in one go.
+/// Buffers a value's hash input, so that short names are hashed in one call.
 #[derive(Default)]
 struct Bytes(Vec<u8>);
 
@@ -34,7 +34,7 @@ struct Item<T, D> {
     data: D,
 }
 
-/// Names with a number each, forgotten when their last user is gone; every name carries data.
+/// Reference-counted interned names, each with associated data.
 #[derive(Debug)]
 pub(crate) struct Names<T, D = ()> {
     items: Slab<Item<T, D>>,
@@ -47,13 +47,13 @@ impl<T: Hash + Eq + Clone, D: Default> Names<T, D> {
         Self { items: Slab::new(), index: HashTable::new(), seed }
     }
 
-    /// The number of a name that is there.
+    /// The index of an existing name.
     pub(crate) fn find(&self, name: &T) -> Option<u32> {
         let hash = hash_of(name, self.seed);
         self.index.find(hash, |at| self.items.get(*at).is_some_and(|item| item.name == *name)).copied()
     }
 
-    /// The number of a name, with one more user.
+    /// Interns a name, adds a reference, and returns its index.
     pub(crate) fn take(&mut self, name: &T) -> u32 {
         let at = self.find(name).unwrap_or_else(|| self.insert(name));
         self.hold(at);
@@ -74,7 +74,7 @@ impl<T: Hash + Eq + Clone, D: Default> Names<T, D> {
         }
     }
 
-    /// One user less; the name goes with the last one. [`NONE`] has no users.
+    /// Drops a reference, and removes the name with the last one. Ignores [`NONE`].
     pub(crate) fn release(&mut self, at: u32) {
         let Some(item) = self.items.get_mut(at) else { return };
         item.users = item.users.saturating_sub(1);

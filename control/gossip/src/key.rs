@@ -1,8 +1,8 @@
-//! What an entry is keyed by, and how short it is kept.
+//! Entry keys and their compact representation.
 
 use proto::{ClientId, EdgeId, NodeId, ServiceId, session::Session};
 
-/// What carries sessions and takes all of them with it when it is gone.
+/// An instance of a media node, or an edge. Its loss ends all its sessions.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Run {
     Node {
@@ -23,11 +23,11 @@ impl Run {
     }
 }
 
-/// The key of an entry: a connection as what carries it calls it.
+/// The key of an entry: a run, and the connection's id there.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key {
     pub run: Run,
-    /// Its name there; for an edge's sessions the session id.
+    /// The client id at the node or, at an edge, the session id.
     pub client: ClientId,
 }
 
@@ -47,10 +47,10 @@ impl Key {
     }
 }
 
-/// Longest client name that is kept without an allocation, in bytes. SRS draws 8 characters.
+/// The longest client id that is stored inline, in bytes. SRS generates 8 characters.
 const SHORT_MAX: usize = 22;
 
-/// A client's name in 24 bytes.
+/// A client id in 24 bytes.
 #[derive(Debug)]
 pub(crate) enum Client {
     Short { len: u8, bytes: [u8; SHORT_MAX] },

@@ -1,26 +1,26 @@
-//! The live session table, the same on every control node: a pure state machine around a table that merges.
+//! The table of live sessions, replicated to every control-api: a pure state machine around a conflict-free merge.
 //!
-//! [`Core`] is one control node. What it is told at first hand goes in by [`Core::open`], [`Core::close`], [`Core::close_client`] and
-//! [`Core::lost`]; what other nodes say by [`Core::message`]; time by [`Core::tick`], the state of the channel by [`Core::channel_up`] and
-//! [`Core::channel_down`]. What comes out is read by [`Core::outputs`] after each of them: messages to publish, notices, wishes to compare with
-//! the media nodes. There is no clock, socket or randomness in here.
+//! [`Core`] is one replica, called a node here. Local changes enter through [`Core::open`], [`Core::close`], [`Core::close_client`] and
+//! [`Core::lost`], messages from peers through [`Core::message`], time through [`Core::tick`], and the channel's state through
+//! [`Core::channel_up`] and [`Core::channel_down`]. After each call, [`Core::outputs`] returns messages to publish, notifications and
+//! reconciliation requests. The crate uses no clock, socket or randomness.
 //!
-//! # The merge
-//! An entry is a connection ([`Key`]). Its state is the highest of all changes to it, in this order: how often its run was lost (`era`); how often
-//! the connection began anew (`turn`); ended before open; how often it was adopted (`term`); who numbered the change, and its number. So the same
-//! changes in any order, any number of times, make the same table, an end that comes before its beginning wins, and what was ended once is never
-//! open again by an old message. The loss of a run is one change that ends all its entries.
+//! # Merging
+//! An entry is a connection ([`Key`]). Its state is its highest-ranked change. Changes are compared by how often the run was lost (`era`),
+//! how often the connection was reopened (`turn`), closed over open, how often the entry was adopted (`term`), and finally origin and
+//! sequence number. Merging is therefore commutative and idempotent: a close that arrives before its open wins, and an old message never
+//! reopens a closed entry. The loss of a run is a single change that closes all its entries.
 //!
 //! # Repair
-//! Every node numbers its changes ([`Origin`]). A receiver remembers up to which number it has all of each origin, tells that every 2 s, and asks
-//! whoever has more for the range. Any node can answer for any origin, from its table: it sends what still stands of the range. What does not stand any
-//! more was overtaken by another change, which the asker has or asks for in turn. A snapshot is the same question from number 0.
+//! Every node gives its changes sequence numbers ([`Origin`]). A receiver tracks them per origin, broadcasts this version vector every 2 s,
+//! and requests missing ranges from a peer that has them. Any node can respond for any origin, with the changes in the range that are still
+//! current. The others were superseded by changes that the requester has or will request. A snapshot is a request from sequence number 0.
 //!
-//! # Death
-//! Ends are remembered for 10 min. A node that heard nothing for 9 min drops what others told it, takes a snapshot, and keeps its own entries
-//! unsure until its shell has compared them with the media nodes ([`Output::Reconcile`]; [`Core::open`] confirms, [`Core::close`] ends). The entries of a
-//! node that is silent for 15 s, or said goodbye, are numbered anew by the living node with the lowest id, with a higher term; if the
-//! silent one comes back it finds them to be another's. A node whose own channel is down judges nobody.
+//! # Failures
+//! Tombstones are kept for 10 min. A node that has received nothing for 9 min drops its replicated entries and requests a snapshot. Its own
+//! entries are unconfirmed until the caller reconciles them with the media nodes ([`Output::Reconcile`]; [`Core::open`] confirms,
+//! [`Core::close`] ends). If a node leaves or is silent for 15 s, the live node with the lowest id adopts its entries under a higher term,
+//! and keeps them if it returns. A node whose own channel is down declares no peer dead.
 //!
 //! ```
 //! use gossip::{Core, Keys, Now, Origin, Output};
@@ -50,7 +50,7 @@
 //! assert_eq!(a.digest(), b.digest());
 //! ```
 //!
-//! The channel must bring a node its own messages back too, as Redis does: that is how it knows that its subscription lives.
+//! The channel must echo a node's own messages, as Redis does. That is how the node knows that its subscription works.
 
 #![cfg_attr(not(test), warn(clippy::indexing_slicing, clippy::arithmetic_side_effects))]
 

@@ -1,63 +1,63 @@
-//! Every bound and period of the gossip, with its arithmetic.
+//! The gossip protocol's limits and intervals, and how they were chosen.
 
-/// Longest message, in bytes, its seal included.
+/// The maximum message size in bytes, including the seal.
 pub const MESSAGE_BYTES_MAX: usize = 64 * 1024;
-/// What one entry can take at most in a message, in bytes: ten names of at most 65 bytes would be 650, and numbers and flags about 200 more.
+/// The maximum encoded size of an entry: 650 bytes for ten names, and about 200 for numbers and flags.
 pub const ENTRY_BYTES_MAX: usize = 1024;
-/// Processes that a node knows of at most: every control node of the last 20 min. More than that is no cluster of ours.
+/// The maximum number of known origins, which include every control-api of the last 20 min. No real cluster has more.
 pub const ORIGINS_MAX: usize = 4_096;
-/// Lines of a vector in one message: 38 bytes each, so that 1,024 are well under [`MESSAGE_BYTES_MAX`].
+/// Version vector entries per message: 38 bytes each, so that 1,024 are well under [`MESSAGE_BYTES_MAX`].
 pub const VECTOR_LINES_MAX: usize = 1_024;
 pub const WANTS_MAX: usize = 512;
-/// Messages that answer one want: about 8 × 700 entries, after which the asker asks on.
+/// Messages per repair response, about 700 entries each. The requester then asks for the rest.
 pub const ANSWER_MESSAGES_MAX: usize = 8;
-/// Wants of one peer that are answered in one second; an asker has one under way at a time, so only a broken one asks more often.
+/// Repair requests per peer and second. A peer has only one in flight, so only a faulty one exceeds this.
 pub const WANTS_A_SECOND_MAX: u32 = 1_000;
-/// Highest number of a delta: 10,000 a second for 28,000 years.
+/// The highest sequence number: enough for 10,000 changes a second for 28,000 years.
 pub const SEQ_MAX: u64 = 1 << 53;
-/// Ranges beyond a hole that are remembered per process; what comes further is asked for again.
+/// Received ranges beyond a gap that are tracked per origin. Further ones are requested again.
 pub const RANGES_MAX: usize = 64;
-/// Tombstones kept at most: 5,000 closes a second for 400 s; the oldest go first beyond that.
+/// Enough for 5,000 closes a second for 400 s. Beyond this, the oldest tombstones are dropped.
 pub const TOMBSTONES_MAX: usize = 2_000_000;
-/// Sessions read by one list at most, whatever the caller asks for.
+/// The maximum length of a session list, whatever limit the caller requests.
 pub const LIST_MAX: usize = 100_000;
 
-/// Changes wait this long for others before they are sent, in milliseconds.
+/// How long changes are batched before they are sent.
 pub const FLUSH_MS: u64 = 5;
-/// Changes that are sent without waiting.
+/// A batch of this size is sent immediately.
 pub const FLUSH_ENTRIES: u64 = 400;
-/// Between two vectors of one node, in milliseconds.
+/// The interval between a node's beacons.
 pub const BEACON_MS: u64 = 2_000;
-/// A vector that was asked for is sent at most this often, in milliseconds.
+/// The minimum interval between requested beacons.
 pub const BEACON_ASKED_MS: u64 = 100;
-/// How long a message may be late before what it left out is asked for, in milliseconds.
+/// How long to wait for a late message before requesting the missing range.
 pub const GAP_WAIT_MS: u64 = 50;
-/// How long an answer may take, in milliseconds, before another peer is asked.
+/// The timeout for a repair response, after which another peer is asked.
 pub const ANSWER_WAIT_MS: u64 = 1_000;
-/// A peer that did not answer is asked last for so long, in milliseconds.
+/// How long an unresponsive peer is the last choice for repairs.
 pub const AVOID_MS: u64 = 3_000;
-/// A node that was not heard for so long is dead, in milliseconds: seven vectors.
+/// A peer is dead after this much silence: seven beacons.
 pub const DEAD_MS: u64 = 15_000;
-/// Channel silence that means our own subscription is dead, in milliseconds: our own vectors come back to us too.
+/// Our subscription is dead after this much silence, because the channel also echoes our own beacons.
 pub const SILENT_MS: u64 = 5_000;
 pub const ADOPT_BATCH: usize = 500;
-/// How long a close is remembered, in milliseconds (design: 10 min).
+/// How long tombstones are kept.
 pub const TOMBSTONE_MS: u64 = 600_000;
-/// A node that heard nothing for so long drops its replica, in milliseconds: a minute less than closes are remembered, which the repair takes.
+/// A node drops its replica after this much silence. It is a minute less than the tombstone lifetime, which leaves time for repair.
 pub const CUT_OFF_MS: u64 = 540_000;
-/// A process that has no entry left is forgotten when it was not heard for so long, in milliseconds: twice as long as closes are remembered.
+/// An origin without entries is removed after this much silence: twice the tombstone lifetime.
 pub const FORGET_MS: u64 = 1_200_000;
-/// A process that peers still speak of is remembered for so long, in milliseconds: fifteen vectors.
+/// How long an origin is kept after a peer last mentioned it: fifteen beacons.
 pub const MENTION_MS: u64 = 30_000;
-/// A message whose clock is further from ours is refused, in milliseconds: older ones could be replayed, newer ones come from a broken clock.
+/// Messages with a larger clock offset are rejected. Older ones could be replays, and newer ones come from a wrong clock.
 pub const CLOCK_SKEW_MAX_MS: u64 = 300_000;
-/// A node that no peer answers is alone after so long, in milliseconds.
+/// A node assumes that it is alone if no peer responds within this time.
 pub const ALONE_MS: u64 = 1_500;
-/// A new node counts as ready after so long whatever is missing, in milliseconds.
+/// A new node becomes ready after this time, even if changes are still missing.
 pub const JOIN_MAX_MS: u64 = 10_000;
-/// Tombstones and forgotten names looked at in one tick.
+/// The number of entries that one tick examines for pruning.
 pub const PRUNE_BATCH: usize = 4_096;
-/// How long the loss of a run is remembered, in milliseconds: a day, after which a run that comes back is a wonder.
+/// How long a run's loss is remembered: a day, after which it is very unlikely to return.
 pub const LOST_MS: u64 = 86_400_000;
-/// Between two looks for control nodes and runs to forget, in milliseconds.
+/// The interval between cleanups of old origins and runs.
 pub const TIDY_MS: u64 = 1_000;

@@ -1,4 +1,4 @@
-//! What this node is told at first hand: hooks, kicks, comparisons with media nodes.
+//! Local changes, from hooks, kicks and reconciliation with media nodes.
 
 use crate::{
     core::{Core, Now},
@@ -23,7 +23,7 @@ pub enum Opened {
 }
 
 impl Core {
-    /// A session was opened. Another one that was open on the same connection is over then.
+    /// Opens a session, and closes any other session on the same connection.
     pub fn open(&mut self, now: Now, known: &Known) -> Opened {
         let key = Key::of(&known.session);
         let id = known.session.id;
@@ -32,7 +32,7 @@ impl Core {
         {
             let slot = self.table.slots.get(at);
             let over = slot.is_some_and(|slot| slot.life != Life::Open);
-            // What an edge carried alone may be taken up by another edge once it ended there, and a publisher may move to another node.
+            // An edge-only session that has ended may resume at another edge, and a publisher may move to another node.
             let taken_up = over && matches!((&other.run, &key.run), (Run::Edge(_), Run::Edge(_)));
             // The claim decides who publishes, so a higher epoch also counts after the previous connection has ended.
             let moves =
@@ -45,7 +45,7 @@ impl Core {
         let era = self.table.era(run);
         let Some(at) = self.table.find_in(run, &key.client) else {
             let stamp = self.next(now, 0);
-            // The slot keeps the use of the run.
+            // The slot takes over the reference to the run.
             self.table.insert(known, run, Age { era, turn: 0 }, stamp);
             self.emit(vec![Effect::Opened(id)], true);
             return Opened::Open;
@@ -53,7 +53,7 @@ impl Core {
         self.table.shared.runs.release(run);
         let Some(slot) = self.table.slots.get(at) else { return Opened::Again };
         let (age, before, unsure) = (slot.age, slot.session, slot.stamp.origin == NO_ORIGIN);
-        // Others may have heard of a loss of the run before we do.
+        // Peers may learn of the run's loss before we do.
         let era = era.max(age.era);
         let is_open = slot.life == Life::Open && age.era == era;
         if is_open && before == id {
@@ -71,13 +71,13 @@ impl Core {
         Opened::Open
     }
 
-    /// A session ended; what it was, or `None` when it is not open.
+    /// Closes a session and returns it. `None` if it is not open.
     pub fn close(&mut self, now: Now, id: SessionId, reason: EndReason) -> Option<Known> {
         let at = self.table.find_session(id)?;
         self.close_at(now, at, reason)
     }
 
-    /// A connection ended; what it was. That of an unknown one is remembered, because its beginning may be on its way from another node.
+    /// Closes a connection and returns its session. An unknown connection gets a tombstone, because its open may still arrive from a peer.
     pub fn close_client(&mut self, now: Now, key: &Key, reason: EndReason) -> Option<Known> {
         if let Some(at) = self.table.find(&key.run, &key.client) {
             return self.close_at(now, at, reason);
@@ -98,7 +98,7 @@ impl Core {
         self.table.known(at)
     }
 
-    /// The media node says that a session is there: this node vouches for it, if nobody does since a long cut.
+    /// The media node has confirmed this session. Adopts it if a long partition has left it without an origin.
     pub fn confirm(&mut self, now: Now, id: SessionId) {
         let Some(at) = self.table.find_session(id) else { return };
         let unsure = |slot: &Slot| slot.life == Life::Open && slot.stamp.origin == NO_ORIGIN;
@@ -108,15 +108,15 @@ impl Core {
         }
     }
 
-    /// A run of a node, or an edge, is lost: all its sessions are over, told by one change. How many were known here.
+    /// Closes all sessions of a lost run with a single change. Returns how many were known here.
     ///
-    /// Sessions that begin on it afterwards, when it was cut off only and is back, stand.
+    /// If the run was only unreachable and returns, the sessions that start afterwards are unaffected.
     pub fn lost(&mut self, now: Now, run: &Run) -> usize {
         let found = self.table.shared.runs.find(run);
         let known = found.map_or(0, |run| self.table.era(run));
         let count = found.and_then(|run| self.table.shared.runs.data(run)).map_or(0, |run| run.heads.open);
         if known > 0 && count == 0 {
-            // It was told, and nothing began since.
+            // The loss is already recorded, and no session has started since.
             return 0;
         }
         let open = found.into_iter().flat_map(|run| self.table.of_run(run));
@@ -139,7 +139,7 @@ impl Core {
         open.filter_map(|(_, run, _)| edge(run)).collect()
     }
 
-    /// A node runs as `service` now: what any other run of it carried is over. How many were known here.
+    /// Closes the sessions of all of a node's instances but `service`. Returns how many were known here.
     pub fn lost_other_runs(&mut self, now: Now, node: &NodeId, service: Option<&ServiceId>) -> usize {
         let over: Vec<Run> = self
             .table

@@ -1,4 +1,4 @@
-//! What a change does to the table, wherever it comes from. The same changes in any order, any number of times, make the same table.
+//! Applies local and replicated changes to the table. Merging is commutative and idempotent.
 
 use crate::{
     intern::NONE,
@@ -12,7 +12,7 @@ use proto::{
 };
 use std::cmp::Ordering;
 
-/// A change as it travels.
+/// A change as it is sent to peers.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Value {
     Open { age: Age, term: u16, known: Box<Known> },
@@ -23,12 +23,12 @@ pub(crate) enum Value {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
     Opened(SessionId),
-    /// With who vouched for it until now.
+    /// Includes the entry's previous origin.
     Closed(SessionId, EndReason, u16),
 }
 
 impl Table {
-    /// Takes a change in, if it stands above what is there.
+    /// Applies a change if it outranks the current state.
     pub(crate) fn apply(&mut self, value: &Value, origin: u16, seq: u64, now_ms: u64, effects: &mut Vec<Effect>) {
         match value {
             Value::Open { age, term, known } => {
@@ -50,8 +50,8 @@ impl Table {
         self.shared.runs.data(run).map_or(0, |run| run.era)
     }
 
-    /// Whether a change stands above an entry.
-    fn above(&self, at: u32, age: Age, closed: bool, stamp: Stamp) -> bool {
+    /// Whether a change outranks an entry.
+    fn outranks(&self, at: u32, age: Age, closed: bool, stamp: Stamp) -> bool {
         let Some(slot) = self.slots.get(at) else { return true };
         let present: Rank<'_> = self.rank(slot.age, slot.life != Life::Open, slot.stamp);
         self.rank(age, closed, stamp) > present
@@ -65,13 +65,13 @@ impl Table {
             return;
         }
         let Some(at) = self.find_in(run, &key.client) else {
-            // The slot keeps the use of the run.
+            // The slot takes over the reference to the run.
             self.insert(known, run, age, stamp);
             effects.push(Effect::Opened(known.session.id));
             return;
         };
         self.shared.runs.release(run);
-        if !self.above(at, age, false, stamp) {
+        if !self.outranks(at, age, false, stamp) {
             return;
         }
         let before = self.open_session(at);
@@ -103,7 +103,7 @@ impl Table {
                 self.insert_bare((run, &key.client), age, stamp, end, received_ms);
                 return;
             }
-            Some(at) if !lost && self.above(at, age, true, stamp) => {
+            Some(at) if !lost && self.outranks(at, age, true, stamp) => {
                 let before = self.open_session(at);
                 self.close(at, age, stamp, end, received_ms);
                 effects.extend(before.map(|(id, of)| Effect::Closed(id, end.0, of)));
@@ -113,7 +113,7 @@ impl Table {
         self.shared.runs.release(run);
     }
 
-    /// A publisher that moves is open at two nodes for a moment: of the two the one with the higher epoch stays, in whichever order they were told.
+    /// A moving publisher is briefly open on two nodes. The higher epoch wins, whichever arrives first.
     pub(crate) fn settle(&mut self, id: SessionId, one: u32, other: u32) {
         let epoch = |at: u32| self.slots.get(at).map_or(0, |slot| slot.epoch);
         let (stays, goes) = match epoch(one).cmp(&epoch(other)) {
@@ -125,7 +125,7 @@ impl Table {
         self.open.insert(id, stays);
     }
 
-    /// Ends all that a run carried before its `era`-th loss.
+    /// Closes the sessions that a run had before its `era`-th loss.
     pub(crate) fn apply_lost(
         &mut self,
         run: &Run,
@@ -156,14 +156,14 @@ impl Table {
             let Some(slot) = self.slots.get(at) else { continue };
             let (age, id, of) = (slot.age, slot.session, slot.stamp.origin);
             if age.era < era {
-                // The loss stands for all of them, so none is told by itself.
+                // The loss covers all these sessions, so they are not replicated individually.
                 self.close(at, age, Stamp::NOBODY, (EndReason::NodeLost, at_ms), received_ms);
                 effects.push(Effect::Closed(id, EndReason::NodeLost, of));
             }
         }
     }
 
-    /// Forgets what others told of runs, but not how often those were lost; which ranges of others arrived is forgotten too.
+    /// Drops other origins' stamps on runs, and the ranges received from them. The runs keep their eras.
     pub(crate) fn drop_others(&mut self, my: u16) {
         let runs: Vec<u32> =
             self.shared.runs.iter().filter(|(_, _, run)| run.stamp.origin != my).map(|(at, _, _)| at).collect();
@@ -175,7 +175,7 @@ impl Table {
         self.origins.drop_others(my);
     }
 
-    /// Forgets losses that are older than anything that could still arrive.
+    /// Removes losses that are older than any message that could still arrive.
     pub(crate) fn prune_runs(&mut self, before_ms: u64) {
         let old: Vec<u32> = self
             .shared
@@ -194,7 +194,7 @@ impl Table {
         }
     }
 
-    /// The change that an entry's present state is, to be sent.
+    /// An entry's current state, as a change to send.
     pub(crate) fn value(&self, what: u32, now_ms: u64) -> Option<Value> {
         let ago = |received_ms: u64| now_ms.saturating_sub(received_ms);
         if what & RUN_BIT != 0 {

@@ -1,30 +1,30 @@
-//! Who numbered which changes, and which of them arrived.
+//! The origins of changes, and the sequence numbers received from each.
 
 use crate::limits::{ORIGINS_MAX, RANGES_MAX};
 use proto::ControlId;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// One life of a control node: it numbers its changes from 1.
+/// One incarnation of a control-api. Its sequence numbers start at 1.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
     pub control: ControlId,
-    /// Its life; a later one has a higher number (its start in unix milliseconds does).
+    /// Increases with each restart, as the start time in Unix milliseconds does.
     pub incarnation: u64,
 }
 
-/// No origin: an entry that nobody vouches for.
+/// Marks an entry without an origin, which is not replicated.
 pub(crate) const NO_ORIGIN: u16 = u16::MAX;
 
-/// How much of an origin's changes a node has, in short.
+/// A version vector entry: a summary of the changes received from one origin.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Have {
-    /// All up to this number.
+    /// All changes up to this sequence number were received.
     pub(crate) upto: u64,
     /// The highest number; above `upto` when some in between are missing.
     pub(crate) top: u64,
     pub(crate) held: u64,
-    /// Which ones beyond the first hole, as a hash; 0 without a hole. Two nodes may hold as many, and not the same.
+    /// A hash of the ranges beyond the first gap, or 0 without a gap. It distinguishes different sets of the same size.
     pub(crate) mark: u32,
 }
 
@@ -33,15 +33,15 @@ impl Have {
         Self { upto, top: upto, held: upto, mark: 0 }
     }
 
-    /// Whether there is something here that is not there.
+    /// Whether this includes a change that `other` lacks.
     pub(crate) const fn exceeds(self, other: Self) -> bool {
         let more = self.upto > other.upto || self.top > other.top || self.held > other.held;
-        // As many and not the same: each has what the other lacks.
+        // The sets have the same size but differ, so each has something that the other lacks.
         more || (self.upto == other.upto && self.held == other.held && self.mark != other.mark)
     }
 }
 
-/// Which numbers arrived: all up to one, and some ranges beyond a hole.
+/// Received sequence numbers: a contiguous prefix, and ranges beyond a gap.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct Ranges {
     upto: u64,
@@ -49,7 +49,7 @@ pub(crate) struct Ranges {
 }
 
 impl Ranges {
-    /// All numbers up to this one arrived.
+    /// All changes up to this sequence number were received.
     #[cfg(test)]
     pub(crate) const fn upto(&self) -> u64 {
         self.upto
@@ -59,7 +59,7 @@ impl Ranges {
         seq <= self.upto || self.later.iter().any(|(from, to)| (*from..=*to).contains(&seq))
     }
 
-    /// Whether something arrived beyond a hole.
+    /// Whether any change was received beyond a gap.
     #[cfg(test)]
     pub(crate) const fn has_hole(&self) -> bool {
         !self.later.is_empty()
@@ -78,23 +78,23 @@ impl Ranges {
         }
         let bytes = self.later.iter().flat_map(|(from, to)| [from.to_be_bytes(), to.to_be_bytes()]).flatten();
         let hash = xxh3_64(&bytes.collect::<Vec<u8>>());
-        // Never the mark of no hole.
+        // 0 is reserved for "no gap".
         u32::try_from(hash & u64::from(u32::MAX)).unwrap_or(1).max(1)
     }
 
-    /// What arrived of a range, as (after, upto).
+    /// The received parts of a range, as (after, upto).
     pub(crate) fn within(&self, after: u64, to: u64) -> impl Iterator<Item = (u64, u64)> {
         let later = self.later.iter().map(|(from, to)| (from.saturating_sub(1), *to));
         let all = std::iter::once((0, self.upto)).chain(later);
         all.map(move |(start, end)| (start.max(after), end.min(to))).filter(|(start, end)| start < end)
     }
 
-    /// The first hole: what is asked for, as (after, to).
+    /// The first gap, which is requested next, as (after, to).
     pub(crate) fn hole(&self) -> (u64, u64) {
         (self.upto, self.later.first().map_or(u64::MAX, |(from, _)| from.saturating_sub(1)))
     }
 
-    /// All numbers after `after` up to `upto` arrived.
+    /// Marks the numbers above `after`, up to and including `upto`, as received.
     pub(crate) fn add(&mut self, after: u64, upto: u64) {
         if upto <= self.upto || upto <= after {
             return;
@@ -113,7 +113,7 @@ impl Ranges {
         } else {
             let at = kept.partition_point(|(from, _)| *from < new.0);
             kept.insert(at, new);
-            // What is furthest away is asked for again.
+            // The highest ranges are dropped, and requested again later.
             kept.truncate(RANGES_MAX);
         }
         self.later = kept;
@@ -124,17 +124,17 @@ impl Ranges {
 pub(crate) struct OriginState {
     pub(crate) name: Origin,
     pub(crate) seen: Ranges,
-    /// Its changes that still stand, by number.
+    /// Its current changes, by sequence number.
     pub(crate) index: BTreeMap<u64, u32>,
     pub(crate) received_ms: Option<u64>,
-    /// When a peer last spoke of it.
+    /// When a peer last mentioned it.
     pub(crate) mentioned_ms: u64,
     pub(crate) left: bool,
-    /// Up to which number it was looked through for entries to adopt.
+    /// The sequence number up to which its entries were scanned for adoption.
     pub(crate) adopted_upto: u64,
 }
 
-/// All origins, with short numbers.
+/// All origins, each with a compact index.
 #[derive(Debug, Default)]
 pub(crate) struct Origins {
     all: Vec<Option<OriginState>>,
@@ -146,7 +146,7 @@ impl Origins {
         self.by_name.get(name).copied()
     }
 
-    /// The number of an origin; `None` when there are too many.
+    /// Finds or adds an origin, and returns its index. `None` if there are too many.
     pub(crate) fn take(&mut self, name: &Origin) -> Option<u16> {
         if let Some(at) = self.find(name) {
             return Some(at);
@@ -185,14 +185,14 @@ impl Origins {
         self.get(at).map(|state| &state.name)
     }
 
-    /// Forgets an origin that no entry names any more.
+    /// Removes an origin that no entry refers to.
     pub(crate) fn forget(&mut self, at: u16) {
         if let Some(state) = self.all.get_mut(usize::from(at)).and_then(Option::take) {
             self.by_name.remove(&state.name);
         }
     }
 
-    /// Whether the same control node began another life since.
+    /// Whether the same control-api has a later incarnation.
     pub(crate) fn is_superseded(&self, name: &Origin) -> bool {
         let later = Origin { control: name.control.clone(), incarnation: name.incarnation.saturating_add(1) };
         self.by_name.range(later..).next().is_some_and(|(other, _)| other.control == name.control)
@@ -202,7 +202,7 @@ impl Origins {
         self.by_name.values().filter_map(|at| Some((*at, self.get(*at)?)))
     }
 
-    /// Forgets which changes of others arrived.
+    /// Resets the received ranges of all other origins.
     pub(crate) fn drop_others(&mut self, my: u16) {
         for (at, state) in self.all.iter_mut().zip(0_u16..).filter_map(|(state, at)| Some((at, state.as_mut()?))) {
             if at != my {
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_and_not_the_same_is_seen() {
+    fn different_sets_of_equal_size_are_detected() {
         let with = |adds: &[(u64, u64)]| {
             let mut seen = Ranges::default();
             adds.iter().for_each(|(after, upto)| seen.add(*after, *upto));

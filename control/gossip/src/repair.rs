@@ -1,7 +1,7 @@
-//! Finding out what is missing and getting it; answering whoever misses something.
+//! Detects and requests missing changes, and responds to such requests.
 //!
-//! A range of an origin's changes is answered from the table, by anybody: with what still stands of it. What is left out was overtaken by a
-//! later change, which the asker has or will ask for, since it stands in the vector too. A snapshot is the same from number 0.
+//! Any node can serve a range of any origin from its table. It omits superseded changes; the requester has or will request their
+//! replacements, which are in the version vector too. A snapshot is a request from sequence number 0.
 
 use crate::{
     codec::{self, Beacon, Body, Message, PartsWriter, Section, Want},
@@ -16,39 +16,39 @@ use crate::{
 use proto::ControlId;
 use std::collections::BTreeMap;
 
-/// Vectors in a row with which a peer's table must differ before that is told: changes under way look the same.
+/// Consecutive beacons with a different digest before divergence is reported. Changes in flight cause brief differences too.
 const DIFFERENT_MAX: u32 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Peer {
     pub(crate) beacon_ms: Option<u64>,
     pub(crate) received_ms: u64,
-    /// What it said it has, by our numbers of origins.
+    /// Its version vector, keyed by our origin indexes.
     vector: BTreeMap<u16, Have>,
     avoid_until_ms: u64,
     wants: (u64, u32),
     different: u32,
 }
 
-/// An answer that is awaited.
+/// A repair request in flight.
 #[derive(Debug)]
 pub(crate) struct Pull {
     id: u64,
     peer: ControlId,
     deadline_ms: u64,
-    /// How much was here when it was asked for.
+    /// The number of changes received before the request.
     held: u64,
 }
 
 impl Peer {
-    /// An origin is forgotten; its number may become another one's.
+    /// Removes an origin, whose index may be reused.
     pub(crate) fn forget(&mut self, origin: u16) {
         self.vector.remove(&origin);
     }
 }
 
 impl Core {
-    /// Checks what only the receiver can check, before anything is changed.
+    /// Validates a message against local state before anything is changed.
     pub(crate) fn check(&self, message: &Message) -> Result<(), Error> {
         let mine = |origin: &Origin, upto: u64| *origin == self.me && upto > self.issued;
         let room = ORIGINS_MAX.saturating_sub(self.table.origins.iter().count());
@@ -136,13 +136,13 @@ impl Core {
         self.hear(now, from);
         let (mut changes, mut effects) = (0_usize, Vec::new());
         for section in sections {
-            // Ours we know best.
+            // This node is authoritative for its own changes.
             if section.origin == self.me {
                 continue;
             }
             let Some(origin) = self.table.origins.take(&section.origin) else { continue };
             for (seq, value) in &section.entries {
-                // What came before is not looked at again: its end may be forgotten already.
+                // Skip changes that were already received, because their tombstones may have expired.
                 if self.table.origins.get(origin).is_some_and(|state| state.seen.contains(*seq)) {
                     continue;
                 }
@@ -166,14 +166,14 @@ impl Core {
         self.pulled(now, answers, last);
     }
 
-    /// An answer came in: ask on at once while there is more.
+    /// Handles a repair response, and immediately requests more if needed.
     fn pulled(&mut self, now: Now, answers: u64, last: bool) {
         let Some(pull) = self.pull.as_mut().filter(|pull| pull.id == answers && answers != 0) else { return };
         pull.deadline_ms = now.mono_ms.saturating_add(ANSWER_WAIT_MS);
         if !last {
             return;
         }
-        // Its messages may come in any order, so what was missing may have come before.
+        // A response's messages can be reordered, so the missing changes may have arrived in an earlier one.
         let (peer, held) = (pull.peer.clone(), pull.held);
         self.pull = None;
         if self.held() == held && !self.wants(&peer).is_empty() {
@@ -183,7 +183,7 @@ impl Core {
         }
     }
 
-    /// How many changes of others arrived in all.
+    /// The total number of changes received from other origins.
     fn held(&self) -> u64 {
         let others = self.table.origins.iter().filter(|(at, _)| *at != self.my);
         others.map(|(_, state)| state.seen.have().held).fold(0, u64::saturating_add)
@@ -201,7 +201,7 @@ impl Core {
         let lacking = peer.vector.iter().filter_map(|(at, theirs)| {
             let state = self.table.origins.get(*at)?;
             let (after, to) = state.seen.hole();
-            // The first hole first; what they have beyond a hole that they have too, else.
+            // Request the first gap or, if the peer has that gap too, what it has beyond.
             let to = if theirs.upto > after { to.min(theirs.upto) } else { theirs.top };
             let more = theirs.exceeds(state.seen.have()) && *at != self.my;
             more.then(|| Want { origin: state.name.clone(), after, to })
@@ -209,7 +209,7 @@ impl Core {
         lacking.take(WANTS_MAX).collect()
     }
 
-    /// A peer that has something we lack; one that did not answer of late only when there is no other.
+    /// A peer that has changes that we lack. Recently unresponsive peers are chosen last.
     pub(crate) fn ahead_of_us(&self) -> Option<ControlId> {
         let ahead = self.peers.iter().filter(|(_, peer)| {
             peer.vector.iter().any(|(at, theirs)| *at != self.my && theirs.exceeds(self.have(*at)))
@@ -217,7 +217,7 @@ impl Core {
         ahead.min_by_key(|(_, peer)| peer.avoid_until_ms).map(|(id, _)| id.clone())
     }
 
-    /// Looks whether something is missing for longer than messages take.
+    /// Requests changes that have been missing for longer than normal message latency.
     pub(crate) fn repair(&mut self, now: Now) {
         if self.channel == Channel::Down {
             return;
@@ -257,7 +257,7 @@ impl Core {
         self.pull = Some(Pull { id, peer, deadline_ms, held: self.held() });
     }
 
-    /// Answers what a peer lacks, up to a bound; it asks on for the rest.
+    /// Responds to a repair request, up to a size limit. The peer requests the rest.
     pub(crate) fn answer(&mut self, now: Now, to: &ControlId, id: u64, wants: &[Want]) -> Result<(), Error> {
         let peer = self.peers.entry(to.clone()).or_default();
         peer.received_ms = now.mono_ms;
@@ -296,7 +296,7 @@ impl Core {
         Ok(())
     }
 
-    /// Control nodes that were heard within two vectors, this one included.
+    /// This node, and the peers that sent a beacon within the last 2.5 intervals.
     pub(crate) fn alive(&self, now: Now) -> impl Iterator<Item = &ControlId> {
         let fresh = BEACON_MS.saturating_mul(5).saturating_div(2);
         let others = self

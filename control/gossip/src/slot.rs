@@ -13,7 +13,7 @@ use proto::{
 use std::net::IpAddr;
 use time::OffsetDateTime;
 
-/// Whose change an entry's present state is.
+/// Identifies the change that produced an entry's current state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Stamp {
     pub(crate) seq: u64,
@@ -22,29 +22,29 @@ pub(crate) struct Stamp {
 }
 
 impl Stamp {
-    /// Nobody's: stands behind every other.
+    /// Has no origin, and ranks below every other stamp.
     pub(crate) const NOBODY: Self = Self { seq: 0, origin: NO_ORIGIN, term: 0 };
 }
 
-/// How far an entry's life is.
+/// An entry's generation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Age {
     /// How often its run was lost before.
     pub(crate) era: u16,
-    /// How often the same connection began anew.
+    /// How often the same connection was reopened.
     pub(crate) turn: u16,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Life {
     Open,
-    /// It ended; the record is still there.
+    /// Closed, with its session record.
     Closed(EndReason),
-    /// Its end came before its beginning: there is no record.
+    /// The close arrived before the open, so there is no session record.
     Bare(EndReason),
 }
 
-/// What few sessions have.
+/// Fields that few sessions need.
 #[derive(Debug)]
 pub(crate) struct Extra {
     pub(crate) broadcast: Option<BroadcastId>,
@@ -62,28 +62,28 @@ pub(crate) struct Slot {
     pub(crate) stamp: Stamp,
     pub(crate) age: Age,
     pub(crate) run: u32,
-    /// The run of its stream's node, where `run` is its edge's.
+    /// The run of the stream's media node, if `run` is an edge.
     pub(crate) home: u32,
     pub(crate) stream: u32,
     pub(crate) owner: u32,
     pub(crate) edge: u32,
-    /// Neighbours among the open sessions of the stream, and of the run.
+    /// Links in the stream's and the run's lists of open sessions.
     pub(crate) of_stream: (u32, u32),
     pub(crate) of_run: (u32, u32),
-    /// Seconds of the process at which its end was heard of.
+    /// When the close was received, in monotonic seconds.
     pub(crate) closed_s: u32,
-    /// Milliseconds from its beginning to its end.
+    /// The session's duration.
     pub(crate) lasted_ms: u64,
     pub(crate) life: Life,
     pub(crate) role: Role,
     pub(crate) protocol: Protocol,
     pub(crate) ip_bits: IpBits,
-    /// Its credential is [`Credential::Open`], as that of most viewers, who need no [`Extra`] for it.
+    /// Its credential is [`Credential::Open`]. This saves an [`Extra`] for most viewers.
     pub(crate) open: bool,
 }
 
 impl Slot {
-    /// A connection of which nothing else is known.
+    /// A connection without session details.
     pub(crate) fn new(client: &ClientId, run: u32, age: Age, life: Life) -> Self {
         Self {
             client: Client::new(client),
@@ -149,7 +149,7 @@ pub(crate) struct RunState {
     pub(crate) stamp: Stamp,
     /// When it was lost, in unix milliseconds.
     pub(crate) at_ms: u64,
-    /// When its loss was heard of, in milliseconds of the process.
+    /// When the loss was received, in monotonic milliseconds.
     pub(crate) lost_ms: u64,
 }
 
@@ -181,7 +181,7 @@ impl Shared {
         Self { streams: Names::new(seed), runs: Names::new(seed), owners: Names::new(seed), edges: Names::new(seed) }
     }
 
-    /// Packs a session; its run is taken already.
+    /// Packs a session. The caller has already taken a reference to its run.
     pub(crate) fn pack(&mut self, known: &Known, run: u32, age: Age) -> Slot {
         let session = &known.session;
         let (ip, ip_bits) = pack_ip(session.ip);
@@ -212,7 +212,7 @@ impl Shared {
         }
     }
 
-    /// Gives back what a slot took.
+    /// Releases a slot's references to interned names.
     pub(crate) fn release(&mut self, slot: &Slot) {
         self.runs.release(slot.run);
         self.runs.release(slot.home);
@@ -225,7 +225,7 @@ impl Shared {
         Some(Key { run: self.runs.name(slot.run)?.clone(), client: slot.client.id()? })
     }
 
-    /// The session in a slot; `None` for an end without a beginning.
+    /// The session in a slot; `None` for a close whose open never arrived.
     pub(crate) fn unpack(&self, slot: &Slot) -> Option<Known> {
         let (closed_at, reason) = match slot.life {
             Life::Open => (None, None),

@@ -1,4 +1,4 @@
-//! The entries and their indexes: by connection, session, stream, run, and by who numbered the change.
+//! The entries and their indexes: by connection, session, stream, run and origin.
 
 use crate::{
     census::Census,
@@ -17,7 +17,7 @@ use proto::{
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// Marks a number in [`crate::origin::OriginState::index`] that is a run's and not a slot's.
+/// Marks a value in [`crate::origin::OriginState::index`] as the index of a run instead of a slot.
 pub(crate) const RUN_BIT: u32 = 1 << 31;
 
 #[derive(Debug)]
@@ -78,7 +78,7 @@ impl Table {
         ended.filter(|(_, slot)| slot.session == id).max_by_key(|(_, slot)| slot.epoch).map(|(at, _)| at)
     }
 
-    /// Adds an open session of a new connection; its run is taken already.
+    /// Adds an open session of a new connection. The caller has already taken a reference to its run.
     pub(crate) fn insert(&mut self, known: &Known, run: u32, age: Age, stamp: Stamp) -> u32 {
         let slot = self.shared.pack(known, run, age);
         let at = self.place(slot);
@@ -87,7 +87,7 @@ impl Table {
         at
     }
 
-    /// Adds an end that came before its beginning.
+    /// Adds a tombstone for a close that arrived before its open.
     pub(crate) fn insert_bare(
         &mut self,
         (run, client): (u32, &ClientId),
@@ -98,7 +98,7 @@ impl Table {
     ) -> u32 {
         let at = self.place(Slot { opened_ms: closed_ms, ..Slot::new(client, run, age, Life::Bare(reason)) });
         self.stamp(at, stamp);
-        self.bury(at, received_ms);
+        self.add_tombstone(at, received_ms);
         at
     }
 
@@ -112,7 +112,7 @@ impl Table {
         at
     }
 
-    /// Puts another session in the place of an entry.
+    /// Replaces an entry's session.
     pub(crate) fn replace(&mut self, at: u32, known: &Known, age: Age, stamp: Stamp) {
         self.leave_indexes(at);
         let Some(run) = self.slots.get(at).map(|slot| slot.run) else { return };
@@ -127,7 +127,7 @@ impl Table {
         self.link(at);
     }
 
-    /// Says whose change the state of an entry is.
+    /// Sets an entry's stamp, and updates the origin index and the digest.
     pub(crate) fn stamp(&mut self, at: u32, stamp: Stamp) {
         let Some(slot) = self.slots.get_mut(at) else { return };
         let old = std::mem::replace(&mut slot.stamp, stamp);
@@ -137,7 +137,7 @@ impl Table {
         if stamp.origin != NO_ORIGIN {
             self.origins.index(stamp.origin, stamp.seq, at);
         }
-        // An entry that nobody vouches for is not told to others, so it does not count when tables are compared.
+        // An entry without an origin is not replicated, so it is excluded from the digest.
         let (was, is) = (old.origin != NO_ORIGIN, stamp.origin != NO_ORIGIN);
         if was != is && self.is_linked(at) {
             let fingerprint = self.fingerprint(at);
@@ -153,7 +153,7 @@ impl Table {
         })
     }
 
-    /// A number that stands for an open entry, the same in every process.
+    /// A hash of an open entry that is the same in every process.
     fn fingerprint(&self, at: u32) -> u64 {
         let Some(slot) = self.slots.get(at) else { return 0 };
         let mut text = Vec::with_capacity(128);
@@ -174,7 +174,7 @@ impl Table {
         xxh3_64(&text)
     }
 
-    /// Ends an open entry, or says of an ended one whose change its end is.
+    /// Closes an open entry, or restamps a closed one.
     pub(crate) fn close(
         &mut self,
         at: u32,
@@ -185,16 +185,16 @@ impl Table {
     ) {
         self.leave_indexes(at);
         let Some(slot) = self.slots.get_mut(at) else { return };
-        // A later turn's end came without its beginning: what is here is another session, so there is no record of the one that ended.
+        // If a later turn's close arrives without its open, the stored record belongs to an earlier session and does not apply.
         let same = slot.age == age && !matches!(slot.life, Life::Bare(_));
         slot.life = if same { Life::Closed(reason) } else { Life::Bare(reason) };
         slot.age = age;
         slot.lasted_ms = closed_ms.saturating_sub(slot.opened_ms);
         self.stamp(at, stamp);
-        self.bury(at, received_ms);
+        self.add_tombstone(at, received_ms);
     }
 
-    fn bury(&mut self, at: u32, received_ms: u64) {
+    fn add_tombstone(&mut self, at: u32, received_ms: u64) {
         let closed_s = u32::try_from(received_ms.checked_div(1_000).unwrap_or(0)).unwrap_or(u32::MAX);
         let Some(slot) = self.slots.get_mut(at) else { return };
         slot.closed_s = closed_s;
@@ -207,7 +207,7 @@ impl Table {
         self.tombstones.push_back((at, closed_s));
     }
 
-    /// Takes an entry out of the indexes of its present state.
+    /// Removes an entry from the indexes for its current state.
     fn leave_indexes(&mut self, at: u32) {
         let Some(slot) = self.slots.get(at) else { return };
         match slot.life {
@@ -235,7 +235,7 @@ impl Table {
         }
     }
 
-    /// Forgets ends that are old enough; how many.
+    /// Removes expired tombstones, and returns their number.
     pub(crate) fn prune(&mut self, now_ms: u64, limit: usize) -> usize {
         let mut count = 0_usize;
         while count < limit {
@@ -317,7 +317,7 @@ impl Table {
         }
     }
 
-    /// Where a change stands among all changes of its entry; the highest wins everywhere.
+    /// A change's rank among the changes to its entry. The highest wins on every node.
     pub(crate) fn rank(&self, age: Age, closed: bool, stamp: Stamp) -> Rank<'_> {
         Rank { age, closed, term: stamp.term, origin: self.origins.name(stamp.origin), seq: stamp.seq }
     }
@@ -330,7 +330,7 @@ impl Table {
         self.shared.unpack(self.slots.get(at)?)
     }
 
-    /// A sum over all open entries that somebody vouches for: equal tables have equal ones.
+    /// A checksum of the open entries that have an origin, for comparing tables.
     pub(crate) const fn digest(&self) -> u64 {
         self.digest
     }
@@ -373,7 +373,7 @@ pub(crate) struct Rank<'a> {
     seq: u64,
 }
 
-/// Puts a slot first; what was first before.
+/// Makes a slot the head of a list, and returns the previous head.
 const fn push(heads: &mut Heads, at: u32, viewer: bool) -> u32 {
     heads.open = heads.open.saturating_add(1);
     heads.viewers = heads.viewers.saturating_add(viewer as u32);

@@ -1,4 +1,4 @@
-//! What readers see of the table.
+//! Queries on the table.
 
 use crate::{
     core::Core,
@@ -13,7 +13,7 @@ use proto::{
 };
 use std::{cmp::Reverse, collections::BinaryHeap};
 
-/// Which open sessions a list holds.
+/// A filter for open sessions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Filter {
     /// Only of these streams; `None` for all.
@@ -29,25 +29,25 @@ pub struct OnNode {
     pub service: ServiceId,
     pub client: ClientId,
     pub session: SessionId,
-    /// Unix milliseconds of its opening.
+    /// When it was opened, in Unix milliseconds.
     pub opened_ms: u64,
-    /// Somebody vouches for it; if not, this node was cut off for long and must compare it with the media node.
+    /// False after a long partition, until the media node confirms the session.
     pub sure: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Size {
     pub open: usize,
-    /// Ended ones that are remembered.
+    /// Tombstones.
     pub ended: usize,
-    /// Control nodes that are heard, this one not counted.
+    /// Live peers, excluding this node.
     pub peers: usize,
-    /// Lives of control nodes that still stand behind an entry, or were heard of late.
+    /// Incarnations that still have entries, or were recently active.
     pub origins: usize,
 }
 
 impl Core {
-    /// A session, also one that ended in the last 10 minutes.
+    /// A session, including one that ended in the last 10 minutes.
     pub fn get(&self, id: SessionId) -> Option<Known> {
         self.table.known(self.table.find_session(id)?)
     }
@@ -93,7 +93,8 @@ impl Core {
         self.table.of_stream(stream).filter_map(|at| self.table.slots.get(at)).map(|slot| slot.session).collect()
     }
 
-    /// Streams with viewers whom only the stream's visibility let in, those by HLS aside, who are asked again at every request. One pass over the viewers until the first such of each stream.
+    /// Streams with viewers who were admitted without a credential. Excludes HLS viewers, who are authorized on every request. Scans each
+    /// stream's sessions up to the first match.
     pub fn watched_openly(&self) -> Vec<StreamId> {
         let asked_anew = |slot: &Slot| slot.protocol == Protocol::Hls;
         let openly = |slot: &Slot| slot.open && slot.role == Role::Play && !asked_anew(slot);
@@ -103,7 +104,7 @@ impl Core {
         watched.map(|(_, name, _)| name.clone()).collect()
     }
 
-    /// Open sessions that the filter takes, newest first, from after `after` on, at most `limit`.
+    /// Up to `limit` matching open sessions after `after`, newest first.
     pub fn list(&self, filter: &Filter, after: Option<SessionId>, limit: usize) -> Vec<Known> {
         let limit = limit.min(LIST_MAX);
         let slots = match &filter.streams {
@@ -127,7 +128,7 @@ impl Core {
         taken.filter(|at| self.table.slots.get(*at).is_some_and(|slot| self.takes(filter, slot))).take(limit).collect()
     }
 
-    /// A stream's sessions are kept in no order: the newest are picked out in one pass.
+    /// A stream's sessions are unordered, so a heap selects the newest in one pass.
     fn newest_of(&self, streams: &[StreamId], filter: &Filter, after: Option<SessionId>, limit: usize) -> Vec<u32> {
         let mut newest: BinaryHeap<Reverse<(SessionId, u32)>> = BinaryHeap::new();
         let mut known: Vec<u32> = streams.iter().filter_map(|stream| self.table.shared.streams.find(stream)).collect();
@@ -146,7 +147,7 @@ impl Core {
         newest.into_sorted_vec().into_iter().map(|Reverse((_, at))| at).collect()
     }
 
-    /// A sum over all open entries that somebody vouches for: tables with the same entries have the same.
+    /// A checksum of the open entries that have an origin, for comparing tables.
     pub const fn digest(&self) -> u64 {
         self.table.digest()
     }

@@ -1,9 +1,9 @@
-//! Numbers and names as bytes. Reading never goes past the end, and names that repeat are written once a message.
+//! The encoding of numbers and names. Reads are bounds-checked, and each name is written once per message.
 
 use crate::error::Error;
 use hashbrown::HashMap;
 
-/// Names in one message at most: three an entry, and no message holds more than 2,000 entries.
+/// The maximum number of names in a message: three per entry, and at most 2,000 entries.
 const NAMES_MAX: usize = 8_192;
 
 #[derive(Debug, Clone)]
@@ -37,7 +37,7 @@ impl<'a> Reader<'a> {
         self.take(N)?.try_into().map_err(|_| Error::Damaged)
     }
 
-    /// A number in groups of seven bits, lowest first.
+    /// Reads an LEB128 varint.
     pub(crate) fn number(&mut self) -> Result<u64, Error> {
         let mut value = 0_u64;
         for shift in (0_u32..64).step_by(7) {
@@ -64,7 +64,7 @@ impl<'a> Reader<'a> {
         if count > limit { Err(Error::Damaged) } else { Ok(count) }
     }
 
-    /// A number near another one.
+    /// Reads a number encoded as a signed offset from `base`.
     pub(crate) fn near(&mut self, base: u64) -> Result<u64, Error> {
         let zigzag = self.number()?;
         let half = zigzag >> 1;
@@ -72,7 +72,7 @@ impl<'a> Reader<'a> {
         value.ok_or(Error::Damaged)
     }
 
-    /// A text of up to 255 bytes, of letters, digits, `-` and `_` as its type demands.
+    /// Reads a string of up to 255 bytes. The id types validate its characters.
     pub(crate) fn text(&mut self) -> Result<&'a str, Error> {
         let len = self.byte()?;
         std::str::from_utf8(self.take(usize::from(len))?).map_err(|_| Error::Damaged)
@@ -90,7 +90,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Appends a number in groups of seven bits.
+/// Appends an LEB128 varint.
 pub(crate) fn number(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(u8::try_from(value & 0x7f).unwrap_or(0) | 0x80);
@@ -99,7 +99,7 @@ pub(crate) fn number(out: &mut Vec<u8>, mut value: u64) {
     out.push(u8::try_from(value).unwrap_or(0));
 }
 
-/// Appends a number near another one: less than 2^62 away.
+/// Appends a number as a signed offset from `base`, which must be less than 2^62 away.
 pub(crate) fn near(out: &mut Vec<u8>, value: u64, base: u64) {
     let far = value.abs_diff(base).min(u64::MAX >> 1);
     number(out, far.checked_shl(1).unwrap_or(u64::MAX) | u64::from(value < base));
@@ -120,7 +120,7 @@ pub(crate) struct Names {
 type Hashing = std::hash::BuildHasherDefault<xxhash_rust::xxh3::Xxh3Default>;
 
 impl Names {
-    /// The number of a name in this message.
+    /// The index of a name in this message.
     pub(crate) fn number(&mut self, name: &[u8]) -> u64 {
         if let Some(number) = self.numbers.get(name) {
             return *number;

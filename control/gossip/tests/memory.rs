@@ -1,4 +1,4 @@
-//! What a session costs, as the operating system counts it.
+//! Resident memory per session.
 
 use gossip::{Core, Keys, Now, Origin};
 use proto::{
@@ -9,7 +9,7 @@ use proto::{
 };
 
 const SESSIONS: u64 = 1_000_000;
-/// Bytes a session may take, all included.
+/// The limit per session, including all overhead.
 const BYTES_MAX: u64 = 300;
 
 fn resident_bytes() -> Option<u64> {

@@ -1,4 +1,4 @@
-//! Control nodes over a channel that loses, doubles, delays and reorders; cuts, restarts, lost nodes. One seed, one run.
+//! Simulates message loss, duplication, delay and reordering, with partitions, restarts and lost nodes. A seed determines each run.
 #![expect(
     clippy::unwrap_used,
     clippy::cast_possible_truncation,
@@ -37,14 +37,14 @@ struct World {
     sent: u64,
     /// Percent of messages lost.
     loss: u64,
-    /// What the media nodes would say.
+    /// The sessions that actually exist on the media nodes.
     truth: BTreeMap<Key, Known>,
-    /// Ended and known everywhere as ended: must never open again.
+    /// Sessions that every node knows to be closed. They must never reopen.
     dead: BTreeSet<SessionId>,
     made: u64,
     events: Vec<Event>,
     service: [u64; 3],
-    /// No connection begins twice, and no run comes back.
+    /// Connections are never reopened, and lost runs never return.
     fresh: bool,
 }
 
@@ -135,7 +135,7 @@ impl World {
                     continue;
                 }
                 if let Some(core) = self.nodes[to].as_mut() {
-                    // A message to an earlier life of a node reaches the later one: it is for its control id.
+                    // Messages are addressed by control id, so one sent to an earlier incarnation reaches the later one.
                     core.message(now, &bytes).unwrap();
                     self.drain(to);
                 }
@@ -150,7 +150,7 @@ impl World {
         }
     }
 
-    /// What the shell does with a node's own lists.
+    /// Reconciles with the media nodes, as control-api does.
     fn reconcile(&mut self, at: usize) {
         let now = self.now();
         let Some(core) = self.nodes[at].as_mut() else { return };
@@ -224,7 +224,7 @@ impl World {
                 node: NodeId::parse(&format!("n{node}")).unwrap(),
                 service: ServiceId::parse(&format!("run{}", self.service[node])).unwrap(),
             };
-            // Half of the losses are restarts; after the others the same run goes on.
+            // Half of the losses are restarts; after the others the same run continues.
             self.service[node] += if self.fresh { 1 } else { self.dice.roll(2) };
             self.truth.retain(|key, _| key.run != run);
             self.nodes[at].as_mut().unwrap().lost(now, &run);
@@ -232,7 +232,7 @@ impl World {
         self.drain(at);
     }
 
-    /// Quiet, one comparison with the media nodes by one control node as its job does it, and all tables are the truth.
+    /// Stops all faults, optionally reconciles on one node as the job would, and checks that every table is correct.
     fn settle(&mut self, compare: bool) {
         self.loss = 0;
         self.cut.clear();
@@ -291,7 +291,7 @@ fn chaos(seed: u64) {
         for _ in 0..120 {
             match world.dice.roll(60) {
                 0 => {
-                    // Killed: what it knew and did not tell is lost.
+                    // Killed, so its unsent changes are lost.
                     let at = world.dice.roll(count as u64) as usize;
                     world.nodes[at] = None;
                 }
@@ -337,7 +337,7 @@ fn tables_become_equal_to_the_truth() {
 }
 
 #[test]
-fn without_restarts_no_comparison_is_needed() {
+fn without_restarts_no_reconciliation_is_needed() {
     for seed in 100..110 {
         let mut world = World::new(seed, 4);
         world.run(2_500, 10);
@@ -352,7 +352,7 @@ fn without_restarts_no_comparison_is_needed() {
     }
 }
 
-/// Two nodes that have heard each other; the second opened a session that the first knows.
+/// Two synchronized nodes, with one session that the second opened.
 fn pair() -> (World, Known) {
     let mut world = World::new(5, 2);
     world.run(2_500, 10);
@@ -366,7 +366,7 @@ fn pair() -> (World, Known) {
 }
 
 #[test]
-fn an_end_before_the_beginning_wins() {
+fn a_close_that_arrives_before_its_open_wins() {
     let mut world = World::new(1, 2);
     world.run(2_500, 10);
     let known = world.known("k");
@@ -415,7 +415,7 @@ fn a_publisher_moves_to_another_node_in_whichever_order_it_arrives() {
     moved.session.client_id = ClientId::parse("q").unwrap();
     moved.session.epoch = 2;
     let now = world.now();
-    // The first node hears of the move before it hears of the beginning.
+    // The first node learns of the move before the original open.
     assert_eq!(world.nodes[0].as_mut().unwrap().open(now, &moved), Opened::Open);
     assert_eq!(world.nodes[1].as_mut().unwrap().open(now, &known), Opened::Open);
     world.run(200, 10);
@@ -474,7 +474,7 @@ fn nobody_adopts_while_its_own_channel_is_down() {
 }
 
 #[test]
-fn a_node_that_says_goodbye_is_adopted_at_once() {
+fn a_leaving_nodes_entries_are_adopted_immediately() {
     let (mut world, _) = pair();
     let now = world.now();
     world.nodes[1].as_mut().unwrap().leave(now);
@@ -485,7 +485,7 @@ fn a_node_that_says_goodbye_is_adopted_at_once() {
 }
 
 #[test]
-fn after_a_long_cut_nothing_comes_back() {
+fn closed_sessions_stay_closed_after_a_long_partition() {
     let (mut world, known) = pair();
     let other = world.known("other");
     let now = world.now();
@@ -493,7 +493,7 @@ fn after_a_long_cut_nothing_comes_back() {
     world.truth.insert(Key::of(&other.session), other.clone());
     world.run(100, 10);
     world.cut.insert(1);
-    // Its own ends where it cannot hear it, and is forgotten there.
+    // The partitioned node's session is closed elsewhere, and the tombstone expires.
     world.truth.remove(&Key::of(&known.session));
     let now = world.now();
     world.nodes[0].as_mut().unwrap().close(now, known.session.id, EndReason::Kicked);
@@ -564,7 +564,7 @@ fn a_new_node_is_ready_when_it_has_everything_or_is_alone() {
 }
 
 #[test]
-fn lists_go_by_pages_newest_first() {
+fn lists_are_paginated_newest_first() {
     let (mut world, _) = pair();
     for n in 0..50 {
         let known = world.known(&format!("p{n}"));

@@ -1,4 +1,4 @@
-//! Messages that are not what they should be: refused with a reason, and nothing is changed.
+//! Invalid messages are rejected with a reason, and change nothing.
 #![expect(clippy::unwrap_used, reason = "names made here are well formed")]
 
 use gossip::{Core, Error, Keys, Now, Origin, Output, limits};
@@ -48,7 +48,7 @@ fn published(core: &mut Core) -> Vec<Vec<u8>> {
     published.collect()
 }
 
-/// What one node says after opening some sessions.
+/// The messages that a node sends after opening some sessions.
 fn messages_of(name: &str, secret: &str) -> Vec<Vec<u8>> {
     let mut core = node(name, secret);
     for n in 0..5 {
@@ -72,7 +72,7 @@ fn quiet(name: &str) -> Core {
 }
 
 #[test]
-fn strangers_and_bad_clocks_are_refused() {
+fn wrong_keys_and_bad_clocks_are_rejected() {
     let mut core = quiet("c-a");
     for bytes in messages_of("c-b", "theirs") {
         assert_eq!(unchanged(&mut core, &bytes, LATER), Error::Stranger);
@@ -88,7 +88,7 @@ fn strangers_and_bad_clocks_are_refused() {
 
 #[test]
 fn a_vector_from_the_future_is_refused() {
-    // Another process under our own name and life has numbered further than we have.
+    // Another process with our id and incarnation has issued higher sequence numbers.
     let mut core = quiet("c-a");
     let own = messages_of("c-a", "ours");
     assert_eq!(unchanged(&mut core, own.last().unwrap(), LATER), Error::Future);
