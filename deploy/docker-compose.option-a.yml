@@ -20,12 +20,12 @@ x-common: &common
     driver: json-file
     options: { max-size: 10m, max-file: "5" }
 
+# Of the services that start together, only one may build the image: parallel builds of one tag can fail.
 x-app: &app
   <<: *common
   image: ${KEYSTONE_IMAGE:-keystone-app:latest}
-  build:
-    context: ..
-    dockerfile: Dockerfile.app
+  # Certificates and key files that settings name.
+  volumes: [&files "./files:/files:ro"]
   user: "10001:10001"
   tmpfs: ["/tmp:size=64m"]
 
@@ -150,6 +150,9 @@ services:
   # Once before the first start, and after each update: --profile migrate run --rm migrate
   migrate:
     <<: *app
+    build:
+      context: ..
+      dockerfile: Dockerfile.app
     profiles: [migrate]
     restart: "no"
     command: ["control-api", "migrate"]
@@ -159,6 +162,9 @@ services:
 
   control-api:
     <<: *app
+    build:
+      context: ..
+      dockerfile: Dockerfile.app
     command: ["control-api"]
     environment:
       <<: *control
@@ -246,7 +252,7 @@ services:
       - "8000:8000/udp"
       - "8000:8000/tcp"
       - "10080:10080/udp"
-    volumes: ["recordings:/recordings"]
+    volumes: ["recordings:/recordings", *files]
     depends_on:
       redis: { condition: service_healthy }
       # `down` then stops these after the edge, which needs them to save the end of its recordings.

@@ -33,6 +33,7 @@ compose() { python deploy/checks/compose.py render "$@" >"$work/compose.json" &&
 check "Compose, option A" check-jsonschema compose deploy/docker-compose.option-a.yml
 check "Compose, option A with Prometheus and Grafana" check-jsonschema compose deploy/docker-compose.option-a.yml \
     deploy/docker-compose.observe.yml
+check "Compose, option A with RTMPS" check-jsonschema compose deploy/docker-compose.option-a.yml deploy/docker-compose.rtmps.yml
 check "Compose, a cluster" check-jsonschema compose deploy/docker-compose.cluster.yml
 check "Compose, development" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.dev.yml
 check "Compose, TURN" check-jsonschema check-jsonschema --builtin-schema vendor.compose-spec deploy/docker-compose.turn.yml

@@ -187,6 +187,12 @@ def check(files):
         for address in re.findall(r"http://([0-9.]+):", json.dumps(service.get("environment", {}))):
             if ipaddress.ip_address(address) not in fixed.values():
                 fault(f"{name}: nobody has {address}")
+    builders = [service["image"] for service in whole["services"].values() if "build" in service and "profiles" not in service]
+    if len(set(builders)) < len(builders):
+        fault("several services build one image, and Compose runs their builds in parallel")
+    for name, service in whole["services"].items():
+        if "REDIS_CA_FILE" in service.get("environment", {}) and "./files:/files:ro" not in service.get("volumes", []):
+            fault(f"{name}: cannot read the certificates in deploy/files")
     wanted = {(80, "tcp"), (443, "tcp"), (1935, "tcp"), (8083, "tcp"), (8000, "udp"), (10080, "udp")}
     for port in wanted - set(seen):
         fault(f"nobody publishes {port[0]}/{port[1]}")
