@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs option A, then the image with everything inside, in containers (`make test-containers`): publishes by RTMP, watches by HLS and
 # WebRTC, runs the doctor, ends all of it and looks for remains. Needs free ports 80, 1935, 8000, 8083 and 10080.
-# Skipped without a container engine or the images: those that are there are used, the others are pulled or built.
+# It builds the images from the checkout. Without a container engine it is skipped, or fails if KEYSTONE_TEST_STRICT=1.
 set -eu
 cd "$(dirname "$0")/.."
 python=.keystone/venv/bin/python
@@ -12,8 +12,12 @@ publisher=''
 export KEYSTONE_TOKEN=''
 
 compose() { docker compose --project-name "$name" --env-file "$work/env" --file deploy/docker-compose.option-a.yml "$@"; }
-skip() { echo "skipped $1"; exit 0; }
 fail() { echo "FAILED $1" >&2; exit 1; }
+skip() {
+    [ "${KEYSTONE_TEST_STRICT:-}" != 1 ] || fail "$1"
+    echo "skipped $1"
+    exit 0
+}
 # within SECONDS COMMAND…: repeats it until it succeeds.
 within() {
     deadline=$(($(date +%s) + $1))
@@ -67,7 +71,7 @@ clean
 sed '/^[A-Z_0-9]*=$/!d; /DOMAIN\|_IP=/d' deploy/.env.example | while read -r line; do
     echo "$line$(od -An -N 32 -t x1 /dev/urandom | tr -d ' \n')"
 done >"$work/env"
-compose up --no-start >"$work/images" 2>&1 || skip "containers: $(tail -n 1 "$work/images")"
+compose up --build --no-start >"$work/images" 2>&1 || fail "the images of option A: $(tail -n 40 "$work/images")"
 compose --profile migrate run --rm migrate >"$work/last" 2>&1 || fail "migrate: $(cat "$work/last")"
 compose up --detach --wait >"$work/last" 2>&1 || fail "up: $(tail -n 5 "$work/last")"
 printf %s "$password" | compose exec -T control-api control-api admin create --email you@example.com --password-stdin >/dev/null
@@ -76,8 +80,7 @@ watch "option A"
 compose --profile doctor run --rm doctor >"$work/last" 2>&1 || fail "doctor: $(cat "$work/last")"
 compose down --volumes >/dev/null 2>&1
 
-docker image inspect keystone >/dev/null 2>&1 || docker build -f Dockerfile.all -t keystone . >"$work/images" 2>&1 ||
-    skip "the image with everything inside: $(tail -n 1 "$work/images")"
+docker build -f Dockerfile.all -t keystone . >"$work/images" 2>&1 || fail "the all-in-one image: $(tail -n 40 "$work/images")"
 docker run --detach --name "$name" -p 80:80 -p 1935:1935 -p 8000:8000/udp -p 10080:10080/udp -v "$name:/data" keystone >/dev/null
 is_up() { [ "$(docker logs "$name" 2>/dev/null | grep -c '^Keystone is up')" = "$1" ]; }
 within 60 is_up 1

@@ -73,19 +73,12 @@ jobs:
           KEYSTONE_TEST_STRICT: "1"
   images:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      # What test-deploy cannot do without an engine: build the images, and let Compose read its files.
-      - run: docker compose -f deploy/docker-compose.option-a.yml --env-file deploy/.env.example config --quiet
+      # Builds all three images, and plays a stream from Compose and from the all-in-one image.
+      - run: make test-containers
         env:
-          POSTGRES_PASSWORD: ci
-          REDIS_PASSWORD: ci
-          JWT_SECRET: ci
-          SRS_NODE_SECRET: ci
-      - run: docker build -f Dockerfile.app -t keystone-app .
-      - run: docker build -t keystone-web web
-      - run: docker run --rm keystone-app control-api --version
-      - run: docker run --rm keystone-app keystone --version
+          KEYSTONE_TEST_STRICT: "1"
