@@ -4,7 +4,7 @@ import { type Link, whenGone } from "../rtc/src/link";
 let rows: object[];
 const transport = Object.assign(new EventTarget(), { state: "connected" });
 const pc = {
-  getStats: async () => new Map(rows.entries()),
+  getStats: async () => new Map(rows.map((row) => ({ ...row, timestamp: performance.now() })).entries()),
   getTransceivers: () => [{ receiver: { transport } }],
 } as unknown as Link;
 const gone = vi.fn();

@@ -31,7 +31,7 @@ class Session extends EventTarget {
         },
       ],
       ["a", { type: "inbound-rtp", kind: "audio", packetsReceived: this.audioPackets }],
-      ["p", { type: "candidate-pair", bytesReceived: this.heard }],
+      ["p", { type: "candidate-pair", bytesReceived: this.heard, timestamp: performance.now() }],
     ]);
   }
   become(state: string): void {
@@ -81,6 +81,7 @@ beforeEach(async () => {
     onState: ({ state }) => told.push(state),
     onStall: (stalled) => stalls.push(stalled),
   });
+  await vi.dynamicImportSettled();
   await pass(0);
 });
 afterEach(() => {
@@ -154,9 +155,8 @@ async function fallSilent(): Promise<[Session, Session]> {
   last().become("connected");
   last().heard = 1;
   await flow(2);
-  vi.spyOn(Math, "random").mockReturnValue(0.9);
-  // The last bytes were seen 200 ms ago. Silence is noticed after 500 ms, and 270 ms are this viewer's share of the spread.
-  await pass(569);
+  // The last bytes were seen 200 ms ago, and the first poll after the timeout is at 480 ms.
+  await pass(279);
   expect(sessions).toHaveLength(1);
   await pass(1);
   expect(sessions).toHaveLength(2);

@@ -3,7 +3,7 @@ import { read } from "./stats.js";
 
 /** The mean time between checks. Each is randomized, so an edge's clients do not all move at once. */
 const CHECK_INTERVAL_MS = 10_000;
-const READY_POLL_INTERVAL_MS = 50;
+const READY_POLL_INTERVAL_MS = 20;
 const READY_TIMEOUT_MS = 7_000;
 /** A new session starts at the last keyframe, and has caught up this long after its first frame. */
 const CATCH_UP_MS = 1_000;
@@ -32,10 +32,15 @@ export function whenDraining(url: string | undefined, move: () => Promise<void>)
 }
 
 /** Resolves to whether a new session has reached the live edge in time. */
-export async function isReady(pc: RTCPeerConnection, needsVideo: boolean, catchUpMs = CATCH_UP_MS): Promise<boolean> {
+export async function isReady(
+  pc: RTCPeerConnection,
+  needsVideo: boolean,
+  catchUpMs = CATCH_UP_MS,
+  signal?: AbortSignal,
+): Promise<boolean> {
   const deadline = performance.now() + READY_TIMEOUT_MS;
   let startedAt = Number.POSITIVE_INFINITY;
-  while (performance.now() < deadline) {
+  while (performance.now() < deadline && !signal?.aborted) {
     const { at, frames, audioPackets } = read((await pc.getStats()).values(), "inbound-rtp", performance.now());
     if (frames > 0 || (audioPackets > 0 && !needsVideo)) startedAt = Math.min(startedAt, at);
     if (at - startedAt >= catchUpMs) return true;

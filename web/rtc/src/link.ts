@@ -1,13 +1,13 @@
 /**
- * Notices that the other end of a connection is gone. An edge that ends it closes DTLS, which `connectionState` does not show. And it sends something
- * several times a second, also while a stream is silent, so nothing at all means that it has died, or the way to it; browsers say so only after 5 s and more.
+ * Detects that the other end of a connection is gone. An edge that ends a session closes DTLS, which `connectionState` does not show. It also sends
+ * RTCP while a stream is silent, so complete silence means that the edge or the network has failed. Browsers take 5 s or more to report that.
  */
 
-/** Nothing has come for so long, ms. The longest that an edge is ever silent is a second. */
-const SILENT_MS = 1_200;
-/** Viewers hear from their edge at least every 300 ms. */
-const QUIET_MS = 450;
-const LOOK_MS = 100;
+/** An edge is never silent for over a second. */
+export const SILENCE_TIMEOUT_MS = 1_200;
+const POLL_INTERVAL_MS = 100;
+/** For `onSilence`. Chromium caches statistics for 50 ms. */
+const FAST_POLL_INTERVAL_MS = 60;
 
 type Row = Record<string, unknown>;
 
@@ -16,33 +16,27 @@ export type Link = Pick<RTCPeerConnection, "getStats" | "getTransceivers">;
 /**
  * Calls `gone` at most once, and returns a function that stops watching. A connection whose bytes the browser does not count never times out.
  * `onAlive` gets the total of RTP packets received whenever the edge has sent anything, even RTCP alone.
- * `onQuiet` is an early warning, once in each silence. It may be no more than a hiccup of the network.
- * `isKept` is asked repeatedly once the silence has timed out, and postpones `gone` while it returns true.
+ * `onSilence` is called repeatedly with the duration of a silence, and postpones `gone` while it returns true.
  */
 export function whenGone(
   pc: Link,
   gone: () => void,
   onAlive?: (packets: number) => void,
-  onQuiet?: () => void,
-  isKept?: () => boolean,
+  onSilence?: (durationMs: number) => boolean | undefined,
 ): () => void {
   let heard = 0;
   let at = 0;
-  let warnedFor: number | undefined;
   const look = async (): Promise<void> => {
-    const { bytes, packets, media } = received((await pc.getStats()).values());
-    const now = performance.now();
-    if (!media || bytes !== heard) at = now;
-    if (media && bytes !== heard && timer !== undefined) onAlive?.(packets);
+    const { bytes, packets, media, now } = received((await pc.getStats()).values());
+    if (timer === undefined) return;
+    if (!media || !bytes || bytes !== heard) at = now;
+    if (media && bytes !== heard) onAlive?.(packets);
     heard = bytes;
-    if (bytes === 0 || now - at < QUIET_MS || timer === undefined) return;
-    if (warnedFor !== at) onQuiet?.();
-    warnedFor = at;
-    if (now - at < SILENT_MS || isKept?.()) return;
+    if (now === at || onSilence?.(now - at) || now - at < SILENCE_TIMEOUT_MS) return;
     stop();
     gone();
   };
-  // Sound and pictures share one.
+  // Audio and video share one.
   const transport = pc.getTransceivers()[0]?.receiver.transport;
   const changed = (): void => {
     if (transport?.state !== "closed") return;
@@ -50,7 +44,8 @@ export function whenGone(
     gone();
   };
   transport?.addEventListener("statechange", changed);
-  let timer: ReturnType<typeof setInterval> | undefined = setInterval(() => void look(), LOOK_MS);
+  const intervalMs = onSilence ? FAST_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
+  let timer: ReturnType<typeof setInterval> | undefined = setInterval(() => void look(), intervalMs);
   const stop = (): void => {
     clearInterval(timer);
     transport?.removeEventListener("statechange", changed);
@@ -59,14 +54,17 @@ export function whenGone(
   return stop;
 }
 
-/** Bytes that came in all, and whether media is under way: before that an edge has nothing to say. */
-function received(report: Iterable<object>): { bytes: number; packets: number; media: boolean } {
-  let [bytes, packets, media] = [0, 0, false];
+/** An edge sends nothing before `media` has started. `now` is the report's own time, because the page may get it late. */
+function received(report: Iterable<object>): { bytes: number; packets: number; media: boolean; now: number } {
+  let [bytes, packets, media, now] = [0, 0, false, 0];
   for (const row of report as Iterable<Row>) {
-    if (row.type === "candidate-pair" && typeof row.bytesReceived === "number") bytes += row.bytesReceived;
+    if (row.type === "candidate-pair") {
+      bytes += Number(row.bytesReceived ?? 0);
+      now = Number(row.timestamp ?? performance.now());
+    }
     if (row.type === "inbound-rtp") packets += Number(row.packetsReceived ?? 0);
     // What came, or that the other end reports of what it got.
     media ||= row.type === "remote-inbound-rtp" || packets > 0;
   }
-  return { bytes, packets, media };
+  return { bytes, packets, media, now };
 }

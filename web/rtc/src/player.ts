@@ -1,10 +1,10 @@
 /** Keeps a stream playing: starts sessions, waits for a publisher, keeps the session through an encoder's dropout, and replaces a broken one. */
 import { JitterTarget, SlowLink } from "./adaptation.js";
+import type { Failover } from "./failover.js";
 import { Flow, MEDIA_TIMEOUT_MS } from "./flow.js";
-import { isReady, replaceTracks, whenDraining } from "./handover.js";
-import { whenGone } from "./link.js";
+import { SILENCE_TIMEOUT_MS, whenGone } from "./link.js";
 import { Problem } from "./problem.js";
-import { Rescue } from "./rescue.js";
+import type { OpenOptions } from "./signal.js";
 import { follow, type Rates } from "./stats.js";
 import { type Watching, watch } from "./whep.js";
 
@@ -119,6 +119,8 @@ export function play(video: HTMLVideoElement, url: string, options: PlayOptions 
 function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptions): Player {
   const { token, audio, onState, onRates, onStall, blockedTimeoutMs = CONNECT_MS } = options;
   const endpoint = audio ? `${url}${url.includes("?") ? "&" : "?"}audio=${encodeURIComponent(audio)}` : url;
+  // Playback does not wait for this script. Without it, a silent session is replaced later.
+  const script = import("./failover.js");
   let stopped = false;
   let tries = 0;
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -144,24 +146,12 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
   const again = (seconds: number): void => {
     timer = setTimeout(() => void start(), seconds * 1000 + Math.random() * SPREAD_MS);
   };
-  const open = async (): Promise<Watching> =>
-    watch(endpoint, await (typeof token === "function" ? token() : token), options.audioOnly);
-  /** Plays on from `previous` until a session at another edge is ready. */
-  const move = async (
-    previous: Watching,
-    catchUpMs?: number,
-    isNeeded = (): boolean => true,
-    onAnswer?: () => void,
-  ): Promise<void> => {
-    if (session !== previous || !isNeeded()) return;
-    const next = await open();
-    onAnswer?.();
-    const ready = isNeeded() && (await isReady(next.pc, video.videoWidth > 0, catchUpMs));
-    if (!ready || session !== previous || !isNeeded()) return next.stop();
-    for (const stream of new Set([previous.media, video.srcObject as MediaStream])) replaceTracks(stream, next.media);
+  const open = async (signaling?: OpenOptions): Promise<Watching> =>
+    watch(endpoint, await (typeof token === "function" ? token() : token), options.audioOnly, signaling);
+  const adopt = (next: Watching): void => {
     const wasInterrupted = flow.state === "interrupted";
     drop();
-    session = { ...next, media: previous.media };
+    session = next;
     observe(session);
     if (wasInterrupted) onState?.({ state: "playing" });
   };
@@ -228,27 +218,27 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     };
     pc.addEventListener("connectionstatechange", onConnectionState);
     if (pc.connectionState === "connected") onConnectionState();
-    let rescue: Rescue | undefined;
-    const onQuiet = (): void => {
-      rescue = new Rescue((isNeeded, onAnswer) => move(opened, 0, isNeeded, onAnswer), Math.random() * SPREAD_MS);
-    };
+    let failover: Failover | undefined;
+    void script.then((module) => {
+      if (session === opened) failover = new module.Failover(opened, video, open, adopt);
+    });
     const onAlive = (packets: number): void => {
-      rescue?.cancel();
+      failover?.alive();
       alive(packets);
     };
-    const isKept = (): boolean => {
-      if (!rescue?.isPending) return false;
+    const onSilence = (durationMs: number): boolean => {
+      if (!failover?.silent(durationMs) || durationMs < SILENCE_TIMEOUT_MS) return false;
       if (flow.state === "flowing") onStall?.(true);
       flow.unreachable(performance.now());
       return true;
     };
-    const unwatch = whenGone(pc, lost, onAlive, onQuiet, isKept);
-    const unpoll = whenDraining(opened.url, () => move(opened));
+    const unwatch = whenGone(pc, lost, onAlive, onSilence);
     const [jitter, link] = [new JitterTarget(), new SlowLink()];
     const unread = follow(pc, "inbound-rtp", (rates) => {
       // A session's first frames may be cached ones of a lost publisher, so only later frames reset the backoff.
       if (flow.decoded(rates.at, rates.frames + rates.audioPackets) && rates.at - began > MEDIA_TIMEOUT_MS) tries = 0;
       stalledMs = rates.stalledMs;
+      if (failover) failover.rttMs = rates.rtt ?? 0;
       selectTracks(video, media, rates);
       const jitterBufferTarget = jitter.update(rates);
       for (const { receiver } of pc.getTransceivers()) receiver.jitterBufferTarget = jitterBufferTarget;
@@ -259,9 +249,8 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
     unfollow = () => {
       clearTimeout(overdue);
       clearTimeout(unanswered);
-      rescue?.cancel();
+      failover?.stop();
       unwatch();
-      unpoll();
       unread();
     };
   };

@@ -10,21 +10,18 @@ const RETRY_INTERVAL_MS = 2_000;
 /** Requests that hang during an outage all arrive when it ends. */
 const REQUESTS_MAX = 2;
 
-/** Opens a session, calls `onAnswer`, and switches to it unless `isNeeded` has become false. */
-export type Attempt = (isNeeded: () => boolean, onAnswer: () => void) => Promise<void>;
+/** Opens a session, calls `onAnswer`, and switches to it unless `signal` has been aborted. */
+export type Attempt = (signal: AbortSignal, onAnswer: () => void) => Promise<void>;
 
 export class Rescue {
   readonly #startedAt = performance.now();
   #deadline = this.#startedAt + OUTAGE_TIMEOUT_MS;
   #requests = 0;
-  #cancelled = false;
-  #timer: ReturnType<typeof setTimeout>;
+  readonly #cancelled = new AbortController();
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(
-    readonly attempt: Attempt,
-    delayMs: number,
-  ) {
-    this.#timer = setTimeout(() => this.#request(), delayMs);
+  constructor(readonly attempt: Attempt) {
+    this.#request();
   }
 
   /** Whether to keep the silent session. While no server responds, the fault is probably the client's own network. */
@@ -33,7 +30,7 @@ export class Rescue {
   }
 
   cancel(): void {
-    this.#cancelled = true;
+    this.#cancelled.abort();
     clearTimeout(this.#timer);
   }
 
@@ -43,7 +40,7 @@ export class Rescue {
     this.#requests++;
     const onAnswer = (): void =>
       this.#respond(Math.max(this.#startedAt + RESCUE_TIMEOUT_MS, performance.now() + ANSWER_GRACE_MS));
-    this.attempt(() => !this.#cancelled, onAnswer).catch((problem: unknown) => {
+    this.attempt(this.#cancelled.signal, onAnswer).catch((problem: unknown) => {
       this.#requests--;
       // What the token function throws, a failed `fetch` for example, is no response either.
       if (problem instanceof Problem && problem.code !== "network") this.#respond(0);

@@ -17,6 +17,8 @@ export interface Opened {
   url: string | undefined;
   /** How long the POST took, which tells how far away the server is. */
   postMs: number;
+  /** After this long without a packet, a viewer should try another edge. 0 if there is none, or the edge does not say. */
+  silenceTimeoutMs: number;
   /** Ends the session; safe to call twice. `stalledMs`: how long a viewer's picture stood still, if that is known. */
   close(stalledMs?: number): Promise<void>;
 }
@@ -26,10 +28,12 @@ export type Allow = (session: string) => Promise<void>;
 
 export interface OpenOptions {
   allow?: Allow | undefined;
-  /** The URL of a publisher's previous session, which this one replaces. */
+  /** The URL of the client's previous session, which this one replaces. */
   replaces?: string | undefined;
   /** Changes the offer. */
   tune?: (sdp: string) => string;
+  /** Sends the offer. */
+  post?: typeof send;
 }
 
 /**
@@ -40,7 +44,7 @@ export async function open(
   pc: RTCPeerConnection,
   endpoint: string,
   token?: string,
-  { allow, replaces, tune = (sdp) => sdp }: OpenOptions = {},
+  { allow, replaces, tune = (sdp) => sdp, post = send }: OpenOptions = {},
 ): Promise<Opened> {
   const found: RTCIceCandidate[] = [];
   let tell: (() => void) | undefined;
@@ -51,7 +55,7 @@ export async function open(
   const offer = tune(withAudioNack((await pc.createOffer()).sdp ?? ""));
   const auth: Record<string, string> = token === undefined ? {} : { Authorization: `Bearer ${token}` };
   const postedAt = performance.now();
-  const answer = await send(endpoint, {
+  const answer = await post(endpoint, {
     method: "POST",
     headers: { ...auth, ...(replaces && { "X-Keystone-Replaces": replaces }), "Content-Type": "application/sdp" },
     body: offer,
@@ -83,7 +87,7 @@ export async function open(
   const isLite = /^a=ice-lite\s*$/m.test(pc.remoteDescription?.sdp ?? "");
   if (session !== undefined && !isLite) tell = trickler(pc, session, auth, answer.headers.get("etag"), found);
   tell?.();
-  return { url: session, postMs, close };
+  return { url: session, postMs, silenceTimeoutMs: Number(answer.headers.get("x-keystone-silence-timeout")), close };
 }
 
 /** Answers the function to call whenever there may be something new to tell. */
@@ -132,7 +136,8 @@ async function end(session: string, auth: Record<string, string>, stalledMs?: nu
   await send(url.href, { method: "DELETE", headers: auth, keepalive: true }).catch(() => undefined);
 }
 
-async function send(url: string, init: RequestInit): Promise<Response> {
+/** Throws a {@link Problem} unless the response is a success. */
+export async function send(url: string, init: RequestInit): Promise<Response> {
   let answer: Response;
   try {
     answer = await fetch(url, { cache: "no-store", ...init });

@@ -3,6 +3,7 @@ import type Hls from "hls.js/light";
 import { Problem } from "../../rtc/src/problem";
 import { common } from "../text/common";
 import { decodeCaptions } from "./captions";
+import { hedgedLoader } from "./hedged-loader";
 import { holdBack, holdLatency, LIVE_CONFIG } from "./hls-tuning";
 import { findKeyframe, isFragmentedMp4, LIVE_EDGE, startAt } from "./keyframe";
 import { liveController } from "./long-gop";
@@ -86,11 +87,12 @@ function libraryFeed(
   audioOnly: boolean,
   lost: () => void,
 ): Feed {
-  const hls = new Library({
+  const blockMs = (): number => 1000 * (hls.latestLevelDetails?.partTarget ?? 0);
+  const hls: Hls = new Library({
     ...LIVE_CONFIG,
     autoStartLoad: false,
     streamController: liveController(Library),
-    ...(audioOnly && { loader: audioOnlyLoader(Library) }),
+    loader: hedgedLoader(audioOnly ? audioOnlyLoader(Library) : Library.DefaultConfig.loader, blockMs),
   });
   const feed: Feed = {
     hls,
