@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Runs Caddy with deploy/Caddyfile.option-a before stand-ins of control-api, an edge and the page, and asks what goes where."""
+import contextlib
 import http.client
 import http.server
 import json
@@ -12,10 +13,15 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 DEPLOY = pathlib.Path(__file__).resolve().parent.parent
+
+
+# How long each stand-in takes to respond, in seconds, and the paths that all of them were asked for.
+DELAYS: dict[str, float] = {}
+REQUESTS: list[str] = []
 
 
 def stand_in(name):
@@ -23,13 +29,20 @@ def stand_in(name):
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
+            REQUESTS.append(self.path)
+            time.sleep(DELAYS.get(name, 0) + (3 if "_HLS_msn" in self.path else 0))
             body = f"{name} {self.path} {self.headers.get('X-Forwarded-For')}".encode()
+            body += self.rfile.read(int(self.headers.get("Content-Length", 0)))
             self.send_response(200)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)
 
         do_POST = do_GET
+
+        def handle(self) -> None:
+            with contextlib.suppress(ConnectionError):
+                super().handle()
 
         def log_message(self, *_):
             pass
@@ -45,17 +58,16 @@ def free_port():
         return sock.getsockname()[1]
 
 
-def ask(port, method, path, headers=None):
+def ask(port, method, path, headers=None, body=None):
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
-    connection.request(method, path, headers=headers or {})
+    connection.request(method, path, body, headers=headers or {})
     answer = connection.getresponse()
     return answer.status, answer.read().decode()
 
 
-def main():
+def main(second_edge: int, check: Callable[[int, int, int], int]) -> int:
     control, edge, web = stand_in("control"), stand_in("edge"), stand_in("web")
-    # A second edge that nobody has: its requests go to the first.
-    front, inner, hooks, nobody = (free_port() for _ in range(4))
+    front, inner, hooks = (free_port() for _ in range(3))
     text = (DEPLOY / "Caddyfile.option-a").read_text()
     text = text.replace("http://:8880", f"http://:{inner}").replace("http://:8881", f"http://:{hooks}")
     with tempfile.TemporaryDirectory() as folder:
@@ -65,7 +77,7 @@ def main():
             **os.environ,
             "KEYSTONE_SITE": f":{front}",
             "CONTROLS": f"127.0.0.1:{control}",
-            "EDGES": f"127.0.0.1:{edge} 127.0.0.1:{nobody}",
+            "EDGES": f"127.0.0.1:{edge} 127.0.0.1:{second_edge}",
             "WEB": f"127.0.0.1:{web}",
             "XDG_DATA_HOME": folder,
             "XDG_CONFIG_HOME": folder,
@@ -75,7 +87,7 @@ def main():
             caddy = subprocess.Popen(["caddy", "run", "--config", file, "--adapter", "caddyfile"], env=env, stdout=log, stderr=log)
             try:
                 wait(inner, caddy)
-                return questions(front, inner, hooks)
+                return check(front, inner, hooks)
             finally:
                 caddy.terminate()
                 caddy.wait(15)
@@ -96,7 +108,7 @@ def check_idle_timeouts(file: pathlib.Path, env: dict[str, str]) -> None:
     services = [proxy for proxy in proxies(config) if proxy["upstreams"][0]["dial"] != env["WEB"]]
     settings = [proxy.get("transport", {}).get("keep_alive") or {} for proxy in services]
     timeouts = ["off" if setting.get("enabled") is False else setting.get("idle_timeout") for setting in settings]
-    if timeouts.count(4_000_000_000) != 2 or timeouts.count("off") != 2:
+    if timeouts.count(4_000_000_000) != 4 or timeouts.count("off") != 2:
         sys.exit(f"idle timeouts in ns are {timeouts}; the API and edges need 4 s, session starts and hooks no keep-alive")
 
 
@@ -174,4 +186,24 @@ def questions(front, inner, hooks):
     return faults
 
 
-sys.exit(1 if main() else 0)
+def slow_edges(front: int, _inner: int, _hooks: int) -> int:
+    """Requests leave a hung edge, and still reach the remaining one when it is overloaded or waits for an encoder."""
+
+    def is_served(method: str, path: str, body: str = "") -> bool:
+        return bool(ask(front, method, path, body=body) == (200, f"edge {path} 127.0.0.1{body}"))
+
+    DELAYS["second"] = 3_600
+    results = {"a request at a hung edge": all(is_served("GET", "/live/a.1.ts") for _ in range(2))}
+    results["a blocking reload"] = is_served("GET", "/live/a.fmp4.m3u8?_HLS_msn=1")
+    DELAYS["edge"] = 2.1
+    results["the start of an overload"] = is_served("GET", "/live/a.2.ts")
+    results["an offer during an overload"] = is_served("POST", "/rtc/v1/whep/a", "v=0")
+    results["no repeats during an overload"] = is_served("GET", "/live/a.3.ts") and REQUESTS.count("/live/a.3.ts") == 1
+    failures = [name for name, passed in results.items() if not passed]
+    for name in failures:
+        print(f"failed: {name}")
+    return len(failures)
+
+
+# In the first run, nothing listens at the second edge's port.
+sys.exit(1 if main(free_port(), questions) + main(stand_in("second"), slow_edges) else 0)

@@ -11,7 +11,7 @@ caddyfile=$(sed -e '1,/^{$/{/^#/d}' -e "$site" -e '/{$BIND}/,+1d' -e '/#https /d
     -e 's/{$SITE}/keystone.example.com/' -e 's/{$CONTROLS}/10.0.0.4:8081/' \
     -e 's/{$\(EDGES\|HOOK_TAKERS\)}/10.0.0.5:8082 10.0.0.6:8082/' -e 's/{$HOOK_PORT}/8881/' \
     -e 's|{$WEB_ROOT}|/usr/share/keystone/web|' -e 's/{$ORIGIN}/https:/g' \
-    -e 's/grace_period 3s/grace_period 10s/' -e 's/health_interval 500ms/health_interval 2s/' "$(dirname "$0")/../Caddyfile.local")
+    -e 's/grace_period 3s/grace_period 10s/' "$(dirname "$0")/../Caddyfile.local")
 case $caddyfile in *'{$'*) echo "deploy/Caddyfile.local has a variable that is not known here" >&2 && exit 1 ;; esac
 cat <<CADDYFILE
 # /etc/caddy/Caddyfile of a VM (docs/hosting.md, option B). Set $settings, separated by spaces.
