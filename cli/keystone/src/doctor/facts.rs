@@ -1,16 +1,16 @@
-//! Everything that was found out, before anybody judges it.
+//! The data that the checks evaluate.
 
 use super::srs_conf::HookLines;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 
-/// An answer, or why there is none.
+/// A query's result, or its error message.
 pub type Answer<T> = Result<T, String>;
 
-/// What was found out of a cluster.
+/// The data gathered about a cluster.
 #[derive(Debug, Default)]
 pub struct Facts {
-    /// Settings of the services, by name; an empty value is an absent one.
+    /// The services' settings, by name. An empty value counts as unset.
     pub settings: BTreeMap<String, String>,
     /// The settings were read on this machine, so it is taken to be inside the cluster's private network.
     pub on_server: bool,
@@ -27,17 +27,17 @@ pub struct Facts {
     pub services: Option<Answer<Vec<Service>>>,
     /// Configurations of media nodes that are on this machine, by file.
     pub srs_confs: Vec<(String, HookLines)>,
-    /// Public origins that were asked over HTTPS: what came of it.
+    /// The result of an HTTPS request to each public origin.
     pub tls: Vec<(String, Answer<Certificate>)>,
-    /// Public paths: URL, what is wanted, what came.
+    /// The results of requests to public paths.
     pub paths: Vec<Path>,
-    /// Public ports: what came of knocking.
+    /// The results of probes of public ports.
     pub ports: Vec<Port>,
     /// Each entry of `TURN_URLS`. Those of UDP are not inspected.
     pub turn: Vec<(String, Option<Answer<Relay>>)>,
-    /// This machine's clock against others', milliseconds that they are ahead.
+    /// How far other clocks are ahead of this machine's, in milliseconds.
     pub clocks: Vec<(String, i64)>,
-    /// Folders: path, bytes free, bytes in all.
+    /// Each folder's path, free bytes and total bytes.
     pub disks: Vec<(String, u64, u64)>,
     /// Unix seconds at which all this was gathered.
     pub now: i64,
@@ -75,9 +75,9 @@ pub struct Postgres {
 
 #[derive(Debug, Clone, Default)]
 pub struct Redis {
-    /// It writes every change down.
+    /// The append-only file is enabled.
     pub aof: bool,
-    /// It writes snapshots: seconds since the last good one.
+    /// Seconds since the last successful snapshot, if it writes any.
     pub last_save_seconds: Option<u64>,
     /// `maxmemory-policy`.
     pub policy: String,
@@ -97,13 +97,13 @@ pub struct Node {
     /// `up` and so on.
     pub state: String,
     pub version: String,
-    /// Known faults of it.
+    /// Known issues in its version.
     pub warnings: Vec<String>,
     /// Milliseconds since its last heartbeat.
     pub silent_ms: Option<i64>,
     /// Checks that failed: name and detail.
     pub failed: Vec<(String, String)>,
-    /// It takes no new streams, as somebody wished.
+    /// An operator has stopped it from taking new streams.
     pub cordoned: bool,
     /// Addresses that its heartbeat or enrolment names.
     pub addresses: Vec<String>,
@@ -126,7 +126,7 @@ pub struct Service {
     pub id: String,
     pub url: String,
     pub version: String,
-    /// Statuses of `/healthz`, `/readyz`, `/metrics`, or why none came.
+    /// The status or error of `/healthz`, `/readyz` and `/metrics`.
     pub answers: Vec<(&'static str, Answer<u16>)>,
     /// False for an edge that serves the HLS of SRS. `None` if control-api is too old to report it.
     pub packages_hls: Option<bool>,
@@ -144,10 +144,10 @@ pub struct Service {
     pub encoder_test: Option<proto::api::EncoderTest>,
 }
 
-/// The certificate that a public address showed, verified.
+/// The verified certificate of a public address.
 #[derive(Debug, Clone, Copy)]
 pub struct Certificate {
-    /// Unix seconds of its end.
+    /// The expiry, in Unix seconds.
     pub not_after: i64,
 }
 
@@ -158,24 +158,24 @@ pub struct Relay {
     pub refuses_edge: bool,
 }
 
-/// A public path that was asked.
+/// The result of a request to a public path.
 #[derive(Debug, Clone)]
 pub struct Path {
     pub what: &'static str,
     pub url: String,
-    /// Statuses that are well.
+    /// The expected statuses.
     pub wanted: &'static [u16],
     pub got: Answer<u16>,
 }
 
-/// A port that was knocked at.
+/// The result of a port probe.
 #[derive(Debug, Clone)]
 pub struct Port {
     pub what: String,
     pub at: String,
     /// Whether it must be open; else it must be closed.
     pub open: bool,
-    /// What came: `Ok(true)` it took us, `Ok(false)` it was refused, an error when nothing is known.
+    /// `Ok(true)` if accepted, `Ok(false)` if refused, and an error if inconclusive.
     pub got: Answer<bool>,
 }
 
