@@ -1,8 +1,9 @@
-//! Password hashes: argon2id, off the request threads, a few at a time.
+//! Argon2id password hashes, computed on blocking threads with bounded concurrency.
 
 use crate::error::ApiError;
 use actix_web::web;
-use argon2::{Algorithm, Argon2, Params, PasswordHash, PasswordHasher as _, PasswordVerifier as _, Version};
+use argon2::{Algorithm, Argon2, Block, Params, PasswordHash, Version, password_hash::Error};
+use aws_lc_rs::constant_time::verify_slices_are_equal;
 use std::{
     num::NonZeroUsize,
     sync::{
@@ -15,65 +16,72 @@ use tokio::sync::Semaphore;
 /// OWASP's second choice (Password Storage Cheat Sheet, read 2026-11): 19 MiB, 2 passes, 1 lane; about 15 ms of one core.
 const MEMORY_KIB: u32 = 19 * 1024;
 const PASSES: u32 = 2;
-/// Requests that may wait for a hash: about a second's work a core.
+const SALT_BYTES: usize = 16;
+const OUTPUT_BYTES: usize = 32;
+/// Requests that may wait for a hash: about a second of work for one core.
 const WAITING_MAX: usize = 64;
+/// glibc returns allocations over 32 MiB to the kernel when they are freed. Smaller ones fragment its heaps, which then keep hundreds of MiB after a burst
+/// of sign-ins. The unused part is never touched.
+const RESERVED_KIB: usize = 33 * 1024;
 
-/// Makes and checks hashes, at most one a core at a time: each needs a core and 19 MiB.
+/// Runs at most one hash per core, because each needs a core and 19 MiB.
 #[derive(Clone)]
 pub struct Hasher {
-    argon2: Argon2<'static>,
     turns: Arc<Semaphore>,
     waiting: Arc<AtomicUsize>,
     checked: Arc<AtomicU64>,
-    // Compared with when there is no such account, so that it takes as long.
-    nobody: Arc<str>,
 }
 
 proto::debug_fields!(Hasher { turns });
 
+fn derive(argon2: &Argon2<'_>, password: &str, salt: &[u8], len: usize) -> Result<Vec<u8>, Error> {
+    let (mut memory, mut output) = (Vec::with_capacity(RESERVED_KIB), vec![0; len]);
+    memory.resize(argon2.params().block_count(), Block::default());
+    argon2.hash_password_into_with_memory(password.as_bytes(), salt, &mut output, &mut memory)?;
+    Ok(output)
+}
+
+fn phc_string(salt: &[u8], output: &[u8]) -> String {
+    let [salt, output] = [salt, output].map(|bytes| data_encoding::BASE64_NOPAD.encode(bytes));
+    format!("$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1${salt}${output}")
+}
+
+fn create(password: &str) -> Result<String, Error> {
+    let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, Params::new(MEMORY_KIB, PASSES, 1, None)?);
+    let salt = kit::random::bytes::<SALT_BYTES>();
+    Ok(phc_string(&salt, &derive(&argon2, password, &salt, OUTPUT_BYTES)?))
+}
+
+/// Uses the parameters that the hash names.
+fn matches(password: &str, hash: &str) -> Result<bool, Error> {
+    let hash = PasswordHash::new(hash)?;
+    let (Some(salt), Some(expected)) = (&hash.salt, &hash.hash) else { return Ok(false) };
+    let version = hash.version.map(Version::try_from).transpose()?.unwrap_or_default();
+    let argon2 = Argon2::new(Algorithm::try_from(hash.algorithm.as_str())?, version, Params::try_from(&hash)?);
+    let output = derive(&argon2, password, salt, expected.len())?;
+    Ok(verify_slices_are_equal(&output, expected.as_bytes()).is_ok())
+}
+
 impl Hasher {
-    /// A hasher for a machine of so many cores.
-    ///
-    /// # Panics
-    /// Only if the constants here were no parameters of argon2.
     pub fn new(cores: NonZeroUsize) -> Self {
-        let params = Params::new(MEMORY_KIB, PASSES, 1, None).expect("constants within argon2's ranges");
-        let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
-        let nobody = argon2.hash_password(&kit::random::bytes::<32>()).expect("32 bytes can be hashed").to_string();
-        Self {
-            argon2,
-            turns: Arc::new(Semaphore::new(cores.get())),
-            waiting: Arc::new(AtomicUsize::new(0)),
-            checked: Arc::new(AtomicU64::new(0)),
-            nobody: nobody.into(),
-        }
+        Self { turns: Arc::new(Semaphore::new(cores.get())), waiting: Arc::default(), checked: Arc::default() }
     }
 
-    /// Hashes a new password into a PHC string with a salt of its own.
+    /// Hashes a new password into a PHC string with a random salt.
     pub async fn hash(&self, password: String) -> Result<String, ApiError> {
-        let argon2 = self.argon2.clone();
-        let work = move || argon2.hash_password(password.as_bytes()).map(|hash| hash.to_string());
-        self.in_turn(work).await?.map_err(|error| ApiError::internal(error.to_string()))
+        self.in_turn(move || create(&password)).await?.map_err(|error| ApiError::internal(error.to_string()))
     }
 
     /// A hash that no known password has. It is random, so it costs nothing to make, and the same as any other to check.
     pub fn unusable() -> String {
-        let encode = |bytes: &[u8]| data_encoding::BASE64_NOPAD.encode(bytes);
-        let (salt, output) = (encode(&kit::random::bytes::<16>()), encode(&kit::random::bytes::<32>()));
-        format!("$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1${salt}${output}")
+        phc_string(&kit::random::bytes::<SALT_BYTES>(), &kit::random::bytes::<OUTPUT_BYTES>())
     }
 
-    /// Whether `password` is the one of `hash`. Without a hash the answer is no, after the same work.
+    /// Whether `password` matches `hash`. An unknown account has no hash, and is refused after the same work.
     pub async fn verify(&self, password: String, hash: Option<String>) -> Result<bool, ApiError> {
-        let (argon2, nobody) = (self.argon2.clone(), Arc::clone(&self.nobody));
         self.checked.fetch_add(1, Ordering::Relaxed);
-        let work = move || {
-            let known = hash.is_some();
-            let text = hash.as_deref().unwrap_or(&nobody);
-            let hash = PasswordHash::new(text).map_err(|error| error.to_string())?;
-            Ok::<bool, String>(argon2.verify_password(password.as_bytes(), &hash).is_ok() && known)
-        };
-        self.in_turn(work).await?.map_err(ApiError::internal)
+        let hash = hash.unwrap_or_else(Self::unusable);
+        self.in_turn(move || matches(&password, &hash)).await?.map_err(|error| ApiError::internal(error.to_string()))
     }
 
     /// Passwords checked since the start, each at a hash's full cost.
@@ -86,7 +94,7 @@ impl Hasher {
         let turn = Arc::clone(&self.turns).acquire_owned().await.map_err(ApiError::internal)?;
         drop(waiting);
         let work = move || {
-            // Moved in, so that a request that is given up goes on counting until its work ends.
+            // A cancelled request keeps its permit until the hash is complete.
             let _turn = turn;
             work()
         };
@@ -113,6 +121,16 @@ impl Drop for Waiting<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use argon2::{PasswordHasher as _, PasswordVerifier as _};
+
+    #[test]
+    fn hashes_are_interchangeable_with_the_librarys() {
+        let argon2 = Argon2::from(Params::new(64, 3, 2, Some(24)).unwrap());
+        let theirs = argon2.hash_password(b"correct horse").unwrap().to_string();
+        assert!(matches("correct horse", &theirs).unwrap() && !matches("battery", &theirs).unwrap());
+        let ours = PasswordHash::new(&create("correct horse").unwrap()).unwrap();
+        argon2.verify_password(b"correct horse", &ours).unwrap();
+    }
 
     #[actix_web::test]
     async fn a_password_matches_its_own_hash_only() {
