@@ -55,7 +55,8 @@ pub(super) fn cases() -> Vec<Case> {
         case("source-rtsps", "pulled from MediaMTX by RTSPS, with a fingerprint", Server::MediaMtxRtsps),
         case("source-rtmps", "pulled from MediaMTX by RTMPS, with the login in the query", Server::MediaMtxRtmps),
         case("source-https", "pulled from MediaMTX by HLS over HTTPS", Server::MediaMtxHttps),
-        case("source-bridge", "pulled from the documented RTSP bridge", Server::MediaMtxBridge),
+        // The stream goes live about 3 s into its clip, and Chromium reports its own audio lag only 3 s after joining.
+        case("source-bridge", "pulled from the documented RTSP bridge", Server::MediaMtxBridge).window(10..16),
         case("source-srt", "pulled from MediaMTX by SRT", Server::MediaMtxSrt),
         case("source-rtmp", "pulled from nginx-rtmp by RTMP", Server::NginxRtmp),
         case("source-hls-ts", "pulled from nginx-rtmp by HLS with MPEG-TS", Server::NginxHls),
