@@ -8,6 +8,7 @@ use super::{
     judge::{Fault, Verdict},
     lab::{Lab, Stream, poll},
     publish::publish,
+    tracks,
     viewers::{self, Capture, Schedule},
 };
 use anyhow::Context as _;
@@ -53,6 +54,9 @@ pub(crate) async fn play(lab: &Lab<'_>, case: &Case, slot: SemaphorePermit<'_>) 
 }
 
 async fn broadcast(stream: &Stream<'_>) -> anyhow::Result<Vec<Observation>> {
+    if stream.case.checks(Check::Tracks(tracks::Check::NoTranscoder)) {
+        tracks::until_no_jobs(stream.lab).await?;
+    }
     let (stop, offline) = (CancellationToken::new(), CancellationToken::new());
     let publisher = async {
         let _offline = offline.drop_guard_ref();

@@ -8,7 +8,7 @@ use super::{
     case::Output,
     ffmpeg::{self, RAW_INPUT, RAW_OUTPUT},
     judge::{self, Expected, Playback},
-    lab::Stream,
+    lab::{Lab, Stream, poll},
     low_latency::{self, Sections},
     nodes, publish,
     signal::Layout,
@@ -25,6 +25,7 @@ use std::{
 use tokio::time::{Instant, sleep, sleep_until};
 
 const METRICS_INTERVAL: Duration = Duration::from_millis(500);
+const JOBS_TIMEOUT: Duration = Duration::from_secs(20);
 /// The name and height of each rendition, in the order of the multivariant playlist.
 const RENDITIONS: [(&str, u32); 3] = [("source", 360), ("240p", 240), ("144p", 144)];
 
@@ -78,12 +79,21 @@ impl Check {
 async fn no_transcoder(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<()> {
     while Instant::now() < schedule.end {
         sleep(METRICS_INTERVAL).await;
-        for edge in [&stream.lab.ingest, &stream.lab.egress] {
-            let metrics = stream.lab.http.get(format!("{}/metrics", edge.http)).send().await?.text().await?;
-            let jobs: Vec<_> =
-                metrics.lines().filter(|line| line.starts_with("keystone_edge_transcode_jobs")).collect();
-            ensure!(!jobs.is_empty() && jobs.iter().all(|line| line.ends_with(" 0")), "an edge reports {jobs:?}");
-        }
+        ensure_no_jobs(stream.lab).await?;
+    }
+    Ok(())
+}
+
+/// The previous case's H.264 copy outlasts its last HLS request.
+pub(super) async fn until_no_jobs(lab: &Lab<'_>) -> anyhow::Result<()> {
+    poll(JOBS_TIMEOUT, async || ensure_no_jobs(lab).await.ok()).await.context("an earlier case's transcoder still runs")
+}
+
+async fn ensure_no_jobs(lab: &Lab<'_>) -> anyhow::Result<()> {
+    for edge in [&lab.ingest, &lab.egress] {
+        let metrics = lab.http.get(format!("{}/metrics", edge.http)).send().await?.text().await?;
+        let jobs: Vec<_> = metrics.lines().filter(|line| line.starts_with("keystone_edge_transcode_jobs")).collect();
+        ensure!(!jobs.is_empty() && jobs.iter().all(|line| line.ends_with(" 0")), "an edge reports {jobs:?}");
     }
     Ok(())
 }

@@ -218,7 +218,9 @@ pub(crate) async fn evaluate(stream: &Stream<'_>, output: Output, capture: Captu
         Capture::Failed(fault) => return Ok(fault.into()),
         Capture::Played(playback, player) if stream.case.page == PageMode::RealTime => {
             ensure!(!player.hls, "it plays by HLS");
-            ensure!(playback.frames.iter().filter_map(|frame| frame.number).is_sorted(), "the video steps back");
+            if !playback.frames.iter().filter_map(|frame| frame.number).is_sorted() {
+                faults.push(Fault::Other("the video steps back".into()));
+            }
             playback
         }
         Capture::Played(playback, _) => playback,
