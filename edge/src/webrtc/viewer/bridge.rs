@@ -37,6 +37,7 @@ impl Ladder {
 
 /// Runs until it is dropped.
 pub(super) async fn run(feed: &RenditionFeed<'_>, stream: &Stream, reader: &mut Reader) {
+    feed.until_status().await;
     let Webrtc { upstream, gateway } = feed.webrtc;
     let (mut bridge, mut ladder, started_ms) = (Bridge::default(), None::<Ladder>, kit::clock::unix_ms());
     let (mut opus, mut packets) = (Opus::new(upstream, stream.clone()), Vec::new());

@@ -16,17 +16,36 @@ use std::{
     collections::{HashMap, HashSet},
     time::Duration,
 };
+use tokio::time::{Instant, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+/// How long a new feed waits to learn whether its viewers get the H.264 copy.
+const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
 
 pub(super) struct RenditionFeed<'a> {
     pub(super) webrtc: &'a Webrtc,
     pub(super) id: FeedId,
     /// They last as long as the feed, so that no sequence number is given twice.
     packetizers: Mutex<HashMap<Rendition, Packetizer>>,
+    opened_at: Instant,
+    /// Cancelled by the first status, or by the first failure to get one.
+    awaits_status: CancellationToken,
 }
 
 impl<'a> RenditionFeed<'a> {
     pub(super) fn new(webrtc: &'a Webrtc, id: FeedId) -> Self {
-        Self { webrtc, id, packetizers: Mutex::default() }
+        Self {
+            webrtc,
+            id,
+            packetizers: Mutex::default(),
+            opened_at: Instant::now(),
+            awaits_status: CancellationToken::new(),
+        }
+    }
+
+    /// The subscription starts the copy. A viewer who got the original meanwhile would step back to the copy's first frame.
+    pub(super) async fn until_status(&self) {
+        timeout_at(self.opened_at + STATUS_TIMEOUT, self.awaits_status.cancelled()).await.ok();
     }
 
     /// Takes the derived tracks and simulcast layers from the publisher's edge. Never returns.
@@ -35,6 +54,7 @@ impl<'a> RenditionFeed<'a> {
         loop {
             let at = subscriber.next_attempt().await;
             let Ok(mut messages) = Renditions::subscribe(upstream, stream, &at, Track::Renditions).await else {
+                self.awaits_status.cancel();
                 continue;
             };
             subscriber.connected(&at);
@@ -42,7 +62,8 @@ impl<'a> RenditionFeed<'a> {
             while let Some(message) = messages.next().await {
                 match message {
                     Message::Status { converting } => {
-                        gateway.update_renditions(self.id, RenditionUpdate::Converting(converting))
+                        gateway.update_renditions(self.id, RenditionUpdate::Converting(converting));
+                        self.awaits_status.cancel();
                     }
                     Message::Frame { frame, delay } => self.push(&frame, delay, &mut started),
                 }
