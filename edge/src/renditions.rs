@@ -136,6 +136,12 @@ impl Renditions {
         Some(move |frame| derived.add(frame))
     }
 
+    /// For the publisher's edge, to which every edge with such viewers subscribes. True if that is unknown.
+    pub(crate) fn has_webrtc_viewers(stream: &Stream) -> bool {
+        let derived = stream.find::<Self>().and_then(|renditions| renditions.derived.lock().upgrade());
+        derived.is_none_or(|derived| !derived.webrtc.is_closed())
+    }
+
     /// [`Track::Renditions`] or [`Track::H264`], if this edge makes the derived tracks.
     pub(crate) fn serve(stream: &Stream, track: Track) -> Option<Feed> {
         let renditions = stream.find::<Self>()?;

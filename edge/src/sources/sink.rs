@@ -4,10 +4,15 @@ use super::error::Error;
 use crate::{
     ingest::{FlvInput, Ingest, MediaInput},
     metrics::Ended,
+    renditions::Renditions,
+    stream::Stream,
 };
 use media::{Demuxed, PerTrack, format::flv::Tag};
 use std::time::Duration;
-use tokio::{sync::mpsc, time::Instant};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep_until},
+};
 
 pub(super) const MEDIA_TIMEOUT: Duration = Duration::from_secs(10);
 /// 100 Mbit/s, over [`RATE_WINDOW`].
@@ -15,6 +20,8 @@ pub(super) const BYTES_PER_SECOND_MAX: u64 = 12_500_000;
 const RATE_WINDOW: Duration = Duration::from_secs(5);
 /// It holds what arrives while the stream is claimed. After that, the reader waits.
 const QUEUE_MAX: usize = 64;
+/// Without WebRTC viewers, frames are ingested in batches. That saves wakeups and system calls, here and at the node.
+const BATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) enum Item {
     /// A tag as an encoder would send it.
@@ -83,20 +90,22 @@ pub(super) struct SourceMedia<'a> {
     outcome: &'a std::cell::Cell<Ended>,
     received_at: Instant,
     flv: FlvInput,
+    stream: Stream,
+    next_batch_at: Option<Instant>,
 }
 
 impl<'a> SourceMedia<'a> {
-    pub(super) fn new(early: Vec<Item>, items: mpsc::Receiver<Item>, outcome: &'a std::cell::Cell<Ended>) -> Self {
-        Self { early: early.into_iter(), items, outcome, received_at: Instant::now(), flv: FlvInput::default() }
+    pub(super) fn new(
+        stream: Stream,
+        early: Vec<Item>,
+        items: mpsc::Receiver<Item>,
+        outcome: &'a std::cell::Cell<Ended>,
+    ) -> Self {
+        let (early, received_at) = (early.into_iter(), Instant::now());
+        Self { early, items, outcome, received_at, flv: FlvInput::default(), stream, next_batch_at: None }
     }
-}
 
-impl MediaInput for SourceMedia<'_> {
-    async fn read(&mut self, ingest: &mut Ingest) -> Result<(), Ended> {
-        let item = match self.early.next() {
-            Some(item) => item,
-            None => self.items.recv().await.ok_or_else(|| self.outcome.get())?,
-        };
+    fn push(&mut self, item: Item, ingest: &mut Ingest) -> Result<(), Ended> {
         if item.len() > 0 {
             self.received_at = Instant::now();
         }
@@ -109,6 +118,29 @@ impl MediaInput for SourceMedia<'_> {
             }
             Item::Expect(tracks) => ingest.expect(tracks),
         }
+        Ok(())
+    }
+}
+
+impl MediaInput for SourceMedia<'_> {
+    async fn read(&mut self, ingest: &mut Ingest) -> Result<(), Ended> {
+        if let Some(item) = self.early.next() {
+            return self.push(item, ingest);
+        }
+        if let Some(at) = self.next_batch_at {
+            sleep_until(at).await;
+        }
+        let first = self.items.recv().await.ok_or_else(|| self.outcome.get())?;
+        let is_backlog = self.items.len() >= QUEUE_MAX / 2;
+        self.push(first, ingest)?;
+        while ingest.delay().is_zero()
+            && let Ok(item) = self.items.try_recv()
+        {
+            self.push(item, ingest)?;
+        }
+        let is_urgent =
+            is_backlog || !self.items.is_empty() || ingest.is_paced() || Renditions::has_webrtc_viewers(&self.stream);
+        self.next_batch_at = (!is_urgent).then(|| Instant::now() + BATCH_INTERVAL);
         Ok(())
     }
 

@@ -259,8 +259,10 @@ impl Worker {
         if self.was_live.replace(true) {
             ingest.fault(media::Fault::Reconnected);
         }
-        let (session, mut encoder) =
-            (ingest.session.clone(), PacedEncoder::new(SourceMedia::new(early, items, outcome), ingest));
+        let (session, mut encoder) = (
+            ingest.session.clone(),
+            PacedEncoder::new(SourceMedia::new(publishing.stream.clone(), early, items, outcome), ingest),
+        );
         let state =
             || (if session.standby.load(Ordering::Relaxed) { SourceState::Standby } else { SourceState::Live }, None);
         let how = tokio::select! {
