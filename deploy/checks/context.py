@@ -22,13 +22,15 @@ def seen(path, rules):
 
 
 def of_development():
-    """What the image's programs are built from and should not be: load generators, stand-ins for SRS, and the media stacks of both."""
+    """What the image's programs must not contain: load generators, stand-ins for SRS and, except for `keystone drill`, a second WebRTC stack."""
     build = re.search(r"cargo build (.*) --bins", (ROOT / "Dockerfile.app").read_text())[1]
-    packages = [word for name in re.findall(r"-p (\S+)", build) for word in ("-p", name)]
-    tree = ["cargo", "tree", "--locked", "--edges", "normal", "--prefix", "none", *packages]
-    names = {line.split()[0] for line in subprocess.run(tree, cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines() if line}
-    unwanted = sorted(name for name in names if re.match(r"(dev|devnode|trials|bench|sim|str0m.*)$", name))
-    return [f"the image's programs are built with {name}" for name in unwanted]
+    faults = []
+    for package in re.findall(r"-p (\S+)", build):
+        tree = ["cargo", "tree", "--locked", "--edges", "normal", "--prefix", "none", "-p", package]
+        names = {line.split()[0] for line in subprocess.run(tree, cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines() if line}
+        unwanted = "dev|devnode|trials|bench|sim" + ("" if package == "keystone" else "|str0m.*")
+        faults += [f"the image's {package} is built with {name}" for name in sorted(names) if re.fullmatch(unwanted, name)]
+    return faults
 
 
 def main():

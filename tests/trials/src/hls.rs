@@ -1,8 +1,6 @@
 //! An LL-HLS client that shares no code with the edge's packager.
 
-mod playlist;
-
-pub use playlist::{Media, Playlist, Position, variant};
+pub use clients::playlist::{Media, Playlist, Position, variant};
 
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;

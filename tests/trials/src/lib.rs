@@ -9,6 +9,7 @@ pub mod hostile;
 pub mod hosts;
 pub mod link;
 pub mod matrix;
-pub mod media;
 pub mod scenarios;
 pub mod trial;
+
+pub use clients::webrtc as media;

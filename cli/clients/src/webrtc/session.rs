@@ -28,6 +28,9 @@ const TICKS_PER_MS: i32 = 90;
 /// A viewer that lost packets asks for a keyframe at most this often.
 const KEYFRAME_REQUEST_INTERVAL: Duration = Duration::from_millis(500);
 
+/// Gets each video frame, in Annex B.
+pub(crate) type OnVideo = Box<dyn FnMut(&[u8]) + Send>;
+
 pub(crate) struct Session {
     rtc: Rtc,
     /// Without `UDP_GRO`, like a browser's. On loopback, that would spare the sender the segmentation.
@@ -38,6 +41,7 @@ pub(crate) struct Session {
     media: Media,
     stats: watch::Sender<Stats>,
     pub(crate) first_video: Arc<OnceLock<Vec<u8>>>,
+    pub(crate) on_video: Option<OnVideo>,
     started: Instant,
 }
 
@@ -96,7 +100,18 @@ impl Session {
         stats: watch::Sender<Stats>,
         started: Instant,
     ) -> Self {
-        Self { rtc, socket, local, source, running: None, media, stats, started, first_video: Arc::default() }
+        Self {
+            rtc,
+            socket,
+            local,
+            source,
+            running: None,
+            media,
+            stats,
+            started,
+            first_video: Arc::default(),
+            on_video: None,
+        }
     }
 
     /// Runs to the end; says why it ended unless it was stopped.
@@ -253,6 +268,9 @@ impl Session {
                 stats.bytes = stats.bytes.saturating_add(bytes);
             });
             return;
+        }
+        if let Some(on_video) = &mut self.on_video {
+            on_video(&data.data);
         }
         self.first_video.get_or_init(|| data.data[..].to_vec());
         let keyframe = is_keyframe(&data.data);

@@ -1,4 +1,4 @@
-//! WHIP publisher and WHEP viewer, for the demo and for tests.
+//! WHIP publisher and WHEP viewer.
 //!
 //! Both are real WebRTC clients on str0m: they POST an offer, follow `Location`, do ICE, DTLS and SRTP,
 //! and count only what the protocol stack delivered. [`publish`] sends a moving test picture with sound
@@ -17,7 +17,7 @@ mod signal;
 mod source;
 mod stats;
 
-pub use client::{PlayOptions, PublishOptions, SessionHandle, play, publish};
+pub use client::{PlayOptions, PublishOptions, SessionHandle, observe, play, publish};
 pub use clip::Clip;
 pub use h264::{is_keyframe, nal_units};
 pub use signal::MediaError;

@@ -74,6 +74,8 @@ pub(crate) struct Answer {
     pub(crate) session: Url,
     /// `X-Keystone-Edge`: which edge answered, behind a load balancer.
     pub(crate) edge: Option<String>,
+    /// `X-Keystone-Session`.
+    pub(crate) id: Option<String>,
 }
 
 /// One for all: each would read the machine's certificates. Connections are not shared.
@@ -105,9 +107,10 @@ impl Endpoint {
         let location = location.ok_or_else(|| MediaError::Answer("201 without Location".into()))?;
         // A relative reference is resolved against the URL that answered, after redirects.
         let session = response.url().join(location).map_err(|error| MediaError::Answer(error.to_string()))?;
-        let edge = response.headers().get("x-keystone-edge").and_then(|value| value.to_str().ok()).map(str::to_owned);
+        let header = |name| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
+        let (edge, id) = (header("x-keystone-edge"), header("x-keystone-session"));
         let sdp = response.text().await.map_err(MediaError::no_answer)?;
-        Ok(Answer { sdp, session, edge })
+        Ok(Answer { sdp, session, edge, id })
     }
 
     /// DELETEs the session; one that is gone already counts as deleted.

@@ -8,7 +8,7 @@ pub fn variant(text: &str) -> anyhow::Result<&str> {
 }
 
 /// A media sequence number, and the index of a part in that segment.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     pub sequence: u64,
     pub part: usize,

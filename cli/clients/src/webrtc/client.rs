@@ -1,13 +1,14 @@
 //! Starting a session and holding it.
 
 use super::{
-    session::{Media, Numbers, Session},
-    signal::{Endpoint, MediaError},
+    session::{Media, Numbers, OnVideo, Session},
+    signal::{Answer, Endpoint, MediaError},
     source::Source,
     stats::{State, Stats},
 };
 use reqwest::Url;
 use std::{
+    collections::BTreeSet,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::{Arc, OnceLock},
     time::{Duration, Instant},
@@ -16,6 +17,7 @@ use str0m::{
     Candidate, Rtc,
     change::SdpAnswer,
     media::{Direction, MediaKind},
+    net::Protocol,
 };
 use tokio::{net::UdpSocket, sync::watch};
 use tokio_util::sync::CancellationToken;
@@ -61,8 +63,7 @@ proto::debug_fields!(PlayOptions { local_ip });
 /// A running session. Dropping it ends the media but does not DELETE: call [`SessionHandle::stop`].
 pub struct SessionHandle {
     endpoint: Endpoint,
-    session: Url,
-    edge: Option<String>,
+    answer: Answer,
     ice_username: String,
     stats: watch::Receiver<Stats>,
     first_video: Arc<OnceLock<Vec<u8>>>,
@@ -89,11 +90,23 @@ pub async fn play(options: PlayOptions) -> Result<SessionHandle, MediaError> {
     open(&url, Endpoint::new(token, None)?, (local_ip, via), if light { Does::Count } else { Does::Play }).await
 }
 
+/// Plays, and passes each video frame to `on_video`, in Annex B.
+///
+/// Like a browser, it also reaches a media address that has another route or IP version than `url`.
+pub async fn observe(
+    url: &str,
+    token: &str,
+    on_video: impl FnMut(&[u8]) + Send + 'static,
+) -> Result<SessionHandle, MediaError> {
+    open(url, Endpoint::new(Some(token.to_owned()), None)?, (None, None), Does::Observe(Box::new(on_video))).await
+}
+
 /// What a session is for.
 enum Does {
     Publish { source: Source, dtls_passive: bool, wraps_after: Duration },
     Play,
     Count,
+    Observe(OnVideo),
 }
 
 async fn open(
@@ -104,16 +117,18 @@ async fn open(
 ) -> Result<SessionHandle, MediaError> {
     let started = Instant::now();
     let url = Url::parse(url).map_err(|_| MediaError::Url(url.into()))?;
-    let socket = socket(local_ip, &url).await?;
-    let local = socket.local_addr()?;
     let mut rtc = Rtc::builder().clear_codecs().enable_opus(true, false).enable_h264(true).build(started);
-    let candidate = Candidate::host(local, "udp").map_err(|error| MediaError::Answer(error.to_string()))?;
-    rtc.add_local_candidate(candidate);
+    let offered = match (&does, local_ip) {
+        (Does::Observe(_), _) => None,
+        (_, Some(ip)) => Some(bind(&mut rtc, ip).await?),
+        (_, None) => Some(bind(&mut rtc, route(resolve(&url).await?)?).await?),
+    };
     let passive = matches!(does, Does::Publish { dtls_passive: true, .. });
-    let (source, numbers, wraps_after) = match does {
-        Does::Publish { source, wraps_after, .. } => (Some(source), None, wraps_after),
-        Does::Play => (None, None, Duration::ZERO),
-        Does::Count => (None, Some(Numbers::default()), Duration::ZERO),
+    let (source, numbers, wraps_after, on_video) = match does {
+        Does::Publish { source, wraps_after, .. } => (Some(source), None, wraps_after, None),
+        Does::Play => (None, None, Duration::ZERO, None),
+        Does::Observe(on_video) => (None, None, Duration::ZERO, Some(on_video)),
+        Does::Count => (None, Some(Numbers::default()), Duration::ZERO, None),
     };
     let direction = if source.is_some() { Direction::SendOnly } else { Direction::RecvOnly };
     let mut changes = rtc.sdp_api();
@@ -124,17 +139,26 @@ async fn open(
     let offer = if passive { offer.replace("a=setup:actpass", "a=setup:passive") } else { offer };
     let answer = endpoint.offer(&url, offer.clone()).await?;
     let sdp = via.map_or_else(|| answer.sdp.clone(), |via| redirected(&answer.sdp, via));
-    let accepted = SdpAnswer::from_sdp_string(&sdp)
-        .map_err(|error| MediaError::Answer(error.to_string()))
-        .and_then(|sdp| Ok(rtc.sdp_api().accept_answer(pending, sdp)?));
-    if let Err(error) = accepted {
-        // The server holds a session by now; the answer being unusable is what is reported.
-        drop(endpoint.delete(&answer.session).await);
-        return Err(error);
-    }
+    let accepted = async {
+        let parsed = SdpAnswer::from_sdp_string(&sdp).map_err(|error| MediaError::Answer(error.to_string()))?;
+        rtc.sdp_api().accept_answer(pending, parsed)?;
+        match offered {
+            Some(socket) => Ok(socket),
+            None => bind(&mut rtc, route_to_any(&udp_candidates(&sdp))?).await,
+        }
+    };
+    let socket = match accepted.await {
+        Ok(socket) => socket,
+        Err(error) => {
+            // The unusable answer is the error to report, even if this fails too.
+            drop(endpoint.delete(&answer.session).await);
+            return Err(error);
+        }
+    };
     let (tx, stats) = watch::channel(Stats::default());
     let cancel = CancellationToken::new();
-    let session = Session::new(
+    let local = socket.local_addr()?;
+    let mut session = Session::new(
         rtc,
         socket,
         local,
@@ -143,19 +167,11 @@ async fn open(
         tx,
         started,
     );
+    session.on_video = on_video;
     let first_video = Arc::clone(&session.first_video);
     let task = tokio::spawn(session.run(cancel.clone()));
     let ice_username = format!("{}:{}", ufrag(&answer.sdp), ufrag(&offer));
-    Ok(SessionHandle {
-        first_video,
-        endpoint,
-        session: answer.session,
-        edge: answer.edge,
-        ice_username,
-        stats,
-        cancel,
-        task,
-    })
+    Ok(SessionHandle { first_video, endpoint, answer, ice_username, stats, cancel, task })
 }
 
 fn ufrag(sdp: &str) -> &str {
@@ -175,28 +191,42 @@ fn redirected(sdp: &str, via: SocketAddr) -> String {
     lines.collect()
 }
 
-/// A UDP socket on an address from which the server of `url` can be reached.
-async fn socket(local_ip: Option<IpAddr>, url: &Url) -> Result<UdpSocket, MediaError> {
-    let ip = match local_ip {
-        Some(ip) => ip,
-        None => route(url).await?,
-    };
+/// IPv4 first, because every viewer has it.
+fn udp_candidates(sdp: &str) -> Vec<SocketAddr> {
+    let all = sdp.lines().filter_map(|line| Candidate::from_sdp_string(line.strip_prefix("a=")?).ok());
+    let udp = all.filter(|candidate| candidate.proto() == Protocol::Udp).map(|candidate| candidate.addr());
+    BTreeSet::from_iter(udp).into_iter().collect()
+}
+
+/// Opens a UDP socket, and makes it the local candidate.
+async fn bind(rtc: &mut Rtc, ip: IpAddr) -> Result<UdpSocket, MediaError> {
     let socket = UdpSocket::bind(SocketAddr::new(ip, 0)).await?;
     let raw = socket2::SockRef::from(&socket);
     raw.set_recv_buffer_size(SOCKET_BUFFER_BYTES)?;
     raw.set_send_buffer_size(SOCKET_BUFFER_BYTES)?;
+    let candidate = Candidate::host(socket.local_addr()?, "udp");
+    rtc.add_local_candidate(candidate.map_err(|error| MediaError::Answer(error.to_string()))?);
     Ok(socket)
 }
 
-/// Asks the kernel which local address it would use; sends nothing.
-async fn route(url: &Url) -> Result<IpAddr, MediaError> {
+async fn resolve(url: &Url) -> Result<SocketAddr, MediaError> {
     let host = url.host_str().ok_or_else(|| MediaError::Url(url.to_string()))?.trim_matches(['[', ']']).to_owned();
     let port = url.port_or_known_default().unwrap_or(443);
     let remote = tokio::net::lookup_host((host, port)).await?.next();
-    let remote = remote.ok_or_else(|| MediaError::Url(url.to_string()))?;
+    remote.ok_or_else(|| MediaError::Url(url.to_string()))
+}
+
+/// A socket on loopback reaches no other address, so that is the last choice.
+fn route_to_any(remotes: &[SocketAddr]) -> Result<IpAddr, MediaError> {
+    let local = remotes.iter().filter_map(|remote| route(*remote).ok()).min_by_key(IpAddr::is_loopback);
+    local.ok_or_else(|| MediaError::Answer(format!("no route to any of its UDP candidates {remotes:?}")))
+}
+
+/// The local address from which the kernel would send to `remote`. Sends nothing.
+fn route(remote: SocketAddr) -> std::io::Result<IpAddr> {
     let any = if remote.is_ipv4() { IpAddr::V4(Ipv4Addr::UNSPECIFIED) } else { "::".parse().expect("a literal") };
-    let probe = UdpSocket::bind(SocketAddr::new(any, 0)).await?;
-    probe.connect(remote).await?;
+    let probe = std::net::UdpSocket::bind(SocketAddr::new(any, 0))?;
+    probe.connect(remote)?;
     Ok(probe.local_addr()?.ip())
 }
 
@@ -212,12 +242,22 @@ impl SessionHandle {
 
     /// The session's own URL, from `Location`.
     pub fn session_url(&self) -> &str {
-        self.session.as_str()
+        self.answer.session.as_str()
     }
 
     /// The edge that answered the POST, from `X-Keystone-Edge`; `None` when a media node answered itself.
     pub fn edge(&self) -> Option<&str> {
-        self.edge.as_deref()
+        self.answer.edge.as_deref()
+    }
+
+    /// The session's id in the REST API.
+    pub fn id(&self) -> Option<&str> {
+        self.answer.id.as_deref()
+    }
+
+    /// The server's UDP addresses.
+    pub fn candidates(&self) -> Vec<SocketAddr> {
+        udp_candidates(&self.answer.sdp)
     }
 
     /// What this client's ICE checks have as USERNAME.
@@ -255,7 +295,7 @@ impl SessionHandle {
     /// # Errors
     /// The DELETE was refused or unanswered; the media has stopped all the same.
     pub async fn stop(self) -> Result<Stats, MediaError> {
-        let deleted = self.endpoint.delete(&self.session).await;
+        let deleted = self.endpoint.delete(&self.answer.session).await;
         self.cancel.cancel();
         if let Err(error) = self.task.await {
             tracing::warn!(%error, "media session task failed");
