@@ -9,5 +9,7 @@ scrape_configs:
     static_configs: [{ targets: [{$CONTROLS}] }]
   - job_name: edge-gateway
     static_configs: [{ targets: [{$EDGES}] }]
+  - job_name: drill
+    static_configs: [{ targets: [{$DRILL}] }]
   - job_name: srs
     file_sd_configs: [{ files: [nodes.json] }]

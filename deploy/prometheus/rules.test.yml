@@ -644,3 +644,15 @@ tests:
         values: '1x80'
     alert_rule_test:
       - { alertname: KeystoneTranscodingUnavailable, eval_time: 20m }
+  - name: KeystoneDrillFailing after several rounds, and not after one
+    interval: 15s
+    input_series:
+      - series: 'keystone_drill_failing{job="drill",instance="d0"}'
+        values: '0x20 1x7 0x10 1x40'
+    alert_rule_test:
+      - { alertname: KeystoneDrillFailing, eval_time: 7m }
+      - alertname: KeystoneDrillFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "job": "drill", "instance": "d0"}
+            exp_annotations: {"summary": "The test stream of keystone drill does not reach viewers intact.", "runbook_url": "https://keystone.example.com/docs/runbooks/KeystoneDrillFailing.html"}

@@ -301,3 +301,11 @@ groups:
         annotations:
           summary: "Streams that need transcoding are not getting it."
           runbook_url: https://keystone.example.com/docs/runbooks/KeystoneTranscodingUnavailable.html
+      - alert: KeystoneDrillFailing
+        expr: >-
+          keystone_drill_failing == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The test stream of keystone drill does not reach viewers intact."
+          runbook_url: https://keystone.example.com/docs/runbooks/KeystoneDrillFailing.html

@@ -2,6 +2,7 @@
 //!
 //! Handlers read a request, make one call to [`Services`], and answer. Signalling paths stand twice, with and without `/rtc`, for proxies that strip it.
 
+mod control;
 mod file;
 mod files;
 mod health;
@@ -13,7 +14,6 @@ mod recordings;
 mod request;
 mod signalling;
 mod sites;
-mod sources;
 
 pub(crate) use peers::feed;
 
@@ -116,7 +116,10 @@ fn table(config: &mut ServiceConfig) {
     let track = format!("{}/{{stream}}/{{track}}", subscription::PATH);
     config.service(resource(track).name("subscription").to(peers::subscribe));
     config.service(resource(format!("{PEER_PATH}/{{stream}}/{{resource}}")).name("hls-peer").to(peers::hls));
-    config.service(resource(proto::internal::SOURCE_TEST_PATH).name("source-test").to(sources::test));
+    config.service(resource(proto::internal::SOURCE_TEST_PATH).name("source-test").to(control::test_source));
+    config
+        .service(resource(format!("{}/{{session}}", proto::internal::MOVE_PATH)).name("move").to(control::move_stream));
+    config.service(resource(crate::upstream::STAND_IN_PATH).name("stand-in").to(peers::stand_in));
     config.service(resource(JOB_PATH).name("transcode-peer").to(peers::job));
     for prefix in PREFIXES {
         config.service(web::scope(prefix).configure(signalling_routes).default_service(to(nothing_here)));
@@ -203,6 +206,8 @@ async fn nothing_here() -> HttpResult {
 }
 
 const EDGE: HeaderName = HeaderName::from_static(crate::cluster::peers::EDGE_HEADER);
+/// The number of other edges, if there are any. Without them, a player gains nothing by repeating a late request.
+const PEERS: HeaderName = HeaderName::from_static("x-keystone-peers");
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// Gives the request an id and a span, and its answer CORS headers, `X-Keystone-Edge` and `X-Request-Id`. Neither path nor query is logged:
@@ -232,6 +237,11 @@ async fn dress(req: ServiceRequest, next: Next<impl MessageBody>) -> Result<Serv
     cors(headers, &services.config.cors, origin.as_ref(), method == Method::OPTIONS);
     headers.insert(EDGE, text(services.cluster.edge.as_str()));
     headers.insert(REQUEST_ID, text(&id));
+    if file == Some(files::File::Playlist)
+        && let peers @ 1.. = services.cluster.peers.count()
+    {
+        headers.insert(PEERS, peers.into());
+    }
     if services.cluster.drain.started.is_cancelled() {
         // A client that keeps its connection would come back here.
         answer.response_mut().head_mut().set_connection_type(ConnectionType::Close);
@@ -262,7 +272,7 @@ const REQUEST_HEADERS: HeaderValue = HeaderValue::from_static(
 /// Answer headers that pages may read.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
     "Location, ETag, Link, Retry-After, WWW-Authenticate, Accept-Post, Accept-Patch, Allow, Access-Control-Allow-Methods, Content-Range, Accept-Ranges, \
-     X-Keystone-Draining, X-Keystone-Edge, X-Keystone-Session, X-Request-Id",
+     X-Keystone-Draining, X-Keystone-Edge, X-Keystone-Peers, X-Keystone-Session, X-Keystone-Silence-Timeout, X-Request-Id",
 );
 /// How long a preflight's answer may be kept, in seconds: two hours is the most that Chromium takes.
 const PREFLIGHT_MAX_AGE: HeaderValue = HeaderValue::from_static("7200");

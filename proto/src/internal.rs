@@ -1,5 +1,6 @@
 //! What edges ask of control-api under `/internal/v1`, with a bearer made from the cluster secret.
 
+mod forward;
 mod publishers;
 mod recordings;
 mod sources;
@@ -7,6 +8,7 @@ mod transcoding;
 mod work;
 
 pub use crate::session::Credential;
+pub use forward::*;
 pub use publishers::*;
 pub use recordings::*;
 pub use sources::{
@@ -34,6 +36,8 @@ use uuid::Uuid;
 pub const RESERVATION_SECONDS: u64 = 10;
 /// How long an internal bearer is good, in seconds; an edge makes a new one for every call.
 pub const BEARER_SECONDS: u64 = 60;
+/// `POST {MOVE_PATH}/{session}` asks an edge to push that publisher's stream to another node.
+pub const MOVE_PATH: &str = "/internal/v1/move";
 /// Most nodes an edge proposes in one reservation.
 pub const PROPOSED_NODES_MAX: usize = 64;
 

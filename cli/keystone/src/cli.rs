@@ -2,6 +2,7 @@
 
 mod access;
 mod backup;
+mod drill;
 mod edges;
 mod ids;
 mod ladder;
@@ -13,6 +14,7 @@ mod webhooks;
 
 pub use access::{AccessCommand, AudienceArgs, StreamSettings};
 pub use backup::{Backup, Restore};
+pub use drill::Drill;
 pub use edges::EdgesCommand;
 pub use ladder::Ladder;
 pub use recordings::{ClipArgs, RecordingArgs, RecordingsCommand};
@@ -137,6 +139,8 @@ pub enum Command {
     },
     /// Check the cluster for problems and show how to fix them.
     Doctor(Doctor),
+    /// Publish a test stream, watch it at every edge through failovers, and show latency, gaps and lost frames.
+    Drill(Drill),
     /// Exit with 0 if a URL answers 200; for container health checks.
     #[command(hide = true)]
     Probe {
@@ -348,6 +352,7 @@ mod tests {
                 "route",
                 "kick",
                 "doctor",
+                "drill",
                 "probe",
                 "manual"
             ]

@@ -35,6 +35,7 @@ async fn main() -> ExitCode {
         Command::Health { api, stream } => operator::health(api, &stream, config).await,
         Command::Ladder { api, stream, set } => operator::ladder(api, &stream, set, config).await,
         Command::Doctor(args) => Box::pin(doctor::run(args, config)).await,
+        Command::Drill(args) => Box::pin(operator::drill(args, config)).await,
         Command::Probe { url } => doctor::probe(&url).await,
         Command::Manual { dir } => manual::write(&dir),
     })

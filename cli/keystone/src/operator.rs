@@ -7,6 +7,7 @@ mod access;
 mod address;
 pub(crate) mod client;
 mod download;
+mod drill;
 mod edges;
 mod health;
 mod ladder;
@@ -31,6 +32,7 @@ use crate::cli::{
 };
 use client::ApiClient;
 pub use client::ClientError;
+pub use drill::drill;
 use local::{config::Config, say};
 use serde_json::json;
 use shown::Shown;

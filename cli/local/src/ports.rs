@@ -3,11 +3,13 @@
 //! A cluster's ports are the defaults below plus one shift (`--port-base`), so several clusters can run side by side.
 
 use std::{
-    net::{Ipv4Addr, TcpListener, UdpSocket},
+    io::ErrorKind,
+    net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket},
     os::{
         linux::net::SocketAddrExt,
         unix::net::{SocketAddr, UnixListener},
     },
+    time::Duration,
 };
 
 /// Most control-api processes: their ports stay below Caddy's.
@@ -19,7 +21,11 @@ pub const NODES_MAX: u16 = 64;
 /// Largest shift: Redis, the highest default, still fits below 65,536.
 pub const SHIFT_MAX: u16 = u16::MAX - REDIS;
 
+const POSTGRES: u16 = 54320;
+/// Above Linux's ephemeral ports, which end at 60999, and below [`REDIS`] at every shift.
+const POSTGRES_SPARE: u16 = 61320;
 const REDIS: u16 = 63790;
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Between the HTTP ports of two controls, and of two edges.
 const SERVICE_STEP: u16 = 100;
 
@@ -91,6 +97,8 @@ pub struct Port {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ports {
     shift: u16,
+    /// Without the shift.
+    postgres: u16,
 }
 
 /// Keeps other clusters off a set of ports, also before they are bound and while a child restarts.
@@ -114,7 +122,7 @@ impl Reservation {
 impl Ports {
     /// The defaults moved up by `shift`.
     pub fn new(shift: u16) -> Result<Self, PortError> {
-        if shift > SHIFT_MAX { Err(PortError::Shift(shift)) } else { Ok(Self { shift }) }
+        if shift > SHIFT_MAX { Err(PortError::Shift(shift)) } else { Ok(Self { shift, postgres: POSTGRES }) }
     }
 
     /// What `--port-base` was.
@@ -199,13 +207,27 @@ impl Ports {
         9090 + self.shift
     }
 
+    /// Where that Prometheus scrapes `keystone drill --watch`.
+    pub fn drill(self) -> u16 {
+        9464 + self.shift
+    }
+
     /// Grafana, with `--observe` and where it is installed.
     pub fn grafana(self) -> u16 {
         3000 + self.shift
     }
 
     pub fn postgres(self) -> u16 {
-        54320 + self.shift
+        self.postgres + self.shift
+    }
+
+    /// Moves PostgreSQL to its spare port if the usual one is taken and nothing listens there. The usual one is an ephemeral port, so
+    /// any outgoing connection can occupy it, until a minute after it has closed.
+    pub(crate) fn avoiding_outgoing_connections(self) -> Self {
+        let connect = || TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, self.postgres()).into(), PROBE_TIMEOUT);
+        let is_occupied = !tcp(self.postgres(), "PostgreSQL").is_free()
+            && connect().is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused);
+        if is_occupied { Self { postgres: POSTGRES_SPARE, ..self } } else { self }
     }
 
     pub fn redis(self) -> u16 {
@@ -272,7 +294,7 @@ pub fn first_taken(ports: &[Port]) -> Option<&Port> {
 /// The lowest shift, in steps of `step`, that no other cluster has and whose ports are all free now.
 pub fn free_shift(step: u16, ports_of: impl Fn(Ports) -> Vec<Port>) -> Result<(Ports, Reservation), PortError> {
     (1..=SHIFT_MAX / step.max(1))
-        .map(|n| Ports { shift: n * step })
+        .map(|n| Ports { shift: n * step, postgres: POSTGRES })
         .find_map(|ports| {
             let wanted = ports_of(ports);
             let reservation = Reservation::of(&wanted)?;

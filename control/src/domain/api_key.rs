@@ -33,7 +33,7 @@ pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
         ("streams", "sessions" | "end" | "views" | "views.csv" | "attendance" | "attendance.csv") | ("sessions", _) => {
             Some((Scope::SessionsRead, Scope::SessionsWrite))
         }
-        ("streams" | "sources" | "schedule" | "streamers" | "pictures" | "broadcasts" | "history", _) => {
+        ("streams" | "drills" | "sources" | "schedule" | "streamers" | "pictures" | "broadcasts" | "history", _) => {
             Some((Scope::StreamsRead, Scope::StreamsWrite))
         }
         ("recordings", _) if route == "/v1/recordings" => Some((Scope::StreamsRead, Scope::StreamsWrite)),

@@ -74,7 +74,7 @@ pub struct ProblemBody {
         http::history::all_broadcasts, http::history::day, http::views::list, http::views::summary, http::views::csv, http::events::events,
         http::nodes::create, http::nodes::update, http::nodes::rotate_secret, http::nodes::delete,
         http::nodes::cordon, http::nodes::drain, http::nodes::undrain,
-        http::nodes::list, http::nodes::get, http::cluster::totals, http::edges::edges, http::edges::drain, http::nodes::controls,
+        http::nodes::list, http::nodes::get, http::cluster::totals, http::edges::edges, http::edges::drain, http::drills::create, http::drills::move_stream, http::nodes::controls,
         http::users::list, http::users::create, http::users::update, http::users::reset_password, http::users::audit_log,
         http::users::unlink_sso,
         http::quotas::own,

@@ -24,6 +24,7 @@ mod claims_rules;
 mod creation;
 mod direct;
 mod documents;
+mod drills;
 mod edge;
 mod edge_sessions;
 mod events;

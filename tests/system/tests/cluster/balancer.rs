@@ -70,7 +70,7 @@ impl Drop for Balancer {
     }
 }
 
-async fn balance(front: Arc<UdpSocket>, edge: SocketAddr) {
+pub(crate) async fn balance(front: Arc<UdpSocket>, edge: SocketAddr) {
     let mut clients: HashMap<SocketAddr, Arc<UdpSocket>> = HashMap::new();
     let mut answers = JoinSet::new();
     let mut bytes = vec![0; 2_048];

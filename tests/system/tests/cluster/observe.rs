@@ -1,5 +1,8 @@
 //! Prometheus beside a cluster: real faults make the alerts rise, and every panel of every dashboard has data afterwards. More faults: `faults.rs`.
-use crate::support::{PATIENCE, Up, repository};
+use crate::{
+    drill,
+    support::{PATIENCE, Up, repository},
+};
 use local::{
     api::Api,
     config::{Config, Media},
@@ -33,6 +36,10 @@ pub(crate) struct Watched {
 /// Alerts by real faults, then the panels.
 pub(crate) async fn alerts_rise_and_panels_have_data(test: &str) {
     let Some(mut watched) = Watched::start(test, |options| options).await else { return };
+    let mut drill = drill::Watch::start(&watched.up, watched.up.cluster.plan().ports.drill());
+    drill.report().await;
+    watched.scraped("rate(keystone_drill_frames_lost_total[1m])").await;
+    drill.stop().await;
     let stream = watched.up.stream(Visibility::Private).await.id;
     let play = watched.up.token(&stream, Role::Play).await.token;
     let publisher = watched.publish(&stream).await;

@@ -1,0 +1,54 @@
+//! Forwards subscriptions and HLS elections between two edges that cannot reach each other.
+
+use super::{body::Json, caller::Edge};
+use crate::{error::ApiError, ports::Ports};
+use actix_web::{HttpResponse, http::StatusCode, web::Data};
+use futures_util::{StreamExt as _, stream};
+use proto::internal::ForwardRequest;
+use reqwest::Url;
+use std::{io, time::Duration};
+use tokio::{sync::Semaphore, time::timeout};
+use tokio_util::sync::CancellationToken;
+
+/// Limits the media that passes through one control-api.
+const FORWARDS_MAX: usize = 256;
+/// For the response, and for each of its chunks. An idle subscription has keepalives.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
+/// Replaces the client's short default. The edge then subscribes again.
+const TOTAL_TIMEOUT: Duration = Duration::from_secs(24 * 3_600);
+const PATH_PREFIXES: [&str; 3] = ["/internal/v1/subscriptions/", "/internal/v1/hls/", "/healthz"];
+const HEADER_PREFIX: &str = "x-keystone-";
+
+static FORWARDS: Semaphore = Semaphore::const_new(FORWARDS_MAX);
+
+/// `POST /internal/v1/edges:forward`
+pub async fn forward(
+    _: Edge,
+    body: Json<ForwardRequest>,
+    ports: Data<Ports>,
+    stopping: Data<CancellationToken>,
+) -> Result<HttpResponse, ApiError> {
+    let ForwardRequest { edge, path, query, ticket } = body.value;
+    let permit = FORWARDS.try_acquire().map_err(|_| ApiError::Busy)?;
+    let listed = ports.edges().await.into_iter().find(|listed| listed.id == edge);
+    let mut url = listed.and_then(|listed| Url::parse(&listed.url).ok()).ok_or(ApiError::EdgeNotFound)?;
+    url.set_path(&path);
+    url.set_query(query.as_deref());
+    if !PATH_PREFIXES.iter().any(|prefix| url.path().starts_with(prefix)) {
+        return Err(ApiError::bad_request("`path` cannot be forwarded"));
+    }
+    let request = ports.srs.http().get(url).bearer_auth(ticket).timeout(TOTAL_TIMEOUT);
+    // An edge that has failed is no error of this service.
+    let Ok(Ok(response)) = timeout(READ_TIMEOUT, request.send()).await else { return Err(ApiError::EdgeNotFound) };
+
+    let mut forwarded =
+        HttpResponse::build(StatusCode::from_u16(response.status().as_u16()).map_err(ApiError::internal)?);
+    for (name, value) in response.headers().iter().filter(|(name, _)| name.as_str().starts_with(HEADER_PREFIX)) {
+        forwarded.insert_header((name.as_str(), value.as_bytes()));
+    }
+    let chunks = stream::try_unfold((response, permit), async |(mut response, permit)| {
+        let chunk = timeout(READ_TIMEOUT, response.chunk()).await?.map_err(io::Error::other)?;
+        io::Result::Ok(chunk.map(|chunk| (chunk, (response, permit))))
+    });
+    Ok(forwarded.streaming(chunks.take_until(CancellationToken::clone(&stopping).cancelled_owned())))
+}
