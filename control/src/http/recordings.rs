@@ -300,7 +300,7 @@ pub async fn delete(
 #[utoipa::path(get, path = "/v1/recordings/storage", tag = "recordings", security(("bearer" = [])),
     responses((status = 200, body = RecordingStorage)))]
 pub async fn storage(_: Admin, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<RecordingStorage>, ApiError> {
-    let disk = store::retention::disk(&**pg, config.recording_days).await?;
+    let disk = store::retention::disk(&pg, config.recording_days).await?;
     Ok(web::Json(RecordingStorage { edges: reports::edges(&**pg).await?, disk }))
 }
 

@@ -1,7 +1,7 @@
 //! PostgreSQL: its pool, and all statements, one file a noun.
 //!
 //! Poolers in transaction mode hand out another server connection each time. So nothing is prepared, every parameter has a type of its own ([`Param`]), columns
-//! are built-in types (text with CHECK instead of enums), and nothing depends on a session (no LISTEN, SET or session advisory lock).
+//! are built-in types (text with CHECK instead of enums), and nothing depends on a session (no LISTEN, session-level SET or session advisory lock).
 
 /// Reads a struct from a row with a column for each field.
 macro_rules! read {
@@ -22,6 +22,7 @@ pub mod claims;
 mod connection;
 pub mod diagnostics;
 pub mod downloads;
+pub mod drills;
 mod failover;
 pub mod kicks;
 pub mod leases;
@@ -189,7 +190,20 @@ impl Pg {
 
     /// Runs a statement that may read many rows while a user waits.
     pub(super) async fn report(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<Answer> {
-        self.connection().await?.run(sql, params, REPORT_TIMEOUT).await
+        self.without_jit(sql, params, REPORT_TIMEOUT).await
+    }
+
+    /// Runs a statement whose estimated cost may exceed `jit_above_cost`. Compiling it would take longer than running it, and load
+    /// LLVM into the backend. Only a setting that is local to a transaction works behind every pooler.
+    async fn without_jit(&self, sql: &str, params: &[&dyn Param], limit: Duration) -> StoreResult<Answer> {
+        let mut transaction = Transaction { connection: self.connection().await?, committed: false };
+        for setup in ["BEGIN", "SET LOCAL jit = off"] {
+            transaction.connection.run(setup, &[], limit).await?;
+        }
+        let rows = transaction.connection.run(sql, params, limit).await?;
+        transaction.connection.run("COMMIT", &[], limit).await?;
+        transaction.committed = true;
+        Ok(rows)
     }
 
     /// Runs a statement that SRS waits for.

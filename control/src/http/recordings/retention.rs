@@ -18,7 +18,7 @@ use serde_json::json;
     params(("stream" = String, Path, description = "Stream id")),
     responses((status = 200, body = Retention), (status = 404, description = "stream-not-found")))]
 pub async fn get_retention(owner: Owner, pg: Data<Pg>, config: Data<Config>) -> Result<web::Json<Retention>, ApiError> {
-    Ok(web::Json(store::get(&**pg, &owner.stream.0.id, config.recording_days).await?))
+    Ok(web::Json(store::get(&pg, &owner.stream.0.id, config.recording_days).await?))
 }
 
 /// Set a stream's retention

@@ -3,7 +3,7 @@
 use super::{reports::REPORT_TIMEOUT_SECONDS, series};
 use crate::{
     domain::recordings::{Usage, forecast},
-    store::pg::{Db, StoreResult, column},
+    store::pg::{Db, Pg, STATEMENT_TIMEOUT, StoreResult, column},
 };
 use proto::{
     StreamId,
@@ -20,7 +20,7 @@ pub async fn set(db: &impl Db, stream: &StreamId, limits: PutRetention) -> Store
     db.run(sql, &[stream, &limits.days, &limits.max_bytes]).await.map(drop)
 }
 
-pub async fn get(db: &impl Db, stream: &StreamId, default_days: Option<NonZeroU32>) -> StoreResult<Retention> {
+pub async fn get(db: &Pg, stream: &StreamId, default_days: Option<NonZeroU32>) -> StoreResult<Retention> {
     let usage = usage(db, Some(stream), None).await?.pop().unwrap_or_default();
     let Usage { days, max_bytes, stored_bytes, kept_bytes, bytes_per_day } = usage;
     let (paused, disk) = (series::pause(db, stream).await?, disk(db, default_days).await?);
@@ -29,7 +29,7 @@ pub async fn get(db: &impl Db, stream: &StreamId, default_days: Option<NonZeroU3
 }
 
 /// Marks the oldest expired recordings for deletion. A stream's published replay counts as kept.
-pub async fn expire(db: &impl Db, default_days: Option<NonZeroU32>) -> StoreResult<()> {
+pub async fn expire(db: &Pg, default_days: Option<NonZeroU32>) -> StoreResult<()> {
     let sql = "WITH too_old AS (
         SELECT r.* FROM streams s LEFT JOIN recording_retention l ON l.stream_id = s.id, LATERAL (
             SELECT id, started_at FROM recordings
@@ -45,13 +45,13 @@ pub async fn expire(db: &impl Db, default_days: Option<NonZeroU32>) -> StoreResu
     )
     UPDATE recordings SET deleted_at = now() WHERE deleted_at IS NULL AND NOT keep AND id = ANY (ARRAY(
         SELECT id FROM (TABLE too_old UNION TABLE too_large) expired ORDER BY started_at LIMIT $2))";
-    db.run(sql, &[&default_days.map(NonZeroU32::get), &EXPIRED_MAX]).await.map(drop)
+    db.without_jit(sql, &[&default_days.map(NonZeroU32::get), &EXPIRED_MAX], STATEMENT_TIMEOUT).await.map(drop)
 }
 
 /// Of one stream, or of all that were recorded in the last week.
 ///
 /// The rate of an always-on source is known after seconds. Other streams are averaged over at least a day, so that one event does not count as endless.
-async fn usage(db: &impl Db, stream: Option<&StreamId>, default_days: Option<NonZeroU32>) -> StoreResult<Vec<Usage>> {
+async fn usage(db: &Pg, stream: Option<&StreamId>, default_days: Option<NonZeroU32>) -> StoreResult<Vec<Usage>> {
     let sql = "WITH recent AS (
         SELECT stream_id, sum(bytes) AS bytes, extract(epoch FROM sum(coalesce(stopped_at, now()) - started_at)) AS recorded,
             extract(epoch FROM now() - min(started_at)) AS elapsed
@@ -65,11 +65,11 @@ async fn usage(db: &impl Db, stream: Option<&StreamId>, default_days: Option<Non
         SELECT coalesce(sum(bytes), 0)::int8 AS stored_bytes, coalesce(sum(bytes) FILTER (WHERE keep OR id = s.replay_id), 0)::int8 AS kept_bytes
         FROM recordings WHERE stream_id = s.id AND deleted_at IS NULL) stored
     WHERE s.id IN (SELECT stream_id FROM recent UNION SELECT $1)";
-    let rows = db.run(sql, &[&stream, &default_days.map(NonZeroU32::get)]).await?;
+    let rows = db.without_jit(sql, &[&stream, &default_days.map(NonZeroU32::get)], STATEMENT_TIMEOUT).await?;
     rows.all(|row| read!(row, Usage { days, max_bytes, stored_bytes, kept_bytes, bytes_per_day }))
 }
 
-pub async fn disk(db: &impl Db, default_days: Option<NonZeroU32>) -> StoreResult<Option<DiskForecast>> {
+pub async fn disk(db: &Pg, default_days: Option<NonZeroU32>) -> StoreResult<Option<DiskForecast>> {
     let sql = "SELECT min(store_room_bytes) AS room FROM recording_edges
                WHERE reported_at + $1 * interval '1 second' > now() AND problem IS DISTINCT FROM 'store_not_shared'";
     let room: Option<u64> = db.run(sql, &[&REPORT_TIMEOUT_SECONDS]).await?.one(|row| column(row, "room"))?;
