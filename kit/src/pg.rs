@@ -48,6 +48,17 @@ impl Connector {
         Ok(Self { hosts, preferred: AtomicUsize::new(0), tls })
     }
 
+    /// Whether connections use TLS up to the server or its pooler. With `sslmode=prefer`, it connects to find out.
+    pub async fn uses_tls(mut self) -> bool {
+        if self.hosts.iter().all(|host| host.get_ssl_mode() != SslMode::Prefer) {
+            return self.hosts.iter().all(|host| host.get_ssl_mode() == SslMode::Require);
+        }
+        for host in &mut self.hosts {
+            host.ssl_mode(SslMode::Require);
+        }
+        self.connect().await.is_ok()
+    }
+
     /// The attempts overlap, so that an unresponsive host does not use up the caller's timeout.
     pub async fn connect(&self) -> Result<(Client, Connection), tokio_postgres::Error> {
         let hosts = self.hosts.iter().enumerate().cycle().skip(self.preferred.load(Ordering::Relaxed));

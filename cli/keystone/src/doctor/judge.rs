@@ -11,7 +11,7 @@ mod turn;
 use super::facts::{Answer, Facts};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
-pub const MIGRATION: i32 = 55;
+pub const MIGRATION: i32 = 61;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
 /// Days before a certificate's end at which somebody should look.
 const CERTIFICATE_DAYS: i64 = 14;
@@ -173,10 +173,11 @@ fn redis(facts: &Facts) -> Vec<Finding> {
         (false, false) => {
             warn("redis-persist", "snapshots only: up to an hour of revocations may be lost", "set `appendonly yes`")
         }
-        (false, true) => fail(
+        // Not a failure: ElastiCache has no append-only file, and control-api refills Redis from PostgreSQL.
+        (false, true) => warn(
             "redis-persist",
             "no persistence: a restart loses all data",
-            "set `appendonly yes`, or use a managed Redis with persistence",
+            "set `appendonly yes`, or give a managed Redis a replica with automatic failover",
         ),
     });
     found.push(match store.policy.as_str() {

@@ -21,21 +21,23 @@ pub(super) async fn postgres(url: &str) -> (Answer<Postgres>, Option<i64>) {
 }
 
 async fn ask_postgres(url: &str) -> Result<(Postgres, i64), String> {
-    let client = kit::pg::direct(&SecretString::from(url.to_owned())).await?;
+    let secret = SecretString::from(url.to_owned());
+    let client = kit::pg::direct(&secret).await?;
+    // Behind a pooler, `pg_stat_ssl` would describe the pooler's connection instead of ours.
+    let tls = kit::pg::Connector::new(&secret)?.uses_tls().await;
     let text = |error: tokio_postgres::Error| kit::telemetry::chain(&error);
-    let sql = "select coalesce((select ssl from pg_stat_ssl where pid = pg_backend_pid()), false), \
-               (extract(epoch from clock_timestamp()) * 1000)::bigint, \
+    let sql = "select (extract(epoch from clock_timestamp()) * 1000)::bigint, \
                to_regclass('refinery_schema_history') is not null";
     let row = client.query_typed(sql, &[]).await.map_err(text)?.pop().ok_or("the query returned no rows")?;
-    let ahead = row.get::<_, i64>(1).saturating_sub(now_ms());
-    let migration = if row.get::<_, bool>(2) {
+    let ahead = row.get::<_, i64>(0).saturating_sub(now_ms());
+    let migration = if row.get::<_, bool>(1) {
         let sql = "select max(version)::int from refinery_schema_history";
         client.query_typed(sql, &[]).await.map_err(text)?.pop().and_then(|row| row.get::<_, Option<i32>>(0))
     } else {
         None
     };
     let host = url::Url::parse(url).ok().and_then(|url| url.host_str().map(str::to_owned)).unwrap_or_default();
-    Ok((Postgres { migration, tls: row.get(0), local: is_local(&host) }, ahead))
+    Ok((Postgres { migration, tls, local: is_local(&host) }, ahead))
 }
 
 /// Answer and how far its clock is ahead, in milliseconds.

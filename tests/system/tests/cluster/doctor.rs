@@ -116,7 +116,9 @@ async fn stores(cluster: &mut Cluster, data: &Path, right: &[(&str, &str)]) {
         assert_eq!(String::from_utf8_lossy(&cli.await.unwrap().stdout).trim(), "OK", "{args:?}");
     };
     redis(&["config", "set", "appendonly", "no"]).await;
-    finds(data, "redis-persist", "no persistence", right).await;
+    let (_, findings) = ask(data, right).await;
+    let found = findings.iter().find(|finding| finding["check"] == "redis-persist").unwrap();
+    assert!(found["verdict"] == "warn" && found["reason"].as_str().unwrap().contains("no persistence"), "{found}");
     redis(&["config", "set", "appendonly", "yes"]).await;
     redis(&["config", "set", "maxmemory", "100mb", "maxmemory-policy", "allkeys-lru"]).await;
     finds(data, "redis-evict", "allkeys-lru", right).await;

@@ -138,7 +138,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
         ("postgres", Verdict::Fail, |f| f.postgres = Some(Err("refused".to_owned()))),
         ("postgres", Verdict::Fail, |f| f.postgres.as_mut().unwrap().as_mut().unwrap().local = false),
         ("migrations", Verdict::Fail, |f| f.postgres.as_mut().unwrap().as_mut().unwrap().migration = Some(1)),
-        ("redis-persist", Verdict::Fail, |f| f.redis.as_mut().unwrap().as_mut().unwrap().aof = false),
+        ("redis-persist", Verdict::Warn, |f| f.redis.as_mut().unwrap().as_mut().unwrap().aof = false),
         ("redis-evict", Verdict::Fail, |f| {
             let redis = f.redis.as_mut().unwrap().as_mut().unwrap();
             (redis.policy, redis.maxmemory) = ("allkeys-lru".to_owned(), 1 << 20);
