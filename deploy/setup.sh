@@ -10,6 +10,7 @@
 #   deploy/setup.sh api                  the TypeScript client generator (`make test-openapi`)
 #   deploy/setup.sh kubernetes           Helm, etcd and kube-apiserver from conda-forge (`make test-kubernetes`)
 #   deploy/setup.sh mediamtx             MediaMTX from conda-forge (`make matrix`, `make bench`)
+#   deploy/setup.sh valkey               Valkey from conda-forge, if micromamba or conda is installed (`make test-stores`)
 #   deploy/setup.sh hosts                what `make hosts` builds its network with
 #   deploy/setup.sh manual               what `make test-manual` builds its servers with
 #   deploy/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is
@@ -23,6 +24,7 @@ NODE_MIN=24
 MACHETE=0.9.2
 MEDIAMTX_VERSION=1.17.1
 RCLONE_VERSION=1.73.3
+VALKEY_VERSION=9.1.0
 KUBERNETES_PACKAGES="kubernetes-helm=4.2.0 kubernetes-server=1.34.3 etcd=3.4.16"
 KS=.keystone
 POLICY=/usr/sbin/policy-rc.d
@@ -261,6 +263,7 @@ machete) install_machete ;;
 api) PATH="$PWD/$KS/bin:$PATH" npm --prefix tests/api ci --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null ;;
 kubernetes) conda_install kubernetes "$KUBERNETES_PACKAGES" ;;
 mediamtx) conda_install "mediamtx-$MEDIAMTX_VERSION" "mediamtx=$MEDIAMTX_VERSION" ;;
+valkey) if have micromamba || have conda; then conda_install valkey "valkey-server=$VALKEY_VERSION"; fi ;;
 hosts) install_packages "$(list missing_hosts)" "" ;;
 manual) install_packages "$(list missing_manual)" "" ;;
 --check) check ;;

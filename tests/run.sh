@@ -67,7 +67,7 @@ stage_manual() {
         $sudo python3 -B tests/manual/test_hosting.py .keystone/packages-debug
 }
 stage_openapi() { with_stores .keystone/venv/bin/python tests/api/openapi.py && deploy/setup.sh api && .keystone/venv/bin/python -B tests/api/clients.py; }
-stage_stores() { python3 tests/stores/managed.py; }
+stage_stores() { deploy/setup.sh valkey && python3 tests/stores/managed.py; }
 stage_sim() { make -s sim SEEDS=10000; }
 stage_kubernetes() { deploy/setup.sh kubernetes && .keystone/venv/bin/python -B tests/test_kubernetes.py; }
 stage_docs() { deploy/docs.sh; }

@@ -3,6 +3,7 @@
 
 PostgreSQL that takes TLS only (verify-full), behind pgbouncer in transaction mode; Redis with TLS, an ACL user and a private authority; then three
 Sentinels over a primary and a replica, the primary killed under load. Counts as `node --test` does.
+The tests of Redis run on Valkey too. `managed.py NAME...` selects tests, such as `redis:jit` or `valkey`.
 """
 import json
 import os
@@ -20,6 +21,8 @@ import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BIN = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")) / "debug"
+# Valkey also installs its programs under Redis's names.
+VALKEY = ROOT / ".keystone/valkey/bin"
 SECRET = "0f1e2d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a6978"
 children = []
 
@@ -121,24 +124,23 @@ class Stores:
             shutil.copy(folder / name, data / name)
             os.chmod(data / name, 0o600)
             own(data / name, user)
-        # Nobody without TLS.
-        (data / "pg_hba.conf").write_text("hostssl all all 127.0.0.1/32 scram-sha-256\n")
+        # Clients need TLS. As at Neon and Supabase, the pooler's own connections have none.
+        (data / "pg_hba.conf").write_text("hostssl all all 127.0.0.1/32 scram-sha-256\nlocal all all scram-sha-256\n")
         own(data / "pg_hba.conf", user)
         self.port, self.pooled = free_port(), free_port()
         start("postgres", f"{bin_dir}/postgres", "-D", data, "-c", f"port={self.port}", "-c", "listen_addresses=127.0.0.1",
-              "-c", "unix_socket_directories=", "-c", "ssl=on", "-c", "ssl_cert_file=server.pem", "-c", "ssl_key_file=server.key",
+              "-c", f"unix_socket_directories={data}", "-c", "ssl=on", "-c", "ssl_cert_file=server.pem", "-c", "ssl_key_file=server.key",
               "-c", "fsync=off", "-c", "max_connections=60", folder=folder, user=user)
         bouncer = folder / "bouncer"
         bouncer.mkdir()
-        for name in ["server.key", "server.pem", "ca.pem"]:
+        for name in ["server.key", "server.pem"]:
             shutil.copy(folder / name, bouncer / name)
         (bouncer / "users").write_text(f'"keystone" "{SECRET}"\n')
         # Two server connections for everybody: a session of one is another's in the next transaction.
         (bouncer / "ini").write_text(
-            f"[databases]\n* = host=127.0.0.1 port={self.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.pooled}\n"
+            f"[databases]\n* = host={data} port={self.port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.pooled}\n"
             f"unix_socket_dir =\npool_mode = transaction\ndefault_pool_size = 2\nmax_client_conn = 200\nauth_type = scram-sha-256\nauth_file = {bouncer}/users\n"
-            f"client_tls_sslmode = require\nclient_tls_key_file = {bouncer}/server.key\nclient_tls_cert_file = {bouncer}/server.pem\n"
-            f"server_tls_sslmode = verify-ca\nserver_tls_ca_file = {bouncer}/ca.pem\n")
+            f"client_tls_sslmode = require\nclient_tls_key_file = {bouncer}/server.key\nclient_tls_cert_file = {bouncer}/server.pem\n")
         for path in [bouncer, *bouncer.iterdir()]:
             own(path, user)
         start("pgbouncer", pgbouncer, bouncer / "ini", folder=folder, user=user)
@@ -235,13 +237,42 @@ def managed(folder, stores):
         assert status == 200, (index, status, body)
     ready = api(services.control[0], "GET", "/readyz")[1]
     assert ready["postgres"] == "ok" and ready["redis"] == "ok", ready
-    doctor = subprocess.run([BIN / "keystone", "doctor", "--json", "--data", folder / "none"], capture_output=True, text=True,
-                            env={"PATH": os.environ["PATH"], "HOME": "/", "JWT_SECRET": SECRET + "jwt", **settings})
-    found = {f["check"]: f for f in json.loads(doctor.stdout)["checks"]}
-    for check in ["postgres", "migrations", "redis", "redis-persist", "redis-evict"]:
-        assert found[check]["verdict"] == "ok", found[check]
-    assert "TLS" in found["postgres"]["reason"] and "TLS" in found["redis"]["reason"], found
+    for mode in ["verify-full", "prefer"]:
+        env = {"PATH": os.environ["PATH"], "HOME": "/", "JWT_SECRET": SECRET + "jwt", **settings, "DATABASE_URL": stores.url(stores.pooled, "managed", mode)}
+        doctor = subprocess.run([BIN / "keystone", "doctor", "--json", "--data", folder / "none"], capture_output=True, text=True, env=env)
+        found = {f["check"]: f for f in json.loads(doctor.stdout)["checks"]}
+        for check in ["postgres", "migrations", "redis", "redis-persist", "redis-evict"]:
+            assert found[check]["verdict"] == "ok", found[check]
+        assert "TLS" in found["postgres"]["reason"] and "TLS" in found["redis"]["reason"], (mode, found["postgres"], found["redis"])
     services.stop()
+
+
+def jit(folder, stores):
+    """With PostgreSQL's default jit=on and a month of 30 cameras, no backend behind the pooler loads the compiler."""
+    settings = {**stores.settings("jit"), "REDIS_URL": f"rediss://keystone:{SECRET}@localhost:{redis_tls(folder)}", "REDIS_CA_FILE": str(folder / "ca.pem")}
+
+    def sql(text, url="DATABASE_URL_DIRECT"):
+        return run(find("psql", "/usr/lib/postgresql/*/bin/psql"), "-qAt", "-c", text, settings[url]).strip()
+
+    def has_compiler():
+        backends = sql("select pid from pg_stat_activity where datname = 'jit' and backend_type = 'client backend' and client_port = -1")
+        return any("llvmjit" in pathlib.Path(f"/proc/{pid}/maps").read_text() for pid in backends.split())
+
+    services = Services(folder, {**settings, "RECORDING_DAYS": "30"}, "jit")
+    bearer = services.account("jit")
+    streams = [services.stream(bearer) for _ in range(30)]
+    sql("""insert into recordings (stream_id, title, started_at, stopped_at, finished_at, duration_ms, bytes)
+           select id, age, ended - interval '1 hour', ended, ended, 3600000, 100
+           from streams, generate_series(0, 730) age, coalesce(now() - age * interval '1 hour') ended;
+           analyze recordings""")
+    until("old recordings expire", lambda: sql("select count(*) from recordings where deleted_at is null") == str(30 * 720))
+    sql("insert into recording_edges (edge, segments_waiting, free_bytes, store_room_bytes) values ('disk', 0, 1000, 1000)")
+    status, body = api(services.control[0], "GET", f"/v1/streams/{streams[0]}/retention", bearer=bearer)
+    assert status == 200 and body["stored_bytes"] == 72000 and body["disk"], (status, body)
+    services.stop()
+    assert not has_compiler(), "a statement was compiled"
+    assert sql("show jit", "DATABASE_URL") == "on", "the pooler's other clients keep their setting"
+    assert (sql("select pg_jit_available()", "DATABASE_URL") == "t") == has_compiler(), "a loaded compiler is noticed"
 
 
 def sentinel(folder, stores):
@@ -356,23 +387,17 @@ def backup(folder, stores):
     services.stop()
 
 
-def main():
-    needs = {
-        "postgres": find("postgres", "/usr/lib/postgresql/*/bin/postgres"), "pgbouncer": find("pgbouncer", "/usr/sbin/pgbouncer"),
-        "redis-server": find("redis-server"), "openssl": find("openssl"), "control-api (cargo build)": str(BIN / "control-api") if (BIN / "control-api").exists() else None,
-    }
-    missing = [name for name, path in needs.items() if not path]
-    if missing:
-        print(f"skipped managed stores: there is no {', '.join(missing)}\n# pass 0\n# fail 0\n# skipped 4")
-        return 0
-    counts = {"pass": 0, "fail": 0}
+TESTS = {"redis": [managed, sentinel, cluster, backup, jit], "valkey": [managed, sentinel, cluster]}
+
+
+def run_tests(tests, needs, counts):
     with tempfile.TemporaryDirectory(prefix="keystone-managed-", dir="/var/tmp") as name:
         folder = pathlib.Path(name)
         os.chmod(folder, 0o755)
         certificates(folder)
         try:
             stores = Stores(folder, str(pathlib.Path(needs["postgres"]).parent), needs["pgbouncer"])
-            for test in [managed, sentinel, cluster, backup]:
+            for test in tests:
                 try:
                     test(folder, stores)
                     counts["pass"] += 1
@@ -388,7 +413,31 @@ def main():
                 except subprocess.TimeoutExpired:
                     child.kill()
                     child.wait()
-    print(f"# pass {counts['pass']}\n# fail {counts['fail']}\n# skipped 0")
+            children.clear()
+
+
+def main():
+    needs = {
+        "postgres": find("postgres", "/usr/lib/postgresql/*/bin/postgres"), "pgbouncer": find("pgbouncer", "/usr/sbin/pgbouncer"),
+        "redis-server": find("redis-server"), "openssl": find("openssl"), "control-api (cargo build)": str(BIN / "control-api") if (BIN / "control-api").exists() else None,
+    }
+    missing = [name for name, path in needs.items() if not path]
+    if missing:
+        print(f"skipped managed stores: there is no {', '.join(missing)}\n# pass 0\n# fail 0\n# skipped {sum(map(len, TESTS.values()))}")
+        return 0
+    counts = {"pass": 0, "fail": 0, "skipped": 0}
+    for server, tests in TESTS.items():
+        selected = [test for test in tests if any(word in f"{server}:{test.__name__}" for word in sys.argv[1:] or [""])]
+        if server == "valkey":
+            if not (VALKEY / "redis-server").exists():
+                print("skipped Valkey: `deploy/setup.sh valkey` installs it with micromamba or conda")
+                counts["skipped"] += len(selected)
+                continue
+            os.environ["PATH"] = f"{VALKEY}:{os.environ['PATH']}"
+        if selected:
+            print(run("redis-server", "--version").split(" sha=")[0])
+            run_tests(selected, needs, counts)
+    print(f"# pass {counts['pass']}\n# fail {counts['fail']}\n# skipped {counts['skipped']}")
     return 1 if counts["fail"] else 0
 
 
