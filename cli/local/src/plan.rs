@@ -10,6 +10,7 @@ use crate::{
     postgres::{Postgres, PostgresError},
     public::Public,
     redis::Redis,
+    say,
     secrets::{Secrets, random_text},
     tools::{self, MediaChoice, ToolError},
     users::{self, RunAs},
@@ -303,15 +304,27 @@ fn needs_system_libsrt(config: &Config, options: &Options) -> bool {
 }
 
 fn choose_ports(options: &Options) -> Result<(Ports, Option<Reservation>), PortError> {
-    let wanted = |ports: Ports| match options.scope {
-        Scope::All => ports.of_all(options.shape).into_iter().chain(options.https.then(|| ports.of_https())).collect(),
-        Scope::Deps => ports.of_deps(options.shape),
+    let external = options.public.clone().unwrap_or_default();
+    let wanted = |ports: Ports| {
+        let mut all = match options.scope {
+            Scope::All => ports.of_all(options.shape),
+            Scope::Deps => ports.of_deps(options.shape),
+        };
+        all.extend(options.https.then(|| ports.of_https()));
+        let unused = [external.has_postgres().then(|| ports.postgres()), external.has_redis().then(|| ports.redis())];
+        all.retain(|port| !unused.contains(&Some(port.number)));
+        all
     };
     match options.ports {
         PortBase::Free => free_shift(FREE_STEP, wanted).map(|(ports, reservation)| (ports, Some(reservation))),
         PortBase::AsIs => Ok((Ports::new(0)?, None)),
         PortBase::Shift(shift) => {
-            let ports = Ports::new(shift)?;
+            let usual = Ports::new(shift)?;
+            let ports = if external.has_postgres() { usual } else { usual.avoiding_outgoing_connections() };
+            if ports != usual {
+                let (taken, spare) = (usual.postgres(), ports.postgres());
+                say::note(&format!("An outgoing connection occupies port {taken}, so PostgreSQL uses port {spare}."));
+            }
             let other = || free_shift(FREE_STEP, wanted).map(|(ports, _)| ports.shift());
             if let Some(port) = first_taken(&wanted(ports)) {
                 return Err(PortError::Taken { port: port.number, what: port.what.clone(), other: other()? });
