@@ -141,3 +141,12 @@ pub fn server_config(cert_file: &Path, key_file: &Path) -> Result<ServerConfig, 
     let config = config.map_err(|error| error.to_string())?.with_no_client_auth();
     config.with_single_cert(chain, key).map_err(|error| at(cert_file, &error))
 }
+
+/// Checks that the first certificate of a PEM file is for `host`, a DNS name or an IP address.
+pub fn check_name(cert_file: &Path, host: &str) -> Result<(), String> {
+    let at = |error: &dyn std::fmt::Display| format!("{}: {error}", cert_file.display());
+    let name = ServerName::try_from(host).map_err(|error| format!("{host}: {error}"))?;
+    let certificate = CertificateDer::from_pem_file(cert_file).map_err(|error| at(&error))?;
+    let parsed = rustls::server::ParsedCertificate::try_from(&certificate).map_err(|error| at(&error))?;
+    rustls::client::verify_server_name(&parsed, &name).map_err(|error| at(&error))
+}

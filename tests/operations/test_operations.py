@@ -6,6 +6,7 @@ The server is public if SRS is installed.
 """
 
 import contextlib
+import http.client
 import io
 import json
 import os
@@ -13,6 +14,7 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -32,6 +34,7 @@ AS_SERVICE = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"]
 BIND_PORT_80 = ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"]
 SRS = os.environ.get("KEYSTONE_MEDIA") != "builtin" and shutil.which(os.environ.get("SRS_BIN") or "srs")
 MIB = 1 << 20
+POSTGRES_PORT = 54320
 
 
 def setUpModule():
@@ -60,6 +63,19 @@ def mount(folder, megabytes):
 def listens(port):
     with socket.socket() as client:
         return client.connect_ex(("127.0.0.1", port)) == 0
+
+
+@contextlib.contextmanager
+def outgoing_connection(port):
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname(), source_address=("127.0.0.2", port)):
+        yield
+
+
+def issue(folder, name, issuer=None, extension="basicConstraints=critical,CA:TRUE"):
+    """Writes NAME.pem and NAME.key."""
+    signer = ["-CA", folder / f"{issuer}.pem", "-CAkey", folder / f"{issuer}.key"] if issuer else []
+    options = f"-x509 -config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name} -addext {extension}".split()
+    run("openssl", "req", *options, *signer, "-out", folder / f"{name}.pem", "-keyout", folder / f"{name}.key")
 
 
 def service_processes():
@@ -185,7 +201,8 @@ class Operations(unittest.TestCase):
 
     def test_folder(self):
         old, new, bare = Server(), Server(), Server()
-        with old.up():
+        with outgoing_connection(POSTGRES_PORT), old.up() as log:
+            self.assertIn("PostgreSQL uses port 61320", log())
             recorded = old.record()
             with old.live():
                 old.back_up()
@@ -267,7 +284,7 @@ class Operations(unittest.TestCase):
         first, second = (f"postgres://postgres@127.0.0.1/{name}?sslmode=disable" for name in ["postgres", "second"])
         old, new, bare = Server(DATABASE_URL=first), Server(DATABASE_URL=second), Server(DATABASE_URL=first)
         page = section("operations.md", "With your own PostgreSQL")
-        with old.up():
+        with outgoing_connection(POSTGRES_PORT), old.up():
             old.change_password()
             recorded = old.record()
             self.assertIn("--no-database", old.back_up(succeeds=False))
@@ -289,6 +306,34 @@ class Operations(unittest.TestCase):
         with new.up():
             self.check_restored(new, *recorded)
             new.sign_in(PASSWORD)
+
+    @unittest.skipUnless(SRS, "--public needs SRS")
+    def test_own_certificate(self):
+        server = Server(KEYSTONE_DOMAIN="localhost")
+        server.create_data_directory()
+        issue(server.home, "root")
+        issue(server.home, "intermediate", "root")
+        issue(server.home, "server", "intermediate", "subjectAltName=DNS:localhost")
+        server.shell(*blocks(section("server.md", "Your own certificate")))
+        with server.up():
+            company = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            company.load_verify_locations(server.home / "root.pem")
+            for client, status in [(http.client.HTTPSConnection("localhost", context=company), 200), (http.client.HTTPConnection("localhost"), 308)]:
+                until("Caddy listens", lambda client=client: listens(client.port))
+                with contextlib.closing(client):
+                    client.request("GET", "/api/healthz")
+                    self.assertEqual(client.getresponse().status, status)
+
+        for change, message in [
+            ({"KEYSTONE_DOMAIN": "other.localhost"}, "subject alternative names"),
+            ({"KEYSTONE_DOMAIN": ""}, "needs a host name"),
+            ({"KEYSTONE_TLS_KEY": ""}, "set both"),
+            ({"KEYSTONE_TLS_KEY": "server.key"}, "server.key: .*Permission denied"),
+            ({"KEYSTONE_TLS_KEY": "tls.crt"}, "unencrypted key"),
+            ({"KEYSTONE_TLS_CERT": "root.pem"}, "KeyMismatch"),
+        ]:
+            server.configure(**{"KEYSTONE_DOMAIN": "localhost", "KEYSTONE_TLS_CERT": "tls.crt", "KEYSTONE_TLS_KEY": "tls.key"} | change)
+            self.assertRegex(server.as_service("up --public --env-file keystone.env", succeeds=False), message)
 
     def test_backup_leaves_room_for_recordings(self):
         server = Server(RECORDINGS_MIN_FREE_MB=40)

@@ -18,6 +18,8 @@ use std::{
 const TEMPLATE: &str = include_str!("../../../deploy/Caddyfile.local");
 /// Comments out the lines of the template that only `--https` uses.
 const HTTPS_ONLY: &str = "#https ";
+/// With the operator's own certificate, this replaces the site's `bind` line, which a public site does not need.
+const TLS_DIRECTIVE: &str = r#"tls "{$KEYSTONE_TLS_CERT}" "{$KEYSTONE_TLS_KEY}""#;
 
 /// Writes its Caddyfile. Caddy is ready when the API answers through it.
 pub fn prepare(plan: &Plan, program: &Path) -> Result<Spec, DataError> {
@@ -50,6 +52,16 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
     let (template, site) = match options.https_origin(ports) {
         Some(origin) => (TEMPLATE.replace(HTTPS_ONLY, ""), format!("{site}, {origin}")),
         None => (TEMPLATE.to_owned(), site),
+    };
+    let template = match options.public.as_ref().and_then(|public| public.certificate.as_ref()) {
+        Some(own) => {
+            let files = [("KEYSTONE_TLS_CERT", &own.chain), ("KEYSTONE_TLS_KEY", &own.key)];
+            template.replace(
+                "{$BIND}",
+                &fill(TLS_DIRECTIVE, &files.map(|(name, path)| (name, path.display().to_string())))?,
+            )
+        }
+        None => template,
     };
     let edges = on_loopback(options.shape.edges, |i| ports.edge_http(i), " ");
     let mut origins = vec![options.origin(ports)];

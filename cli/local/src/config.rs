@@ -116,6 +116,10 @@ pub struct Config {
     pub domain: Option<String>,
     /// `PUBLIC_IP`: the address at which clients reach the WebRTC port of `keystone up --public`.
     pub public_ip: Option<String>,
+    /// `KEYSTONE_TLS_CERT`: the operator's own certificate chain for the domain.
+    pub tls_cert: Option<PathBuf>,
+    /// `KEYSTONE_TLS_KEY`: its private key.
+    pub tls_key: Option<PathBuf>,
     /// `PATH`, in order.
     pub path: Vec<PathBuf>,
     /// What children inherit: the listed names only.
@@ -170,6 +174,8 @@ impl Config {
                 .collect(),
             domain: text("KEYSTONE_DOMAIN"),
             public_ip: text("PUBLIC_IP"),
+            tls_cert: get("KEYSTONE_TLS_CERT").map(PathBuf::from),
+            tls_key: get("KEYSTONE_TLS_KEY").map(PathBuf::from),
             log_filter: text("RUST_LOG"),
             path: get("PATH").map(|path| std::env::split_paths(path).collect()).unwrap_or_default(),
             passed_on: INHERITED

@@ -46,7 +46,7 @@ const PER_CLUSTER: [&str; 9] = [
     "SRT_BASE_URL",
     "WEBRTC_PUBLIC_ADDR",
 ];
-const PUBLIC_ONLY: [&str; 2] = ["KEYSTONE_DOMAIN", "PUBLIC_IP"];
+const PUBLIC_ONLY: [&str; 4] = ["KEYSTONE_DOMAIN", "KEYSTONE_TLS_CERT", "KEYSTONE_TLS_KEY", "PUBLIC_IP"];
 /// Prefixes of the credentials for `RECORDINGS_URL`.
 const BUCKET_CREDENTIALS: [&str; 3] = ["AWS_", "AZURE_", "GOOGLE_"];
 

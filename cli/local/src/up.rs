@@ -23,8 +23,8 @@ const AGAIN: Duration = Duration::from_secs(10);
 
 /// Runs the command. Exit code 0 after Ctrl-C or SIGTERM.
 pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi>) -> anyhow::Result<ExitCode> {
-    let config = match with_settings(&args, &config) {
-        Ok(config) => config,
+    let (config, public) = match with_settings(&args, &config) {
+        Ok(settings) => settings,
         Err(mistakes) => {
             mistakes.iter().for_each(|mistake| say::note(&format!("keystone: {mistake}")));
             return Ok(ExitCode::from(kit::env::EXIT_CODE));
@@ -33,12 +33,7 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
     let root = repository(&std::env::current_dir()?);
     let scope = if args.deps_only { Scope::Deps } else { Scope::All };
     let cancel = cancel_on_signal()?;
-    let options = Options {
-        public: args.public.then(|| Public::of(&config)),
-        embedded_web_ui,
-        https: args.https,
-        ..args.cluster.options(&root, &config, scope)
-    };
+    let options = Options { public, embedded_web_ui, https: args.https, ..args.cluster.options(&root, &config, scope) };
     let mut cluster = match Cluster::start(options, &config, &cancel).await {
         Ok(cluster) => cluster,
         Err(ClusterError::Cancelled) => return Ok(ExitCode::SUCCESS),
@@ -83,7 +78,7 @@ pub async fn run(args: Up, config: Config, embedded_web_ui: Option<EmbeddedWebUi
 }
 
 /// Adds `--env-file` and the services' settings to `config`, and prints which are used. The error has one line per mistake.
-fn with_settings(args: &Up, config: &Config) -> Result<Config, Vec<String>> {
+fn with_settings(args: &Up, config: &Config) -> Result<(Config, Option<Public>), Vec<String>> {
     let origin = args.env_file.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
     let mut entries = Vec::new();
     if let Some(path) = &args.env_file {
@@ -101,7 +96,8 @@ fn with_settings(args: &Up, config: &Config) -> Result<Config, Vec<String>> {
     let (config, notices) =
         settings::configure(config, (&origin, vars), target).map_err(|error| vec![format!("{origin}: {error}")])?;
     unknown.iter().chain(&notices).for_each(|notice| say::note(notice));
-    Ok(config)
+    let public = args.public.then(|| Public::of(&config)).transpose().map_err(|mistake| vec![mistake])?;
+    Ok((config, public))
 }
 
 /// Starts again what dies, as whatever runs a cluster does. Never returns.

@@ -178,6 +178,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
     ("Command line", &[
         Topic { title: "Public server", reader: Reader::Cli, settings: &[
             Setting(&["KEYSTONE_DOMAIN"], Described("HTTP under every name"), "the public name of `keystone up --public` on [one server](server.md)"),
+            Setting(&["KEYSTONE_TLS_CERT", "KEYSTONE_TLS_KEY"], Described("Caddy obtains one"), "PEM files with [your own certificate](server.md#your-own-certificate) for `KEYSTONE_DOMAIN`, followed by its intermediates, and with its unencrypted key"),
             Setting(&["PUBLIC_IP"], Described("this machine's own"), "the address at which clients reach port 8000 of `keystone up --public`"),
         ] },
         Topic { title: "Programs and data", reader: Reader::Cli, settings: &[

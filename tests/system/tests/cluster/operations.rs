@@ -43,6 +43,11 @@ fn external_database() {
 }
 
 #[test]
+fn own_certificate() {
+    run("own_certificate", true);
+}
+
+#[test]
 fn backup_leaves_room_for_recordings() {
     run("backup_leaves_room_for_recordings", false);
 }
