@@ -45,6 +45,7 @@ nav:
   - Host:
       - One server: server.md
       - Containers, VMs, Kubernetes and regions: hosting.md
+      - Clouds and managed stores: clouds.md
       - Large audiences and CDNs: cdn.md
       - Performance and sizing: performance.md
       - SSO: company-login.md
@@ -52,6 +53,7 @@ nav:
       - Security: security.md
   - Operate:
       - Operations: operations.md
+      - Drill: drill.md
       - How the cluster works: cluster.md
   - Troubleshoot:
       - By symptom: troubleshooting.md

@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import re
 import secrets
 import shutil
 import socket
@@ -21,6 +22,13 @@ REPOSITORY = Path(__file__).resolve().parent.parent
 DEPLOY = REPOSITORY / "deploy"
 CHART = DEPLOY / "helm/keystone"
 START_TIMEOUT_SECONDS = 120
+CUSTOM_RESOURCES = {
+    "ServiceMonitor": "monitoring.coreos.com/v1",
+    "PrometheusRule": "monitoring.coreos.com/v1",
+    "ManagedCertificate": "networking.gke.io/v1",
+    "FrontendConfig": "networking.gke.io/v1beta1",
+    "BackendConfig": "cloud.google.com/v1",
+}
 REQUIRED = {"host": "live.example.com", "media": {"address": "203.0.113.7"}}
 EVERYTHING = {
     "host": "live.example.com",
@@ -63,11 +71,11 @@ def start(work, *command):
     return process
 
 
-def operator_resource(kind):
-    """Stands in for a definition of the Prometheus operator. It accepts any fields."""
-    plural, group = kind.lower() + "s", "monitoring.coreos.com"
+def custom_resource(kind):
+    """Stands in for a definition of the Prometheus operator or of GKE. It accepts any fields."""
+    plural, (group, version) = kind.lower() + "s", CUSTOM_RESOURCES[kind].split("/")
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
-    versions = [{"name": "v1", "served": True, "storage": True, "schema": schema}]
+    versions = [{"name": version, "served": True, "storage": True, "schema": schema}]
     spec = {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural}, "versions": versions}
     return {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": f"{plural}.{group}"}, "spec": spec}
 
@@ -88,6 +96,7 @@ def setUpModule():
         start(
             work,
             "kube-apiserver",
+            "--authorization-mode=RBAC",
             *f"--etcd-servers={etcd} --bind-address=127.0.0.1 --secure-port={port} --cert-dir=. --token-auth-file=tokens".split(),
             *"--advertise-address=127.0.0.1 --endpoint-reconciler-type=none --service-cluster-ip-range=10.96.0.0/16".split(),
             *"--service-account-issuer=test --service-account-key-file=key.pem --service-account-signing-key-file=key.pem".split(),
@@ -106,8 +115,12 @@ def setUpModule():
         is_running = all(server.poll() is None for server in servers)
         assert is_running and time.monotonic() < deadline, "".join(log.read_text()[-2000:] for log in work.glob("*.log"))
         time.sleep(0.2)
-    run("kubectl", "apply", "-f", "-", stdin=yaml.safe_dump_all(map(operator_resource, ["ServiceMonitor", "PrometheusRule"])))
+    run("kubectl", "apply", "-f", "-", stdin=yaml.safe_dump_all(map(custom_resource, CUSTOM_RESOURCES)))
     run("kubectl", "wait", "--for=condition=established", "crd", "--all")
+
+
+def example(name):
+    return yaml.safe_load((CHART / f"examples/{name}.yaml").read_text())
 
 
 class Chart(unittest.TestCase):
@@ -127,6 +140,18 @@ class Chart(unittest.TestCase):
 
     def get(self, *what):
         return json.loads(run("kubectl", "-n", self.namespace, "get", *what, "-o", "json"))
+
+    def pod(self, workload):
+        return self.get(workload)["spec"]["template"]["spec"]
+
+    def secret_at(self, workload, file):
+        """The name of the Secret that provides a file."""
+        pod = self.pod(workload)
+        [name] = [mount["name"] for mount in pod["containers"][0]["volumeMounts"] if Path(mount["mountPath"]) == Path(file).parent]
+        return next(volume["secret"]["secretName"] for volume in pod["volumes"] if volume["name"] == name)
+
+    def allow_host_ports(self):
+        run("kubectl", "label", "--overwrite", "namespace", self.namespace, "pod-security.kubernetes.io/warn=privileged")
 
     def generations(self):
         return {item["metadata"]["name"]: item["metadata"]["generation"] for item in self.get("deployments,statefulsets")["items"]}
@@ -174,6 +199,72 @@ class Chart(unittest.TestCase):
         run("helm", "-n", self.namespace, "uninstall", "keystone")
         self.assertNotIn("deletionTimestamp", self.get("pvc", "recording-spool")["metadata"])
 
+    def test_aws_has_two_addresses_and_the_ca_of_the_database(self):
+        values = example("aws") | {"podNetworks": ["100.64.0.0/16"]}
+        values["control"] |= {"secretSettings": ["mail"], "serviceAccount": {"name": "existing"}}
+        self.install(values)
+        for protocol in ["udp", "tcp"]:
+            service, wanted = self.get("service", f"edge-media-{protocol}"), values["media"]["annotations"] | values["media"][protocol]["annotations"]
+            self.assertLessEqual(wanted.items(), service["metadata"]["annotations"].items())
+            self.assertNotIn("loadBalancerIP", service["spec"])
+        settings = self.get("configmap", "keystone")["data"]
+        self.assertEqual((settings["WEBRTC_PUBLIC_ADDR"], settings["SRT_BASE_URL"]), ("203.0.113.7", "srt://srt.example.com:10080"))
+        self.assertEqual((settings["WEBRTC_TCP_PUBLIC_ADDR"], settings["RTMP_BASE_URL"]), ("203.0.113.8", "rtmp://rtmp.example.com:1935"))
+        self.assertEqual(settings["CADDY_TRUSTED_PROXIES"], "private_ranges 100.64.0.0/16")
+        for name in ["TRUSTED_PROXIES", "NODES_CIDR", "EDGE_HOOKS_FROM", "EDGE_METRICS_FROM"]:
+            self.assertLessEqual({"10.0.0.0/8", "100.64.0.0/16"}, set(settings[name].split(",")))
+
+        [ca_file] = re.findall(r"sslrootcert=(/[\w/.-]+)", section("clouds.md", "Files and secrets"))
+        for workload in ["deployment/control-api", "job/keystone-migrate-1"]:
+            self.assertEqual(self.secret_at(workload, ca_file), "store-ca")
+            pod = self.pod(workload)
+            self.assertEqual((pod["serviceAccountName"], pod["containers"][0]["envFrom"][-1]), ("existing", {"secretRef": {"name": "mail"}}))
+        account = self.get("serviceaccount", self.pod("deployment/edge-gateway")["serviceAccountName"])
+        self.assertIn("eks.amazonaws.com/role-arn", account["metadata"]["annotations"])
+
+    def test_google_cloud_edge_learns_the_external_address_of_its_node(self):
+        self.allow_host_ports()
+        self.install(example("google-cloud"))
+        self.assertEqual(self.secret_at("deployment/edge-gateway", example("google-cloud")["settings"]["REDIS_CA_FILE"]), "store-ca")
+        backend = json.loads(self.get("service", "caddy")["metadata"]["annotations"]["cloud.google.com/backend-config"])
+        self.assertIn("timeoutSec", self.get("backendconfig", backend["default"])["spec"])
+
+        # Runs the pod's two commands with its service account. A folder stands in for its volumes.
+        pod, work = self.pod("deployment/edge-gateway"), Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (work / "token").write_text(run("kubectl", "-n", self.namespace, "create", "token", pod["serviceAccountName"]))
+        shutil.copy(Path.home() / "apiserver.crt", work / "ca.crt")
+        port = run("kubectl", "config", "view", "-o", "jsonpath={..server}").rsplit(":", 1)[1]
+        script = pod["initContainers"][0]["args"][0] + pod["containers"][0]["command"][-1].replace("edge-gateway", "env")
+        script = re.sub("/tmp|/run/api", str(work), script)
+
+        def start_on(name, *external):
+            addresses = [{"type": "InternalIP", "address": "10.0.0.5"}] + [{"type": "ExternalIP", "address": address} for address in external]
+            node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name}, "status": {"addresses": addresses}}
+            run("kubectl", "create", "-f", "-", stdin=json.dumps(node))
+            return attempt("sh", "-ec", script, NODE_NAME=name, KUBERNETES_SERVICE_HOST="127.0.0.1", KUBERNETES_SERVICE_PORT=port)
+
+        public, private = start_on("public", "2001:db8::5", "203.0.113.5"), start_on("private")
+        self.assertEqual(re.findall("WEBRTC_PUBLIC_ADDR=(.*)", public.stdout), ["203.0.113.5"], public.stderr)
+        self.assertEqual((private.returncode, private.stderr), (1, "node private has no external IPv4 address\n"))
+
+    def test_bare_metal_has_host_ports_and_rtmps(self):
+        self.allow_host_ports()
+        self.install(REQUIRED)
+        self.install(example("bare-metal"))
+        [edge] = self.pod("deployment/edge-gateway")["containers"]
+        self.assertEqual({(port["hostPort"], port["protocol"]) for port in edge["ports"] if "hostPort" in port}, {(8000, "TCP"), (8000, "UDP")})
+        variables = {variable["name"]: variable for variable in edge["env"]}
+        self.assertEqual(variables["WEBRTC_PUBLIC_ADDR"]["valueFrom"]["fieldRef"]["fieldPath"], "status.hostIP")
+        self.assertEqual(self.secret_at("deployment/edge-gateway", variables["RTMP_TLS_KEY"]["value"]), "keystone-tls")
+        self.assertIn(1936, [port["port"] for port in self.get("service", "edge-media-tcp")["spec"]["ports"]])
+        self.assertIn({"port": "rtmps", "protocol": "TCP"}, self.get("networkpolicy", "edge-gateway")["spec"]["ingress"][0]["ports"])
+
+    def test_values_that_are_reused_from_0_3_render_the_same(self):
+        workload = dict.fromkeys(["secretFiles", "secretSettings", "serviceAccount"])
+        media = REQUIRED["media"] | dict.fromkeys(["tcp", "udp", "nodeAddress", "rtmpsSecret"])
+        reused = REQUIRED | {"media": media, "control": workload, "edge": workload, "podNetworks": None, "extraObjects": None}
+        self.assertEqual(*(run("helm", "template", CHART, "-f", "-", stdin=json.dumps(values)) for values in [reused, REQUIRED]))
+
     def test_bad_values_are_named_and_nothing_is_installed(self):
         for values, named in [
             ({"host": ""}, "set host"),
@@ -182,6 +273,10 @@ class Chart(unittest.TestCase):
             ({"media": {"address": "media.example.com"}}, "/media/address"),
             ({"edge": {"replicas": 3}}, "replicas"),
             ({"control": {"resources": {"limit": {}}}}, "limit"),
+            ({"podNetworks": ["fd00::/56"]}, "pods need IPv4"),
+            ({"podNetworks": ["100.64.0.0"]}, "/podNetworks"),
+            ({"media": REQUIRED["media"] | {"nodeAddress": "ExternalIP"}}, "needs edge.serviceAccount"),
+            ({"edge": {"serviceAccount": {"annotations": {"a": "b"}}}}, "needs serviceAccount.create"),
             ({"ingres": {}}, "ingres"),
             ({"settings": {"JWT_SECRET": "x"}}, "JWT_SECRET"),
             ({"settings": {"EDGE_DRAIN_DEADLINE_SECONDS": "1h"}}, "EDGE_DRAIN_DEADLINE_SECONDS"),

@@ -1,4 +1,5 @@
 # Object names are fixed, so install one release per namespace. PostgreSQL and Redis are not included.
+# examples/ has values for AWS, Google Cloud and bare metal.
 
 # The host name of the web UI, the API, WHIP, WHEP and HLS. Required.
 host: ""
@@ -12,6 +13,21 @@ media:
   annotations: {}
   # Sets spec.loadBalancerIP to the address, for clouds that use this field instead.
   requestAddress: false
+  # For clouds where two load balancers cannot share an address. These override the values above for one Service.
+  tcp:
+    address: ""
+    host: ""
+    annotations: {}
+  udp:
+    annotations: {}
+  # ExternalIP or InternalIP: WebRTC bypasses the load balancers, and goes to port 8000 at that address of each edge's node.
+  # A node then runs at most one edge. ExternalIP lets the edges' service account read Node objects.
+  nodeAddress: ""
+  # A TLS Secret. With it, edge-media-tcp also serves RTMPS on port 1936.
+  rtmpsSecret: ""
+
+# The pods' IPv4 networks, if they are outside RFC 1918, such as [100.64.0.0/16]. They are trusted like the private networks.
+podNetworks: []
 
 images:
   # Without a tag or digest, the first two get the chart's version.
@@ -19,6 +35,8 @@ images:
   web: keystone-web
   srs: ossrs/srs:v5.0-r3
   caddy: caddy:2-alpine
+  # Only for media.nodeAddress: ExternalIP.
+  curl: curlimages/curl:8.16.0
   pullSecrets: []
 
 # Names of existing Secrets. deploy/k8s/make-secrets.sh creates the first three.
@@ -41,7 +59,7 @@ settings:
   EDGE_DRAIN_SECONDS: 20
   # How long a replaced pod waits for its sessions to end. The pod's grace period is 60 s longer.
   EDGE_DRAIN_DEADLINE_SECONDS: 3600
-  # If pods have public addresses, add their network to both, and to NODES_CIDR and EDGE_HOOKS_FROM.
+  # If the proxy in front of Caddy has public addresses, add them to both. The second list is separated by spaces.
   TRUSTED_PROXIES: 127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
   CADDY_TRUSTED_PROXIES: private_ranges
   # RECORDINGS_URL: s3://bucket/path
@@ -71,6 +89,16 @@ topologyKeys: [kubernetes.io/hostname]
 control:
   minReplicas: 2
   maxReplicas: 6
+  # These three also apply to the migration Job.
+  # Secrets to mount at /etc/keystone/NAME, such as the database's CA certificate.
+  secretFiles: []
+  # Secrets with further settings, such as SMTP_URL or OIDC_CLIENT_SECRET.
+  secretSettings: []
+  serviceAccount:
+    # An existing account, or the one to create. The default with `create` is the name of the Deployment.
+    name: ""
+    create: false
+    annotations: {}
   resources:
     requests: { cpu: 250m, memory: 128Mi }
     limits: { memory: 512Mi }
@@ -80,6 +108,13 @@ control:
 edge:
   minReplicas: 2
   maxReplicas: 12
+  # As for control. Only edges need access to the recordings' bucket.
+  secretFiles: []
+  secretSettings: []
+  serviceAccount:
+    name: ""
+    create: false
+    annotations: {}
   # Also scales on keystone_edge_utilization_ratio, which includes bandwidth. Needs a custom metrics API, such as prometheus-adapter.
   scaleOnUtilization: false
   resources:
@@ -112,6 +147,8 @@ web:
 
 caddy:
   replicas: 2
+  # For the Service behind the Ingress.
+  serviceAnnotations: {}
   resources:
     requests: { cpu: 100m, memory: 64Mi }
     limits: { memory: 512Mi }
@@ -128,6 +165,9 @@ monitoring:
   labels: {}
   # The network policies let this namespace read metrics.
   namespace: monitoring
+
+# Further manifests to install with the release.
+extraObjects: []
 
 # Only for generating deploy/k8s/base, where Kustomize restarts pods and overlays set the public URLs.
 kustomize: false

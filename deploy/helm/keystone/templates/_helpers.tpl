@@ -1,3 +1,5 @@
+{{/* `helm upgrade --reuse-values` omits the defaults of newer values, so templates must tolerate their absence. */}}
+
 {{/* Takes the root context and an image name. Adds the chart's version unless the name has a tag or digest. */}}
 {{- define "keystone.image" -}}
 {{- $root := first . }}{{ $name := last . }}
@@ -10,11 +12,25 @@
 {{- if not .Values.kustomize }}
 {{- $url := printf "https://%s" (required "set host to the public host name" .Values.host) }}
 {{- $address := required "set media.address to the public IP address of the media load balancers" .Values.media.address }}
-{{- $media := .Values.media.host | default (contains ":" $address | ternary (printf "[%s]" $address) $address) }}
+{{- $media := .Values.media.host | default (include "keystone.urlHost" $address) }}
+{{- $tcp := .Values.media.tcp | default dict }}
+{{- $rtmp := $tcp.host | default (include "keystone.urlHost" ($tcp.address | default "")) | default $media }}
 {{- $derived := dict "EDGE_BASE_URL" $url "CONTROL_API_CORS_ORIGINS" $url "WEBRTC_PUBLIC_ADDR" $address }}
-{{- $_ := set $derived "RTMP_BASE_URL" (printf "rtmp://%s:1935" $media) }}
+{{- $_ := set $derived "RTMP_BASE_URL" (printf "rtmp://%s:1935" $rtmp) }}
 {{- $_ = set $derived "SRT_BASE_URL" (printf "srt://%s:10080" $media) }}
+{{- if and $tcp.address (not .Values.media.nodeAddress) }}
+{{- $_ = set $derived "WEBRTC_TCP_PUBLIC_ADDR" $tcp.address }}
+{{- end }}
 {{- $settings = merge $settings $derived }}
+{{- end }}
+{{- range $network := .Values.podNetworks }}
+{{- if contains ":" $network }}
+{{- fail "podNetworks: pods need IPv4 as their primary address, because SRS receives WebRTC only over IPv4. List only IPv4 networks" }}
+{{- end }}
+{{- range list "TRUSTED_PROXIES" "NODES_CIDR" "EDGE_HOOKS_FROM" "EDGE_METRICS_FROM" }}
+{{- $_ := set $settings . (printf "%s,%s" (get $settings . | default "127.0.0.0/8,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16") $network) }}
+{{- end }}
+{{- $_ := set $settings "CADDY_TRUSTED_PROXIES" (printf "%s %s" $settings.CADDY_TRUSTED_PROXIES $network) }}
 {{- end }}
 {{- range $name, $value := $settings }}
 {{- /* Helm reads numbers as floats, and would print large ones with an exponent. */}}
@@ -52,4 +68,40 @@
 {{/* Takes the least number of replicas. With one, minAvailable would block every drain of its Kubernetes node. */}}
 {{- define "keystone.disruptionBudget" -}}
 {{ gt (int .) 1 | ternary "minAvailable" "maxUnavailable" }}: 1
+{{- end }}
+
+{{/* Takes an IP address. */}}
+{{- define "keystone.urlHost" -}}
+{{ contains ":" . | ternary (printf "[%s]" .) . }}
+{{- end }}
+
+{{/* Takes a component's values and its name. Empty for the namespace's default account. */}}
+{{- define "keystone.serviceAccountName" -}}
+{{- with (first .).serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ last $ }}{{ end }}{{ end }}
+{{- end }}
+
+{{- define "keystone.serviceAccount" -}}
+{{- with include "keystone.serviceAccountName" . }}
+      serviceAccountName: {{ . | quote }}
+{{- end }}
+{{- end }}
+
+{{/* The next three take a component's values. */}}
+{{- define "keystone.secretSettings" -}}
+{{- range .secretSettings }}
+            - secretRef: { name: {{ . | quote }} }
+{{- end }}
+{{- end }}
+
+{{- define "keystone.secretMounts" -}}
+{{- range $index, $name := .secretFiles }}
+            - { name: secret-{{ $index }}, mountPath: /etc/keystone/{{ $name }}, readOnly: true }
+{{- end }}
+{{- end }}
+
+{{- define "keystone.secretVolumes" -}}
+{{- range $index, $name := .secretFiles }}
+        - name: secret-{{ $index }}
+          secret: { secretName: {{ $name | quote }} }
+{{- end }}
 {{- end }}

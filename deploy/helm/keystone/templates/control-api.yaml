@@ -20,6 +20,7 @@ spec:
         {{- end }}
     spec:
       automountServiceAccountToken: false
+      {{- include "keystone.serviceAccount" (list .Values.control "control-api") }}
       {{- include "keystone.scheduling" (list . .Values.control) }}
       terminationGracePeriodSeconds: 30
       securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
@@ -36,6 +37,7 @@ spec:
             - configMapRef: { name: keystone }
             - secretRef: { name: {{ .Values.secrets.control }} }
             - secretRef: { name: {{ .Values.secrets.redis }} }
+            {{- include "keystone.secretSettings" .Values.control }}
           env:
             - { name: CONTROL_LISTEN, value: "0.0.0.0:8081" }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
@@ -61,6 +63,10 @@ spec:
             preStop: { exec: { command: ["sleep", "5"] } }
           resources: {{- toYaml .Values.control.resources | nindent 12 }}
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+      {{- if .Values.control.secretFiles }}
+          volumeMounts: {{- include "keystone.secretMounts" .Values.control }}
+      volumes: {{- include "keystone.secretVolumes" .Values.control }}
+      {{- end }}
 ---
 apiVersion: v1
 kind: Service

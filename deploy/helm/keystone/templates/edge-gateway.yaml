@@ -1,3 +1,4 @@
+{{- $nodeAddress := .Values.media.nodeAddress | default "" -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -20,6 +21,7 @@ spec:
         {{- end }}
     spec:
       automountServiceAccountToken: false
+      {{- include "keystone.serviceAccount" (list .Values.edge "edge-gateway") }}
       {{- include "keystone.scheduling" (list . .Values.edge) }}
       # EDGE_DRAIN_DEADLINE_SECONDS, and time to close sessions and deliver the journal.
       terminationGracePeriodSeconds: {{ add (int .Values.settings.EDGE_DRAIN_DEADLINE_SECONDS) 60 }}
@@ -31,25 +33,62 @@ spec:
         fsGroup: 10001
         {{- end }}
       {{ include "keystone.spread" (list . "edge-gateway") }}
+      {{- if eq $nodeAddress "ExternalIP" }}
+      # The downward API has only a node's internal address. Only this container gets a token.
+      initContainers:
+        - name: node-address
+          image: {{ required "set images.curl" .Values.images.curl }}
+          command: ["sh", "-ec"]
+          args:
+            - |
+              node=$(curl -sSf --max-time 30 --cacert /run/api/ca.crt -H "Authorization: Bearer $(cat /run/api/token)" \
+                  "https://$KUBERNETES_SERVICE_HOST:$KUBERNETES_SERVICE_PORT/api/v1/nodes/$NODE_NAME")
+              printf %s "$node" | tr -d ' \n' | grep -o '"type":"ExternalIP","address":"[0-9.]*"' | head -n 1 | cut -d '"' -f 8 >/tmp/node-address
+              grep . /tmp/node-address || { echo "node $NODE_NAME has no external IPv4 address" >&2; exit 1; }
+          env:
+            - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+          volumeMounts:
+            - { name: tmp, mountPath: /tmp }
+            - { name: api, mountPath: /run/api, readOnly: true }
+          resources:
+            requests: { cpu: 10m, memory: 16Mi }
+            limits: { memory: 64Mi }
+          securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+      {{- end }}
       containers:
         - name: edge-gateway
           image: {{ include "keystone.image" (list . .Values.images.app) }}
+          {{- if eq $nodeAddress "ExternalIP" }}
+          command: ["sh", "-ec", "read -r WEBRTC_PUBLIC_ADDR </tmp/node-address; export WEBRTC_PUBLIC_ADDR; exec edge-gateway"]
+          {{- else }}
           command: ["edge-gateway"]
+          {{- end }}
           ports:
             - { name: http, containerPort: 8082 }
             - { name: rtmp, containerPort: 1935 }
             - { name: srt, containerPort: 10080, protocol: UDP }
-            - { name: rtc, containerPort: 8000, protocol: UDP }
-            - { name: rtc-tcp, containerPort: 8000, protocol: TCP }
+            - { name: rtc, containerPort: 8000, protocol: UDP{{ if $nodeAddress }}, hostPort: 8000{{ end }} }
+            - { name: rtc-tcp, containerPort: 8000, protocol: TCP{{ if $nodeAddress }}, hostPort: 8000{{ end }} }
+            {{- if .Values.media.rtmpsSecret }}
+            - { name: rtmps, containerPort: 1936 }
+            {{- end }}
           envFrom:
             - configMapRef: { name: keystone }
             - secretRef: { name: {{ .Values.secrets.redis }} }
             - secretRef: { name: {{ .Values.secrets.recordings }}, optional: true }
             - secretRef: { name: {{ .Values.secrets.srt }}, optional: true }
+            {{- include "keystone.secretSettings" .Values.edge }}
           env:
             - { name: EDGE_LISTEN, value: "0.0.0.0:8082" }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: EDGE_ADVERTISE_URL, value: "http://$(POD_IP):8082" }
+            {{- if eq $nodeAddress "InternalIP" }}
+            - { name: WEBRTC_PUBLIC_ADDR, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
+            {{- end }}
+            {{- if .Values.media.rtmpsSecret }}
+            - { name: RTMP_TLS_CERT, value: /run/rtmps/tls.crt }
+            - { name: RTMP_TLS_KEY, value: /run/rtmps/tls.key }
+            {{- end }}
             {{- if .Values.edge.spool.enabled }}
             - { name: RECORDINGS_SPOOL, value: /spool }
             {{- end }}
@@ -76,6 +115,10 @@ spec:
             {{- if .Values.edge.spool.enabled }}
             - { name: spool, mountPath: /spool }
             {{- end }}
+            {{- if .Values.media.rtmpsSecret }}
+            - { name: rtmps, mountPath: /run/rtmps, readOnly: true }
+            {{- end }}
+            {{- include "keystone.secretMounts" .Values.edge }}
           resources: {{- toYaml .Values.edge.resources | nindent 12 }}
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
       volumes:
@@ -85,6 +128,18 @@ spec:
         - name: spool
           persistentVolumeClaim: { claimName: recording-spool }
         {{- end }}
+        {{- with .Values.media.rtmpsSecret }}
+        - name: rtmps
+          secret: { secretName: {{ . | quote }} }
+        {{- end }}
+        {{- if eq $nodeAddress "ExternalIP" }}
+        - name: api
+          projected:
+            sources:
+              - serviceAccountToken: { path: token }
+              - configMap: { name: kube-root-ca.crt }
+        {{- end }}
+        {{- include "keystone.secretVolumes" .Values.edge }}
 ---
 apiVersion: v1
 kind: Service
@@ -115,7 +170,7 @@ kind: Service
 metadata:
   name: edge-media-udp
   labels: { app.kubernetes.io/name: edge-media }
-  {{- with .Values.media.annotations }}
+  {{- with merge dict ((.Values.media.udp).annotations | default dict) (.Values.media.annotations | default dict) }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
@@ -135,19 +190,22 @@ kind: Service
 metadata:
   name: edge-media-tcp
   labels: { app.kubernetes.io/name: edge-media }
-  {{- with .Values.media.annotations }}
+  {{- with merge dict ((.Values.media.tcp).annotations | default dict) (.Values.media.annotations | default dict) }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: LoadBalancer
   {{- if .Values.media.requestAddress }}
-  loadBalancerIP: {{ .Values.media.address | quote }}
+  loadBalancerIP: {{ (.Values.media.tcp).address | default .Values.media.address | quote }}
   {{- end }}
   externalTrafficPolicy: Local
   selector: { app.kubernetes.io/name: edge-gateway }
   ports:
     - { name: rtmp, port: 1935, targetPort: rtmp }
     - { name: rtc-tcp, port: 8000, targetPort: rtc-tcp }
+    {{- if .Values.media.rtmpsSecret }}
+    - { name: rtmps, port: 1936, targetPort: rtmps }
+    {{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -13,6 +13,7 @@ spec:
     spec:
       restartPolicy: OnFailure
       automountServiceAccountToken: false
+      {{- include "keystone.serviceAccount" (list .Values.control "control-api") }}
       {{- include "keystone.scheduling" (list . .Values.control) }}
       securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
       containers:
@@ -23,7 +24,12 @@ spec:
             - configMapRef: { name: keystone }
             - secretRef: { name: {{ .Values.secrets.control }} }
             - secretRef: { name: {{ .Values.secrets.redis }} }
+            {{- include "keystone.secretSettings" .Values.control }}
           resources:
             requests: { cpu: 100m, memory: 64Mi }
             limits: { memory: 256Mi }
           securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+      {{- if .Values.control.secretFiles }}
+          volumeMounts: {{- include "keystone.secretMounts" .Values.control }}
+      volumes: {{- include "keystone.secretVolumes" .Values.control }}
+      {{- end }}

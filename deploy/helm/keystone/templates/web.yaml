@@ -60,7 +60,7 @@ spec:
       labels: { app.kubernetes.io/name: caddy }
       {{- if not .Values.kustomize }}
       annotations:
-        checksum/config: {{ print (.Files.Get "files/Caddyfile") .Values.settings.CADDY_TRUSTED_PROXIES | sha256sum }}
+        checksum/config: {{ print (.Files.Get "files/Caddyfile") .Values.settings.CADDY_TRUSTED_PROXIES (join " " .Values.podNetworks) | sha256sum }}
       {{- end }}
     spec:
       automountServiceAccountToken: false
@@ -110,6 +110,9 @@ kind: Service
 metadata:
   name: caddy
   labels: { app.kubernetes.io/name: caddy }
+  {{- with .Values.caddy.serviceAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   selector: { app.kubernetes.io/name: caddy }
   ports:
