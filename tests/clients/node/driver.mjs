@@ -5,6 +5,7 @@
  *     node driver.mjs SOCKET TABS [SITE]
  *
  * TABS are opened in advance. SITE is the only name that Chromium resolves, and its certificate is not verified.
+ * With PROBE=video, only video is recorded. With that or PROBE=media, a site gets the headless shell too, which saves CPU but has no camera.
  */
 import { once } from "node:events";
 import http from "node:http";
@@ -23,6 +24,8 @@ const FLAGS = [
   // It stays on for a site, whose viewers lose late frames to it, unless RTC_SMOOTHING is `off`.
   ...(site && process.env.RTC_SMOOTHING !== "off" ? [] : ["--disable-rtc-smoothness-algorithm"]),
   ...(site ? ["--ignore-certificate-errors"] : []),
+  // Fewer processes exchange fewer messages.
+  ...("PROBE" in process.env ? ["--in-process-gpu", "--enable-features=NetworkServiceInProcess2"] : []),
 ];
 const HLS_LIBRARY = "../../../web/node_modules/hls.js/dist/hls.min.js";
 /** With these, Chromium offers its addresses instead of announcing mDNS names. */
@@ -67,8 +70,9 @@ async function inject(tab, file, name) {
 }
 
 // The studio of a site gets no camera in the headless shell.
-const browser = await launchChromium(FLAGS, { light: !site });
-const latencyMs = await outputLatency();
+const browser = await launchChromium(FLAGS, { light: !site || "PROBE" in process.env });
+const videoOnly = process.env.PROBE === "video";
+const latencyMs = videoOnly ? undefined : await outputLatency();
 
 /** @type {import("playwright-core").Page[]} */
 const tabs = [];
@@ -81,7 +85,7 @@ const signedIn = new Set();
 async function createTab() {
   // A context has its own window; background tabs of a shared one are rendered once a second.
   const context = await browser.newContext({ viewport: VIEWPORT, locale: "en", reducedMotion: "reduce", permissions: PERMISSIONS });
-  await context.addInitScript((outputLatencyMs) => Object.assign(window, { outputLatencyMs }), latencyMs);
+  await context.addInitScript((settings) => Object.assign(window, settings), { outputLatencyMs: latencyMs, videoOnly });
   await context.addInitScript({ path: here("matrix-probe.mjs") });
   const tab = await context.newPage();
   tab.on("pageerror", (error) => console.error(`${tab.url()}: ${error}`));

@@ -18,6 +18,8 @@ let concealment = [0, 0];
 const observed = new WeakSet();
 /** @type {Map<string, MediaStream>} */
 const captures = new Map();
+/** @type {RTCPeerConnection[]} */
+const connections = [];
 
 /** @type {(array: Uint8Array | Int16Array) => string} */
 const base64 = (array) => btoa(String.fromCharCode.apply(null, new Uint8Array(array.buffer)));
@@ -123,7 +125,8 @@ window.RTCPeerConnection = class extends RTCPeerConnection {
   /** @param {RTCConfiguration} [configuration] */
   constructor(configuration) {
     super(configuration);
-    void observeSkew(this);
+    connections.push(this);
+    if (!window.videoOnly) void observeSkew(this);
   }
 };
 if (location.hash === "#without-webrtc") Reflect.deleteProperty(window, "RTCPeerConnection");
@@ -133,7 +136,7 @@ function scan() {
     element.muted = false;
     if (element instanceof HTMLVideoElement && !observed.has(element)) observeVideo(element);
     // The bare HLS player is judged by its video, and capturing audio would slow it down.
-    for (const track of "Hls" in window ? [] : audioTracks(element)) {
+    for (const track of "Hls" in window || window.videoOnly ? [] : audioTracks(element)) {
       if (track.readyState === "live" && !observed.has(track)) void observeAudio(element, track);
       observed.add(track);
     }
@@ -156,6 +159,7 @@ window.takeSamples = () => {
     ...window.clients?.report,
     player: {
       hls: "Hls" in window || document.querySelector(".stage[data-way=hls]") !== null,
+      answer: connections.findLast((pc) => pc.connectionState === "connected")?.remoteDescription.sdp,
       phase: document.querySelector(".stage[data-phase]")?.dataset.phase,
       limitation: document.querySelector("[data-limitation]")?.dataset.limitation,
       aspect: [...document.querySelectorAll("video")].reduce((_, video) => video.videoWidth / video.videoHeight || 0, 0),

@@ -107,7 +107,7 @@ pub struct Hosts {
     /// Only the table's faults whose names start like this, such as `cut.edge-a`, `dies` or `all`. By default, all cases and a sample of the table run.
     #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
     pub faults: Vec<String>,
-    /// Cases that run at once. Those with a browser need two cores each.
+    /// Cases that run at once. Two cores carry three faults of the table, or one other case.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
     pub jobs: u8,
     /// Chooses the sample.
@@ -127,6 +127,24 @@ pub enum HostsCase {
     DeadNode,
     /// An edge dies silently behind the balancer.
     DeadEdge,
+    /// The viewers' edge is killed.
+    EdgeKilled,
+    /// The viewers' edge freezes.
+    EdgeFrozen,
+    /// The publisher's edge is killed, and a backup encoder is connected to the other.
+    BackupKilled,
+    /// The same with a frozen edge.
+    BackupFrozen,
+    /// The publisher's edge is killed, and the same encoder also feeds the other.
+    TwinKilled,
+    /// The same with a frozen edge.
+    TwinFrozen,
+    /// The two edges cannot reach each other for 25 s.
+    EdgesCut,
+    /// The encoder pauses for 5 s.
+    EncoderPause,
+    /// A balancer sends the client's UDP to one edge, and its TCP to the other.
+    OneAddress,
     /// One of the edges that take the nodes' hooks is killed.
     LostHooks,
     /// A node's hook proxy is killed.
@@ -172,6 +190,12 @@ pub struct Scenarios {
     /// The audience of `town-hall`.
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u16).range(1..=2_000))]
     pub viewers: u16,
+    /// Only the faults of `broadcast` whose names start like this, such as `frozen.edge` or `killed`.
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
+    pub faults: Vec<String>,
+    /// The encoder of `broadcast` has the manual's settings instead of its defaults: no B-frames, and a keyframe every 2 s.
+    #[arg(long)]
+    pub tuned_encoder: bool,
     #[command(flatten)]
     pub build: Build,
     /// Keep the logs and the data directory of each scenario here.
@@ -192,6 +216,8 @@ pub enum Scenario {
     MonthS3,
     /// The same for a signed-in audience, whose attendance is checked too.
     StaffTownHall,
+    /// One encoder feeds two edges, while each service is in turn frozen, and then killed.
+    Broadcast,
 }
 
 /// The build of Keystone to install.

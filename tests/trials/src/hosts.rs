@@ -2,10 +2,13 @@
 //!
 //! Each case runs in [`namespaces`] of its own.
 
+pub(crate) mod broadcast;
 mod cases;
 mod clients;
 mod deployment;
 mod network;
+mod page;
+mod redundancy;
 mod wan;
 
 use crate::{
@@ -17,10 +20,10 @@ use anyhow::{Context as _, ensure};
 use cases::{EXPECTED_FAILURES, table::Fault};
 use clap::ValueEnum as _;
 use clients::Lab;
-use deployment::{CERTIFICATE, Deployment, Programs, SITE};
+use deployment::{CERTIFICATE, Mode, Programs, SITE};
 use futures_util::{StreamExt as _, stream};
-use local::{config::Config, paths::repository, plan::ClusterError, say, tools};
-use network::{Host, Network};
+use local::{config::Config, plan::ClusterError, say, tools};
+use network::Host;
 use std::{
     path::Path,
     process::{ExitCode, Stdio},
@@ -100,11 +103,15 @@ fn chosen(args: &cli::Hosts) -> anyhow::Result<Vec<String>> {
     Ok(names)
 }
 
+pub(crate) fn namespaces_command() -> std::io::Result<tokio::process::Command> {
+    namespaces::command(SITE, Host::Balancer.public(), CERTIFICATE)
+}
+
 /// Everything that the hosts write, except their logs, goes to file systems that end with the namespaces.
 async fn in_namespaces(case: &str, place: &Place) -> anyhow::Result<Vec<Check>> {
     let logs = std::path::absolute(place.data.join(case))?;
     std::fs::create_dir_all(&logs)?;
-    let mut command = namespaces::command(SITE, Host::Balancer.public(), CERTIFICATE)?;
+    let mut command = namespaces_command()?;
     command.args(["hosts", "--inside", case, "--data"]).arg(&logs);
     let output = timeout(CASE_TIMEOUT, command.stdout(Stdio::piped()).output()).await;
     let output = output.context("it hangs")??;
@@ -114,10 +121,7 @@ async fn in_namespaces(case: &str, place: &Place) -> anyhow::Result<Vec<Check>> 
 
 /// Runs inside the namespaces.
 async fn play(name: &str, programs: Programs, logs: &Path, config: &Config) -> anyhow::Result<Vec<Check>> {
-    let network = Network::build().await?;
-    let root = repository(&std::env::current_dir()?);
-    let deployment = Box::pin(Deployment::start(programs, &root, logs, config)).await?;
-    let mut lab = Lab { network, deployment, root, logs: logs.to_owned() };
+    let mut lab = Box::pin(Lab::start(programs, Mode::Plain, logs, config)).await?;
     match Fault::all().into_iter().find(|fault| fault.to_string() == name) {
         Some(fault) => Box::pin(cases::table::play(fault, &mut lab)).await,
         None => cases::play(HostsCase::from_str(name, false).map_err(anyhow::Error::msg)?, &mut lab).await,

@@ -16,6 +16,7 @@ mod whep;
 pub use chromium::{Shown, WatchPage, browser};
 pub use client::Refusal;
 pub use installation::{Installation, Invitation, in_namespaces};
+pub(crate) use installation::{SOCKET_BUFFER_BYTES, shaping, unprivileged};
 pub use page::{Files, LightPage};
 pub use playout::Count;
 pub use usage::{Cost, Usage};
@@ -24,7 +25,7 @@ pub use whep::Viewer;
 use crate::{
     cli::{self, Scenario},
     expected::{Check, Results, check},
-    trial,
+    hosts, trial,
 };
 use anyhow::{Context as _, ensure};
 use clap::ValueEnum as _;
@@ -67,17 +68,25 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
 }
 
 async fn isolated(logs: &Path) -> anyhow::Result<Vec<Check>> {
-    let child = in_namespaces(logs)?.stdout(Stdio::piped()).spawn()?;
+    let mut command = match scenario_of(logs)? {
+        Scenario::Broadcast => installation::run_again(hosts::namespaces_command()?, logs)?,
+        Scenario::TownHall | Scenario::StaffTownHall | Scenario::Month | Scenario::MonthS3 => in_namespaces(logs)?,
+    };
+    let child = command.stdout(Stdio::piped()).spawn()?;
     let output = tokio::time::timeout(SCENARIO_TIMEOUT, child.wait_with_output()).await.context("it timed out")??;
     ensure!(output.status.success(), "it ended with {}", output.status);
     Ok(serde_json::from_slice(&output.stdout)?)
 }
 
-/// Runs the scenario after which the folder `logs` is named.
+/// A folder of logs is named after its scenario.
+fn scenario_of(logs: &Path) -> anyhow::Result<Scenario> {
+    Scenario::from_str(&logs.file_name().unwrap_or_default().to_string_lossy(), false).map_err(anyhow::Error::msg)
+}
+
 async fn play(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Check>) -> anyhow::Result<()> {
-    let name = logs.file_name().unwrap_or_default().to_string_lossy();
     let start = || Installation::start(&args.build, logs);
-    match Scenario::from_str(&name, false).map_err(anyhow::Error::msg)? {
+    match scenario_of(logs)? {
+        Scenario::Broadcast => Box::pin(hosts::broadcast::run(args, logs, checks)).await,
         scenario @ (Scenario::Month | Scenario::MonthS3) => {
             Box::pin(month::run(args, logs, scenario == Scenario::MonthS3, checks)).await
         }

@@ -4,11 +4,12 @@
 //! an error, which no expected failure excuses.
 
 mod access;
+mod failover;
 mod regions;
 mod servers;
 pub(super) mod table;
 
-use super::clients::Lab;
+use super::{clients::Lab, deployment::Failure, redundancy::Standby};
 use crate::{
     cli::HostsCase,
     expected::{Check, ExpectedFailure, check, measure},
@@ -20,6 +21,15 @@ pub(super) async fn play(case: HostsCase, lab: &mut Lab) -> anyhow::Result<Vec<C
     match case {
         HostsCase::DeadNode => Box::pin(servers::dead_node(lab)).await,
         HostsCase::DeadEdge => Box::pin(servers::dead_edge(lab)).await,
+        HostsCase::EdgeKilled => Box::pin(failover::viewers_edge(lab, Failure::Killed)).await,
+        HostsCase::EdgeFrozen => Box::pin(failover::viewers_edge(lab, Failure::Frozen)).await,
+        HostsCase::BackupKilled => Box::pin(failover::publishers_edge(lab, Standby::Backup, Failure::Killed)).await,
+        HostsCase::BackupFrozen => Box::pin(failover::publishers_edge(lab, Standby::Backup, Failure::Frozen)).await,
+        HostsCase::TwinKilled => Box::pin(failover::publishers_edge(lab, Standby::Twin, Failure::Killed)).await,
+        HostsCase::TwinFrozen => Box::pin(failover::publishers_edge(lab, Standby::Twin, Failure::Frozen)).await,
+        HostsCase::EdgesCut => Box::pin(failover::edges_cut(lab)).await,
+        HostsCase::EncoderPause => Box::pin(failover::encoder_pause(lab)).await,
+        HostsCase::OneAddress => Box::pin(access::one_address(lab)).await,
         HostsCase::LostHooks => Box::pin(servers::lost_hooks(lab)).await,
         HostsCase::LostHookProxy => Box::pin(servers::lost_hook_proxy(lab)).await,
         HostsCase::NodeCut => Box::pin(servers::node_cut(lab)).await,

@@ -1,21 +1,27 @@
 //! The encoders and viewers of a case.
 
 use super::{
-    deployment::{ADMIN_EMAIL, Deployment, SITE, edge_url},
+    deployment::{ADMIN_EMAIL, Deployment, Mode, Programs, SITE, edge_url},
     network::{CORE_PUBLIC, Host, Network},
 };
 use crate::{
     matrix::{
-        Browser, Programme, Samples, Tab, ffmpeg, poll,
+        Browser, Programme, Tab, ffmpeg, poll,
         signal::{self, FRAME_BYTES, HEIGHT, WIDTH},
     },
     media::{self, PlayOptions, SessionHandle},
     trial::{self, Notes, locked},
 };
 use anyhow::{Context as _, ensure};
+use local::{config::Config, paths::repository};
 use proto::api::{Live, NewStream};
+use reqwest::Method;
 use serde_json::json;
-use std::{path::PathBuf, process::Stdio, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    process::Stdio,
+    time::Duration,
+};
 use tokio::{
     io::AsyncReadExt as _,
     process::Child,
@@ -32,6 +38,13 @@ pub(super) const VIDEO: &str = "-vf scale=320:180:flags=neighbor,noise=c0s=12:c0
 pub(super) const LIGHT_VIDEO: &str = "-c:v libx264 -preset veryfast -profile:v baseline -g 30 -sc_threshold 0";
 /// More than the load bound admits to one of two nodes.
 pub(super) const STREAMS_TO_FILL_A_NODE: usize = 8;
+
+/// x264's defaults: B-frames, which WebRTC viewers get transcoded, and a keyframe every 250 frames.
+pub(super) const DEFAULT_VIDEO: &str = "-c:v libx264";
+
+pub(super) fn ingest_url(stream: &NewStream, edge: Host) -> String {
+    format!("rtmp://{}/live/{}?token={}", edge.public(), stream.stream.id, stream.stream_key)
+}
 
 /// What a case works with.
 pub(super) struct Lab {
@@ -50,13 +63,31 @@ pub(super) struct Broadcast {
 }
 
 impl Lab {
+    pub(super) async fn start(programs: Programs, mode: Mode, logs: &Path, config: &Config) -> anyhow::Result<Self> {
+        let (network, root) = (Network::build().await?, repository(&std::env::current_dir()?));
+        let deployment = Box::pin(Deployment::start(programs, mode, &root, logs, config)).await?;
+        Ok(Self { network, deployment, root, logs: logs.to_owned() })
+    }
+
+    pub(super) async fn until_healthy(&self) -> anyhow::Result<()> {
+        let mut status = String::new();
+        let is_ok = poll(HEALTHY_TIMEOUT, async || {
+            status = self.deployment.status().await.ok()?;
+            status.starts_with("OK").then_some(())
+        });
+        is_ok.await.with_context(|| format!("without a fault, the status is {status:?}"))
+    }
+
     pub(super) async fn stream(&self) -> anyhow::Result<NewStream> {
         Ok(trial::stream(&self.deployment.api, "Hosts").await?)
     }
 
     /// Publishes a new stream by RTMP at `edge`. `video` are FFmpeg's options.
     pub(super) async fn broadcast(&self, edge: Host, video: &'static str) -> anyhow::Result<Broadcast> {
-        let created = self.stream().await?;
+        self.go_live(self.stream().await?, edge, video).await
+    }
+
+    async fn go_live(&self, created: NewStream, edge: Host, video: &'static str) -> anyhow::Result<Broadcast> {
         let encoder = self.publish(&created, edge, video).await?;
         let live =
             poll(HEALTHY_TIMEOUT, async || self.live(&created).await).await.context("the stream does not go live")?;
@@ -71,20 +102,26 @@ impl Lab {
 
     /// Publishes a light stream at `edge` that is placed on `node`.
     pub(super) async fn broadcast_on(&self, edge: Host, node: Host) -> anyhow::Result<Broadcast> {
-        // The others stay live meanwhile, so that the load bound soon chooses `node`.
-        let mut others = Vec::new();
-        while others.len() < STREAMS_TO_FILL_A_NODE {
-            match self.broadcast(edge, LIGHT_VIDEO).await? {
-                broadcast if broadcast.node == node => return Ok(broadcast),
-                other => others.push(other),
+        const ATTEMPTS_MAX: usize = 32;
+        for _ in 0..ATTEMPTS_MAX {
+            let created = self.stream().await?;
+            let route = self
+                .deployment
+                .api
+                .value(Method::GET, &format!("/v1/streams/{}/route?explain=1", created.stream.id), None)
+                .await?;
+            if route["choice"] == node.name() {
+                let broadcast = self.go_live(created, edge, LIGHT_VIDEO).await?;
+                if broadcast.node == node {
+                    return Ok(broadcast);
+                }
             }
         }
         anyhow::bail!("no stream was placed on {}", node.name())
     }
 
     pub(super) async fn publish(&self, stream: &NewStream, edge: Host, video: &'static str) -> anyhow::Result<Child> {
-        let url = format!("rtmp://{}/live/{}?token={}", edge.public(), stream.stream.id, stream.stream_key);
-        Programme::start(&self.root, video).await?.publish(&url)
+        Programme::start(&self.root, video).await?.publish(&ingest_url(stream, edge))
     }
 
     pub(super) async fn live(&self, stream: &NewStream) -> Option<Live> {
@@ -118,6 +155,12 @@ impl Lab {
     pub(super) async fn browser(&self) -> anyhow::Result<Browser> {
         Browser::start_with(Host::Client.command("node", ""), Some(SITE), &self.root, &self.logs.join("browser.log"), 1)
             .await
+    }
+
+    /// A lighter one for two watch pages. `probe` is `video`, or `media` to record their audio too.
+    pub(super) async fn viewers_browser(&self, probe: &str) -> anyhow::Result<Browser> {
+        let node = Host::Client.command("env", &format!("PROBE={probe} node"));
+        Browser::start_with(node, Some(SITE), &self.root, &self.logs.join("browser.log"), 2).await
     }
 
     /// Signs in, and presses "Go live" in the studio of a new stream.
@@ -188,65 +231,5 @@ impl Player {
     pub(super) async fn playing(self, name: &str) -> anyhow::Result<Self> {
         ensure!(self.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
         Ok(self)
-    }
-}
-
-/// The watch page, through the balancer.
-pub(super) struct Page<'a> {
-    tab: Tab<'a>,
-    /// From opening it to its first frame.
-    pub(super) startup: Duration,
-    pub(super) uses_hls: bool,
-}
-
-/// What the page showed during some time.
-pub(super) struct Shown {
-    pub(super) frames_percent: u32,
-    pub(super) longest_freeze: Duration,
-    pub(super) concealed_percent: f64,
-    /// What the page's banner says is missing, at the end.
-    pub(super) limitation: Option<String>,
-}
-
-impl<'a> Page<'a> {
-    /// Waits for the first frame.
-    pub(super) async fn open(browser: &'a Browser, stream: &str) -> anyhow::Result<Self> {
-        let tab = browser.open(&json!({ "role": "page", "url": format!("https://{SITE}/watch/{stream}") })).await?;
-        let first = async || {
-            let samples = tab.take().await.ok()?;
-            Some((samples.intact_frames().ok()?.first()?.at_ms, samples.player.hls))
-        };
-        let (first_ms, uses_hls) = poll(HEALTHY_TIMEOUT, first).await.context("the watch page shows no video")?;
-        Ok(Self { tab, startup: Duration::try_from_secs_f64(first_ms / 1_000.0)?, uses_hls })
-    }
-
-    pub(super) async fn watch(&self, duration: Duration) -> anyhow::Result<Shown> {
-        self.during(async {
-            sleep(duration).await;
-            Ok(())
-        })
-        .await
-    }
-
-    pub(super) async fn during(&self, events: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<Shown> {
-        let (Samples { now: start_ms, concealment: (concealed, played), .. }, started) =
-            (self.tab.take().await?, Instant::now());
-        events.await?;
-        let samples = self.tab.take().await?;
-        let (frames, elapsed_ms) = (samples.intact_frames()?, started.elapsed().as_millis().max(1));
-        let count: u128 = frames.iter().map(|frame| u128::from(1 + frame.uninspected)).sum();
-        let times: Vec<_> =
-            [start_ms].into_iter().chain(frames.iter().map(|frame| frame.at_ms)).chain([samples.now]).collect();
-        let freeze_ms = times.windows(2).map(|pair| pair[1] - pair[0]).fold(0.0, f64::max);
-        Ok(Shown {
-            frames_percent: u32::try_from(count * 100 * 1_000 / (elapsed_ms * u128::from(FRAME_RATE)))?,
-            longest_freeze: Duration::try_from_secs_f64(freeze_ms / 1_000.0)?,
-            concealed_percent: 100.0 * (samples.concealment.0 - concealed) / (samples.concealment.1 - played),
-            limitation: samples.player.limitation.clone(),
-        })
-    }
-
-    pub(super) async fn close(self) -> anyhow::Result<()> {
-        self.tab.close().await
     }
 }

@@ -2,10 +2,16 @@
 //!
 //! Programs are started as their units start them, but without systemd and its sandbox.
 
+mod failures;
 mod proxies;
 
-use super::network::Host;
-use crate::matrix::{ffmpeg, poll};
+pub(super) use failures::Failure;
+
+use super::network::{Host, shell};
+use crate::{
+    matrix::{ffmpeg, poll},
+    scenarios::{SOCKET_BUFFER_BYTES, unprivileged},
+};
 use anyhow::{Context as _, bail, ensure};
 use local::{
     api::Api,
@@ -19,7 +25,6 @@ use local::{
     tools::{self, MediaChoice},
     users::{self, RunAs},
 };
-use rustix::process::Signal;
 use serde_json::Value;
 use std::{
     collections::BTreeMap,
@@ -37,7 +42,15 @@ const START_TIMEOUT: Duration = Duration::from_secs(40);
 /// The private and the public address of the edge in the shipped files.
 const SHIPPED_ADDRESSES: [&str; 2] = ["10.0.0.5", "203.0.113.7"];
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Mode {
+    Plain,
+    /// As in every scenario: no privileges, small socket buffers, the shipped quotas, and a durable database.
+    Installed,
+}
+
 pub(super) struct Programs {
+    pub(super) web: PathBuf,
     control: PathBuf,
     edge: PathBuf,
     keystone: PathBuf,
@@ -56,6 +69,7 @@ impl Programs {
         let mut libraries =
             fs::read_dir("/usr/lib")?.flatten().map(|dir| dir.path().join("faketime/libfaketimeMT.so.1"));
         Ok(Self {
+            web: local::paths::repository(&std::env::current_dir()?).join("web/dist"),
             control: tools::ours(config, "control-api")?,
             edge: tools::ours(config, "edge-gateway")?,
             keystone: tools::ours(config, "keystone")?,
@@ -70,6 +84,18 @@ impl Programs {
                 .context("libfaketime is missing: run `deploy/setup.sh hosts`")?,
         })
     }
+
+    /// Mounts the files where an ordinary user can read them, and lets that user open the balancer's ports.
+    async fn install(&mut self) -> anyhow::Result<()> {
+        shell(None, &format!("chmod a+r {KEY}; chmod 1777 /run/tmp; mkdir /run/usr")).await?;
+        for path in [&mut self.web, &mut self.control, &mut self.edge, &mut self.srs, &mut self.caddy] {
+            let target = Path::new("/run/usr").join(path.file_name().unwrap_or_default());
+            if path.is_dir() { fs::create_dir(&target) } else { fs::write(&target, "") }?;
+            ffmpeg::run(ffmpeg::program("mount", "--bind -o ro").args([&*path, &target])).await?;
+            *path = target;
+        }
+        shell(Some(Host::Balancer), "echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start").await
+    }
 }
 
 pub(super) struct Deployment {
@@ -80,6 +106,7 @@ pub(super) struct Deployment {
     redis_url: String,
     supervisor: Supervisor,
     services: Vec<(Host, Spec)>,
+    mode: Mode,
     programs: Programs,
     root: PathBuf,
     logs: PathBuf,
@@ -87,14 +114,28 @@ pub(super) struct Deployment {
 }
 
 impl Deployment {
-    pub(super) async fn start(programs: Programs, root: &Path, logs: &Path, config: &Config) -> anyhow::Result<Self> {
+    pub(super) async fn start(
+        mut programs: Programs,
+        mode: Mode,
+        root: &Path,
+        logs: &Path,
+        config: &Config,
+    ) -> anyhow::Result<Self> {
         ffmpeg::run(&mut ffmpeg::program("openssl", &format!(
             "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN={SITE} -keyout {KEY} -out {CERTIFICATE} \
              -addext subjectAltName=DNS:{SITE},IP:{} -addext basicConstraints=CA:FALSE",
             Host::Turn.public()
         )))
         .await?;
+        let mut env = config.passed_on.clone();
+        if mode == Mode::Installed {
+            programs.install().await?;
+            env.push(("EDGE_SOCKET_BUFFER".into(), SOCKET_BUFFER_BYTES.to_string().into()));
+        }
+        env.push(("RECORDINGS_URL".into(), "file:///run/recordings".into()));
+        shell(None, "mkdir -m 777 /run/recordings").await?;
         let mut deployment = Self {
+            mode,
             api: Api::new(&control_url()),
             password: random_text(),
             token: String::new(),
@@ -104,7 +145,7 @@ impl Deployment {
             programs,
             root: root.to_owned(),
             logs: logs.to_owned(),
-            env: config.passed_on.clone(),
+            env,
         };
         let (database_url, redis_url) = deployment.start_stores().await?;
         deployment.start_control(&database_url, &redis_url).await?;
@@ -130,7 +171,7 @@ impl Deployment {
             password: random_text(),
             log: self.logs.join("postgres.log"),
             env: self.env.clone(),
-            durable: false,
+            durable: self.mode == Mode::Installed,
         };
         postgres.prepare().await?;
         let (mut spec, ip) = (postgres.spec(), Host::Stores.private());
@@ -139,8 +180,13 @@ impl Deployment {
         self.run(Host::Stores, Spec { ready: Ready::Running, ..spec }).await?;
 
         let (program, password) = (self.programs.redis.clone(), random_text());
-        let redis =
-            Redis { program, dir: "/run/redis".into(), user: RunAs::Us, port: 6379, password: password.clone() };
+        let redis = Redis {
+            program,
+            dir: "/run/redis".into(),
+            user: users::of_store("redis"),
+            port: 6379,
+            password: password.clone(),
+        };
         redis.prepare()?;
         let address = (Host::Stores.private(), redis.port).into();
         let mut spec = redis.spec(self.spec("redis", &redis.program, "", ""));
@@ -150,11 +196,12 @@ impl Deployment {
     }
 
     async fn start_control(&mut self, database_url: &str, redis_url: &str) -> anyhow::Result<()> {
+        let quota = if self.mode == Mode::Plain { "QUOTA_LIVE_STREAMS=" } else { "" };
         let settings = self
             .shipped("control.env.example", &[(SHIPPED_ADDRESSES[1], &Host::EdgeA.public().to_string())])?
             + &format!(
                 "DATABASE_URL={database_url}\nDATABASE_URL_DIRECT={database_url}\nREDIS_URL={redis_url}\nJWT_SECRET={}\n\
-                 QUOTA_LIVE_STREAMS=\n",
+                 {quota}\n",
                 random_text()
             );
         fs::write(
@@ -198,6 +245,7 @@ impl Deployment {
         let settings = self.shipped("srs.env.example", &changes)? + &format!("SRS_PID={}/pid\n", dir.display());
         fs::create_dir_all(dir.join("objs/nginx/html"))?;
         fs::copy(self.root.join("deploy/srs.conf.container"), dir.join("srs.conf"))?;
+        shell(None, &format!("chmod -R a+rwX /run/{name}")).await?;
         let ready = Ready::Srs { url: format!("http://{ip}:1985/api/v1/versions") };
         self.run(node, Spec { ready, dir, ..self.spec(name, &self.programs.srs, "-c srs.conf", &settings) }).await
     }
@@ -206,22 +254,6 @@ impl Deployment {
         let up = async || Some(self.api.nodes().await.ok()?.items.iter().filter(|node| node.state == "up").count());
         let all_up = poll(START_TIMEOUT, async || up().await.filter(|up| *up == Host::NODES.len())).await;
         all_up.map(drop).context("the media nodes are not up")
-    }
-
-    /// Kills the host's services. Unless it is isolated, its kernel then refuses connections.
-    pub(super) async fn kill(&mut self, host: Host) -> anyhow::Result<()> {
-        for (_, spec) in self.services.iter().filter(|(on, _)| *on == host) {
-            self.supervisor.kill(&spec.name).await?;
-        }
-        Ok(())
-    }
-
-    /// Sends a signal to the host's services.
-    pub(super) fn signal(&mut self, host: Host, signal: Signal) -> anyhow::Result<()> {
-        for (_, spec) in self.services.iter().filter(|(on, _)| *on == host) {
-            self.supervisor.signal(&spec.name, signal)?;
-        }
-        Ok(())
     }
 
     /// Restarts the host's services with a wall clock that is off by `seconds`.
@@ -286,8 +318,14 @@ impl Deployment {
         }
     }
 
-    async fn run(&mut self, host: Host, spec: Spec) -> anyhow::Result<()> {
+    async fn run(&mut self, host: Host, mut spec: Spec) -> anyhow::Result<()> {
         self.services.push((host, spec.clone()));
+        // The stores have users of their own.
+        if self.mode == Mode::Installed && spec.user == RunAs::Us {
+            let program = std::mem::replace(&mut spec.program, "env".into());
+            spec.args =
+                unprivileged().split_whitespace().map(Into::into).chain([program.into()]).chain(spec.args).collect();
+        }
         Ok(self.supervisor.start(vec![on(host, spec)]).await?)
     }
 }

@@ -169,6 +169,25 @@ impl Network {
         Ok(link)
     }
 
+    /// Sets the conditions between the client and every public host, each of which has a link of its own.
+    pub(super) async fn set_access(&mut self, conditions: Conditions) -> anyhow::Result<Vec<Link>> {
+        let mut links = Vec::new();
+        for host in [Host::EdgeA, Host::EdgeB, Host::Balancer] {
+            links.push(self.set(Host::Client, host, conditions).await?);
+        }
+        Ok(links)
+    }
+
+    /// Sends the client's WebRTC to one edge by UDP and to another by TCP, whichever edge it addresses.
+    pub(super) async fn split_webrtc(&self, udp: Host, tcp: Host) -> anyhow::Result<()> {
+        let (udp, tcp) = (udp.public(), tcp.public());
+        let rules = format!(
+            "add chain ip nat split {{ type nat hook prerouting priority -100; }}
+             add rule ip nat split udp dport 8000 dnat to {udp}; add rule ip nat split tcp dport 8000 dnat to {tcp}"
+        );
+        shell(Some(Host::Router), &format!("nft '{rules}'")).await
+    }
+
     /// Drops all packets to and from the host, which keeps running.
     pub(super) async fn isolate(&self, host: Host) -> anyhow::Result<()> {
         let (table, port) = (format!("inet {}", host.name()), host.port());
@@ -191,6 +210,11 @@ impl Network {
             ),
         )
         .await
+    }
+
+    pub(super) async fn cut(&self, a: Host, b: Host) -> anyhow::Result<()> {
+        self.cut_one_way(a, b).await?;
+        self.cut_one_way(b, a).await
     }
 
     pub(super) async fn remove_cuts(&self) -> anyhow::Result<()> {
@@ -260,7 +284,7 @@ fn home() -> String {
 }
 
 /// Runs a script on a host, or on the core.
-async fn shell(host: Option<Host>, script: &str) -> anyhow::Result<()> {
+pub(super) async fn shell(host: Option<Host>, script: &str) -> anyhow::Result<()> {
     let mut command = host.map_or_else(|| ffmpeg::program("sh", "-ec"), |host| host.command("sh", "-ec"));
     ffmpeg::run(command.arg(script)).await.map(drop).with_context(|| format!("running `{}`", script.trim()))
 }

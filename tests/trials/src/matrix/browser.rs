@@ -154,6 +154,8 @@ pub(crate) struct Player {
     pub(crate) aspect: f64,
     #[serde(default)]
     pub(crate) height: u32,
+    /// The SDP answer of its newest connected WebRTC session.
+    pub(crate) answer: Option<String>,
     /// Only the studio has one.
     pub(crate) phase: Option<String>,
     pub(crate) limitation: Option<String>,

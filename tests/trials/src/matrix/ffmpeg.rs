@@ -51,7 +51,7 @@ pub(crate) fn last_message(log: &str) -> String {
 }
 
 /// Decodes the first video and audio track of `input`, a URL or a file in `dir`. Intermediate files start with `name`.
-pub(super) async fn decode(input: &str, dir: &Path, name: &str) -> anyhow::Result<Playback> {
+pub(crate) async fn decode(input: &str, dir: &Path, name: &str) -> anyhow::Result<Playback> {
     decode_tracks(input, TRACKS, dir, name).await
 }
 

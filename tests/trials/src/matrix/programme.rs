@@ -16,7 +16,7 @@ use std::{
 };
 use tokio::{
     io::AsyncWriteExt as _,
-    process::{Child, ChildStdin},
+    process::{Child, ChildStdin, Command},
     time::{Instant, sleep_until},
 };
 
@@ -67,8 +67,14 @@ impl Programme {
 
     /// Publishes by RTMP from the next keyframe, with timestamps from zero, until the child exits or is dropped.
     pub fn publish(&self, url: &str) -> anyhow::Result<Child> {
-        let mut command = ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} -tcp_nodelay 1 {url}"));
-        let mut child = command.stdin(Stdio::piped()).stderr(Stdio::null()).spawn().context("starting FFmpeg")?;
+        self.feed(
+            ffmpeg::command(&format!("{RAW_INPUT} pipe:0 {RAW_OUTPUT} -tcp_nodelay 1 {url}")).stderr(Stdio::null()),
+        )
+    }
+
+    /// The same for a command that reads FLV from its standard input.
+    pub(crate) fn feed(&self, command: &mut Command) -> anyhow::Result<Child> {
+        let mut child = command.stdin(Stdio::piped()).spawn().context("starting FFmpeg")?;
         let send = self.clone().send(child.stdin.take().context("no pipe to FFmpeg")?);
         // On a thread of its own, so that a crowd of clients in this process does not delay the frames.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
@@ -93,6 +99,11 @@ impl Programme {
             }
         }
         Ok(())
+    }
+
+    /// The frames since its start.
+    pub(crate) fn frames_sent(&self) -> u32 {
+        u32::try_from((self.start.elapsed() * FRAME_RATE).as_secs()).unwrap_or(u32::MAX)
     }
 
     /// How many frames lie between two frame numbers, also across the end of the loop.

@@ -35,7 +35,7 @@ const SERVER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 2);
 pub(super) const CLIENTS: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 1);
 const LINK_MBIT: u32 = 1_000;
 /// `net.core.wmem_max` and `rmem_max` of Debian 12 and Ubuntu 24.04. A namespace cannot have its own.
-pub(super) const SOCKET_BUFFER_BYTES: u32 = 212_992;
+pub(crate) const SOCKET_BUFFER_BYTES: u32 = 212_992;
 const FILES_SOFT_LIMIT: u32 = 1_024;
 const NOBODY: u32 = 65_534;
 const UNIT: &str = include_str!("../../../../deploy/systemd/keystone.service");
@@ -49,9 +49,12 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs this program again with its arguments and `--inside logs`, in namespaces where it can start an [`Installation`].
 pub fn in_namespaces(logs: &Path) -> anyhow::Result<Command> {
+    run_again(namespaces::command(SITE, SERVER, CERTIFICATE)?, logs)
+}
+
+pub(super) fn run_again(mut command: Command, logs: &Path) -> anyhow::Result<Command> {
     ensure!(!logs.exists(), "{} is left from an earlier run: remove it", logs.display());
     fs::create_dir_all(logs)?;
-    let mut command = namespaces::command(SITE, SERVER, CERTIFICATE)?;
     command.args(std::env::args_os().skip(1)).arg("--inside").arg(std::path::absolute(logs)?);
     Ok(command)
 }
@@ -134,7 +137,7 @@ impl Installation {
 
     /// Sets the rate of both directions. As with a network card, queued packets count against their socket's send buffer.
     pub async fn set_link(&self, mbit: u32) -> anyhow::Result<()> {
-        let shape = format!("qdisc replace dev eth0 root tbf rate {mbit}mbit burst 128k limit 30m");
+        let shape = shaping("eth0", mbit);
         shell(&format!("tc {shape}; tc -n server {shape}"), &[]).await
     }
 
@@ -231,16 +234,28 @@ fn service() -> anyhow::Result<Command> {
     let values = |key: &'static str| UNIT.lines().filter_map(move |line| line.strip_prefix(key));
     let start = values("ExecStart=").next().context("the unit has no command")?.replace(" /", &format!(" {PREFIX}/"));
     let environment = values("Environment=").collect::<Vec<_>>().join(" ");
+    let mut command = on_server(&format!(
+        "{} env -i HOME={DATA} PATH={PREFIX}/usr/bin:/usr/local/bin:/usr/sbin:/usr/bin {environment} {PREFIX}{start}",
+        unprivileged()
+    ));
+    command.current_dir(DATA);
+    Ok(command)
+}
+
+/// The start of a command line that runs as an ordinary user, without capabilities and with the usual limit on files.
+pub(crate) fn unprivileged() -> String {
     let user = match users::our_uid() {
         0 => format!("--reuid {NOBODY} --regid {NOBODY} --clear-groups"),
         _ => String::new(),
     };
-    let mut command = on_server(&format!(
-        "prlimit --nofile={FILES_SOFT_LIMIT}: setpriv {user} --no-new-privs --inh-caps -all --ambient-caps -all --bounding-set -all \
-         env -i HOME={DATA} PATH={PREFIX}/usr/bin:/usr/local/bin:/usr/sbin:/usr/bin {environment} {PREFIX}{start}"
-    ));
-    command.current_dir(DATA);
-    Ok(command)
+    format!(
+        "prlimit --nofile={FILES_SOFT_LIMIT}: setpriv {user} --no-new-privs --inh-caps -all --ambient-caps -all --bounding-set -all"
+    )
+}
+
+/// The arguments of `tc` that limit a device's rate.
+pub(crate) fn shaping(device: &str, mbit: u32) -> String {
+    format!("qdisc replace dev {device} root tbf rate {mbit}mbit burst 128k limit 30m")
 }
 
 fn on_server(command: &str) -> Command {

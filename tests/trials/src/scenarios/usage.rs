@@ -20,8 +20,14 @@ pub struct Cost(BTreeMap<String, (f64, f64)>);
 
 impl Usage {
     pub fn of(root: u32) -> anyhow::Result<Self> {
+        Self::of_all([root])
+    }
+
+    pub(crate) fn of_all(roots: impl IntoIterator<Item = u32>) -> anyhow::Result<Self> {
         let mut usage = Self { at: Instant::now(), programs: BTreeMap::new() };
-        usage.add(&root.to_string()).with_context(|| format!("process {root} has exited"))?;
+        for root in roots {
+            usage.add(&root.to_string()).with_context(|| format!("process {root} has exited"))?;
+        }
         Ok(usage)
     }
 

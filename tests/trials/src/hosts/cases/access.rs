@@ -3,11 +3,12 @@
 use super::{Check, check, measure};
 use crate::{
     hosts::{
-        clients::{HEALTHY_TIMEOUT, Lab, Page, Player, Shown, VIDEO},
+        clients::{HEALTHY_TIMEOUT, Lab, Player, VIDEO},
         deployment::{SITE, readiness_url},
         network::Host,
+        page::{Page, Shown},
     },
-    link::{Conditions, Direction, Link},
+    link::{Conditions, Direction},
     matrix::{Browser, poll},
 };
 use anyhow::{Context as _, ensure};
@@ -18,22 +19,13 @@ use std::{
 use tokio::time::sleep;
 
 /// Lower than in the matrix, because these cases are about much larger losses.
-const FRAMES_PERCENT_MIN: u32 = 85;
+const FRAMES_PERCENT_MIN: f64 = 85.0;
 const SAMPLE_DURATION: Duration = Duration::from_secs(8);
 /// FFmpeg has started and decoded a keyframe by then, with time to spare.
 const PLAY_TIMEOUT: Duration = Duration::from_secs(15);
 const OUTAGES: [Duration; 3] = [Duration::from_secs(2), Duration::from_secs(5), Duration::from_secs(15)];
 const AFTERMATH: Duration = Duration::from_secs(10);
 const RESUME_MAX: Duration = Duration::from_millis(1_500);
-
-/// Sets the conditions between the client and every public host, each of which has a link of its own.
-async fn set_access(lab: &mut Lab, conditions: Conditions) -> anyhow::Result<Vec<Link>> {
-    let mut links = Vec::new();
-    for host in [Host::EdgeA, Host::EdgeB, Host::Balancer] {
-        links.push(lab.network.set(Host::Client, host, conditions).await?);
-    }
-    Ok(links)
-}
 
 /// Opens the watch page, and sees it play smoothly by WebRTC.
 async fn smooth_page<'a>(browser: &'a Browser, stream: &str) -> anyhow::Result<Page<'a>> {
@@ -53,10 +45,10 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     /// Keyframes alone would fit, and come every 2 s.
     const FREEZE_MAX: Duration = Duration::from_secs(5);
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
-    let links = set_access(lab, Conditions::REMOTE).await?;
+    let links = lab.network.set_access(Conditions::REMOTE).await?;
     let page = smooth_page(&browser, &broadcast.id).await?;
     // The queue holds 250 ms.
-    set_access(lab, Conditions { kbps: Some(KBPS), queue_bytes: 31_250, ..Conditions::REMOTE }).await?;
+    lab.network.set_access(Conditions { kbps: Some(KBPS), queue_bytes: 31_250, ..Conditions::REMOTE }).await?;
     let sent = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
     let (before, shown) = (sent(), page.watch(Duration::from_secs(SECONDS.into())).await?);
     let (freeze, concealed, banner) =
@@ -87,15 +79,15 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     /// For the jitter buffer to grow.
     const ADAPTATION: Duration = Duration::from_secs(3);
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
-    set_access(lab, DISTANT).await?;
+    lab.network.set_access(DISTANT).await?;
     let page = smooth_page(&browser, &broadcast.id).await?;
     let mut checks = Vec::new();
     let smooth = |loss: &str, percent, percent_min| {
         let name = format!("the watch page is smooth at 150 ms with {loss}");
         measure(&name, percent >= percent_min, &format!("{percent}% of the frames are shown"))
     };
-    for (loss_percent, percent_min) in [(1, 97), (5, 90)] {
-        set_access(lab, Conditions { loss_percent, ..DISTANT }).await?;
+    for (loss_percent, percent_min) in [(1, 97.0), (5, 90.0)] {
+        lab.network.set_access(Conditions { loss_percent, ..DISTANT }).await?;
         sleep(ADAPTATION).await;
         let Shown { frames_percent, concealed_percent, .. } = page.watch(2 * SAMPLE_DURATION).await?;
         checks.push(smooth(&format!("{loss_percent}% loss"), frames_percent, percent_min));
@@ -104,27 +96,27 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     }
     let bursts = async {
         for _ in 0..BURSTS {
-            set_access(lab, Conditions::CUT).await?;
+            lab.network.set_access(Conditions::CUT).await?;
             sleep(BURST).await;
-            set_access(lab, DISTANT).await?;
+            lab.network.set_access(DISTANT).await?;
             sleep(BURST_INTERVAL.saturating_sub(BURST)).await;
         }
         Ok(())
     };
-    checks.push(smooth("bursts", page.during(bursts).await?.frames_percent, 93));
+    checks.push(smooth("bursts", page.during(bursts).await?.frames_percent, 93.0));
     Ok(checks)
 }
 
 /// Cuts the client off, and then gives it time to recover.
 async fn interrupt(lab: &mut Lab, outage: Duration) -> anyhow::Result<()> {
-    set_access(lab, Conditions::CUT).await?;
+    lab.network.set_access(Conditions::CUT).await?;
     sleep(outage).await;
     // How long TCP's backoff delays HTTP after an outage is a matter of chance. A longer outage of the balancer stands in for it.
     for edge in Host::EDGES {
         lab.network.set(Host::Client, edge, Conditions::REMOTE).await?;
     }
     sleep(AFTERMATH / 2).await;
-    set_access(lab, Conditions::REMOTE).await?;
+    lab.network.set_access(Conditions::REMOTE).await?;
     sleep(AFTERMATH / 2).await;
     Ok(())
 }
@@ -137,7 +129,7 @@ fn resumes(client: &str, outage: Duration, freeze: Duration) -> anyhow::Result<C
 
 pub(super) async fn outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
-    set_access(lab, Conditions::REMOTE).await?;
+    lab.network.set_access(Conditions::REMOTE).await?;
     let (page, mut checks) = (smooth_page(&browser, &broadcast.id).await?, Vec::new());
     for outage in OUTAGES {
         checks.push(resumes("the watch page", outage, page.during(interrupt(lab, outage)).await?.longest_freeze)?);
@@ -147,7 +139,7 @@ pub(super) async fn outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 
 pub(super) async fn studio_outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let browser = lab.browser().await?;
-    set_access(lab, Conditions::REMOTE).await?;
+    lab.network.set_access(Conditions::REMOTE).await?;
     let (_studio, stream) = lab.studio(&browser).await?;
     let mut checks = Vec::new();
     for outage in OUTAGES {
@@ -162,6 +154,36 @@ pub(super) async fn studio_outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
 async fn studio_viewer(stream: &str) -> anyhow::Result<Player> {
     let viewer = poll(HEALTHY_TIMEOUT, async || Player::whep(Host::EdgeA, stream).await.ok()).await;
     viewer.context("the studio does not publish")
+}
+
+pub(super) async fn one_address(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
+    /// Longer than an edge waits for DTLS.
+    const HOLD: Duration = Duration::from_secs(18);
+    const GAP_MAX: Duration = Duration::from_secs(1);
+    // The edge that answers the offer also gets TCP, which then has a head start.
+    lab.network.cut(Host::Balancer, Host::EdgeB).await?;
+    lab.network.split_webrtc(Host::EdgeB, Host::EdgeA).await?;
+    let (browser, mut checks) = (lab.browser().await?, Vec::new());
+    for (ms, hold) in [(6, HOLD), (20, SAMPLE_DURATION), (80, HOLD)] {
+        lab.network.set_access(Conditions { round_trip: Duration::from_millis(ms), ..Conditions::PERFECT }).await?;
+        let (studio, stream) = lab.studio(&browser).await?;
+        let viewer = studio_viewer(stream.stream.id.as_str()).await?;
+        let gap = if viewer.advances(SAMPLE_DURATION).await { viewer.longest_gap(hold).await } else { SAMPLE_DURATION };
+        let epoch = lab.live(&stream).await.map_or(0, |live| live.epoch);
+        let figure = format!("its viewer's longest gap is {gap:.1?}, and its epoch is {epoch}");
+        checks.push(measure(
+            &format!("the studio publishes behind one address at {ms} ms"),
+            gap <= GAP_MAX && epoch == 1,
+            &figure,
+        ));
+        studio.close().await?;
+    }
+    let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
+    let shown = Page::open(&browser, &broadcast.id).await?.watch(HOLD).await?;
+    let figure = format!("it freezes for {:.1?}, at {:?}", shown.longest_freeze, shown.edge);
+    let plays = shown.edge.is_some() && shown.longest_freeze <= GAP_MAX;
+    checks.push(measure("the watch page plays by WebRTC behind one address", plays, &figure));
+    Ok(checks)
 }
 
 pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -228,7 +250,7 @@ async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyh
     }
     lab.network.allow_only_https().await?;
     let (broadcast, browser) = (lab.broadcast(Host::EdgeA, VIDEO).await?, lab.browser().await?);
-    set_access(lab, Conditions::REMOTE).await?;
+    lab.network.set_access(Conditions::REMOTE).await?;
     let page = Page::open(&browser, &broadcast.id).await?;
     let (percent, uses_hls, startup) = (page.watch(SAMPLE_DURATION).await?.frames_percent, page.uses_hls, page.startup);
     page.close().await?;

@@ -1,11 +1,12 @@
 //! Faults of the servers, and of the network between them.
 
-use super::{Check, check};
+use super::{Check, check, failover::FREEZES_MAX};
 use crate::{
     hosts::{
         clients::{Broadcast, HEALTHY_TIMEOUT, LIGHT_VIDEO, Lab, Player, STREAMS_TO_FILL_A_NODE, VIDEO},
         deployment::{SITE, edge_url, readiness_url},
         network::Host,
+        page::{Pages, play_on, wait},
     },
     link::Conditions,
     matrix::poll,
@@ -136,23 +137,40 @@ pub(super) async fn stores_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     const AFTERMATH: Duration = Duration::from_secs(15);
     let mut broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let viewer = flv(lab, Host::EdgeB, &broadcast.id)?.playing("HTTP-FLV").await?;
+    let (by_key, mut by_token) = (lab.stream().await?, lab.stream().await?);
+    let publish = serde_json::from_value(serde_json::json!({ "action": "publish", "single_use": false }))?;
+    by_token.stream_key = lab.deployment.api.create_token(&by_token.stream.id, &publish).await?.token;
+    let browser = lab.viewers_browser("video").await?;
+    let pages = Pages::open(&browser, &broadcast.id, None, false).await?;
+    let mut checks = vec![pages.settle("before the fault").await];
     // control-api keeps its stores, so it could act on what it concludes.
     for host in Host::EDGES.into_iter().chain(Host::NODES) {
         for (from, to) in [Host::Stores, Host::Control].into_iter().flat_map(|own| [(own, host), (host, own)]) {
             lab.network.cut_one_way(from, to).await?;
         }
     }
-    sleep(CUT).await;
+    let is_admitted = async |stream| {
+        sleep(CUT / 2).await;
+        anyhow::Ok(
+            tokio::time::timeout(CUT / 2, lab.publish(stream, Host::EdgeA, LIGHT_VIDEO).await?.wait()).await.is_err(),
+        )
+    };
+    let (shown, key_works, token_works) =
+        tokio::try_join!(pages.during(wait(CUT)), is_admitted(&by_key), is_admitted(&by_token))?;
+    let joins = flv(lab, Host::EdgeA, &broadcast.id)?.advances(RECOVERY_TIMEOUT).await;
     let during = viewer.advances(RECOVERY_TIMEOUT).await;
     lab.network.remove_cuts().await?;
     ensure!(during && broadcast.encoder.try_wait()?.is_none(), "media stopped during the cut");
     lab.deployment.until_nodes_are_up().await?;
     let connected = tokio::time::timeout(AFTERMATH, broadcast.encoder.wait()).await.is_err();
-    Ok(vec![check(
-        "an encoder outlasts a cut to the stores",
-        connected,
-        "it was disconnected when control-api returned",
-    )])
+    checks.extend(play_on("control-api and the stores are cut off", &shown, FREEZES_MAX));
+    checks.extend([
+        check("an encoder outlasts a cut to the stores", connected, "it was disconnected when control-api returned"),
+        check("a viewer joins without the stores", joins, "no video"),
+        check("a token publishes without the stores", token_works, "it is refused"),
+        check("a stream key is refused without the stores", !key_works, "it publishes, though it may be revoked"),
+    ]);
+    Ok(checks)
 }
 
 pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {

@@ -1,17 +1,17 @@
 //! The cluster's promise, for every fault of one host or one link: a healthy publisher stays connected, viewers have video again within 5 s,
-//! and `keystone status` names the fault within 15 s.
+//! and `keystone status` names the fault within 15 s. The viewers are light clients at each edge, and the watch page through the balancer.
 
 use super::{Check, check, servers::flv};
 use crate::{
     hosts::{
-        clients::{Broadcast, HEALTHY_TIMEOUT, Lab, Player},
+        clients::{HEALTHY_TIMEOUT, Lab, Player},
         network::Host,
+        page::{Pages, play_on, wait},
     },
     link::Conditions,
-    matrix::poll,
 };
 use anyhow::Context as _;
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
 use rustix::process::Signal;
 use std::{fmt, time::Duration};
 use tokio::time::{Instant, sleep};
@@ -86,17 +86,17 @@ impl Fault {
 
     async fn begin(self, lab: &mut Lab) -> anyhow::Result<()> {
         match self {
-            Self::Cut(a, b) => {
-                lab.network.cut_one_way(a, b).await?;
-                lab.network.cut_one_way(b, a).await
-            }
+            Self::Cut(a, b) => lab.network.cut(a, b).await,
             Self::CutOneWay(from, to) => lab.network.cut_one_way(from, to).await,
             Self::Loss(a, b) => lab.network.set(a, b, LOSSY).await.map(drop),
             Self::Dies(host) => {
                 lab.network.isolate(host).await?;
                 lab.deployment.kill(host).await
             }
-            Self::Freezes(host) => lab.deployment.signal(host, Signal::STOP),
+            Self::Freezes(host) => {
+                lab.deployment.signal(host, Signal::STOP);
+                Ok(())
+            }
             Self::Clock(host, seconds) => lab.deployment.shift_clock(host, seconds).await,
         }
     }
@@ -105,7 +105,10 @@ impl Fault {
         match self {
             Self::Cut(..) | Self::CutOneWay(..) => lab.network.remove_cuts().await,
             Self::Loss(a, b) => lab.network.set(a, b, Conditions::PERFECT).await.map(drop),
-            Self::Freezes(host) => lab.deployment.signal(host, Signal::CONT),
+            Self::Freezes(host) => {
+                lab.deployment.signal(host, Signal::CONT);
+                Ok(())
+            }
             Self::Dies(_) | Self::Clock(..) => Ok(()),
         }
     }
@@ -113,11 +116,13 @@ impl Fault {
 
 /// Each edge has a publisher on a node of its own, and viewers of both streams, so that every link between edges and nodes is in use.
 pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
-    let (mut broadcasts, mut viewers) = (Vec::<(Host, Broadcast)>::new(), Vec::new());
+    let (first, second, browser) = tokio::try_join!(
+        lab.broadcast_on(Host::EdgeA, Host::NodeA),
+        lab.broadcast_on(Host::EdgeB, Host::NodeB),
+        lab.viewers_browser("video")
+    )?;
+    let (mut broadcasts, mut viewers) = ([(Host::EdgeA, first), (Host::EdgeB, second)], Vec::new());
     let healthy_edges = || Host::EDGES.into_iter().filter(|edge| Some(*edge) != fault.victim());
-    for (edge, node) in Host::EDGES.into_iter().zip(Host::NODES) {
-        broadcasts.push((edge, lab.broadcast_on(edge, node).await?));
-    }
     for (source, broadcast) in broadcasts.iter().filter(|(edge, _)| Some(*edge) != fault.victim()) {
         for edge in healthy_edges() {
             let name = |protocol| format!("{protocol} at {} from {}", edge.name(), source.name());
@@ -125,20 +130,26 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
             viewers.push((name("HTTP-FLV"), flv(lab, edge, &broadcast.id)?));
         }
     }
-    for (name, viewer) in &viewers {
+    // One stream is enough for the pages, because the table has the mirror image of each fault.
+    let (_, watched) =
+        broadcasts.iter().find(|(edge, _)| Some(*edge) != fault.victim()).context("no edge is healthy")?;
+    let failing_edge = fault.victim().filter(|host| Host::EDGES.contains(host));
+    let playing = try_join_all(viewers.iter().map(async |(name, viewer)| {
         anyhow::ensure!(viewer.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
-    }
-    let is_well = async || lab.deployment.status().await.ok().filter(|status| status.starts_with("OK"));
-    poll(HEALTHY_TIMEOUT, is_well).await.context("the status is not OK, even without the fault")?;
+        Ok(())
+    }));
+    let (pages, ..) =
+        tokio::try_join!(Pages::open(&browser, &watched.id, failing_edge, false), playing, lab.until_healthy())?;
 
+    let mut status = None;
     let events = async {
         fault.begin(lab).await?;
-        let (status, ()) = tokio::join!(status_naming(lab, fault.named()), sleep(FAULT_DURATION));
+        (status, ()) = tokio::join!(status_naming(lab, fault.named()), sleep(FAULT_DURATION));
         fault.end(lab).await?;
-        anyhow::Ok(status)
+        wait(AFTERMATH).await
     };
     let gaps = join_all(viewers.iter().map(|(_, viewer)| viewer.longest_gap(FAULT_DURATION + AFTERMATH)));
-    let (status, gaps) = tokio::join!(events, gaps);
+    let (shown, gaps) = tokio::join!(pages.during(events), gaps);
     let mut disconnected = Vec::new();
     for (edge, broadcast) in broadcasts.iter_mut().filter(|(edge, _)| Some(*edge) != fault.victim()) {
         disconnected.extend(broadcast.encoder.try_wait()?.map(|_| edge.name()));
@@ -153,7 +164,8 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
         ),
         check(&format!("{fault}: viewers have video"), frozen.is_empty(), &format!("none: {}", frozen.join(", "))),
     ];
-    checks.extend(status?.map(|said| Check {
+    checks.extend(play_on(&fault.to_string(), &shown?, [GAP_MAX; 2]));
+    checks.extend(status.map(|said| Check {
         name: format!("{fault}: status names it"),
         failure: said.err(),
         figure: None,

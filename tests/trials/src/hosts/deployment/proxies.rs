@@ -29,7 +29,7 @@ impl Deployment {
     }
 
     pub(super) async fn start_balancer(&mut self) -> anyhow::Result<()> {
-        let web = self.root.join("web/dist").display().to_string();
+        let web = self.programs.web.display().to_string();
         // With a certificate of its own, Caddy asks no authority for one.
         let (site, with_tls) = (format!("{SITE} {{"), format!("{SITE} {{\ntls {CERTIFICATE} {KEY}"));
         let caddyfile = replace(self.caddyfile("").await?, &[("/usr/share/keystone/web", &web), (&site, &with_tls)])?;

@@ -1,0 +1,212 @@
+//! The watch page in Chromium, through the balancer.
+
+use super::{
+    clients::{FRAME_RATE, HEALTHY_TIMEOUT},
+    deployment::SITE,
+    network::Host,
+};
+use crate::{
+    expected::{Check, check, measure},
+    link::Conditions,
+    matrix::{
+        Browser, Playback, Samples, Tab, poll,
+        signal::{self, Layout, Tones},
+        unroll,
+    },
+};
+use anyhow::{Context as _, bail, ensure};
+use serde_json::json;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// The client's link while failovers are measured.
+pub(super) const NEARBY: Conditions = Conditions { round_trip: Duration::from_millis(20), ..Conditions::PERFECT };
+/// The order of [`Pages`].
+pub(super) const PROTOCOLS: [&str; 2] = ["WebRTC", "HLS"];
+
+pub(super) struct Page<'a> {
+    tab: Tab<'a>,
+    /// From opening it to its first frame.
+    pub(super) startup: Duration,
+    pub(super) uses_hls: bool,
+}
+
+/// What the page showed during some time.
+pub(super) struct Shown {
+    pub(super) frames_percent: f64,
+    /// The longest time without a frame that is newer than all before it.
+    pub(super) longest_freeze: Duration,
+    pub(super) longest_silence: Duration,
+    pub(super) concealed_percent: f64,
+    /// What the page's banner says is missing, at the end.
+    pub(super) limitation: Option<String>,
+    /// The edge that answered its WebRTC session, at the end.
+    pub(super) edge: Option<Host>,
+}
+
+impl Shown {
+    fn between(start: &Samples, end: &Samples) -> anyhow::Result<Self> {
+        let (mut playback, mut newest) = (Playback::default(), None);
+        end.append_to(&mut playback)?;
+        unroll(&mut playback.frames);
+        playback.frames.retain(|frame| {
+            let is_new = frame.number > newest;
+            newest = newest.max(frame.number);
+            is_new
+        });
+        let count: u32 = playback.frames.iter().map(|frame| 1 + frame.uninspected).sum();
+        let has_answered =
+            |edge: &Host| end.player.answer.as_ref().is_some_and(|sdp| sdp.contains(&format!(" {} ", edge.public())));
+        Ok(Self {
+            frames_percent: (100.0 * 1_000.0 * f64::from(count) / ((end.now - start.now) * f64::from(FRAME_RATE)))
+                .floor(),
+            longest_freeze: longest_gap(start.now, playback.frames.iter().map(|frame| frame.at_ms), end.now)?,
+            longest_silence: longest_silence(start.now, &playback, end.now)?,
+            concealed_percent: 100.0 * (end.concealment.0 - start.concealment.0)
+                / (end.concealment.1 - start.concealment.1),
+            limitation: end.player.limitation.clone(),
+            edge: Host::EDGES.into_iter().find(has_answered),
+        })
+    }
+}
+
+fn longest_gap(from_ms: f64, times_ms: impl Iterator<Item = f64>, to_ms: f64) -> anyhow::Result<Duration> {
+    let mut times: Vec<_> = times_ms.filter(|at| (from_ms..to_ms).contains(at)).chain([from_ms, to_ms]).collect();
+    times.sort_by(f64::total_cmp);
+    Ok(Duration::try_from_secs_f64(times.array_windows().map(|[a, b]| b - a).fold(0.0, f64::max) / 1_000.0)?)
+}
+
+/// The longest time without the right tones.
+pub(super) fn longest_silence(from_ms: f64, playback: &Playback, to_ms: f64) -> anyhow::Result<Duration> {
+    let blocks = signal::analyse(&playback.audio, Layout::Stereo).into_iter();
+    longest_gap(from_ms, blocks.filter(|block| block.tones == Tones::Correct).map(|block| block.at_ms), to_ms)
+}
+
+impl<'a> Page<'a> {
+    /// Waits for the first frame. `stream` may have a query or a fragment.
+    pub(super) async fn open(browser: &'a Browser, stream: &str) -> anyhow::Result<Self> {
+        Self::open_with(browser, stream, false).await
+    }
+
+    /// The requests of a `fresh` page are counted.
+    pub(super) async fn open_with(browser: &'a Browser, stream: &str, fresh: bool) -> anyhow::Result<Self> {
+        let url = format!("https://{SITE}/watch/{stream}");
+        let tab = browser.open(&json!({ "role": "page", "url": url, "fresh": fresh })).await?;
+        let first = async || {
+            let samples = tab.take().await.ok()?;
+            Some((samples.intact_frames().ok()?.first()?.at_ms, samples.player.hls))
+        };
+        let (first_ms, uses_hls) = poll(HEALTHY_TIMEOUT, first).await.context("the watch page shows no video")?;
+        Ok(Self { tab, startup: Duration::try_from_secs_f64(first_ms / 1_000.0)?, uses_hls })
+    }
+
+    /// Opens it until the balancer gives its WebRTC session to `edge`, or to any.
+    async fn open_at(browser: &'a Browser, stream: &str, edge: Option<Host>, fresh: bool) -> anyhow::Result<Self> {
+        const ATTEMPTS_MAX: usize = 8;
+        for attempt in 0..ATTEMPTS_MAX {
+            let page = Self::open_with(browser, stream, fresh).await?;
+            if !page.uses_hls && (edge.is_none() || page.watch(Duration::ZERO).await?.edge == edge) {
+                return Ok(page);
+            }
+            page.close().await?;
+            if attempt % 2 == 1 {
+                // This shifts the balancer's round robin.
+                reqwest::get(format!("https://{SITE}/rtc/v1/whep/any")).await?;
+            }
+        }
+        bail!("the watch page does not use WebRTC at {edge:?}, even without the fault")
+    }
+
+    pub(super) async fn watch(&self, duration: Duration) -> anyhow::Result<Shown> {
+        self.during(wait(duration)).await
+    }
+
+    pub(super) async fn during(&self, events: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<Shown> {
+        let start = self.tab.take().await?;
+        events.await?;
+        Shown::between(&start, &self.tab.take().await?)
+    }
+
+    pub(super) async fn close(self) -> anyhow::Result<()> {
+        self.tab.close().await
+    }
+}
+
+pub(super) async fn wait(duration: Duration) -> anyhow::Result<()> {
+    sleep(duration).await;
+    Ok(())
+}
+
+/// A watch page for each of the [`PROTOCOLS`].
+pub(super) struct Pages<'a>([Page<'a>; 2]);
+
+impl<'a> Pages<'a> {
+    /// `edge` is the one that the WebRTC session must have. The requests of `fresh` pages are counted.
+    pub(super) async fn open(
+        browser: &'a Browser,
+        stream: &str,
+        edge: Option<Host>,
+        fresh: bool,
+    ) -> anyhow::Result<Self> {
+        let by_hls = format!("{stream}#without-webrtc");
+        let (webrtc, hls) =
+            tokio::try_join!(Page::open_at(browser, stream, edge, fresh), Page::open_with(browser, &by_hls, fresh))?;
+        ensure!(hls.uses_hls, "the watch page without WebRTC does not use HLS");
+        Ok(Self([webrtc, hls]))
+    }
+
+    /// Waits until both play smoothly, at their usual latency.
+    pub(super) async fn settle(&self, when: &str) -> Check {
+        const SAMPLE_DURATION: Duration = Duration::from_secs(4);
+        const FREEZE_MAX: Duration = Duration::from_millis(400);
+        /// More means that it is still catching up.
+        const FRAMES_PERCENT_MAX: f64 = 103.0;
+        let mut last = Default::default();
+        let settled = poll(3 * SAMPLE_DURATION, async || {
+            last = self
+                .during(wait(SAMPLE_DURATION))
+                .await
+                .ok()?
+                .map(|shown| (shown.longest_freeze, shown.frames_percent));
+            last.iter().all(|(freeze, percent)| *freeze <= FREEZE_MAX && *percent <= FRAMES_PERCENT_MAX).then_some(())
+        })
+        .await;
+        check(
+            &format!("the watch pages are smooth {when}"),
+            settled.is_some(),
+            &format!("their freezes and percentages of frames are {last:.0?}"),
+        )
+    }
+
+    pub(super) async fn during(&self, events: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<[Shown; 2]> {
+        let take = async || tokio::try_join!(self.0[0].tab.take(), self.0[1].tab.take());
+        let start = take().await?;
+        events.await?;
+        let end = take().await?;
+        Ok([Shown::between(&start.0, &end.0)?, Shown::between(&start.1, &end.1)?])
+    }
+
+    /// How many requests each makes in the next `duration`.
+    pub(super) async fn requests(&self, duration: Duration) -> anyhow::Result<[usize; 2]> {
+        let all = async || tokio::try_join!(self.0[0].tab.requests(), self.0[1].tab.requests());
+        let start = all().await?;
+        sleep(duration).await;
+        let end = all().await?;
+        Ok([end.0.len() - start.0.len(), end.1.len() - start.1.len()])
+    }
+}
+
+/// Checks each page's longest freeze against its limit, and that it does not stutter the rest of the time.
+pub(super) fn play_on(fault: &str, shown: &[Shown; 2], limits: [Duration; 2]) -> Vec<Check> {
+    const FRAMES_PERCENT_MIN: f64 = 70.0;
+    let pages = PROTOCOLS.iter().zip(shown).zip(limits);
+    pages
+        .map(|((protocol, Shown { longest_freeze, frames_percent, .. }), limit)| {
+            let figure = format!(
+                "it freezes for {longest_freeze:.2?} of at most {limit:?}, and shows {frames_percent}% of the frames"
+            );
+            let holds = *longest_freeze <= limit && *frames_percent >= FRAMES_PERCENT_MIN;
+            measure(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
+        })
+        .collect()
+}
