@@ -54,6 +54,8 @@ use thumbnail::Thumbnails;
 
 /// How long the result of an authorization check is reused.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// A result that is still in use at this age is renewed in the background, so that no request waits for the timeouts of Redis and control-api.
+const REFRESH_AGE: Duration = Duration::from_secs(3);
 
 /// The part of `EDGE_HLS_CACHE` for remuxed segments. The rest is for windows.
 const fn remuxed_bytes(config: &Config) -> u64 {

@@ -13,7 +13,7 @@
 
 mod playback;
 
-use super::{Ask, Hls, RECHECK_INTERVAL};
+use super::{Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE};
 use crate::{
     admit::{Admitted, Gate},
     error::{ApiError, Fault, ScopeFault},
@@ -28,6 +28,10 @@ use proto::{
 };
 use std::{
     net::IpAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -78,10 +82,24 @@ impl Right {
     }
 }
 
+#[derive(Debug)]
+struct CachedGate {
+    gate: Gate,
+    changes: u64,
+    checked_at: Instant,
+    is_refreshing: AtomicBool,
+}
+
+impl CachedGate {
+    fn new(gate: Gate, changes: u64) -> Arc<Self> {
+        Arc::new(Self { gate, changes, checked_at: Instant::now(), is_refreshing: AtomicBool::new(false) })
+    }
+}
+
 /// Recent answers, each with the [`crate::cluster::replica::Replica::changes`] under which it is valid.
 #[derive(Debug)]
 pub(super) struct Lookups {
-    streams: Cache<StreamId, (Gate, u64)>,
+    streams: Cache<StreamId, Arc<CachedGate>>,
     recordings: Cache<RecordingAccessRequest, (RecordingAccess, u64, Instant)>,
 }
 
@@ -182,16 +200,31 @@ impl Hls {
     ) -> Result<u64, ApiError> {
         let changes = self.cluster.replica.changes();
         let gate = match self.lookups.streams.get(stream) {
-            Some((gate, at)) if at == changes && (token.is_some() || gate != Gate::Unknown) => gate,
+            Some(cached) if cached.changes == changes && (token.is_some() || cached.gate != Gate::Unknown) => {
+                if cached.checked_at.elapsed() >= REFRESH_AGE && !cached.is_refreshing.swap(true, Ordering::Relaxed) {
+                    self.refresh_gate(stream.clone(), changes);
+                }
+                cached.gate
+            }
             Some(_) | None => {
                 if let Some(client) = limited {
                     self.admission.limit_viewer(RATE_LIMIT, client, self.admission.was_public(stream)).await?;
                 }
                 let gate = self.admission.gate(stream).await?;
-                self.lookups.streams.insert(stream.clone(), (gate, changes));
+                self.lookups.streams.insert(stream.clone(), CachedGate::new(gate, changes));
                 gate
             }
         };
         gate.not_before_ms(token, is_live)
+    }
+
+    fn refresh_gate(&self, stream: StreamId, changes: u64) {
+        let (admission, streams) = (self.admission.clone(), self.lookups.streams.clone());
+        tokio::spawn(async move {
+            match admission.gate(&stream).await {
+                Ok(gate) => streams.insert(stream, CachedGate::new(gate, changes)),
+                Err(_) => streams.invalidate(&stream),
+            }
+        });
     }
 }

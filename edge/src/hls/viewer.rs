@@ -1,7 +1,7 @@
 //! HLS sessions. The multivariant playlist opens one, and later requests name it by a signed viewer value that any edge can verify.
 
 use super::{
-    Ask, Hls, RECHECK_INTERVAL,
+    Ask, Hls, RECHECK_INTERVAL, REFRESH_AGE,
     access::{Media, Pass, Right},
     channel::State,
     serve::START_TIMEOUT,
@@ -28,6 +28,10 @@ use std::{
 
 /// How long after its start a session may still be unknown to control-api.
 const REPORT_TIMEOUT_SECONDS: u64 = 15;
+
+fn is_accounted_for(session: &Session) -> bool {
+    session.is_owned() || session.polling.was_listed.load(Ordering::Relaxed)
+}
 
 impl Hls {
     /// Checks that the stream is live and that the client may watch it, without opening a session.
@@ -68,6 +72,7 @@ impl Hls {
                 < RECHECK_INTERVAL
         {
             known.polling.seen_ms.store(now_ms, Ordering::Relaxed);
+            self.refresh_if_due(stream, value, known, now_ms);
             return Ok((right, Some(known.clone())));
         }
         let viewer = Box::pin(self.recheck(stream, &value, ask.client, known)).await?;
@@ -75,6 +80,26 @@ impl Hls {
         viewer.polling.checked_at.store(changes, Ordering::Relaxed);
         viewer.polling.seen_ms.store(now_ms, Ordering::Relaxed);
         Ok((right, Some(viewer)))
+    }
+
+    /// Renews a check in the background if nothing has changed. Otherwise it expires, and [`Self::recheck`] decides.
+    fn refresh_if_due(&self, stream: &StreamId, value: viewer::Viewer, session: &Arc<Session>, now_ms: u64) {
+        let checked_ms = session.polling.checked_ms.load(Ordering::Relaxed);
+        if Duration::from_millis(now_ms.saturating_sub(checked_ms)) < REFRESH_AGE
+            || session.polling.refreshed_ms.swap(checked_ms, Ordering::Relaxed) == checked_ms
+        {
+            return;
+        }
+        let (admission, stream, session) = (self.admission.clone(), stream.clone(), session.clone());
+        tokio::spawn(async move {
+            match admission.standing(&stream, &value).await {
+                Ok(Standing::Open) => session.polling.was_listed.store(true, Ordering::Relaxed),
+                Ok(Standing::Unasked) => {}
+                Ok(Standing::Unknown) if is_accounted_for(&session) => {}
+                Ok(Standing::Unknown | Standing::Ended(_)) | Err(_) => return,
+            }
+            session.polling.checked_ms.fetch_max(now_ms, Ordering::Relaxed);
+        });
     }
 
     /// Checks the session and token of a viewer value. This edge then serves the session for its owner, or owns it if nobody does.
@@ -87,12 +112,10 @@ impl Hls {
     ) -> Result<Arc<Session>, ApiError> {
         let standing = self.admission.standing(stream, value).await?;
         let now = kit::clock::unix();
-        let is_accounted_for =
-            |known: &Arc<Session>| known.is_owned() || known.polling.was_listed.load(Ordering::Relaxed);
         // Any other session that control-api does not know is reported by this edge, or ends with its token.
         let may_be_unknown = now.saturating_sub(value.minted_at) < REPORT_TIMEOUT_SECONDS
             || value.token.is_some_and(|token| token.is_preview())
-            || known.as_ref().is_some_and(is_accounted_for);
+            || known.as_deref().is_some_and(is_accounted_for);
         let owned = match standing {
             Standing::Ended(reason) if reason.is_final() => {
                 self.cluster.replica.learn_ended(value.session, reason);

@@ -27,6 +27,8 @@ pub(crate) struct Polling {
     /// The latest check of the viewer's rights, and [`crate::cluster::replica::Replica::changes`] at that time.
     pub(crate) checked_ms: AtomicU64,
     pub(crate) checked_at: AtomicU64,
+    /// The latest `checked_ms` whose renewal has been started.
+    pub(crate) refreshed_ms: AtomicU64,
     /// control-api has listed the session, so the stream's owner can see and end it.
     pub(crate) was_listed: AtomicBool,
     announced_ms: AtomicU64,
