@@ -191,3 +191,35 @@ async fn viewers_and_bitrates_become_history_also_those_that_waited_in_redis() {
     control.get(&scene.path("/history?from=yesterday"), owner).await.is_problem(400, "bad-request");
     scene.stop().await;
 }
+
+#[actix_web::test]
+async fn only_peer_routes_of_listed_edges_are_forwarded() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let scene = Scene::start("public").await;
+    let (control, listener) = (scene.control(), tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let edge =
+        json!({ "id": "e1", "listen": "x", "url": url, "version": "1", "sessions": 0, "seen_at_ms": clock::unix_ms() });
+    control.parts.ports.kv.one(Cmd::hset(keys::EDGES, "e1", edge.to_string())).await.unwrap();
+    let forward = async |edge: &str, path: &str| {
+        let request = json!({ "edge": edge, "path": path, "query": "copy=true", "ticket": "t" });
+        scene.edge.post(control, proto::internal::FORWARD_PATH, &request).await
+    };
+    forward("e2", "/healthz").await.is_problem(404, "edge-not-found");
+    forward("e1", "/internal/v1/hls/../../../metrics").await.is(400);
+    let serve = async {
+        let (mut socket, mut request) = (listener.accept().await.unwrap().0, String::new());
+        while !request.ends_with("\r\n\r\n") {
+            request.push(socket.read_u8().await.unwrap().into());
+        }
+        socket.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\n[7]").await.unwrap();
+        request
+    };
+    let (response, request) = tokio::join!(forward("e1", "/internal/v1/hls/cam/status"), serve);
+    assert_eq!(response.is(200).body, json!([7]));
+    assert!(
+        request.starts_with("GET /internal/v1/hls/cam/status?copy=true ") && request.contains("Bearer t\r"),
+        "{request}"
+    );
+    scene.stop().await;
+}

@@ -3,6 +3,7 @@
 //! Any control-api can serve a request. After a refused connection, a timeout or a 503, the next one is tried. The one
 //! that responded last is tried first.
 
+mod forward;
 mod sources;
 mod work;
 

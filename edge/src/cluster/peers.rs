@@ -1,5 +1,9 @@
 //! The other edges: which exist, whether they are reachable, and requests to them.
 
+mod detour;
+
+pub(crate) use detour::Route;
+
 use crate::{
     cluster::{control::Control, replica::Replica, srs},
     config::Region,
@@ -24,7 +28,7 @@ use std::{
     },
     time::{Duration, Instant},
 };
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 /// The response header with the id of the edge.
@@ -36,6 +40,7 @@ const NEIGHBOURS: usize = 6;
 const UNLISTED_TIMEOUT: Duration = Duration::from_secs(5);
 /// Also the timeout of a probe.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+const DETOUR_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// So many probes in a row must fail.
 const UNREACHABLE_PROBES: u32 = 5;
 /// So many probes in a row must find a peer that reaches what this edge has lost. By then the peer would have noticed a shared outage.
@@ -54,6 +59,8 @@ pub(crate) struct Peer {
     pub(crate) transcoding_jobs: Arc<[TranscodingJob]>,
     listed_at: Instant,
     failed_probes: u32,
+    /// It responded to the latest probe through control-api.
+    has_detour: bool,
     /// Consecutive probes that found it connected to Redis or control-api while this edge was not.
     connected_probes: u32,
 }
@@ -66,6 +73,11 @@ impl Peer {
 
     pub(crate) const fn is_unreachable(&self) -> bool {
         self.failed_probes >= UNREACHABLE_PROBES
+    }
+
+    /// Whether [`Peers::send`] can reach it.
+    pub(crate) const fn has_route(&self) -> bool {
+        !self.is_unreachable() || self.has_detour
     }
 
     pub(crate) const fn is_ready(&self) -> bool {
@@ -101,6 +113,10 @@ impl Peers {
 
     pub(crate) fn filter(&self, wanted: impl Fn(&Peer) -> bool) -> Vec<Peer> {
         self.known.read().values().filter(|peer| wanted(peer)).cloned().collect()
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.known.read().len()
     }
 
     pub(crate) fn by_id(&self, edge: &EdgeId) -> Option<Peer> {
@@ -143,7 +159,7 @@ impl Peers {
 
     /// Whether a placement names another edge, and that is reachable.
     pub(crate) fn reaches_publisher(&self, at: &Placement) -> bool {
-        at.edge.as_ref().is_some_and(|edge| self.known.read().get(edge).is_some_and(|peer| !peer.is_unreachable()))
+        at.edge.as_ref().is_some_and(|edge| self.known.read().get(edge).is_some_and(Peer::has_route))
     }
 
     pub(crate) fn is_control_lost(&self) -> bool {
@@ -171,9 +187,12 @@ impl Peers {
     }
 
     fn authorize(&self, request: RequestBuilder, path: &str) -> RequestBuilder {
-        let ticket = self.replica.secrets().and_then(|secrets| seal(&secrets.keyring, path, kit::clock::unix()));
         // Without the cluster secret, the peer refuses the request.
-        request.bearer_auth(ticket.unwrap_or_default())
+        request.bearer_auth(self.ticket(path).unwrap_or_default())
+    }
+
+    fn ticket(&self, path: &str) -> Option<String> {
+        seal(&self.replica.secrets()?.keyring, path, kit::clock::unix())
     }
 
     fn get_public(&self, peer: &Peer, path: &str) -> RequestBuilder {
@@ -191,8 +210,9 @@ impl Peers {
         let (mut known, listed_at) = (self.known.write(), Instant::now());
         let Some(listed) = listed else { return known.values_mut().for_each(|peer| peer.listed_at = listed_at) };
         for EdgeInfo { id, url, version, region, region_port, state, transcoding, transcoding_jobs, .. } in listed {
-            let (failed_probes, connected_probes) =
-                known.get(&id).map_or((0, 0), |peer| (peer.failed_probes, peer.connected_probes));
+            let (failed_probes, has_detour, connected_probes) = known
+                .get(&id)
+                .map_or((0, false, 0), |peer| (peer.failed_probes, peer.has_detour, peer.connected_probes));
             let (draining, transcoding_jobs) = (state == EdgeState::Draining, transcoding_jobs.into());
             known.insert(
                 id.clone(),
@@ -207,6 +227,7 @@ impl Peers {
                     transcoding_jobs,
                     listed_at,
                     failed_probes,
+                    has_detour,
                     connected_probes,
                 },
             );
@@ -250,11 +271,16 @@ impl Peers {
     async fn probe(&self, peer: &Peer) {
         let lost = self.lost_dependency();
         let path = format!("/readyz?only=edge,{}", lost.unwrap_or("redis"));
-        let response = self.get_public(peer, &path).timeout(PROBE_INTERVAL).send().await;
+        let detour = async {
+            peer.failed_probes > 0
+                && matches!(timeout(DETOUR_PROBE_TIMEOUT, self.detour(peer, "/healthz", None)).await, Ok(Some(_)))
+        };
+        let (response, has_detour) = tokio::join!(self.get_public(peer, &path).timeout(PROBE_INTERVAL).send(), detour);
         let status = response.ok().filter(|response| is_from(response, peer)).map(|response| response.status());
         let is_better = lost.is_some() && status.is_some_and(|status| status.is_success());
         let mut known = self.known.write();
         let Some(peer) = known.get_mut(&peer.id) else { return };
+        peer.has_detour = has_detour;
         peer.connected_probes = if is_better { peer.connected_probes.saturating_add(1) } else { 0 };
         peer.failed_probes = if status.is_some() { 0 } else { peer.failed_probes.saturating_add(1) };
         if peer.failed_probes == UNREACHABLE_PROBES {

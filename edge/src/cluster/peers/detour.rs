@@ -1,0 +1,110 @@
+//! A request that another edge does not answer is repeated through control-api, which reaches every edge. Two edges that are cut from each
+//! other thus keep one HLS packager, and still share derived tracks.
+
+use super::{Peer, Peers, is_from};
+use proto::{EdgeId, internal::ForwardRequest};
+use reqwest::Response;
+use serde::Serialize;
+use std::{pin::pin, sync::Arc, time::Duration};
+use tokio::time::{sleep, timeout};
+
+/// The direct request's head start, and the same for a peer that has just failed to respond.
+const HEDGE_DELAY: Duration = Duration::from_millis(500);
+const SUSPECT_HEDGE_DELAY: Duration = Duration::from_millis(50);
+/// How long the detour may still take once the direct request has failed.
+const FALLBACK_TIMEOUT: Duration = Duration::from_millis(250);
+/// How often a subscription may leave its detour. On a lossy link, each attempt can stall it.
+const RETURN_INTERVAL: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Route {
+    Direct,
+    Detour,
+}
+
+impl Peers {
+    /// Sends a GET request with a ticket, by whichever route responds. The caller sets the timeout.
+    pub(crate) async fn send(
+        &self,
+        peer: &Peer,
+        path: &str,
+        query: impl Serialize,
+    ) -> reqwest::Result<(Response, Route)> {
+        let request = self.get(peer, path).query(&query).build()?;
+        let detour = Box::pin(self.detour(peer, path, request.url().query().map(str::to_owned)));
+        let delay = if peer.failed_probes > 0 { SUSPECT_HEDGE_DELAY } else { HEDGE_DELAY };
+        race(self.http.execute(request), delay, detour).await
+    }
+
+    /// `None` unless the peer itself responds. Another region has its own [`crate::subscription::link`].
+    pub(super) async fn detour(&self, peer: &Peer, path: &str, query: Option<String>) -> Option<Response> {
+        let ticket = self.ticket(path).filter(|_| !self.is_far(peer))?;
+        for request in
+            self.control.forwards(&ForwardRequest { edge: peer.id.clone(), path: path.to_owned(), query, ticket })
+        {
+            if let Some(response) = request.send().await.ok().filter(|response| is_from(response, peer)) {
+                return Some(response);
+            }
+        }
+        None
+    }
+
+    /// Returns when a subscription should leave its detour.
+    pub(crate) async fn until_direct(self: Arc<Self>, edge: EdgeId) {
+        loop {
+            sleep(RETURN_INTERVAL).await;
+            if self.by_id(&edge).is_none_or(|peer| peer.failed_probes == 0) {
+                return;
+            }
+        }
+    }
+}
+
+/// Starts `detour` after `delay`, or when `direct` fails. The error is that of `direct`.
+async fn race<T, E>(
+    direct: impl Future<Output = Result<T, E>>,
+    delay: Duration,
+    detour: impl Future<Output = Option<T>>,
+) -> Result<(T, Route), E> {
+    let (mut direct, mut detour) = (pin!(direct), pin!(detour));
+    let hedge = async {
+        sleep(delay).await;
+        detour.as_mut().await
+    };
+    tokio::select! {
+        biased;
+        result = &mut direct => match result {
+            Ok(response) => Ok((response, Route::Direct)),
+            Err(error) => Ok((timeout(FALLBACK_TIMEOUT, detour).await.ok().flatten().ok_or(error)?, Route::Detour)),
+        },
+        response = hedge => match response {
+            Some(response) => Ok((response, Route::Detour)),
+            None => Ok((direct.await?, Route::Direct)),
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn after<T>(ms: u64, value: T) -> T {
+        sleep(Duration::from_millis(ms)).await;
+        value
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_detour_is_used_only_if_the_direct_request_is_late_or_fails() {
+        for (direct, detour, expected) in [
+            (after(400, Ok(())), after(1, Some(())), (Ok(Route::Direct), 400)),
+            (after(900, Ok(())), after(1, None), (Ok(Route::Direct), 900)),
+            (after(900, Err(())), after(1, Some(())), (Ok(Route::Detour), 501)),
+            (after(1, Err(())), after(1, Some(())), (Ok(Route::Detour), 2)),
+            (after(1, Err(())), after(900, Some(())), (Err(()), 251)),
+        ] {
+            let started = tokio::time::Instant::now();
+            let route = race(direct, HEDGE_DELAY, detour).await.map(|((), route)| route);
+            assert_eq!((route, started.elapsed().as_millis()), expected);
+        }
+    }
+}
