@@ -291,7 +291,7 @@ impl Background {
         let Services { config, cluster, broker, signaling, gateway, .. } = &***services;
         let Cluster { kv, replica, metrics, control, .. } = &**cluster;
         let Upstream { keeper, srs, prober, transcoder, .. } = &*broker.upstream;
-        let Inboxes { unknown, connected, silent, .. } = self.inboxes;
+        let Inboxes { unknown, progress, silent, .. } = self.inboxes;
         let mut tasks = Tasks::default();
         let stop = tasks.token();
         let mut feed = Feed::new(&cluster.edge, kv.clone(), replica.clone(), Arc::new(keeper.clone()), metrics.clone());
@@ -331,7 +331,7 @@ impl Background {
         });
         tasks.spawn("traffic", reports::traffic(cluster.clone(), gateway.metrics().clone(), stop.clone()));
         tasks.spawn("viewers", reports::viewers(cluster.clone(), stop.clone()));
-        tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, connected, stop.clone()));
+        tasks.spawn("webrtc handover", signaling.clone().run_handover(unknown, progress, stop.clone()));
         tasks.spawn("outputs", outputs::run(config.clone(), cluster.clone(), broker.clone(), stop.clone()));
         tasks.spawn("transcoder", transcoder.clone().run(stop.clone()));
         tasks.spawn("registration", reports::registration(transcoder.clone(), config.clone(), address, stop));

@@ -108,6 +108,11 @@ pub fn webrtc_session(session: &SessionId) -> String {
     format!("ks:webrtc:{session}")
 }
 
+/// The one edge that responds to the ICE checks of a [`webrtc_session`] while its client connects.
+pub fn webrtc_edge(session: &SessionId) -> String {
+    format!("ks:webrtc-edge:{session}")
+}
+
 /// How long a [`webrtc_session`] is kept, in seconds: clients come at once, or not at all.
 pub const DESCRIPTION_TTL_SECONDS: u64 = 60;
 

@@ -77,16 +77,23 @@ use tokio_util::sync::CancellationToken;
 /// The limit on data threads. Each serves several Gbit/s.
 const THREADS_MAX: usize = 16;
 const THREADS_PER_HANDSHAKE_THREAD: usize = 4;
-/// The capacity of each of the [`Inboxes`].
+/// The limit on sessions or nodes in each of the [`Inboxes`].
 const WAITING_MAX: usize = 1_024;
+
+/// How far a client has come at this edge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Milestone {
+    FirstCheck,
+    /// DTLS has completed.
+    Connected,
+}
 
 /// Events from the data threads.
 #[derive(Debug)]
 pub(crate) struct Inboxes {
     /// Sessions whose offer another edge has answered.
     pub(crate) unknown: mpsc::Receiver<SessionId>,
-    /// Sessions that have completed DTLS.
-    pub(crate) connected: mpsc::Receiver<SessionId>,
+    pub(crate) progress: mpsc::Receiver<(SessionId, Milestone)>,
     /// Media nodes that do not respond to ICE checks.
     pub(crate) silent: mpsc::Receiver<Run>,
     /// Gets the arrival times of nodes' packets.
@@ -134,10 +141,10 @@ impl Gateway {
         let certificate = Certificate::generate().map_err(io::Error::other)?;
         let encoded = description::encode(&certificate.to_der().map_err(io::Error::other)?);
         let (adopt, unknown) = mpsc::channel(WAITING_MAX);
-        let (secured, connected) = mpsc::channel(WAITING_MAX);
+        let (milestones, progress) = mpsc::channel(2 * WAITING_MAX);
         let (silent, silent_nodes) = mpsc::channel(WAITING_MAX);
         let activity = NodeActivity::default();
-        let registry = Arc::new(Registry::new(replica, metrics, adopt, secured));
+        let registry = Arc::new(Registry::new(replica, metrics, adopt, milestones));
         let (polls, wakers): (Vec<_>, Vec<_>) =
             (0..count).map(|_| Thread::poll()).collect::<io::Result<Vec<_>>>()?.into_iter().unzip();
         let inboxes = registry.open(wakers);
@@ -166,7 +173,7 @@ impl Gateway {
             threads: Mutex::new(threads),
             hasher: RandomState::new(),
         };
-        Ok((Arc::new(gateway), Inboxes { unknown, connected, silent: silent_nodes, activity }))
+        Ok((Arc::new(gateway), Inboxes { unknown, progress, silent: silent_nodes, activity }))
     }
 
     pub(crate) fn metrics(&self) -> &WebrtcMetrics {
@@ -216,6 +223,7 @@ impl Gateway {
             asked_ms: record.opened_ms,
             backup: false,
             rendition: None,
+            resumes: false,
             audio_track: 0,
             bounds: Bounds::default(),
             fingerprints: offer.fingerprints().to_vec(),
@@ -259,6 +267,7 @@ impl Gateway {
                     feed,
                     formats: [audio.zip(Some(core::Ssrc(audio_ssrc))), video.zip(Some(core::Ssrc(video_ssrc)))].into(),
                     pinned: rendition,
+                    resumes: description.resumes,
                 }
             }
         };
@@ -277,6 +286,11 @@ impl Gateway {
     /// Closes a session's connection at once.
     pub(crate) fn cut(&self, session: &Session) {
         self.registry.cut(session);
+    }
+
+    /// Leaves a session to another edge, unless its client has completed DTLS here.
+    pub(crate) fn abandon(&self, session: &Session) {
+        self.registry.abandon(session);
     }
 
     /// The offer to a media node, and the SSRCs that a push will use.

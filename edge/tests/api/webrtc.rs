@@ -138,6 +138,22 @@ async fn another_edge_goes_on_with_a_session_whose_answer_this_one_gave() {
 }
 
 #[actix_web::test]
+async fn an_edge_leaves_a_session_that_another_has_claimed_and_does_not_end_it() {
+    let (world, opened) = published().await;
+    let client = Client::of(&opened).await;
+    let claim = proto::keys::webrtc_edge(&ice::read_ufrag(&client.ufrag).unwrap());
+    world.truth.redis(&["SET", &claim, "another-edge"]);
+    let is_answered = || async {
+        client.check(1, true).await;
+        client.hears().await
+    };
+    until("it stops responding", || async { !is_answered().await && dropped(&world, "unknown").await > 1 }).await;
+    assert_eq!((connections(&world).await, world.node().held().len()), (0, 1));
+    world.truth.redis(&["DEL", &claim]);
+    until("it takes over when the claim has expired", is_answered).await;
+}
+
+#[actix_web::test]
 async fn an_ipv6_client_gets_its_own_address() {
     let world = World::with(1, &[("EDGE_RTC_LISTEN", "[::1]:0")]).await;
     let client = Client::of(&world.publish().await).await;

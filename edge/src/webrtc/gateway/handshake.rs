@@ -118,7 +118,7 @@ fn look(registry: &Registry, all: &mut HashMap<Owner, Pending>) {
     for (owner, Pending { connection, .. }) in all.extract_if(|_, pending| now >= pending.until) {
         let Some(alert) = connection.close() else {
             tracing::debug!("a handshake took too long");
-            registry.tell(owner.thread, Command::Closed(owner.number));
+            registry.tell(owner.thread, Command::Abandon(owner.number));
             continue;
         };
         registry.tell(owner.thread, Command::Established(owner.number, alert));

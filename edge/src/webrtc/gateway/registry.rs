@@ -1,6 +1,7 @@
 //! State that the threads share: their inboxes, and the lookup of the thread that owns a session.
 
 use super::{
+    Milestone,
     core::{Check, Drop, Mono, Path, Ssrc},
     dtls::Terms,
     ice::NodeLink,
@@ -48,7 +49,7 @@ const UNKNOWN_CHECKS: Rate = Rate::per_second(5_000, 5_000);
 
 pub(super) enum Media {
     /// The viewer's feed, and each track's format and SSRC.
-    Play { feed: FeedId, formats: media::PerTrack<Option<(Format, Ssrc)>>, pinned: Option<Rendition> },
+    Play { feed: FeedId, formats: media::PerTrack<Option<(Format, Ssrc)>>, pinned: Option<Rendition>, resumes: bool },
     /// The publisher's formats, and its node unless it is a standby.
     Publish { formats: [Option<Format>; 2], upload: Option<Box<NodeLink>>, side: tokio::sync::mpsc::Sender<SidePacket> },
 }
@@ -96,6 +97,8 @@ pub(super) enum Command {
     Established(u64, Box<[u8]>),
     /// DTLS has failed or closed.
     Closed(u64),
+    /// DTLS has timed out, or another edge has the session.
+    Abandon(u64),
     /// The session has ended.
     End(u64),
     /// Adds a pull to a feed.
@@ -157,7 +160,7 @@ pub(super) struct Registry {
     pub(super) metrics: WebrtcMetrics,
     inboxes: OnceLock<Vec<Inbox>>,
     adopt: mpsc::Sender<SessionId>,
-    connected: mpsc::Sender<SessionId>,
+    progress: mpsc::Sender<(SessionId, Milestone)>,
     next: AtomicU64,
     stopping: AtomicBool,
 }
@@ -169,7 +172,7 @@ impl Registry {
         replica: Replica,
         metrics: WebrtcMetrics,
         adopt: mpsc::Sender<SessionId>,
-        connected: mpsc::Sender<SessionId>,
+        progress: mpsc::Sender<(SessionId, Milestone)>,
     ) -> Self {
         Self {
             started: Instant::now(),
@@ -181,7 +184,7 @@ impl Registry {
             metrics,
             inboxes: OnceLock::new(),
             adopt,
-            connected,
+            progress,
             next: AtomicU64::new(1),
             stopping: AtomicBool::new(false),
         }
@@ -239,8 +242,18 @@ impl Registry {
         if !session.is_publisher() {
             self.replica.sessions.report_start(session);
         }
-        if self.connected.try_send(session.id()).is_err() {
+        self.report(session, Milestone::Connected);
+    }
+
+    fn report(&self, session: &Session, milestone: Milestone) {
+        if self.progress.try_send((session.id(), milestone)).is_err() {
             self.metrics.overloads.inc();
+        }
+    }
+
+    pub(super) fn abandon(&self, session: &Session) {
+        if let Some(Slot::Held(owner, _)) = Slot::of(session).as_deref() {
+            self.tell(owner.thread, Command::Abandon(owner.number));
         }
     }
 
@@ -302,6 +315,7 @@ impl Registry {
         let Slot::Expected(expected) = std::mem::replace(&mut *slot, Slot::Held(owner, key)) else {
             return Err(Drop::Over);
         };
+        self.report(&session, Milestone::FirstCheck);
         Ok(Found::New(expected, owner))
     }
 

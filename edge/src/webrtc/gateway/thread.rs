@@ -285,8 +285,9 @@ impl Thread {
                 }
             }
             Command::Closed(number) | Command::End(number) => self.close(number),
+            Command::Abandon(number) => self.abandon(now, number),
             Command::Pull(feed, link) => self.pull(now, feed, &link),
-            Command::Upload(number, link) => self.upload(now, number, &link),
+            Command::Upload(number, link) => self.upload(now, number, link),
             Command::EndFeed(feed) => self.end_feed(feed),
             Command::Subscribe(feed, thread) => self.subscribe(now, feed, thread),
             Command::Unsubscribe(feed, thread) => {
@@ -363,8 +364,9 @@ impl Thread {
                 if client.lease.session.is_publisher() {
                     self.feeds.remove(&peer.feed);
                 }
-                if let Some(upload) = peer.partner {
-                    self.close(upload);
+                peer.partner.into_iter().for_each(|upload| self.close(upload));
+                if client.is_abandoned {
+                    client.lease.detach();
                 }
             }
             End::Node(node) => {

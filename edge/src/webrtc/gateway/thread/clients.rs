@@ -112,20 +112,19 @@ impl Thread {
     fn join(&mut self, now: Mono, owner: Owner, expected: Expected) {
         let Expected { lease, key, terms, media } = expected;
         self.registry.metrics.of(lease.session.role).inc();
-        let (flow, feed, partner) = match media {
-            Media::Play { feed, formats, pinned } => {
+        let (flow, feed, upload) = match media {
+            Media::Play { feed, formats, pinned, resumes } => {
                 let not_before =
                     Some(lease.session.bounds.not_before_ms).filter(|unix_ms| *unix_ms > 0).map(|unix_ms| {
                         (now + std::time::Duration::from_millis(unix_ms)).saturating_sub(kit::clock::since_epoch())
                     });
-                (Flow::Out(Sender::Viewer(ViewerSender::new(formats, pinned, not_before))), feed, None)
+                (Flow::Out(Sender::Viewer(ViewerSender::new(formats, pinned, not_before, resumes))), feed, None)
             }
             Media::Publish { formats, upload, side } => {
                 // A publisher's feed is not shared with other threads.
                 let feed = FeedId { thread: self.number, number: owner.number };
                 self.feed(now, feed);
-                let partner = upload.and_then(|link| self.connect_upload(now, feed, &link, owner.number));
-                (Flow::In(Box::new(Intake::new(formats, true).with_side(side))), feed, partner)
+                (Flow::In(Box::new(Intake::new(formats, true).with_side(side))), feed, upload)
             }
         };
         let client = Client {
@@ -134,11 +133,14 @@ impl Thread {
             paths: Paths::new(now),
             outboxes: Vec::new(),
             terms: Some(terms),
+            upload,
+            is_abandoned: false,
             close_alert: None,
             closing_until: None,
         };
         let (consent_ends, end) = (client.consent_ends(now), End::Client(Box::new(client)));
-        self.peers.insert(owner.number, Peer { end, flow, feed, destination: None, keys: None, partner, consent_ends });
+        self.peers
+            .insert(owner.number, Peer { end, flow, feed, destination: None, keys: None, partner: None, consent_ends });
     }
 
     /// Responds to a verified check, which may select its path.
@@ -194,7 +196,22 @@ impl Thread {
         let (feed, sends) = (peer.feed, matches!(peer.flow, Flow::Out(_)));
         if sends {
             self.watch(now, feed, number);
+        } else if let End::Client(client) = &mut peer.end
+            && let Some(link) = client.upload.take()
+        {
+            self.upload(now, number, link);
         }
+    }
+
+    /// Closes a connection that has not completed DTLS, without ending its session.
+    pub(super) fn abandon(&mut self, now: Mono, number: u64) {
+        let Some(peer) = self.peers.get_mut(&number).filter(|peer| peer.keys.is_none()) else { return };
+        if let End::Client(client) = &mut peer.end {
+            client.is_abandoned = true;
+        }
+        self.close(number);
+        // The client gives up a TCP candidate as soon as its connection closes.
+        self.sweep_at = now;
     }
 
     pub(super) fn rtp(&mut self, now: Mono, number: u64, from: Path, bytes: &mut [u8]) -> Result<(), Drop> {

@@ -31,17 +31,21 @@ impl Thread {
     }
 
     /// Opens a publisher's push.
-    pub(super) fn connect_upload(&mut self, now: Mono, feed: FeedId, link: &NodeLink, client: u64) -> Option<u64> {
+    fn connect_upload(&mut self, now: Mono, feed: FeedId, link: &NodeLink, client: u64) -> Option<u64> {
         let [audio, video] = link.to.sources;
         let formats = [(NODE_AUDIO, audio), (NODE_VIDEO, video)].map(|(format, source)| Some((format, Ssrc(source?))));
         self.connect(now, feed, link, Flow::Out(Sender::Node(Box::new(NodeSender::new(formats.into())))), Some(client))
     }
 
-    /// Moves a publisher's push to another node.
-    pub(super) fn upload(&mut self, now: Mono, client: u64, link: &NodeLink) {
+    /// Opens a publisher's push or moves it to another node, once the publisher has completed DTLS.
+    pub(super) fn upload(&mut self, now: Mono, client: u64, link: Box<NodeLink>) {
         let Some(peer) = self.peers.get_mut(&client) else { return };
+        if let (End::Client(client), None) = (&mut peer.end, &peer.keys) {
+            client.upload = Some(link);
+            return;
+        }
         let (feed, before) = (peer.feed, peer.partner.take());
-        let upload = self.connect_upload(now, feed, link, client);
+        let upload = self.connect_upload(now, feed, &link, client);
         if let Some(peer) = self.peers.get_mut(&client) {
             peer.partner = upload;
         }

@@ -5,7 +5,7 @@ use crate::{
     webrtc::gateway::{
         core::{CONSENT, Mono, Path, Paths, Peer as Address},
         dtls::Terms,
-        ice::Node,
+        ice::{Node, NodeLink},
         ids::FeedId,
         intake::Intake,
         outbox::Outbox,
@@ -37,6 +37,10 @@ pub(super) struct Client {
     pub(super) outboxes: Vec<(u64, Arc<Outbox>)>,
     /// The DTLS parameters, until the handshake begins.
     pub(super) terms: Option<Terms>,
+    /// A publisher's node, until DTLS has completed. The node takes media only from the last edge that connects to it.
+    pub(super) upload: Option<Box<NodeLink>>,
+    /// The session outlives this connection, because the client may be connected to another edge.
+    pub(super) is_abandoned: bool,
     /// Its `close_notify`, once the DTLS state has been dropped.
     pub(super) close_alert: Option<Box<[u8]>>,
     /// After a DTLS alert, the connection closes at this time unless something authentic arrives.
