@@ -5,6 +5,8 @@ import { createStream, newKey, open, plays, register } from "./browser.mjs";
 
 const INPUT = "-v error -nostdin -re -f lavfi -i testsrc2=s=320x180:r=30 -f lavfi -i sine -t 300";
 const OUTPUT = "-c:v libx264 -preset ultrafast -g 120 -c:a aac -f flv";
+/** Without a GPU, scaling two videos up takes a whole core. */
+const SMALL = { viewport: { width: 360, height: 400 } };
 const SIGNALS = ["SIGSTOP", "SIGSTOP", "SIGSTOP", "SIGKILL", "SIGKILL", "SIGKILL"];
 /** The load balancer chooses the edge, and a killed one takes seconds to return. */
 const JOINS_MAX = 40;
@@ -20,7 +22,7 @@ export async function crash({ browser, base, said, step, edges }) {
   const ffmpeg = spawn("ffmpeg", [...`${INPUT} ${OUTPUT}`.split(" "), url], { stdio: "ignore" });
   ffmpeg.on("error", (cause) => said.push(String(cause)));
   try {
-    const viewers = { webrtc: await open(browser, said), hls: await open(browser, said) };
+    const viewers = { webrtc: await open(browser, said, SMALL), hls: await open(browser, said, SMALL) };
     await viewers.hls.addInitScript(() => delete window.RTCPeerConnection);
     const pages = Object.values(viewers);
     const freezesMs = [];

@@ -39,11 +39,26 @@ use serde::{Deserialize, Serialize};
 /// The session's id as control-api lists it, so that a publisher knows its own broadcasts among a stream's.
 const SESSION: header::HeaderName = header::HeaderName::from_static("x-keystone-session");
 
-/// The URL of a publisher's own session before this one, which makes way at once. The last segment is enough, and all that is read.
+/// The URL of the client's previous session, of which only the last segment is read. A publisher evicts that session, and a viewer may start at an
+/// older keyframe.
 const REPLACES: header::HeaderName = header::HeaderName::from_static("x-keystone-replaces");
 
 /// The session's edge is draining, so its client should open a new session and then end this one.
 const DRAINING: header::HeaderName = header::HeaderName::from_static("x-keystone-draining");
+
+/// After this many milliseconds without a packet, a viewer should try another edge.
+const SILENCE_TIMEOUT: header::HeaderName = header::HeaderName::from_static("x-keystone-silence-timeout");
+/// The minimum exceeds the longest time between keepalives.
+const SILENCE_TIMEOUT_MIN_MS: usize = 170;
+const SILENCE_TIMEOUT_MAX_MS: usize = 750;
+/// Each viewer gets a longer timeout than the previous one, so that they reach the other edges at this rate.
+const FAILOVERS_PER_MS: usize = 2;
+
+/// `None` if there is no other edge.
+fn silence_timeout_ms(peers: usize, connections: usize) -> Option<usize> {
+    let spread = connections.checked_div(peers * FAILOVERS_PER_MS)?;
+    Some(SILENCE_TIMEOUT_MIN_MS + spread % (SILENCE_TIMEOUT_MAX_MS - SILENCE_TIMEOUT_MIN_MS))
+}
 
 /// WHIP or WHEP. 201 with answer, `Location` and `ETag`; 409 with `Retry-After` while nobody publishes what is to be played; problems: docs/errors.md.
 pub(super) async fn post(
@@ -101,6 +116,9 @@ async fn open(req: &HttpRequest, body: web::Payload, services: &Services, wanted
     check_site(req, services, &wanted).await?;
     let before = req.headers().get(REPLACES).and_then(|url| url.to_str().ok()?.rsplit('/').next());
     let replaces = before.and_then(|handle| services.signaling.replaced(&wanted, handle));
+    let silence_timeout =
+        silence_timeout_ms(services.cluster.peers.count(), services.cluster.replica.sessions.connections())
+            .filter(|_| wanted.role == Role::Play);
     let Opened { handle, answer, session, .. } =
         services.signaling.open(SessionRequest { replaces, ..wanted }, offer).await?;
     let mut created = HttpResponse::Created();
@@ -110,6 +128,9 @@ async fn open(req: &HttpRequest, body: web::Payload, services: &Services, wanted
     created.insert_header((header::CACHE_CONTROL, "no-store"));
     created.insert_header((SESSION, session.to_string()));
     created.insert_header(("accept-patch", FRAGMENT));
+    if let Some(millis) = silence_timeout {
+        created.insert_header((SILENCE_TIMEOUT, millis));
+    }
     for link in services.config.turn.iter().flat_map(|turn| turn.links(session, kit::clock::unix())) {
         created.append_header((header::LINK, link));
     }
@@ -271,4 +292,17 @@ pub(super) async fn delete(req: HttpRequest, path: web::Path<String>, services: 
     let handle = services.signaling.session(&path, request::bearer(&req)?.as_deref()).await?;
     services.signaling.delete(&handle, stalled_ms).await?;
     Ok(HttpResponse::Ok().finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn silence_timeouts_spread_an_audience_and_need_another_edge() {
+        assert_eq!([0, 500, 1_000].map(|viewers| silence_timeout_ms(1, viewers)), [170, 420, 670].map(Some));
+        assert_eq!(silence_timeout_ms(5, 1_000), Some(270));
+        assert!((0..10_000).all(|viewers| silence_timeout_ms(1, viewers) < Some(750)));
+        assert_eq!(silence_timeout_ms(0, 1_000), None);
+    }
 }

@@ -134,7 +134,7 @@ impl Signaling {
         let mut description = gateway.describe(sealed.clone(), &grant.record, offer, (&answer, sources), link);
         (description.backup, description.rendition) = (grant.request.backup, grant.request.rendition);
         description.audio_track = WhepFeed::resolve(&self.webrtc, &grant.stream, grant.request.audio).await;
-        description.bounds = grant.bounds;
+        (description.bounds, description.resumes) = (grant.bounds, grant.request.replaces.is_some());
         self.share(handle.session, &description, &secrets).await;
         let token = grant.commit();
         let session = self.expect(handle, description, false).await?;

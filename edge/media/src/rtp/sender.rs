@@ -3,7 +3,11 @@
 //! An SRTP index must never be used for two different packets. Media indexes only grow, and each [`Span`] of them is tied to one rendition for good.
 //! Whatever is sent again goes on the RTX stream under a new index. Without RTX it is repeated byte for byte, and so carries no transport-wide number.
 
-use super::{Packet, Stream, Video, renditions::PACKET_OVERHEAD, stream::START_AGE_MAX};
+use super::{
+    Packet, Stream, Video,
+    renditions::PACKET_OVERHEAD,
+    stream::{RESUME_AGE_MAX, START_AGE_MAX},
+};
 use crate::{
     MediaTime, TrackKind,
     select::{Congestion, Controller, Estimator, Report, Throttle},
@@ -42,6 +46,8 @@ pub struct SenderOptions {
     pub pinned: Option<Rendition>,
     /// Video starts at a keyframe that arrived at this time or later.
     pub not_before: Option<Duration>,
+    /// The viewer continues a broken session, so it may start at an older keyframe.
+    pub resumes: bool,
 }
 
 /// A packet to encrypt.
@@ -225,7 +231,8 @@ impl Sender {
             return None;
         }
         let stream = video.stream(rendition)?;
-        let first = stream.viewer_start(TrackKind::Video)?;
+        let is_resuming = self.options.resumes && self.span.is_none();
+        let first = stream.video_start(if is_resuming { RESUME_AGE_MAX } else { START_AGE_MAX })?;
         let keyframe = stream.frame(TrackKind::Video, first)?;
         if self.options.not_before.is_some_and(|earliest| stream.arrival(keyframe) < Some(earliest.into())) {
             return None;

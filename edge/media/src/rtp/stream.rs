@@ -14,6 +14,8 @@ const PACKETS_MAX: u64 = 4_096;
 /// A viewer starts at the newest keyframe unless more than this has followed, which would take too long to catch up with.
 pub(super) const START_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(super) const START_AGE_MAX: MediaTime = ms(2_000);
+/// The same for a viewer who continues a broken session, and has a frozen picture until then.
+pub(super) const RESUME_AGE_MAX: MediaTime = ms(5_000);
 /// Repeats, and frames that are this far apart and this small, show a still screen. Its next keyframe may be far off, so viewers start at an older one.
 const STILL_STEP_MIN: MediaTime = ms(95);
 const STILL_FRAME_LEN_MAX: usize = 64;
@@ -229,9 +231,13 @@ impl Stream {
         if track == TrackKind::Audio {
             return self.sequences(track).next_back().map(|newest| newest + 1);
         }
+        self.video_start(START_AGE_MAX)
+    }
+
+    pub(super) fn video_start(&self, age_max: MediaTime) -> Option<u64> {
         let keyframe = self.keyframes().next()?;
         let age = self.buffer.age(keyframe);
-        let is_recent = age <= START_AGE_MAX || (self.is_still && age <= STILL_AGE_MAX);
+        let is_recent = age <= age_max || (self.is_still && age <= STILL_AGE_MAX);
         (is_recent && self.gop_bytes <= START_BYTES_MAX).then_some(keyframe.payload.first)
     }
 

@@ -30,6 +30,9 @@ pub(crate) struct Description {
     /// The rendition that a viewer has chosen.
     #[serde(default)]
     pub(crate) rendition: Option<Rendition>,
+    /// The viewer continues a broken session.
+    #[serde(default)]
+    pub(crate) resumes: bool,
     /// The index of its audio track.
     #[serde(default)]
     pub(crate) audio_track: u8,

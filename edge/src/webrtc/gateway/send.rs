@@ -22,8 +22,9 @@ use proto::wire::rtcp::Nack;
 use std::{ops::Range, time::Duration};
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// Sender reports are this frequent while no media flows, because `keystone-rtc` leaves an edge that sends nothing.
-const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(230);
+/// Sender reports are this frequent while no media flows, because `keystone-rtc` leaves an edge that sends nothing. They go out with a
+/// feed's second idle pass, so a stream with audio or at least 10 fps needs none.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(95);
 
 /// Where a receiver's packets go.
 pub(super) struct Link<'a> {

@@ -42,10 +42,10 @@ impl Signaling {
         if self.is_running(&handle).await? { Ok(handle) } else { Err(ApiError::SessionNotFound) }
     }
 
-    /// The session that a handle names, if the requesting publisher may replace it.
+    /// The session that a handle names, if the requesting client may replace it.
     pub(crate) fn replaced(&self, request: &SessionRequest, text: &str) -> Option<SessionId> {
         let handle = self.open_handle(text).ok()?;
-        let matches = handle.role == Role::Publish && request.role == Role::Publish && handle.stream == request.stream;
+        let matches = handle.role == request.role && handle.stream == request.stream;
         matches.then_some(handle.session)
     }
 

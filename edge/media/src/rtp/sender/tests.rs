@@ -65,7 +65,13 @@ impl World {
             renditions: Renditions::default(),
             packetizers: Default::default(),
             stopped: [false; 3],
-            sender: Sender::new(SenderOptions { first_index: 65_000, rtx, transport_wide, pinned, not_before: None }),
+            sender: Sender::new(SenderOptions {
+                first_index: 65_000,
+                rtx,
+                transport_wide,
+                pinned,
+                ..SenderOptions::default()
+            }),
             link_free_at: 0,
             offered: 0,
             dropped: 0,

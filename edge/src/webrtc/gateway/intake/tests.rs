@@ -63,7 +63,7 @@ impl Relay {
                 Sender::Node(Box::new(NodeSender::new([Some((AUDIO, Ssrc(1))), Some((VIDEO, Ssrc(2)))].into())))
             } else {
                 let tracks = [format(AUDIO, None).zip(Some(Ssrc(1))), format(VIDEO, None).zip(Some(Ssrc(2)))];
-                Sender::Viewer(ViewerSender::new(tracks.into(), None, None))
+                Sender::Viewer(ViewerSender::new(tracks.into(), None, None, false))
             },
             batch: SendQueue::default(),
             destination: Destination::Udp { socket: Arc::new(Udp::node(to).unwrap()), to, from: None },

@@ -68,6 +68,7 @@ impl ViewerSender {
         tracks: PerTrack<Option<(Format, Ssrc)>>,
         pinned: Option<Rendition>,
         not_before: Option<Mono>,
+        resumes: bool,
     ) -> Self {
         let audio = tracks.audio.map(|(format, ssrc)| AudioTrack {
             rtp: RtpSender::new(&format, ssrc),
@@ -77,7 +78,8 @@ impl ViewerSender {
         });
         let video = tracks.video.map(|(format, ssrc)| {
             let (rtx, transport_wide) = (format.retransmission.is_some(), format.transport_wide.is_some());
-            let options = SenderOptions { first_index: first_sequence().0, rtx, transport_wide, pinned, not_before };
+            let options =
+                SenderOptions { first_index: first_sequence().0, rtx, transport_wide, pinned, not_before, resumes };
             VideoTrack { rtp: RtpSender::new(&format, ssrc), selector: Selector::new(options) }
         });
         Self {
