@@ -6,6 +6,8 @@ mod conversion;
 mod flv;
 mod paced;
 mod publishing;
+mod push;
+mod readmission;
 
 pub(crate) use flv::FlvInput;
 pub(crate) use paced::{MediaInput, PacedEncoder};
@@ -93,6 +95,12 @@ impl Ingest {
             started: Instant::now(),
             reported_at: Duration::ZERO,
         }
+    }
+
+    /// Reports to another session from now on.
+    pub(crate) fn set_session(&mut self, session: Arc<Session>) {
+        self.conversion.set_session(session.clone());
+        self.session = session;
     }
 
     /// Turns pacing on, and lets the first frames wait for these tracks.

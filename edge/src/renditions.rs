@@ -171,6 +171,8 @@ impl Renditions {
         let (derived, policy) = (Arc::new(Derived::new(upstream.cluster.clone(), buffer)), transcoder.policy(stream));
         *self.derived.lock() = Arc::downgrade(&derived);
         let (mut reader, mut policy_changes) = (derived.reader(Selection::MainVideo), policy.subscribe());
+        // A twin replays enough to be inspected at once.
+        reader.rewind();
         let (context, mut slots) =
             (Context { transcoder, derived, stream: stream.id().clone(), policy }, <[Slot; 2]>::default());
         let (mut inspected, mut inspector, mut has_own_ladder) = (None, Box::<Inspector>::default(), false);

@@ -7,6 +7,7 @@
 mod hls;
 mod outbox;
 mod probe;
+mod redundancy;
 mod session;
 mod traffic;
 
@@ -128,9 +129,14 @@ impl Sessions {
         self.table.lock().rows.values().filter(|session| wanted(session)).cloned().collect()
     }
 
-    pub(crate) fn is_full(&self) -> bool {
+    /// The number of sessions other than HLS.
+    pub(crate) fn connections(&self) -> usize {
         let table = self.table.lock();
-        table.rows.len() - table.hls_count >= CONNECTIONS_MAX
+        table.rows.len() - table.hls_count
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.connections() >= CONNECTIONS_MAX
     }
 
     /// The bytes sent to each stream's viewers since the previous call, and how many viewers got any.

@@ -20,7 +20,7 @@ mod directory;
 mod handle;
 mod lookup;
 
-pub(crate) use self::core::{Origin, Phase, State, Update};
+pub(crate) use self::core::{Origin, Phase, StandIn, State, Update};
 pub(crate) use child::{Child, Demand, Held, LINGER};
 pub(crate) use directory::Streams;
 pub(crate) use handle::Stream;

@@ -15,11 +15,14 @@ pub(crate) use subscriber::Subscriber;
 
 use crate::{
     buffer::BUFFER_SIZE_MAX,
-    cluster::{Cluster, peers::Peer},
+    cluster::{
+        Cluster,
+        peers::{Peer, Route},
+    },
 };
 use bytes::{Bytes, BytesMut};
 use futures_util::{
-    Stream, StreamExt as _,
+    Stream, StreamExt as _, TryStreamExt as _,
     future::select_ok,
     stream::{self, BoxStream},
 };
@@ -51,6 +54,8 @@ pub(crate) enum Track {
     Hls { recorded: bool },
     /// The original transport stream of this SRT publisher.
     Mpegts(SessionId),
+    /// This publisher's [`Heartbeat`](media::source::Heartbeat)s, for its standby.
+    Heartbeat(SessionId),
     /// One MP4 for a thumbnail, of a keyframe that was received at this Unix time in milliseconds or later.
     Keyframe { from_ms: u64 },
 }
@@ -72,8 +77,10 @@ impl Track {
         let Query { version, recorded, publisher, from_ms, .. } = query;
         let frames =
             [Self::Frames, Self::Renditions, Self::H264].into_iter().flat_map(|track| [track, track.previous()]);
-        let mut all =
-            frames.chain([Self::Hls { recorded }, Self::Keyframe { from_ms }]).chain(publisher.map(Self::Mpegts));
+        let mut all = frames
+            .chain([Self::Hls { recorded }, Self::Keyframe { from_ms }])
+            .chain(publisher.map(Self::Mpegts))
+            .chain(publisher.map(Self::Heartbeat));
         all.find(|track| (track.query().version, track.name()) == (version, name))
     }
 
@@ -88,12 +95,14 @@ impl Track {
             Self::Hls { .. } => "hls",
             Self::Renditions | Self::Previous { renditions: true } => "renditions",
             Self::Mpegts(_) => "mpegts",
+            Self::Heartbeat(_) => "heartbeat",
             Self::Keyframe { .. } => "keyframe",
         }
     }
 
     fn query(self) -> Query {
-        let publisher = if let Self::Mpegts(publisher) = self { Some(publisher) } else { None };
+        let publisher =
+            if let Self::Mpegts(publisher) | Self::Heartbeat(publisher) = self { Some(publisher) } else { None };
         let from_ms = if let Self::Keyframe { from_ms } = self { from_ms } else { 0 };
         Query {
             version: if self.has_messages() { 2 } else { 1 },
@@ -148,7 +157,7 @@ impl Subscription {
     /// Subscribes at the publisher's edge. All edges are asked if the placement names none, or if a WHIP publisher has connected to another
     /// than the one that answered its offer.
     pub(crate) async fn find(cluster: &Cluster, at: &Placement, track: Track) -> io::Result<Self> {
-        let named = at.edge.as_ref().and_then(|edge| cluster.peers.by_id(edge)).filter(|peer| !peer.is_unreachable());
+        let named = at.edge.as_ref().and_then(|edge| cluster.peers.by_id(edge)).filter(Peer::has_route);
         if let Some(peer) = &named {
             let result = Self::through_relay(cluster, (peer, false), &at.stream, track).await;
             if result.is_ok() || at.protocol != Protocol::Webrtc {
@@ -160,7 +169,7 @@ impl Subscription {
         if let Some(peer) = region.and_then(|region| cluster.peers.relays(&region, &at.stream).into_iter().next()) {
             return Self::through_relay(cluster, (&peer, true), &at.stream, track).await;
         }
-        let others = cluster.peers.filter(|peer| !peer.is_unreachable() && Some(&peer.id) != at.edge.as_ref());
+        let others = cluster.peers.filter(|peer| peer.has_route() && Some(&peer.id) != at.edge.as_ref());
         if others.is_empty() {
             return Err(io::Error::other("no other edge has the stream"));
         }
@@ -181,9 +190,9 @@ impl Subscription {
         let result = if peers.is_far(peer) {
             link::open(cluster, peer, (stream, asked.name(), query)).await
         } else {
-            let request = peers.get(peer, &format!("{PATH}/{stream}/{}", asked.name())).query(&query);
+            let path = format!("{PATH}/{stream}/{}", asked.name());
             let fetching = if relay && track != Track::Frames { RELAY_TIMEOUT } else { Duration::ZERO };
-            Self::request(request, fetching + READ_TIMEOUT).await.map(Self::unframed)
+            Self::request(cluster, peer, (&path, query), fetching + READ_TIMEOUT).await.map(Self::unframed)
         };
         if result.as_ref().is_err_and(|error| error.kind() != io::ErrorKind::NotFound) {
             peers.suspect(&peer.id);
@@ -192,8 +201,15 @@ impl Subscription {
     }
 
     /// The response body as it is. A refusal is [`io::ErrorKind::NotFound`].
-    async fn request(request: reqwest::RequestBuilder, response_timeout: Duration) -> io::Result<Self> {
-        let response = timeout(response_timeout, request.send()).await?.map_err(io::Error::other)?;
+    async fn request(
+        cluster: &Cluster,
+        peer: &Peer,
+        (path, query): (&str, Query),
+        response_timeout: Duration,
+    ) -> io::Result<Self> {
+        let (peers, edge) = (cluster.peers.clone(), peer.id.clone());
+        let (response, route) =
+            timeout(response_timeout, peers.send(peer, path, query)).await?.map_err(io::Error::other)?;
         let response = response.error_for_status().map_err(|error| io::Error::new(io::ErrorKind::NotFound, error))?;
         let backlog_len = match response.headers().get(BACKLOG_HEADER) {
             Some(len) => len.to_str().ok().and_then(|len| len.parse().ok()).ok_or(io::ErrorKind::InvalidData)?,
@@ -203,7 +219,15 @@ impl Subscription {
             let chunk = timeout(READ_TIMEOUT, response.chunk()).await?.map_err(io::Error::other)?;
             Ok(chunk.map(|chunk| (chunk, response)))
         });
-        Ok(Self { backlog_len, chunks: chunks.boxed() })
+        let chunks = match route {
+            Route::Direct => chunks.inspect_err(move |_| peers.suspect(&edge)).boxed(),
+            Route::Detour => {
+                tracing::warn!(peer = %edge, path, "subscribed through control-api, because the other edge does not respond");
+                peers.suspect(&edge);
+                chunks.take_until(peers.until_direct(edge)).boxed()
+            }
+        };
+        Ok(Self { backlog_len, chunks })
     }
 
     fn unframed(self) -> Self {

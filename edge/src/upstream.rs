@@ -6,6 +6,7 @@
 //! | [`push`], [`pull`] | choose the node, and make the ticket for it |
 //! | [`node`] | carries frames to and from a node, by RTMP |
 //! | [`publisher`] | a publisher from standby to its end |
+//! | [`standby`], [`heartbeat`] | a second encoder, and how it learns that the first has failed |
 //! | [`claim`] | reserves a stream for a publisher |
 //! | [`demand`] | starts an on-demand source for a viewer |
 //! | [`liveness`] | probes nodes whose connections fall silent |
@@ -14,18 +15,21 @@
 mod claim;
 mod demand;
 mod failover;
+pub(crate) mod heartbeat;
 mod liveness;
 pub(crate) mod node;
 mod priming;
 mod publisher;
 mod pull;
 mod push;
+mod standby;
 mod target;
 
 pub(crate) use claim::Claim;
 pub(crate) use priming::learn_versions;
-pub(crate) use publisher::{OnAir, Publisher, Standby};
+pub(crate) use publisher::{OnAir, Publisher};
 pub(crate) use pull::Pull;
+pub(crate) use standby::{STAND_IN_PATH, Standby};
 pub(crate) use target::Target;
 
 use crate::{
@@ -35,12 +39,12 @@ use crate::{
         nodes::{Keeper, NodeActivity},
         srs::{SrsClient, SrsError},
     },
-    stream::{Held, Stream},
+    stream::{Held, StandIn, Stream},
     subscription::{Subscription, Track},
     transcode::Transcoder,
 };
 use liveness::Prober;
-use media::Budget;
+use media::{Budget, MediaTime};
 use proto::session::Protocol;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -57,6 +61,11 @@ pub(crate) trait Transport {
 
     /// Maintains the connection, and returns when it is lost. Cancel safe.
     async fn lost(&mut self);
+
+    /// Makes a standby's frames the stream's at this edge, if it can do so without a node. A twin knows the last frame in `common`.
+    async fn stand_in(&mut self, _stand_in: Arc<StandIn>, _common: Option<MediaTime>) -> bool {
+        false
+    }
 
     /// Closes whatever dropping does not.
     async fn close(&mut self) {}
@@ -82,6 +91,11 @@ pub(crate) trait PullTransport: Transport {
 
     /// Replaces the connection by a subscription to [`Self::TRACK`].
     fn subscribed(&mut self, _subscription: Subscription) {}
+
+    /// [`Self::TRACK`] of a publisher at this edge.
+    fn local(&self) -> Option<Subscription> {
+        None
+    }
 
     /// No relay and no edge in the other region has responded.
     fn cannot_subscribe(&mut self) {}

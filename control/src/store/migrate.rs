@@ -58,6 +58,8 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V53__attendance", include_str!("../../migrations/0053_attendance.sql")),
     ("V54__forgotten_passwords", include_str!("../../migrations/0054_forgotten_passwords.sql")),
     ("V55__timeline", include_str!("../../migrations/0055_timeline.sql")),
+    ("V60__twins", include_str!("../../migrations/0060_twins.sql")),
+    ("V61__drills", include_str!("../../migrations/0061_drills.sql")),
 ];
 
 /// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.

@@ -78,6 +78,11 @@ impl Cursor {
         self.next > Some(position)
     }
 
+    /// Continues at `position`, which need not be an entry point.
+    pub const fn seek(&mut self, position: u64) {
+        self.next = Some(position);
+    }
+
     /// Continues at the newest entry point.
     pub fn restart(&mut self) {
         *self = Self { not_before_ms: self.not_before_ms, ..Self::default() };

@@ -5,7 +5,9 @@ use crate::{
     codec::{
         Codec, av1,
         h264::{self, DecoderConfig},
-        h265, vp9,
+        h265,
+        nal::Syntax,
+        vp9,
     },
 };
 use bytes::Bytes;
@@ -167,14 +169,26 @@ impl Demuxed {
     }
 }
 
+impl Sample {
+    /// H.264 or HEVC from its first slice on. The units before that depend on the container that it came in.
+    fn slices(&self) -> Option<&[u8]> {
+        let codec = self.catalog.main(TrackKind::Video)?.codec;
+        let syntax =
+            (codec == Codec::H264).then_some(Syntax::H264).or((codec == Codec::Hevc).then_some(Syntax::H265))?;
+        let head = h264::length_prefixed(&self.data, 4).take_while(|unit| syntax.starts_frame(unit).is_none());
+        self.data.get(head.map(|unit| 4 + unit.len()).sum::<usize>()..).filter(|slices| !slices.is_empty())
+    }
+}
+
 impl Payload for Sample {
     fn size(&self) -> usize {
         self.data.len() + self.catalog_size
     }
 
-    /// Covers the length and both ends, because a sample may start with a constant SEI or end with filler data.
+    /// Covers the length and both ends, because a sample may start with constant headers or end with filler data.
     fn fingerprint(&self) -> Option<u64> {
-        let both_ends = self.data.iter().zip(self.data.iter().rev()).flat_map(<[_; 2]>::from);
-        Some(fingerprint(both_ends) ^ self.data.len() as u64)
+        let data = self.slices().unwrap_or(&self.data);
+        let both_ends = data.iter().zip(data.iter().rev()).flat_map(<[_; 2]>::from);
+        Some(fingerprint(both_ends) ^ data.len() as u64)
     }
 }

@@ -41,6 +41,7 @@ proto::labels! {
         NoOutput = "no_output",
         Reconnected = "reconnected",
         HlsOnlyRenditions = "hls_only_renditions",
+        SharedEdge = "shared_edge",
         OriginalCodec = "original_codec",
     }
 }
@@ -88,6 +89,7 @@ impl Code {
                 "Check the network between this server and the camera, and how many connections the camera allows."
             }
             Self::OriginalCodec => "If most viewers need the copy, set the encoder or camera to H.264.",
+            Self::SharedEdge => "Send the backup to the address of another edge, not through the load balancer.",
             Self::HlsOnlyRenditions => "Encode every rendition as H.264 without B-frames.",
             Self::NoOutput => "Restart the encoder, and set it to H.264 and AAC with a keyframe interval of 2 s.",
             Self::TrackNotFound => "Correct or remove program= and audio= in the SRT stream ID.",
@@ -142,6 +144,11 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
     }
     let recent = inspector.faults.iter().filter(|(_, (at, _))| now.saturating_sub(*at) < FAULT_WINDOW);
     warnings.extend(recent.map(|(fault, (_, count))| fault_warning(*fault, *count)));
+    if inspector.shares_edge {
+        let message =
+            "The active and the standby encoder are connected to the same edge, so its failure would stop both.";
+        warnings.push(Code::SharedEdge.warning(Severity::Warning, message));
+    }
     warnings.sort_by_key(|warning| Reverse(warning.severity));
     let status = match warnings.first().map(|warning| warning.severity) {
         Some(Severity::Error) => HealthStatus::Error,

@@ -28,8 +28,13 @@ impl History {
 
     /// What the next node needs after a failover, so that it overlaps what viewers got from a node that was last alive at `alive_at`.
     pub fn replay(&self, alive_at: MediaTime) -> Vec<Frame> {
-        let forwarded = self.buffer.entry_points().rfind(|(_, frame)| alive_at - frame.dts >= FORWARDING_DELAY_MAX);
-        self.frames_from(forwarded.or_else(|| self.buffer.entry_points().next())).cloned().collect()
+        self.replay_from(alive_at - FORWARDING_DELAY_MAX)
+    }
+
+    /// The frames since the keyframe at or before `time`, or else since the oldest one.
+    pub fn replay_from(&self, time: MediaTime) -> Vec<Frame> {
+        let keyframe = self.buffer.entry_points().rfind(|(_, frame)| frame.dts <= time);
+        self.frames_from(keyframe.or_else(|| self.buffer.entry_points().next())).cloned().collect()
     }
 
     /// What a node needs when this publisher takes over: the frames since the newest keyframe.

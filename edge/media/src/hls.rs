@@ -50,7 +50,7 @@ pub enum Container {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Segment {
-    /// Identifies the segmenter that made it.
+    /// Identifies the segmenter that made it, or the one that this has resumed.
     pub run: u32,
     pub sequence: u64,
     pub epoch: u64,

@@ -110,6 +110,8 @@ pub struct Inspector {
     /// The state of an SRT publisher's connection.
     pub srt: Option<SrtConnection>,
     pub conversions: Conversions,
+    /// The stream's standby is at this edge too, although there are other edges.
+    pub shares_edge: bool,
     pub audio_tracks: Vec<AudioChoice>,
     pub loss: LossDetector,
     /// The decoder configuration of each track's last frame.

@@ -202,6 +202,8 @@ pub struct LossDetector {
     /// The playlist's timeline minus the publisher's.
     offset: Option<MediaTime>,
     compared_at: Option<Duration>,
+    /// Earlier samples are of frames that were skipped.
+    start: Option<MediaTime>,
 }
 
 impl LossDetector {
@@ -242,10 +244,20 @@ impl LossDetector {
         }
     }
 
+    /// For a twin, whose segments begin with skipped frames: places the newest frame at the playlist's `end`, unless the offset is known.
+    pub fn align(&mut self, end: MediaTime) {
+        if let (None, Some((newest, _))) = (self.offset, self.tracks.audio.newest.max(self.tracks.video.newest)) {
+            let first = self.pending().map(|frame| frame.time).min().unwrap_or(newest);
+            (self.offset, self.start) = (Some(end - newest), Some(first + end - newest));
+        }
+    }
+
     /// Takes the samples of the publisher's next segment.
     pub fn packaged(&mut self, samples: &[Packaged]) {
         for sample in samples {
-            if let Some(time) = self.locate(sample) {
+            if Some(sample.time) >= self.start
+                && let Some(time) = self.locate(sample)
+            {
                 self.tracks[sample.track].advance(sample.track, time);
             }
         }

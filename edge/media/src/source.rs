@@ -1,13 +1,15 @@
 //! The failover state machine of every connection from an edge to a media node or another edge, whatever its protocol and direction.
 //!
 //! The caller polls a [`Source`], performs the [`Action`], reports what happened, and polls again. A [`Route`] says where the stream belongs.
-//! [`Liveness`] decides when a node has failed, and [`Silence`] when a publisher has.
+//! [`Liveness`] decides when a node has failed, and [`Silence`] when a publisher has. A [`Monitor`] does so for a standby.
 
 mod liveness;
+mod monitor;
 mod routes;
 mod silence;
 
 pub use liveness::{Liveness, Verdict};
+pub use monitor::{Failure, Heartbeat, Mark, Monitor};
 pub use routes::{Candidate, PublisherRoute, PullRoute};
 pub use silence::{Silence, SilenceChange};
 

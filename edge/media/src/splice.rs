@@ -6,7 +6,7 @@
 //! - They overlap the buffer. The stream continues after the last common frame, and nothing is lost.
 //! - The burst has ended without an overlap. The stream continues at a keyframe, placed according to [`Playout`].
 
-mod overlap;
+pub(crate) mod overlap;
 
 pub(crate) use overlap::ROUNDING;
 

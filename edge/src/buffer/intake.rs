@@ -2,7 +2,7 @@
 
 use super::{EVICT_INTERVAL, SharedBuffer};
 use crate::metrics::{DropReason, MediaMetrics};
-use media::{Buffer, Demuxed, Dropped, Frame, Receiver};
+use media::{Buffer, Demuxed, Dropped, Frame, MediaTime, Receiver, TrackId};
 use proto::SessionId;
 use std::{
     sync::Arc,
@@ -10,6 +10,7 @@ use std::{
 };
 
 const SPLICE_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const RECENT: MediaTime = MediaTime::from_millis(500);
 
 #[derive(Debug)]
 pub(crate) struct Intake {
@@ -45,9 +46,23 @@ impl Intake {
         self.receiver.append_source();
     }
 
+    /// The same for a twin of the previous one.
+    pub(super) fn overlap_source(&mut self) {
+        self.receiver.switch_source();
+    }
+
     /// How long to wait for input before [`Self::poll`].
     pub(crate) fn poll_interval(&self) -> Duration {
         if self.is_splicing() { SPLICE_POLL_INTERVAL } else { EVICT_INTERVAL }
+    }
+
+    /// Whether this frame of another source was written just now, so that the source has caught up.
+    pub(crate) fn has_recent(&self, frame: &Frame) -> bool {
+        self.buffer.read(|buffer| {
+            let track = buffer.frames_from(0).rev().filter(|known| known.track == frame.track);
+            (frame.track == TrackId::VIDEO || !buffer.has_video())
+                && track.take_while(|known| buffer.age(known) <= RECENT).any(|known| known.data() == frame.data())
+        })
     }
 
     /// Whether frames are held back.

@@ -1,22 +1,27 @@
 //! The frames of this edge's own RTMP and SRT publishers of a stream. HLS and recordings are made from them, so a node's failure costs those nothing.
 
-use super::{EVICT_INTERVAL, Intake, Publish, SharedBuffer, Slates};
+use super::{EVICT_INTERVAL, Intake, Publish, Reader, SharedBuffer, Slates};
 use crate::{
     metrics::MediaMetrics,
     stream::{Child, LINGER, Stream},
 };
-use media::{Budget, Demuxed, Frame};
+use media::{Budget, Demuxed, Frame, MediaTime};
 use parking_lot::Mutex;
 use proto::SessionId;
 use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::time::interval;
 use tokio_util::sync::CancellationToken;
 
+/// How much of what a failed publisher's edge had may not have reached the other edges.
+const IN_FLIGHT_MAX: MediaTime = MediaTime::from_millis(700);
+
 /// Joins successive publishers into one buffer.
 #[derive(Debug)]
 pub(crate) struct LocalSource {
     pub(crate) buffer: Arc<SharedBuffer>,
     intake: Mutex<Intake>,
+    /// The position from which a twin overlaps what pulls have.
+    overlap: Mutex<Option<u64>>,
 }
 
 impl Child for LocalSource {
@@ -46,7 +51,7 @@ impl Child for LocalSource {
 impl LocalSource {
     fn empty(budget: &Budget, metrics: MediaMetrics) -> Self {
         let buffer = Arc::new(SharedBuffer::new(budget));
-        Self { intake: Mutex::new(Intake::new(buffer.clone(), metrics)), buffer }
+        Self { intake: Mutex::new(Intake::new(buffer.clone(), metrics)), buffer, overlap: Mutex::default() }
     }
 
     /// A node has accepted this publisher, which replaces any other.
@@ -55,8 +60,38 @@ impl LocalSource {
         let is_new = self.buffer.publisher() != Some(publish.session);
         self.buffer.follow(publish);
         if is_new {
+            *self.overlap.lock() = None;
             intake.append_source();
         }
+    }
+
+    /// Starts a twin of the publisher `replaces` with its history. `common` is the timestamp of that publisher's last frame in it.
+    pub(crate) fn begin_twin(&self, publish: Publish, replaces: SessionId, replay: Vec<Frame>, common: MediaTime) {
+        let mut intake = self.intake.lock();
+        if self.buffer.publisher() == Some(replaces) {
+            intake.overlap_source();
+        } else {
+            intake.append_source();
+        }
+        self.buffer.follow(publish);
+        let end = replay.last().map_or(common, |frame| frame.dts);
+        for frame in replay {
+            let age = Duration::from_millis((end - frame.dts).millis().try_into().unwrap_or(0));
+            intake.push_delayed(Demuxed::Frame(frame), age);
+        }
+        let is_needed = |age| age <= (end - common).max(MediaTime::ZERO) + IN_FLIGHT_MAX;
+        *self.overlap.lock() = self.buffer.read(|buffer| {
+            let main = buffer
+                .positions()
+                .rev()
+                .filter_map(|at| Some((at, buffer.get(at).filter(|frame| frame.track.is_main())?)));
+            main.take_while(|(_, frame)| is_needed(buffer.age(frame))).last().map(|(position, _)| position)
+        });
+    }
+
+    /// Makes a reader for another edge's pull start where a twin has taken over. The newest keyframe may be too late, or needlessly early.
+    pub(crate) fn seek_overlap(&self, reader: &mut Reader) {
+        self.overlap.lock().iter().for_each(|position| reader.seek(*position));
     }
 
     /// Adopts the epoch of a placement that names the current publisher.
@@ -80,7 +115,7 @@ impl LocalSource {
 mod tests {
     use super::*;
     use crate::metrics::Metrics;
-    use media::{MediaTime, Track, TrackId, codec::Codec};
+    use media::{Track, TrackId, codec::Codec};
 
     fn video(at: MediaTime, keyframe: bool, data: &[u8]) -> Frame {
         Frame::new(&Track::new(TrackId::VIDEO, Codec::H264, ""), (at, at), keyframe, data.to_vec())

@@ -36,6 +36,20 @@ impl Reader {
         self.cursor.set_not_before(unix_ms);
     }
 
+    /// Continues at this position, if that is still buffered.
+    pub(super) fn seek(&mut self, position: u64) {
+        if self.buffer.read(|buffer| buffer.positions().contains(&position)) {
+            self.cursor.seek(position);
+        }
+    }
+
+    /// Starts at the current publisher's oldest keyframe.
+    pub(crate) fn rewind(&mut self) {
+        let first = self.buffer.publisher_from().map_or(u64::MAX, |(_, first)| first);
+        let oldest = self.buffer.read(|buffer| buffer.entry_points().map(|(at, _)| at).find(|at| *at >= first));
+        oldest.into_iter().for_each(|position| self.cursor.seek(position));
+    }
+
     /// Passes the next batch of frames to `take`, while the buffer is locked.
     pub(crate) fn read(&mut self, mut take: impl FnMut(&Frame)) {
         self.visit(BATCH_LEN, |frame, _, _| take(frame));

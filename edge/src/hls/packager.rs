@@ -2,13 +2,17 @@
 
 use super::channel::Channel;
 use crate::{
-    buffer::Frames,
+    buffer::{Frames, Publish},
     renditions::Ladder,
+    sessions::Sessions,
     stream::{Demand, Origin, Stream},
     transcode::Policy,
     upstream::{Upstream, node},
 };
-use media::hls::{self, Error, Event, Plan, Segmenter};
+use media::{
+    Frame,
+    hls::{self, Error, Event, Plan, Segmenter},
+};
 use proto::SessionId;
 use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::time::timeout;
@@ -16,6 +20,8 @@ use tokio::time::timeout;
 /// A target duration. After this long without a frame, players get the frames that the segmenter still holds, and then a gap each time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 const BATCH_FRAMES_MAX: usize = 64;
+/// A replay is compared with the window once it has this many frames, which include all tracks.
+const REPLAY_FRAMES_MIN: usize = 12;
 
 /// Every frame of a stream and of its ladder. They queue up until a packager takes them.
 pub(super) struct Input {
@@ -23,6 +29,7 @@ pub(super) struct Input {
     frames: Frames,
     ladder: Ladder,
     policy: Policy,
+    sessions: Sessions,
     _demand: Demand,
 }
 
@@ -34,6 +41,7 @@ impl Input {
             frames: buffer.tap(),
             ladder: Ladder::open(upstream, stream, origin),
             policy: upstream.transcoder.policy(stream),
+            sessions: upstream.cluster.replica.sessions.clone(),
             _demand: demand,
         }
     }
@@ -76,6 +84,9 @@ impl<'a> Packager<'a> {
                 },
             }
             let now_ms = kit::clock::unix_ms();
+            if self.publisher.is_none() && self.awaits_replay(now_ms, &mut batch) {
+                continue;
+            }
             for (publish, frame) in batch.drain(..) {
                 if self.publisher != Some(publish.session) {
                     if !ours(publish.session) {
@@ -90,6 +101,27 @@ impl<'a> Packager<'a> {
             }
             self.publish()?;
         }
+    }
+
+    /// Resumes the window if the first frames repeat those of the previous publisher. Returns true while there are too few to tell.
+    fn awaits_replay(&mut self, now_ms: u64, batch: &mut Vec<(Publish, Frame)>) -> bool {
+        let Some(session) = batch.first().and_then(|(publish, _)| self.input.sessions.get(&publish.session)) else {
+            return false;
+        };
+        let mut overlaps = session.redundancy.overlaps.lock();
+        batch.extend(std::iter::from_fn(|| overlaps.and_then(|_| self.input.frames.try_recv().ok())));
+        if let Some(previous) = overlaps.take_if(|_| batch.len() >= REPLAY_FRAMES_MIN) {
+            if self
+                .channel
+                .read(|state| self.segmenter.resume(now_ms, &state.window, batch.iter().map(|(_, frame)| frame)))
+            {
+                session.redundancy.continues.get_or_init(|| previous);
+                self.publisher = Some(session.id());
+            } else {
+                tracing::warn!(stream.id = %self.channel.stream, "HLS has no frame in common with the new publisher");
+            }
+        }
+        overlaps.is_some()
     }
 
     /// Whose frames were packaged last.

@@ -21,7 +21,7 @@ use crate::{
     },
     error::ApiError,
     sessions::Session,
-    stream::Stream,
+    stream::{State, Stream},
     subscription::{Feed, RELAY_TIMEOUT, Subscription, Track},
 };
 use anyhow::Context as _;
@@ -36,10 +36,10 @@ use media::hls::{
     Event, Window,
     election::{Status, Survey, Term},
 };
-use proto::{EdgeId, StreamId, fleet::Placement};
+use proto::{EdgeId, StreamId};
 use serde::{Deserialize, Serialize};
 use std::{sync::Arc, time::Duration};
-use tokio::sync::broadcast;
+use tokio::{sync::broadcast, time::timeout};
 
 pub(crate) const PEER_PATH: &str = "/internal/v1/hls";
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -127,10 +127,15 @@ impl Channels {
 /// The requesting side.
 impl Channels {
     /// Asks the publisher's edge, and then all others. Unless this is a takeover, a packager that has the publisher ends the survey early.
-    pub(super) async fn survey(&self, stream: &StreamId, live: Option<&Placement>, query: StatusQuery) -> Survey {
-        self.cluster.peers.refresh().await;
+    pub(super) async fn survey(&self, stream: &StreamId, state: &State, query: StatusQuery) -> Survey {
+        // Viewers are waiting for a standby's edge, and Redis may have failed too.
+        if state.stand_in.is_none() {
+            self.cluster.peers.refresh().await;
+        }
+        let live = state.live();
         let (epoch, edge) = (live.map_or(0, |at| at.epoch), live.and_then(|at| at.edge.as_ref()));
-        let peers = self.cluster.peers.filter(|peer| !peer.is_unreachable()).into_iter();
+        let peers =
+            self.cluster.peers.filter(|peer| peer.has_route() && Some(&peer.id) != state.lost_edge()).into_iter();
         let (named, others): (Vec<_>, Vec<_>) = peers.partition(|peer| Some(&peer.id) == edge);
         let ask = |peer: Peer| async move { (self.status_of(&peer, stream, query).await, peer.id) };
         let [named, others] = [named, others].map(|peers| peers.into_iter().map(ask).collect::<FuturesUnordered<_>>());
@@ -175,13 +180,17 @@ impl Channels {
     }
 
     async fn status_of(&self, peer: &Peer, stream: &StreamId, query: StatusQuery) -> Result<Status, SrsError> {
-        let request = self.cluster.peers.get(peer, &format!("{PEER_PATH}/{stream}/status")).query(&query);
-        let response = request.timeout(STATUS_TIMEOUT).send().await.map_err(|error| srs::classify(&error))?;
-        if !peers::is_from(&response, peer) {
-            return Err(SrsError::NotListening);
-        }
-        serde_json::from_slice(&srs::read(response, STATUS_BYTES_MAX).await?)
-            .map_err(|_| SrsError::BadAnswer("not a status"))
+        let path = format!("{PEER_PATH}/{stream}/status");
+        let request = async {
+            let (response, _) =
+                self.cluster.peers.send(peer, &path, query).await.map_err(|error| srs::classify(&error))?;
+            if !peers::is_from(&response, peer) {
+                return Err(SrsError::NotListening);
+            }
+            srs::read(response, STATUS_BYTES_MAX).await
+        };
+        let body = timeout(STATUS_TIMEOUT, request).await.map_err(|_| SrsError::TimedOut)??;
+        serde_json::from_slice(&body).map_err(|_| SrsError::BadAnswer("not a status"))
     }
 
     pub(super) async fn keyframe_of(&self, edge: &EdgeId, stream: &StreamId, from_ms: u64) -> anyhow::Result<Bytes> {
@@ -191,9 +200,12 @@ impl Channels {
                 Subscription::open(&self.cluster, (&peer, false), stream, Track::Keyframe { from_ms }).await?;
             return keyframe.next().await?.context("no keyframe");
         }
-        let request = self.cluster.peers.get(&peer, &format!("{PEER_PATH}/{stream}/keyframe"));
-        let request = request.query(&KeyframeQuery { from_ms }).timeout(KEYFRAME_TIMEOUT);
-        Ok(srs::read(request.send().await?.error_for_status()?, KEYFRAME_BYTES_MAX).await?)
+        let path = format!("{PEER_PATH}/{stream}/keyframe");
+        let request = async {
+            let (response, _) = self.cluster.peers.send(&peer, &path, KeyframeQuery { from_ms }).await?;
+            Ok(srs::read(response.error_for_status()?, KEYFRAME_BYTES_MAX).await?)
+        };
+        timeout(KEYFRAME_TIMEOUT, request).await?
     }
 
     /// Replaces the channel's window by that of another edge. A copy that `follows` the packager comes through this region's relay.

@@ -18,7 +18,7 @@ use std::{
 };
 use tokio::{
     sync::{broadcast, watch},
-    time::{sleep, sleep_until, timeout},
+    time::{sleep_until, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -35,6 +35,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// The publisher of a live stream, and the term that this edge would package it under.
 fn claim(state: &State) -> Option<(SessionId, Term)> {
     state.live().map(|at| (at.session, Term { epoch: at.epoch, at_ingest: state.ingest.is_some() }))
+}
+
+/// The epoch of a standby encoder that stands in for the publisher.
+fn stand_in_epoch(state: &State) -> Option<u64> {
+    state.stand_in.as_ref().and(state.live()).map(|at| at.epoch)
 }
 
 async fn sleep_until_some(at: Option<Instant>) {
@@ -65,7 +70,7 @@ impl<'a> Supervisor<'a> {
         while !self.channels.stopping.is_cancelled() {
             if let Err(error) = Box::pin(self.step()).await {
                 tracing::warn!(stream.id = %self.channel.stream, error = format!("{error:#}"), "HLS was interrupted");
-                sleep(RETRY_INTERVAL).await;
+                timeout(RETRY_INTERVAL, self.state.changed()).await.ok();
             }
         }
     }
@@ -78,14 +83,22 @@ impl<'a> Supervisor<'a> {
         let open = |origin| Input::open(&channels.upstream, stream, origin);
         let input = takeover.and(state.ingest).map(open);
         let query = StatusQuery { takeover, ..StatusQuery::default() };
-        let survey = channels.survey(stream.id(), state.live().map(AsRef::as_ref), query).await;
+        let mut survey = tokio::select! {
+            survey = channels.survey(stream.id(), &state, query) => survey,
+            // A takeover goes on, because its input has frames that would not come again.
+            () = self.wait_until(|now| claim(now).is_some_and(|(_, own)| Some(own) > term)), if takeover.is_none() => return Ok(()),
+        };
+        for (_, status) in &mut survey.responses {
+            status.term.take_if(|replaced| Some(replaced.epoch) < stand_in_epoch(&state));
+        }
         channel.update(|state| state.placement = state.placement.take().or_else(|| survey.placement().cloned()));
         self.orphaned_since = term.map(|_| self.orphaned_since.unwrap_or_else(Instant::now));
         let decision = survey.decide(Candidate {
             edge: &channels.cluster.edge,
             stream: stream.id(),
             term,
-            has_publisher: super::peers::has_publisher(stream),
+            // A stand-in is about to package, although its edge still has it on standby.
+            has_publisher: super::peers::has_publisher(stream) || state.stand_in.is_some(),
             orphaned_for: self.orphaned_since.map_or(Duration::ZERO, |since| since.elapsed()),
             ingest_lost: publisher.is_some() && self.followed == publisher,
         });
@@ -123,18 +136,25 @@ impl<'a> Supervisor<'a> {
     }
 
     async fn follow(&mut self, edge: &EdgeId, term: Term) -> anyhow::Result<()> {
-        let (channel, was_recorded) = (self.channel, self.channel.is_recorded());
-        let follower = self.channels.copy_from(edge, channel, true).await?;
+        let (channels, channel, was_recorded) = (self.channels, self.channel, self.channel.is_recorded());
+        let is_replaced = |now: &State| {
+            now.lost_edge() == Some(edge)
+                || stand_in_epoch(now) > Some(term.epoch)
+                || claim(now).is_some_and(|(_, own)| own.at_ingest && own > term)
+        };
+        let follower = tokio::select! {
+            follower = channels.copy_from(edge, channel, true) => follower?,
+            () = self.wait_until(is_replaced) => return Ok(()),
+        };
         channel.update(|state| (state.settled, state.relayed) = (true, Some(broadcast::Sender::new(FEED_EVENTS_MAX))));
         self.orphaned_since = None;
         let publisher =
             || channel.read(|state| state.placement.as_ref().map(|at| at.session)).filter(|_| term.at_ingest);
         self.followed = publisher();
-        let channels = self.channels;
         let result = tokio::select! {
             () = channels.forward_copy_demand(edge, channel) => Ok(()),
             result = follower.follow(channel) => result,
-            () = self.wait_until(|now| claim(now).is_some_and(|(_, own)| own.at_ingest && own > term)) => Ok(()),
+            () = self.wait_until(is_replaced) => Ok(()),
             // The packager learns of a recording from the request, so a change needs a new one.
             () = channel.recorded_changed(was_recorded) => Ok(()),
         };
@@ -194,8 +214,8 @@ impl<'a> Supervisor<'a> {
                     self.channel.update(|state| state.packaging.iter_mut().for_each(|own| own.term = term));
                 }
                 if is_assigned && Instant::now() >= check_at {
-                    let (edge, stream, at) = (&self.channels.cluster.edge, self.stream.id(), state.live());
-                    let survey = self.channels.survey(stream, at.map(AsRef::as_ref), StatusQuery::default()).await;
+                    let (edge, stream) = (&self.channels.cluster.edge, self.stream.id());
+                    let survey = self.channels.survey(stream, &state, StatusQuery::default()).await;
                     if survey.outranks(edge, stream, term) {
                         return false;
                     }

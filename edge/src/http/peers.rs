@@ -6,14 +6,17 @@ use crate::{
     hls::KeyframeQuery,
     renditions::Renditions,
     srt,
+    stream::StandIn,
     subscription::{BACKLOG_HEADER, Feed, Query, Track, previous},
-    upstream::node,
+    upstream::{heartbeat, node},
 };
 use actix_web::{HttpRequest, HttpResponse, http::Method, web};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _};
 use proto::StreamId;
 use std::{convert::Infallible, future::ready};
+
+const STAND_IN_BYTES_MAX: usize = 4 * 1024;
 
 fn query<T: serde::de::DeserializeOwned>(req: &HttpRequest) -> Result<T, ApiError> {
     let query = web::Query::from_query(req.query_string());
@@ -41,6 +44,7 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: Track, relay
             node::serve_frames(&services.broker.upstream, &stream, relay).map(previous::downgrade)
         }
         Track::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
+        Track::Heartbeat(publisher) => heartbeat::serve(&services.broker.upstream, &stream, publisher),
         Track::Keyframe { from_ms } => {
             Some(Feed::new(vec![channels.keyframe(id, from_ms)?], futures_util::stream::empty()))
         }
@@ -70,6 +74,17 @@ pub(super) async fn hls(req: HttpRequest, services: web::Data<Services>) -> Http
             .body(channels.keyframe(&stream, query::<KeyframeQuery>(&req)?.from_ms).ok_or(ApiError::ThumbnailAbsent)?)),
         _ => Err(ApiError::RouteNotFound),
     }
+}
+
+pub(super) async fn stand_in(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {
+    authorize(&Method::POST, &req, &services)?;
+    let body = body.to_bytes_limited(STAND_IN_BYTES_MAX).await.ok().and_then(Result::ok);
+    let stand_in = body.and_then(|body| serde_json::from_slice::<StandIn>(&body).ok());
+    let stand_in = stand_in.ok_or_else(|| ApiError::BadRequest("not a stand-in".into()))?;
+    if let Some(stream) = services.broker.streams.find(&stand_in.placement.stream) {
+        stream.stand_in(stand_in.into());
+    }
+    Ok(HttpResponse::NoContent().finish())
 }
 
 pub(super) async fn job(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {

@@ -43,6 +43,11 @@ impl Conversion {
         }
     }
 
+    pub(super) fn set_session(&mut self, session: Arc<Session>) {
+        self.converters.clear();
+        self.session = session;
+    }
+
     /// Whether control-api has named the stream's settings.
     pub(super) fn has_policy(&self) -> bool {
         let policy = self.policy.borrow();

@@ -1,9 +1,9 @@
 //! Reads media into an [`Ingest`] at the pace that it allows, and drains it after the end.
 
 use super::{Encoder, Ingest};
-use crate::metrics::Ended;
+use crate::{metrics::Ended, sessions::Session};
 use media::Frame;
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use tokio::time::{sleep, timeout};
 
 /// How often converted and paced frames are taken while the input sends nothing.
@@ -57,5 +57,9 @@ impl<I: MediaInput> Encoder for PacedEncoder<I> {
 
     fn idle(&self) -> Duration {
         self.input.idle()
+    }
+
+    fn set_session(&mut self, session: Arc<Session>) {
+        self.ingest.set_session(session);
     }
 }

@@ -1,49 +1,46 @@
 //! Pushes the media of an RTMP or SRT publisher to its node by RTMP, and hands it to the HLS packager.
 //! The stream's actor decides which node that is, and whether there is one yet.
 
-use super::Ingest;
+use super::{
+    Ingest,
+    push::{PING_INTERVAL, Push},
+    readmission::Readmission,
+};
 use crate::{
     broker::Grant,
     buffer::{BUFFER_SIZE_MAX, LocalSource, Publish},
-    chunk_stream::{Event, Parts},
-    cluster::KICK_TIMEOUT,
     error::ApiError,
     metrics::Ended,
-    sessions::Lease,
-    stream::{Held, Stream},
+    sessions::{Lease, Session},
+    stream::{Held, StandIn, Stream},
     transcode::Policy,
     upstream::{
         Target, Upstream,
-        node::{Opened, Reconnect, RtmpPush},
+        node::{PushCommand, Reconnect, RtmpPush},
     },
 };
 use futures_util::future::{Fuse, FusedFuture as _, FutureExt as _};
-use media::{Frame, History, MediaTime, source::Instance};
+use media::{Frame, History, MediaTime, source::Mark};
 use proto::{
     SessionId,
     session::{EndReason, Role},
-    wire::rtmp::{
-        message,
-        session::{Client, Connect},
-    },
+    wire::rtmp::session::Connect,
 };
-use std::{pin::pin, time::Duration};
+use std::{
+    pin::pin,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 use tokio::{
-    io::AsyncWriteExt as _,
     sync::mpsc,
     time::{Instant, MissedTickBehavior, interval, timeout},
 };
 use tokio_util::sync::CancellationToken;
 
-/// Pings go out with the media, or at half this rate without any.
-const PING_INTERVAL: Duration = Duration::from_millis(100);
-/// A node that has not responded for this long is probed.
-const PONG_TIMEOUT: Duration = Duration::from_millis(250);
-/// A new push causes no probe for this long. With `rtmp_to_rtc`, SRS blocks while it sets up the stream's audio conversion.
-const STARTUP_GRACE: Duration = Duration::from_secs(2);
 /// The node cannot time a silent publisher out, because it keeps getting pings.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
-const UNPUBLISH_TIMEOUT: Duration = Duration::from_secs(1);
+/// A node that a stand-in reaches late gets at most this much of the past, besides the rest of a GOP.
+const REPLAY_MAX: MediaTime = MediaTime::from_millis(2_000);
 
 /// A publisher's connection.
 pub(crate) trait Encoder {
@@ -52,76 +49,9 @@ pub(crate) trait Encoder {
 
     /// The time since its last input.
     fn idle(&self) -> Duration;
-}
 
-/// The connection to a node.
-struct Push {
-    opened: Opened,
-    instance: Instance,
-    lost: CancellationToken,
-    started: Instant,
-    pinged_at: Instant,
-    /// The stream's timestamp at the latest ping, and at the latest ping that was answered.
-    pinged: MediaTime,
-    acknowledged: MediaTime,
-}
-
-impl Push {
-    fn new(opened: Opened, instance: Instance, acknowledged: MediaTime) -> Self {
-        let (lost, pinged_at) = (CancellationToken::new(), Instant::now());
-        Self { opened, instance, lost, started: pinged_at, pinged_at, pinged: acknowledged, acknowledged }
-    }
-
-    /// Sends a ping if one is due. Returns the node if it should be probed.
-    fn ping(&mut self, buffer: &History) -> Option<Instance> {
-        if self.pinged_at.elapsed() < PING_INTERVAL || self.lost.is_cancelled() {
-            return None;
-        }
-        self.opened.peer.add(message::push_ping);
-        (self.pinged_at, self.pinged) = (Instant::now(), buffer.end());
-        let is_late = self.opened.peer.received_at.elapsed() >= PONG_TIMEOUT;
-        (is_late && self.started.elapsed() >= STARTUP_GRACE).then(|| self.instance.clone())
-    }
-
-    fn is_blocked(&self) -> bool {
-        !self.opened.peer.has_room() || self.lost.is_cancelled()
-    }
-
-    /// Writes and reads until something happens. Cancel safe.
-    async fn exchange(push: Option<&mut Self>) {
-        let Some(push) = push.filter(|push| !push.lost.is_cancelled()) else { return std::future::pending().await };
-        match push.opened.peer.next().await {
-            Event::Closed | Event::Stalled | Event::Broken(_) => push.lost.cancel(),
-            Event::Progress | Event::Message(_) if push.opened.peer.received_at > push.pinged_at => {
-                push.acknowledged = push.pinged
-            }
-            Event::Progress | Event::Message(_) => {}
-        }
-    }
-
-    /// Waits for the node to close the connection, and unpublishes only if no kick comes.
-    async fn await_kick(mut self) {
-        let closed = async {
-            while !self.lost.is_cancelled() {
-                Self::exchange(Some(&mut self)).await;
-            }
-        };
-        if timeout(KICK_TIMEOUT, closed).await.is_err() {
-            self.unpublish().await;
-        }
-    }
-
-    /// Frees the stream's name at the node at once. Closing the connection does so too, so errors do not matter.
-    async fn unpublish(self) {
-        let Opened { mut peer, name, .. } = self.opened;
-        peer.add(|out| Client::push_end(Role::Publish, &name, out));
-        let Parts { mut socket, unsent, .. } = peer.into_parts();
-        let flush = async {
-            socket.write_all(&unsent).await?;
-            socket.shutdown().await
-        };
-        drop(timeout(UNPUBLISH_TIMEOUT, flush).await);
-    }
+    /// The connection continues under another session.
+    fn set_session(&mut self, session: Arc<Session>);
 }
 
 pub(crate) struct Publishing {
@@ -134,7 +64,10 @@ pub(crate) struct Publishing {
     local: Held<LocalSource>,
     /// `None` on standby.
     push: Option<Push>,
-    commands: mpsc::Receiver<Reconnect>,
+    /// While a standby supplies the stream without a node: the timestamp at which it began.
+    stands_in_from: Option<MediaTime>,
+    readmission: Option<Readmission>,
+    commands: mpsc::Receiver<PushCommand>,
     /// Since when the encoder has not been read, during backpressure or a failover.
     blocked_at: Option<Instant>,
     /// No edge is of the previous release, which would play envelopes as H.264.
@@ -159,7 +92,10 @@ impl Publishing {
         }
         let (sender, commands) = mpsc::channel(1);
         let lost = push.as_ref().map(|push| push.lost.clone()).unwrap_or_default();
+        let (readmission, replaces) = (Readmission::new(&grant), grant.request.replaces);
         let lease = grant.open(Some(RtmpPush { commands: sender, lost })).await?;
+        // A source that moves here starts at a keyframe that its previous edge has had.
+        *lease.session.redundancy.overlaps.lock() = replaces;
         Ok(Self {
             lease,
             connect,
@@ -167,6 +103,8 @@ impl Publishing {
             local,
             stream,
             push,
+            stands_in_from: None,
+            readmission,
             commands,
             blocked_at: None,
             may_wrap: !upstream.cluster.peers.has_previous_release(),
@@ -196,12 +134,18 @@ impl Publishing {
         encoder: &mut impl Encoder,
         stop: &CancellationToken,
     ) -> Ended {
-        let session = self.lease.session.clone();
-        let how = tokio::select! {
-            biased;
-            () = session.ended.cancelled() => Ended::Cluster,
-            () = stop.cancelled() => Ended::Stopping,
-            how = self.forward(upstream, encoder) => how,
+        let (session, how) = loop {
+            let session = self.lease.session.clone();
+            let how = tokio::select! {
+                biased;
+                () = session.ended.cancelled() => Ended::Cluster,
+                () = stop.cancelled() => Ended::Stopping,
+                how = self.forward(upstream, encoder) => how,
+            };
+            let readmit = timeout(CLIENT_TIMEOUT, Box::pin(self.readmit(upstream, encoder)));
+            if how != Ended::Cluster || stop.run_until_cancelled(readmit).await != Some(Ok(Some(()))) {
+                break (session, how);
+            }
         };
         if let Some(blocked_at) = self.blocked_at {
             session.probe.with(|inspector, now| inspector.loss.cut_off(now, blocked_at.elapsed()));
@@ -242,8 +186,13 @@ impl Publishing {
             let end = tokio::select! {
                 biased;
                 command = self.commands.recv() => match command {
-                    Some(command) => {
-                        Box::pin(self.reconnect(command)).await;
+                    Some(PushCommand::StandIn { stand_in, common, done }) => {
+                        self.stand_in(upstream, &stand_in, common);
+                        done.send(()).ok();
+                        None
+                    }
+                    Some(PushCommand::Reconnect(command)) => {
+                        Box::pin(self.reconnect(encoder, *command)).await;
                         None
                     }
                     None if self.lease.session.ended.is_cancelled() => Some(Ended::Cluster),
@@ -280,21 +229,89 @@ impl Publishing {
     fn send(&mut self, frame: Frame) {
         if let Some(push) = &mut self.push {
             push.opened.send(&frame, self.may_wrap);
+        } else if let Some(mark) = Mark::of(&frame) {
+            self.lease.session.redundancy.with_monitor(|monitor| monitor.push(mark));
+        }
+        if self.push.is_some() || self.stands_in_from.is_some() {
             self.local.write(self.lease.session.id(), &frame);
         }
         self.buffer.push(frame);
     }
 
+    /// Reads an encoder that has no push until `task` is done. If the encoder ends meanwhile, its next read says so again.
+    async fn read_during<T>(&mut self, encoder: &mut impl Encoder, task: impl Future<Output = T>) -> T {
+        let (mut task, mut frames, mut is_readable) = (pin!(task), Vec::new(), self.push.is_none());
+        loop {
+            tokio::select! {
+                biased;
+                output = &mut task => return output,
+                result = encoder.receive(&mut frames), if is_readable => is_readable = result.is_ok(),
+            }
+            frames.drain(..).for_each(|frame| self.send(frame));
+        }
+    }
+
+    /// Continues under a new session if this one has lost the stream to its standby, and the encoder still sends.
+    async fn readmit(&mut self, upstream: &Upstream, encoder: &mut impl Encoder) -> Option<()> {
+        let (old, was_standing_in) = (self.lease.session.clone(), self.stands_in_from.take().is_some());
+        let mut readmission =
+            self.readmission.take().filter(|_| was_standing_in || old.redundancy.has_standby.load(Relaxed))?;
+        readmission.is_allowed(old.id()).await.then_some(())?;
+        if let Some(push) = self.push.take() {
+            tokio::task::spawn_local(push.await_kick());
+        }
+        // What arrives after the takeover is not missing from the recording.
+        self.set_blocked(false);
+        old.probe.with(|inspector, _| inspector.loss.skip());
+        encoder.set_session(Arc::new(Session::new(old.record.clone(), Role::Publish)));
+        let mut frames = Vec::new();
+        while frames.is_empty() {
+            encoder.receive(&mut frames).await.ok()?;
+        }
+        frames.into_iter().for_each(|frame| self.send(frame));
+        let connect = self.connect.clone();
+        let open = async { Self::open(upstream, readmission.grant(!was_standing_in).await?, connect).await };
+        let log =
+            |error: &ApiError| tracing::info!(session.id = %old.id(), %error, "a replaced encoder cannot stand by");
+        let mut next = self.read_during(encoder, Box::pin(open)).await.inspect_err(log).ok()?;
+        next.lease.session.redundancy.is_flapping.store(readmission.is_flapping(), Relaxed);
+        encoder.set_session(next.lease.session.clone());
+        std::mem::swap(&mut next.buffer, &mut self.buffer);
+        *self = Self { readmission: Some(readmission), ..next };
+        Some(())
+    }
+
+    /// Starts to supply the packager and other edges. A twin continues after the frame at `common`.
+    fn stand_in(&mut self, upstream: &Upstream, stand_in: &StandIn, common: Option<MediaTime>) {
+        let publish = Publish::from(&stand_in.placement);
+        self.stands_in_from = common.or(Some(self.buffer.end()));
+        if let Some(common) = common {
+            *self.lease.session.redundancy.overlaps.lock() = Some(stand_in.replaces);
+            // All of it, because the copy of the HLS window may be behind.
+            return self.local.begin_twin(publish, stand_in.replaces, self.buffer.replay_from(MediaTime::ZERO), common);
+        }
+        self.local.begin(publish);
+        // The node must later get the same timestamps, or pulls could not return to it.
+        let history = std::mem::replace(&mut self.buffer, History::new(upstream.budget.share(BUFFER_SIZE_MAX)));
+        history.newest_gop().into_iter().for_each(|frame| self.send(frame));
+    }
+
     /// Pushes to another node, starting with the buffered frames that viewers may not have.
-    async fn reconnect(&mut self, Reconnect { target, response }: Reconnect) {
-        self.set_blocked(true);
-        let result = target.publish_rtmp(self.connect.clone()).await.map(|mut opened| {
-            let acknowledged = self.push.as_ref().map(|push| push.acknowledged);
-            let frames = acknowledged.map_or_else(|| self.buffer.newest_gop(), |alive_at| self.buffer.replay(alive_at));
+    async fn reconnect(&mut self, encoder: &mut impl Encoder, Reconnect { target, response }: Reconnect) {
+        self.set_blocked(self.push.is_some());
+        let opened = self.read_during(encoder, Box::pin(target.publish_rtmp(self.connect.clone()))).await;
+        let result = opened.map(|mut opened| {
+            let (acknowledged, stood_in_from) =
+                (self.push.as_ref().map(|push| push.acknowledged), self.stands_in_from.take());
+            let frames = match (acknowledged, stood_in_from) {
+                (Some(alive_at), _) => self.buffer.replay(alive_at),
+                (None, Some(from)) => self.buffer.replay_from(from.max(self.buffer.end() - REPLAY_MAX)),
+                (None, None) => self.buffer.newest_gop(),
+            };
             frames.iter().for_each(|frame| opened.send(frame, self.may_wrap));
             self.local.begin(publish(&target));
             // Only a standby's frames are new to the packager.
-            if self.push.is_none() {
+            if self.push.is_none() && stood_in_from.is_none() {
                 frames.iter().for_each(|frame| self.local.write(target.session, frame));
             }
             let acknowledged = acknowledged.unwrap_or_else(|| self.buffer.end());

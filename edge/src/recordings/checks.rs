@@ -59,8 +59,17 @@ impl Check {
     fn new(session: Arc<Session>) -> Self {
         let (stream, epoch) = (session.record.stream.clone(), session.record.epoch);
         let (checked_ms, (audio_ms, video_ms, segment_ms, holes, closed)) = (unix_ms(), Default::default());
-        let report =
-            PublisherCheck { stream, session: session.id(), checked_ms, audio_ms, video_ms, segment_ms, holes, closed };
+        let report = PublisherCheck {
+            stream,
+            session: session.id(),
+            checked_ms,
+            audio_ms,
+            video_ms,
+            segment_ms,
+            holes,
+            closed,
+            continues: None,
+        };
         let (window, was_standby, compared, ended_at, saved, reported_at) = Default::default();
         let age = session.probe.with(|_, now| now);
         let opened_ms = checked_ms.saturating_sub(age.as_millis().try_into().unwrap_or(u64::MAX));
@@ -95,9 +104,15 @@ impl Check {
         if is_standby {
             return;
         }
+        let is_first = self.compared.is_none();
         let samples = Vec::from_iter(self.new_segments(hls).iter().flat_map(Packaged::list));
+        let is_twin = session.redundancy.continues.get().is_some() || session.redundancy.overlaps.lock().is_some();
+        let window = self.window.as_ref().filter(|_| is_twin && is_first && !samples.is_empty());
+        let end = window
+            .and_then(|it| it.read(|it| it.open_segment().as_ref().or(it.segments().next_back()).map(Segment::end)));
         session.probe.with(|inspector, now| {
             let detector = &mut inspector.loss;
+            end.into_iter().for_each(|end| detector.align(end));
             detector.packaged(&samples);
             detector.expire(now);
             let is_over = |at: Instant| detector.pending_since().is_none() || at.elapsed() >= LAST_SEGMENT_TIMEOUT;
@@ -131,6 +146,7 @@ impl Check {
     fn update_report(&mut self, detector: &mut LossDetector, now: Duration) {
         let (now_ms, report) = (unix_ms(), &mut self.report);
         let date = |at: Duration| self.opened_ms + u64::try_from(at.as_millis()).unwrap_or(0);
+        report.continues = self.session.redundancy.continues.get().copied();
         report.checked_ms = date(detector.pending_since().unwrap_or(now));
         (report.audio_ms, report.video_ms) =
             (detector.packaged_at().audio.map(date), detector.packaged_at().video.map(date));

@@ -111,6 +111,8 @@ impl Cursor {
         let expected_ms = since_ms.max(self.started_ms) + FIRST_FRAME_TIMEOUT_MS;
         match self.last {
             Some(last) if last.sequence + 1 == segment.sequence => false,
+            // A twin has resumed before the point that the replaced packager reached.
+            Some(last) if last.run == segment.run && last.sequence >= segment.sequence => false,
             Some(last) => last.run == segment.run || segment.unix_ms > expected_ms,
             None if self.bounds.continues => segment.unix_ms > self.started_ms,
             None => segment.unix_ms.min(self.leased_ms) > expected_ms,

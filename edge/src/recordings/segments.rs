@@ -49,6 +49,15 @@ impl Entry {
         (self.name.epoch, details.map_or(0, |details| details.unix_ms), self.name.number)
     }
 
+    /// Whether this first segment of an epoch continues the timeline of an earlier epoch at or before `old`.
+    fn supersedes(&self, old: &Self) -> bool {
+        let Some((own, its)) = self.details.zip(old.details) else { return false };
+        !self.discontinuity
+            && self.name.init().is_some_and(|init| Some(init) == old.name.init())
+            && old.name.number >= self.name.number
+            && its.start_ms.cmp(&own.start_ms) == old.name.number.cmp(&self.name.number)
+    }
+
     fn follows_gap(&self, previous: Option<&Self>) -> bool {
         let numbering = |entry: &Self| (entry.name.epoch, entry.details.is_some());
         match previous {
@@ -108,6 +117,21 @@ impl Segments {
                 follows_loss: known.follows_loss || entry.follows_loss,
                 ..std::cmp::max_by_key(*known, entry, |entry| (entry.duration_ms, entry.part()))
             };
+        }
+        self.remove_superseded();
+    }
+
+    /// A packager that was frozen or cut off continues until it learns of its successor, which has packaged the same frames.
+    fn remove_superseded(&mut self) {
+        let first_after = |all: &Self, epoch: u64| Some(*all.0.range((epoch.checked_add(1)?, 0, 0)..).next()?.1);
+        let mut next = self.all().next().and_then(|oldest| first_after(self, oldest.name.epoch));
+        while let Some(first) = next {
+            while let Some((&key, _)) =
+                self.0.range(..first.order()).next_back().filter(|(_, old)| first.supersedes(old))
+            {
+                self.0.remove(&key);
+            }
+            next = first_after(self, first.name.epoch);
         }
     }
 
@@ -211,6 +235,18 @@ pub(super) mod tests {
         assert_eq!(segments.gaps(), 0);
         assert!(segments.retain(|entry| entry.name.number == 1), "the end is missing");
         assert_eq!((segments.gaps(), segments.duration_ms()), (1, 2_000));
+    }
+
+    #[test]
+    fn what_a_replaced_packager_has_added_yields_to_its_twin_in_any_order() {
+        let mut entries = [(1, 4), (1, 5), (1, 6), (1, 7), (2, 5), (2, 6)].map(|(epoch, number)| fmp4(epoch, number));
+        entries.iter_mut().flat_map(|entry| &mut entry.details).for_each(|it| it.start_ms = it.unix_ms.cast_signed());
+        for _ in 0..entries.len() {
+            entries.rotate_left(1);
+            let mut segments = Segments::default();
+            entries.into_iter().for_each(|entry| segments.add([entry]));
+            assert!(segments.all().map(|entry| (entry.name.epoch, entry.name.number)).eq([(1, 4), (2, 5), (2, 6)]));
+        }
     }
 
     #[test]

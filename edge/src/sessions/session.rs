@@ -5,6 +5,7 @@ use super::{
     hls::Polling,
     outbox::Reporting,
     probe::Probe,
+    redundancy::Redundancy,
     traffic::{Activity, Traffic},
 };
 use media::{health::Vantage, source::Instance};
@@ -52,10 +53,13 @@ pub struct Session {
     pub(crate) activity: Activity,
     /// A publisher that is held ready and not pushed to a node.
     pub(crate) standby: AtomicBool,
+    pub(crate) redundancy: Redundancy,
     /// An SRT connection that is relayed to one node, so it cannot fail over.
     pub(crate) relayed: AtomicBool,
     /// A new RTMP pull needs a keyframe from this publisher. Only WHIP can request one.
     pub(crate) pull_opened: Notify,
+    /// A drill wants this publisher's stream on another node.
+    pub(crate) move_requested: Notify,
     pub(crate) polling: Polling,
     pub(super) reporting: Reporting,
     /// State that only the session's protocol understands, such as the thread that has its ICE connection.
@@ -76,8 +80,10 @@ impl Session {
             probe: Probe::default(),
             activity: Activity::default(),
             standby: AtomicBool::new(false),
+            redundancy: Redundancy::default(),
             relayed: AtomicBool::new(false),
             pull_opened: Notify::new(),
+            move_requested: Notify::new(),
             polling: Polling::default(),
             reporting: Reporting::default(),
             transport: OnceLock::new(),

@@ -76,6 +76,10 @@ impl Activity {
 
     /// Whether it was active since the previous call.
     pub(crate) fn take(&self) -> bool {
-        self.received.swap(false, Ordering::Relaxed) || self.blocked.load(Ordering::Relaxed)
+        self.received.swap(false, Ordering::Relaxed) || self.is_blocked()
+    }
+
+    pub(crate) fn is_blocked(&self) -> bool {
+        self.blocked.load(Ordering::Relaxed)
     }
 }

@@ -144,6 +144,13 @@ impl Writer {
         writer
     }
 
+    pub(super) fn set_publisher(&mut self, new: SessionId) {
+        if let Some((feeds, publisher)) = &mut self.listed {
+            feeds.0.lock().iter_mut().filter(|(id, _)| id == publisher).for_each(|(id, _)| *id = new);
+            *publisher = new;
+        }
+    }
+
     pub(super) fn push(&mut self, packets: Bytes) {
         for chunk in self.slicer.push(self.started.elapsed(), packets) {
             self.buffer.send_modify(|buffer| {

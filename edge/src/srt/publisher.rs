@@ -4,6 +4,7 @@ use super::{POLL_INTERVAL, feed::Writer, libsrt::Socket};
 use crate::{
     ingest::{Encoder, Ingest},
     metrics::Ended,
+    sessions::Session,
 };
 use media::{
     Fault, Frame,
@@ -13,7 +14,7 @@ use proto::{
     api::SrtConnection,
     wire::srt::{TrackSelection, session::Ended as Disconnect},
 };
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::oneshot,
     time::{Instant, Interval, MissedTickBehavior, interval_at},
@@ -161,5 +162,10 @@ impl Encoder for SrtEncoder {
 
     fn idle(&self) -> Duration {
         self.received_at.elapsed()
+    }
+
+    fn set_session(&mut self, session: Arc<Session>) {
+        self.feed.set_publisher(session.id());
+        self.ingest.set_session(session);
     }
 }

@@ -238,6 +238,7 @@ impl StreamHandler<Command> for StreamActor {
                     self.audit(ctx);
                 }
             }
+            Command::StandIn(stand_in) => self.lifecycle.stand_in(self.started.elapsed(), stand_in),
             Command::Refresh => {}
             Command::Locate(_) if self.waiters.len() >= WAITERS_MAX => {}
             Command::Locate(response) => self.waiters.push(response),

@@ -3,7 +3,7 @@
 mod state;
 
 pub(super) use state::Lifecycle;
-pub(crate) use state::{Origin, Phase, State};
+pub(crate) use state::{Origin, Phase, StandIn, State};
 
 use proto::{NodeId, ServiceId, SessionId, fleet::Placement, internal::EdgeSession};
 use std::{sync::Arc, time::Duration};

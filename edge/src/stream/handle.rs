@@ -2,7 +2,7 @@
 
 use super::{
     child::{Child, Children, Held},
-    core::{Origin, Seen, State, Update},
+    core::{Origin, Seen, StandIn, State, Update},
 };
 use crate::{
     error::{ApiError, BUSY_RETRY_SECONDS},
@@ -29,6 +29,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) enum Command {
     Update(Update),
     Revoked(TokenId),
+    StandIn(Arc<StandIn>),
     /// The state has a new reader, or a publisher has connected.
     Refresh,
     Locate(oneshot::Sender<Option<Seen>>),
@@ -109,6 +110,10 @@ impl Stream {
     /// Makes the actor derive the state again.
     pub(crate) fn refresh(&self) {
         self.tell(Command::Refresh);
+    }
+
+    pub(crate) fn stand_in(&self, stand_in: Arc<StandIn>) {
+        self.tell(Command::StandIn(stand_in));
     }
 
     /// Changes when the encoder on air may have failed.

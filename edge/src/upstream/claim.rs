@@ -64,6 +64,11 @@ impl Claim {
         Ok(Self { cluster: cluster.clone(), placement, pending })
     }
 
+    /// control-api was down, and knows nothing of it.
+    pub(super) const fn is_provisional(&self) -> bool {
+        !self.pending
+    }
+
     pub(super) fn instance(&self) -> Instance {
         Instance { node: self.placement.node.clone(), service: self.placement.service.clone() }
     }

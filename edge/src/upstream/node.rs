@@ -4,7 +4,7 @@ mod pull;
 mod push;
 
 pub(crate) use pull::{inspect, serve_frames, source};
-pub(crate) use push::{Reconnect, RtmpPush};
+pub(crate) use push::{Command as PushCommand, Reconnect, RtmpPush};
 
 use crate::{
     chunk_stream::{COMMANDS_READ_LEN, Event, MEDIA_READ_LEN, Peer},

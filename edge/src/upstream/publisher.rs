@@ -1,46 +1,21 @@
 //! The task of one publisher: it waits on standby if another encoder is on air, then keeps the push alive and reports silence.
 
-use super::{Claim, Transport, Upstream, push::Push};
+use super::{Standby, Transport, Upstream, push::Push};
 use crate::{
-    cluster::Cluster,
     error::ApiError,
     sessions::Session,
     stream::{Demand, Stream},
 };
-use kit::kv::Cmd;
 use media::source::{Silence, SilenceChange};
-use proto::{
-    SessionId,
-    internal::{
-        EdgeSession, ReserveRequest, STANDBY_INTERVAL, SilenceReport, StandbyAnswer, StandbyRequest, StandbyState,
-    },
-    keys,
-    session::Protocol,
-};
+use proto::internal::SilenceReport;
 use std::{
     cell::RefCell,
     sync::{Arc, atomic::Ordering},
-    time::Duration,
 };
 use tokio::time::sleep;
 
 /// Starts what runs for a stream while its publisher is on air at this edge.
 pub(crate) type OnAir = Arc<dyn Fn(&Stream) -> Vec<Demand> + Send + Sync>;
-
-/// A publisher that was admitted while another encoder is on air.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Standby {
-    /// False for a primary encoder that has returned after a takeover.
-    pub(crate) backup: bool,
-}
-
-impl Standby {
-    pub(crate) fn request(self, cluster: &Cluster, record: &EdgeSession, state: StandbyState) -> StandbyRequest {
-        let EdgeSession { id, stream, protocol, credential, client, .. } = record.clone();
-        let edge = cluster.edge.clone();
-        StandbyRequest { stream, session: id, edge, protocol, credential, client, backup: self.backup, state }
-    }
-}
 
 pub(crate) struct Publisher {
     pub(crate) upstream: Arc<Upstream>,
@@ -68,13 +43,13 @@ impl Publisher {
     }
 }
 
-struct Task {
-    upstream: Arc<Upstream>,
-    stream: Stream,
-    session: Arc<Session>,
+pub(super) struct Task {
+    pub(super) upstream: Arc<Upstream>,
+    pub(super) stream: Stream,
+    pub(super) session: Arc<Session>,
     standby: Option<Standby>,
-    on_air: OnAir,
-    silence: RefCell<Silence>,
+    pub(super) on_air: OnAir,
+    pub(super) silence: RefCell<Silence>,
 }
 
 impl Task {
@@ -86,7 +61,7 @@ impl Task {
         };
         let mut push = Push::new(&self.upstream, &self.session, transport);
         if let Some(standby) = self.standby {
-            self.stand_by(standby, &mut push).await;
+            Box::pin(self.stand_by(standby, &mut push)).await;
         }
         tokio::select! {
             biased;
@@ -124,95 +99,5 @@ impl Task {
                 Err(error) => tracing::debug!(session.id = %record.id, %error, "cannot report a publisher's silence"),
             }
         }
-    }
-
-    /// Renews the standby lease until the publisher is on air or its session has ended.
-    async fn stand_by(&self, standby: Standby, push: &mut Push<'_, impl Transport>) {
-        let (EdgeSession { id, stream, .. }, mut changed) = (&self.session.record, self.stream.encoders_changed());
-        while !self.session.ended.is_cancelled() {
-            let state = if self.silence.borrow().is_receiving() { StandbyState::Ready } else { StandbyState::Silent };
-            let interval = if self.awaits_client() { Silence::SAMPLE_INTERVAL } else { STANDBY_INTERVAL };
-            let answer = self.renew(standby, state).await;
-            // control-api does not know the tokens of other issuers, and may be down.
-            if self.session.bounds.expires_at.is_some_and(|at| at <= kit::clock::unix()) {
-                tracing::info!(session.id = %id, stream.id = %stream, "the token of a standby encoder has expired");
-                self.upstream.cluster.replica.learn_closed(*id);
-                break;
-            }
-            match answer {
-                StandbyAnswer::Wait => {}
-                StandbyAnswer::End => return self.upstream.cluster.replica.learn_closed(*id),
-                StandbyAnswer::TakeOver { replaces } => match self.take_over(standby, replaces, push).await {
-                    Ok(()) => return tracing::info!(session.id = %id, stream.id = %stream, "standby encoder took over"),
-                    Err(error) => {
-                        tracing::warn!(session.id = %id, stream.id = %stream, %error, "standby encoder cannot take over");
-                        // The attempt causes events itself, which must not trigger the next one at once.
-                        changed.mark_unchanged();
-                    }
-                },
-            }
-            tokio::select! {
-                () = sleep(interval) => {}
-                Ok(()) = changed.changed() => {}
-                () = self.session.ended.cancelled() => {}
-            }
-        }
-        self.renew(standby, StandbyState::Closed).await;
-    }
-
-    /// A WHIP client without media may have connected to another edge, which then holds the lease.
-    fn awaits_client(&self) -> bool {
-        self.session.record.protocol == Protocol::Webrtc && !self.silence.borrow().has_started()
-    }
-
-    async fn renew(&self, standby: Standby, state: StandbyState) -> StandbyAnswer {
-        let (cluster, record) = (&self.upstream.cluster, &self.session.record);
-        if self.awaits_client() {
-            return StandbyAnswer::Wait;
-        }
-        if record.protocol == Protocol::Webrtc {
-            // control-api lists no session for a standby, so other edges serve its URL by this key.
-            let ttl = if state == StandbyState::Closed { 0 } else { keys::DESCRIPTION_TTL_SECONDS };
-            if let Err(error) =
-                cluster.kv.one(Cmd::expire(&keys::webrtc_session(&record.id), Duration::from_secs(ttl))).await
-            {
-                tracing::debug!(session.id = %record.id, %error, "cannot renew a standby's session URL");
-            }
-        }
-        cluster.control.standby(&standby.request(cluster, record, state)).await.unwrap_or_else(|error| {
-            tracing::debug!(session.id = %record.id, %error, "cannot renew a standby lease");
-            StandbyAnswer::Wait
-        })
-    }
-
-    async fn take_over(
-        &self,
-        standby: Standby,
-        replaces: Option<SessionId>,
-        push: &mut Push<'_, impl Transport>,
-    ) -> Result<(), ApiError> {
-        let (cluster, record) = (&self.upstream.cluster, self.session.record.clone());
-        let request = ReserveRequest {
-            region: None,
-            stream: record.stream,
-            session: record.id,
-            edge: cluster.edge.clone(),
-            nodes: Vec::new(),
-            protocol: record.protocol,
-            credential: record.credential,
-            client: Some(record.client),
-            takeover: false,
-            backup: standby.backup,
-            replaces,
-            srt: None,
-        };
-        let claim = Claim::reserve(cluster, request, &[]).await?;
-        if let Err(error) = push.publish(&claim.instance(), claim.placement.epoch).await {
-            claim.release(error).await;
-            return Err(error.into());
-        }
-        claim.confirm(&self.upstream);
-        self.session.standby.store(false, Ordering::Relaxed);
-        Ok(())
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     subscription::Subscription,
 };
 use media::source::{Candidate, Instance, PullRoute, Route, Source};
-use proto::fleet::Placement;
+use proto::{SessionId, fleet::Placement};
 use std::time::Duration;
 use tokio::{sync::watch, time::timeout};
 use tokio_util::sync::CancellationToken;
@@ -26,6 +26,8 @@ pub(crate) struct Pull<'a, T> {
     refused_by: Option<Instance>,
     /// The connection has closed while another was being made.
     is_lost: bool,
+    /// The publisher when the connection was made, if that is to another edge.
+    subscribed_for: Option<SessionId>,
     stop: CancellationToken,
 }
 
@@ -33,11 +35,24 @@ fn instance(at: &Placement) -> Instance {
     Instance { node: at.node.clone(), service: at.service.clone() }
 }
 
+fn is_replaced(state: &State, publisher: SessionId) -> bool {
+    state.stand_in.as_ref().is_some_and(|stand_in| stand_in.replaces == publisher)
+}
+
 impl<'a, T: PullTransport> Pull<'a, T> {
     /// Pulls until `stop`.
     pub(crate) async fn run(upstream: &'a Upstream, stream: &Stream, transport: T, stop: CancellationToken) {
         let (state, nodes_changed) = (stream.state(), upstream.cluster.nodes.changed.subscribe());
-        let mut pull = Self { upstream, state, nodes_changed, transport, refused_by: None, is_lost: false, stop };
+        let mut pull = Self {
+            upstream,
+            state,
+            nodes_changed,
+            transport,
+            refused_by: None,
+            is_lost: false,
+            subscribed_for: None,
+            stop,
+        };
         failover::run(Source::pull(), &mut pull).await;
         pull.transport.close().await;
     }
@@ -51,6 +66,7 @@ impl<'a, T: PullTransport> Pull<'a, T> {
             has_refused: self.refused_by == node,
             has_edge: T::TRACK.is_some() && cluster.peers.reaches_publisher(&at),
             is_relayed: T::TRACK.is_some() && cluster.is_relayed(&at),
+            has_stand_in: T::TRACK.is_some() && self.state.borrow().stand_in.is_some(),
             node,
         }
     }
@@ -83,6 +99,16 @@ impl<'a, T: PullTransport> Pull<'a, T> {
                 false
             }
         }
+    }
+
+    async fn pull_from_stand_in(&mut self, at: &Placement) -> bool {
+        let Some(track) = T::TRACK else { return false };
+        let result = match self.transport.local() {
+            Some(subscription) => Ok(subscription),
+            None => Subscription::find(&self.upstream.cluster, at, track).await,
+        };
+        let log = |error: &std::io::Error| tracing::warn!(stream.id = %at.stream, %error, "cannot pull from the standby's edge");
+        result.inspect_err(log).map(|subscription| self.transport.subscribed(subscription)).is_ok()
     }
 
     async fn pull_from_edge(&mut self, at: &Placement) -> bool {
@@ -137,21 +163,26 @@ impl<T: PullTransport> Link<Candidate> for Pull<'_, T> {
         let attempt = async {
             match candidate {
                 Candidate::Node(_) => self.pull_from_node(&at, node).await,
+                Candidate::Edge(_) if self.route().has_stand_in => self.pull_from_stand_in(&at).await,
                 Candidate::Edge(_) => self.pull_from_edge(&at).await,
                 Candidate::Relay => self.pull_from_relay(&at).await,
             }
         };
         let connected = tokio::select! {
             connected = attempt => connected,
-            // A frozen node must not delay the pull from its successor.
-            _ = state.wait_for(|state| state.live().is_some_and(|at| instance(at) != *node)) => false,
+            // A frozen node or edge must not delay the pull from its successor.
+            _ = state.wait_for(|state| is_replaced(state, at.session) || state.live().is_some_and(|at| instance(at) != *node)) => false,
         };
         self.is_lost &= !connected;
+        if connected {
+            self.subscribed_for = (!matches!(candidate, Candidate::Node(_))).then_some(at.session);
+        }
         connected
     }
 
     async fn next_event(&mut self, connected: bool) -> Event {
-        if std::mem::take(&mut self.is_lost) {
+        let replaced = self.subscribed_for.take_if(|publisher| is_replaced(&self.state.borrow(), *publisher));
+        if std::mem::take(&mut self.is_lost) || replaced.is_some() {
             return Event::ConnectionLost;
         }
         if self.route().is_down {

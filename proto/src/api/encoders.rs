@@ -45,6 +45,9 @@ pub struct Standby {
     pub encoder: EncoderRole,
     pub state: StandbyStatus,
     pub protocol: Protocol,
+    /// It sends the same frames as the active encoder, so a takeover loses none.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub twin: bool,
     /// `DELETE /v1/sessions/{session}` disconnects it.
     pub session: SessionId,
     /// When it connected.

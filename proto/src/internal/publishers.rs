@@ -46,6 +46,12 @@ pub struct StandbyRequest {
     /// The encoder connected with `backup=1`.
     pub backup: bool,
     pub state: StandbyState,
+    /// It sends the same frames as the publisher on air.
+    #[serde(default)]
+    pub twin: bool,
+    /// The publisher that has stopped, as the standby's edge sees it. A failed edge cannot report that itself.
+    #[serde(default)]
+    pub stalled: Option<SessionId>,
 }
 
 /// A standby encoder as its edge sees it.

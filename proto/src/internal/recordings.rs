@@ -69,6 +69,9 @@ pub struct PublisherCheck {
     pub holes: Vec<MediaHole>,
     /// The publisher has left, and this is the last report.
     pub closed: bool,
+    /// The previous publisher, if this one's segments have continued at its last frame.
+    #[serde(default)]
+    pub continues: Option<SessionId>,
 }
 
 /// Consecutive frames of one track that no segment has, by when the first and the last arrived.

@@ -1,5 +1,6 @@
 //! An edge-gateway: publishers and viewers by way of it, and its replica of all live placements.
 
+mod heartbeat;
 mod liveness;
 mod packager;
 pub(crate) mod publisher;

@@ -40,6 +40,7 @@ fn a_cluster_holds_whatever_breaks() {
         "silence reported",
         "primary on standby",
         "standby took over",
+        "twin took over",
         "DELETE refused",
         "message lost",
         "message twice",

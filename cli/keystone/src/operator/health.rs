@@ -40,7 +40,8 @@ pub(crate) fn lines(stream: &str, health: &Value) -> Vec<String> {
     if let Some(standby) = health.get("standby") {
         let [encoder, state, protocol, session] =
             ["/encoder", "/state", "/protocol", "/session"].map(|field| text(standby, &[field]));
-        lines.push(format!("standby {encoder}, {state}, {protocol}, session {session}"));
+        let twin = if standby["twin"] == true { ", twin" } else { "" };
+        lines.push(format!("standby {encoder}, {state}, {protocol}, session {session}{twin}"));
     }
     for warning in warnings(health) {
         let [severity, code, message, remedy] =

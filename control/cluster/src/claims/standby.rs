@@ -58,13 +58,13 @@ impl Encoders {
     }
 
     /// The answer to a ready standby, as far as the edges' reports decide it.
-    fn answer(&self, standby: SessionId) -> StandbyAnswer {
+    fn answer(&self, request: &StandbyRequest) -> StandbyAnswer {
+        let has_stopped =
+            |session| self.status.ending || self.status.silent_ms.is_some() || request.stalled == Some(session);
         match self.claim {
             State::Free { .. } => StandbyAnswer::TakeOver { replaces: None },
-            State::Reserved { session, .. } if session == standby => StandbyAnswer::TakeOver { replaces: None },
-            State::Live { session, .. } if self.status.ending || self.status.silent_ms.is_some() => {
-                StandbyAnswer::TakeOver { replaces: Some(session) }
-            }
+            State::Reserved { session, .. } if session == request.session => StandbyAnswer::TakeOver { replaces: None },
+            State::Live { session, .. } if has_stopped(session) => StandbyAnswer::TakeOver { replaces: Some(session) },
             State::Reserved { .. } | State::Live { .. } => StandbyAnswer::Wait,
         }
     }
@@ -95,7 +95,7 @@ impl<P: Ports> Claims<P> {
         if request.state != StandbyState::Ready {
             return Ok(StandbyAnswer::Wait);
         }
-        let answer = encoders.answer(request.session);
+        let answer = encoders.answer(request);
         if let (StandbyAnswer::Wait, Some(held)) = (answer, &encoders.live)
             && timeout(NODE_TIMEOUT, self.is_silent_at_node(held)).await == Ok(true)
         {

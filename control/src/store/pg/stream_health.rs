@@ -38,7 +38,7 @@ pub async fn get(db: &impl Db, stream: &StreamId) -> StoreResult<StreamHealth> {
                    CASE WHEN c.backup_session = c.session_id THEN 'backup' WHEN c.state = 'live' THEN 'primary' END AS active_encoder,
                    (SELECT jsonb_build_object('encoder', CASE WHEN backup THEN 'backup' ELSE 'primary' END,
                                'state', CASE WHEN y.silent_since IS NULL THEN 'ready' ELSE 'silent' END,
-                               'protocol', y.protocol, 'session', id_text(y.session_id), 'since', time_text(y.since))
+                               'protocol', y.protocol, 'twin', (y.twin_session = y.session_id) IS TRUE, 'session', id_text(y.session_id), 'since', time_text(y.since))
                     FROM standbys y WHERE y.stream_id = $1 AND lease_until > now()) AS standby
                FROM (SELECT 1) AS always LEFT JOIN claims c ON c.stream_id = $1 AND c.state = 'live'
                LEFT JOIN stream_health h USING (stream_id, session_id)";

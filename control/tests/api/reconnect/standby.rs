@@ -68,6 +68,19 @@ async fn the_backup_takes_over_and_hands_back_within_one_broadcast() {
 }
 
 #[actix_web::test]
+async fn a_standby_with_its_lease_replaces_only_the_publisher_that_it_has_seen_stall() {
+    let scene = Scene::start("public").await;
+    let (primary, twin) = (scene.live("c1").await.session, scene.ready_standby(true).await);
+    assert_eq!(scene.show("/health").await["standby"].get("twin"), None);
+    let report = |stalled| json!({ "state": "ready", "twin": true, "stalled": stalled });
+    assert_eq!(scene.standby_with(twin, report(new_session())).await, Wait);
+    assert_eq!(scene.show("/health").await["standby"]["twin"], true);
+    assert_eq!(scene.standby_with(new_session(), report(primary)).await, End);
+    assert_eq!(scene.standby_with(twin, report(primary)).await, TakeOver { replaces: Some(primary) });
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_stream_has_one_standby() {
     let scene = Scene::start("public").await;
     let database = &scene.test.database;

@@ -63,6 +63,8 @@ pub struct Header {
     /// Counts the segment's own discontinuity.
     pub(super) discontinuity_sequence: u64,
     pub(super) init_number: u64,
+    /// The run in the name of the initialization section. A segmenter that resumes another keeps it.
+    pub(super) init_run: u32,
     pub(super) unix_ms: u64,
     /// The cluster received its start at this time or later. Unlike `unix_ms`, this never runs ahead of the clock.
     pub(super) received_ms: u64,
@@ -107,10 +109,11 @@ impl Event {
                 out.put_u8(part.independent.into());
                 put_bytes(out, &part.data);
                 out.put_u8(header.as_ref().is_some_and(|header| header.date_jumps).into());
-                if let Some(Header { received_ms, gop, gop_start, gaps, .. }) = header {
+                if let Some(Header { received_ms, gop, gop_start, gaps, init_run, .. }) = header {
                     [*received_ms, *gop, gop_start.millis().cast_unsigned(), *gaps]
                         .into_iter()
                         .for_each(|field| out.put_u64(field));
+                    out.put_u32(*init_run);
                 }
             }
             Self::Complete => out.put_u8(COMPLETE),
@@ -179,6 +182,8 @@ impl Event {
         if let Some(header) = &mut header {
             (header.date_jumps, header.received_ms) = (date_jumps, number(body)?);
             (header.gop, header.gop_start, header.gaps) = (number(body)?, time(body)?, number(body)?);
+            // An edge of 0.3 does not send it.
+            header.init_run = body.try_get_u32().unwrap_or(header.run);
         }
         Ok(Self::Part { header, part, last })
     }
@@ -208,6 +213,11 @@ impl Event {
 }
 
 impl Header {
+    /// Whether another segmenter continues `previous` without a discontinuity.
+    pub(super) const fn resumes(&self, previous: &Self) -> bool {
+        self.run != previous.run && self.init_run == previous.init_run
+    }
+
     /// Every initialization section but the very first follows a discontinuity.
     pub(super) const fn is_discontinuity(&self) -> bool {
         self.init_number == self.sequence && self.discontinuity_sequence > 0
@@ -239,6 +249,7 @@ impl Header {
             init_number: number(body)?,
             unix_ms: number(body)?,
             received_ms: 0,
+            init_run: 0,
             date_jumps: false,
             start: time(body)?,
             gop: 0,

@@ -227,7 +227,8 @@ impl MediaPlaylist<'_> {
     }
 
     fn uri(&self, kind: Kind, unit: &Unit<'_>, number: u64) -> impl Display {
-        let name = Name { kind, run: unit.first.header.run, number };
+        let header = &unit.first.header;
+        let name = Name { kind, run: if kind == Kind::Init { header.init_run } else { header.run }, number };
         fmt::from_fn(move |f| write!(f, "{}{name}{}", self.options.prefix, self.options.suffix))
     }
 }

@@ -9,6 +9,7 @@ mod cut;
 mod deferral;
 mod output;
 mod rendition;
+mod resume;
 mod shifts;
 mod tracks;
 mod video;
@@ -18,7 +19,7 @@ pub(super) use rendition::RenditionSegmenter;
 
 use super::{Event, Window};
 use crate::{
-    Frame, MediaTime, PerTrack, Track, TrackKind,
+    Frame, MediaTime, PerTrack, Track, TrackId, TrackKind,
     buffer::TRACK_TIMEOUT,
     codec::Codec,
     format::{cmaf::Sample, flv},
@@ -61,6 +62,7 @@ pub struct Segmenter {
     output: Output,
     shifts: Shifts,
     metadata: Option<Bytes>,
+    resumed: BTreeMap<TrackId, resume::Resumed>,
 }
 
 impl Segmenter {
@@ -80,6 +82,7 @@ impl Segmenter {
             output: Output::new(run, window),
             shifts: Shifts::default(),
             metadata: None,
+            resumed: BTreeMap::new(),
         }
     }
 
@@ -91,6 +94,7 @@ impl Segmenter {
         match frame.kind() {
             TrackKind::Audio => {
                 for sample in self.audio.entry(index).or_default().read(frame) {
+                    let Some(sample) = self.adopt(frame.track, sample) else { continue };
                     if index == 0 {
                         self.add(unix_ms, sample, events);
                     } else {
@@ -103,7 +107,9 @@ impl Segmenter {
             TrackKind::Video => match self.video.read(frame) {
                 Some(video::Read::Frame(sample)) => {
                     let times = (sample.dts, sample.pts(), sample.keyframe);
-                    self.add(unix_ms, sample, events);
+                    if let Some(sample) = self.adopt(frame.track, sample) {
+                        self.add(unix_ms, sample, events);
+                    }
                     self.shifts.note(times, self.tracks.offset);
                 }
                 Some(video::Read::Slices(data)) => self.extend_frame(&data),

@@ -45,7 +45,7 @@ pub(super) struct Entry {
 
 impl Entry {
     fn new(header: Header, independent: bool) -> Self {
-        let Header { run, sequence, epoch, start, unix_ms, .. } = header;
+        let Header { init_run: run, sequence, epoch, start, unix_ms, .. } = header;
         let (init, discontinuity) = (header.init.clone(), header.is_discontinuity());
         let (duration, data) = Default::default();
         let segment =
@@ -186,6 +186,10 @@ impl Window {
     }
 
     fn start_segment(&mut self, mut header: Header, independent: bool) {
+        // The previous packager may still finish a longer version of the open segment. In a recording, the higher epoch wins.
+        if let Some(open) = self.open.as_mut().filter(|open| header.resumes(&open.header)) {
+            (open.header.epoch, open.segment.epoch) = (header.epoch, header.epoch);
+        }
         self.complete_segment();
         if let Some(previous) = self.newest().filter(|previous| previous.header.init.data == header.init.data) {
             header.init = previous.header.init.clone();
@@ -258,8 +262,11 @@ impl Window {
 
     /// The events that turn an empty window into this one.
     pub fn snapshot(&self) -> Vec<Event> {
-        let mut events = Vec::new();
+        let (mut events, mut previous) = (Vec::new(), None);
         for entry in self.entries() {
+            if previous.replace(&entry.header).is_some_and(|previous| entry.header.resumes(previous)) {
+                events.push(Event::Complete);
+            }
             let mut header = Some(entry.header.clone());
             events.extend(entry.parts.iter().map(|part| Event::Part {
                 header: header.take(),

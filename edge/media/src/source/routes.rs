@@ -25,6 +25,8 @@ pub struct PullRoute {
     pub has_edge: bool,
     /// The node is in another region, and an edge can serve this pull.
     pub is_relayed: bool,
+    /// A standby is taking over. Its edge has the frames before the node does.
+    pub has_stand_in: bool,
 }
 
 impl Route<Candidate> for PullRoute {
@@ -35,6 +37,9 @@ impl Route<Candidate> for PullRoute {
     fn candidates(&self) -> Vec<Candidate> {
         if self.is_relayed {
             return vec![Candidate::Relay];
+        }
+        if self.has_stand_in {
+            return self.node.clone().map(Candidate::Edge).into_iter().collect();
         }
         let node = self.node.clone().filter(|_| !(self.is_down && self.has_edge));
         let edge = self.node.clone().filter(|_| self.has_edge && (self.is_down || self.has_refused));

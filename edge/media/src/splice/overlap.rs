@@ -10,20 +10,20 @@ const FRAMES_MAX: usize = 1_024;
 const CANDIDATES_MAX: usize = 16;
 
 /// The same frame in the known and in the new sequence. It is the last frame of at least one of them.
-pub(super) struct Overlap<'a, P> {
-    pub(super) known: &'a Frame<P>,
-    pub(super) new: &'a Frame<P>,
+pub(crate) struct Overlap<'a, P> {
+    pub(crate) known: &'a Frame<P>,
+    pub(crate) new: &'a Frame<P>,
     /// The new sequence reaches the end of the known one.
-    pub(super) caught_up: bool,
+    pub(crate) caught_up: bool,
     /// No other alignment was possible. Still images and silence have many.
-    pub(super) unique: bool,
+    pub(crate) unique: bool,
     /// How many frames the sequences have in common.
-    pub(super) len: usize,
+    pub(crate) len: usize,
 }
 
 impl<P> Overlap<'_, P> {
     /// What turns new timestamps into known ones.
-    pub(super) fn offset(&self) -> MediaTime {
+    pub(crate) fn offset(&self) -> MediaTime {
         self.known.dts - self.new.dts
     }
 }
@@ -40,7 +40,7 @@ fn fingerprints<'a, P: Payload>(frames: impl DoubleEndedIterator<Item = &'a Fram
 }
 
 /// The alignment of one track's frames without a contradiction whose offset is nearest to `estimate`.
-pub(super) fn find<'a, P: Payload>(
+pub(crate) fn find<'a, P: Payload>(
     known: impl DoubleEndedIterator<Item = &'a Frame<P>>,
     new: impl DoubleEndedIterator<Item = &'a Frame<P>>,
     estimate: MediaTime,

@@ -13,4 +13,5 @@ mod rules;
 mod source;
 mod timing;
 mod tracks;
+mod twins;
 mod window;

@@ -2,7 +2,7 @@
 
 use super::Opened;
 use crate::{
-    buffer::{Intake, Reader, SharedBuffer},
+    buffer::{Intake, LocalSource, Reader, SharedBuffer},
     cluster::{Cluster, srs::SrsError},
     metrics::{DropReason, MediaMetrics},
     sessions::Session,
@@ -13,7 +13,7 @@ use crate::{
 use futures_util::{FutureExt as _, StreamExt as _, stream};
 use media::{Demuxed, Selection, format::wire::Message, source::Instance};
 use parking_lot::Mutex;
-use proto::session::Protocol;
+use proto::{SessionId, session::Protocol};
 use std::{sync::Arc, time::Duration};
 use tokio::{
     sync::watch,
@@ -23,6 +23,8 @@ use tokio_util::sync::CancellationToken;
 
 /// A relay then sends its subscribers to its deputy. A publisher that has only just connected must not cause that.
 const RELAY_FAILURE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a node may take to catch up with the edge of a stand-in.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(8);
 const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The buffer with a stream's frames from this origin. It is filled for as long as the demand lasts.
@@ -43,6 +45,7 @@ pub(crate) fn source(upstream: &Arc<Upstream>, stream: &Stream, origin: Origin) 
 pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: bool) -> Option<Feed> {
     let mut state = stream.state();
     let ingest = state.borrow().ingest;
+    let stand_in = state.borrow().stand_in.as_ref().and(ingest).is_some();
     let (buffer, over) = if let Some(origin) = ingest {
         let (buffer, demand) = source(upstream, stream, origin);
         let left = async move {
@@ -54,13 +57,16 @@ pub(crate) fn serve_frames(upstream: &Arc<Upstream>, stream: &Stream, relay: boo
         let pull = relay.then(|| stream.child::<RtmpPull>(upstream)).filter(|pull| !*pull.is_cut_off.borrow())?;
         (pull.buffer.clone(), async move { pull.is_cut_off.subscribe().wait_for(|is| *is).await.is_ok() }.boxed())
     };
-    let batches =
-        stream::unfold(Reader::new(buffer, Selection::Published, &upstream.cluster.metrics), async |mut reader| {
-            reader.ready().await;
-            let mut batch = Vec::new();
-            reader.read(|frame| batch.push(frame.clone().into()));
-            Some((batch, reader))
-        });
+    let mut reader = Reader::new(buffer, Selection::Published, &upstream.cluster.metrics);
+    if stand_in && let Some(local) = stream.find::<LocalSource>() {
+        local.seek_overlap(&mut reader);
+    }
+    let batches = stream::unfold(reader, async |mut reader| {
+        reader.ready().await;
+        let mut batch = Vec::new();
+        reader.read(|frame| batch.push(frame.clone().into()));
+        Some((batch, reader))
+    });
     Some(Feed::of_messages(batches.take_until(over)))
 }
 
@@ -88,7 +94,7 @@ impl Child for RtmpPull {
             intake,
             metrics,
             input: None,
-
+            stand_in: None,
             is_cut_off: &self.is_cut_off,
             failing_since: None,
         };
@@ -128,12 +134,13 @@ impl Input {
 }
 
 struct Receiver<'a> {
-    upstream: &'a Upstream,
+    upstream: &'a Arc<Upstream>,
     stream: &'a Stream,
     intake: &'a Mutex<Intake>,
     metrics: MediaMetrics,
     input: Option<Input>,
-
+    /// The publisher whose edge is the input since its takeover.
+    stand_in: Option<SessionId>,
     is_cut_off: &'a watch::Sender<bool>,
     failing_since: Option<Instant>,
 }
@@ -141,24 +148,48 @@ struct Receiver<'a> {
 impl Receiver<'_> {
     fn switch(&mut self, input: Input) {
         self.intake.lock().switch_source(matches!(input, Input::Node(..)));
-        (self.input, self.failing_since) = (Some(input), None);
+        (self.input, self.failing_since, self.stand_in) = (Some(input), None, None);
         self.is_cut_off.send_replace(false);
     }
+}
+
+/// Opens a pull, and skips its frames up to those that `intake` is getting from elsewhere. Returns the items that are still needed.
+async fn catch_up(target: &Target, intake: &Mutex<Intake>) -> Result<(Opened, Vec<Demuxed>), SrsError> {
+    let (mut opened, mut items) = (target.play_rtmp().await?, Vec::<Demuxed>::new());
+    while !items.iter().filter_map(Demuxed::frame).any(|frame| intake.lock().has_recent(frame)) {
+        items.retain(|item| item.frame().is_none());
+        opened.receive(&mut items).await.ok_or(SrsError::HungUp)?;
+    }
+    Ok((opened, items))
 }
 
 impl Transport for Receiver<'_> {
     const PROTOCOL: Protocol = Protocol::Rtmp;
 
     async fn connect(&mut self, target: Target) -> Result<(), SrsError> {
-        let opened = target.play_rtmp().await?;
+        let (intake, mut caught_up) = (self.intake, None);
+        // The stand-in's edge delivers until the node does, so that viewers have no second pause.
+        if self.stream.state().borrow().live().is_some_and(|at| Some(at.session) == self.stand_in) {
+            tokio::select! {
+                result = timeout(CATCH_UP_TIMEOUT, Box::pin(catch_up(&target, intake))) => {
+                    caught_up = Some(result.unwrap_or(Err(SrsError::HungUp))?);
+                }
+                () = self.lost() => {}
+            }
+        }
+        let (opened, items) = match caught_up {
+            Some(caught_up) => caught_up,
+            None => (target.play_rtmp().await?, Vec::new()),
+        };
         self.switch(Input::Node(opened, target.instance));
+        items.into_iter().for_each(|item| intake.lock().push(item));
         // SRS caches no GOP of a WHIP publisher until its first RTMP player.
         self.stream.sessions(Session::is_on_air).iter().for_each(|publisher| publisher.pull_opened.notify_one());
         Ok(())
     }
 
     async fn lost(&mut self) {
-        let Some(input) = &mut self.input else { return std::future::pending().await };
+        let Some(input) = &mut self.input else { return };
         let mut items = Vec::new();
         loop {
             let wait = self.intake.lock().poll_interval();
@@ -189,6 +220,11 @@ impl PullTransport for Receiver<'_> {
 
     fn subscribed(&mut self, subscription: Subscription) {
         self.switch(Input::Edge(Messages::new(subscription)));
+        self.stand_in = self.stream.state().borrow().stand_in.as_ref().map(|stand_in| stand_in.placement.session);
+    }
+
+    fn local(&self) -> Option<Subscription> {
+        serve_frames(self.upstream, self.stream, false).map(Subscription::from)
     }
 
     fn cannot_subscribe(&mut self) {

@@ -58,8 +58,13 @@ impl<'a> RenditionFeed<'a> {
                 continue;
             };
             subscriber.connected(&at);
-            let mut started = HashSet::new();
-            while let Some(message) = messages.next().await {
+            let (mut started, mut state) = (HashSet::new(), stream.state());
+            while let Some(message) = tokio::select! {
+                biased;
+                message = messages.next() => message,
+                // A frozen edge does not end its subscriptions.
+                _ = state.wait_for(|state| state.lost_edge().is_some_and(|lost| Some(lost) == at.edge.as_ref())) => None,
+            } {
                 match message {
                     Message::Status { converting } => {
                         gateway.update_renditions(self.id, RenditionUpdate::Converting(converting));

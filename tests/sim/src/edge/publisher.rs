@@ -1,6 +1,6 @@
 //! A WHIP publisher at its edge: standby, push, silence reports and the final DELETE. The real [`Source`] and [`Silence`] decide.
 
-use super::{At, ask_control, cut, liveness::probe, new_ticket, open, order};
+use super::{At, ask_control, cut, heartbeat, liveness::probe, new_ticket, open, order};
 use crate::{
     Broken, check,
     control::{ports::claims, routes},
@@ -9,7 +9,7 @@ use crate::{
     srs::{self, Closer},
 };
 use cluster::claims::{records::Taken, service::ReserveError};
-use media::source::{Action, Instance, Route, Silence, SilenceChange, Source};
+use media::source::{Action, Instance, Monitor, Route, Silence, SilenceChange, Source};
 use proto::{
     SessionId, StreamId,
     internal::{ReserveRequest, STANDBY_INTERVAL, SilenceReport, StandbyAnswer, StandbyRequest, StandbyState},
@@ -37,6 +37,14 @@ pub(crate) struct Ingest {
     /// The connection to the node; `None` on standby.
     pub(super) push: Option<At>,
     silence: Silence,
+    /// On standby: the publisher that it watches.
+    pub(super) monitor: Option<(SessionId, Monitor)>,
+}
+
+impl Ingest {
+    pub(super) const fn is_sending(&self) -> bool {
+        self.paused_since.is_none() && !self.closed && self.disconnected.is_none()
+    }
 }
 
 struct Publisher {
@@ -54,7 +62,8 @@ enum Rejected {
 /// Accepts an encoder's connection. It stays in the edge's `ingests` until it is rejected or ends.
 pub(crate) fn accept(sim: &Sim, e: usize, request: ReserveRequest) {
     let (stream, silence) = (request.stream.clone(), Silence::default());
-    let ingest = Ingest { stream, paused_since: None, disconnected: None, closed: false, push: None, silence };
+    let ingest =
+        Ingest { stream, paused_since: None, disconnected: None, closed: false, push: None, silence, monitor: None };
     sim.w().edges[e].ingests.insert(request.session, ingest);
     let publisher = Publisher { sim: sim.clone(), e, request };
     sim.spawn(Proc::E(e), async move {
@@ -105,7 +114,11 @@ impl Publisher {
 
     async fn run(&self) {
         let started = match self.go_live(None).await {
-            Err(Rejected::Busy) => self.stand_by().await,
+            Err(Rejected::Busy) => tokio::select! {
+                biased;
+                started = self.stand_by() => started,
+                () = heartbeat::watch(&self.sim, self.e, self.request.session) => None,
+            },
             result => result.ok(),
         };
         if let Some((instance, epoch)) = started {
@@ -153,8 +166,7 @@ impl Publisher {
 
     /// Returns whether the encoder is sending.
     fn forward_media(&self) -> bool {
-        let (paused, push) = self.ingest(|ingest| (ingest.paused_since.is_some(), ingest.push.clone()));
-        let sending = !paused && self.is_open();
+        let (sending, push) = self.ingest(|ingest| (ingest.is_sending(), ingest.push.clone()));
         if let Some(at) = push {
             srs::set_receiving(&mut self.sim.w(), &at, sending);
         }
@@ -171,23 +183,44 @@ impl Publisher {
             match self.renew(if ready { StandbyState::Ready } else { StandbyState::Silent }).await {
                 Some(StandbyAnswer::End) => return None,
                 Some(StandbyAnswer::TakeOver { replaces }) => {
-                    if let Ok(started) = self.go_live(replaces).await {
-                        self.note("standby took over");
+                    if self.monitor(|monitor| monitor.accepts_takeover(replaces.is_none())) != Some(false)
+                        && let Ok(started) = self.go_live(replaces).await
+                    {
+                        self.note(if self.monitor(Monitor::is_twin) == Some(true) {
+                            "twin took over"
+                        } else {
+                            "standby took over"
+                        });
                         return Some(started);
                     }
                 }
                 Some(StandbyAnswer::Wait) | None => {}
             }
-            self.sim.timer(Proc::E(self.e), millis(STANDBY_INTERVAL)).await;
+            let (due, stalled) = (self.sim.now() + millis(STANDBY_INTERVAL), self.stalled());
+            while self.sim.now() < due && self.stalled() == stalled {
+                self.sim.timer(Proc::E(self.e), POLL_INTERVAL_MS).await;
+            }
         }
         self.renew(StandbyState::Closed).await;
         None
     }
 
+    fn monitor<T>(&self, read: impl FnOnce(&Monitor) -> T) -> Option<T> {
+        self.ingest(|ingest| ingest.monitor.as_ref().map(|(_, monitor)| read(monitor)))
+    }
+
+    fn stalled(&self) -> Option<SessionId> {
+        self.ingest(|ingest| {
+            ingest.monitor.as_ref().and_then(|(publisher, monitor)| monitor.failure().map(|_| *publisher))
+        })
+    }
+
     async fn renew(&self, state: StandbyState) -> Option<StandbyAnswer> {
         let ReserveRequest { stream, session, edge, protocol, credential, backup, .. } = self.request.clone();
+        let (twin, stalled) = (self.monitor(Monitor::is_twin) == Some(true), self.stalled());
         let client = Ipv4Addr::LOCALHOST.into();
-        let request = StandbyRequest { stream, session, edge, protocol, credential, client, backup, state };
+        let request =
+            StandbyRequest { stream, session, edge, protocol, credential, client, backup, state, twin, stalled };
         ask_control(&self.sim, self.e, request, async |sim, c, request| claims(&sim, c).standby(&request).await.ok())
             .await
     }

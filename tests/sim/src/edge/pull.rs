@@ -91,6 +91,7 @@ fn poll(sim: &Sim, e: usize, stream: &StreamId, pull: &mut Pull) -> Option<(Cand
     let at = w.edges[e].placements.get(stream);
     let node = at.map(|at| Instance { node: at.node.clone(), service: at.service.clone() });
     let route = PullRoute {
+        has_stand_in: false,
         is_relayed: false,
         is_down: at.is_some_and(|at| w.edges[e].failed.contains(&at.service)),
         has_refused: node.is_some() && pull.refused_by == node,

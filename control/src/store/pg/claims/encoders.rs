@@ -73,9 +73,10 @@ ON CONFLICT (stream_id) DO UPDATE SET session_id = $2, protocol = $3, credential
     since = now(), silent_since = now(), lease_until = excluded.lease_until
 WHERE y.session_id IN ($2, $8)";
 
-/// $1 session, $2 ready, $3 seconds.
+/// $1 session, $2 ready, $3 seconds, $4 twin.
 const RENEW_STANDBY: &str = "
-UPDATE standbys SET silent_since = CASE WHEN NOT $2 THEN coalesce(silent_since, now()) END, lease_until = now() + $3 * interval '1 second'
+UPDATE standbys SET silent_since = CASE WHEN NOT $2 THEN coalesce(silent_since, now()) END, lease_until = now() + $3 * interval '1 second',
+    twin_session = CASE WHEN $4 THEN session_id END
 WHERE session_id = $1";
 
 impl EncoderStore for Pg {
@@ -123,7 +124,7 @@ impl EncoderStore for Pg {
         let StandbyRequest { stream, session, protocol, backup, state, .. } = request;
         let seconds = STANDBY_LEASE.as_secs();
         let answer = if expected == Some(*session) {
-            self.urgent(RENEW_STANDBY, &[session, &(*state == StandbyState::Ready), &seconds]).await?
+            self.urgent(RENEW_STANDBY, &[session, &(*state == StandbyState::Ready), &seconds, &request.twin]).await?
         } else {
             let (kind, credential) = credential_words(&request.credential);
             self.urgent(ADMIT_STANDBY, &[stream, session, protocol, &kind, &credential, backup, &seconds, &expected])

@@ -31,5 +31,15 @@ pub async fn save(db: &impl Db, edge: &EdgeId, checks: &[PublisherCheck]) -> Sto
     WHERE from_ms < stopped_ms GROUP BY id, video, from_ms
     ON CONFLICT (recording_id, video, from_ms) DO UPDATE SET until_ms = excluded.until_ms WHERE known.until_ms < excluded.until_ms";
     let items: Value = checks.iter().map(|check| json!([check.session.uuid(), check])).collect();
-    db.run(sql, &[&items, edge]).await.map(drop)
+    db.run(sql, &[&items, edge]).await?;
+    // A failed edge sends no last report. That is no gap if a twin has supplied the frames.
+    let continued: Vec<_> =
+        checks.iter().filter_map(|check| Some(json!([check.stream, check.continues?.uuid()]))).collect();
+    if !continued.is_empty() {
+        let sql = "UPDATE recording_checks c SET closed = true FROM jsonb_array_elements($1) item, recordings r
+            WHERE r.stream_id = item ->> 0 AND r.finished_at IS NULL AND c.recording_id = r.id
+              AND c.session_id = (item ->> 1)::uuid AND NOT c.closed";
+        db.run(sql, &[&Value::from(continued)]).await?;
+    }
+    Ok(())
 }

@@ -24,11 +24,23 @@ pub(super) struct WallClock {
     interval_start: i64,
     /// The least transit in the previous interval and in this one.
     least: [i64; 2],
+    /// Frames up to this timestamp are replayed, so their arrival says nothing.
+    replayed_until: Option<MediaTime>,
 }
 
 impl WallClock {
+    /// A clock that need not settle, because `newest` is known to end the burst.
+    pub(super) fn after_replay(unix_ms: u64, newest: MediaTime) -> Self {
+        let mut clock = Self::default();
+        clock.observe(unix_ms, newest);
+        Self { started_at: 0, replayed_until: Some(newest), ..clock }
+    }
+
     pub(super) fn observe(&mut self, unix_ms: u64, timestamp: MediaTime) {
         self.now = unix_ms.cast_signed();
+        if Some(timestamp) <= self.replayed_until {
+            return;
+        }
         let transit = self.now - timestamp.millis();
         let previous = self.transit.replace(transit);
         if previous.is_none_or(|previous| transit - previous >= DROPOUT_MS) {

@@ -34,9 +34,11 @@ const SEGMENT_SIZE_MAX: usize = 32 * 1024 * 1024;
 
 #[derive(Debug)]
 pub(super) struct Output {
-    run: u32,
+    pub(super) run: u32,
     pub(super) epoch: u64,
     first_epoch: Option<u64>,
+    /// A twin may have packaged under an epoch that it never got. Recordings need epochs that do not decrease.
+    epoch_min: u64,
     /// The newest segment, which may be a predecessor's, and the date of its end.
     header: Option<Header>,
     end_unix_ms: Option<u64>,
@@ -68,6 +70,9 @@ impl Output {
         Self {
             run,
             epoch: 0,
+            epoch_min: newest
+                .filter(|entry| !window.is_ended() && entry.header.run != entry.header.init_run)
+                .map_or(0, |entry| entry.header.epoch),
             first_epoch: newest.filter(|_| !window.is_ended()).map(|entry| entry.header.first_epoch),
             header: newest.map(|entry| entry.header.clone()),
             end_unix_ms: newest.map(|entry| entry.segment.unix_ms + entry.segment.duration.millis().cast_unsigned()),
@@ -82,6 +87,17 @@ impl Output {
             was_short: newest.is_some_and(Entry::ends_with_short_part),
             cached_ms: None,
         }
+    }
+
+    /// Continues at the end of `newest`, with its initialization section.
+    pub(super) fn resume(&mut self, newest: &Entry) {
+        (self.position, self.was_short) = (newest.segment.end(), true);
+        let init = &newest.header.init;
+        let further = init.audio().filter(|(index, _)| *index > 0);
+        self.formats = Formats {
+            main: PerTrack::from_fn(|kind| init.tracks[kind].as_ref().map(|track| Arc::new(track.format.clone()))),
+            further: further.map(|(index, format)| (index, Arc::new(format.clone()))).collect(),
+        };
     }
 
     /// Where the next part starts.
@@ -131,7 +147,8 @@ impl Output {
     fn next_header(&mut self, draft: &Draft, timestamp: MediaTime, clock: &WallClock) -> Result<Header, cmaf::Error> {
         let (unix_ms, now) = (clock.date(timestamp, self.end_unix_ms), clock.now());
         let received_ms = self.received_ms(draft, clock.date(timestamp, None));
-        let (run, epoch, start, previous) = (self.run, self.epoch, draft.start, self.header.as_ref());
+        let (run, epoch, start, previous) =
+            (self.run, self.epoch.max(self.epoch_min), draft.start, self.header.as_ref());
         let by_clock = now.saturating_sub(SEQUENCE_ORIGIN_MS) / SEQUENCE_INTERVAL_MS % SEQUENCE_RANGE;
         let sequence = previous.map_or(by_clock, |previous| previous.sequence + 1);
         let next_gop = (previous.map_or(sequence, |previous| previous.gop + 1), start);
@@ -146,6 +163,7 @@ impl Output {
                 && start - previous.gop_start <= GOP_TARGET_DURATION - TARGET_DURATION;
             let (gop, gop_start) = if continues { (previous.gop, previous.gop_start) } else { next_gop };
             return Ok(Header {
+                run,
                 gop,
                 gop_start,
                 gaps: self.gaps,
@@ -159,7 +177,6 @@ impl Output {
                 ..previous.clone()
             });
         }
-        let further = draft.formats.further.iter().map(|(index, format)| (*index, &**format));
         Ok(Header {
             run,
             epoch,
@@ -167,6 +184,7 @@ impl Output {
             sequence,
             discontinuity_sequence: previous.map_or(0, |previous| previous.discontinuity_sequence + 1),
             init_number: sequence,
+            init_run: run,
             unix_ms,
             received_ms,
             date_jumps: false,
@@ -174,7 +192,7 @@ impl Output {
             gop: next_gop.0,
             gop_start: start,
             gaps: self.gaps,
-            init: Arc::new(Init::new(PerTrack::from_fn(|kind| draft.formats.main[kind].as_deref()), further)?),
+            init: Arc::new(init(&draft.formats)?),
         })
     }
 
@@ -210,6 +228,11 @@ impl Output {
         self.was_short = part.duration < PART_DURATION_MIN;
         Ok(Event::Part { header, part, last: cut.last })
     }
+}
+
+fn init(formats: &Formats) -> Result<Init, cmaf::Error> {
+    let further = formats.further.iter().map(|(index, format)| (*index, &**format));
+    Init::new(PerTrack::from_fn(|kind| formats.main[kind].as_deref()), further)
 }
 
 /// The end of a segment, or of a sample that extends beyond it.

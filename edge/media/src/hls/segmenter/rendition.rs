@@ -29,6 +29,8 @@ const QUEUE_FRAMES_MAX: usize = 1_024;
 pub(crate) struct RenditionSegmenter {
     name: Rendition,
     run: u32,
+    /// It is transcoded, so its frames differ from those of any previous packager.
+    is_derived: bool,
     reader: video::Reader,
     /// Frames with the source's timestamps.
     queue: VecDeque<Sample>,
@@ -48,6 +50,7 @@ impl RenditionSegmenter {
         Self {
             name,
             run,
+            is_derived: false,
             reader: video::Reader::default(),
             queue: VecDeque::new(),
             interval: MediaTime::ZERO,
@@ -59,6 +62,7 @@ impl RenditionSegmenter {
 
     /// Takes a frame that has the presentation time of the same image in the main video.
     pub(crate) fn push(&mut self, frame: &Frame) {
+        self.is_derived = frame.format().is_none_or(|track| track.derived_from.is_some());
         match self.reader.read(frame) {
             Some(video::Read::Frame(sample)) => {
                 if sample.keyframe {
@@ -68,7 +72,7 @@ impl RenditionSegmenter {
                     self.reordering = Some((sample.format.clone(), least));
                 }
                 if let Some(previous) = self.queue.back()
-                    && frame.format().is_some_and(|track| track.derived_from.is_none())
+                    && !self.is_derived
                 {
                     self.interval = sample.dts - previous.dts;
                 }
@@ -116,7 +120,12 @@ impl RenditionSegmenter {
         let distance = |placed: Placed, start: &Sample| {
             if start.keyframe { placed.pts - start.pts() } else { placed.dts - start.dts }
         };
-        let (entry, start) = window.entries().filter(|entry| entry.segment.end() > first.dts).find_map(|entry| {
+        // A parent that has resumed another starts within a GOP, where a transcoder has no keyframe.
+        let mut entries = window.entries().filter(|entry| entry.header.run == parent.output.run).peekable();
+        entries.next_if(|entry| {
+            self.is_derived && entry.header.run != entry.header.init_run && !entry.segment.independent
+        });
+        let (entry, start) = entries.filter(|entry| entry.segment.end() > first.dts).find_map(|entry| {
             let start = cmaf::read(&entry.header.init, &entry.parts.first()?.data).ok()?.video.into_iter().next()?;
             (distance(first, &start) <= TOLERANCE).then_some((entry, start))
         })?;
@@ -142,7 +151,7 @@ impl RenditionSegmenter {
         let original = entry.parts.get(index).ok_or(cmaf::Error::Invalid("no such part"))?;
         let of_parent = cmaf::read(&entry.header.init, &original.data)?;
         let Some(mut video) = self.take(parent, &of_parent.video) else { return Ok(None) };
-        let header = (index == 0).then(|| self.header(&entry.header, video.first())).transpose()?;
+        let header = (index == 0).then(|| self.header(window, &entry.header, video.first())).transpose()?;
         let (_, init, format) = self.init.as_ref().ok_or(cmaf::Error::Invalid("no tracks"))?;
         for (position, sample) in video.iter_mut().enumerate() {
             if (sample.format.codec, sample.format.dimensions) != (format.codec, format.dimensions) {
@@ -195,7 +204,7 @@ impl RenditionSegmenter {
         Some(taken)
     }
 
-    fn header(&mut self, parent: &Header, first: Option<&Sample>) -> Result<Header, cmaf::Error> {
+    fn header(&mut self, window: &Window, parent: &Header, first: Option<&Sample>) -> Result<Header, cmaf::Error> {
         let init = match self.init.take() {
             Some(known) if known.0 == parent.init_number => known,
             known => {
@@ -207,7 +216,12 @@ impl RenditionSegmenter {
                 (parent.init_number, Arc::new(Init::new(PerTrack { audio, video: Some(&*format) }, further)?), format)
             }
         };
-        Ok(Header { run: self.run, init: self.init.insert(init).1.clone(), ..parent.clone() })
+        let previous = window.rendition(self.name).and_then(Window::newest).map(|entry| &entry.header);
+        let resumed = previous.filter(|previous| {
+            parent.run != parent.init_run && (previous.init_number, &previous.init.data) == (init.0, &init.1.data)
+        });
+        let init_run = resumed.map_or(self.run, |previous| previous.init_run);
+        Ok(Header { run: self.run, init_run, init: self.init.insert(init).1.clone(), ..parent.clone() })
     }
 }
 

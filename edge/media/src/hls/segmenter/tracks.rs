@@ -5,7 +5,7 @@
 
 use super::{audio::silence, whole_ms};
 use crate::{
-    MediaTime, PerTrack, TrackKind, buffer::TRACK_TIMEOUT, format::cmaf::Sample, time::ms, timeline::STEP_MIN,
+    MediaTime, PerTrack, TrackId, TrackKind, buffer::TRACK_TIMEOUT, format::cmaf::Sample, time::ms, timeline::STEP_MIN,
 };
 use std::collections::{BTreeMap, VecDeque};
 
@@ -95,6 +95,20 @@ impl Tracks {
                 return;
             }
             pad_start(&mut self.queues.audio, position);
+        }
+    }
+
+    /// Continues a track after `last`, which another segmenter has written.
+    pub(super) fn resume(&mut self, track: TrackId, last: &Sample, position: MediaTime) {
+        self.newest = position;
+        let (audio, dts, step) = (Audio::after(last, position), last.dts, last.duration);
+        match track {
+            TrackId::VIDEO => {
+                self.video =
+                    Some(Video { dts, end: Some(last.end()), seen_at: position, source_dts: dts - self.offset, step });
+            }
+            TrackId::AUDIO => self.audio = Some(audio),
+            TrackId { index, .. } => _ = self.further.insert(index, Further { queue: VecDeque::new(), audio }),
         }
     }
 

@@ -17,6 +17,10 @@ impl Window {
         variant.rendition.map_or(Some(self), |name| self.renditions.get(&name))
     }
 
+    pub(in crate::hls) fn rendition(&self, name: Rendition) -> Option<&Self> {
+        self.renditions.get(&name)
+    }
+
     /// The width and height of the H.264 copy, if it runs or a request would start it.
     pub const fn copy_offer(&self) -> Option<(u32, u32)> {
         self.copy_offer
@@ -59,7 +63,7 @@ impl Window {
             let continues = |window: &Self| {
                 window.check(Some(header), part).is_ok()
                     && (header.is_discontinuity()
-                        || window.newest().is_some_and(|newest| newest.header.run == header.run))
+                        || window.newest().is_some_and(|newest| newest.header.init_run == header.init_run))
             };
             window = window.filter(continues).or_else(|| Some(Self::default()));
         }

@@ -94,8 +94,9 @@ impl Window {
             Kind::TsSegment | Kind::TsGop if (run, number) == GAP => {
                 Some(Found::Ready([&NULL_PACKET_HEADER[..], &[0xFF; NULL_PAYLOAD_LEN]].concat().into()))
             }
-            Kind::Init => of_run
-                .find(|entry| entry.header.init_number == number)
+            Kind::Init => self
+                .entries()
+                .rfind(|entry| (entry.header.init_run, entry.header.init_number) == (run, number))
                 .map(|entry| stored(entry, &entry.header.init.data, &[])),
             Kind::Part => of_run.find_map(|entry| {
                 let part = entry.parts.iter().find(|part| part.number == number)?;

@@ -163,3 +163,26 @@ fn frames_that_the_segmenter_cannot_use_are_a_hole() {
     let tags = merge([no_keyframe.collect(), audio(0..24_000, 48_000)]);
     assert_holes(&holes(&tags, [Unique; 2], |_, _| false), &[Video], &(0..24_000), [Unique; 2]);
 }
+
+#[test]
+fn a_twin_that_takes_over_silence_within_a_segment_has_no_hole() {
+    let (mut inspector, mut packager, mut demuxer) =
+        (Inspector::default(), Packager::new(Vec::new()), Demuxer::default());
+    let mut compared = 0;
+    for (arrival, tag) in audio(0..12_000, 48_000) {
+        let silence = [0x20, 0, 0, 0, 0, 0, 0x0E];
+        let tag = if tag.is_header() { tag } else { Tag::aac_frame(ms(arrival), &silence) };
+        let now = Duration::from_millis(arrival.cast_unsigned());
+        demuxer.push(tag.clone()).iter().for_each(|frame| inspector.push(now, frame));
+        packager.push(vec![(arrival, tag)]);
+        if arrival < 1_800 {
+            inspector.loss.skip();
+        }
+        for segment in &packager.recording[std::mem::replace(&mut compared, packager.recording.len())..] {
+            inspector.loss.align(segment.end());
+            inspector.loss.packaged(&Packaged::list(segment));
+        }
+    }
+    assert_eq!(inspector.loss.take_holes(), []);
+    assert!(inspector.loss.packaged_at().audio > Some(Duration::from_secs(9)));
+}

@@ -108,7 +108,7 @@ impl Packager {
         self.sent[frame.kind()].extend(stamp(frame.data()).filter(|_| frame.track.is_main()));
         let mut events = Vec::new();
         self.segmenter.push(START_MS + arrival.cast_unsigned(), self.run.into(), frame, &mut events);
-        self.ladder.push(frame, || 77);
+        self.ladder.push(frame, || 76 + self.run);
         self.apply(events);
         self.write_ladder();
     }
@@ -162,6 +162,16 @@ impl Packager {
             let written = self.stamps(track).len();
             self.sent[track].truncate(written);
         }
+    }
+
+    /// Replaces the segmenter by that of a twin, which starts with `replay`.
+    pub(crate) fn resume(&mut self, replay: &[Frame]) -> bool {
+        self.run += 1;
+        (self.segmenter, self.ladder) = (Segmenter::new(self.run, &self.window), Ladder::default());
+        self.now = replay.last().unwrap().dts.millis();
+        let has_resumed = self.segmenter.resume(START_MS + self.now.cast_unsigned(), &self.window, replay.iter());
+        replay.iter().for_each(|frame| self.push_frame(self.now, frame));
+        has_resumed
     }
 
     /// Rebuilds the replica from a snapshot.

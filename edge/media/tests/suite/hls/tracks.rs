@@ -22,7 +22,7 @@ fn tone(hertz: u32, options: &str) -> Clip {
     Clip::new(&format!("sine={hertz}:r=48000 -t 5 -c:a aac -aac_coder fast {options}"))
 }
 
-fn frames(tags: Tags, id: TrackId) -> Vec<Frame> {
+pub(super) fn frames(tags: Tags, id: TrackId) -> Vec<Frame> {
     let mut demuxer = Demuxer::default();
     tags.into_iter().filter_map(|(_, tag)| Some(demuxer.push(tag)?.moved_to(id))).collect()
 }

@@ -1,0 +1,129 @@
+//! Continues another segmenter's window in the middle of a GOP, from a second copy of the same frames.
+
+use super::{Segmenter, audio, clock::WallClock, video};
+use crate::{
+    Frame, MediaTime, TrackId, TrackKind,
+    codec::Codec,
+    format::cmaf::{self, Format, Sample},
+    hls::Window,
+    time::ms,
+};
+use std::{collections::BTreeMap, sync::Arc};
+
+/// How far the window may be ahead of the replay.
+const LEAD_MAX: MediaTime = ms(5_000);
+/// Audio is timed by its sample count, so it can be this far from its timestamp.
+const AUDIO_SKEW_MAX: MediaTime = ms(250);
+
+type Samples = BTreeMap<TrackId, Vec<Sample>>;
+
+/// A track that another segmenter has begun.
+#[derive(Debug)]
+pub(super) struct Resumed {
+    /// The source's timestamp of the last sample that the window has.
+    packaged_until: Option<MediaTime>,
+    /// One format as the window and as this source describe it. That differs between RTMP and SRT.
+    stored: Arc<Format>,
+    own: Option<Arc<Format>>,
+}
+
+impl Segmenter {
+    /// Prepares a new segmenter for frames that begin within `window`. It then skips those that the window has.
+    ///
+    /// `replay` is what has arrived of them, and must still be pushed. Returns false, and changes nothing, if they do not overlap.
+    pub fn resume<'a>(&mut self, unix_ms: u64, window: &Window, replay: impl Iterator<Item = &'a Frame>) -> bool {
+        self.try_resume(unix_ms, window, &read_frames(replay)).is_some()
+    }
+
+    fn try_resume(&mut self, unix_ms: u64, window: &Window, new: &Samples) -> Option<()> {
+        let newest = window.newest().filter(|_| !window.is_ended())?;
+        let leading = if newest.header.init.tracks.video.is_some() { TrackId::VIDEO } else { TrackId::AUDIO };
+        let (position, replay) = (newest.segment.end(), new.get(&leading)?);
+        let (start, end) = (replay.first()?.dts, replay.last()?.dts);
+        let stored = read_window(window, position - (end - start) - LEAD_MAX).ok()?;
+        let offset = find_offset(stored.get(&leading)?, replay)?;
+        (self.probe, self.tracks.offset, self.clock) = (None, offset, WallClock::after_replay(unix_ms, end));
+        for (track, last) in stored.iter().filter_map(|(track, samples)| Some((*track, samples.last()?))) {
+            let distance = |sample: &&Sample| (sample.dts + offset - last.dts).abs();
+            let near = new.get(&track).into_iter().flatten().filter(|sample| distance(sample) <= AUDIO_SKEW_MAX);
+            let same = near.filter(|sample| is_copy(last, sample)).min_by_key(distance);
+            let packaged_until = Some(same.map_or(last.middle() - offset, |sample| sample.dts));
+            self.resumed.insert(track, Resumed { packaged_until, stored: last.format.clone(), own: None });
+            self.tracks.resume(track, last, position);
+        }
+        self.output.resume(newest);
+        Some(())
+    }
+
+    /// `None` if the resumed window has the sample. Otherwise it gets that window's description of its format.
+    pub(super) fn adopt(&mut self, track: TrackId, mut sample: Sample) -> Option<Sample> {
+        let Some(resumed) = self.resumed.get_mut(&track) else { return Some(sample) };
+        if let Some(until) = resumed.packaged_until {
+            if sample.dts <= until || resumed.own.is_none() {
+                resumed.own = Some(sample.format.clone()).filter(|own| is_equivalent(own, &resumed.stored));
+            }
+            resumed.packaged_until.take_if(|_| sample.dts > until)?;
+        }
+        if resumed.own.as_ref() == Some(&sample.format) {
+            sample.format = resumed.stored.clone();
+        }
+        Some(sample)
+    }
+}
+
+/// MPEG-TS carries only the first two bytes of AAC's configuration.
+fn is_equivalent(a: &Format, b: &Format) -> bool {
+    (a.codec, a.dimensions) == (b.codec, b.dimensions)
+        && (a.codec != Codec::Aac || a.config.get(..2) == b.config.get(..2))
+}
+
+/// A stored sample may start with parameter sets.
+fn is_copy(stored: &Sample, new: &Sample) -> bool {
+    stored.data.ends_with(&new.data)
+}
+
+/// The window's timestamps minus the replay's, at their last common sample. Content that repeats is aligned so that it reaches the window's end.
+fn find_offset(stored: &[Sample], replay: &[Sample]) -> Option<MediaTime> {
+    let alignments = (0..stored.len()).filter_map(|start| {
+        let common = stored.iter().skip(start).zip(replay).take_while(|(stored, new)| is_copy(stored, new));
+        let (count, (known, new)) = (1..).zip(common).last()?;
+        Some((start + count == stored.len(), count, known.dts - new.dts))
+    });
+    alignments.max().map(|(.., offset)| super::whole_ms(offset))
+}
+
+fn read_frames<'a>(frames: impl Iterator<Item = &'a Frame>) -> Samples {
+    let (mut samples, mut video) = (Samples::new(), video::Reader::default());
+    for frame in frames {
+        let track = samples.entry(frame.track).or_default();
+        if frame.kind() == TrackKind::Audio {
+            track.extend(audio::Reader::default().read(frame));
+        } else if frame.track.is_main() {
+            match video.read(frame) {
+                Some(video::Read::Frame(sample)) => track.push(sample),
+                Some(video::Read::Slices(slices)) => track.last_mut().into_iter().for_each(|last| last.extend(&slices)),
+                None => {}
+            }
+        }
+    }
+    samples
+}
+
+fn read_window(window: &Window, from: MediaTime) -> Result<Samples, cmaf::Error> {
+    let mut samples = Samples::new();
+    for entry in window.entries().filter(|entry| entry.segment.end() > from) {
+        for part in &entry.parts {
+            let main = cmaf::read(&entry.header.init, &part.data)?;
+            samples.entry(TrackId::VIDEO).or_default().extend(main.video);
+            samples.entry(TrackId::AUDIO).or_default().extend(main.audio);
+            for embedded in cmaf::embedded_audio(&entry.header.init, &part.data) {
+                let cmaf::EmbeddedAudio { index, init, data, .. } = embedded?;
+                samples
+                    .entry(TrackId { kind: TrackKind::Audio, index })
+                    .or_default()
+                    .extend(cmaf::read(&init, &data)?.audio);
+            }
+        }
+    }
+    Ok(samples)
+}
