@@ -80,6 +80,7 @@ export function Encoder({ stream }: { stream: Stream }): JSX.Element {
         <section class="panel stack">
           <h2>{studio.health.encoders.backup}</h2>
           <p class="soft">{studio.encoder.backupMeans}</p>
+          {recipe.id !== "obs-whip" && <p class="soft">{studio.encoder.twinMeans}</p>}
           {recipe.backup.map((field) => (
             <Copy key={`${recipe.id} ${field.label}`} {...field} mask={[key, passphrase]} />
           ))}

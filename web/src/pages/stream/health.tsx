@@ -56,6 +56,7 @@ function Encoders({
 }): JSX.Element {
   const text = studio.health;
   const ready = standby?.state === "ready";
+  const readyText = standby?.twin ? text.twin : text.ready;
   return (
     <dl class="facts">
       <dt>{text.onAir}</dt>
@@ -65,7 +66,7 @@ function Encoders({
       <dt>{text.standby}</dt>
       <dd data-encoder="standby">
         {standby ? list(text.encoders[standby.encoder], protocolName(standby.protocol)) : text.noStandby}{" "}
-        {standby && <State is={ready ? text.ready : text.noSignal} tone={ready ? "good" : "warn"} />}
+        {standby && <State is={ready ? readyText : text.noSignal} tone={ready ? "good" : "warn"} />}
       </dd>
     </dl>
   );

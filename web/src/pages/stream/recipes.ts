@@ -37,6 +37,14 @@ const URL_SAFE = /^[\w.~-]+$/;
 const TEST_PICTURE = "-re -f lavfi -i testsrc2=size=1280x720:rate=30 -re -f lavfi -i sine";
 const H264 =
   "-c:v libx264 -preset veryfast -profile:v baseline -tune zerolatency -bf 0 -g 60 -b:v 2500k -pix_fmt yuv420p";
+/** Each output has its own queue and reconnects by itself, so a failed edge does not hold up the other. */
+const TEE =
+  "-flags +global_header -f tee -use_fifo 1 -fifo_options \\\n  attempt_recovery=1:recover_any_error=1:recovery_wait_time=1:drop_pkts_on_overflow=1:restart_with_keyframe=1:queue_size=1000";
+
+function twinCommand(rtmp: string): string {
+  const at = (host: string): string => rtmp.replace(/\/\/(\[.*?\]|[^:/]*)/, `//${host}`);
+  return `ffmpeg ${TEST_PICTURE} -map 0:v -map 1:a \\\n  ${H264} -c:a aac -b:a 128k \\\n  ${TEE} \\\n  "[f=flv]${at("EDGE_1")}|[f=flv]${at("EDGE_2")}?backup=1"`;
+}
 
 export function recipes(ingest: Ingest, title: string, key: string | undefined, passphrase?: string): Recipe[] {
   const text = studio.encoder;
@@ -58,6 +66,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
     : [];
   const whipBackup = { label: text.backupUrl("WHIP"), value: ingest.whip_backup };
   const rtmpBackup = { label: text.backupUrl("RTMP"), value: `${rtmp}?backup=1`, secret };
+  const twin = { label: text.twinCommand, value: twinCommand(rtmp), secret, block: true };
   const all: Recipe[] = [
     {
       id: "obs-rtmp",
@@ -95,7 +104,7 @@ export function recipes(ingest: Ingest, title: string, key: string | undefined, 
       id: "ffmpeg",
       name: "ffmpeg",
       steps: text.ffmpeg,
-      backup: [whipBackup, rtmpBackup, ...srtBackup.slice(0, 1)],
+      backup: [whipBackup, rtmpBackup, ...srtBackup.slice(0, 1), twin],
       usesSrt: true,
       fields: [
         {

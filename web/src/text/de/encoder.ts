@@ -31,6 +31,9 @@ export const encoder: typeof english = {
   ],
   backupMeans:
     "Optional: Ein zweiter Encoder, der mit demselben Schlüssel hierher sendet, übernimmt, wenn der erste ausfällt.",
+  twinMeans:
+    "Sendet ein Encoder dieselben Frames an beide Adressen, geht bei der Übernahme keiner verloren. Damit ein Server ausfallen darf, braucht jede Adresse den Hostnamen einer anderen Edge statt den des Load Balancers.",
+  twinCommand: "Ein Encoder, zwei Edges",
   backupStreamId: "Backup-Stream-ID",
   backupServer: "Backup-Server",
   backupUrl: (protocol) => `Backup-URL (${protocol})`,

@@ -8,6 +8,7 @@ export const health: typeof english = {
   encoders: { primary: "Hauptencoder", backup: "Backup-Encoder" },
   noStandby: "Keiner",
   ready: "Bereit",
+  twin: "Als Zwilling bereit",
   noSignal: "Kein Signal",
   video: "Video",
   audio: "Audio",

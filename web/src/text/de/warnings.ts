@@ -69,6 +69,10 @@ export const warnings: typeof english = {
       message: "Einige Qualitätsstufen des Encoders gibt es nur per HLS.",
       remedy: "Sende jede Qualitätsstufe als H.264 ohne B-Frames, damit es sie auch per WebRTC gibt.",
     },
+    shared_edge: {
+      message: "Der aktive Encoder und der Standby sind mit derselben Edge verbunden. Ihr Ausfall träfe beide.",
+      remedy: "Sende das Backup an die Adresse einer anderen Edge, nicht über den Load Balancer.",
+    },
     reconnected: {
       message: "Die Verbindung zur Quelle brach kürzlich ab und musste neu aufgebaut werden.",
       remedy: "Prüfe das Netzwerk zwischen Server und Kamera, und wie viele Verbindungen die Kamera zulässt.",

@@ -14,6 +14,7 @@ export const health = {
   encoders: { primary: "Primary encoder", backup: "Backup encoder" },
   noStandby: "None",
   ready: "Ready",
+  twin: "Ready as a twin",
   noSignal: "No signal",
   video: "Video",
   audio: "Audio",
