@@ -4,7 +4,11 @@
 //! takes too long.
 
 use super::{Ask, Hls, etag, peers::StatusQuery, serve::START_TIMEOUT};
-use crate::{config::Ffmpeg, error::ApiError};
+use crate::{
+    config::Ffmpeg,
+    error::ApiError,
+    stream::{Phase, State},
+};
 use bytes::Bytes;
 use media::hls::{Container, Layout, Window};
 use proto::StreamId;
@@ -91,10 +95,10 @@ impl Hls {
 
     /// Asks the packager first, so that a page of thumbnails does not make this edge replicate every stream.
     async fn keyframe(&self, stream: &StreamId, from_ms: u64) -> Option<Bytes> {
-        let live = self.cluster.replica.placements(|all| all.get(stream).cloned());
+        let placement = self.cluster.replica.placements(|all| all.get(stream).cloned()).map(Arc::new);
+        let state = State { phase: Phase::Live, placement, ..State::default() };
         if self.channels.get(stream).is_none()
-            && let Some((edge, _)) =
-                self.channels.survey(stream, live.as_ref(), StatusQuery::default()).await.packager(stream)
+            && let Some((edge, _)) = self.channels.survey(stream, &state, StatusQuery::default()).await.packager(stream)
         {
             match self.channels.keyframe_of(edge, stream, from_ms).await {
                 Ok(keyframe) => return Some(keyframe),
