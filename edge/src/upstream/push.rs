@@ -29,6 +29,8 @@ pub(super) struct Push<'a, T> {
     nodes_changed: watch::Receiver<()>,
     /// The last failed node that was reported to control-api.
     reported: Option<Instance>,
+    /// A drill has asked this push to leave its healthy node.
+    is_leaving: bool,
 }
 
 impl<'a, T: Transport> Push<'a, T> {
@@ -42,6 +44,7 @@ impl<'a, T: Transport> Push<'a, T> {
             epoch: session.record.epoch,
             nodes_changed,
             reported: None,
+            is_leaving: false,
         }
     }
 
@@ -65,7 +68,7 @@ impl<'a, T: Transport> Push<'a, T> {
             tracing::warn!(node = %record.node, stream.id = %record.stream, %error, "cannot push to a media node");
             self.upstream.keeper.erred(&record.node, &record.service, *error);
         })?;
-        self.instance = instance.clone();
+        (self.instance, self.is_leaving) = (instance.clone(), false);
         Ok(())
     }
 
@@ -96,7 +99,8 @@ impl<'a, T: Transport> Push<'a, T> {
 
 impl<T> Route for Push<'_, T> {
     fn keeps(&self, Instance { node, service }: &Instance) -> bool {
-        self.upstream.cluster.nodes.look(|table| table.keeps(node, service))
+        !(self.is_leaving && *node == self.instance.node)
+            && self.upstream.cluster.nodes.look(|table| table.keeps(node, service))
     }
 
     /// The successor comes first, because other edges have a pull waiting there.
@@ -133,6 +137,10 @@ impl<T: Transport> Link<Instance> for Push<'_, T> {
             () = self.transport.lost(), if connected => {}
             Ok(()) = self.nodes_changed.changed() => return Event::Changed,
             () = self.session.ended.cancelled() => return Event::Changed,
+            () = self.session.move_requested.notified() => {
+                self.is_leaving = self.candidates().iter().any(|other| other.node != self.instance.node);
+                return Event::Changed;
+            }
         }
         if self.keeps(&self.instance) {
             self.upstream.prober.probe(&self.instance).await;
