@@ -147,12 +147,13 @@ async fn follow(
     bail!("the playlist has ended")
 }
 
-/// Errors omit the URL, which has a token.
+/// Errors omit the query, which has a token.
 async fn get(http: &Client, url: &str) -> anyhow::Result<Vec<u8>> {
     let hide = |error: reqwest::Error| anyhow!(error.without_url());
     let mut response = http.get(url).send().await.map_err(hide)?;
     let edge = response.headers().get("x-keystone-edge").and_then(|edge| edge.to_str().ok());
-    ensure!(response.status().is_success(), "{} from {}", response.status(), edge.unwrap_or("a proxy"));
+    let (status, path) = (response.status(), response.url().path());
+    ensure!(status.is_success(), "{status} for {path} from {}", edge.unwrap_or("a proxy"));
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(hide)? {
         body.extend_from_slice(&chunk);
