@@ -10,6 +10,8 @@ const LIVE_INTERVAL_MS = 15_000;
 const POLL_STEP_MS = 400;
 const POLL_INTERVAL_MAX_MS = 2_000;
 const POLLS_MAX = 20;
+/** All viewers stall together, so each one lengthens those intervals. The audience then polls at most 100 times a second. */
+const SPREAD_PER_VIEWER_MS = 10;
 
 export const statusInterval = (stream: StreamStatus | undefined): number =>
   stream?.live ? LIVE_INTERVAL_MS : WAITING_INTERVAL_MS;
@@ -23,17 +25,23 @@ export const isOffline = (stream: StreamStatus | undefined, readAt = 0): boolean
 /**
  * Polls the status while `unsettled`. Also reads it whenever the session stalls or resumes: the broadcast may have ended, or have another encoder.
  */
-export function usePolling(unsettled: boolean, stalled: boolean, refresh: () => unknown): void {
+export function usePolling(unsettled: boolean, stalled: boolean, refresh: () => unknown, viewers?: number): void {
+  // The status has no count during a dropout.
+  const audience = useRef(0);
+  audience.current = viewers ?? audience.current;
   const wasStalled = useRef(false);
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
+    const spread = audience.current * SPREAD_PER_VIEWER_MS;
     const poll = (count: number): void => {
       refresh();
-      // With jitter, because all viewers stall together.
       const interval = Math.min(count * POLL_STEP_MS, POLL_INTERVAL_MAX_MS) * (0.75 + Math.random() / 2);
-      if (unsettled && count < POLLS_MAX) timer = setTimeout(poll, interval, count + 1);
+      if (unsettled && count < POLLS_MAX) timer = setTimeout(poll, interval + spread, count + 1);
     };
-    if (unsettled || stalled !== wasStalled.current) poll(1);
+    if (unsettled || stalled !== wasStalled.current) {
+      if (spread < POLL_STEP_MS) poll(1);
+      else timer = setTimeout(poll, Math.random() * spread, 1);
+    }
     wasStalled.current = stalled;
     return () => clearTimeout(timer);
   }, [unsettled, stalled]);

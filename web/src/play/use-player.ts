@@ -207,8 +207,8 @@ function usePlayback(
   useEffect(() => {
     if (state.state === "blocked") setFailure("network");
     if (negotiationFailed(state)) setFailure("negotiation");
-    // The edge is the first to know that a broadcast has started or stopped.
-    if (stream && state.state === (live ? "waiting" : "playing")) refresh();
+    // The edge is the first to know that a broadcast has started or stopped. An interruption is already being polled.
+    if (stream && !("interrupted" in state) && state.state === (live ? "waiting" : "playing")) refresh();
   }, [state.state]);
 
   const played = useRef(false);
@@ -224,7 +224,7 @@ function usePlayback(
   const dropout = useRef(false);
   dropout.current = !live && (dropout.current || Boolean(stream?.reconnecting));
   const missing = Boolean(live) && played.current && !moving;
-  usePolling(state.state !== "refused" && (missing || Boolean(stream?.reconnecting)), stalled, refresh);
+  usePolling(state.state !== "refused" && (missing || Boolean(stream?.reconnecting)), stalled, refresh, live?.viewers);
   const fallingBack = choice === "auto" && (state.state === "blocked" || negotiationFailed(state));
   const timedOut = useElapsed(!moving, COMES_BACK_MS);
   const phase = phaseOf(state, stream, { played: played.current, timedOut, dropout: dropout.current });
