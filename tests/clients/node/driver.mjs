@@ -135,6 +135,20 @@ async function pressGoLive(tab, url, account) {
   await tab.getByRole("button", { name: "Go live" }).click();
 }
 
+/**
+ * Runs in a tab. Unlike the studio, it never reconnects.
+ * @type {(whip: [url: string, token: string]) => Promise<void>}
+ */
+async function publishCamera([url, token]) {
+  const camera = await navigator.mediaDevices.getUserMedia({ audio: true, video: { width: 320, height: 180 } });
+  const pc = new RTCPeerConnection();
+  for (const track of camera.getTracks()) pc.addTransceiver(track, { direction: "sendonly", streams: [camera] });
+  await pc.setLocalDescription();
+  const headers = { authorization: `Bearer ${token}`, "content-type": "application/sdp" };
+  const response = await fetch(url, { method: "POST", headers, body: pc.localDescription.sdp });
+  await pc.setRemoteDescription({ type: "answer", sdp: await response.text() });
+}
+
 /** @type {Promise<import("playwright-core").Page> | undefined} One page has all viewers of viewers-page.mjs. */
 let viewersPage;
 
@@ -156,7 +170,7 @@ const commands = {
     return JSON.parse(await (await viewersPage).evaluate(run, call));
   },
   /**
-   * @param {{role: "page" | "whep" | "hls" | "whip" | "studio", url: string, token?: string, account?: string[], signal?: object, tuned?: boolean, fresh?: boolean}} request
+   * @param {{role: "page" | "whep" | "hls" | "whip" | "camera" | "studio", url: string, token?: string, account?: string[], signal?: object, tuned?: boolean, fresh?: boolean}} request
    *   A `fresh` page has an empty cache, and its requests are recorded.
    * @returns {Promise<number>} the tab's id
    */
@@ -171,9 +185,10 @@ const commands = {
       if (fresh) recordRequests(id);
       if (role === "hls" || fresh) await clearCache(tabs[id]);
       if (role === "hls") await tabs[id].addScriptTag({ path: here(HLS_LIBRARY) });
-      if (role !== "page" && role !== "studio") await inject(tabs[id], "matrix-clients.mjs", "clients");
+      if (!["page", "studio", "camera"].includes(role)) await inject(tabs[id], "matrix-clients.mjs", "clients");
       if (role === "page") await tabs[id].goto(url, { waitUntil: "commit" });
       else if (role === "studio") await pressGoLive(tabs[id], url, account);
+      else if (role === "camera") await tabs[id].evaluate(publishCamera, [url, token]);
       else if (role === "hls") await tabs[id].evaluate((args) => window.clients.hls(...args), [url, tuned]);
       else await tabs[id].evaluate(([name, ...args]) => window.clients[name](...args), [role, url, token, signal]);
     } catch (error) {

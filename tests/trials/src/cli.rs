@@ -107,7 +107,7 @@ pub struct Hosts {
     /// Only the table's faults whose names start like this, such as `cut.edge-a`, `dies` or `all`. By default, all cases and a sample of the table run.
     #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
     pub faults: Vec<String>,
-    /// Cases that run at once. Two cores carry three faults of the table, or one other case.
+    /// Cases that run at once. Each needs one or two cores.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
     pub jobs: u8,
     /// Chooses the sample.

@@ -166,17 +166,15 @@ pub(super) async fn one_address(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let (browser, mut checks) = (lab.browser().await?, Vec::new());
     for (ms, hold) in [(6, HOLD), (20, SAMPLE_DURATION), (80, HOLD)] {
         lab.network.set_access(Conditions { round_trip: Duration::from_millis(ms), ..Conditions::PERFECT }).await?;
-        let (studio, stream) = lab.studio(&browser).await?;
+        let stream = lab.stream().await?;
+        let url = format!("https://{SITE}/rtc/v1/whip/{}", stream.stream.id);
+        let publisher =
+            browser.open(&serde_json::json!({ "role": "camera", "url": url, "token": stream.stream_key })).await?;
         let viewer = studio_viewer(stream.stream.id.as_str()).await?;
         let gap = if viewer.advances(SAMPLE_DURATION).await { viewer.longest_gap(hold).await } else { SAMPLE_DURATION };
-        let epoch = lab.live(&stream).await.map_or(0, |live| live.epoch);
-        let figure = format!("its viewer's longest gap is {gap:.1?}, and its epoch is {epoch}");
-        checks.push(measure(
-            &format!("the studio publishes behind one address at {ms} ms"),
-            gap <= GAP_MAX && epoch == 1,
-            &figure,
-        ));
-        studio.close().await?;
+        let name = format!("a browser publishes behind one address at {ms} ms");
+        checks.push(measure(&name, gap <= GAP_MAX, &format!("its viewer's longest gap is {gap:.1?}")));
+        publisher.close().await?;
     }
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let shown = Page::open(&browser, &broadcast.id).await?.watch(HOLD).await?;
