@@ -77,10 +77,16 @@ test("a single server gets one request, after a long timeout", async () => {
 test("a false alarm opens no session, and raises the timeout for a minute", async () => {
   const { failover, requests, adopt } = viewer(170, [201, 30]);
   failover.silent(240);
-  failover.alive();
+  failover.alive(1);
   await pass(59_000);
   expect([failover.silent(420), requests.length, adopt.mock.calls.length]).toEqual([false, 1, 0]);
   await pass(1_000);
   failover.rttMs = 150;
   expect([failover.silent(240), failover.silent(300)]).toEqual([false, true]);
+});
+
+test("while the encoder pauses, two lost keepalives are no alarm", () => {
+  const { failover } = viewer(170);
+  for (const packets of [9, 9]) failover.alive(packets);
+  expect([failover.silent(360), failover.silent(480)]).toEqual([false, true]);
 });

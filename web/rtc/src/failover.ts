@@ -11,6 +11,8 @@ const TIMEOUT_MAX_MS = 750;
 /** A silence that ended by itself raises the timeout to a multiple of its duration, for this long. */
 const FALSE_ALARM_FACTOR = 2;
 const FALSE_ALARM_MEMORY_MS = 60_000;
+/** Added while only keepalives arrive, so that a lost one is no alarm. The default timeout needs no margin. */
+const IDLE_MARGIN_MS = 300;
 const DELETE_TIMEOUT_MS = 5_000;
 
 export class Failover {
@@ -21,6 +23,8 @@ export class Failover {
   readonly #stopped = new AbortController();
   #rescue: Rescue | undefined;
   #silenceMs = 0;
+  #packets = 0;
+  #isIdle = false;
   #raised = { timeoutMs: 0, until: 0 };
 
   /** `adopt` gets the session that now plays in `video`, and must stop this one. */
@@ -38,8 +42,10 @@ export class Failover {
     );
   }
 
-  /** The edge has sent something. */
-  alive(): void {
+  /** The edge has sent something. `packets` is the total of RTP packets. */
+  alive(packets: number): void {
+    this.#isIdle = packets === this.#packets && Boolean(this.session.silenceTimeoutMs);
+    this.#packets = packets;
     if (!this.#rescue) return;
     this.#rescue.cancel();
     this.#rescue = undefined;
@@ -53,7 +59,8 @@ export class Failover {
   silent(durationMs: number): boolean {
     this.#silenceMs = durationMs;
     const raisedMs = performance.now() < this.#raised.until ? this.#raised.timeoutMs : 0;
-    if (durationMs < Math.min(TIMEOUT_MAX_MS, Math.max(this.#timeoutMs, 2 * this.rttMs, raisedMs))) return false;
+    const timeoutMs = Math.max(this.#timeoutMs, 2 * this.rttMs, raisedMs) + (this.#isIdle ? IDLE_MARGIN_MS : 0);
+    if (durationMs < Math.min(TIMEOUT_MAX_MS, timeoutMs)) return false;
     this.#rescue ??= new Rescue((signal, onAnswer) => this.#replace(signal, onAnswer));
     return this.#rescue.isPending;
   }

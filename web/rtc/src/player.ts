@@ -223,7 +223,7 @@ function playWhileShown(video: HTMLVideoElement, url: string, options: PlayOptio
       if (session === opened) failover = new module.Failover(opened, video, open, adopt);
     });
     const onAlive = (packets: number): void => {
-      failover?.alive();
+      failover?.alive(packets);
       alive(packets);
     };
     const onSilence = (durationMs: number): boolean => {
