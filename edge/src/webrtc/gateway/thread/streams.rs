@@ -55,6 +55,10 @@ impl Thread {
 
     /// Applies an update, and passes it to the other threads that have viewers of the stream.
     pub(super) fn update_renditions(&mut self, now: Mono, id: FeedId, update: RenditionUpdate) {
+        // The first status comes before any frame or viewer.
+        if id.thread == self.number {
+            self.feed(now, id);
+        }
         let Some(feed) = self.feeds.get_mut(&id) else { return };
         feed.others.iter().for_each(|thread| self.registry.tell(*thread, Command::Renditions(id, update.clone())));
         match update {
