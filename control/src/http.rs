@@ -1,4 +1,4 @@
-//! Handlers, a file for each resource, and what they share: who calls ([`caller`]), bodies ([`body`]), pages ([`page`]).
+//! Handlers, one file per resource, and their shared parts: authentication ([`caller`]), bodies ([`body`]) and pagination ([`page`]).
 
 pub mod account;
 pub mod api_keys;
@@ -60,9 +60,9 @@ proto::labels! {
         /// The owner and managers of the stream in the path, and admins.
         Owner = "owner",
         Admin = "admin",
-        /// The media node in the path, by its secret.
+        /// The media node in the path, authenticated by its secret.
         Node = "node",
-        /// An edge of this cluster, by a bearer made from the cluster secret.
+        /// An edge of this cluster, with a bearer token derived from the cluster secret.
         Internal = "internal",
     }
 }

@@ -1,6 +1,6 @@
-//! The whole route table: method, path, who may. Printed into `docs/rights.md`, walked by a test.
+//! The route table: method, path and required right. `docs/rights.md` is generated from it, and a test covers every row.
 //!
-//! A handler's first argument is its guard ([`crate::http::caller`]); a row whose right is not its handler's guard's does not start.
+//! A handler's first argument is its guard ([`crate::http::caller`]). Startup fails if a row's right differs from its guard's.
 
 use crate::{
     error::ApiError,
@@ -13,7 +13,7 @@ use actix_web::{Handler, HttpRequest, Resource, Responder, Route, http::Method, 
 use std::{collections::BTreeMap, fmt, time::Duration};
 use tracing::Instrument as _;
 
-/// How long an answer may take. Stores that hang are found out sooner; hooks answer within their own, shorter limits.
+/// The request timeout. Stores and hooks have their own, shorter timeouts.
 pub const ANSWER_MAX: Duration = Duration::from_secs(10);
 /// A test waits for a camera's keyframe, and an import creates up to 1,000 streams.
 const SOURCES_TIMEOUT: Duration = Duration::from_secs(55);
@@ -37,7 +37,7 @@ where
     Args: Guarded + 'static,
     H::Output: Responder + 'static,
 {
-    // At start, in every test: never in answer to a request.
+    // This runs at startup, and so in every test, but never during a request.
     assert_eq!(Args::RIGHT, right, "{method} {path}: the table and the handler's guard disagree");
     let timeout = if path.starts_with("/v1/sources:") { SOURCES_TIMEOUT } else { ANSWER_MAX };
     let route =
@@ -45,8 +45,8 @@ where
     Row { route, method, path, right }
 }
 
-/// Does a handler's work in a task of its own: a client that hangs up half-way does not leave a change in Postgres that Redis and live
-/// sessions were never told of.
+/// Runs a handler in its own task. Otherwise a client that disconnects could leave a change in PostgreSQL that never reaches Redis or live
+/// sessions.
 async fn answer<H, Args>(handler: H, args: Args, timeout: Duration) -> Result<H::Output, ApiError>
 where
     H: Handler<Args>,
@@ -58,7 +58,7 @@ where
     done.map_err(|_| ApiError::TimedOut)?.map_err(ApiError::internal)
 }
 
-/// The table. Of two patterns that match one path the longer stands first.
+/// If two patterns match the same path, the longer one comes first.
 #[rustfmt::skip]
 #[expect(clippy::too_many_lines, reason = "a table, with a line for each route")]
 pub fn table() -> Vec<Row> {
@@ -243,7 +243,7 @@ pub fn table() -> Vec<Row> {
     ]
 }
 
-/// Mounts every row, and problem documents for what is in no row.
+/// Mounts every row, and problem documents for unmatched requests.
 pub fn configure(app: &mut web::ServiceConfig) {
     app.app_data(web::QueryConfig::default().error_handler(|error, _| ApiError::bad_request(error.to_string()).into()));
     app.app_data(web::PathConfig::default().error_handler(|_, _| ApiError::RouteNotFound.into()));

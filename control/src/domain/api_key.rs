@@ -1,12 +1,12 @@
-//! What API keys are and what they open.
+//! The format and scopes of API keys.
 
 use super::stream::key_name;
 use cluster::Invalid;
 use proto::api::{CreateApiKey, Scope, UserRole};
 
-/// Tells a key from an access token.
+/// Distinguishes an API key from an access token.
 pub const PREFIX: &str = "ksk_";
-/// Letters and digits behind it: more than 200 bits.
+/// The number of letters and digits after the prefix: over 200 bits.
 pub const SECRET_LEN: usize = 40;
 pub const KEYS_PER_ACCOUNT_MAX: i64 = 20;
 
@@ -22,7 +22,7 @@ pub fn name(body: &CreateApiKey, role: UserRole) -> Result<String, Invalid> {
     key_name(&body.name)
 }
 
-/// The scope that a route needs, for reading and for writing. `None`: no key opens it, as with accounts and their passwords.
+/// A route's read and write scopes. `None` if API keys cannot use it, as with account and password routes.
 pub fn scopes_of(route: &str) -> Option<(Scope, Scope)> {
     let mut parts = route.strip_prefix("/v1/")?.split(['/', ':']);
     let (resource, part) = (parts.next()?, parts.nth(1).unwrap_or_default());
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn routes_need_the_scope_of_what_they_are_about() {
+    fn routes_need_the_scope_of_their_resource() {
         let read = |route| scopes_of(route).map(|(read, _)| read.as_str());
         for (route, scope) in [
             ("/v1/streams", "streams:read"),

@@ -1,4 +1,4 @@
-//! The description of the API, made from the handlers. A test compares its paths with the route table.
+//! The OpenAPI document, generated from the handlers. A test compares its paths with the route table.
 
 mod events;
 
@@ -25,23 +25,23 @@ const EXAMPLES: &str = include_str!("openapi/examples.json");
 pub struct ProblemBody {
     /// `urn:keystone:` and the code.
     pub r#type: String,
-    /// The same for every failure of a kind.
+    /// A summary that is the same for all errors with this code.
     pub title: String,
     /// HTTP status.
     pub status: u16,
-    /// Stable name of the kind.
+    /// The stable error code.
     pub code: String,
     /// What to do about it.
     pub detail: String,
-    /// Which input is at fault, as a path into the body.
+    /// The invalid input, as a path into the body.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
 }
 
-/// Kinds of failure are told apart by `code`; `docs/errors.md` lists them.
+/// Errors are identified by `code`; `docs/errors.md` lists them.
 #[derive(OpenApi)]
 #[openapi(
-    info(title = "Keystone", description = "Who may publish and watch, who is live, and where."),
+    info(title = "Keystone", description = "Manage live streams, access, recordings and the cluster."),
     modifiers(&Bearer, &Common),
     components(schemas(ProblemBody)),
     paths(

@@ -1,11 +1,11 @@
-//! Migrations, embedded. They only add (expand); what is no longer used goes one release later (contract), so that old and new processes
-//! run side by side.
+//! Embedded migrations. They only add (expand), and unused parts are removed one release later (contract), so that old and new versions can
+//! run together.
 
 use kit::pg;
 use refinery::{Migration, Runner};
 use secrecy::SecretString;
 
-/// Number, name and text of every migration. One that was released is never edited.
+/// The version, name and SQL of every migration. Never edit a released one.
 const MIGRATIONS: &[(&str, &str)] = &[
     ("V1__accounts_streams", include_str!("../../migrations/0001_accounts_streams.sql")),
     ("V2__claims_broadcasts", include_str!("../../migrations/0002_claims_broadcasts.sql")),
@@ -62,13 +62,13 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V61__drills", include_str!("../../migrations/0061_drills.sql")),
 ];
 
-/// Names the lock under which migrations run. A number of our own; any would do that nothing else in this database locks.
+/// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.
 const LOCK: i64 = 0x6b73_6d69;
 
 /// Brings the database up to date. Safe when several processes start at once: they take turns.
 pub async fn migrate(direct_url: &SecretString) -> anyhow::Result<usize> {
     let mut client = pg::direct(direct_url).await.map_err(anyhow::Error::msg)?;
-    // Of this session, and given back when it ends, however it ends. A direct connection has one session.
+    // A session lock, which is released however the session ends. A direct connection has exactly one session.
     client.batch_execute(&format!("SELECT pg_advisory_lock({LOCK})")).await?;
     let migrations = MIGRATIONS.iter().map(|(name, sql)| Migration::unapplied(name, sql));
     let migrations = migrations.collect::<Result<Vec<_>, _>>()?;

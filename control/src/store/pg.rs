@@ -1,7 +1,8 @@
-//! PostgreSQL: its pool, and all statements, one file a noun.
+//! The PostgreSQL pool and all statements, with one file per entity.
 //!
-//! Poolers in transaction mode hand out another server connection each time. So nothing is prepared, every parameter has a type of its own ([`Param`]), columns
-//! are built-in types (text with CHECK instead of enums), and nothing depends on a session (no LISTEN, session-level SET or session advisory lock).
+//! A pooler in transaction mode may use a different server connection for each transaction. So statements are not prepared, every parameter
+//! has an explicit type ([`Param`]), columns use built-in types (text with CHECK instead of enums), and nothing depends on session state
+//! (no LISTEN, session-level SET or session advisory lock).
 
 /// Reads a struct from a row with a column for each field.
 macro_rules! read {
@@ -69,15 +70,15 @@ use secrecy::SecretString;
 use std::time::Duration;
 use tokio_postgres::error::{DbError, SqlState};
 
-/// Waiting for a free connection longer than this says that all are in use.
-const WAIT_MAX: Duration = Duration::from_secs(2);
-/// How long a statement may take that SRS waits for; longer is Postgres being away, be it stopped or cut off.
-const ANSWER_MAX: Duration = Duration::from_secs(3);
+/// The pool counts as exhausted after this wait for a connection.
+const POOL_TIMEOUT: Duration = Duration::from_secs(2);
+/// The timeout for statements that SRS waits for. After it, PostgreSQL counts as unavailable, whether stopped or unreachable.
+const URGENT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Limit of statistics and searches: below the request timeout, so that the client learns the cause.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(8);
 /// Limit of every other statement. A change may outlast its request.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(30);
-/// Times a statement is tried that Postgres gave up for another's sake. The order of locks is the same everywhere, so once should do.
+/// Attempts after a deadlock or serialization failure. Locks are always taken in the same order, so one should be enough.
 const TRIES_MAX: usize = 3;
 
 /// Where statements run: the pool, or a transaction.
@@ -101,9 +102,9 @@ impl Answer {
         self.rows.first().map(read).transpose()
     }
 
-    /// Of a statement that always answers one row.
+    /// For a statement that always returns one row.
     pub fn one<T>(&self, read: impl Fn(&Row) -> StoreResult<T>) -> StoreResult<T> {
-        self.first(read)?.ok_or_else(|| StoreError::Refused("a statement answered no row".into()))
+        self.first(read)?.ok_or_else(|| StoreError::Refused("a statement returned no row".into()))
     }
 }
 
@@ -113,8 +114,8 @@ pub fn timed_out(error: &StoreError) -> bool {
 }
 
 fn failed(error: tokio_postgres::Error) -> StoreError {
-    // No SQLSTATE means that the server did not speak: the connection broke. Class 57P is the server shutting down, 53 out of connections.
-    // 25006 is a write to a read-only server, as after a failover.
+    // No SQLSTATE means that the connection failed. Class 57P is the server shutting down, 53 out of connections. 25006 is a write to a
+    // read-only server, as after a failover.
     match error.code().map(SqlState::code) {
         Some(code) if !["57P", "53", "08", "25006"].iter().any(|class| code.starts_with(class)) => {
             StoreError::Refused(error.into())
@@ -123,14 +124,14 @@ fn failed(error: tokio_postgres::Error) -> StoreError {
     }
 }
 
-/// What Postgres has against a statement, if it refused one.
+/// PostgreSQL's error, if it rejected the statement.
 pub fn refusal(error: &StoreError) -> Option<&DbError> {
     let StoreError::Refused(cause) = error else { return None };
     cause.downcast_ref::<tokio_postgres::Error>()?.as_db_error()
 }
 
-/// A deadlock was broken, or a row changed under a stricter isolation than the default one.
-fn gave_way(error: &StoreError) -> bool {
+/// A deadlock, or a serialization failure under a stricter isolation level than the default.
+fn is_conflict(error: &StoreError) -> bool {
     let others = [SqlState::T_R_DEADLOCK_DETECTED, SqlState::T_R_SERIALIZATION_FAILURE];
     refusal(error).is_some_and(|refusal| others.contains(refusal.code()))
 }
@@ -152,14 +153,18 @@ impl std::fmt::Debug for Pg {
 
 impl Pg {
     /// Makes a pool of at most `size` connections. Connects lazily: an unavailable database is noticed at first use.
-    /// Fails with a text for the operator, without the URL: it holds a password.
+    /// The error omits the URL, which contains a password.
     pub fn new(url: &SecretString, size: usize) -> Result<Self, String> {
         let failover = Failover::new(kit::pg::Connector::new(url)?);
         let manager = ManagerConfig { recycling_method: RecyclingMethod::Fast };
         let pool = Pool::builder(Manager::from_connect(tokio_postgres::Config::new(), failover.clone(), manager))
             .max_size(size)
             .runtime(Runtime::Tokio1)
-            .timeouts(Timeouts { wait: Some(WAIT_MAX), create: Some(kit::pg::CONNECT_MAX), recycle: Some(WAIT_MAX) })
+            .timeouts(Timeouts {
+                wait: Some(POOL_TIMEOUT),
+                create: Some(kit::pg::CONNECT_MAX),
+                recycle: Some(POOL_TIMEOUT),
+            })
             .build();
         pool.map(|pool| Self { pool, failover, reconnect_ms: 0 }).map_err(|error| error.to_string())
     }
@@ -210,12 +215,14 @@ impl Pg {
     pub(super) async fn urgent(&self, sql: &str, params: &[&dyn Param]) -> StoreResult<Answer> {
         let connection = self.connection().await?;
         for _ in 1..=TRIES_MAX {
-            match connection.run(sql, params, ANSWER_MAX).await {
-                Err(error) if gave_way(&error) => tracing::warn!(%error, "a statement gave way to another"),
+            match connection.run(sql, params, URGENT_TIMEOUT).await {
+                Err(error) if is_conflict(&error) => {
+                    tracing::warn!(%error, "a statement hit a deadlock or serialization failure")
+                }
                 done => return done,
             }
         }
-        Err(StoreError::Unavailable("a statement gave way to others each time".into()))
+        Err(StoreError::Unavailable("every attempt hit a deadlock or serialization failure".into()))
     }
 
     /// Succeeds if the server accepts writes.
@@ -225,7 +232,7 @@ impl Pg {
         if writable { Ok(()) } else { Err(StoreError::Unavailable("the server is read-only".into())) }
     }
 
-    /// Connections in use and in all, for the metrics.
+    /// Used and total connections, for the metrics.
     pub fn in_use(&self) -> (usize, usize) {
         let status = self.pool.status();
         (status.size.saturating_sub(status.available), status.size)
@@ -238,7 +245,7 @@ impl Db for Pg {
     }
 }
 
-/// Changes that are made together. Dropped before [`Self::commit`], it takes them back.
+/// Rolls back if it is dropped before [`Self::commit`].
 #[derive(Debug)]
 pub struct Transaction {
     connection: Connection,
@@ -267,8 +274,8 @@ impl Db for Transaction {
     }
 }
 
-/// Reads a column. One that does not read is a bug of ours, or a foreign hand's, and fails the statement.
+/// Reads a column. An invalid value means a bug or an external edit, and fails the statement.
 pub fn column<T: Column>(row: &Row, name: &str) -> StoreResult<T> {
     let raw = row.try_get(name).map_err(|error| StoreError::Refused(error.into()))?;
-    T::read(raw).ok_or_else(|| StoreError::Refused(format!("the column `{name}` does not read").into()))
+    T::read(raw).ok_or_else(|| StoreError::Refused(format!("the column `{name}` has an invalid value").into()))
 }
