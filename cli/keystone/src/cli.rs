@@ -326,9 +326,9 @@ mod tests {
         }
     }
 
-    /// It is in the production image: what makes load, attacks or stands in for SRS is a command of another program.
+    /// This program is in the production image, so load tests, attack tests and the built-in node belong elsewhere.
     #[test]
-    fn there_are_the_operators_commands_and_no_others() {
+    fn only_operator_commands_are_included() {
         let command = Cli::command();
         let names: Vec<_> = command.get_subcommands().map(clap::Command::get_name).collect();
         assert_eq!(
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn the_operators_commands_take_the_folder_anywhere() {
+    fn the_data_flag_is_accepted_in_any_position() {
         let cli =
             Cli::try_parse_from(["keystone", "nodes", "drain", "n1", "--deadline", "2m", "--data", "/d"]).unwrap();
         let Command::Nodes { api, command: NodesCommand::Drain { node, deadline, no_wait, .. } } = cli.command else {

@@ -38,7 +38,7 @@ use serde_json::json;
 use shown::Shown;
 use std::{process::ExitCode, time::Duration};
 
-/// Between two looks of `keystone status --watch`.
+/// The refresh interval of `keystone status --watch`.
 const WATCH_EVERY: Duration = Duration::from_secs(2);
 /// Clears the terminal.
 const CLEAR: &str = "\x1b[H\x1b[2J";

@@ -133,7 +133,7 @@ pub struct Config {
 // Some of it holds secrets.
 proto::debug_fields!(Config { media, srs_bin });
 
-/// A variable holds something else than it may.
+/// A variable has an invalid value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("KEYSTONE_MEDIA must be auto, srs or builtin")]
 pub struct ConfigError;
@@ -194,7 +194,7 @@ impl Config {
     }
 }
 
-/// Whether `file` is a file that somebody may execute.
+/// Whether `file` is a regular file with any execute bit.
 pub fn is_executable(file: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt;
     file.metadata().is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)

@@ -1,4 +1,4 @@
-//! What a cluster will be, worked out before anything is started: programs, ports, folders, secrets.
+//! A cluster's programs, ports, folders and secrets, determined before anything is started.
 
 use crate::{
     child::{ChildError, Env, Spec},
@@ -21,7 +21,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Shifts tried for [`PortBase::Free`] are multiples of this, so that clusters lie apart.
+/// [`PortBase::Free`] tries multiples of this, which keeps clusters apart.
 const FREE_STEP: u16 = 20;
 
 /// How much of a cluster is started.
@@ -40,11 +40,11 @@ pub enum PortBase {
     Shift(u16),
     /// The first shift whose ports are all free.
     Free,
-    /// The defaults, whoever listens there: it is what this plan describes, started by something else.
+    /// The defaults, even if they are in use: the plan describes a cluster that something else has started.
     AsIs,
 }
 
-/// What is asked for.
+/// The requested cluster.
 #[derive(Debug, Clone)]
 pub struct Options {
     pub shape: Shape,
@@ -58,11 +58,11 @@ pub struct Options {
     /// Served instead of `web_root`.
     pub embedded_web_ui: Option<EmbeddedWebUi>,
     pub scope: Scope,
-    /// Whether edges limit requests by address; a harness whose crowd comes from one address goes without.
+    /// Whether edges limit requests by address. A harness whose clients share one address turns this off.
     pub rate_limits: bool,
     /// Whether PostgreSQL syncs to disk. Tests turn it off, which saves seconds at each start and stop.
     pub durable: bool,
-    /// The SRT passphrase of the media nodes; without one they take what is not encrypted.
+    /// The SRT passphrase of the media nodes. Without one, they accept unencrypted callers.
     pub srt_passphrase: Option<String>,
     /// Whether SRS converts RTMP to WebRTC and packages HLS, as with the `srs.conf` of 0.2. Edges before 0.3 need that.
     pub nodes_convert: bool,
@@ -120,7 +120,7 @@ pub enum ClusterError {
     Postgres(#[from] PostgresError),
     #[error(transparent)]
     Child(#[from] ChildError),
-    /// The API said no.
+    /// An API request failed.
     #[error(transparent)]
     Api(#[from] crate::api::ApiError),
     /// `--host` is an address that cannot be a base of URLs.
@@ -130,17 +130,17 @@ pub enum ClusterError {
     #[error("media nodes did not report to control-api within {within:?} ({states}); see {}", logs.display())]
     NodesSilent {
         within: std::time::Duration,
-        /// What control-api says of each.
+        /// Each node's state according to control-api.
         states: String,
         logs: PathBuf,
     },
-    /// The caller gave up while it was starting.
+    /// The caller cancelled the startup.
     #[error("interrupted during startup")]
     Cancelled,
 }
 
 impl ClusterError {
-    /// Whether somebody else has taken a port since it was chosen: the child that wanted it says so before it ends.
+    /// Whether a child's log shows that another process took its port after it was chosen.
     pub fn is_port_taken(&self) -> bool {
         matches!(self, Self::Child(ChildError::Ended { log, .. }) if log.contains("ddress already in use"))
     }
@@ -152,7 +152,7 @@ pub struct Plan {
     pub ports: Ports,
     /// Keeps other clusters off them; `None` with [`PortBase::AsIs`].
     pub reservation: Option<Reservation>,
-    /// The cluster's folder, ours while this lives.
+    /// Locked for the lifetime of the plan.
     pub data: DataDir,
     pub secrets: Secrets,
     /// The credential of commands on this machine, for this run only.
@@ -164,9 +164,9 @@ pub struct Plan {
     pub nodes: Vec<Node>,
     /// `None` with [`Scope::Deps`].
     pub programs: Option<Programs>,
-    /// What every child gets of our environment.
+    /// The variables that every child inherits.
     pub env: Env,
-    /// All of it.
+    /// The whole environment.
     pub environment: Env,
     /// The operator's settings for the services.
     pub settings: BTreeMap<String, String>,
@@ -175,7 +175,7 @@ pub struct Plan {
 // The environment and the settings may hold secrets.
 proto::debug_fields!(Plan { options, ports, data, media });
 
-/// The services and their front.
+/// The services and their reverse proxy.
 #[derive(Debug)]
 pub struct Programs {
     /// `control-api`.
@@ -186,7 +186,7 @@ pub struct Programs {
 }
 
 impl Plan {
-    /// Works everything out and takes the folder. Nothing is started.
+    /// Computes the plan and locks the data directory. Nothing is started.
     pub fn make(mut options: Options, config: &Config) -> Result<Self, ClusterError> {
         let shape = options.shape.check()?;
         if options.host.is_unspecified() || options.host.is_multicast() {

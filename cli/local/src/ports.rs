@@ -12,11 +12,11 @@ use std::{
     time::Duration,
 };
 
-/// Most control-api processes: their ports stay below Caddy's.
+/// Maximum number of control-api processes, so that their ports stay below Caddy's.
 pub const CONTROLS_MAX: u16 = 8;
-/// Most edges; see [`CONTROLS_MAX`].
+/// Maximum number of edges; see [`CONTROLS_MAX`].
 pub const EDGES_MAX: u16 = 8;
-/// Most media nodes; WebRTC ports of more would meet HTTP ports (18000 + 80 = 18080).
+/// Maximum number of media nodes, so that WebRTC ports do not collide with HTTP ports (18000 + 80 = 18080).
 pub const NODES_MAX: u16 = 64;
 /// Largest shift: Redis, the highest default, still fits below 65,536.
 pub const SHIFT_MAX: u16 = u16::MAX - REDIS;
@@ -29,7 +29,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Between the HTTP ports of two controls, and of two edges.
 const SERVICE_STEP: u16 = 100;
 
-/// How many of each there are.
+/// The number of processes of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shape {
     /// control-api processes, 1 to [`CONTROLS_MAX`].
@@ -74,7 +74,7 @@ pub enum PortError {
         /// A shift that is free right now.
         other: u16,
     },
-    /// Every shift that was tried meets somebody.
+    /// Every shift that was tried has a port in use.
     #[error("no --port-base from 0 to {SHIFT_MAX} has all its ports free")]
     NoneFree,
 }
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn no_two_parts_of_the_largest_cluster_meet_at_any_shift() {
+    fn ports_of_the_largest_cluster_never_collide() {
         let largest = Shape { controls: CONTROLS_MAX, edges: EDGES_MAX, nodes: NODES_MAX }.check().unwrap();
         for shift in [0, 1, 999, SHIFT_MAX] {
             let ports = Ports::new(shift).unwrap();

@@ -12,7 +12,7 @@ pub struct Public {
     pub certificate: Option<Certificate>,
     /// The address in WebRTC answers; without one, this machine's own.
     pub address: Option<String>,
-    /// Settings of the services that count instead of ours.
+    /// The operator's service settings, which override the defaults.
     pub settings: BTreeMap<String, String>,
 }
 
@@ -33,12 +33,12 @@ impl Public {
         })
     }
 
-    /// Whether the database is elsewhere.
+    /// Whether the database is external.
     pub fn has_postgres(&self) -> bool {
         ["DATABASE_URL", "DATABASE_URL_FILE"].iter().any(|name| self.settings.contains_key(*name))
     }
 
-    /// Whether Redis is elsewhere.
+    /// Whether Redis is external.
     pub fn has_redis(&self) -> bool {
         ["REDIS_URL", "REDIS_URL_FILE", "REDIS_ADDR"].iter().any(|name| self.settings.contains_key(*name))
     }

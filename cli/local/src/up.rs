@@ -18,7 +18,7 @@ use std::{process::ExitCode, time::Duration};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-/// How long a child stays away after it died: long enough to see what the others make of it.
+/// The delay before a dead child is restarted: long enough to observe how the others react.
 const AGAIN: Duration = Duration::from_secs(10);
 
 /// Runs the command. Exit code 0 after Ctrl-C or SIGTERM.
@@ -100,7 +100,7 @@ fn with_settings(args: &Up, config: &Config) -> Result<(Config, Option<Public>),
     Ok((config, public))
 }
 
-/// Starts again what dies, as whatever runs a cluster does. Never returns.
+/// Restarts children that exit, as a service manager would. Never returns.
 pub async fn keep(cluster: &mut Cluster) {
     loop {
         if !cluster.children().has_ended() {
@@ -127,7 +127,7 @@ fn tell(death: &Death) {
     say::note(&format!("{death}. It is restarted within {} s.", AGAIN.as_secs()));
 }
 
-/// Ends the cluster in order and says who had to be killed.
+/// Stops the cluster in order, and prints which children had to be killed.
 pub async fn finish(cluster: Cluster) {
     let killed = cluster.stop().await;
     if !killed.is_empty() {
@@ -135,7 +135,7 @@ pub async fn finish(cluster: Cluster) {
     }
 }
 
-/// Fires at the first SIGINT, SIGTERM or SIGHUP. Further ones change nothing: every wait of the ending has a deadline.
+/// Fires at the first SIGINT, SIGTERM or SIGHUP. Further ones are ignored, because every shutdown step has a deadline.
 pub fn cancel_on_signal() -> std::io::Result<CancellationToken> {
     let cancel = CancellationToken::new();
     let mut signals =

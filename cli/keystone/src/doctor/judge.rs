@@ -13,31 +13,31 @@ use super::facts::{Answer, Facts};
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
 pub const MIGRATION: i32 = 61;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
-/// Days before a certificate's end at which somebody should look.
+/// Warn this many days before a certificate expires.
 const CERTIFICATE_DAYS: i64 = 14;
-/// A clock that is off by more makes tokens and the gossip's lag wrong.
+/// A larger clock offset breaks token expiry and the measurement of gossip lag.
 const CLOCK_FAIL_MS: i64 = 10_000;
 const CLOCK_WARN_MS: i64 = 1_000;
-/// Bytes of a disk that must be free, and a share of it, in per cent, that should be unless this much is.
+/// A disk needs this many free bytes. It also needs the percentage, unless `DISK_ROOMY_BYTES` are free.
 const DISK_FREE_BYTES: u64 = 1 << 30;
 const DISK_FREE_PERCENT: u64 = 10;
 const DISK_ROOMY_BYTES: u64 = 10 << 30;
-/// A snapshot older than this is no persistence.
+/// An older snapshot does not count as persistence.
 const SNAPSHOT_SECONDS_MAX: u64 = 3_600;
 
-/// How it stands with one point of the checklist.
+/// The outcome of one check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     Ok,
-    /// Works, and somebody should look.
+    /// Works, but needs attention.
     Warn,
     Fail,
-    /// Could not be looked at.
+    /// Could not be checked.
     Skipped,
 }
 
 impl Verdict {
-    /// The word in both outputs.
+    /// Its name in the text and JSON output.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Ok => "ok",
@@ -48,7 +48,7 @@ impl Verdict {
     }
 }
 
-/// One point of the checklist.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub check: &'static str,
@@ -95,7 +95,7 @@ pub fn judge(facts: &Facts) -> Vec<Finding> {
     all
 }
 
-/// The answer, or the one finding that says why there is none.
+/// The query's result, or a finding that explains why it is missing.
 fn answered<'a, T>(
     check: &'static str,
     answer: Option<&'a Answer<T>>,

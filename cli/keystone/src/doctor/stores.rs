@@ -1,4 +1,4 @@
-//! What the stores say of themselves, asked through the doors that the services use.
+//! Queries the stores through the same clients as the services.
 
 use super::facts::{Answer, Postgres, Redis};
 use kit::{
@@ -8,10 +8,10 @@ use kit::{
 use secrecy::SecretString;
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
-/// Longest wait for one store.
+/// The timeout per store.
 const ASK_FOR: Duration = Duration::from_secs(8);
 
-/// Answer and how far its clock is ahead, in milliseconds.
+/// Redis's state, and how far its clock is ahead in milliseconds.
 pub(super) async fn postgres(url: &str) -> (Answer<Postgres>, Option<i64>) {
     match tokio::time::timeout(ASK_FOR, ask_postgres(url)).await {
         Ok(Ok((store, ahead))) => (Ok(store), Some(ahead)),
@@ -40,7 +40,7 @@ async fn ask_postgres(url: &str) -> Result<(Postgres, i64), String> {
     Ok((Postgres { migration, tls, local: is_local(&host) }, ahead))
 }
 
-/// Answer and how far its clock is ahead, in milliseconds.
+/// Redis's state, and how far its clock is ahead in milliseconds.
 pub(super) async fn redis(settings: &BTreeMap<String, String>) -> (Answer<Redis>, Option<i64>) {
     match tokio::time::timeout(ASK_FOR, ask_redis(settings)).await {
         Ok(Ok((store, ahead))) => (Ok(store), Some(ahead)),

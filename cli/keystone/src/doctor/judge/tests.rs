@@ -26,7 +26,7 @@ fn service(kind: &'static str, id: &str) -> Service {
     }
 }
 
-/// A cluster as it should be.
+/// A healthy cluster.
 fn well() -> Facts {
     let settings = [
         ("JWT_SECRET", STRONG[0].to_owned()),
@@ -90,7 +90,7 @@ fn well() -> Facts {
 }
 
 #[test]
-fn a_cluster_as_it_should_be_is_clean() {
+fn a_healthy_cluster_passes() {
     let findings = judge(&well());
     let wrong: Vec<_> = findings.iter().filter(|finding| finding.verdict != Verdict::Ok).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
@@ -215,7 +215,7 @@ fn edge_and_node_findings_name_their_cause() {
 }
 
 #[test]
-fn what_could_not_be_asked_is_never_well() {
+fn a_check_that_could_not_run_never_passes() {
     let findings = judge(&Facts::default());
     assert!(findings.iter().all(|finding| finding.verdict == Verdict::Skipped), "{findings:#?}");
 }
