@@ -121,19 +121,21 @@ fn video_waits_briefly_for_the_marker_and_audio_does_not() {
 
 #[test]
 fn a_resuming_viewer_does_not_wait_for_the_end_of_a_four_second_gop() {
-    let (mut rig, renditions) = (Rig::new(Receiver::from_publisher(Video)), Renditions::default());
+    let (mut rig, mut renditions) = (Rig::new(Receiver::from_publisher(Video)), Renditions::default());
     let frames = [
-        (0, 0x65, [true, true]),
+        (0_u32, 0x65, [true, true]),
         (1_900, 0x41, [true, true]),
         (3_800, 0x41, [false, true]),
         (5_100, 0x41, [false, false]),
     ];
-    for (sequence, (millis, header, expected)) in (0..).zip(frames) {
+    for (sequence, (millis, header, expected)) in (0_u64..).zip(frames) {
+        rig.now = Duration::from_millis(u64::from(millis));
         rig.push(sequence, millis * 90, true, &[header; 100]);
+        renditions.measure_original(rig.now, rig.stream.frame(Video, FIRST + sequence).unwrap());
         let starts = [false, true].map(|resumes| {
             let mut sender = Sender::new(SenderOptions { resumes, ..SenderOptions::default() });
             let video = super::Video { original: &rig.stream, renditions: &renditions };
-            sender.poll(Duration::from_millis(millis.into()), video).is_some_and(|first| first.packet.keyframe)
+            sender.poll(rig.now, video).is_some_and(|first| first.packet.keyframe)
         });
         assert_eq!(starts, expected, "{millis}");
     }
