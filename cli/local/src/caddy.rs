@@ -18,6 +18,9 @@ use std::{
 const TEMPLATE: &str = include_str!("../../../deploy/Caddyfile.local");
 /// Comments out the lines of the template that only `--https` uses.
 const HTTPS_ONLY: &str = "#https ";
+/// The checks of the snippet `prompt`. A single edge has no other to take its requests, so frequent checks would only cost CPU.
+const FREQUENT_CHECKS: &str = "\n\thealth_interval 250ms";
+const SINGLE_EDGE_CHECKS: &str = "\n\thealth_interval 2s";
 /// With the operator's own certificate, this replaces the site's `bind` line, which a public site does not need.
 const TLS_DIRECTIVE: &str = r#"tls "{$KEYSTONE_TLS_CERT}" "{$KEYSTONE_TLS_KEY}""#;
 
@@ -63,6 +66,8 @@ fn caddyfile(options: &Options, ports: Ports, settings: &Vars) -> Result<String,
         }
         None => template,
     };
+    let template =
+        if options.shape.edges == 1 { template.replace(FREQUENT_CHECKS, SINGLE_EDGE_CHECKS) } else { template };
     let edges = on_loopback(options.shape.edges, |i| ports.edge_http(i), " ");
     let mut origins = vec![options.origin(ports)];
     let media = ["EDGE_BASE_URL", "HLS_BASE_URL"].into_iter().filter_map(|name| settings.get(name));
@@ -94,6 +99,15 @@ mod tests {
 
     fn written(options: &Options) -> String {
         caddyfile(options, Ports::new(0).unwrap(), &Vars::new()).unwrap()
+    }
+
+    #[test]
+    fn a_single_edge_is_checked_less_often() {
+        for (edges, interval) in [(1, "2s"), (2, "250ms")] {
+            let mut options = options();
+            options.shape.edges = edges;
+            assert!(written(&options).contains(&format!("secrets\n\thealth_interval {interval}\n")));
+        }
     }
 
     #[test]
