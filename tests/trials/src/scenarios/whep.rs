@@ -39,16 +39,24 @@ const BLOCKED_TIMEOUT: Duration = Duration::from_millis(1_500);
 const ICE_ROUND_TRIPS_MAX: u32 = 8;
 const RECEIVE_BUFFER_BYTES: usize = 2 * 1_024 * 1_024;
 const DATAGRAM_BYTES_MAX: usize = 1_500;
+/// Packets are timed when they are read. At the server's priority, a busy machine would make those of 1,000 clients look late.
+const RECEIVER_NICENESS: i32 = -10;
 
 /// Real viewers have their own computers, so one client's handshake must not delay another's requests, or the reads that time its packets.
-static HANDSHAKES: LazyLock<Runtime> = LazyLock::new(own_thread);
-static RECEIVERS: LazyLock<Runtime> = LazyLock::new(own_thread);
+static HANDSHAKES: LazyLock<Runtime> = LazyLock::new(|| own_thread(0));
+static RECEIVERS: LazyLock<Runtime> = LazyLock::new(|| own_thread(RECEIVER_NICENESS));
 /// Shared, which saves the server no work.
 static CERTIFICATE: LazyLock<Option<DtlsCert>> =
     LazyLock::new(|| str0m::crypto::from_feature_flags().dtls_provider.generate_certificate());
 
-fn own_thread() -> Runtime {
-    Builder::new_multi_thread().worker_threads(1).enable_time().build().expect("a thread can be started")
+fn own_thread(niceness: i32) -> Runtime {
+    let set_priority = move || {
+        if let Err(error) = rustix::process::nice(niceness) {
+            local::say::note(&format!("light clients share the server's CPU priority: {error}"));
+        }
+    };
+    let mut builder = Builder::new_multi_thread();
+    builder.worker_threads(1).on_thread_start(set_priority).enable_time().build().expect("a thread can be started")
 }
 
 pub(super) struct Peer {
