@@ -103,9 +103,7 @@ impl Report {
 
     pub(super) fn add(&mut self, row: Row, max_gap_ms: u64) {
         let (step, Measurement { lost, gap_ms, .. }) = (row.step, row.measured);
-        // A node caches one GOP. If a keyframe reaches the new node before an edge's pull does, that edge misses the end of the previous GOP.
-        let lost_max = if (step, row.protocol) == ("node", Protocol::Webrtc) { frames::GOP_FRAMES - 1 } else { 0 };
-        if lost > lost_max.into() || gap_ms > max_gap_ms {
+        if lost > 0 || gap_ms > max_gap_ms {
             let viewer = describe(row.protocol, row.edge.as_deref(), &row.address);
             self.fail(format!("{viewer}: {lost} lost frames and a gap of {gap_ms} ms in the step {step}"));
         }
@@ -151,12 +149,8 @@ mod tests {
     }
 
     fn passes(measured: Measurement) -> bool {
-        passes_in("steady", Protocol::Hls, measured)
-    }
-
-    fn passes_in(step: &'static str, protocol: Protocol, measured: Measurement) -> bool {
         let mut report = Report::new(&StreamId::parse("drill").unwrap());
-        report.add(Row { step, protocol, edge: None, address: String::new(), measured }, 500);
+        report.add(Row { step: "node", protocol: Protocol::Webrtc, edge: None, address: String::new(), measured }, 500);
         report.passed()
     }
 
@@ -180,13 +174,6 @@ mod tests {
             assert_eq!((measured.lost, measured.gap_ms), expected);
             assert!(!passes(measured));
         }
-    }
-
-    #[test]
-    fn only_webrtc_may_lose_the_end_of_a_gop_and_only_in_a_node_move() {
-        let lost = |lost| Measurement { lost, ..measure(|n| Some(n * 40)) };
-        assert!(passes_in("node", Protocol::Webrtc, lost(24)) && !passes_in("node", Protocol::Webrtc, lost(25)));
-        assert!(!passes_in("node", Protocol::Hls, lost(1)) && !passes_in("edge", Protocol::Webrtc, lost(1)));
     }
 
     #[test]
