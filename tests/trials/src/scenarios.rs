@@ -10,16 +10,14 @@ mod playout;
 mod requests;
 mod staff;
 mod town_hall;
-mod usage;
 mod whep;
 
+pub use crate::trial::usage::{Cost, Usage};
 pub use chromium::{Shown, WatchPage, browser};
 pub use client::Refusal;
 pub use installation::{Installation, Invitation, in_namespaces};
-pub(crate) use installation::{SOCKET_BUFFER_BYTES, shaping, unprivileged};
 pub use page::{Files, LightPage};
 pub use playout::Count;
-pub use usage::{Cost, Usage};
 pub use whep::Viewer;
 
 use crate::{

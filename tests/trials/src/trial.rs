@@ -1,7 +1,9 @@
 //! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a page in `docs/`, and an exit code.
 
+pub(crate) mod limits;
 pub(crate) mod namespaces;
 mod steal;
+pub(crate) mod usage;
 
 use anyhow::Context as _;
 use local::{

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     cli,
     expected::{Check, measure},
-    scenarios::shaping,
+    trial::limits::shaping,
 };
 use anyhow::{Context as _, ensure};
 use local::{config::Config, say};

@@ -10,7 +10,7 @@ pub(super) use failures::Failure;
 use super::network::{Host, shell};
 use crate::{
     matrix::{ffmpeg, poll},
-    scenarios::{SOCKET_BUFFER_BYTES, unprivileged},
+    trial::limits::{SOCKET_BUFFER_BYTES, unprivileged},
 };
 use anyhow::{Context as _, bail, ensure};
 use local::{

@@ -1,11 +1,14 @@
 //! The installation of `docs/server.md`, unprivileged, in a network namespace behind a shaped link. This process is on the clients' side.
 
-use super::usage::Usage;
 use crate::{
     cli::Build,
     hostile::raise_files,
     matrix::{ffmpeg, poll},
-    trial::namespaces,
+    trial::{
+        limits::{NOBODY, SOCKET_BUFFER_BYTES, shaping, unprivileged},
+        namespaces,
+        usage::Usage,
+    },
 };
 use anyhow::{Context as _, ensure};
 use local::{
@@ -15,7 +18,7 @@ use local::{
     paths::repository,
     ports::Ports,
     secrets::Secrets,
-    tools, users,
+    tools,
 };
 use proto::api::{CreateStream, NewStream};
 use reqwest::Method;
@@ -34,10 +37,6 @@ pub(super) const ORIGIN: &str = "https://keystone.local";
 const SERVER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 2);
 pub(super) const CLIENTS: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 1);
 const LINK_MBIT: u32 = 1_000;
-/// `net.core.wmem_max` and `rmem_max` of Debian 12 and Ubuntu 24.04. A namespace cannot have its own.
-pub(crate) const SOCKET_BUFFER_BYTES: u32 = 212_992;
-const FILES_SOFT_LIMIT: u32 = 1_024;
-const NOBODY: u32 = 65_534;
 const UNIT: &str = include_str!("../../../../deploy/systemd/keystone.service");
 /// Stands for the server's root directory.
 const PREFIX: &str = "/run/server";
@@ -240,22 +239,6 @@ fn service() -> anyhow::Result<Command> {
     ));
     command.current_dir(DATA);
     Ok(command)
-}
-
-/// The start of a command line that runs as an ordinary user, without capabilities and with the usual limit on files.
-pub(crate) fn unprivileged() -> String {
-    let user = match users::our_uid() {
-        0 => format!("--reuid {NOBODY} --regid {NOBODY} --clear-groups"),
-        _ => String::new(),
-    };
-    format!(
-        "prlimit --nofile={FILES_SOFT_LIMIT}: setpriv {user} --no-new-privs --inh-caps -all --ambient-caps -all --bounding-set -all"
-    )
-}
-
-/// The arguments of `tc` that limit a device's rate.
-pub(crate) fn shaping(device: &str, mbit: u32) -> String {
-    format!("qdisc replace dev {device} root tbf rate {mbit}mbit burst 128k limit 30m")
 }
 
 fn on_server(command: &str) -> Command {

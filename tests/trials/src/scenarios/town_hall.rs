@@ -3,16 +3,16 @@
 use super::{
     chromium::{Shown, WatchPage, browser},
     client::Record,
-    installation::{Installation, Invitation, SOCKET_BUFFER_BYTES},
+    installation::{Installation, Invitation},
     page::LightPage,
     playout::Playout,
     requests::{self, Requests},
     staff::{self, Employee},
-    usage::Usage,
 };
 use crate::{
     expected::{Check, measure},
     matrix::{Programme, poll},
+    trial::{limits::SOCKET_BUFFER_BYTES, usage::Usage},
 };
 use anyhow::Context as _;
 use futures_util::future::join_all;

@@ -1,7 +1,7 @@
 //! Freezes and kills services with all their processes, such as PostgreSQL's backends and an edge's FFmpeg.
 
 use super::Deployment;
-use crate::{hosts::network::Host, scenarios::Usage};
+use crate::{hosts::network::Host, trial::usage::Usage};
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs;
 

@@ -47,7 +47,7 @@ impl Usage {
         Some(())
     }
 
-    pub(super) fn mib_of(&self, program: &str) -> Option<f64> {
+    pub(crate) fn mib_of(&self, program: &str) -> Option<f64> {
         self.programs.get(program).map(|(_, mib)| *mib)
     }
 
