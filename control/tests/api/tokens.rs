@@ -69,8 +69,8 @@ async fn list_and_revoke() {
     let score = kv.one(Cmd::on("ZSCORE", keys::REVOKED).arg(a.info.id.to_string())).await.unwrap().int().unwrap();
     assert_eq!(score, a.info.expires_at.unix_timestamp());
     let revoked = async || {
-        let kit::kv::PubSubMessage::Message { payload, .. } = messages.recv().await.unwrap() else { return None };
-        let event: Event = serde_json::from_slice(&payload).unwrap();
+        let kit::kv::PubSubMessage::Message { channel, payload } = messages.recv().await.unwrap() else { return None };
+        let event: Event = serde_json::from_slice(&(channel == keys::EVENTS).then_some(payload)?).unwrap();
         if let Event::TokenRevoked { jti, .. } = event { Some(jti) } else { None }
     };
     assert_eq!(until("the event", revoked).await, a.info.id);
