@@ -1,4 +1,4 @@
-//! `Debug` of types that hold secrets, much, or what has none.
+//! `Debug` for types with fields that are secret, large, or not `Debug`.
 
 /// Implements `Debug` with these fields alone.
 ///

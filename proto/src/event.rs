@@ -10,30 +10,30 @@ use serde::{Deserialize, Serialize};
 /// A message on [`crate::keys::EVENTS`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct EventEnvelope {
-    /// Its number, given by Redis; the next message has the next one. 0 for one that was not numbered.
+    /// Consecutive sequence number, assigned by Redis. 0 if the message has none.
     #[serde(default)]
     pub n: u64,
-    /// How many events Redis has seen on all channels. It shows a Redis that has fallen back in time.
+    /// The number of events on all channels. It reveals that Redis has rolled back to an older state.
     #[serde(default)]
     pub total: u64,
     #[serde(flatten)]
     pub event: Event,
 }
 
-/// Something that happened. Pub/sub may lose it: whoever acts on one must also be able to find the same out by asking.
+/// Pub/sub may lose events, so every consumer must also be able to poll for the same information.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
 pub enum Event {
-    /// A publisher was confirmed, or goes on at another node.
+    /// A publisher was confirmed, or moved to another node.
     StreamLive {
         placement: Placement,
         /// The stream's owner, for routing the event; absent when it could not be read.
         owner: Option<UserId>,
-        /// It was live before, elsewhere.
+        /// The stream was already live on another node.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         moved: bool,
     },
-    /// Nobody publishes the stream any more.
+    /// The stream no longer has a publisher.
     StreamEnded {
         stream: StreamId,
         /// The epoch that ended; a newer placement is not touched by this event.
@@ -44,27 +44,27 @@ pub enum Event {
         #[serde(default)]
         reconnect_ms: u32,
     },
-    /// A session was told of for the first time.
+    /// A session was first reported.
     SessionOpened { session: Session, owner: Option<UserId> },
-    /// A session is over.
+    /// A session ended.
     SessionClosed { id: SessionId, stream: StreamId, owner: Option<UserId>, reason: EndReason },
-    /// What a token let in must go.
+    /// Sessions that this token admitted must be disconnected.
     TokenRevoked {
         jti: TokenId,
-        /// Its own expiry, unix seconds: the revocation may be forgotten then.
+        /// The token's expiry in Unix seconds, after which the revocation can be dropped.
         expires_at: u64,
     },
-    /// A stream's visibility, keys, encoders or existence changed: cached answers about it are void.
+    /// A stream's visibility, keys, encoders or existence changed. Invalidates its cache entries.
     StreamChanged { stream: StreamId, owner: Option<UserId>, deleted: bool },
-    /// A stream key, by its SHA-256 in hexadecimal, was revoked or rotated away: cached answers about it are void.
+    /// A stream key, given as its hex SHA-256, was revoked or rotated. Invalidates its cache entries.
     KeyRevoked { hash: String },
     /// The published secrets or token keys changed: read them again.
     SecretsChanged,
-    /// The media nodes, or what one of them is, changed: read [`crate::keys::MEMBERS`] again unless its
+    /// The membership changed: read [`crate::keys::MEMBERS`] again unless its
     /// [version](crate::node::Membership::version) is known.
     MembersChanged { version: u64 },
     /// A node sent its first heartbeat, or the first one after it was silent.
     NodeUp { node: NodeId },
-    /// A node restarted (its run changed) or is silent; everything on its old run is gone.
+    /// A node restarted or stopped responding. All sessions of its old instance are lost.
     NodeDown { node: NodeId },
 }

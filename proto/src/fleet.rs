@@ -1,4 +1,4 @@
-//! What processes tell of themselves and of streams in Redis: placements, caches, nodes, edges, controls.
+//! State that processes share in Redis: placements, caches, and the status of nodes, edges and control-apis.
 
 use crate::{
     ids::{ControlId, EdgeId, NodeId, ServiceId, SessionId, StreamId, UserId},
@@ -13,10 +13,10 @@ pub struct Placement {
     pub stream: StreamId,
     pub node: NodeId,
     pub service: ServiceId,
-    /// Grows with every accepted publisher and every move of this stream.
+    /// Increases with every accepted publisher and every move of this stream.
     pub epoch: u64,
     pub session: SessionId,
-    /// How the publisher's media arrives.
+    /// The publisher's protocol.
     pub protocol: Protocol,
     /// Unix milliseconds of the publish hook.
     pub since_ms: u64,
@@ -52,34 +52,34 @@ pub struct ControlInfo {
     pub url: String,
     /// Its version.
     pub version: String,
-    /// Unix milliseconds of its last sign of life.
+    /// Its last heartbeat, in Unix milliseconds.
     pub seen_at_ms: u64,
-    /// The newest version of tickets that it reads (`NEWEST` of tickets); 0 from one that does not say.
+    /// The newest ticket version that it supports; 0 if it does not report one.
     #[serde(default)]
     pub newest_ticket: u8,
 }
 
-/// How long a control's or edge's entry counts as alive, in milliseconds; they renew it every 3 s.
+/// How long the entry of a control-api or edge stays valid. Entries are renewed every 3 s.
 pub const FLEET_ALIVE_MS: u64 = 10_000;
 
-/// Whether an edge takes sessions.
+/// Whether an edge accepts new sessions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum EdgeState {
-    /// It does.
+    /// Accepts new sessions.
     #[default]
     Ready,
-    /// It is about to end: it serves the sessions that there are and takes no more.
+    /// Shutting down: serves its existing sessions and accepts no new ones.
     Draining,
 }
 
-/// What an edge carries.
+/// An edge's current load.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EdgeLoad {
-    /// HTTP requests answered a second, over the last few seconds.
+    /// HTTP requests per second, over the last few seconds.
     #[serde(default)]
     pub requests_per_second: u64,
-    /// Publishers it let in that still publish.
+    /// Active publishers that it admitted.
     #[serde(default)]
     pub publishers: u64,
     /// Viewers that it admitted and that still watch, by any protocol. A draining edge leaves out HLS.
@@ -160,10 +160,10 @@ pub struct EdgeInfo {
     pub region_port: Option<u16>,
     /// Its publishers and viewers together.
     pub sessions: u64,
-    /// What it carries.
+    /// Its current load.
     #[serde(default)]
     pub load: EdgeLoad,
-    /// Whether it takes sessions.
+    /// Whether it accepts new sessions.
     #[serde(default)]
     pub state: EdgeState,
     /// While it is draining: when it disconnects its remaining sessions, in Unix milliseconds.
@@ -202,7 +202,7 @@ pub struct EdgeInfo {
     /// What it adds to its host's clock, if that is wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock_correction_ms: Option<i64>,
-    /// Unix milliseconds of its last sign of life.
+    /// Its last heartbeat, in Unix milliseconds.
     pub seen_at_ms: u64,
 }
 
@@ -211,9 +211,9 @@ pub struct EdgeInfo {
 pub struct NodeInfo {
     /// Its id.
     pub id: NodeId,
-    /// Its present run.
+    /// Its current instance.
     pub service: ServiceId,
-    /// Its version, as it says.
+    /// The version that it reports.
     #[serde(default)]
     pub version: String,
     /// Address it reports for itself; not used for routing.

@@ -1,10 +1,12 @@
 //! Session handles: the last path segment of a WHIP/WHEP session URL.
 //!
-//! A handle is sealed (AES-256-GCM under the cluster secret) and carries all that an edge needs to end or address the session at its node, so
-//! any edge can serve `DELETE` and `PATCH`. Possession is the capability; there is no expiry, the session's own life decides.
+//! A handle is sealed (AES-256-GCM under the cluster secret) and carries all that an edge needs to end or address the
+//! session at its node, so any edge can serve `DELETE` and `PATCH`. Possession is the capability; it is valid for as
+//! long as the session.
 //!
-//! Plain text (before sealing): `version u8 | role u8 | session [16] | client ufrag hash [8] | epoch u64 | length-prefixed: stream, node,
-//! service, SRS session, SRS delete token`. Text: base64url of `generation u8 | nonce [12] | cipher text | tag [16]`.
+//! Plain text (before sealing): `version u8 | role u8 | session [16] | client ufrag hash [8] | epoch u64 |
+//! length-prefixed: stream, node, service, SRS session, SRS delete token`. Text: base64url of `generation u8 | nonce
+//! [12] | cipher text | tag [16]`.
 
 use crate::{
     ids::{NodeId, ServiceId, SessionId, StreamId},
@@ -16,7 +18,7 @@ use aws_lc_rs::aead::NONCE_LEN;
 use data_encoding::BASE64URL_NOPAD;
 
 const VERSION: u8 = 1;
-/// Longest handle text that is looked at, in characters.
+/// Maximum length of a handle, in characters.
 pub const HANDLE_LEN_MAX: usize = 600;
 /// Longest value SRS may put into `session=` or `token=` of its `Location`, in bytes; SRS 5 writes under 70.
 pub const SRS_VALUE_LEN_MAX: usize = 128;
@@ -29,19 +31,19 @@ pub struct Handle {
     pub stream: StreamId,
     /// The node that carries it.
     pub node: NodeId,
-    /// That node's run; another run means the session is gone.
+    /// The node's instance. The session does not survive a restart.
     pub service: ServiceId,
     /// The epoch it was admitted under.
     pub epoch: u64,
     /// [`crate::ticket::ufrag_hash`] of the client's own ICE ufrag: another ufrag in a PATCH is an ICE restart.
     pub client_ufrag_hash: [u8; UFRAG_HASH_BYTES],
-    /// SRS's `session=` value (`local ufrag:remote ufrag`); empty for viewers, whom no node knows.
+    /// SRS's `session=` value (`local ufrag:remote ufrag`). Empty for viewers, who have no session at a node.
     pub srs_session: Box<str>,
     /// SRS's `token=` value, which its DELETE demands.
     pub srs_token: Box<str>,
 }
 
-/// The text is not a handle of this cluster. Which part is wrong is nobody's business.
+/// Not a valid handle for this cluster. The cause is deliberately not disclosed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("no such session")]
 pub struct HandleError;
@@ -120,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn any_edge_of_the_cluster_opens_it_and_nobody_else() {
+    fn only_edges_of_the_same_cluster_can_open_a_handle() {
         let text = handle().seal(&ring("a").current, [7; 12]).unwrap();
         assert!(text.len() <= HANDLE_LEN_MAX);
         assert_eq!(Handle::open(&text, &ring("a")).unwrap(), handle());
@@ -131,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn it_shows_nothing_of_its_content() {
+    fn a_handle_does_not_reveal_its_content() {
         let text = handle().seal(&ring("a").current, [7; 12]).unwrap();
         let bytes = BASE64URL_NOPAD.decode(text.as_bytes()).unwrap();
         assert!(!bytes.windows(9).any(|w| w == b"0123456z9"));

@@ -1,4 +1,4 @@
-//! ICE credentials of sessions: any edge can tell a session from the username of a check, and verify the check.
+//! ICE credentials, derived so that any edge can identify the session of a connectivity check and verify it.
 
 use crate::{
     ids::SessionId,
@@ -6,7 +6,7 @@ use crate::{
 };
 use data_encoding::HEXLOWER;
 
-/// Characters of a ufrag; SRS takes 4 to 32. 62 to the power of 22 is above 2 to the power of 130.
+/// Length of a ufrag. SRS accepts 4 to 32 characters, and 62^22 exceeds 2^130.
 pub const UFRAG_LEN: usize = 22;
 /// Letters and digits only: SRS puts a ufrag into its `Location` unescaped.
 const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -24,7 +24,7 @@ pub fn ufrag(session: &SessionId) -> String {
     String::from_utf8_lossy(&digits).into_owned()
 }
 
-/// Reads a server's ufrag; `None` for one that no edge made.
+/// Parses a server ufrag. `None` if it is not in an edge's format.
 pub fn read_ufrag(text: &str) -> Option<SessionId> {
     if text.len() != UFRAG_LEN {
         return None;
@@ -42,7 +42,7 @@ pub fn read_ufrag(text: &str) -> Option<SessionId> {
     Some(SessionId::from_bytes(number.to_be_bytes()))
 }
 
-/// What passwords are made with, for one generation of the cluster secret.
+/// The key that derives ICE passwords, for one generation of the cluster secret.
 #[derive(Clone)]
 pub struct PasswordKey([u8; crate::secret::SECRET_BYTES]);
 
@@ -72,7 +72,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn credentials_fit_what_srs_takes() {
+    fn credentials_fit_the_limits_of_srs() {
         let name = ufrag(&SessionId::from_bytes([0xff; 16]));
         assert_eq!(name.len(), 22);
         assert_eq!(password(&ClusterSecret::from_setting("a"), &name).len(), 32);
@@ -83,10 +83,10 @@ mod tests {
     }
 
     #[test]
-    fn names_that_no_edge_made_are_recognized() {
+    fn foreign_ufrags_are_rejected() {
         let good = ufrag(&SessionId::from_bytes([0xff; 16]));
         assert!(read_ufrag(&good).is_some());
-        // One more than 128 bits hold, a digit short, a character outside the alphabet.
+        // Overflows 128 bits, is one digit short, has an invalid character.
         for bad in ["z".repeat(22), good[1..].to_owned(), format!("+{}", &good[1..])] {
             assert_eq!(read_ufrag(&bad), None, "{bad}");
         }

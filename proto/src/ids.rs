@@ -1,15 +1,16 @@
-//! Names of things, made only by parsing: a value of these types is known to be well formed.
+//! Identifiers. They are validated on construction, so every value is well formed.
 //!
-//! Stream and node ids travel in URLs, SRS queries and Redis keys, so their alphabet is the one that none of those escapes,
-//! splits or aliases: SRS cuts a stream name at its last dot and splits queries on `=`, `,`, `&` and `;` (docs/srs.md).
+//! Stream and node ids travel in URLs, SRS queries and Redis keys, so their alphabet is the one that none of those
+//! escapes, splits or aliases: SRS cuts a stream name at its last dot and splits queries on `=`, `,`, `&` and `;`
+//! (docs/srs.md).
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::{fmt, str::FromStr};
 
-/// Why a text is not an id.
+/// Why an id is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
-    /// No character at all.
+    /// The string is empty.
     #[error("{what} is empty")]
     Empty { what: &'static str },
     /// More characters than the kind allows.
@@ -34,7 +35,7 @@ fn check(what: &'static str, limit: usize, text: &str) -> Result<(), IdError> {
     }
 }
 
-/// What both kinds of ids have: `FromStr` and serde by the text that `Display` writes.
+/// Implements `FromStr` and serde in the format of `Display`, for both kinds of id.
 macro_rules! text_form {
     ($name:ident) => {
         impl FromStr for $name {
@@ -104,7 +105,7 @@ text_id!(
     32
 );
 text_id!(
-    /// One run of an SRS process: SRS draws a new `service_id` at each start, so a change means a restart.
+    /// An instance of an SRS process. SRS generates a new `service_id` at each start, so a change means a restart.
     ServiceId,
     "service id",
     32
@@ -112,7 +113,7 @@ text_id!(
 text_id!(EdgeId, "edge id", 24);
 text_id!(ControlId, "control id", 24);
 text_id!(
-    /// A connection as one SRS process calls it; unique only together with node and service.
+    /// SRS's id for a connection. It is unique only together with node and service.
     ClientId,
     "client id",
     32
@@ -129,17 +130,17 @@ macro_rules! random_id {
         pub struct $name(uuid::Uuid);
 
         impl $name {
-            /// Wraps 128 bits drawn by the caller.
+            /// Wraps 128 random bits from the caller.
             pub const fn from_bytes(bytes: [u8; RANDOM_ID_BYTES]) -> Self {
                 Self(uuid::Uuid::from_bytes(bytes))
             }
 
-            /// Wraps a number that is already an UUID.
+            /// Wraps an existing UUID.
             pub const fn from_uuid(id: uuid::Uuid) -> Self {
                 Self(id)
             }
 
-            /// The number as the database keeps it.
+            /// The id as it is stored in the database.
             pub const fn uuid(&self) -> uuid::Uuid {
                 self.0
             }
@@ -176,7 +177,7 @@ random_id!(
     TokenId,
     "token id"
 );
-/// What ids of tokens of other issuers begin with; ours are random.
+/// The prefix of third-party tokens' ids. Our own ids are random.
 const FOREIGN: [u8; 8] = [0; 8];
 /// The prefix of preview tokens' ids. The id is the only part of a token that every session record and HLS URL carries.
 const PREVIEW: [u8; 7] = *b"preview";
@@ -184,7 +185,7 @@ const PREVIEW: [u8; 7] = *b"preview";
 const GUEST: [u8; 5] = *b"guest";
 
 impl TokenId {
-    /// The id of a token of another issuer, by its SHA-256. No list has it, and nobody can revoke it.
+    /// Derives a third-party token's id from its SHA-256. Such tokens are not listed and cannot be revoked.
     pub const fn foreign([a, b, c, d, e, f, g, h, ..]: [u8; 32]) -> Self {
         let [i, j, k, l, m, n, o, p] = FOREIGN;
         Self::from_bytes([i, j, k, l, m, n, o, p, a, b, c, d, e, f, g, h])

@@ -1,4 +1,4 @@
-//! What edges ask of control-api under `/internal/v1`, with a bearer made from the cluster secret.
+//! control-api's `/internal/v1` API. Edges authenticate with a bearer token derived from the cluster secret.
 
 mod forward;
 mod publishers;
@@ -34,37 +34,37 @@ use uuid::Uuid;
 
 /// How long a reservation lasts before a hook must have confirmed it, in seconds.
 pub const RESERVATION_SECONDS: u64 = 10;
-/// How long an internal bearer is good, in seconds; an edge makes a new one for every call.
+/// Lifetime of an internal bearer token. An edge creates a new one for every request.
 pub const BEARER_SECONDS: u64 = 60;
 /// `POST {MOVE_PATH}/{session}` asks an edge to push that publisher's stream to another node.
 pub const MOVE_PATH: &str = "/internal/v1/move";
-/// Most nodes an edge proposes in one reservation.
+/// Maximum number of nodes proposed in one reservation.
 pub const PROPOSED_NODES_MAX: usize = 64;
 
 /// `POST /internal/v1/claims`: reserve a stream for a publisher before anything is opened at SRS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReserveRequest {
-    /// That of the edge, whose nodes are preferred.
+    /// The edge's region, whose nodes are preferred.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     pub stream: StreamId,
-    /// The session id the edge drew.
+    /// The session id that the edge generated.
     pub session: SessionId,
     pub edge: EdgeId,
-    /// Nodes in the order the ring gives, each with the run the edge sees; at least one, at most [`PROPOSED_NODES_MAX`].
+    /// 1 to [`PROPOSED_NODES_MAX`] nodes in ring order, each with the instance that the edge knows.
     pub nodes: Vec<ProposedNode>,
-    /// How the media will travel.
+    /// The publisher's protocol.
     pub protocol: Protocol,
-    /// What let the publisher in.
+    /// The credential that admitted the publisher.
     pub credential: Credential,
     pub client: Option<IpAddr>,
-    /// The client asked to end a present publisher of the same credential or owner (`takeover=1`).
+    /// The client asked to replace a current publisher with the same credential or owner (`takeover=1`).
     #[serde(default)]
     pub takeover: bool,
     /// The encoder connected with `backup=1`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub backup: bool,
-    /// The publisher's own session before this one, by its URL: if the stream is that one's, it makes way at once.
+    /// The publisher's previous session, identified by its URL. If that holds the stream, it is replaced at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<SessionId>,
     /// For an SRT caller: the kind of port its node must have.
@@ -76,11 +76,11 @@ pub struct ReserveRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposedNode {
     pub node: NodeId,
-    /// Its run as the edge last saw it.
+    /// The last instance that the edge saw.
     pub service: ServiceId,
 }
 
-/// Answer 200 to [`ReserveRequest`]: the stream is this session's for [`RESERVATION_SECONDS`].
+/// The 200 response to [`ReserveRequest`]: the session holds the stream for [`RESERVATION_SECONDS`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reservation {
     /// Where to publish: one of the proposed nodes, or another one where none of them can take the stream.
@@ -89,7 +89,8 @@ pub struct Reservation {
     pub epoch: u64,
 }
 
-/// `POST /internal/v1/claims:release`: the edge could not open the session at SRS after all. Answer 204, also when nothing was held.
+/// `POST /internal/v1/claims:release`: the edge could not open the session at SRS after all. The response is 204, even
+/// if nothing was held.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReleaseRequest {
     pub stream: StreamId,
@@ -97,37 +98,38 @@ pub struct ReleaseRequest {
     pub session: SessionId,
     /// The epoch of its reservation; another epoch is left alone.
     pub epoch: u64,
-    /// The run of the node that hung up on its WHIP: when its hook was lost, SRS keeps the publisher until its session times out, and the stream's name
-    /// with it.
+    /// The node instance that dropped the WHIP request. If the hook was lost, SRS keeps the publisher, and with it the
+    /// stream name, until the session times out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refused_by: Option<(NodeId, ServiceId)>,
 }
 
-/// `POST /internal/v1/keys:verify`: is this key good? Answer 200 with [`crate::fleet::KeyCache`], or 404.
+/// `POST /internal/v1/keys:verify`. The response is 200 with [`crate::fleet::KeyCache`] for a valid key, or 404.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VerifyKeyRequest {
     /// SHA-256 of the key in hexadecimal.
     pub hash: String,
 }
 
-/// Answer of `GET /internal/v1/route/{id}`: where a live stream is.
+/// The response to `GET /internal/v1/route/{id}`: where a live stream is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RouteAnswer {
-    /// `None`: nobody publishes it.
+    /// `None` if the stream has no publisher.
     pub placement: Option<Placement>,
 }
 
-/// Answer of `GET /internal/v1/sessions/{id}`; 404 when there never was one or it is forgotten.
+/// The response to `GET /internal/v1/sessions/{id}`. An unknown or expired session gives 404.
 pub type SessionAnswer = crate::session::Session;
 
-/// Sessions in each list of one [`SessionsRequest`] at most: 256 openings are about 100 KiB of JSON.
+/// Maximum length of each list in a [`SessionsRequest`]. 256 new sessions are about 100 KiB of JSON.
 pub const SESSIONS_BATCH_MAX: usize = 256;
-/// How long an edge may be unheard, in seconds, before the sessions that it carries alone are over: three of its signs of life and some.
+/// An edge's own sessions end when it has been silent for this long: three heartbeats plus a margin.
 pub const EDGE_LEASE_SECONDS: u64 = 15;
-/// How often an edge names all its sessions again, in seconds.
+/// How often an edge reports all its sessions again.
 pub const SESSIONS_ALIVE_SECONDS: u64 = 30;
 
-/// `POST /internal/v1/sessions`: sessions that only the asking edge knows (HLS). They last as long as its lease. Answer 200 with [`SessionsAnswer`].
+/// `POST /internal/v1/sessions`: sessions that only the calling edge knows (HLS). They last as long as its lease. The
+/// response is a [`SessionsAnswer`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionsRequest {
     pub edge: EdgeId,
@@ -156,12 +158,12 @@ pub struct EdgeSession {
     pub opened_ms: u64,
 }
 
-/// A session that is over.
+/// A session that has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedSession {
     pub id: SessionId,
     pub reason: EndReason,
-    /// What its edge carried of it.
+    /// The traffic that its edge counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<Sample>,
 }
@@ -169,26 +171,26 @@ pub struct EndedSession {
 /// What control-api knows of the sessions in a [`SessionsRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionsAnswer {
-    /// Said to run, and not in the table: open them again.
+    /// Reported as active, but not in the table. The edge must open them again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<SessionId>,
-    /// Said to run or opened, and over: the client is to be refused.
+    /// Reported as active or new, but already ended. The edge must reject the client.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ended: Vec<EndedSession>,
-    /// Opened, and open at another edge, whose it is.
+    /// Reported as new, but already owned by another edge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub elsewhere: Vec<SessionId>,
 }
 
-/// How long an edge has a recording after it asked, in seconds. Media nodes keep segments for twice as long.
+/// Duration of an edge's lease on a recording. Media nodes keep segments for twice as long.
 pub const RECORDING_LEASE_SECONDS: u64 = 6;
-/// How often an edge asks, in seconds.
+/// How often an edge polls for work.
 pub const WORK_EVERY_SECONDS: u64 = 2;
-/// Most items in each list of a [`RecordingsRequest`].
+/// Maximum length of each list in a [`RecordingsRequest`].
 pub const WORK_ENTRIES_MAX: usize = 256;
 
-/// `POST /internal/v1/outputs`: takes outputs to send streams to, and keeps those that the edge has, as long as a recording. Answer 200 with a list of
-/// [`OutputWork`].
+/// `POST /internal/v1/outputs`: acquires and renews leases on outputs, which last as long as those on recordings. The
+/// response is a list of [`OutputWork`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputsRequest {
     pub edge: EdgeId,
@@ -201,7 +203,7 @@ pub struct OutputsRequest {
     pub leaving: bool,
 }
 
-/// How an output does.
+/// The status of an output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputReport {
     pub id: Uuid,
@@ -218,7 +220,7 @@ pub struct OutputWork {
     pub stream: StreamId,
     pub url: String,
     pub stream_key: String,
-    /// Of SRT.
+    /// SRT only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -236,7 +238,7 @@ pub fn bearer(secret: &ClusterSecret, edge: &EdgeId, now_unix: u64) -> String {
     format!("{edge}.{expires}.{}", HEXLOWER.encode(&tag(secret, edge, expires)))
 }
 
-/// Why a bearer is not an edge's of this cluster.
+/// Why an internal bearer token is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BearerError {
     /// Not `{edge}.{expiry}.{mac}`.
@@ -244,7 +246,7 @@ pub enum BearerError {
     Malformed,
     #[error("the internal bearer is not of this cluster")]
     Mac,
-    /// Its time is over, or is too far in the future to be honest.
+    /// It has expired, or its expiry is implausibly far in the future.
     #[error("the internal bearer has expired: do the clocks agree?")]
     Expired,
 }
@@ -255,7 +257,7 @@ impl From<IdError> for BearerError {
     }
 }
 
-/// Reads a bearer and says which edge it is. Clocks may differ by [`BEARER_SECONDS`].
+/// Verifies a bearer token and returns its edge. Tolerates a clock skew of [`BEARER_SECONDS`].
 pub fn open_bearer(text: &str, keys: &Keyring, now_unix: u64) -> Result<EdgeId, BearerError> {
     let mut parts = text.splitn(3, '.');
     let edge = EdgeId::parse(parts.next().unwrap_or_default())?;

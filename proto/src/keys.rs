@@ -7,7 +7,8 @@ use std::net::IpAddr;
 
 /// [`crate::secret::PublishedSecrets`] as JSON; no expiry. Written by control-api at start and every 10 s.
 pub const SECRETS: &str = "ks:secrets";
-/// Says that Redis holds what control-api put there; absent after a flush or restart without persistence, which starts a rebuild.
+/// Marks Redis as populated by control-api. Its absence, after a flush or a restart without persistence, triggers a
+/// rebuild.
 pub const FILLED: &str = "ks:filled";
 /// Never exists. Deleting it shows whether the server accepts writes.
 pub const WRITE_PROBE: &str = "ks:write-probe";
@@ -17,44 +18,46 @@ pub const CONTROLS: &str = "ks:controls";
 pub const EDGES: &str = "ks:edges";
 /// Hash of node id → [`crate::fleet::NodeInfo`] JSON as last confirmed by a heartbeat or hook.
 pub const NODES: &str = "ks:nodes";
-/// Hash of node id → `{service} {unix ms}`: the last hook that a control node received which is not the node's prober, written once a second at most.
+/// Hash of node id → `{service} {unix ms}` of the last hook received by a control-api other than the node's prober.
+/// Written at most once per second.
 pub const NODE_SIGNS: &str = "ks:node-signs";
 /// Hash: node id to `<unix ms> <reason>` of its last rejected heartbeat.
 pub const NODE_REJECTIONS: &str = "ks:nodes:rejections";
 /// Sorted set of revoked token ids, score = the token's own expiry in unix seconds: the edges' replica is read from here.
 pub const REVOKED: &str = "ks:revoked";
-/// Channel of [`crate::event::Told`] JSON.
+/// Channel of [`crate::event::EventEnvelope`] JSON.
 pub const EVENTS: &str = "ks:events";
-/// Number of the last message on [`EVENTS`].
+/// Sequence number of the last message on [`EVENTS`].
 ///
-/// Redis itself gives the numbers, so all processes count alike: whoever sees one left out, or reads a number here whose message it has not received, has
-/// missed events and reads everything again.
+/// Redis assigns the numbers, so all processes agree on them. A subscriber that sees a gap, or reads a number here that
+/// it has not received, has missed events and reloads everything.
 pub const EVENTS_NUMBER: &str = "ks:events-number";
-/// Channel of the starts and ends of viewers, which only control-apis hear.
+/// Channel of viewers joining and leaving. Only control-apis subscribe.
 pub const VIEWER_EVENTS: &str = "ks:viewer-events";
 /// Counts those. It has the hash slot of [`EVENTS_NUMBER`].
 pub const VIEWER_EVENTS_NUMBER: &str = "{ks:events-number}:viewers";
-/// [`crate::node::Membership`] JSON; no expiry. Written only over the version it was made from.
+/// [`crate::node::Membership`] JSON; no expiry. Updated by compare-and-swap on its version.
 pub const MEMBERS: &str = "ks:members";
-/// Channel between control nodes: the rows of `nodes` changed, read them again. The message says nothing more.
+/// Channel that tells control-apis to reload the `nodes` table. The message's content has no meaning.
 pub const ENROLMENTS: &str = "ks:enrolments";
-/// Channel between control nodes: the rights or sign-ins of an account changed, so its event streams end. The message is the user's id.
+/// Channel between control-apis: the rights or sign-ins of an account changed, so its event streams end. The message is
+/// the user's id.
 pub const ACCOUNTS: &str = "ks:accounts";
-/// Channel of the gossip of control nodes.
+/// Gossip channel of the control-apis.
 pub const GOSSIP: &str = "ks:gossip";
 /// Stream (capped) of history rows waiting for Postgres.
 pub const HISTORY_QUEUE: &str = "ks:history";
-/// The same for viewers who came or left.
+/// The same for viewers who joined or left.
 pub const VIEWS_QUEUE: &str = "ks:views";
-/// Entries kept in each of these at most.
+/// Maximum length of each queue.
 pub const QUEUE_MAX: u64 = 100_000;
 
 /// List of [`crate::journal::JournalEntry`] JSON that control-api accepted while Postgres was unavailable, oldest first, at most
 /// [`crate::journal::ENTRIES_MAX`].
 pub const JOURNAL: &str = "ks:journal";
 
-/// `"1"` while the token is valid and unused, the session id once a single-use token was taken, `"0"` once nobody knows whether it was; expires with
-/// the token.
+/// `"1"` while the token is valid and unused, the session id once a single-use token is spent, or `"0"` if it is
+/// unknown whether it was spent. Expires with the token.
 pub fn token(jti: &TokenId) -> String {
     format!("ks:jti:{jti}")
 }
@@ -67,7 +70,7 @@ pub fn viewer_id(jti: &TokenId) -> String {
 /// Longer than a viewer's session usually lasts.
 pub const VIEWER_ID_TTL_SECONDS: u64 = 48 * 3_600;
 
-/// What an issuer of `TOKEN_ISSUERS` published last (RFC 7517).
+/// The latest JWK set (RFC 7517) of an issuer in `TOKEN_ISSUERS`.
 pub fn issuer(name: &str) -> String {
     format!("ks:issuer:{}", crate::secret::sha256_hex(name.as_bytes()))
 }
@@ -77,7 +80,7 @@ pub fn stream(stream: &StreamId) -> String {
     format!("ks:stream:{stream}")
 }
 
-/// How long a [`stream`] entry is believed, in seconds; changes are also published on [`EVENTS`] and the key is overwritten at once.
+/// TTL of a [`stream`] entry. A change also overwrites the key at once, and is published on [`EVENTS`].
 pub const STREAM_TTL_SECONDS: u64 = 60;
 
 /// [`crate::fleet::Placement`] JSON of a live stream; absent when nobody publishes.
@@ -98,12 +101,14 @@ pub fn session(session: &SessionId) -> String {
     format!("ks:sess:{session}")
 }
 
-/// Says that a client deleted its session, from before it has its answer: SRS's hook closes [`session`] a moment later. Kept as long as that.
+/// Marks a session as deleted by its client. Set before the response, because SRS's hook closes [`session`] only a
+/// moment later. It has the same TTL.
 pub fn session_deleted(session: &SessionId) -> String {
     format!("ks:sess-deleted:{session}")
 }
 
-/// A WebRTC session whose client has its answer, sealed: whichever edge its packets reach goes on with it. Kept for [`DESCRIPTION_TTL_SECONDS`].
+/// The sealed description of a negotiated WebRTC session, so that any edge that receives its packets can serve it. Kept
+/// for [`DESCRIPTION_TTL_SECONDS`].
 pub fn webrtc_session(session: &SessionId) -> String {
     format!("ks:webrtc:{session}")
 }
@@ -113,13 +118,14 @@ pub fn webrtc_edge(session: &SessionId) -> String {
     format!("ks:webrtc-edge:{session}")
 }
 
-/// How long a [`webrtc_session`] is kept, in seconds: clients come at once, or not at all.
+/// TTL of a [`webrtc_session`]. Clients connect immediately or not at all.
 pub const DESCRIPTION_TTL_SECONDS: u64 = 60;
 
 /// How long a closed session stays readable, in seconds.
 pub const CLOSED_SESSION_TTL_SECONDS: u64 = 600;
 
-/// Hash of `{service}/{client}` → `{bytes} {unix ms}`: since when a publisher's byte count stands still. Expires when nobody watches.
+/// Hash of `{service}/{client}` → `{bytes} {unix ms}`: when a publisher's byte count last changed. Expires when it is
+/// no longer monitored.
 pub fn node_watch(node: &NodeId) -> String {
     format!("ks:watch:{node}")
 }
@@ -139,27 +145,27 @@ pub fn limit_by_id(name: &str, id: &str) -> String {
     format!("ks:limit:{name}:id:{id}")
 }
 
-/// Says that an account, named by a hash of its email, was signed in to from an address lately.
+/// Marks a recent sign-in from an address. The account is identified by a hash of its email.
 pub fn signed_in_from(account: &str, address: IpAddr) -> String {
     format!("ks:signed-in:{account}:{address}")
 }
 
-/// The answer given to an `Idempotency-Key`, per user.
+/// The stored response for an `Idempotency-Key`, per user.
 pub fn idempotency(user: &str, key_hash: &str) -> String {
     format!("ks:idem:{user}:{key_hash}")
 }
 
-/// Leases that make one control node do a periodic job.
+/// The lease that restricts a periodic job to one control-api.
 pub fn lease(job: &str) -> String {
     format!("ks:lease:{job}")
 }
 
-/// The private channel of one control node (answers of the gossip).
+/// The private channel of one control-api, for gossip replies.
 pub fn control_channel(control: &ControlId) -> String {
     format!("ks:to-control:{control}")
 }
 
-/// Present for a while after a control-api has stopped in good order.
+/// Present for a while after a control-api has shut down cleanly.
 pub fn control_stopped(control: &crate::ControlId) -> String {
     format!("ks:control-stopped:{control}")
 }
@@ -179,7 +185,7 @@ pub fn session_draining(session: &SessionId) -> String {
     format!("ks:draining:{session}")
 }
 
-/// Hash of session id → [`crate::traffic::Sample`]: what one edge carried of the viewers that it reports.
+/// Hash of session id → [`crate::traffic::Sample`]: the traffic of the viewers that one edge reports.
 ///
 /// Only samples that changed are written, and the hash expires [`TRAFFIC_TTL_SECONDS`] after the last.
 pub fn traffic(edge: &EdgeId) -> String {
@@ -199,7 +205,7 @@ pub fn egress(edge: &EdgeId) -> String {
 /// How long an edge's [`traffic`] is kept after its last write, in seconds.
 pub const TRAFFIC_TTL_SECONDS: u64 = 120;
 
-/// Says that an edge served an HLS session that another edge opened, so that the other does not take it for gone.
+/// Marks an HLS session as served by another edge, so that the edge that opened it does not expire it.
 pub fn hls_seen(session: &SessionId) -> String {
     format!("ks:hls-seen:{session}")
 }

@@ -1,7 +1,7 @@
-//! Everything two Keystone processes say to each other, and the pure parsers of what others say to them.
+//! Types that Keystone's processes exchange, and pure parsers for external protocols.
 //!
-//! No sockets, clocks, randomness or environment: bytes and times come in as values. Both services and the operator's commands use these
-//! types, so a field exists once.
+//! No sockets, clocks, randomness or environment: bytes and times come in as values. Both services and the operator's
+//! commands use these types, so a field exists once.
 
 #![cfg_attr(not(test), warn(clippy::indexing_slicing, clippy::arithmetic_side_effects))]
 

@@ -1,20 +1,20 @@
-//! Media nodes as the whole cluster sees them: who is enrolled, where they are, what they are right now.
+//! The cluster's shared view of media nodes: enrolment, addresses and state.
 
 use crate::ids::{NodeId, ServiceId};
 use serde::{Deserialize, Serialize};
 
 crate::labels! {
-    /// A node's life. Draining stands beside it ([`Member::draining`]).
+    /// A node's lifecycle state. Draining is independent of it ([`Member::draining`]).
     #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, utoipa::ToSchema)]
     #[serde(rename_all = "snake_case")]
     pub enum NodeState {
-        /// Enrolled; not yet checked, or back and not yet rid of stale claims.
+        /// Enrolled but not checked yet, or recovered with stale claims still to clear.
         Joining = "joining",
-        /// Takes streams.
+        /// Accepts streams.
         Up = "up",
-        /// One witness misses it; takes a stream only if no node is up.
+        /// One witness cannot reach it. It accepts streams only if no node is up.
         Suspect = "suspect",
-        /// Gone, and with it all it carried.
+        /// Failed. All its sessions are lost.
         Down = "down",
     }
 }
@@ -36,7 +36,7 @@ pub struct NodeAddresses {
     /// WebRTC (UDP).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rtc: Option<String>,
-    /// Its SRT port has a passphrase: it takes encrypted callers only, and one without takes none.
+    /// Its SRT port has a passphrase and accepts only encrypted callers. Otherwise it accepts only unencrypted ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub srt_encrypted: bool,
 }
@@ -52,7 +52,7 @@ impl NodeAddresses {
     }
 }
 
-/// Which callers an SRT port takes. SRS has one passphrase for a whole process, so a port takes one kind.
+/// Which callers an SRT port accepts. SRS has one passphrase per process, so a port cannot accept both kinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SrtPort {
@@ -80,7 +80,7 @@ pub fn parse_endpoint(text: &str) -> Option<(&str, u16)> {
     fits.then_some((bare, port))
 }
 
-/// What a node may carry at most; absent is no limit.
+/// A node's capacity limits. An absent value means no limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NodeLimits {
     /// Streams.
@@ -89,7 +89,7 @@ pub struct NodeLimits {
     /// Clients, publishers and viewers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clients: Option<u32>,
-    /// What it sends and receives together, kbit/s.
+    /// Inbound plus outbound bandwidth, in kbit/s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bandwidth_kbps: Option<u64>,
 }
@@ -99,20 +99,20 @@ pub struct NodeLimits {
 pub struct Member {
     /// Its id.
     pub id: NodeId,
-    /// Its instance; absent until its first heartbeat. Another one than before: everything it carried is gone.
+    /// Its instance; absent until its first heartbeat. A change means that all its sessions are lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceId>,
-    /// What it is.
+    /// Its lifecycle state.
     pub state: NodeState,
-    /// It takes no more streams.
+    /// It accepts no new streams.
     #[serde(default)]
     pub draining: bool,
-    /// Those it has go to other nodes, as far as their edges can take them there.
+    /// Its streams move to other nodes, where their edges can move them.
     #[serde(default)]
     pub evicts: bool,
     /// Its share of the streams, 1 to 100.
     pub weight: u8,
-    /// Where it stands.
+    /// Its zone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// Its region.
@@ -123,7 +123,7 @@ pub struct Member {
     /// Its public addresses, as the operator gave them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub public: Vec<String>,
-    /// What it may carry.
+    /// Its capacity limits.
     #[serde(default)]
     pub limits: NodeLimits,
 }
@@ -131,39 +131,39 @@ pub struct Member {
 /// All enrolled media nodes, as one document at [`crate::keys::MEMBERS`]: every process reads the same ring from it.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Membership {
-    /// Grows with every change, also over a flush of Redis (it starts from unix milliseconds).
+    /// Increases with every change. It starts from Unix milliseconds, so this holds across a flush of Redis.
     pub version: u64,
     pub members: Vec<Member>,
 }
 
-/// How an edge's request to a node ended, `POST /internal/v1/nodes/{node}:report`. Told when a node that answered stops doing so, and again each second while
-/// it does not; answer 204.
+/// `POST /internal/v1/nodes/{node}:report`: the outcome of an edge's request to a node. Sent when the node stops
+/// responding, then every second until it recovers. The response is 204.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeReport {
-    /// The run the edge talked to.
+    /// The instance that the edge contacted.
     pub service: ServiceId,
     pub met: ProbeOutcome,
 }
 
-/// `POST /internal/v1/nodes/{node}:look`: another control-api is asked to look at a node once. Answer 200 with [`NodeReport`].
+/// `POST /internal/v1/nodes/{node}:look`: asks another control-api to probe a node. The response is a [`NodeReport`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LookRequest {
-    /// The run that is missed.
+    /// The instance that is not responding.
     pub service: ServiceId,
 }
 
 crate::labels! {
-    /// How a node behaved towards a witness.
+    /// The result of contacting a node.
     #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "snake_case")]
     pub enum ProbeOutcome {
-        /// It answered, under the run that was expected.
+        /// The expected instance responded.
         Answered = "answered",
         /// The connection was refused: nothing listens, the process is gone.
         Refused = "refused",
-        /// No answer in time, or a connection that broke.
+        /// The request timed out, or the connection broke.
         Silent = "silent",
-        /// It answered under another run: what it carried is gone.
+        /// A different instance responded, so the node's sessions are lost.
         OtherRun = "other_run",
     }
 }
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_from_before_passphrases_are_plain_and_stay_as_they_were() {
+    fn addresses_without_the_srt_flag_are_unencrypted_and_round_trip() {
         let old = r#"{"api":"h:1985","srt":"h:10080"}"#;
         let at: NodeAddresses = serde_json::from_str(old).unwrap();
         assert_eq!(at.srt_port(), Some(SrtPort::Plain));

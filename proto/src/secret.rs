@@ -1,7 +1,7 @@
 //! The cluster secret and the keys made from it: tickets, session handles, ICE passwords, edge-to-control bearers.
 //!
-//! One secret is current; the one before stays readable so that a rotation ends no session. Each purpose has a key of its own, so a
-//! text made for one purpose never opens as another.
+//! One secret is current; the previous one is still accepted so that a rotation ends no session. Each purpose has a key
+//! of its own, so a value sealed for one purpose is invalid for any other.
 
 use aws_lc_rs::{
     aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey},
@@ -20,10 +20,10 @@ pub enum Purpose {
     /// Sealed WHIP/WHEP session handles.
     Handle,
     IcePassword,
-    /// Bearers of edges towards control-api.
+    /// Bearer tokens that edges send to control-api.
     Internal,
     SrtCookie,
-    /// Messages between control nodes.
+    /// Messages between control-apis.
     Gossip,
     /// Values that admit an HLS viewer's requests.
     Viewer,
@@ -56,7 +56,7 @@ pub struct ClusterSecret([u8; SECRET_BYTES]);
 crate::debug_fields!(ClusterSecret {});
 
 impl ClusterSecret {
-    /// Wraps 32 bytes drawn by the caller.
+    /// Wraps 32 random bytes from the caller.
     pub const fn from_bytes(bytes: [u8; SECRET_BYTES]) -> Self {
         Self(bytes)
     }
@@ -97,7 +97,7 @@ impl ClusterSecret {
         UnboundKey::new(&AES_256_GCM, &self.key(purpose)).ok().map(LessSafeKey::new)
     }
 
-    /// A byte that tells generations apart in what is made from them.
+    /// A byte that identifies this generation in sealed values.
     pub fn generation(&self) -> u8 {
         let [first, ..] = mac(&self.0, &[b"keystone generation v1"]);
         first
@@ -108,7 +108,7 @@ impl ClusterSecret {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Keyring {
     pub current: ClusterSecret,
-    /// Only opens.
+    /// Used only to verify and decrypt.
     pub previous: Option<ClusterSecret>,
 }
 
@@ -137,7 +137,7 @@ impl Keyring {
 pub struct PublishedSecrets {
     /// [`ClusterSecret::encode`] of the current secret.
     pub current: String,
-    /// The one before, while it is still honoured.
+    /// The previous secret, while it is still accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<String>,
     /// The stream-key check secret, same encoding. It never rotates by itself: printed keys depend on it.
@@ -164,7 +164,7 @@ pub fn mac(key: &[u8], parts: &[&[u8]]) -> [u8; SECRET_BYTES] {
 /// Bytes of a MAC in tickets and the like.
 pub(crate) const MAC_BYTES: usize = 16;
 
-/// The front of [`mac`], for what has to be short.
+/// [`mac`], truncated for values that must be short.
 pub(crate) fn short_mac(key: &[u8], parts: &[&[u8]]) -> [u8; MAC_BYTES] {
     mac(key, parts).first_chunk().copied().unwrap_or_default()
 }
@@ -181,7 +181,7 @@ pub fn sha256_hex(bytes: &[u8]) -> String {
     data_encoding::HEXLOWER.encode(&sha256(bytes))
 }
 
-/// Compares without telling by time where the difference is.
+/// Compares in constant time.
 pub fn same(a: &[u8], b: &[u8]) -> bool {
     constant_time::verify_slices_are_equal(a, b).is_ok()
 }

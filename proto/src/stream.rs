@@ -11,7 +11,7 @@ crate::labels! {
         Public = "public",
         /// Anybody who knows its id plays it; never listed.
         Unlisted = "unlisted",
-        /// Only its owner, and holders of a play token. What is unknown counts as this.
+        /// Only its owner and holders of a play token. An unknown visibility is treated as private.
         #[default]
         Private = "private",
     }

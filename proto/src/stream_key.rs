@@ -1,7 +1,8 @@
 //! Stream keys: `sk_{stream}_{128 random bits}_{check}`, the right to publish that lasts until it is rotated.
 //!
-//! The check lets an edge refuse a made-up key without asking anybody. Random part and check are lower-case base32 without padding
-//! (26 and 8 characters), so a key survives being read aloud, and the only underscores after the stream id are the separators.
+//! The checksum lets an edge reject a forged key without a lookup. Random part and checksum are lower-case base32
+//! without padding (26 and 8 characters), so a key survives being read aloud, and the only underscores after the stream
+//! id are the separators.
 
 use crate::{
     ids::StreamId,
@@ -23,7 +24,7 @@ static BASE32_LOWER: LazyLock<Encoding> = LazyLock::new(|| {
     spec.encoding().unwrap_or(BASE32_NOPAD)
 });
 
-/// A stream key whose form is right. Its check may still be wrong, and it may have been rotated away.
+/// A well-formed stream key. Its checksum may still be wrong, and it may have been rotated.
 #[derive(Clone, PartialEq, Eq)]
 pub struct StreamKey {
     text: Box<str>,
@@ -36,26 +37,26 @@ impl fmt::Debug for StreamKey {
     }
 }
 
-/// Why a text is not a stream key of this cluster.
+/// Why a stream key is invalid for this cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StreamKeyError {
     /// Not `sk_{stream}_{random}_{check}`.
     #[error("not a stream key")]
     Malformed,
-    /// The check was not made by this cluster.
+    /// The checksum was not computed by this cluster.
     #[error("the stream key's check is wrong: was it copied whole?")]
     Check,
 }
 
 impl StreamKey {
-    /// Makes a key from 128 bits drawn by the caller.
+    /// Creates a key from the caller's 128 random bits.
     pub fn make(stream: &StreamId, random: [u8; 16], check_secret: &[u8]) -> Self {
         let body = format!("{PREFIX}{stream}_{}", BASE32_LOWER.encode(&random));
         let check = check_of(&body, check_secret);
         Self { text: format!("{body}_{check}").into(), stream: stream.clone() }
     }
 
-    /// Reads a key and verifies its check.
+    /// Parses a key and verifies its checksum.
     pub fn parse(text: &str, check_secret: &[u8]) -> Result<Self, StreamKeyError> {
         if text.len() > KEY_LEN_MAX {
             return Err(StreamKeyError::Malformed);
@@ -73,7 +74,7 @@ impl StreamKey {
         Ok(Self { text: text.into(), stream })
     }
 
-    /// The stream that a text in the shape of a key names. The check is not verified.
+    /// Extracts the stream id from a key, without verifying the checksum.
     pub fn stream_of(text: &str) -> Option<StreamId> {
         let (head, _check) = text.strip_prefix(PREFIX)?.rsplit_once('_')?;
         let (stream, random) = head.rsplit_once('_')?;
@@ -101,7 +102,7 @@ impl StreamKey {
     }
 }
 
-/// The first 40 bits of the MAC over everything before the check.
+/// The first 40 bits of the MAC over everything before the checksum.
 fn check_of(body: &str, secret: &[u8]) -> String {
     let [a, b, c, d, e, ..] = mac(secret, &[b"keystone stream key v1", body.as_bytes()]);
     BASE32_LOWER.encode(&[a, b, c, d, e])

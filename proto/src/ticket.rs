@@ -1,14 +1,16 @@
-//! Tickets: what an edge admitted, in a form that comes back in SRS's hook.
+//! Tickets: proof of an edge's admission, which comes back in SRS's hook.
 //!
-//! A ticket travels as query value `kst` on the way into SRS and returns in the hook's `param`. It replaces the client's credential there.
-//! Its MAC stands under the cluster secret over its own bytes *and* its scope: node, node's run, and stream are not carried, the hook says
-//! them, and a ticket moved to another node, another run or another stream does not verify.
+//! A ticket travels as query value `kst` on the way into SRS and returns in the hook's `param`. It replaces the
+//! client's credential there. Its MAC is keyed by the cluster secret and covers its bytes *and* its scope: node,
+//! instance and stream. The scope comes from the hook, not the ticket, so a ticket does not verify in any other scope.
 //!
-//! Layout (big-endian), then base64url without padding, at most [`TICKET_LEN_MAX`] characters:
-//! `version u8 | generation u8 | role u8 | protocol u8 | expires_at u32 | epoch u64 | session [16] | ufrag hash [8] | address tag u8 (0, 4, 6) +
-//! 0/4/16 bytes | edge length u8 + bytes | credential | mac [16]`, where the credential is a tag u8 (0 open, 1 stream key, 2 token) + 0/32/16 bytes.
+//! Layout (big-endian), then base64url without padding, at most [`TICKET_LEN_MAX`] characters: `version u8 | generation
+//! u8 | role u8 | protocol u8 | expires_at u32 | epoch u64 | session [16] | ufrag hash [8] | address tag u8 (0, 4, 6) +
+//! 0/4/16 bytes | edge length u8 + bytes | credential | mac [16]`, where the credential is a tag u8 (0 open, 1 stream
+//! key, 2 token) + 0/32/16 bytes.
 //!
-//! Version 1 has no credential. It is still read, and written while any control-api of the cluster reads nothing newer ([`NEWEST`]).
+//! Version 1 has no credential. It is still read, and written while any control-api of the cluster reads nothing newer
+//! ([`NEWEST`]).
 
 use crate::{
     ids::{EdgeId, NodeId, ServiceId, SessionId, StreamId, TokenId},
@@ -23,29 +25,29 @@ use std::net::IpAddr;
 pub const PARAM: &str = "kst";
 /// The query parameter under which the gateway gives the ICE ufrag to SRS.
 pub const UFRAG_PARAM: &str = "ice-ufrag";
-/// Longest ticket text, in characters. SRT's stream id leaves no more (docs/srs.md).
+/// Maximum ticket length in characters, limited by SRT's stream id (docs/srs.md).
 pub const TICKET_LEN_MAX: usize = 200;
 /// How long a ticket may be used for its first hook, in seconds.
 pub const LIFE_SECONDS: u64 = 30;
 
-/// The newest version that is read; control-api tells it in [`crate::fleet::ControlInfo`].
+/// The newest supported version. control-api advertises it in [`crate::fleet::ControlInfo`].
 pub const NEWEST: u8 = WITH_CREDENTIAL;
 const WITHOUT_CREDENTIAL: u8 = 1;
 const WITH_CREDENTIAL: u8 = 2;
-/// What stands for a role in a ticket of an edge's own.
+/// The role byte of an edge's own pull.
 const PULL: u8 = 3;
 /// Bytes of the ICE ufrag's hash.
 pub const UFRAG_HASH_BYTES: usize = 8;
 
-/// What the edge admitted.
+/// An admission granted by an edge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ticket {
     /// The session this admission opened.
     pub session: SessionId,
     pub role: Role,
-    /// An edge takes the stream once for all its viewers: this is none of them.
+    /// This is an edge's pull, shared by all its viewers, and not a viewer itself.
     pub pull: bool,
-    /// How the media will travel.
+    /// The client's protocol.
     pub protocol: Protocol,
     /// Unix seconds after which the first hook is refused.
     pub expires_at: u64,
@@ -57,8 +59,8 @@ pub struct Ticket {
     pub ufrag_hash: [u8; UFRAG_HASH_BYTES],
     /// The edge that admitted it.
     pub edge: EdgeId,
-    /// What let it in; [`Credential::Open`] for a viewer whom only the stream's visibility did. `None` where that is not known, or nobody's to take away:
-    /// in tickets of version 1, and for viewers of an edge that asks nobody.
+    /// The credential that admitted it; [`Credential::Open`] for a viewer admitted by the stream's visibility alone.
+    /// `None` if unknown or not revocable: in version 1, and for viewers of an edge without authentication.
     pub credential: Option<Credential>,
 }
 
@@ -72,21 +74,21 @@ pub struct Scope<'a> {
     pub stream: &'a StreamId,
 }
 
-/// Why a text is not a ticket for this scope.
+/// Why a ticket is invalid for this scope.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TicketError {
-    /// Not a ticket's form.
+    /// It cannot be parsed.
     #[error("not a ticket")]
     Malformed,
-    /// Made by another cluster or for another node, run or stream.
+    /// Issued by another cluster, or for another node, instance or stream.
     #[error("the ticket is for another place")]
     Mac,
 }
 
-/// Why a verified ticket does not fit the hook it came with.
+/// Why a verified ticket does not match its hook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Misfit {
-    /// It admits to the other role.
+    /// It is for the other role.
     #[error("the ticket is for the other role")]
     Role,
     /// The session at SRS was set up with another ICE ufrag than the admitted one.
@@ -120,8 +122,8 @@ impl Ticket {
         BASE64URL_NOPAD.encode(&out)
     }
 
-    /// Reads a ticket and verifies it for one scope. Whether it has expired is the caller's to ask ([`Ticket::expired`]): later hooks of a
-    /// session that is already bound do not care.
+    /// Parses a ticket and verifies it for one scope. The caller checks [`Ticket::expired`], because expiry does not
+    /// apply to later hooks of a session that is already bound.
     pub fn open(text: &str, keys: &Keyring, scope: Scope<'_>) -> Result<Self, TicketError> {
         if text.len() > TICKET_LEN_MAX {
             return Err(TicketError::Malformed);
@@ -139,8 +141,7 @@ impl Ticket {
         Err(TicketError::Mac)
     }
 
-    /// Checks a verified ticket against what its hook says of the session: the role it asks for, and the value of [`UFRAG_PARAM`] if there
-    /// is one.
+    /// Checks a verified ticket against its hook's role and, if present, [`UFRAG_PARAM`].
     pub fn fits(&self, role: Role, ufrag: Option<&str>) -> Result<(), Misfit> {
         if self.role != role {
             return Err(Misfit::Role);
@@ -185,7 +186,8 @@ impl Ticket {
     }
 }
 
-/// Writes who was admitted and by whom: address tag u8 (0, 4, 6), 0, 4 or 16 bytes, edge length u8, edge. Viewer values end like tickets.
+/// Writes the client address and the edge: address tag u8 (0, 4, 6), 0, 4 or 16 bytes, edge length u8, edge. Viewer
+/// values end like tickets.
 pub(crate) fn put_origin(out: &mut Vec<u8>, client: Option<IpAddr>, edge: &EdgeId) {
     match client {
         None => out.push(0),
@@ -203,7 +205,7 @@ pub(crate) fn put_origin(out: &mut Vec<u8>, client: Option<IpAddr>, edge: &EdgeI
     out.extend(edge);
 }
 
-/// The other way round.
+/// The inverse of [`put_origin`].
 pub(crate) fn origin_of(at: &mut Reader<'_>) -> Option<(Option<IpAddr>, EdgeId)> {
     let client = match at.take::<1>()? {
         [0] => None,
@@ -219,7 +221,7 @@ fn put_credential(out: &mut Vec<u8>, credential: &Credential) {
         Credential::Open => out.push(0),
         Credential::StreamKey { hash } => {
             out.push(1);
-            // One that is no SHA-256 makes a ticket that does not read.
+            // A hash that is not a SHA-256 produces an unparsable ticket.
             out.extend(HEXLOWER.decode(hash.as_bytes()).unwrap_or_default());
         }
         Credential::Token { jti } => {
@@ -252,7 +254,7 @@ impl<'a> Reader<'a> {
         Some(head)
     }
 
-    /// A text with its length in front.
+    /// A length-prefixed string.
     pub(crate) fn text(&mut self) -> Option<&'a str> {
         let [len] = self.take()?;
         std::str::from_utf8(self.bytes(len.into())?).ok()
@@ -332,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn what_let_a_client_in_comes_back_and_tickets_of_the_version_before_still_open() {
+    fn credentials_round_trip_and_version_1_tickets_still_open() {
         let (node, service, stream) = ids("n1", "run1", "cam");
         let scope = Scope { node: &node, service: &service, stream: &stream };
         let keys = ring("a", None);
@@ -349,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_is_good_for_its_node_run_and_stream_only() {
+    fn a_ticket_is_valid_only_for_its_node_instance_and_stream() {
         let (node, service, stream) = ids("n1", "run1", "cam");
         let scope = Scope { node: &node, service: &service, stream: &stream };
         let keys = ring("a", None);

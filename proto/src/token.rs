@@ -13,7 +13,7 @@ pub const ISSUER: &str = "keystone";
 pub const MEDIA_AUDIENCE: &str = "keystone-media";
 /// The `aud` of users' access tokens.
 pub const ACCESS_AUDIENCE: &str = "keystone-api";
-/// Longest token text that is looked at, in bytes. Ours are under 500.
+/// Maximum token length in bytes. Ours are under 500.
 pub const TOKEN_LEN_MAX: usize = 2048;
 
 /// Claims of a publish or play token.
@@ -32,7 +32,7 @@ pub struct MediaClaims {
     pub iat: u64,
     /// Unix seconds; not valid at or after this.
     pub exp: u64,
-    /// Good for one admission only.
+    /// Valid for one admission only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub single_use: bool,
     /// Only from this address.
@@ -55,7 +55,7 @@ pub struct PublicKey {
     pub x: String,
 }
 
-/// How long a token may live, in seconds.
+/// Maximum token lifetime.
 pub const TTL_MAX_SECONDS: u64 = 30 * 24 * 3600;
-/// How long a token lives when its maker does not say, in seconds.
+/// Default token lifetime.
 pub const TTL_DEFAULT_SECONDS: u64 = 3600;

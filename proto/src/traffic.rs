@@ -1,42 +1,42 @@
-//! What an edge carried of a session, as it is reported in [`crate::keys::traffic`].
+//! A session's traffic, as an edge reports it in [`crate::keys::traffic`].
 //!
-//! The fields are `{received} {sent} {kbps} {unix ms}`, then the numbers of [`Quality`],
-//! with `-` for each that is absent, and the rendition if there is one.
+//! The fields are `{received} {sent} {kbps} {unix ms}`, then the numbers of [`Quality`], with `-` for each that is
+//! absent, and the rendition if there is one.
 
 use crate::api::Rendition;
 use serde::{Deserialize, Serialize};
 
-/// A sample older than this says nothing of the present bitrate, in milliseconds: edges write changes every 5 s.
+/// The bitrate of an older sample is stale. Edges write changes every 5 s.
 pub const FRESH_MS: u64 = 15_000;
 /// An edge with many viewers writes their samples less often, but at least once in this many milliseconds.
 pub const VIEWER_INTERVAL_MAX_MS: u64 = 60_000;
 
-/// How a client's media arrives by WebRTC (docs/webrtc.md). Each number is absent until it was measured.
+/// A WebRTC client's connection quality (docs/webrtc.md). Each value is absent until it is measured.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quality {
-    /// Packets that were missing in the last report, of 1,000.
+    /// Packet loss in the last report, per 1,000.
     pub loss_permille: Option<u32>,
-    /// How unevenly packets arrive, milliseconds.
+    /// Interarrival jitter.
     pub jitter_ms: Option<u32>,
     pub round_trip_ms: Option<u32>,
-    /// From the viewer's POST to its first whole picture, milliseconds.
+    /// Time from the viewer's POST to its first complete frame.
     pub first_picture_ms: Option<u32>,
-    /// How long the viewer's picture stood still in all, as the player says at its end, milliseconds.
+    /// Total stall time, which the player reports when it ends.
     pub stalled_ms: Option<u32>,
 }
 
 impl Quality {
-    /// All of them, in this order.
+    /// All values, in their stored order.
     pub const fn numbers(self) -> [Option<u32>; 5] {
         [self.loss_permille, self.jitter_ms, self.round_trip_ms, self.first_picture_ms, self.stalled_ms]
     }
 
-    /// The other way round.
+    /// The inverse of [`Self::numbers`].
     pub const fn of([loss_permille, jitter_ms, round_trip_ms, first_picture_ms, stalled_ms]: [Option<u32>; 5]) -> Self {
         Self { loss_permille, jitter_ms, round_trip_ms, first_picture_ms, stalled_ms }
     }
 
-    /// These, and `other`'s where there are none.
+    /// Fills absent values from `other`.
     pub fn or(self, other: Self) -> Self {
         Self {
             loss_permille: self.loss_permille.or(other.loss_permille),
@@ -66,7 +66,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// As it is stored.
+    /// Encodes it for Redis.
     pub fn encode(&self) -> String {
         let [loss, jitter, round_trip, first_picture, stalled] =
             self.quality.numbers().map(|number| number.map_or_else(|| "-".to_owned(), |number| number.to_string()));
@@ -75,7 +75,7 @@ impl Sample {
         format!("{received} {sent} {kbps} {at_ms} {loss} {jitter} {round_trip} {first_picture} {stalled}{rendition}")
     }
 
-    /// Reads what is stored; an edge of an older version ends after the time, one of a newer may go on after the numbers.
+    /// Parses a stored sample. Older edges stop after the time, and newer ones may append fields.
     pub fn decode(text: &str) -> Option<Self> {
         let mut parts = text.split(' ');
         let mut next = || parts.next()?.parse().ok();
@@ -84,7 +84,8 @@ impl Sample {
         Some(Self { received, sent, kbps, at_ms, quality, rendition: parts.next().and_then(Rendition::parse) })
     }
 
-    /// Adds what another edge carried of the same session. Only fresh bitrates count at `now_ms`; of numbers that both have the newer ones do.
+    /// Adds another edge's sample of the same session. Bitrates count only if fresh at `now_ms`. Where both have a
+    /// quality value, the newer one wins.
     pub fn and(self, other: Self, now_ms: u64) -> Self {
         let kbps = if now_ms.saturating_sub(other.at_ms) <= FRESH_MS { other.kbps } else { 0 };
         let (newer, older) = if self.at_ms > other.at_ms { (self, other) } else { (other, self) };
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn newer_numbers_count_and_older_ones_where_there_are_none() {
+    fn newer_quality_values_win_and_older_ones_fill_gaps() {
         let of = |at_ms, numbers| Sample { at_ms, quality: Quality::of(numbers), ..Sample::default() };
         let (old, new) = (of(1, [Some(1), Some(2), None, None, None]), of(2, [Some(3), None, Some(4), None, None]));
         let wanted = [Some(3), Some(2), Some(4), None, None];

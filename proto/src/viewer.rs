@@ -1,12 +1,13 @@
-//! Viewer values: what admits one HLS viewer's requests after the first, at any edge.
+//! Viewer values: signed values that authorise an HLS viewer's follow-up requests at any edge.
 //!
-//! An edge that admits a viewer mints one and writes it into the playlist's URIs as `?v=`; every edge of the cluster verifies it without asking. It is
-//! bound to the stream, which it does not carry, and to the client's address if the token was. It admits while the session it names runs; until
-//! [`Viewer::expires_at`] it also opens that session anew, as the token would.
+//! An edge that admits a viewer mints one and writes it into the playlist's URIs as `?v=`; every edge of the cluster
+//! verifies it locally. It is bound to the stream, which it does not carry, and to the client's address if the token
+//! was. It is valid while its session is open; until [`Viewer::expires_at`] it also reopens that session, as the token
+//! would.
 //!
-//! Layout (big-endian), then base64url without padding, at most [`VIEWER_LEN_MAX`] characters:
-//! `version u8 | generation u8 | minted u32 | expires u32 | session [16] | token tag u8 (0, 1) + 0/16 bytes | address tag u8 (0, 4, 6) + 0/4/16 bytes |
-//! edge length u8 + bytes | mac [16]`.
+//! Layout (big-endian), then base64url without padding, at most [`VIEWER_LEN_MAX`] characters: `version u8 | generation
+//! u8 | minted u32 | expires u32 | session [16] | token tag u8 (0, 1) + 0/16 bytes | address tag u8 (0, 4, 6) + 0/4/16
+//! bytes | edge length u8 + bytes | mac [16]`.
 
 use crate::{
     ids::{EdgeId, RecordingId, SessionId, StreamId, TokenId},
@@ -18,9 +19,9 @@ use std::net::IpAddr;
 
 /// The query parameter that carries a viewer value.
 pub const PARAM: &str = "v";
-/// Longest viewer value that is looked at, in characters.
+/// Maximum length of a viewer value, in characters.
 pub const VIEWER_LEN_MAX: usize = 160;
-/// How long the value of a viewer who needed no token may open its session anew, in seconds.
+/// How long the value of a viewer without a token can reopen its session.
 pub const LIFE_SECONDS: u64 = 24 * 3_600;
 
 const VERSION: u8 = 1;
@@ -35,23 +36,23 @@ pub fn playback_id(recording: RecordingId) -> SessionId {
     SessionId::from_bytes(bytes)
 }
 
-/// What an edge admitted.
+/// An HLS viewer that an edge admitted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Viewer {
     pub session: SessionId,
-    /// The token that let it in; `None` where none was needed.
+    /// The token that admitted it; `None` if none was needed.
     pub token: Option<TokenId>,
-    /// The only address it is good for; `None` for any.
+    /// The only address it is valid for; `None` for any.
     pub client: Option<IpAddr>,
     /// The edge that opened the session.
     pub edge: EdgeId,
     /// Unix seconds.
     pub minted_at: u64,
-    /// Unix seconds after which it opens nothing: the token's own expiry.
+    /// The token's expiry in Unix seconds, after which the session cannot be reopened.
     pub expires_at: u64,
 }
 
-/// The text is no viewer value of this cluster for this stream.
+/// The viewer value is invalid for this cluster or stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a viewer value for this stream")]
 pub struct ViewerError;
@@ -73,7 +74,7 @@ impl Viewer {
         BASE64URL_NOPAD.encode(&out)
     }
 
-    /// Reads and verifies a value for one stream. Whether its session still runs, its time and its address are the caller's to ask.
+    /// Parses and verifies a value for one stream. The caller checks its session, expiry and address.
     pub fn open(text: &str, keys: &Keyring, stream: &StreamId) -> Result<Self, ViewerError> {
         if text.len() > VIEWER_LEN_MAX {
             return Err(ViewerError);

@@ -1,4 +1,4 @@
-//! Pure parsers of what others put on the wire.
+//! Pure parsers of wire protocols.
 
 mod pasted;
 pub mod proxy;

@@ -1,7 +1,8 @@
-//! The fuzz targets: each takes any bytes, hands them to one parser and checks what must hold of the result. A panic is a bug.
+//! The fuzz targets: each takes any bytes, passes them to one parser and checks the result's invariants. A panic is a
+//! bug.
 //!
-//! A new target is a file in `targets/`, a line here, and seeds in `corpus/NAME/`. libFuzzer (`main.rs`) and the ordinary test
-//! `proto/tests/suite/fuzz_corpus.rs` call the same functions.
+//! A new target is a file in `targets/`, a line here, and seeds in `corpus/NAME/`. libFuzzer (`main.rs`) and the
+//! ordinary test `proto/tests/suite/fuzz_corpus.rs` call the same functions.
 
 #[path = "targets/gossip.rs"]
 mod gossip;
@@ -69,7 +70,7 @@ pub(crate) const ALL: &[Target] = &[
     ("viewer", hls::viewer),
 ];
 
-/// Whatever it is: that it came back at all is what counts.
+/// Discards a result, where the only requirement is that the call returns.
 fn any<T>(value: T) {
     std::hint::black_box(value);
 }

@@ -1,13 +1,13 @@
-//! Answers of SRS's HTTP API that Keystone reads. SRS answers 200 with a `code`; errors are codes too.
+//! Responses of SRS's HTTP API. SRS responds with status 200 and a `code`, even for errors.
 
 use serde::{Deserialize, Serialize};
 
-/// Entries asked for in one page: SRS's ids shift between pages, so everything is taken in one.
+/// Page size. SRS's ids shift between pages, so everything is fetched in one.
 pub const PAGE_COUNT: u32 = 100_000;
 /// `code` of an unknown client.
 pub const CODE_CLIENT_NOT_FOUND: i64 = 2049;
 
-/// What every answer begins with.
+/// The fields that all responses share.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
     /// 0 is success.
@@ -86,7 +86,7 @@ pub struct Publish {
 pub struct Clients {
     #[serde(flatten)]
     pub head: Head,
-    /// Every client, also ones a hook has yet to decide.
+    /// Every client, including those with a pending hook.
     #[serde(default)]
     pub clients: Vec<Client>,
 }
@@ -100,7 +100,7 @@ pub struct Client {
     /// `/app/stream` without extension.
     #[serde(default)]
     pub url: String,
-    /// The page it is on, as it says.
+    /// The page URL that the client reports.
     #[serde(default, rename = "pageUrl")]
     pub page_url: String,
     /// `rtc-publish`, `rtmp-play`, ...
@@ -108,7 +108,7 @@ pub struct Client {
     pub kind: String,
     #[serde(default)]
     pub publish: bool,
-    /// Seconds since it came.
+    /// Seconds since it connected.
     #[serde(default)]
     pub alive: f64,
     /// Bytes received from it.

@@ -19,7 +19,7 @@ pub struct Heartbeat {
     /// The instance id. Empty before SRS 5.0.215 and 6.0.156.
     #[serde(default, alias = "service_id")]
     pub service: String,
-    /// Its own idea of its address.
+    /// The address that it reports for itself.
     #[serde(default)]
     pub ip: String,
     /// Load, when `summaries on`.
@@ -89,7 +89,7 @@ impl Heartbeat {
             .collect()
     }
 
-    /// What is kept of it.
+    /// Converts it to the stored form.
     pub fn info(&self, seen_at_ms: u64) -> Result<NodeInfo, IdError> {
         let SummaryData { process, system } = self.summaries.as_ref().map(|s| s.data.clone()).unwrap_or_default();
         Ok(NodeInfo {

@@ -1,7 +1,8 @@
 //! `http_hooks`: one body for every action, as SRS 5 to 7 post it.
 //!
-//! Every field but `action` and `client_id` is optional in the form, because SRS leaves out what it does not have (`stream_id`) and names some
-//! things twice (`server_id` here, `server` in heartbeats). What a hook *must* have for its action is asked of the accessors.
+//! Every field but `action` and `client_id` is optional in the form, because SRS leaves out what it does not have
+//! (`stream_id`) and names some things twice (`server_id` here, `server` in heartbeats). The accessors check the fields
+//! that an action requires.
 
 use super::param::Param;
 use crate::{
@@ -27,7 +28,7 @@ crate::labels! {
         /// An RTMP or SRT client is gone; names no stream.
         OnClose = "on_close",
         OnPublish = "on_publish",
-        /// A publisher is gone, or was refused, or never was (docs/srs.md).
+        /// A publisher disconnected, was rejected, or never started (docs/srs.md).
         OnUnpublish = "on_unpublish",
         OnPlay = "on_play",
         OnStop = "on_stop",
@@ -44,7 +45,7 @@ crate::labels! {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Hook {
     pub action: Action,
-    /// The client as this run of SRS calls it.
+    /// The client's id within this SRS instance.
     pub client_id: String,
     #[serde(alias = "server", default)]
     pub server_id: String,
@@ -61,7 +62,7 @@ pub struct Hook {
     /// The stream, with its extension for HLS and some FLV hooks.
     #[serde(default)]
     pub stream: String,
-    /// What stands behind the stream name.
+    /// The query string after the stream name.
     #[serde(default)]
     pub param: String,
     /// Empty for WHIP and WHEP.
@@ -77,7 +78,7 @@ crate::debug_fields!(Hook { action, client_id, server_id, service_id, app, strea
 /// Why a hook cannot be acted on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum HookError {
-    /// Its node, run or client is not an id.
+    /// Its node, instance or client id is invalid.
     #[error(transparent)]
     Id(#[from] IdError),
     /// Another application than [`APP`].
@@ -92,7 +93,7 @@ pub enum HookError {
 }
 
 impl Hook {
-    /// The node, its run and the client: the key of everything a hook is about.
+    /// The node, instance and client, which together identify the hook's connection.
     pub fn origin(&self) -> Result<(NodeId, ServiceId, ClientId), HookError> {
         let node = NodeId::parse(&self.server_id)?;
         let service = ServiceId::parse(&self.service_id)?;
@@ -118,18 +119,18 @@ impl Hook {
         }
     }
 
-    /// What stands behind the stream name.
+    /// The query string after the stream name.
     pub fn param(&self) -> Param<'_> {
         Param::new(&self.param)
     }
 
-    /// The client's address, if it is one.
+    /// The client's address, if it is valid.
     pub fn address(&self) -> Option<IpAddr> {
         self.ip.parse().ok()
     }
 
-    /// How the media travels, by what SRS tells of each protocol: WebRTC has no tcUrl (or `webrtc:`), SRT `srt:`, HLS the extension and an
-    /// `http:` tcUrl, FLV an `rtmp:` tcUrl whose host is a vhost name and no `on_connect` before it.
+    /// Infers the protocol: WebRTC has no tcUrl (or `webrtc:`), SRT `srt:`, HLS the extension and an `http:` tcUrl, FLV
+    /// an `rtmp:` tcUrl whose host is a vhost name and no `on_connect` before it.
     pub fn protocol(&self) -> Protocol {
         if self.tc_url.is_empty() || self.tc_url.starts_with("webrtc:") {
             Protocol::Webrtc

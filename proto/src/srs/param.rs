@@ -1,11 +1,11 @@
-//! The `param` of a hook: what the client wrote behind the stream name, in three shapes.
+//! The `param` of a hook: the client's query string, in one of three formats.
 //!
-//! RTMP, FLV and HLS begin it with `?` (and double it when the token came in tcUrl: `?token=X?token=X`); WHIP and WHEP have no `?` and
-//! include `app` and `stream`; SRT has no `?` and sorts its keys. Nothing is percent-decoded. The first occurrence of a name wins, which
-//! is what undoes the doubling; SRS itself lets the last win, which is how a smuggled `;stream=` would work, so names the gateway alone may
-//! set are looked at by [`Param::gateway_only`].
+//! RTMP, FLV and HLS begin it with `?` (and double it when the token came in tcUrl: `?token=X?token=X`); WHIP and WHEP
+//! have no `?` and include `app` and `stream`; SRT has no `?` and sorts its keys. Nothing is percent-decoded. The first
+//! occurrence of a name wins, which is what undoes the doubling; SRS itself lets the last win, which is how a smuggled
+//! `;stream=` would work, so names the gateway alone may set are checked by [`Param::gateway_only`].
 
-/// Longest `param` that is looked at, in bytes; SRS accepts 70 kB, our own are under 1 KiB.
+/// Maximum length of `param` in bytes. SRS accepts 70 kB; ours are under 1 KiB.
 pub const PARAM_LEN_MAX: usize = 8 * 1024;
 
 /// Values that change what SRS does and that only a gateway may send, with a ticket beside them.
@@ -17,7 +17,7 @@ const GATEWAY_ONLY: [&str; 11] =
 pub struct Param<'a>(&'a str);
 
 impl<'a> Param<'a> {
-    /// Takes the raw text; one longer than [`PARAM_LEN_MAX`] is taken as empty, which admits nobody.
+    /// Wraps the raw string. One longer than [`PARAM_LEN_MAX`] is treated as empty, so it has no credential.
     pub fn new(raw: &'a str) -> Self {
         if raw.len() > PARAM_LEN_MAX { Self("") } else { Self(raw.trim_start_matches('?')) }
     }
@@ -49,7 +49,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn three_shapes_and_the_doubled_token() {
+    fn parses_all_three_formats_and_a_doubled_token() {
         assert_eq!(Param::new("?token=T1&x=1").get("token"), Some("T1"));
         assert_eq!(Param::new("app=live&stream=w1&token=WT1").get("token"), Some("WT1"));
         assert_eq!(Param::new("vhost=v&token=T&x=2").get("token"), Some("T"));
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn smuggled_gateway_values_are_seen() {
+    fn smuggled_gateway_parameters_are_detected() {
         assert_eq!(Param::new("app=live&stream=x&ice-ufrag=abcd").gateway_only(), Some("ice-ufrag"));
         assert_eq!(Param::new("?token=a;dtls=false").gateway_only(), Some("dtls"));
         assert_eq!(Param::new("?token=abc").gateway_only(), None);

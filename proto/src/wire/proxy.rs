@@ -1,4 +1,4 @@
-//! PROXY protocol version 2: the address of a client that a load balancer speaks for, before the client's first byte.
+//! PROXY protocol version 2: the client's address, which a load balancer sends before the client's first byte.
 //!
 //! Source: `HAProxy`, `proxy-protocol.txt` section 2.2; read 2026-11-23.
 
@@ -8,12 +8,12 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 pub const SIGNATURE: [u8; 12] = *b"\r\n\r\n\0\r\nQUIT\n";
 /// Bytes of signature, version, family and length.
 const FIXED_LEN: usize = 16;
-/// Longest header that is read, extensions included: a hostile length asks for 64 KiB.
+/// Maximum header length, including extensions. A malicious length field could request 64 KiB.
 pub const HEADER_LEN_MAX: usize = 1024;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Header {
-    /// The client's address; none when the proxy speaks for itself, as in a health check, or knows no address.
+    /// The client's address. `None` if unknown, or for the proxy's own connections, such as health checks.
     pub client: Option<SocketAddr>,
     /// Bytes of the header.
     pub len: usize,
@@ -32,12 +32,12 @@ pub enum ProxyError {
     Short,
 }
 
-/// What the front of a connection is.
+/// The result of parsing the start of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Front {
-    /// More bytes are needed to tell.
+    /// More bytes are needed.
     More,
-    /// No header: the client itself.
+    /// No header: a direct connection.
     Absent,
     Header(Header),
 }
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_header_are_refused_at_once() {
+    fn an_invalid_header_is_rejected_immediately() {
         assert_eq!(read(&[3]), Ok(Front::Absent), "RTMP");
         assert_eq!(read(&[0x16, 3, 1]), Ok(Front::Absent), "TLS");
         assert_eq!(read(b"\r\n\r\n\0\r\nQUIX"), Ok(Front::Absent));

@@ -1,12 +1,12 @@
-//! RTCP (RFC 3550, 4585, 5104, and transport-wide feedback): what is read of another side's reports, and the reports that are written.
+//! Parses and writes RTCP (RFC 3550, 4585, 5104, and transport-wide feedback).
 
 mod feedback;
 
 pub use feedback::TransportFeedback;
 
-/// Packets that one transport-wide feedback tells of at most.
+/// Maximum number of packets in one transport-wide feedback message.
 pub const FEEDBACK_PACKETS_MAX: usize = 512;
-/// Numbers that one NACK asks for at most, in words of 17.
+/// Maximum number of words in one NACK. Each covers 17 sequence numbers.
 pub const NACK_WORDS_MAX: usize = 64;
 
 const SENDER_REPORT: u8 = 200;
@@ -20,21 +20,21 @@ const TRANSPORT_WIDE: u8 = 15;
 const PICTURE_LOSS: u8 = 1;
 const FULL_INTRA: u8 = 4;
 
-/// Bytes that a report has for each source.
+/// Length of a report block.
 const BLOCK_BYTES: usize = 24;
-/// Bytes of a sender's report before those: who sends, two clocks and two counts.
+/// Length of a sender report before its blocks: SSRC, two timestamps and two counters.
 const SENDER_BYTES: usize = 24;
 
-/// What another side says.
+/// A received RTCP message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Message<'a> {
-    /// A sender's clock: at this wall-clock time (64 bits of NTP) its media was at this timestamp.
+    /// Maps the sender's wall clock (64-bit NTP) to an RTP timestamp.
     SenderReport {
         ssrc: u32,
         ntp: u64,
-        /// The same instant in the codec's clock.
+        /// The same instant as an RTP timestamp.
         timestamp: u32,
-        /// How it receives, when it says so in the same report.
+        /// Its reception report blocks, if any.
         losses: Losses<'a>,
     },
     ReceiverReport(Losses<'a>),
@@ -44,7 +44,7 @@ pub enum Message<'a> {
     Other,
 }
 
-/// Numbers of missing packets.
+/// Sequence numbers of missing packets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Nack<'a> {
     pub ssrc: u32,
@@ -68,7 +68,7 @@ pub struct Losses<'a> {
 }
 
 impl Losses<'_> {
-    /// Each source's. More packets than were sent are none lost.
+    /// One report per source. A negative loss count is treated as zero.
     pub fn all(&self) -> impl Iterator<Item = Loss> {
         self.blocks.chunks_exact(BLOCK_BYTES).filter_map(|block| {
             let lost = number(block, 4)?;
@@ -85,7 +85,7 @@ impl Losses<'_> {
     }
 }
 
-/// The messages of a compound packet, up to the first that is not whole.
+/// The messages of a compound packet, up to the first truncated one.
 pub fn messages(mut packet: &[u8]) -> impl Iterator<Item = Message<'_>> {
     std::iter::from_fn(move || {
         let (&[first, kind, l0, l1], _) = packet.split_first_chunk::<4>()?;
@@ -106,7 +106,7 @@ fn losses(body: &[u8], at: usize, count: u8) -> Option<Losses<'_>> {
     Some(Losses { blocks })
 }
 
-/// `body` begins with the SSRC of who speaks.
+/// `body` starts with the sender's SSRC.
 fn read(kind: u8, what: u8, body: &[u8]) -> Option<Message<'_>> {
     Some(match (kind, what) {
         (SENDER_REPORT, count) => Message::SenderReport {
@@ -123,28 +123,28 @@ fn read(kind: u8, what: u8, body: &[u8]) -> Option<Message<'_>> {
     })
 }
 
-/// Transport-wide feedback counts time in quarters of a millisecond, from a beginning in steps of 64 ms.
+/// Transport-wide feedback has deltas in units of 250 µs, from a reference time in units of 64 ms.
 const TICK_MICROS: u64 = 250;
 const STEP_TICKS: u64 = 256;
-/// Packets that one word of the feedback describes.
+/// Packets per status chunk.
 const PACKETS_PER_CHUNK: usize = 7;
 
-/// How a source's packets arrived.
+/// A reception report for one source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Loss {
     pub ssrc: u32,
-    /// Lost since the last report, of 256.
+    /// Fraction lost since the last report, in units of 1/256.
     pub fraction: u8,
     pub lost: u32,
-    /// The highest number that came, with its rounds.
+    /// Extended highest sequence number received.
     pub highest: u32,
-    /// How unevenly they come, in the codec's clock.
+    /// Interarrival jitter, in RTP timestamp units.
     pub jitter: u32,
     /// The middle 32 bits of the last sender report's time, and how long ago that was, in 1/65,536 s.
     pub last_report: (u32, u32),
 }
 
-/// Writes one message: its head, then what `body` adds, filled up to whole words.
+/// Writes one message: its header, then `body`, padded to 32 bits.
 fn message(out: &mut Vec<u8>, kind: u8, what: u8, body: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     out.extend([0x80 | (what & 31), kind, 0, 0]);
@@ -161,7 +161,7 @@ fn numbers(out: &mut Vec<u8>, all: impl IntoIterator<Item = u32>) {
     all.into_iter().for_each(|number| out.extend(number.to_be_bytes()));
 }
 
-/// Tells a source's clock, and what was sent of it: packets and bytes.
+/// Writes a sender report. `sent` is the packet and byte count.
 pub fn sender_report(out: &mut Vec<u8>, ssrc: u32, (ntp, timestamp): (u64, u32), sent: (u32, u32)) {
     message(out, SENDER_REPORT, 0, |out| {
         out.extend(ssrc.to_be_bytes());
@@ -170,7 +170,7 @@ pub fn sender_report(out: &mut Vec<u8>, ssrc: u32, (ntp, timestamp): (u64, u32),
     });
 }
 
-/// Tells how sources arrive; `ssrc` is who speaks.
+/// Writes a receiver report from `ssrc`.
 pub fn receiver_report(out: &mut Vec<u8>, ssrc: u32, losses: &[Loss]) {
     let count = u8::try_from(losses.len().min(31)).unwrap_or(31);
     message(out, RECEIVER_REPORT, count, |out| {
@@ -182,7 +182,7 @@ pub fn receiver_report(out: &mut Vec<u8>, ssrc: u32, losses: &[Loss]) {
     });
 }
 
-/// Asks for packets again; `missing` in order. What does not fit is asked for another time.
+/// Requests retransmission. `missing` must be in order. Packets that do not fit are left for a later request.
 pub fn nack(out: &mut Vec<u8>, ssrc: u32, source: u32, missing: impl IntoIterator<Item = u16>) {
     message(out, TRANSPORT_FEEDBACK, NACK, |out| {
         numbers(out, [ssrc, source]);
@@ -214,11 +214,11 @@ pub fn keyframe_request(out: &mut Vec<u8>, ssrc: u32, source: u32) {
     message(out, PAYLOAD_FEEDBACK, PICTURE_LOSS, |out| numbers(out, [ssrc, source]));
 }
 
-/// Tells when each packet of a connection arrived, from which its sender learns how much the way carries
+/// Writes packet arrival times for the sender's bandwidth estimation
 /// (draft-holmer-rmcat-transport-wide-cc-extensions-01).
 ///
-/// `arrivals` are numbers and microseconds, in the order of the numbers; `count` counts the feedbacks. Of more than [`FEEDBACK_PACKETS_MAX`] numbers
-/// the first are told.
+/// `arrivals` are sequence numbers with microseconds, in sequence order. `count` is the feedback packet count. Only the
+/// first [`FEEDBACK_PACKETS_MAX`] sequence numbers are reported.
 pub fn transport_feedback(out: &mut Vec<u8>, ssrc: u32, source: u32, count: u8, arrivals: &[(u16, u64)]) {
     let Some((&(first, began), last)) = arrivals.first().zip(arrivals.last()) else { return };
     let span = usize::from(last.0.wrapping_sub(first)).saturating_add(1).min(FEEDBACK_PACKETS_MAX);
@@ -231,7 +231,7 @@ pub fn transport_feedback(out: &mut Vec<u8>, ssrc: u32, source: u32, count: u8, 
         let Some(kind) = kinds.get_mut(place).filter(|_| place < span) else { break };
         let delta =
             i64::try_from(ticks(*micros)).unwrap_or_default().wrapping_sub(i64::try_from(at).unwrap_or_default());
-        // One that is further away than two bytes can tell counts as lost, which is what such a delay is to its sender.
+        // A delta that overflows two bytes is reported as a loss, which such a delay amounts to for the sender.
         if let Ok(small) = u8::try_from(delta) {
             *kind = 1;
             deltas.push(small);
@@ -249,7 +249,7 @@ pub fn transport_feedback(out: &mut Vec<u8>, ssrc: u32, source: u32, count: u8, 
         out.extend(u16::try_from(span).unwrap_or(u16::MAX).to_be_bytes());
         numbers(out, [(u32::try_from(step & 0x00ff_ffff).unwrap_or_default() << 8) | u32::from(count)]);
         for group in kinds.get(..span).unwrap_or_default().chunks(PACKETS_PER_CHUNK) {
-            // Two bits a packet, the first one highest.
+            // Two bits per packet, most significant first.
             let packed = group.iter().fold(0b11_u16, |chunk, kind| (chunk << 2) | u16::from(*kind));
             let missing = PACKETS_PER_CHUNK.saturating_sub(group.len()).saturating_mul(2);
             out.extend((packed << missing).to_be_bytes());
@@ -282,9 +282,9 @@ mod tests {
         assert_eq!(read.len(), 4);
     }
 
-    /// Who sends too may say how it receives in its sender's report (RFC 3550 section 6.4.1).
+    /// RFC 3550 section 6.4.1.
     #[test]
-    fn a_senders_report_may_tell_how_it_receives() {
+    fn a_sender_report_may_contain_report_blocks() {
         let (mut out, mut other) = (Vec::new(), Vec::new());
         sender_report(&mut out, 1, (2, 3), (4, 5));
         let loss = Loss { ssrc: 2, fraction: 3, lost: 4, highest: 5, jitter: 6, last_report: (7, 8) };
@@ -295,9 +295,9 @@ mod tests {
         assert_eq!(losses.all().collect::<Vec<_>>(), [loss]);
     }
 
-    /// A receiver that got packets twice has lost fewer than none (RFC 3550 section 6.4.1); one that names more sources than it has is not read.
+    /// Duplicates make the loss count negative (RFC 3550 section 6.4.1). A report with missing blocks is ignored.
     #[test]
-    fn odd_reports_have_no_odd_losses() {
+    fn negative_loss_is_zero_and_truncated_reports_are_ignored() {
         let mut out = Vec::new();
         receiver_report(&mut out, 1, &[Loss::default()]);
         out[12..16].copy_from_slice(&[9, 0xff, 0xff, 0xfe]);
@@ -307,9 +307,9 @@ mod tests {
         assert_eq!(messages(&out).next(), Some(Message::Other));
     }
 
-    /// Written down by hand from the draft.
+    /// The expected bytes are derived from the draft.
     #[test]
-    fn feedback_tells_arrivals_in_ticks() {
+    fn feedback_encodes_arrivals_in_ticks() {
         let mut out = Vec::new();
         // 64 ms are one step; 10 is lost, 11 comes 70 ms after 9.
         transport_feedback(&mut out, 1, 2, 5, &[(8, 65_000), (9, 65_500), (11, 135_500)]);

@@ -2,18 +2,18 @@
 
 pub mod h264;
 
-/// Bytes of RTP or RTCP at most, signature included: one Ethernet packet. SRS copies a packet for each player into 1,500 bytes, and the signature
-/// behind it without a look at what is left.
+/// Maximum RTP or RTCP packet size with its authentication tag: one Ethernet frame. SRS copies each player's packet
+/// into a 1,500-byte buffer, and appends the tag without a bounds check.
 pub const PACKET_BYTES_MAX: usize = 1_472;
 
 /// Bytes of a header without contributing sources and extensions.
 pub const HEADER_BYTES: usize = 12;
 const VERSION: u8 = 2;
-/// RFC 8285: extension elements whose header is one byte, and those whose header is two.
+/// The profiles of one-byte and two-byte header extensions (RFC 8285).
 const ONE_BYTE: u16 = 0xbede;
 const TWO_BYTES: u16 = 0x1000;
 
-/// Whether a datagram that begins as RTP does is RTCP (RFC 5761 section 4).
+/// Demultiplexes RTCP from RTP (RFC 5761 section 4).
 pub fn is_rtcp(packet: &[u8]) -> bool {
     matches!(packet.get(1), Some(192..=223))
 }
@@ -21,19 +21,19 @@ pub fn is_rtcp(packet: &[u8]) -> bool {
 /// A header whose lengths fit its packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Header {
-    /// The last packet of a picture.
+    /// The last packet of a video frame.
     pub marker: bool,
     pub payload_type: u8,
-    /// The low bits of the packet's number.
+    /// The low 16 bits of the sequence number.
     pub sequence: u16,
-    /// When it is to be shown, in the codec's clock.
+    /// Presentation time, at the codec's clock rate.
     pub timestamp: u32,
-    /// Whose packets are counted together.
+    /// The synchronization source.
     pub ssrc: u32,
     /// Bytes before the payload.
     pub len: usize,
     padded: bool,
-    /// The extension's kind, and where its elements begin.
+    /// The extension's profile, and the offset of its elements.
     extension: Option<(u16, usize)>,
 }
 
@@ -43,7 +43,7 @@ impl Header {
         Self { marker, payload_type, sequence, timestamp, ssrc, len: HEADER_BYTES, padded: false, extension: None }
     }
 
-    /// Reads the header; `None`: this is no RTP packet.
+    /// Parses the header. `None` if the packet is not RTP.
     pub fn parse(packet: &[u8]) -> Option<Self> {
         let (&[first, second, s0, s1, t0, t1, t2, t3, r0, r1, r2, r3], _) =
             packet.split_first_chunk::<HEADER_BYTES>()?;
@@ -108,13 +108,13 @@ impl Header {
         }
     }
 
-    /// The same header for a packet that ends with padding, or does not.
+    /// Sets the padding bit.
     #[must_use]
     pub const fn padded(self, padded: bool) -> Self {
         Self { padded, ..self }
     }
 
-    /// The header as it is sent: without sources and extensions.
+    /// Serializes the header, without CSRCs and extensions.
     pub const fn to_bytes(&self) -> [u8; HEADER_BYTES] {
         let [s0, s1] = self.sequence.to_be_bytes();
         let [t0, t1, t2, t3] = self.timestamp.to_be_bytes();
@@ -135,13 +135,13 @@ impl Header {
     }
 }
 
-/// Bytes of one Opus frame at most, and frames of one packet.
+/// Maximum bytes per Opus frame, and frames per packet.
 const OPUS_FRAME_MAX: usize = 1_275;
 const OPUS_FRAMES_MAX: usize = 48;
 /// A packet holds 120 ms at most.
 const OPUS_MILLIS_MAX: usize = 120;
 
-/// Whether an Opus packet keeps the rules of RFC 6716 section 3.4.
+/// Whether an Opus packet is well formed (RFC 6716 section 3.4).
 pub fn is_opus(packet: &[u8]) -> bool {
     let Some((&toc, rest)) = packet.split_first() else { return false };
     match toc & 3 {
@@ -153,7 +153,7 @@ pub fn is_opus(packet: &[u8]) -> bool {
     }
 }
 
-/// The length in front of a frame, and what follows it.
+/// Parses a frame's length prefix, and returns it with the remaining bytes.
 fn frame_length(bytes: &[u8]) -> Option<(usize, &[u8])> {
     let (&first, rest) = bytes.split_first()?;
     if first < 252 {
@@ -163,7 +163,7 @@ fn frame_length(bytes: &[u8]) -> Option<(usize, &[u8])> {
     Some((usize::from(second).checked_mul(4)?.checked_add(usize::from(first))?, rest))
 }
 
-/// Any number of frames, with their count in front.
+/// Validates a code 3 packet, which has a frame count.
 fn many(toc: u8, rest: &[u8]) -> Option<()> {
     let (&head, mut rest) = rest.split_first()?;
     let (varies, padded, count) = (head & 0x80 != 0, head & 0x40 != 0, usize::from(head & 63));
@@ -190,11 +190,11 @@ fn many(toc: u8, rest: &[u8]) -> Option<()> {
     (even && last <= OPUS_FRAME_MAX).then_some(())
 }
 
-/// How long the frames are that a packet's first byte announces, in quarters of a millisecond.
+/// The frame duration in a TOC byte, in units of 0.25 ms.
 const fn quarters(toc: u8) -> usize {
     let config = toc >> 3;
     match (config, config & 3) {
-        // Speech alone, speech with music above it, music.
+        // SILK, hybrid, CELT.
         (0..=11, 3) => 240,
         (0..=11, 2) => 160,
         (0..=11, 1) | (12..=15, 1 | 3) | (16.., 3) => 80,
@@ -210,7 +210,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn extensions_and_padding_are_taken_off() {
+    fn extensions_and_padding_are_stripped() {
         let mut packet = Header::new(96, true, 7, 9, 11).to_bytes().to_vec();
         packet[0] |= 0x30;
         packet.extend([0xbe, 0xde, 0, 2, 0x10, b'1', 0, 0x21, 0xab, 0xcd, 0, 0]);
@@ -260,7 +260,7 @@ mod payload_tests {
     use proptest::prelude::*;
 
     #[test]
-    fn opus_packets_keep_their_rules() {
+    fn opus_packets_are_validated() {
         let good: [&[u8]; 7] = [
             &[0x78],
             &[0x78, 1, 2, 3],

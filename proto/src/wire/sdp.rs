@@ -1,9 +1,10 @@
 //! WebRTC session descriptions of clients and media nodes (RFC 8866, 8829, 8840; RFC 9725; draft-ietf-wish-whep).
 //!
-//! The edge ends WebRTC: it checks a client's offer ([`Offer::inspect`]) and answers it ([`Offer::answer`]). A media node gets offers of the
-//! edge's own ([`NodeOffer`]); nothing that a client wrote.
+//! The edge terminates WebRTC: it checks a client's offer ([`Offer::inspect`]) and answers it ([`Offer::answer`]). A
+//! media node gets the edge's own offers ([`NodeOffer`]), never a client's SDP.
 //!
-//! `sdp-types` would parse and print as well, but has no limits on lines, sections or lengths, and the work is in rules, which it has none of.
+//! `sdp-types` would parse and print as well, but has no limits on lines, sections or lengths, and does no validation,
+//! which is most of the work.
 //!
 //! Every length is checked against a limit below before it is used, and no input makes this module panic.
 
@@ -21,25 +22,25 @@ pub use fragment::{Intent, TrickleFragment};
 pub use node::{NODE_AUDIO, NODE_VIDEO, NodeAnswer, NodeOffer};
 pub use offer::{Offer, Setup};
 
-/// Bytes of a description at most. Chromium's largest offers have about 12 KiB.
+/// Maximum size of a description. Chromium's largest offers have about 12 KiB.
 pub const BODY_BYTES_MAX: usize = 64 * 1024;
-/// Lines of a description at most.
+/// Maximum number of lines.
 pub const LINES_MAX: usize = 4096;
-/// Bytes of one line at most, without its end.
+/// Maximum line length, without the line ending.
 pub const LINE_BYTES_MAX: usize = 4096;
-/// `m=` sections at most.
+/// Maximum number of `m=` sections.
 pub const SECTIONS_MAX: usize = 16;
-/// Formats of one section at most: there are 128 payload types.
+/// Maximum number of formats per section. There are 128 payload types.
 pub const FORMATS_MAX: usize = 128;
-/// Layers of a publisher's pictures at most; with more the first is sent alone.
+/// Maximum number of simulcast layers. A publisher that offers more sends only the first.
 pub const LAYERS_MAX: usize = 8;
-/// Bytes of a `mid` at most. RFC 8843 advises three.
+/// Maximum length of a `mid`. RFC 8843 recommends three bytes.
 pub const MID_BYTES_MAX: usize = 32;
-/// Candidates in one section of an answer at most.
+/// Maximum number of candidates per section of an answer.
 pub const CANDIDATES_MAX: usize = 16;
-/// Bytes of an answer at most: `FFmpeg` 8 reads no more than 8 KiB with the closing zero.
+/// Maximum size of an answer. FFmpeg 8 reads at most 8 KiB, including the terminating NUL.
 pub const ANSWER_BYTES_MAX: usize = 8 * 1024 - 1;
-/// Bytes of a trickle fragment at most.
+/// Maximum size of a trickle fragment.
 pub const FRAGMENT_BYTES_MAX: usize = 16 * 1024;
 /// Bytes of an ICE ufrag (RFC 8839 section 5.4).
 pub const UFRAG_BYTES: std::ops::RangeInclusive<usize> = 4..=256;

@@ -26,7 +26,7 @@ pub const HEADER_BYTES: usize = 16;
 /// The lengths of a passphrase that libsrt takes.
 pub const PASSPHRASE_LEN: std::ops::RangeInclusive<usize> = 10..=79;
 
-/// Bytes of a shutdown or keep-alive as libsrt sends them: a header and an empty word, which older receivers want to see.
+/// Bytes of a shutdown or keep-alive as libsrt sends them: a header and an empty word, which older receivers require.
 const BARE_CONTROL_BYTES: usize = 20;
 const CONTROL_BIT: u16 = 0x8000;
 
@@ -35,20 +35,20 @@ pub fn is_valid_passphrase(text: &str) -> bool {
     PASSPHRASE_LEN.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
-/// What a control packet is.
+/// The type of a control packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ControlKind {
     Handshake,
-    /// Says that the sender is still there.
+    /// Keeps an idle connection open.
     KeepAlive,
     Ack,
     Nak,
     Congestion,
     Shutdown,
     AckAck,
-    /// Says that a message will not be sent again.
+    /// Announces that a message will not be retransmitted.
     DropRequest,
-    /// Tells an error of the peer.
+    /// Reports an error at the peer.
     PeerError,
     /// An extension: key material among others.
     User,
@@ -73,14 +73,14 @@ impl ControlKind {
     }
 }
 
-/// Why bytes are no SRT packet.
+/// Why an SRT packet is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum PacketError {
     #[error("an SRT packet has at least {HEADER_BYTES} bytes, this has {got}")]
     Short { got: usize },
 }
 
-/// What the header of a packet says.
+/// A parsed packet header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Packet {
     Control {
@@ -120,13 +120,13 @@ impl Packet {
         matches!(self, Self::Control { kind: ControlKind::Shutdown, .. })
     }
 
-    /// Whether it belongs to the opening of a connection.
+    /// Whether it is part of the handshake.
     pub const fn is_handshake(self) -> bool {
         matches!(self, Self::Control { kind: ControlKind::Handshake, .. })
     }
 }
 
-/// A shutdown for the socket `destination`. `timestamp` is in µs since the connection began; receivers do not look at it.
+/// A shutdown for the socket `destination`. `timestamp` is in µs since the connection began; receivers ignore it.
 pub fn shutdown(destination: u32, timestamp: u32) -> [u8; BARE_CONTROL_BYTES] {
     bare(5, destination, timestamp)
 }

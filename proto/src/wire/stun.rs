@@ -1,8 +1,9 @@
-//! STUN as ICE uses it (RFC 8489, RFC 8445): binding requests and their answers, short-term credentials, fingerprint.
+//! STUN as ICE uses it (RFC 8489, RFC 8445): binding requests and responses, short-term credentials, fingerprint.
 //!
-//! SRS reads no more of a request than its USERNAME and checks nothing (docs/srs.md), so whoever stands in front of it does. A message is
-//! looked at in place; nothing is copied or allocated. Only FINGERPRINT may follow MESSAGE-INTEGRITY: RFC 8489 section 14.5 has what nothing
-//! covers ignored, but SRS reads it. Every length is checked against what is there, and no input makes this module panic.
+//! SRS reads no more of a request than its USERNAME and checks nothing (docs/srs.md), so the edge must. A message is
+//! parsed in place; nothing is copied or allocated. Only FINGERPRINT may follow MESSAGE-INTEGRITY: RFC 8489 section
+//! 14.5 says to ignore unsigned attributes, but SRS reads them. Every length is checked against the input, and no input
+//! makes this module panic.
 
 mod message;
 
@@ -13,20 +14,20 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// Bytes of the header.
 pub const HEADER_BYTES: usize = 20;
-/// Bytes of a message at most: one that does not fit an unfragmented datagram is not ICE's.
+/// Maximum message size. ICE messages fit an unfragmented datagram.
 pub const MESSAGE_BYTES_MAX: usize = 1_500;
-/// Attributes of a message at most. Browsers send under ten.
+/// Maximum number of attributes. Browsers send fewer than ten.
 pub const ATTRIBUTES_MAX: usize = 32;
-/// Bytes of a USERNAME at most (RFC 8489 section 14.3).
+/// Maximum length of a USERNAME (RFC 8489 section 14.3).
 pub const USERNAME_BYTES_MAX: usize = 508;
 /// Bytes of a transaction id.
 pub const TRANSACTION_BYTES: usize = 12;
 /// The fixed number in every message's header.
 pub const MAGIC_COOKIE: [u8; 4] = [0x21, 0x12, 0xa4, 0x42];
-/// The one method there is in ICE.
+/// The only method that ICE uses.
 pub const BINDING: u16 = 1;
 
-/// Why bytes are no message that can be used.
+/// Why a STUN message is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StunError {
     /// Fewer bytes than a header, or more than [`MESSAGE_BYTES_MAX`].
@@ -55,12 +56,12 @@ pub enum StunError {
     /// MESSAGE-INTEGRITY was made with another password, or over other bytes.
     #[error("its signature is wrong")]
     Signature,
-    /// FINGERPRINT is there and wrong.
+    /// FINGERPRINT is present and wrong.
     #[error("its fingerprint is wrong")]
     Fingerprint,
 }
 
-/// Numbers of the attributes that matter in ICE.
+/// The attribute types that ICE uses.
 pub mod kind {
     /// `USERNAME`: receiver's ufrag, a colon, sender's ufrag.
     pub const USERNAME: u16 = 0x0006;
@@ -70,7 +71,7 @@ pub mod kind {
     pub const XOR_MAPPED_ADDRESS: u16 = 0x0020;
     /// `PRIORITY` of the peer-reflexive candidate.
     pub const PRIORITY: u16 = 0x0024;
-    /// `USE-CANDIDATE`: this pair is the one.
+    /// `USE-CANDIDATE`: nominates this pair.
     pub const USE_CANDIDATE: u16 = 0x0025;
     /// `FINGERPRINT`: CRC-32 of all before it.
     pub const FINGERPRINT: u16 = 0x8028;
@@ -88,7 +89,7 @@ const FAMILY_V6: u8 = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Attribute<'a> {
-    /// Its number, see [`kind`].
+    /// Its type; see [`kind`].
     pub kind: u16,
     /// Its value, without padding.
     pub value: &'a [u8],
@@ -162,7 +163,7 @@ fn mask(address: SocketAddr, transaction: &[u8; TRANSACTION_BYTES], out: &mut Ve
     }
 }
 
-/// The octets with the cookie and the transaction id laid over them; undoes itself.
+/// Masks the octets with the cookie and the transaction id. It is its own inverse.
 fn masked<const N: usize>(mut octets: [u8; N], transaction: &[u8; TRANSACTION_BYTES]) -> [u8; N] {
     for (octet, mask) in octets.iter_mut().zip(MAGIC_COOKIE.iter().chain(transaction)) {
         *octet ^= mask;
@@ -180,7 +181,7 @@ pub struct Writer<'b> {
 }
 
 impl<'b> Writer<'b> {
-    /// Begins a binding message; what `out` held is gone.
+    /// Clears `out` and starts a binding message.
     pub fn binding(class: Class, transaction: &Transaction, out: &'b mut Vec<u8>) -> Self {
         Self::new(class, BINDING, transaction, out)
     }
@@ -195,12 +196,12 @@ impl<'b> Writer<'b> {
         Self { out }
     }
 
-    /// Adds an attribute. One that would pass what a length can tell is left out.
+    /// Adds an attribute, unless it would overflow a length field.
     pub fn attribute(self, kind: u16, value: &[u8]) -> Self {
         self.with(kind, |out| out.extend_from_slice(value))
     }
 
-    /// Adds `XOR-MAPPED-ADDRESS`. An IPv4 address in IPv6's clothes is written as what it is.
+    /// Adds `XOR-MAPPED-ADDRESS`. An IPv4-mapped IPv6 address is written as IPv4.
     pub fn mapped(self, address: SocketAddr, transaction: &Transaction) -> Self {
         self.address(kind::XOR_MAPPED_ADDRESS, address, transaction)
     }
@@ -220,7 +221,7 @@ impl<'b> Writer<'b> {
 
     /// Adds the fingerprint, which ends the message.
     pub fn fingerprint(self) {
-        // Its length counts before it is there.
+        // The header's length must include the attribute before the CRC is computed.
         let whole = self.attribute(kind::FINGERPRINT, &[0; 4]);
         let Some(at) = whole.out.len().checked_sub(8) else { return };
         let right = fingerprint(whole.out.get(..at).unwrap_or_default()).to_be_bytes();
@@ -254,7 +255,7 @@ fn put(out: &mut [u8], at: usize, number: u16) {
     }
 }
 
-/// Writes the answer to a binding request that came from `mapped`: at most [`BINDING_SUCCESS_BYTES_MAX`] bytes.
+/// Writes the response to a binding request that came from `mapped`: at most [`BINDING_SUCCESS_BYTES_MAX`] bytes.
 pub fn binding_success(transaction: &Transaction, mapped: SocketAddr, key: &IntegrityKey, out: &mut Vec<u8>) {
     const { assert!(HMAC_BYTES == 20, "the size above counts a SHA-1") };
     Writer::binding(Class::Success, transaction, out).mapped(mapped, transaction).integrity(key).fingerprint();

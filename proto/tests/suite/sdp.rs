@@ -51,7 +51,7 @@ fn options(hosts: &[Host]) -> AnswerOptions<'_> {
     AnswerOptions { ufrag: "edge", password, fingerprint: FINGERPRINT, hosts, msid: "cam1", sources: [7, 8] }
 }
 
-/// The edge's answer to an offer that is taken.
+/// The edge's answer to a valid offer.
 fn answer(offer: &Offer) -> Answer {
     offer.answer(&options(&hosts())).expect("an offer that is taken is answered")
 }

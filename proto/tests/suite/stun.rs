@@ -1,4 +1,4 @@
-//! STUN against the vectors of RFC 5769, and what holds for any bytes.
+//! STUN against the vectors of RFC 5769, and with arbitrary input.
 
 use proptest::prelude::*;
 use proto::wire::stun::{
@@ -24,7 +24,7 @@ fn key() -> IntegrityKey {
 }
 
 #[test]
-fn a_request_is_read_and_its_signature_holds() {
+fn a_request_parses_and_verifies() {
     let bytes = vector("request.hex");
     assert!(is_stun(&bytes));
     let message = Message::parse(&bytes).unwrap();
@@ -41,7 +41,7 @@ fn a_request_is_read_and_its_signature_holds() {
 }
 
 #[test]
-fn answers_tell_an_address_of_either_family() {
+fn responses_carry_ipv4_and_ipv6_addresses() {
     for (name, address) in
         [("response-v4.hex", "192.0.2.1:32853"), ("response-v6.hex", "[2001:db8:1234:5678:11:2233:4455:6677]:32853")]
     {
@@ -54,7 +54,7 @@ fn answers_tell_an_address_of_either_family() {
 }
 
 #[test]
-fn every_single_bit_counts() {
+fn every_bit_flip_is_detected() {
     for name in ["request.hex", "response-v4.hex"] {
         let good = vector(name);
         // With another type, FINGERPRINT is an unknown attribute after the signature, which is ignored.
@@ -69,7 +69,7 @@ fn every_single_bit_counts() {
 }
 
 #[test]
-fn a_message_cut_anywhere_is_refused() {
+fn a_truncated_message_is_rejected() {
     let good = vector("request.hex");
     for len in 0..good.len() {
         assert!(Message::parse(&good[..len]).is_err(), "{len}");
@@ -156,7 +156,7 @@ proptest! {
     fn bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200), with_header: bool) {
         let mut bytes = bytes;
         if with_header && bytes.len() >= 20 {
-            // Past the first checks, so that attributes are what is random.
+            // Makes the header valid, so that the random bytes reach the attribute parser.
             bytes.truncate(bytes.len() / 4 * 4);
             let len = u16::try_from(bytes.len() - 20).unwrap().to_be_bytes();
             bytes[..8].copy_from_slice(&[0, 1, len[0], len[1], 0x21, 0x12, 0xa4, 0x42]);

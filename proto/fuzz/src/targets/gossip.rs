@@ -1,4 +1,4 @@
-//! Messages between control nodes: as they come, and sealed as the cluster would, or nothing would be read behind the seal.
+//! Gossip messages, both raw and with a valid MAC, without which the parser would not be reached.
 
 use super::any;
 use gossip::{Core, Keys, Now, Origin};
@@ -9,10 +9,10 @@ use proto::{
 
 /// The clock of the receiver; seeds were sent a moment before.
 const NOW: Now = Now { mono_ms: 1_010, unix_ms: 1_790_000_000_010 };
-/// Bytes of a seal.
+/// Length of the MAC.
 const SEAL_BYTES: usize = 16;
 
-/// A message is taken or refused; a node goes on either way.
+/// A node keeps running whether it accepts or rejects a message.
 pub(crate) fn run(data: &[u8]) {
     let keyring = Keyring { current: ClusterSecret::from_setting("fuzz"), previous: None };
     let me = Origin { control: ControlId::parse("c2").expect("a name"), incarnation: 1 };
@@ -23,7 +23,7 @@ pub(crate) fn run(data: &[u8]) {
     let seal = mac(&keyring.current.key(Purpose::Gossip), &[&sealed]);
     sealed.extend_from_slice(seal.get(..SEAL_BYTES).unwrap_or_default());
     if core.message(NOW, &sealed).is_ok() {
-        // Hearing it twice changes nothing.
+        // Receiving it twice changes nothing.
         let digest = core.digest();
         any(core.message(NOW, &sealed));
         assert_eq!(core.digest(), digest);

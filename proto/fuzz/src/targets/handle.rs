@@ -1,4 +1,4 @@
-//! Session handles: as they come, and as bytes under a seal that is right, or nothing would be read behind it.
+//! Session handles, both raw and correctly sealed, without which the parser would not be reached.
 
 use super::any;
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
@@ -16,7 +16,7 @@ static KEY: LazyLock<LessSafeKey> = LazyLock::new(|| {
     LessSafeKey::new(key)
 });
 
-/// What opens is sealed again to what opens again.
+/// A valid handle round-trips.
 pub(crate) fn run(data: &[u8]) {
     if let Ok(text) = std::str::from_utf8(data) {
         any(Handle::open(text, &KEYS));

@@ -92,7 +92,7 @@ pub(crate) fn segment(data: &[u8]) {
     }
 }
 
-/// Viewer values: as they come, and under a seal that is right.
+/// Viewer values, both raw and with a valid MAC.
 pub(crate) fn viewer(data: &[u8]) {
     if let Ok(text) = std::str::from_utf8(data) {
         any(Viewer::open(text, &KEYS, &STREAM));

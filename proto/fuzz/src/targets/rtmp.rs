@@ -1,4 +1,4 @@
-//! RTMP: the handshake, chunks, what media is, AMF0, and both ends of a session; PROXY headers in front.
+//! RTMP: the handshake, chunks, media classification, AMF0, both ends of a session, and PROXY headers.
 
 use super::any;
 use proto::{
@@ -18,7 +18,7 @@ use proto::{
 
 const NOISE: [u8; NOISE_LEN] = [7; NOISE_LEN];
 
-/// Either side's, in two pieces or one: what is used is the same.
+/// Either side's handshake consumes the same bytes, whether it arrives in one piece or two.
 pub(crate) fn handshake(data: &[u8]) {
     let mut out = Vec::new();
     any(proxy::read(data));
@@ -32,7 +32,7 @@ pub(crate) fn handshake(data: &[u8]) {
     }
 }
 
-/// Messages written again read the same, and each is media of a known kind or none.
+/// Messages round-trip, and each can be classified.
 pub(crate) fn chunk(data: &[u8]) {
     let Ok(messages) = messages(data) else { return };
     let mut written = Vec::new();
@@ -57,7 +57,7 @@ fn messages(data: &[u8]) -> Result<Vec<Message>, ()> {
     }
 }
 
-/// What reads is written to what reads the same, within the same limits. A number that is none equals nothing, so bytes are compared.
+/// Parsed values round-trip within the same limits. Bytes are compared because NaN does not equal itself.
 pub(crate) fn amf0(data: &[u8]) {
     if let Some(sent) = message::metadata(kind::DATA, data) {
         assert_eq!(message::metadata(kind::DATA, &sent).as_ref(), Some(&sent), "a node is sent what is read here");
@@ -72,7 +72,7 @@ pub(crate) fn amf0(data: &[u8]) {
     assert_eq!(written(&amf0::read_all(&once).expect("what is written is read")), once);
 }
 
-/// Whatever comes after a handshake, both ends go on or stop.
+/// Neither end panics on any input after the handshake.
 pub(crate) fn session(data: &[u8]) {
     let mut shaken = vec![VERSION];
     shaken.resize(1 + 2 * handshake::BLOCK_LEN, 0);

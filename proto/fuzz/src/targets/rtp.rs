@@ -1,4 +1,4 @@
-//! Media and reports as a client that is connected may send them.
+//! RTP and RTCP from a connected client.
 
 use super::any;
 use proto::wire::{
@@ -6,7 +6,7 @@ use proto::wire::{
     rtp::{self, Header},
 };
 
-/// What is read of a packet lies within it.
+/// Every parsed range lies within the packet.
 pub(crate) fn packet(data: &[u8]) {
     let Some(header) = Header::parse(data) else { return };
     assert!(header.len <= data.len());
@@ -22,7 +22,7 @@ pub(crate) fn packet(data: &[u8]) {
     }
 }
 
-/// Reports end, and so does all that they list.
+/// Iteration over reports and their contents terminates.
 pub(crate) fn reports(data: &[u8]) {
     let mut numbers = 0;
     for message in rtcp::messages(data) {

@@ -6,7 +6,7 @@ use proto::{
     wire::sdp::{ANSWER_BYTES_MAX, AnswerOptions, Host, NodeAnswer, Offer, Over, TrickleFragment},
 };
 
-/// An offer that is taken gets a bounded answer.
+/// An accepted offer gets an answer of bounded size.
 pub(crate) fn offer(data: &[u8]) {
     let hosts = [Host { at: ([203, 0, 113, 7], 8000).into(), over: Over::Udp }];
     let options = AnswerOptions {
@@ -30,14 +30,14 @@ pub(crate) fn offer(data: &[u8]) {
     }
 }
 
-/// A node's answer that is read has all that a connection needs.
+/// An accepted answer has everything that a connection needs.
 pub(crate) fn answer(data: &[u8]) {
     if let Ok(answer) = NodeAnswer::read(data) {
         assert!(!answer.ufrag.is_empty() && !answer.password.is_empty() && !answer.fingerprints.is_empty());
     }
 }
 
-/// A fragment is read, and what it means is asked.
+/// Parses and classifies a fragment.
 pub(crate) fn fragment(data: &[u8]) {
     if let Ok(fragment) = TrickleFragment::parse(data) {
         any((fragment.intent("abcd"), fragment.password().map(str::len), fragment.dropped()));

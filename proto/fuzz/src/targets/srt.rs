@@ -1,4 +1,4 @@
-//! SRT: packets, handshakes, stream ids, and a caller's machine between two sides that send anything.
+//! SRT: packets, handshakes, stream ids, and the session state machine with arbitrary input from both sides.
 
 use super::any;
 use proto::session::Role;
@@ -17,7 +17,7 @@ pub(crate) fn packet(data: &[u8]) {
     }
 }
 
-/// A handshake, and what is written from it.
+/// Parses a handshake, and builds packets from it.
 pub(crate) fn handshake(data: &[u8]) {
     let Ok(read) = Handshake::read(data) else { return };
     any((read.stream_id(), read.encrypted()));
@@ -36,7 +36,7 @@ pub(crate) fn stream_id(data: &[u8]) {
     assert_eq!((again.stream, again.role), (read.stream, read.role));
 }
 
-/// A whole session: a conclusion, then datagrams of both sides. The first byte of each says whose it is and how long it is.
+/// A whole session: a conclusion, then datagrams from both sides. Each starts with a byte for sender and length.
 pub(crate) fn session(data: &[u8]) {
     let (head, mut rest) = data.split_at(data.len().min(120));
     let Ok(mut session) = Session::new(Duration::ZERO, head, Role::Publish) else { return };

@@ -1,16 +1,16 @@
-//! Stream keys: as they come, and with the check that belongs to them.
+//! Stream keys, both raw and with a valid checksum.
 
 use data_encoding::BASE32_NOPAD;
 use proto::{StreamId, stream_key::StreamKey};
 
-/// What parses is what was made.
+/// A valid key round-trips.
 pub(crate) fn run(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
     if let Ok(key) = StreamKey::parse(text, b"check") {
         assert!(StreamKey::looks_like(text));
         assert_eq!(key.expose(), text);
     }
-    // The same stream under a right check.
+    // The same stream with a valid checksum.
     let named = text.split('_').nth(1).unwrap_or(text);
     if let Ok(stream) = StreamId::parse(named) {
         let mut random = [0; 16];

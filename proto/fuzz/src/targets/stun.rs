@@ -1,4 +1,4 @@
-//! STUN: messages as they come, and signed as the password's owner would.
+//! STUN messages, both raw and correctly signed.
 
 use super::any;
 use proto::wire::stun::{IntegrityKey, Message, is_stun};
@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 static KEY: LazyLock<IntegrityKey> = LazyLock::new(|| IntegrityKey::new("0123456789abcdefghijklmnopqrstuv"));
 
-/// What parses is STUN, names at most one pair, and nothing unsigned verifies.
+/// A parsed message is STUN and has at most one ufrag pair. An unsigned one never verifies.
 pub(crate) fn run(data: &[u8]) {
     let Ok(message) = Message::parse(data) else { return };
     assert!(is_stun(data));

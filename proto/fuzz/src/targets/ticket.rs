@@ -1,4 +1,4 @@
-//! Tickets: as they come, and as bytes under a seal that is right, or nothing would be read behind it.
+//! Tickets, both raw and with a valid MAC, without which the parser would not be reached.
 
 use super::any;
 use data_encoding::BASE64URL_NOPAD;
@@ -23,7 +23,7 @@ static PLACE: LazyLock<Place> = LazyLock::new(|| Place {
     stream: StreamId::parse("cam").expect("a name"),
 });
 
-/// What opens is sealed again to what opens again.
+/// A valid ticket round-trips.
 pub(crate) fn run(data: &[u8]) {
     let Place { keys, node, service, stream } = &*PLACE;
     let scope = Scope { node, service, stream };

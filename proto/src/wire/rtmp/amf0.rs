@@ -1,10 +1,10 @@
-//! AMF0: the values in RTMP's commands.
+//! AMF0, the encoding of RTMP's commands.
 //!
-//! Read into a tree of bounded depth and size, by a loop over an explicit stack so that no input can deepen ours. Text that is not UTF-8 is
-//! read with replacement characters: it can then equal no name of ours.
+//! Values are parsed into a tree of bounded depth and size. The parser uses an explicit stack, so no input can overflow
+//! the call stack. Invalid UTF-8 gets replacement characters, so it cannot match any name that we use.
 //!
-//! What is written reads the same here and at SRS, which takes a length of 32,768 or more for an empty text, and any value that begins with the
-//! bytes 0, 0, 9 for an object's end: both would have it read a text's content as values.
+//! Our output must parse the same here and in SRS. SRS treats a length of 32,768 or more as an empty string, and any
+//! value that starts with the bytes 0, 0, 9 as an object's end. Either would make it parse string content as values.
 //!
 //! Source: Adobe's AMF0 specification (2007-12-13); srs 5.0.216, `srs_protocol_amf0.cpp`.
 
@@ -12,9 +12,9 @@ use super::{Bytes, Short};
 
 /// Deepest nesting of objects and arrays.
 pub const DEPTH_MAX: usize = 16;
-/// Most values in one message, those inside of others counted.
+/// Maximum number of values per message, including nested ones.
 pub const VALUES_MAX: usize = 1024;
-/// Longest text or name, in bytes.
+/// Maximum length of a string or property name, in bytes.
 pub const TEXT_LEN_MAX: usize = 16 * 1024;
 
 const NUMBER: u8 = 0;
@@ -38,14 +38,14 @@ pub enum Value {
     /// True or false.
     Boolean(bool),
     Text(String),
-    /// Names and values in their order, of objects, typed objects and associative arrays.
+    /// The properties, in order, of an object, typed object or ECMA array.
     Object(Vec<(String, Value)>),
-    /// Values without names.
+    /// A strict array.
     Array(Vec<Value>),
     Null,
 }
 
-/// Why bytes are not AMF0, or not AMF0 that is taken.
+/// Invalid or unsupported AMF0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum AmfError {
     /// The bytes end inside a value.
@@ -60,7 +60,7 @@ pub enum AmfError {
     /// More than [`VALUES_MAX`] values.
     #[error("more than {VALUES_MAX} values")]
     Count,
-    /// A text longer than [`TEXT_LEN_MAX`].
+    /// A string longer than [`TEXT_LEN_MAX`].
     #[error("a text of {got} bytes, at most {TEXT_LEN_MAX} are taken")]
     TextLen { got: usize },
 }
@@ -82,12 +82,12 @@ impl Value {
         fields.iter().find(|(known, _)| known == name).map(|(_, value)| value)
     }
 
-    /// An object with these texts.
+    /// An object with these string properties.
     pub fn texts(fields: &[(&str, &str)]) -> Self {
         Self::Object(fields.iter().map(|(n, v)| ((*n).to_owned(), Self::Text((*v).to_owned()))).collect())
     }
 
-    /// Appends the value. Texts and names over [`TEXT_LEN_MAX`] are cut there: none that was read is longer.
+    /// Appends the value. Strings and names are truncated to [`TEXT_LEN_MAX`], which parsed ones never exceed.
     pub fn push(&self, out: &mut Vec<u8>) {
         match self {
             Self::Number(number) => push_number(*number, out),
@@ -111,7 +111,7 @@ impl Value {
     }
 }
 
-/// Appends a number. One next to 0 becomes 0: its bytes could be taken for an object's end.
+/// Appends a number. One very close to 0 becomes 0, because its bytes could be mistaken for an object's end.
 pub fn push_number(number: f64, out: &mut Vec<u8>) {
     out.push(NUMBER);
     out.extend_from_slice(&if number.is_subnormal() { 0.0 } else { number }.to_be_bytes());
@@ -133,12 +133,12 @@ pub fn read_all(input: &[u8]) -> Result<Vec<Value>, AmfError> {
     read_first(input, usize::MAX)
 }
 
-/// Reads the first values of a message, `count` at most, whatever comes behind them.
+/// Parses up to `count` values, and ignores the rest of the message.
 pub fn read_first(input: &[u8], count: usize) -> Result<Vec<Value>, AmfError> {
     Reader { bytes: Bytes::new(input), count: 0, open: Vec::new() }.run(count)
 }
 
-/// A container whose end has not come.
+/// A container that is still being parsed.
 enum Open {
     /// Fields so far, and the name of the one being read.
     Object(Vec<(String, Value)>, String),
@@ -152,7 +152,7 @@ struct Reader<'a> {
     open: Vec<Open>,
 }
 
-/// What came after a marker.
+/// The result of parsing one type marker.
 enum Step {
     Value(Value),
     Opened(Open),
@@ -163,7 +163,7 @@ impl Reader<'_> {
         let mut top = Vec::new();
         while !self.open.is_empty() || (self.bytes.left() > 0 && top.len() < count) {
             let Some(mut value) = self.next()? else { continue };
-            // A value may end the array it stands in, and that array the one around it.
+            // A value may complete its array, which may in turn complete its parent.
             loop {
                 match self.open.last_mut() {
                     None => {
@@ -254,7 +254,7 @@ impl Reader<'_> {
     }
 }
 
-/// Takes an object's end, if it is what comes next.
+/// Consumes an object end marker, if one is next.
 fn ended(bytes: &mut Bytes<'_>) -> Result<bool, Short> {
     let mut ahead = *bytes;
     let ends = ahead.u8()? == OBJECT_END;
@@ -264,7 +264,7 @@ fn ended(bytes: &mut Bytes<'_>) -> Result<bool, Short> {
     Ok(ends)
 }
 
-/// A text or name of `len` bytes, which replacement characters may make longer.
+/// A string or name of `len` bytes, which replacement characters may make longer.
 fn text(bytes: &mut Bytes<'_>, len: usize) -> Result<String, AmfError> {
     if len > TEXT_LEN_MAX {
         return Err(AmfError::TextLen { got: len });
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connect_of_an_encoder() {
+    fn parses_the_connect_command_of_ffmpeg() {
         // The start of ffmpeg's connect, as captured.
         let hex = "02 0007 636f6e6e656374 00 3ff0000000000000 03 0003 617070 02 0004 6c697665 0000 09";
         let bytes = data_encoding::HEXLOWER.decode(hex.replace(' ', "").as_bytes()).unwrap();
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_and_lengths_are_only_believed_when_bytes_follow() {
+    fn counts_and_lengths_are_checked_against_the_input() {
         assert_eq!(read_all(&[STRICT_ARRAY, 0xFF, 0xFF, 0xFF, 0xFF]), Err(AmfError::Short(Short)));
         let error = AmfError::TextLen { got: 0xFFFF_FFFF };
         assert_eq!(read_all(&[LONG_TEXT, 0xFF, 0xFF, 0xFF, 0xFF]), Err(error));
@@ -359,9 +359,9 @@ mod tests {
         assert_eq!(read_all(&[STRICT_ARRAY, 0, 0, 0, 0]), Ok(vec![Value::Array(vec![])]));
     }
 
-    /// What SRS would take for something else: it would go on to read a text's content as values.
+    /// SRS would misparse these, and then read string content as values.
     #[test]
-    fn nothing_is_written_that_srs_reads_otherwise() {
+    fn output_avoids_encodings_that_srs_misparses() {
         let end = f64::from_bits(0x0009_0203_0405_0607);
         assert_eq!(
             written(&[Value::Number(end)]),
@@ -377,7 +377,7 @@ mod tests {
     }
 
     #[test]
-    fn an_array_with_names_ends_at_its_marker() {
+    fn an_ecma_array_ends_at_its_marker() {
         let bytes = [ECMA_ARRAY, 0, 0, 0, 99, 0, 1, b'a', NULL, 0, 0, OBJECT_END, BOOLEAN, 1];
         let object = Value::Object(vec![("a".to_owned(), Value::Null)]);
         assert_eq!(read_all(&bytes), Ok(vec![object, Value::Boolean(true)]));

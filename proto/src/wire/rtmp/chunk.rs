@@ -1,10 +1,10 @@
-//! Chunks: how messages are cut up and interleaved, and how their headers leave out what the last one on the same chunk stream said.
+//! RTMP chunking: fragmentation, interleaving and header compression.
 //!
-//! [`Decoder`] knows the headers and leaves the payload where it is; [`Reader`] puts messages together; [`Encoder`] writes them with as short
-//! headers as it may. Timestamps are milliseconds and wrap at 2^32.
+//! [`Decoder`] parses headers without copying payloads, [`Reader`] reassembles messages, and [`Encoder`] writes them
+//! with the shortest possible headers. Timestamps are milliseconds and wrap at 2^32.
 //!
-//! Source: specification 5.3. Where it is silent, what SRS and ffmpeg do: a new message with header form 3 after form 0 counts its timestamp
-//! on by that of form 0, and whether a continuation repeats the extended timestamp is told by comparing it.
+//! Source: specification 5.3. Where it is silent, this follows SRS and ffmpeg: a type 3 header that starts a message
+//! after type 0 uses that timestamp as its delta, and a repeated extended timestamp is detected by comparing it.
 
 mod decode;
 
@@ -15,12 +15,12 @@ use super::{
     message::{self, kind},
 };
 
-/// From here on a timestamp or delta does not fit into 24 bits and follows in four bytes of its own.
+/// A timestamp or delta of at least this value needs the four-byte extended timestamp.
 pub const EXTENDED_FROM: u32 = 0x00FF_FFFF;
-/// Longest head of a chunk: basic header, message header, extended timestamp.
+/// Maximum chunk header length: basic header, message header and extended timestamp.
 pub const HEAD_LEN_MAX: usize = 3 + 11 + 4;
 
-/// A message's header, all of it.
+/// A complete message header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Header {
     /// The chunk stream, 2 to 65,599.
@@ -33,34 +33,34 @@ pub struct Header {
     pub stream: u32,
 }
 
-/// What is wrong with a chunk. None can be recovered from: the place of the next head is lost.
+/// A chunk error. All are fatal, because the position of the next header is lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkError {
     /// More than [`CHUNK_STREAMS_MAX`] chunk streams.
     #[error("more than {CHUNK_STREAMS_MAX} chunk streams")]
     Streams,
-    /// A shortened header where none was before.
+    /// A compressed header without a previous header.
     #[error("chunk stream {csid} begins with a shortened header")]
     Headless { csid: u32 },
-    /// A new header before the message was whole.
+    /// A new header before the message was complete.
     #[error("a message on chunk stream {csid} begins before the last one ended")]
     Interrupted { csid: u32 },
-    /// A message longer than is taken there: [`MESSAGE_LEN_MAX`] for media, less before it.
+    /// A message exceeds the limit: [`MESSAGE_LEN_MAX`] once media flows, less before.
     #[error("a message of {got} bytes, at most {limit} are taken")]
     MessageLen { got: u32, limit: u32 },
-    /// Messages begun and not ended announce more than that together: [`BEGUN_LEN_MAX`] for media, less before it.
+    /// Incomplete messages together exceed the limit: [`BEGUN_LEN_MAX`] once media flows, less before.
     #[error("unfinished messages announce over {limit} bytes")]
     Begun { limit: u32 },
     /// A chunk size outside [`CHUNK_SIZE_MIN`] to [`CHUNK_SIZE_MAX`].
     #[error("a chunk size of {0}, {CHUNK_SIZE_MIN} to {CHUNK_SIZE_MAX} are taken")]
     ChunkSize(u32),
-    /// Several messages in one, of which no encoder makes use.
+    /// A truncated aggregate message.
     #[error("an aggregate message is truncated")]
     Aggregate,
-    /// A command that does not read.
+    /// A malformed command.
     #[error("a command that cannot be read")]
     Command,
-    /// A protocol message that is too short for what it says.
+    /// A truncated protocol control message.
     #[error("a protocol message of {len} bytes")]
     Control { len: usize },
 }
@@ -70,7 +70,7 @@ pub fn check_chunk_size(size: u32) -> Result<u32, ChunkError> {
     if (CHUNK_SIZE_MIN..=CHUNK_SIZE_MAX).contains(&size) { Ok(size) } else { Err(ChunkError::ChunkSize(size)) }
 }
 
-/// Appends a head with all fields (form 0), or that of a continuation.
+/// Appends a full (type 0) header, or a continuation header.
 pub fn push_head(header: &Header, continuation: bool, out: &mut Vec<u8>) {
     let extended = header.timestamp >= EXTENDED_FROM;
     push_basic(if continuation { 3 } else { 0 }, header.csid, out);
@@ -85,7 +85,7 @@ pub fn push_head(header: &Header, continuation: bool, out: &mut Vec<u8>) {
     }
 }
 
-/// Appends a whole message that refers to nothing before it. `header.len` is that of `payload`.
+/// Appends a message with a full header. `header.len` must be the length of `payload`.
 pub fn push_message(header: &Header, payload: &[u8], chunk_size: u32, out: &mut Vec<u8>) {
     push_head(header, false, out);
     push_payload(header, header.timestamp, payload, chunk_size, out);
@@ -122,11 +122,11 @@ fn push_basic(form: u8, csid: u32, out: &mut Vec<u8>) {
 #[derive(Debug, Clone, Copy)]
 struct Lane {
     header: Header,
-    /// The timestamp's step, once one was written.
+    /// The last timestamp delta, if one was written.
     delta: Option<u32>,
 }
 
-/// Writes messages with the shortest headers that say the same.
+/// Writes messages with the shortest possible headers.
 #[derive(Debug, Clone)]
 pub struct Encoder {
     chunk_size: u32,
@@ -140,12 +140,12 @@ impl Default for Encoder {
 }
 
 impl Encoder {
-    /// What follows is cut into chunks of `size` bytes. Telling the peer is the caller's.
+    /// Sets the size of subsequent chunks. The caller must notify the peer.
     pub const fn set_chunk_size(&mut self, size: u32) {
         self.chunk_size = size;
     }
 
-    /// The present chunk size.
+    /// The current chunk size.
     pub const fn chunk_size(&self) -> u32 {
         self.chunk_size
     }
@@ -160,7 +160,7 @@ impl Encoder {
         };
         let last = std::mem::replace(&mut lane.header, header);
         let delta = header.timestamp.wrapping_sub(last.timestamp);
-        // Time that runs backwards needs the whole of it, and so does another message stream.
+        // A decreasing timestamp or a different message stream needs a full header.
         if header.stream != last.stream || delta > u32::MAX / 2 {
             lane.delta = None;
             return push_message(&header, payload, self.chunk_size, out);
@@ -193,11 +193,11 @@ pub struct Message {
     pub payload: Vec<u8>,
 }
 
-/// Memory that is set aside for a message before its bytes are there.
+/// Maximum preallocation for a message whose bytes have not arrived.
 const AHEAD_MAX: usize = 64 * 1024;
 
 impl Message {
-    /// Adds what has come of it; there is never more room than it needs in the end.
+    /// Appends received bytes. The capacity never exceeds the message's final length.
     fn add(&mut self, bytes: &[u8]) {
         let (has, whole) = (self.payload.len(), usize::try_from(self.header.len).unwrap_or(usize::MAX));
         if self.payload.capacity().saturating_sub(has) < bytes.len() {
@@ -208,8 +208,8 @@ impl Message {
     }
 }
 
-/// Puts messages together. Holds at most three messages' worth of the limit given to [`Reader::new`], and sets at most [`AHEAD_MAX`] aside for
-/// what is only announced.
+/// Reassembles messages. Buffers at most three times the limit given to [`Reader::new`], and preallocates at most
+/// [`AHEAD_MAX`] for an announced length.
 #[derive(Debug, Clone)]
 pub struct Reader {
     decoder: Decoder,
@@ -224,13 +224,13 @@ impl Reader {
         Self::of(Decoder::default(), message_len_max)
     }
 
-    /// A reader that goes on where a decoder stands, between two chunks.
+    /// Continues from a decoder's state, at a chunk boundary.
     pub fn of(mut decoder: Decoder, message_len_max: u32) -> Self {
         decoder.limit(message_len_max);
         Self { decoder, begun: Vec::new(), inside: None }
     }
 
-    /// The decoder, if no message is under way.
+    /// The decoder, unless a message is incomplete.
     pub fn into_decoder(self) -> Option<Decoder> {
         let between = self.inside.is_none() && self.begun.is_empty();
         between.then_some(self.decoder)

@@ -1,7 +1,8 @@
-//! The handshake: version, time and noise, each echoed. The simple form.
+//! The simple RTMP handshake: version, time and random bytes, each echoed.
 //!
-//! The digests of Flash 9 (the "complex" form) are not made: ffmpeg, OBS, librtmp, GStreamer, Larix and SRS all go on without them when the
-//! peer's version field is zero. A client that sends digests gets its bytes echoed like any other.
+//! The digests of Flash 9 (the "complex" form) are not computed: ffmpeg, OBS, librtmp, GStreamer, Larix and SRS all
+//! work without them when the peer's version field is zero. A client that sends digests gets its bytes echoed like any
+//! other.
 //!
 //! Source: specification 5.2; what encoders accept: srs, ffmpeg `rtmpproto.c`, read 2026-11-23.
 
@@ -11,7 +12,7 @@ use super::Bytes;
 pub const VERSION: u8 = 3;
 /// Bytes of C1, S1, C2 and S2.
 pub const BLOCK_LEN: usize = 1536;
-/// Bytes of noise in a block.
+/// Random bytes per block.
 pub const NOISE_LEN: usize = BLOCK_LEN - 8;
 /// Bytes of C0 and C1, and of S0 and S1.
 pub const HELLO_LEN: usize = BLOCK_LEN + 1;
@@ -28,19 +29,19 @@ pub enum HandshakeError {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Accept {
-    /// C0 and C1 are awaited.
+    /// Waiting for C0 and C1.
     #[default]
     Hello,
-    /// C2 is awaited.
+    /// Waiting for C2.
     Echo,
-    /// Both sides have said all.
+    /// The handshake is complete.
     Done,
 }
 
 impl Accept {
-    /// Takes what the client sent so far and answers into `out`; returns how many bytes of it were used. `noise` is drawn by the caller.
+    /// Processes the client's bytes, replies into `out`, and returns the bytes consumed. `noise` must be random.
     ///
-    /// What C2 holds is not looked at: clients that computed a digest echo something else, and nothing rests on it.
+    /// C2 is not validated: clients that computed a digest echo something else, and nothing depends on it.
     pub fn receive(
         &mut self,
         input: &[u8],
@@ -81,7 +82,7 @@ pub fn push_hello(noise: &[u8; NOISE_LEN], out: &mut Vec<u8>) {
     out.extend_from_slice(noise);
 }
 
-/// Takes the server's answer and writes C2; returns the bytes used, 0 while more are needed.
+/// Processes the server's reply and writes C2. Returns the bytes consumed, or 0 if more are needed.
 pub fn answer(input: &[u8], out: &mut Vec<u8>) -> Result<usize, HandshakeError> {
     check_version(input)?;
     let mut bytes = Bytes::new(input);
@@ -95,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_sides_come_through_in_any_pieces() {
+    fn handshake_completes_with_any_fragmentation() {
         let (mut to_server, mut to_client) = (Vec::new(), Vec::new());
         push_hello(&[7; NOISE_LEN], &mut to_server);
         let mut server = Accept::default();
@@ -114,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn all_at_once_is_taken_at_once() {
+    fn pipelined_handshake_is_consumed_in_one_call() {
         let mut all = vec![VERSION];
         all.resize(HELLO_LEN + BLOCK_LEN, 1);
         let (mut server, mut out) = (Accept::default(), Vec::new());
@@ -123,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn another_protocol_is_known_by_its_first_byte() {
+    fn another_protocol_is_detected_by_its_first_byte() {
         let mut out = Vec::new();
         for first in [b'G', 0x16, 6, 0] {
             let error = HandshakeError::Version { got: first };

@@ -1,10 +1,12 @@
-//! Which stream a client means, and what it shows for it: out of `tcUrl` and the stream name, as SRS reads them.
+//! Extracts the stream and credential from `tcUrl` and the stream name, as SRS reads them.
 //!
-//! SRS joins `tcUrl` and name to one URL, moves a query that stands before the last slash to the end, drops `/_definst_`, and takes the last
-//! segment as the stream and the rest as the application; with no name, the last segment of the application is it. So a credential may stand
-//! behind the stream's name (ffmpeg; the stream key of OBS) or behind the application (the server of OBS).
+//! SRS joins `tcUrl` and name to one URL, moves a query from before the last slash to the end, drops `/_definst_`, and
+//! takes the last segment as the stream and the rest as the application; with no name, the last segment of the
+//! application is the stream. So a credential may follow the stream's name (ffmpeg; the stream key of OBS) or the
+//! application (the server of OBS).
 //!
-//! Beyond that, a stream key alone names its stream, surrounding whitespace is ignored, and a URL-encoded name is decoded.
+//! Beyond that, a stream key alone names its stream, surrounding whitespace is ignored, and a URL-encoded name is
+//! decoded.
 //!
 //! Source: srs 5.0.216, `srs_protocol_utility.cpp:47-131`; read 2026-11-23.
 
@@ -13,9 +15,9 @@ use crate::{ids::StreamId, stream_key::StreamKey, wire::pasted};
 pub const APP: &str = "live";
 /// Longest `tcUrl` and name together, in bytes.
 pub const URL_LEN_MAX: usize = 8 * 1024;
-/// Query parameters under which a token or stream key may stand.
+/// Query parameters that may hold a token or stream key.
 pub const CREDENTIAL_PARAMS: [&str; 2] = ["token", "key"];
-/// The query parameter that ends a present publisher of the same owner, with the value `1` or `true`.
+/// The query parameter that replaces a current publisher of the same owner, with the value `1` or `true`.
 pub const TAKEOVER_PARAM: &str = "takeover";
 /// The query parameter that marks a backup encoder, with the value `1` or `true`.
 pub const BACKUP_PARAM: &str = "backup";
@@ -35,26 +37,26 @@ pub struct Identity {
 
 crate::debug_fields!(Identity { stream });
 
-/// Why no stream can be made of what a client sent. The texts are shown to whoever runs it.
+/// Why the client's URL identifies no stream. The messages are shown to its user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum IdentityError {
     #[error("the application is `live`: use rtmp://HOST/live and the stream's id")]
     App,
-    /// No stream, or a name that is none.
+    /// The stream name is missing or invalid.
     #[error("no such stream name: use the stream key to publish, or the stream's id to play")]
     Name,
-    /// More text than is read.
+    /// The URL is too long.
     #[error("the address has over {URL_LEN_MAX} bytes")]
     Long,
 }
 
 impl Identity {
-    /// Reads both texts as SRS does.
+    /// Parses the URL and stream name as SRS does.
     pub fn of(tc_url: &str, app: &str, name: &str) -> Result<Self, IdentityError> {
         if tc_url.len().saturating_add(app.len()).saturating_add(name.len()) > URL_LEN_MAX {
             return Err(IdentityError::Long);
         }
-        // A client that sends no tcUrl has an application all the same.
+        // A client that omits tcUrl still sends an application name.
         let base = if tc_url.is_empty() { format!("rtmp://host/{app}") } else { tc_url.to_owned() };
         let url = join(&clean(&base), &clean(name));
         let (path, query) = url.split_once(['?', '#']).unwrap_or((&url, ""));
@@ -92,7 +94,7 @@ impl Identity {
     }
 }
 
-/// One URL of both: a query before the last slash comes to its end.
+/// Joins both into one URL. A query before the last slash moves to the end.
 fn join(tc_url: &str, name: &str) -> String {
     let whole = format!("{}/{}", tc_url, name.strip_prefix('/').unwrap_or(name));
     let query = whole.find(['?', '#']);
@@ -132,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_credential_stands_behind_name_or_application() {
+    fn a_credential_may_follow_the_name_or_the_application() {
         assert_eq!(of("rtmp://h/live", "s?token=T&x=1"), found("s", Some("T")));
         assert_eq!(of("rtmp://h/live?token=T", "s"), found("s", Some("T")));
         assert_eq!(of("rtmp://h:1935/live?token=T", "s?token=K"), found("s", Some("K")), "the name's comes first");
@@ -171,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_key_alone_says_its_stream() {
+    fn a_stream_key_alone_identifies_its_stream() {
         let stream = StreamId::parse("cam_1-x").unwrap();
         let key = crate::stream_key::StreamKey::make(&stream, [7; 16], b"check");
         assert_eq!(of("rtmp://h/live", key.expose()), found("cam_1-x", Some(key.expose())));
@@ -202,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_are_no_stream_of_ours_have_their_own_errors() {
+    fn invalid_names_have_specific_errors() {
         assert_eq!(of("rtmp://h/other", "s"), Err(IdentityError::App));
         assert_eq!(of("rtmp://h/live", "a/b"), Err(IdentityError::App));
         assert_eq!(of("rtmp://h/", "s"), Err(IdentityError::App));

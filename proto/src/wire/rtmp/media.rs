@@ -6,17 +6,17 @@ use super::message::kind;
 
 const ENHANCED: u8 = 9;
 const AAC: u8 = 10;
-/// Codec ids: H.264, and HEVC as encoders wrote it before it had one.
+/// Codec ids: H.264, and the unofficial one that encoders used for HEVC before it was standardised.
 const AVC: u8 = 7;
 const HEVC: u8 = 12;
 
-/// What a decoder makes of an audio or video message.
+/// The role of an audio or video message in decoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Frame {
-    /// It cannot begin without this.
+    /// The decoder configuration, which must come first.
     SequenceHeader,
     Keyframe,
-    /// It needs what came before.
+    /// Depends on earlier messages.
     Other,
 }
 
@@ -27,7 +27,7 @@ impl Frame {
         let (first, low) = (byte(0), byte(0) & 0x0F);
         let header = match kind {
             kind::AUDIO => (first >> 4 == AAC && byte(1) == 0) || (first >> 4 == ENHANCED && low == 0),
-            // Enhanced: the low half is the packet type, 0 the sequence header.
+            // Enhanced RTMP: the low nibble is the packet type, and 0 is the sequence header.
             _ if first & 0x80 != 0 => low == 0,
             _ => matches!(low, AVC | HEVC) && byte(1) == 0,
         };
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frames_are_known_by_their_first_bytes() {
+    fn frames_are_classified_by_their_first_bytes() {
         for (payload, frame) in [
             (&[0x17, 0][..], Frame::SequenceHeader),
             (&[0x17, 1], Frame::Keyframe),

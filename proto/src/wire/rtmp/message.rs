@@ -1,4 +1,4 @@
-//! Messages: their types, the protocol's own, and commands.
+//! Message types, protocol control messages and commands.
 //!
 //! Source: specification 5.4, 6.2 and 7.
 
@@ -15,9 +15,9 @@ pub mod kind {
     pub const ACK: u8 = 3;
     /// Stream begin, buffer length, ping.
     pub const USER_CONTROL: u8 = 4;
-    /// How many bytes may come without an acknowledgement.
+    /// Window Acknowledgement Size.
     pub const WINDOW: u8 = 5;
-    /// The same, asked of the peer.
+    /// Set Peer Bandwidth.
     pub const BANDWIDTH: u8 = 6;
     pub const AUDIO: u8 = 8;
     pub const VIDEO: u8 = 9;
@@ -33,33 +33,32 @@ pub mod kind {
 }
 
 const METADATA: &str = "onMetaData";
-/// The chunk stream of the protocol's own messages.
+/// The chunk stream of protocol control messages.
 pub const CONTROL_CSID: u32 = 2;
 /// The chunk stream of commands about the connection.
 pub const COMMAND_CSID: u32 = 3;
-/// The chunk stream of notices about a stream.
+/// The chunk stream of stream status notifications.
 pub const STATUS_CSID: u32 = 5;
 /// Longest command, in bytes: a `connect` with everything has under 2 KiB, with a token 4.
 pub const COMMAND_LEN_MAX: u32 = 16 * 1024;
 /// Longest data message of a publisher, in bytes: `onMetaData` of encoders has under 2 KiB.
 pub const DATA_LEN_MAX: u32 = 64 * 1024;
-/// The window both sides are told; SRS's own.
+/// The acknowledgement window for both sides, as in SRS.
 pub const WINDOW: u32 = 2_500_000;
 
-/// A command or, with transaction 0, a notice.
+/// A command or, with transaction id 0, a notification.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Command {
-    /// Its name, `_result` and `_error` for answers.
+    /// Its name; `_result` or `_error` for a response.
     pub name: String,
-    /// The number that its answer carries.
+    /// The id that its response repeats.
     pub transaction: f64,
-    /// What follows; the command object or null comes first.
+    /// The arguments, starting with the command object or null.
     pub args: Vec<Value>,
 }
 
 impl Command {
-    /// Reads a command message's payload.
-    /// One without a name or number has an empty name, or number 0.
+    /// Parses a command's payload. A missing name is empty, and a missing transaction id is 0.
     pub fn read(kind: u8, payload: &[u8]) -> Result<Self, AmfError> {
         let payload = in_amf0(kind, payload);
         // SRS ignores what follows the arguments it needs: four values of `publish` and `play`, three of `connect`.
@@ -70,7 +69,7 @@ impl Command {
         Ok(Self { name, transaction, args: values.collect() })
     }
 
-    /// The argument at that place.
+    /// The argument at this index.
     pub fn arg(&self, at: usize) -> Option<&Value> {
         self.args.get(at)
     }
@@ -83,18 +82,18 @@ impl Command {
         out
     }
 
-    /// A command of ours.
+    /// An outgoing command.
     pub fn new(name: &str, transaction: f64, args: Vec<Value>) -> Self {
         Self { name: name.to_owned(), transaction, args }
     }
 
-    /// The notice of how a stream or connection is doing.
+    /// A status notification for a stream or connection.
     pub fn status(level: &str, code: &str, description: &str) -> Self {
         let info = Value::texts(&[("level", level), ("code", code), ("description", description)]);
         Self::new("onStatus", 0.0, vec![Value::Null, info])
     }
 
-    /// What a status says: level, code, description. Empty where it says nothing.
+    /// The level, code and description of a status. Missing ones are empty.
     pub fn status_info(&self) -> (&str, &str, &str) {
         let info = self.args.iter().find(|value| value.get("code").is_some());
         let field = |name| info.and_then(|info| info.get(name)).and_then(Value::text).unwrap_or_default();
@@ -110,7 +109,7 @@ fn leading(payload: &[u8], count: usize) -> Result<Vec<Value>, AmfError> {
     })
 }
 
-/// The AMF3 forms say with their first byte that AMF0 follows; librtmp leaves that byte out.
+/// AMF3 messages start with a byte that indicates AMF0. librtmp omits it.
 fn in_amf0(kind: u8, payload: &[u8]) -> &[u8] {
     match payload.split_first() {
         Some((0, rest)) if matches!(kind, kind::COMMAND_AMF3 | kind::DATA_AMF3) => rest,
@@ -118,9 +117,9 @@ fn in_amf0(kind: u8, payload: &[u8]) -> &[u8] {
     }
 }
 
-/// What a media node is sent of a publisher's data message: `onMetaData` with its object, written anew as [`kind::DATA`].
+/// Re-encodes a publisher's `onMetaData` and its object as [`kind::DATA`], for the media node.
 ///
-/// `None` for all other data, of which SRS makes nothing (ffmpeg sends time codes that are no AMF0), and for what does not read.
+/// `None` if it is malformed, and for all other data, which SRS ignores (ffmpeg sends time codes that are not AMF0).
 pub fn metadata(kind: u8, payload: &[u8]) -> Option<Vec<u8>> {
     let mut values = leading(in_amf0(kind, payload), 3).ok()?.into_iter();
     let first = values.next()?;
@@ -134,7 +133,7 @@ pub fn metadata(kind: u8, payload: &[u8]) -> Option<Vec<u8>> {
     })
 }
 
-/// A header for a message of ours, at time 0.
+/// A header for an outgoing message, with timestamp 0.
 pub fn header(csid: u32, kind: u8, stream: u32, payload: &[u8]) -> Header {
     Header { csid, timestamp: 0, len: u32::try_from(payload.len()).unwrap_or(u32::MAX), kind, stream }
 }
@@ -144,22 +143,22 @@ pub fn push(csid: u32, kind: u8, stream: u32, payload: &[u8], chunk_size: u32, o
     push_message(&header(csid, kind, stream, payload), payload, chunk_size, out);
 }
 
-/// Appends one of the protocol's own messages that carry one number.
+/// Appends a protocol control message that carries one number.
 pub fn push_number(kind: u8, number: u32, out: &mut Vec<u8>) {
     let [a, b, c, d] = number.to_be_bytes();
-    // Bandwidth has a last byte: 2, the limit may be changed.
+    // Set Peer Bandwidth ends with the limit type: 2 is dynamic.
     let payload: &[u8] = if kind == kind::BANDWIDTH { &[a, b, c, d, 2] } else { &[a, b, c, d] };
     push(CONTROL_CSID, kind, 0, payload, u32::MAX, out);
 }
 
-/// Appends the notice that a message stream begins.
+/// Appends a Stream Begin event.
 pub fn push_stream_begin(stream: u32, out: &mut Vec<u8>) {
     let mut payload = vec![0, 0];
     payload.extend_from_slice(&stream.to_be_bytes());
     push(CONTROL_CSID, kind::USER_CONTROL, 0, &payload, u32::MAX, out);
 }
 
-/// Appends how much a player buffers.
+/// Appends a player's buffer length.
 pub fn push_buffer_length(stream: u32, ms: u32, out: &mut Vec<u8>) {
     let mut payload = vec![0, 3];
     payload.extend_from_slice(&stream.to_be_bytes());
@@ -167,19 +166,19 @@ pub fn push_buffer_length(stream: u32, ms: u32, out: &mut Vec<u8>) {
     push(CONTROL_CSID, kind::USER_CONTROL, 0, &payload, u32::MAX, out);
 }
 
-/// Appends a question that the other side answers at once.
+/// Appends a ping request.
 pub fn push_ping(out: &mut Vec<u8>) {
     push(CONTROL_CSID, kind::USER_CONTROL, 0, &[0, 6, 0, 0, 0, 0], u32::MAX, out);
 }
 
-/// The answer to a ping, if that is what a user control message is.
+/// The response to a user control message, if that is a ping.
 pub fn pong(payload: &[u8]) -> Option<Message> {
     let [0, 6, a, b, c, d] = *payload else { return None };
     let payload = vec![0, 7, a, b, c, d];
     Some(Message { header: header(CONTROL_CSID, kind::USER_CONTROL, 0, &payload), payload })
 }
 
-/// The number in one of the protocol's own messages.
+/// The number in a protocol control message.
 pub fn number(payload: &[u8]) -> Result<u32, ChunkError> {
     Bytes::new(payload).u32().map_err(|_| ChunkError::Control { len: payload.len() })
 }
@@ -189,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_comes_through_in_both_forms() {
+    fn commands_parse_as_amf0_and_amf3() {
         let command = Command::new("publish", 6.0, vec![Value::Null, Value::Text("cam?token=T".into())]);
         let payload = command.payload();
         assert_eq!(Command::read(kind::COMMAND, &payload), Ok(command.clone()));
@@ -211,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn metadata_is_written_anew_in_one_form() {
+    fn metadata_is_normalized() {
         let values = |values: &[Value]| {
             let mut out = Vec::new();
             values.iter().for_each(|value| value.push(&mut out));
@@ -241,14 +240,14 @@ mod tests {
     }
 
     #[test]
-    fn a_status_says_what_it_says() {
+    fn status_fields_are_extracted() {
         let status = Command::status("error", "NetStream.Publish.Denied", "no");
         assert_eq!(status.status_info(), ("error", "NetStream.Publish.Denied", "no"));
         assert_eq!(Command::new("onBWDone", 0.0, vec![Value::Null]).status_info(), ("", "", ""));
     }
 
     #[test]
-    fn the_protocols_own_messages_are_as_captured() {
+    fn control_messages_match_a_capture() {
         let mut out = Vec::new();
         push_number(kind::WINDOW, WINDOW, &mut out);
         push_number(kind::BANDWIDTH, WINDOW, &mut out);

@@ -1,6 +1,7 @@
 //! Both ends of a connection until media flows: [`Server`] towards clients, [`Client`] towards a media node.
 //!
-//! Bytes in, bytes and one event out. Who may do what is not decided here: the server stops at a client's request and is given the decision.
+//! Bytes in, bytes and one event out. Authorisation is up to the caller: the server pauses at a client's request until
+//! it gets the decision.
 //!
 //! Source: what encoders, players and SRS send and await: docs/rtmp.md.
 
@@ -16,19 +17,19 @@ use super::{amf0::AmfError, chunk::ChunkError, handshake::HandshakeError, identi
 pub const STREAM: u32 = 1;
 /// Chunk size of what the edge sends until media flows; SRS's own.
 pub const CHUNK_SIZE: u32 = 60_000;
-/// Most messages before media flows.
+/// Maximum number of messages before media flows.
 pub const MESSAGES_MAX: u32 = 100;
 
-/// Why a connection cannot go on.
+/// A fatal connection error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SessionError {
     /// Not RTMP.
     #[error(transparent)]
     Handshake(#[from] HandshakeError),
-    /// Not chunks, or not chunks that are taken.
+    /// Invalid or unsupported chunks.
     #[error(transparent)]
     Chunk(#[from] ChunkError),
-    /// A command that does not read.
+    /// A malformed command.
     #[error(transparent)]
     Amf(#[from] AmfError),
     /// Something else before `connect`.
@@ -43,17 +44,17 @@ pub enum SessionError {
     /// The names in `releaseStream`, `FCPublish` and `publish` are of different streams.
     #[error("releaseStream and publish name different streams")]
     TwoNames,
-    /// No stream can be made of what was sent.
+    /// The request identifies no stream.
     #[error(transparent)]
     Identity(#[from] IdentityError),
     #[error("the response to createStream has no stream id")]
     StreamId,
 }
 
-/// Smallest window that is heeded, in bytes: a peer that asks for less would be sent more acknowledgements than media.
+/// Minimum acknowledgement window in bytes. With a smaller one, a peer would get more acknowledgements than media.
 const WINDOW_MIN: u32 = 16 * 1024;
 
-/// Counts what one peer sent, and says when to acknowledge.
+/// Counts the bytes received from a peer, and decides when to acknowledge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Acks {
     received: u64,
@@ -62,12 +63,13 @@ pub struct Acks {
 }
 
 impl Acks {
-    /// The peer wants an acknowledgement every so many bytes.
+    /// Sets the peer's acknowledgement window.
     pub fn window(&mut self, bytes: u32) {
         self.window = Some(bytes.max(WINDOW_MIN));
     }
 
-    /// Bytes came; the number to acknowledge, if it is time: at half the window, so that a peer that stops at its end never does.
+    /// Counts received bytes, and returns the sequence number if an acknowledgement is due. That is at half the window,
+    /// so that a peer that blocks on a full window never stalls.
     pub fn received(&mut self, bytes: usize) -> Option<u32> {
         self.received = self.received.saturating_add(u64::try_from(bytes).unwrap_or(u64::MAX));
         let due = self.received.saturating_sub(self.acknowledged) >= u64::from(self.window? / 2);

@@ -1,4 +1,4 @@
-//! The edge's answer to a client, and what was agreed on in it.
+//! The edge's SDP answer to a client, and the negotiated parameters.
 
 use super::{
     ANSWER_BYTES_MAX, CANDIDATES_MAX, LAYERS_MAX, attribute,
@@ -10,18 +10,18 @@ use crate::session::Role;
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
 
-/// Counts all packets of a connection, so that their sender learns how much the way carries.
+/// Transport-wide sequence numbers, for the sender's bandwidth estimation.
 const TRANSPORT_WIDE: &str = "http://www.ietf.org/id/draft-holmer-rmcat-transport-wide-cc-extensions-01";
 /// Names the layer of a packet (RFC 8852).
 const LAYER: &str = "urn:ietf:params:rtp-hdrext:sdes:rtp-stream-id";
-/// What a video packet needs besides to be told from others of its bundle; announced so that a client may send it.
+/// Also needed to demultiplex a video packet within its bundle. It is announced so that clients may send it.
 const SECTION: &str = "urn:ietf:params:rtp-hdrext:sdes:mid";
-/// Feedback that is given or taken.
+/// The supported RTCP feedback.
 const FEEDBACK: [&str; 3] = ["nack", "nack pli", "ccm fir"];
-/// The profile that everybody decodes, which SRS prefers too.
+/// Constrained Baseline, which every decoder supports and SRS prefers.
 const BASELINE: &str = "42e01f";
 
-/// What the edge says of itself.
+/// The edge's local parameters.
 #[derive(Clone, Copy)]
 pub struct AnswerOptions<'a> {
     pub ufrag: &'a str,
@@ -30,22 +30,22 @@ pub struct AnswerOptions<'a> {
     pub fingerprint: &'a str,
     /// Where the client sends its packets.
     pub hosts: &'a [Host],
-    /// The one media stream all sections belong to: a word; the stream's id does.
+    /// The media stream of all sections. It must be a single token, such as the stream id.
     pub msid: &'a str,
-    /// Whose packets a viewer will get: sound, pictures.
+    /// The audio and video SSRCs that a viewer receives.
     pub sources: [u32; 2],
 }
 
 crate::debug_fields!(AnswerOptions<'_> { hosts, msid });
 
-/// How one medium is sent.
+/// The negotiated format of one track.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Format {
     pub payload_type: u8,
-    /// The payload type of packets that are sent again (RFC 4588), if it has one. Browsers then probe their line with these, too.
+    /// The RTX payload type (RFC 4588), if any. Browsers also use it for bandwidth probes.
     #[serde(default)]
     pub retransmission: Option<u8>,
-    /// The extension that counts the connection's packets, if the client has it.
+    /// The extension id of transport-wide sequence numbers, if the client offered them.
     pub transport_wide: Option<u8>,
     /// The video is VP8 instead of H.264.
     #[serde(default)]
@@ -59,9 +59,9 @@ pub const fn rtx_source(video: u32) -> u32 {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
-    /// As the client gets it, CRLF lines.
+    /// The SDP, with CRLF line endings.
     pub text: String,
-    /// The edge opens the DTLS handshake.
+    /// The edge initiates the DTLS handshake.
     pub active: bool,
     pub audio: Option<Format>,
     pub video: Option<Format>,
@@ -70,7 +70,8 @@ pub struct Answer {
 impl Offer {
     /// Answers the offer.
     ///
-    /// Sections stand in the offer's order. All that this offer's role may use is taken; data channels and sections that are off are rejected.
+    /// Sections keep the offer's order. Those that its role may use are accepted. Data channels and disabled sections
+    /// are rejected.
     pub fn answer(&self, options: &AnswerOptions<'_>) -> Result<Answer, AnswerError> {
         if !attribute::is_printable(options.msid) {
             return Err(AnswerError::Msid);
@@ -80,7 +81,7 @@ impl Offer {
         let mut builder = Builder { offer: self, options, active, candidates, audio: None, video: None };
         let mut text = builder.write(usize::MAX);
         if text.len() > ANSWER_BYTES_MAX {
-            // In a bundle the first section's candidates are everyone's (RFC 8843 section 7.1.3).
+            // In a bundle, all sections share the first one's candidates (RFC 8843 section 7.1.3).
             text = builder.write(1);
         }
         let got = text.len();
@@ -213,7 +214,7 @@ impl Builder<'_> {
         Section { formats, block: Block { lines }, port: 9, ..offered.clone() }
     }
 
-    /// A rejected section. It has the transport's lines all the same: aiortc refuses an answer with a section that lacks them.
+    /// A rejected section. It still has the transport attributes, because aiortc rejects an answer without them.
     fn rejected(&self, offered: &Section) -> Section {
         let mut lines = self.shared(offered.mid(), "inactive");
         if offered.is_data() {
@@ -223,7 +224,7 @@ impl Builder<'_> {
     }
 }
 
-/// The payload type to use: of several H.264 the one that everybody decodes, in packets that may hold parts of a picture.
+/// Chooses the payload type. For H.264, it prefers Constrained Baseline in packetization mode 1.
 fn chosen(offered: &Section, role: Role) -> &str {
     let rank = |pt: &&str| {
         let mut all = offered.block.attributes("fmtp").filter_map(attribute::format_and_rest);
@@ -254,7 +255,7 @@ fn fmtp(offered: &Section, payload_type: &str, role: Role) -> Option<String> {
     Some(format!("a=fmtp:{payload_type} {}", list.join(";")))
 }
 
-/// The payload type in which packets of another are sent again.
+/// The RTX payload type associated with `payload_type`.
 fn retransmission(block: &Block, payload_type: &str) -> Option<u8> {
     let is_rtx = |format: &str| {
         let mut all = block.attributes("rtpmap").filter_map(attribute::format_and_rest);
@@ -266,7 +267,7 @@ fn retransmission(block: &Block, payload_type: &str) -> Option<u8> {
     rtx.parse().ok().filter(|rtx| *rtx < 128)
 }
 
-/// The number of a header extension that was offered, if it fits the short form.
+/// The id of an offered header extension, if it fits the one-byte format.
 fn extension(block: &Block, uri: &str) -> Option<u8> {
     let mut all = block.attributes("extmap").filter_map(|value| value.split_once(' '));
     let (number, _) = all.find(|(_, rest)| rest.split(' ').next() == Some(uri))?;
@@ -274,7 +275,7 @@ fn extension(block: &Block, uri: &str) -> Option<u8> {
     number.parse().ok().filter(|number| (1..=14).contains(number))
 }
 
-/// Takes all layers of a publisher's simulcast (RFC 8853): encoders give up where one of them is refused.
+/// Accepts all of a publisher's simulcast layers (RFC 8853), because encoders abort if one is rejected.
 fn layers(block: &Block, lines: &mut Vec<String>) {
     let sent = block.attributes("simulcast").find_map(|value| {
         let mut words = value.split_ascii_whitespace();
@@ -293,7 +294,7 @@ fn layers(block: &Block, lines: &mut Vec<String>) {
     lines.push(format!("a=simulcast:recv {}", names.join(";")));
 }
 
-/// An address where packets are taken.
+/// A host candidate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Host {
     pub at: SocketAddr,
@@ -303,15 +304,16 @@ pub struct Host {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Over {
     Udp,
-    /// On a connection that the client opens (RFC 6544).
+    /// Passive ICE-TCP (RFC 6544).
     Tcp,
 }
 
 impl Host {
     /// Its `a=candidate` line as the `index`th of a list.
     ///
-    /// The priority is RFC 8445's (section 5.1.2.1): type preference 126, or 90 on TCP as browsers have it, whose local preference begins with the
-    /// direction (RFC 6544 section 4.2); the rest of the local preference tells candidates apart.
+    /// The priority is RFC 8445's (section 5.1.2.1): type preference 126, or 90 on TCP as in browsers, whose local
+    /// preference begins with the direction (RFC 6544 section 4.2); the rest of the local preference makes each
+    /// priority unique.
     fn line(&self, index: u32) -> String {
         let (ip, port) = (self.at.ip(), self.at.port());
         let (kind, local, name, end) = match self.over {

@@ -9,7 +9,7 @@ pub(super) fn of(line: &str) -> Option<(&str, &str)> {
     Some(attribute.split_once(':').unwrap_or((attribute, "")))
 }
 
-/// RFC 8866 `token`, near enough: printable ASCII without separators.
+/// An approximation of RFC 8866's `token`: printable ASCII without separators.
 pub(super) fn is_token(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|b| b.is_ascii_graphic() && !br#""(),/:;<=>?@[\]"#.contains(&b))
 }
@@ -97,7 +97,7 @@ pub(super) struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
-    /// The socket address, if the address is one and not a name.
+    /// The socket address, unless the candidate has a host name.
     pub(super) fn socket(&self) -> Option<SocketAddr> {
         self.address.parse::<IpAddr>().ok().map(|ip| SocketAddr::new(ip, self.port))
     }
@@ -121,7 +121,7 @@ pub(super) mod numbers {
         value.split_ascii_whitespace().count()
     }
 
-    /// Two numbers that fit a signed 64-bit one.
+    /// Two numbers that each fit an `i64`.
     pub(in super::super) fn two(value: &str) -> bool {
         words(value) == 2
             && value.split_ascii_whitespace().all(|number| number.parse::<u64>().is_ok_and(|n| n >> 63 == 0))

@@ -1,11 +1,11 @@
 //! Why a description, an answer or a fragment is refused.
 
-/// What a refusal is to the client.
+/// The class of an error, as reported to the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Not a session description: 400.
     Malformed,
-    /// A session description that nobody here can serve: 422.
+    /// A valid session description that the edge cannot serve: 422.
     Unusable,
 }
 
@@ -30,7 +30,7 @@ pub enum SdpError {
     /// The first line is not `v=0`.
     #[error("the description does not begin with `v=0`")]
     Start,
-    /// Not `letter=value` with a letter that may stand there, or a value that its letter does not allow.
+    /// Not `letter=value`, a line type that is not allowed there, or an invalid value.
     #[error("line {line} is not a line of a session description")]
     Line { line: usize },
     /// More sections than [`super::SECTIONS_MAX`].
@@ -99,7 +99,7 @@ impl std::fmt::Display for Section {
 }
 
 impl SdpError {
-    /// What the refusal is to the client.
+    /// Classifies the error for the client.
     pub const fn kind(&self) -> Kind {
         let malformed = matches!(
             self,
@@ -125,7 +125,7 @@ impl SdpError {
     }
 }
 
-/// Why there is no answer: neither a client's fault, nor one that it could mend.
+/// Why no answer could be produced. The client neither caused it nor can fix it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum AnswerError {
     /// Not a session description.
@@ -140,13 +140,13 @@ pub enum AnswerError {
     /// No DTLS fingerprint.
     #[error("the node's answer has no fingerprint")]
     NoFingerprint,
-    /// The node would open the handshake.
+    /// The node wants to initiate the DTLS handshake.
     #[error("the node's answer has an a=setup that does not fit the offer")]
     Setup,
     /// No usable candidate, or more than [`super::CANDIDATES_MAX`].
     #[error("the answer would have no candidate, or too many")]
     Candidates,
-    /// Not a name for a media stream.
+    /// An invalid media stream id.
     #[error("the answer's media stream id is malformed")]
     Msid,
     /// More bytes than [`super::ANSWER_BYTES_MAX`].
@@ -154,7 +154,7 @@ pub enum AnswerError {
     TooLong { got: usize, limit: usize },
 }
 
-/// Why the body of a PATCH is no trickle fragment: 400.
+/// Why a PATCH body is not a valid trickle fragment: 400.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FragmentError {
     /// More bytes than [`super::FRAGMENT_BYTES_MAX`].
@@ -169,7 +169,7 @@ pub enum FragmentError {
     /// Neither credentials, candidates nor an end of candidates.
     #[error("the fragment has neither ICE credentials nor candidates")]
     Empty,
-    /// Credentials of no legal length or alphabet, or several different ones.
+    /// Credentials with an invalid length or character, or conflicting ones.
     #[error("the fragment's ICE credentials are malformed or contradict each other")]
     Credentials,
     /// A candidate that does not follow its grammar.

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 /// What a PATCH means for the session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Intent {
-    /// Candidates for the present ICE session.
+    /// Candidates for the current ICE session.
     Trickle,
     /// New credentials: an ICE restart.
     Restart,
@@ -101,12 +101,12 @@ impl TrickleFragment {
         self.dropped
     }
 
-    /// Whether it says that no candidate will follow.
+    /// Whether it signals the end of candidates.
     pub const fn is_end(&self) -> bool {
         self.ended
     }
 
-    /// What it means for a session whose client had `ufrag` in its offer. Without credentials it is trickle.
+    /// Classifies it, given the ufrag of the client's offer. A fragment without credentials is a trickle.
     pub fn intent(&self, ufrag: &str) -> Intent {
         match self.ufrag() {
             Some(named) if named != ufrag => Intent::Restart,

@@ -1,10 +1,10 @@
-//! What the edge and a media node say to each other: an offer of our own, and what we need of the answer.
+//! SDP between the edge and a media node: our offer, and the fields that we need from the answer.
 
 use super::{attribute, error::AnswerError, offer::Setup, text::Description};
 use crate::session::Role;
 use serde::{Deserialize, Serialize};
 
-/// Payload types of sound and pictures between edge and node; SRS answers with those of the offer.
+/// Payload types of audio and video between edge and node; SRS answers with those of the offer.
 pub const NODE_AUDIO: u8 = 111;
 /// See [`NODE_AUDIO`].
 pub const NODE_VIDEO: u8 = 96;
@@ -17,7 +17,7 @@ pub struct NodeOffer<'a> {
     pub password: &'a str,
     /// The fingerprint of its certificate, `sha-256 AB:CD:..`.
     pub fingerprint: &'a str,
-    /// Whose packets a publisher sends: sound, pictures; `None`: it has none.
+    /// A publisher's audio and video SSRCs; `None` for an absent track.
     pub sources: [Option<u32>; 2],
 }
 
@@ -71,8 +71,7 @@ pub struct NodeAnswer {
 crate::debug_fields!(NodeAnswer { fingerprints });
 
 impl NodeAnswer {
-    /// Reads an answer.
-    /// Where it cannot be used, the node's session is to be deleted.
+    /// Parses an answer. On error, the caller must delete the node's session.
     pub fn read(bytes: &[u8]) -> Result<Self, AnswerError> {
         let text = Description::parse(bytes)?;
         let mut live = text.sections.iter().filter(|part| !part.is_off());
@@ -88,7 +87,7 @@ impl NodeAnswer {
         if fingerprints.is_empty() || !fingerprints.iter().all(|value| attribute::is_fingerprint(value)) {
             return Err(AnswerError::NoFingerprint);
         }
-        // The edge opens the handshake, as SRS has it.
+        // SRS expects the edge to initiate the DTLS handshake.
         if Setup::of_offer(find("setup")) != Some(Setup::Passive) {
             return Err(AnswerError::Setup);
         }

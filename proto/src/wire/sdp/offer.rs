@@ -1,4 +1,4 @@
-//! A client's offer that keeps the rules.
+//! Parses and validates a client's offer.
 
 use super::{
     MID_BYTES_MAX, attribute,
@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// DTLS role that an offer asks for or an answer takes (RFC 4145 section 4).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Setup {
-    /// It will open the handshake.
+    /// It initiates the handshake.
     Active,
     /// It waits for the other side's handshake.
     Passive,
@@ -86,12 +86,12 @@ impl Offer {
         self.text.session.lines.iter().any(|line| line.starts_with("o=FFmpeg "))
     }
 
-    /// The DTLS role the client asks for. With [`Setup::Passive`] the edge opens the handshake.
+    /// The DTLS role the client asks for. With [`Setup::Passive`] the edge initiates the handshake.
     pub const fn setup(&self) -> Setup {
         self.setup
     }
 
-    /// The `mid` of each section, in order; `None` where a section that is off has none.
+    /// The `mid` of each section, in order; `None` for a disabled section without one.
     pub fn mids(&self) -> impl ExactSizeIterator<Item = Option<&str>> {
         self.text.sections.iter().map(|section| section.mid())
     }
@@ -111,25 +111,25 @@ impl Offer {
         self.fates.contains(&Fate::Data)
     }
 
-    /// The sections that go to SRS, with their place in the offer.
+    /// The sections that go to SRS, with their index in the offer.
     pub(super) fn media(&self) -> impl Iterator<Item = (usize, &super::text::Section)> {
         let all = self.text.sections.iter().zip(&self.fates).enumerate();
         all.filter(|(_, (_, fate))| **fate == Fate::Media).map(|(index, (section, _))| (index, section))
     }
 }
 
-/// What becomes of a section.
+/// How a section is handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fate {
     /// Audio or video: goes to SRS.
     Media,
-    /// A data channel, which SRS would close the connection for: kept from it, rejected in the answer.
+    /// A data channel. SRS would close the connection, so it is not forwarded, and the answer rejects it.
     Data,
-    /// Switched off by the client: kept from SRS, rejected in the answer.
+    /// Disabled by the client. It is not forwarded to SRS, and the answer rejects it.
     Off,
 }
 
-/// Decides what becomes of each section.
+/// Classifies each section.
 pub(super) fn fates(text: &Description) -> Result<Vec<Fate>, SdpError> {
     let fate = |(section, part): (usize, &Section)| match () {
         () if part.is_off() => Ok(Fate::Off),
@@ -158,7 +158,7 @@ pub(super) fn transport<'a>(text: &'a Description, part: &'a Section, name: &'a 
     text.inherited(part, name).or_else(tagged)
 }
 
-/// All fingerprints of the certificate that a section's transport is made with.
+/// All certificate fingerprints of a section's transport.
 pub(super) fn fingerprints<'a>(text: &'a Description, part: &'a Section) -> impl Iterator<Item = &'a str> {
     let tag = bundle(text).and_then(|mut mids| mids.next());
     let tagged = text.sections.iter().find(|section| section.mid() == tag).map(|section| &section.block);
@@ -171,7 +171,7 @@ pub(super) fn fingerprints<'a>(text: &'a Description, part: &'a Section) -> impl
         .flat_map(|block| block.attributes("fingerprint"))
 }
 
-/// Checks all that holds for one offer as a whole and for each media section.
+/// Validates the session part and each media section.
 pub(super) fn all(text: &Description, fates: &[Fate], role: Role) -> Result<(), SdpError> {
     session(&text.session)?;
     let media = || text.sections.iter().zip(fates).enumerate().filter(|(_, (_, fate))| **fate == Fate::Media);
@@ -227,7 +227,7 @@ fn grammar(section: usize, block: &Block) -> Result<(), SdpError> {
 }
 
 fn protocol(section: usize, part: &Section) -> Result<(), SdpError> {
-    // JSEP (RFC 8829 section 5.1.2) has an answerer take any of these for the same thing.
+    // JSEP (RFC 8829 section 5.1.2) requires an answerer to treat these as equivalent.
     const PROTOCOLS: [&str; 5] =
         ["UDP/TLS/RTP/SAVPF", "UDP/TLS/RTP/SAVP", "TCP/DTLS/RTP/SAVPF", "TCP/DTLS/RTP/SAVP", "RTP/SAVPF"];
     if PROTOCOLS.contains(&part.protocol.as_str()) { Ok(()) } else { Err(SdpError::Protocol { section }) }
@@ -254,7 +254,7 @@ fn direction(text: &Description, section: usize, part: &Section, role: Role) -> 
     }
 }
 
-/// Checks BUNDLE's companions: rtcp-mux, ICE, DTLS.
+/// Validates the transport attributes: rtcp-mux, ICE and DTLS.
 fn security(text: &Description, section: usize, part: &Section) -> Result<(), SdpError> {
     let find = |name| transport(text, part, name);
     if find("rtcp-mux").or_else(|| find("rtcp-mux-only")).is_none() {

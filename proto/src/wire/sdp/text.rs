@@ -11,7 +11,7 @@ use super::{
 const SESSION_LETTERS: &str = "vosiuepcbtrzka";
 const SECTION_LETTERS: &str = "icbka";
 
-/// Lines, without their ends.
+/// Lines, without line endings.
 #[derive(Clone, Default)]
 pub(super) struct Block {
     pub(super) lines: Vec<String>,
@@ -78,7 +78,7 @@ impl Section {
         self.media == "application"
     }
 
-    /// Whether the offerer switched the section off: port 0 without `bundle-only` (RFC 8843 section 6).
+    /// Whether the offerer disabled the section: port 0 without `bundle-only` (RFC 8843 section 6).
     pub(super) fn is_off(&self) -> bool {
         self.port == 0 && !self.block.has("bundle-only")
     }

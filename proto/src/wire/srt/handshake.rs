@@ -1,12 +1,12 @@
-//! Handshake packets: read, and written as a listener answers them or anew for a node.
+//! Parses handshake packets, writes a listener's responses, and rewrites handshakes for a node.
 //!
-//! Behind the header: `version 32 | encryption 16 | extension 16 | initial sequence 32 | MTU 32 | window 32 | type 32 | socket 32 | cookie 32 |
-//! peer address 128`, then in a conclusion extensions `{type 16, length 16 in words, data}`. All big-endian; the data of a stream id is a
-//! text whose 32-bit words are byte-reversed, padded with NUL.
+//! After the header: `version 32 | encryption 16 | extension 16 | initial sequence 32 | MTU 32 | window 32 | type 32 |
+//! socket 32 | cookie 32 | peer address 128`, then in a conclusion extensions `{type 16, length 16 in words, data}`.
+//! All big-endian; the data of a stream id is a string whose 32-bit words are byte-reversed, padded with NUL.
 
 use super::{HEADER_BYTES, Packet};
 
-/// Bytes of the fixed part behind the header.
+/// Length of the fixed part after the header.
 pub const CIF_BYTES: usize = 48;
 /// Bytes of a handshake without extensions.
 pub const HANDSHAKE_BYTES: usize = HEADER_BYTES + CIF_BYTES;
@@ -15,20 +15,20 @@ pub const HANDSHAKE_LEN_MAX: usize = 1472;
 /// Longest stream id, in bytes; SRT's own limit.
 pub const STREAM_ID_LEN_MAX: usize = 512;
 
-/// Extensions in one handshake at most; SRT has eight kinds.
+/// Maximum number of extensions per handshake. SRT defines eight types.
 const EXTENSIONS_MAX: usize = 16;
 const INDUCTION: u32 = 1;
 const REJECTED: u32 = 1000;
 const BLOCK_LEN: usize = 4;
 
-/// Which step a handshake is.
+/// The handshake type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// A caller's first packet, and its answer.
+    /// A caller's first packet, and its response.
     Induction,
-    /// A caller's second packet, and its answer.
+    /// A caller's second packet, and its response.
     Conclusion,
-    /// Somebody refuses: SRT's own reasons are below 1000, predefined and application ones from 1000.
+    /// A rejection. SRT's own reasons are below 1000, predefined and application ones from 1000.
     Rejection(u32),
     /// A step of a rendezvous, which no relay can take part in.
     Rendezvous,
@@ -46,7 +46,7 @@ impl Kind {
     }
 }
 
-/// Why bytes are no handshake that can be used.
+/// Why a handshake is invalid or unsupported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum HandshakeError {
     #[error("not a handshake")]
@@ -81,12 +81,12 @@ pub struct Handshake<'a> {
     pub kind: Kind,
     /// Socket id of the sender.
     pub socket: u32,
-    /// What the listener gave the caller to repeat.
+    /// The listener's cookie, which the caller echoes.
     pub cookie: u32,
 }
 
 impl<'a> Handshake<'a> {
-    /// Reads a handshake packet. Extensions are looked at by [`Handshake::extensions`].
+    /// Reads a handshake packet. Extensions are parsed by [`Handshake::extensions`].
     pub fn read(datagram: &'a [u8]) -> Result<Self, HandshakeError> {
         let packet = Packet::read(datagram).map_err(|_| HandshakeError::Short { got: datagram.len() })?;
         if !packet.is_handshake() {
@@ -165,14 +165,14 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// What an extension is.
+/// The type of an extension.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ExtensionKind {
     /// The caller's version, flags and latency.
     Request,
     Response,
     KeyRequest,
-    /// The listener's answer to it.
+    /// The listener's response to key material.
     KeyResponse,
     StreamId,
     Congestion,
@@ -206,7 +206,7 @@ pub struct Extension<'a> {
     whole: &'a [u8],
 }
 
-/// Iterates over extensions; ends after the first that is cut off.
+/// Iterates over extensions, and stops after a truncated one.
 #[derive(Debug, Clone)]
 pub struct Extensions<'a> {
     rest: &'a [u8],
@@ -252,7 +252,7 @@ fn text(data: &[u8]) -> Result<String, HandshakeError> {
 }
 
 const VERSION: u32 = 5;
-/// The extension field of an induction answer: "I speak version 5".
+/// The extension field of an induction response, which signals version 5.
 const MAGIC: u16 = 0x4a17;
 /// The extension field's bit for stream id and other settings.
 const HAS_CONFIG: u16 = 4;
@@ -283,7 +283,7 @@ const AT_EXTENSION: usize = 22;
 const AT_KIND: usize = 36;
 const AT_COOKIE: usize = 44;
 
-/// Answers a caller's induction: as long as the question, so nothing is gained by asking in another's name.
+/// Responds to an induction. The response is no longer than the request, so spoofing gives no amplification.
 pub fn induction_reply(request: &Handshake<'_>, cookie: u32) -> [u8; HANDSHAKE_BYTES] {
     Head::of(request)
         .put(AT_DESTINATION, &request.socket.to_be_bytes())
@@ -314,7 +314,7 @@ pub(super) fn delayed(handshake: &[u8], by: std::time::Duration) -> Vec<u8> {
     out
 }
 
-/// Writes a caller's conclusion anew for a node: with the node's cookie and our stream id, everything else as it came.
+/// Rewrites a caller's conclusion for a node, replacing only the cookie and the stream id.
 pub fn conclude(request: &Handshake<'_>, cookie: u32, stream_id: &str) -> Result<Vec<u8>, HandshakeError> {
     if stream_id.len() > STREAM_ID_LEN_MAX {
         return Err(HandshakeError::StreamIdLong { got: stream_id.len() });

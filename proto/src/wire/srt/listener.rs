@@ -1,16 +1,16 @@
-//! What a listener does before it knows a caller: nothing is kept, and nothing longer than the question is answered.
+//! Stateless handling of unknown callers. No response is longer than its request.
 //!
-//! The cookie is a MAC over the caller's address, port and socket id and the minute, under a key that all edges share: a caller whose induction one edge
-//! answered may conclude at another. Only who receives at the address it sends from can repeat it.
+//! The cookie is a MAC over the caller's address, port and socket id and the minute, under a key that all edges share:
+//! a caller whose induction one edge answered may conclude at another. A caller with a spoofed address cannot echo it.
 
 use super::handshake::{HANDSHAKE_BYTES, Handshake, Kind, induction_reply};
 use crate::secret::{Keyring, Purpose, SECRET_BYTES, mac};
 use std::net::{IpAddr, SocketAddr};
 
-/// How long one cookie is made, in seconds; it is honoured for as long again.
+/// How long the same cookie is issued. It is accepted for one more such period.
 pub const COOKIE_SECONDS: u64 = 60;
 
-/// The keys of the cookies that are made and honoured.
+/// The keys that create and verify cookies.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CookieKeys {
     current: [u8; SECRET_BYTES],
@@ -64,27 +64,27 @@ crate::labels! {
     /// Why a datagram of an unknown caller is dropped.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Unwanted {
-        /// Not an SRT packet, or a handshake that does not read.
+        /// Not an SRT packet, or a malformed handshake.
         Garbage = "garbage",
-        /// Media or control of a connection that is not there.
+        /// A data or control packet for an unknown connection.
         NoConnection = "no_connection",
         /// A rendezvous, a rejection or another step that callers do not send first.
         Step = "step",
-        /// A conclusion with a cookie that is not good.
+        /// A conclusion with an invalid cookie.
         Cookie = "cookie",
     }
 }
 
-/// What becomes of a datagram of an unknown caller.
+/// How to handle a datagram from an unknown caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict<'a> {
     Reply([u8; HANDSHAKE_BYTES]),
-    /// A caller that receives at its address asks for a stream.
+    /// A caller with a verified address requests a stream.
     Caller(Handshake<'a>),
     Drop(Unwanted),
 }
 
-/// Looks at a datagram of a caller that is not known.
+/// Classifies a datagram from an unknown caller.
 pub fn look<'a>(keys: &CookieKeys, caller: SocketAddr, now_unix: u64, datagram: &'a [u8]) -> Verdict<'a> {
     let handshake = match Handshake::read(datagram) {
         Ok(handshake) => handshake,
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cookie_is_good_for_its_caller_for_a_minute_or_two() {
+    fn a_cookie_is_valid_for_its_caller_for_one_to_two_minutes() {
         let (keys, caller) = (keys("a", None), at("192.0.2.1:4000"));
         let cookie = keys.make(caller, 7, 600);
         assert!(keys.honour(cookie, caller, 7, 600) && keys.honour(cookie, caller, 7, 719));
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rotation_ends_no_handshake() {
+    fn a_handshake_survives_secret_rotation() {
         let caller = at("[2001:db8::1]:4000");
         let cookie = keys("old", None).make(caller, 7, 600);
         assert!(keys("new", Some("old")).honour(cookie, caller, 7, 601));

@@ -10,23 +10,23 @@ pub const BAD_SECRET: u32 = 10;
 pub const UNSECURE: u32 = 11;
 /// The stream id cannot be read.
 pub const BAD_REQUEST: u32 = 1400;
-/// No token or stream key, or one that is not good.
+/// The token or stream key is missing or invalid.
 pub const UNAUTHORIZED: u32 = 1401;
-/// Too many at once.
+/// Too many requests.
 pub const OVERLOAD: u32 = 1402;
-/// A credential for something else.
+/// The credential does not permit this request.
 pub const FORBIDDEN: u32 = 1403;
 /// No such stream, or nobody publishes it.
 pub const NOT_FOUND: u32 = 1404;
 /// Neither `publish` nor `request`.
 pub const BAD_MODE: u32 = 1405;
-/// Somebody else publishes the stream.
+/// The stream already has a publisher.
 pub const CONFLICT: u32 = 1409;
-/// A bug of ours.
+/// An internal error.
 pub const INTERNAL: u32 = 1500;
-/// The media node did not do its part.
+/// The media node failed.
 pub const GATEWAY: u32 = 1502;
-/// Nobody can take the session now.
+/// The service is temporarily unavailable.
 pub const DOWN: u32 = 1503;
 /// No room for another caller.
 pub const NO_ROOM: u32 = 1507;

@@ -1,8 +1,9 @@
-//! One caller on its way through the relay, from its conclusion on.
+//! The relay's state machine for one caller, from its conclusion on.
 //!
-//! The machine leads the handshake with the node in the caller's name, then says of each datagram whether it passes. It never starts anew: a
-//! conclusion that comes again is sent on again, and one that comes again after a refusal hears the same refusal. The node's answer is held until
-//! the cluster knows the session ([`Input::Accept`]): a caller that was let in can be found by everybody. When the session is over it stays a moment and tells the caller so again on every sign of life, because a shutdown may be lost like any other datagram.
+//! It performs the handshake with the node on the caller's behalf, then decides which datagrams to forward. It never
+//! restarts: a repeated conclusion is forwarded again, or gets the same rejection. The node's response is held until
+//! the session is registered ([`Input::Accept`]), so the whole cluster can find an admitted caller. An ended session
+//! lingers and repeats its shutdown for every packet from the caller, because a shutdown can be lost like any datagram.
 
 use super::{
     Packet,
@@ -15,41 +16,41 @@ use std::time::Duration;
 /// Time since the process began.
 pub type Mono = Duration;
 
-/// How long a caller waits for admission and placement before it is forgotten; libsrt gives up after 3 s.
+/// Timeout for admission and placement. libsrt gives up after 3 s.
 pub const DECIDE_MAX: Duration = Duration::from_secs(6);
 /// How often a handshake towards a node is repeated.
 pub const RESEND: Duration = Duration::from_millis(200);
-/// How long a node has for the whole handshake: another one can still be tried before the caller gives up.
+/// Timeout for the handshake with a node. It leaves time to try another before the caller gives up.
 pub const NODE_ANSWERS_WITHIN: Duration = Duration::from_millis(1_200);
-/// How long either side may be silent: the default of SRS; both send keep-alives every second.
+/// Idle timeout for either side, as in SRS by default. Both send keep-alives every second.
 pub const IDLE_MAX: Duration = Duration::from_secs(10);
-/// The same of a publisher: SRS ends one itself after 5 s without media, and cannot tell whether it was lost.
+/// Idle timeout for a publisher. SRS drops one after 5 s without media, and cannot report whether it was lost.
 pub const PUBLISHER_IDLE_MAX: Duration = Duration::from_secs(4);
-/// How long a refusal or an end is repeated to a caller that goes on.
+/// How long a rejection or shutdown is repeated to a caller that keeps sending.
 pub const LINGER: Duration = Duration::from_secs(3);
 
-/// What happens to a caller.
+/// An input to the state machine.
 #[derive(Debug, Clone, Copy)]
 pub enum Input<'a> {
     Caller(&'a [u8]),
     /// The node sent a datagram.
     Node(&'a [u8]),
-    /// It is admitted and a socket towards a node is there: lead the handshake, with this stream id.
+    /// The caller is admitted and a socket to a node is open: start the handshake with this stream id.
     Dial(&'a str),
     /// It is refused, for a reason of [`super::reject`].
     Refuse(u32),
-    /// The session the node accepted is known: the caller may have the node's answer.
+    /// The session is registered, so the node's response can be released to the caller.
     Accept,
-    /// The node's machine says that nothing listens there.
+    /// The node's host reported its port as unreachable.
     NodeGone,
-    /// Its session is over by events: kicked, revoked, moved, or its node is lost.
+    /// The cluster ended the session: it was kicked, revoked or moved, or its node is lost.
     End,
-    /// The time of [`Session::next_at`] has come.
+    /// The deadline from [`Session::next_at`] has passed.
     Tick,
 }
 
 crate::labels! {
-    /// Why a session is over.
+    /// Why a session ended.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub enum Ended {
         CallerLeft = "caller_left",
@@ -65,22 +66,22 @@ crate::labels! {
     }
 }
 
-/// What is to be done.
+/// An action for the I/O layer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
     /// Pass the datagram of the input to the other side.
     Forward,
     ToCaller(Vec<u8>),
     ToNode(Vec<u8>),
-    /// The node accepted: its answer is held until [`Input::Accept`].
+    /// The node accepted: its response is held until [`Input::Accept`].
     Opened,
     /// The node refused: dial another, or refuse with the same reason.
     NodeRefused(u32),
-    /// The node did not answer: dial another, or refuse.
+    /// The node did not respond: dial another, or refuse.
     NodeSilent,
     /// Nothing listens at the node: dial another, or refuse.
     NodeGone,
-    /// The session is over. The socket towards the node is no longer needed once that has been sent the last datagram, if there is one.
+    /// The session ended. The node's socket can be closed after the final datagram, if any, is sent.
     Ended {
         why: Ended,
         to_node: Option<Vec<u8>>,
@@ -95,16 +96,16 @@ enum State {
     Inducing { stream_id: String, again_at: Mono, until: Mono },
     /// The conclusion went to the node.
     Concluding { conclusion: Vec<u8>, again_at: Mono, until: Mono },
-    /// Datagrams pass. The conclusion is kept until the caller is seen to have its answer, which is held until it may.
+    /// Forwarding. The node's response is held until acceptance, and the conclusion kept until the caller has it.
     Open { server: u32, conclusion: Option<Vec<u8>>, held: Option<Vec<u8>>, caller_at: Mono, node_at: Mono },
-    /// Every sign of life is answered with this.
+    /// Every packet from the caller gets this response.
     Over { answer: Vec<u8>, until: Mono },
 }
 
-/// The machine of one caller.
+/// The state machine of one caller.
 pub struct Session {
     socket: u32,
-    /// The caller's conclusion, as it came.
+    /// The caller's original conclusion.
     asked: Vec<u8>,
     asked_at: Mono,
     /// How long the caller may be silent.
@@ -115,7 +116,7 @@ pub struct Session {
 crate::debug_fields!(Session { socket });
 
 impl Session {
-    /// Begins with a caller's conclusion whose cookie was good.
+    /// Starts from a conclusion with a valid cookie.
     pub fn new(now: Mono, conclusion: &[u8], role: Role) -> Result<Self, HandshakeError> {
         let socket = Handshake::read(conclusion)?.socket;
         let until = now.saturating_add(DECIDE_MAX);
@@ -149,7 +150,7 @@ impl Session {
         }
     }
 
-    /// Takes one step. What is to be done is put behind what `out` holds.
+    /// Handles one input, and appends the resulting actions to `out`.
     pub fn handle(&mut self, now: Mono, input: Input<'_>, out: &mut Vec<Output>) {
         match input {
             Input::Caller(datagram) => self.caller(now, datagram, out),
@@ -179,7 +180,7 @@ impl Session {
                 } else if let Some(conclusion) = conclusion
                     && packet.is_handshake()
                 {
-                    // The node's answer was lost on the way; it gives it again.
+                    // The node's response was lost. This makes the node repeat it.
                     out.push(Output::ToNode(conclusion.clone()));
                 }
             }
@@ -241,7 +242,7 @@ impl Session {
         }
     }
 
-    /// The caller's induction as it would have been: the conclusion without extensions and cookie.
+    /// Reconstructs the caller's induction: the conclusion without extensions and cookie.
     fn induction(&self) -> Option<Vec<u8>> {
         let asked: &[u8; HANDSHAKE_BYTES] = self.asked.first_chunk()?;
         let mut out = asked.to_vec();
@@ -287,7 +288,7 @@ impl Session {
         }
     }
 
-    /// What tells the caller that it is over: a refusal, as long as it was not let in.
+    /// The packet that ends the caller's connection. Before acceptance, that is a rejection.
     fn farewell(&self) -> Vec<u8> {
         if let State::Open { held: Some(_), .. } = self.state {
             return self.rejection(super::reject::DOWN);
@@ -326,7 +327,7 @@ impl Session {
         self.state = State::Over { answer, until: now.saturating_add(LINGER) };
     }
 
-    /// The node was of no use: somebody has to decide anew.
+    /// The node failed, so the session waits for a new decision.
     fn undecided(&mut self, now: Mono, why: Output, out: &mut Vec<Output>) {
         self.state = State::Deciding { until: now.saturating_add(DECIDE_MAX) };
         out.push(why);

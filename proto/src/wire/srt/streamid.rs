@@ -1,8 +1,9 @@
-//! What a caller's stream id asks for, and the one that is written instead.
+//! Parses a caller's stream id, and writes the one that replaces it.
 //!
-//! Accepted: `#!::r=live/ID`, `#!::h=live/ID` (or `h=HOST/live/ID`), with `m=publish` or `m=request` and the credential under `token`, `key` or
-//! `secret`; the same behind a `?` in the resource; and plain `live/ID` or `ID` with an optional query of the same names. A stream key may
-//! replace `ID`, or be the user name `u` without a resource. Without a mode, a caller with a stream key publishes and any other plays, as at SRS. A value goes up to the next separator, so it
+//! Accepted: `#!::r=live/ID`, `#!::h=live/ID` (or `h=HOST/live/ID`), with `m=publish` or `m=request` and the credential
+//! under `token`, `key` or `secret`; the same after a `?` in the resource; and plain `live/ID` or `ID` with an optional
+//! query of the same names. A stream key may replace `ID`, or be the user name `u` without a resource. Without a mode,
+//! a caller with a stream key publishes and any other plays, as at SRS. A value goes up to the next separator, so it
 //! may hold `=`. Surrounding whitespace is ignored.
 
 use crate::{
@@ -14,18 +15,18 @@ use crate::{
 };
 use std::num::{NonZeroU8, NonZeroU16};
 
-/// The app under which all streams are.
+/// The application name of all streams.
 const APP: &str = "live";
 const STANDARD: &str = "#!::";
 
-/// A stream id's meaning.
+/// A parsed stream id.
 #[derive(Clone, PartialEq, Eq)]
 pub struct StreamRequest {
     pub stream: StreamId,
     pub role: Role,
     /// A token or stream key.
     pub credential: Option<String>,
-    /// `takeover=1`: end a present publisher of the same owner.
+    /// `takeover=1`: replace a current publisher of the same owner.
     pub takeover: bool,
     /// `backup=1`: wait on standby while another encoder is on air.
     pub backup: bool,
@@ -43,7 +44,7 @@ pub struct TrackSelection {
 
 crate::debug_fields!(StreamRequest { stream, role });
 
-/// Why a stream id cannot be served. None of them repeats a value.
+/// Why a stream id is rejected. No message echoes a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StreamIdError {
     #[error("the caller sent no stream id")]
@@ -57,10 +58,10 @@ pub enum StreamIdError {
     /// Not a stream's id.
     #[error("{0}")]
     Stream(#[from] IdError),
-    /// A mode that is neither.
+    /// An unsupported mode.
     #[error("the stream id's m must be publish or request")]
     Mode,
-    /// A type of transfer that is no stream.
+    /// An unsupported transfer type.
     #[error("the stream id's t must be stream")]
     Type,
     /// A part that is not `name=value`.
@@ -68,7 +69,7 @@ pub enum StreamIdError {
     Part,
     #[error("the stream id's `{0}` must be a number from 1")]
     Number(&'static str),
-    /// The same thing twice.
+    /// A duplicate parameter.
     #[error("the stream id says `{0}` twice")]
     Twice(&'static str),
 }
@@ -214,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn every_form_srs_takes_is_read() {
+    fn parses_every_format_that_srs_accepts() {
         use Role::{Play, Publish};
         ok("#!::r=live/cam,m=publish,token=T", Publish, Some("T"));
         ok("#!::r=cam,m=publish,key=T", Publish, Some("T"));

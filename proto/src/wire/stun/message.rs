@@ -1,4 +1,4 @@
-//! One message, looked at in place.
+//! Parses a STUN message without copying it.
 
 use super::{
     ATTRIBUTES_MAX, Attributes, BINDING, HEADER_BYTES, MAGIC_COOKIE, MESSAGE_BYTES_MAX, StunError, TRANSACTION_BYTES,
@@ -8,7 +8,7 @@ use crate::secret::same;
 use aws_lc_rs::hmac;
 use std::net::SocketAddr;
 
-/// Names one request and its answer.
+/// Matches a response to its request.
 pub type Transaction = [u8; TRANSACTION_BYTES];
 
 /// Whether a datagram is STUN rather than DTLS, RTP or RTCP (RFC 7983).
@@ -16,18 +16,18 @@ pub fn is_stun(datagram: &[u8]) -> bool {
     matches!(datagram.split_first(), Some((0..=3, _))) && datagram.get(4..8) == Some(&MAGIC_COOKIE)
 }
 
-/// What a message is.
+/// The message class.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Class {
     Request,
     Indication,
-    /// The answer: yes.
+    /// A success response.
     Success,
-    /// The answer: no.
+    /// An error response.
     Error,
 }
 
-/// A message whose header and attributes are whole.
+/// A message with a well-formed header and attributes.
 #[derive(Clone, Copy)]
 pub struct Message<'a> {
     bytes: &'a [u8],
@@ -73,7 +73,8 @@ impl<'a> Message<'a> {
         Ok(message)
     }
 
-    /// Notes the attributes that matter. Refuses what SRS would read in another way: it takes the last USERNAME, signed or not.
+    /// Records the relevant attributes. Rejects what SRS would parse differently: it uses the last USERNAME, even if
+    /// unsigned.
     fn read(&mut self, mut attributes: Attributes<'a>) -> Result<(), StunError> {
         for _ in 0..=ATTRIBUTES_MAX {
             let at = self.bytes.len().saturating_sub(attributes.left());
@@ -109,7 +110,7 @@ impl<'a> Message<'a> {
         self.class == Class::Indication && self.method == BINDING
     }
 
-    /// Whether it answers a binding request with yes.
+    /// Whether it is a binding success response.
     pub fn is_success(&self) -> bool {
         self.class == Class::Success && self.method == BINDING
     }
@@ -129,7 +130,7 @@ impl<'a> Message<'a> {
         std::str::from_utf8(name).ok()?.split_once(':')
     }
 
-    /// Whether the sender chose this pair (`USE-CANDIDATE`).
+    /// Whether the sender nominates this pair (`USE-CANDIDATE`).
     pub const fn nominates(&self) -> bool {
         self.nominates
     }
@@ -138,7 +139,7 @@ impl<'a> Message<'a> {
         super::unmask(self.mapped?, &self.transaction())
     }
 
-    /// Checks that it was signed with this password, and is as it was sent.
+    /// Verifies the message's integrity with this password.
     pub fn verify(&self, key: &IntegrityKey) -> Result<(), StunError> {
         self.check_fingerprint()?;
         let (at, signature) = self.signature.ok_or(StunError::NotSigned)?;
@@ -158,7 +159,7 @@ impl<'a> Message<'a> {
     }
 }
 
-/// The transaction id in a datagram that is STUN.
+/// The transaction id of a STUN datagram.
 fn transaction(bytes: &[u8]) -> Option<Transaction> {
     bytes.get(8..HEADER_BYTES)?.try_into().ok()
 }
@@ -187,10 +188,10 @@ pub(super) const fn kind_of(class: Class, method: u16) -> u16 {
 
 /// Bytes of a MESSAGE-INTEGRITY value: one SHA-1.
 pub(super) const HMAC_BYTES: usize = 20;
-/// Laid over the CRC, so that protocols with a CRC of their own are told apart (RFC 8489 section 14.7).
+/// The CRC's XOR mask, which distinguishes STUN from protocols with their own CRC (RFC 8489 section 14.7).
 const FINGERPRINT_MASK: u32 = 0x5354_554e;
 
-/// A password, ready to sign and to check with.
+/// The HMAC key derived from a password.
 #[derive(Clone)]
 pub struct IntegrityKey(hmac::Key);
 
@@ -209,7 +210,8 @@ impl IntegrityKey {
 
     /// The MESSAGE-INTEGRITY of a message whose bytes before that attribute are `covered`.
     ///
-    /// The header's length is taken as if the message ended with the attribute; `None` if `covered` is no message's beginning.
+    /// The header's length is taken as if the message ended with the attribute; `None` if `covered` is too short or too
+    /// long for a message.
     pub(super) fn sign(&self, covered: &[u8]) -> Option<[u8; HMAC_BYTES]> {
         let (&[k0, k1, _, _], rest) = covered.split_first_chunk::<4>()?;
         let with_it = covered.len().checked_add(4 + HMAC_BYTES)?.checked_sub(HEADER_BYTES)?;
@@ -280,7 +282,7 @@ mod integrity_tests {
     use super::*;
 
     #[test]
-    fn the_crc_is_the_common_one() {
+    fn crc_matches_the_standard_check_value() {
         assert_eq!(crc32(b"123456789"), 0xcbf4_3926);
     }
 }

@@ -1,4 +1,4 @@
-//! What the client is given.
+//! The edge's answers to clients.
 
 use super::{answer, edited, hosts, lines, options, parts, play, publish, vector};
 use proto::wire::sdp::{ANSWER_BYTES_MAX, AnswerError, Format, Host, Over};
@@ -133,7 +133,7 @@ fn w50_all_layers_of_a_simulcast_are_taken() {
 }
 
 #[test]
-fn feedback_is_agreed_on_where_it_was_offered() {
+fn offered_feedback_is_negotiated() {
     let offer = publish(&vector("chromium/pub.sdp")).unwrap();
     let taken = answer(&offer);
     let video = taken.video.clone().unwrap();
@@ -146,7 +146,7 @@ fn feedback_is_agreed_on_where_it_was_offered() {
 }
 
 #[test]
-fn a_publisher_sends_packets_again_in_a_format_of_their_own() {
+fn rtx_is_negotiated_with_a_publisher() {
     let taken = answer(&publish(&vector("chromium/pub.sdp")).unwrap());
     let video = taken.video.unwrap();
     let (format, again) = (video.payload_type, video.retransmission.unwrap());
@@ -174,7 +174,7 @@ fn a_publisher_sends_vp8_only_if_it_has_no_h264() {
 }
 
 #[test]
-fn of_several_h264_the_one_that_everybody_decodes_is_taken() {
+fn constrained_baseline_is_preferred() {
     let more = edited(
         "rules/pub.sdp",
         &[

@@ -35,7 +35,7 @@ fn answers_of_srs_are_read() {
 }
 
 #[test]
-fn answers_nobody_could_connect_with_are_refused() {
+fn unusable_answers_are_rejected() {
     let read = |edits: &[(&str, &str)]| NodeAnswer::read(&edited("srs/whep.answer.sdp", edits)).map(drop);
     assert_eq!(NodeAnswer::read(&vector("srs/whep-ice-params.answer.sdp")).map(drop), Ok(()), "SRS allows hyphens");
     assert_eq!(read(&[("ko7v2kie", "ko7v:kie")]), Err(AnswerError::Ice));

@@ -1,4 +1,4 @@
-//! Which offers are taken and which refused.
+//! Offer validation.
 
 use super::{edited, play, publish, vector};
 use proto::wire::sdp::{BODY_BYTES_MAX, LINE_BYTES_MAX, LINES_MAX, SECTIONS_MAX, SdpError, Setup};
@@ -9,7 +9,7 @@ fn refused(result: Result<proto::wire::sdp::Offer, SdpError>) -> (SdpError, u16)
 }
 
 #[test]
-fn w5_ordinary_offers_are_taken() {
+fn w5_ordinary_offers_are_accepted() {
     for name in ["rules/pub.sdp", "srs/whip.offer.sdp", "chromium/pub.sdp"] {
         let offer = publish(&vector(name)).unwrap_or_else(|e| panic!("{name}: {e}"));
         assert!(offer.has_audio() && offer.has_video() && !offer.has_data_channel(), "{name}");
@@ -21,7 +21,7 @@ fn w5_ordinary_offers_are_taken() {
 }
 
 #[test]
-fn w8_what_is_no_description_is_malformed() {
+fn w8_invalid_sdp_is_malformed() {
     assert_eq!(refused(publish(&vector("rules/empty.txt"))), (SdpError::Empty, 400));
     assert_eq!(refused(publish(&vector("rules/garbage.txt"))), (SdpError::Start, 400));
     assert_eq!(refused(publish(b"\r\n\r\n")), (SdpError::Empty, 400));
@@ -35,7 +35,7 @@ fn w8_what_is_no_description_is_malformed() {
 }
 
 #[test]
-fn p6_the_same_holds_for_players() {
+fn p6_invalid_sdp_from_a_player_is_malformed() {
     assert_eq!(refused(play(&vector("rules/empty.txt"))), (SdpError::Empty, 400));
     assert_eq!(refused(play(&vector("rules/garbage.txt"))), (SdpError::Start, 400));
 }
@@ -70,7 +70,7 @@ fn w10_directions_a_publisher_may_not_offer_are_refused() {
     assert_eq!(refusal("rules/pub-recvonly.sdp"), (error("recvonly"), 422));
     assert_eq!(refusal("rules/pub-inactive.sdp"), (error("inactive"), 422));
     assert!(publish(&vector("rules/pub-sendrecv.sdp")).is_ok());
-    // One section of two is enough to be wrong, and a session-level direction counts.
+    // One wrong section fails the offer, and a session-level direction applies too.
     let half = edited("rules/pub.sdp", &[("a=sendonly\r\na=msid:s0 track1", "a=recvonly\r\na=msid:s0 track1")]);
     assert!(matches!(refused(publish(&half)), (SdpError::Direction { section: 1, .. }, 422)));
     let session = edited("rules/pub.sdp", &[("a=sendonly\r\n", ""), ("a=extmap-allow-mixed", "a=inactive")]);
@@ -141,7 +141,7 @@ fn ice_and_dtls_are_required() {
 }
 
 #[test]
-fn ice_and_dtls_may_stand_in_the_session_part() {
+fn ice_and_dtls_attributes_may_be_at_session_level() {
     let moved = ["a=ice-ufrag:EsAw\r\n", "a=ice-pwd:P2uYro0UCOQ4zxjKXaWCBui1\r\n", "a=setup:actpass\r\n"];
     let mut text = String::from_utf8(vector("rules/pub.sdp")).unwrap();
     for line in moved {
@@ -196,7 +196,7 @@ fn media_is_required() {
 }
 
 #[test]
-fn w40_all_dtls_roles_are_taken() {
+fn w40_all_dtls_roles_are_accepted() {
     for (name, setup) in [
         ("rules/pub-active.sdp", Setup::Active),
         ("rules/pub-passive.sdp", Setup::Passive),

@@ -1,4 +1,4 @@
-//! What holds for any bytes.
+//! Properties that hold for arbitrary input.
 
 use super::{hosts, options, parts, play, publish, vector};
 use proptest::prelude::*;
@@ -18,7 +18,7 @@ const OFFERS: [&str; 8] = [
     "srs/whep.offer.sdp",
 ];
 
-/// Everything there is to do with one text.
+/// Runs every parser and operation on one input.
 fn drive(bytes: &[u8], role: Role) -> Result<(), TestCaseError> {
     drop(TrickleFragment::parse(bytes));
     drop(NodeAnswer::read(bytes));
@@ -37,7 +37,7 @@ fn drive(bytes: &[u8], role: Role) -> Result<(), TestCaseError> {
     Ok(())
 }
 
-/// Lines taken out, doubled, swapped and spoilt.
+/// Removes, duplicates, swaps and corrupts lines.
 fn damage(text: &str, edits: &[(prop::sample::Index, u8, prop::sample::Index)]) -> String {
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     for (at, what, other) in edits {
@@ -80,7 +80,7 @@ proptest! {
 }
 
 #[test]
-fn every_vector_that_is_taken_is_answered() {
+fn every_valid_vector_gets_an_answer() {
     let taken = OFFERS.iter().flat_map(|name| [publish(&vector(name)), play(&vector(name))]).flatten();
     let answers: Vec<_> = taken.map(|offer| offer.answer(&options(&hosts())).unwrap()).collect();
     assert!(answers.len() >= OFFERS.len());

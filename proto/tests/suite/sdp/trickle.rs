@@ -41,7 +41,7 @@ fn w31_odd_candidates_are_dropped_silently() {
 }
 
 #[test]
-fn w32_the_media_line_is_not_compared_and_credentials_stand_at_either_level() {
+fn w32_the_media_line_is_ignored_and_credentials_may_be_at_either_level() {
     for name in ["rules/trickle.frag", "rules/trickle-mline.frag"] {
         let fragment = read(name);
         assert_eq!(fragment.ufrag(), Some(KNOWN), "{name}");
@@ -63,7 +63,7 @@ fn w25_w34_other_credentials_mean_a_restart() {
 }
 
 #[test]
-fn an_empty_candidate_is_passed_over() {
+fn an_empty_candidate_is_skipped() {
     // Firefox ends gathering with an empty candidate, which MediaMTX's page writes as an attribute without a name.
     assert!(TrickleFragment::parse(b"a=ice-ufrag:EsAw\r\na=\r\n").is_ok());
 }

@@ -1,4 +1,4 @@
-//! Heads of chunks, with the state that their shortened forms rest on.
+//! Parses chunk headers, and keeps the state that compressed headers refer to.
 
 use super::{BEGUN_LEN_MAX, CHUNK_STREAMS_MAX, ChunkError, EXTENDED_FROM, Header, MESSAGE_LEN_MAX, check_chunk_size};
 use crate::wire::rtmp::{Bytes, CHUNK_SIZE_FIRST, Short};
@@ -7,11 +7,11 @@ use crate::wire::rtmp::{Bytes, CHUNK_SIZE_FIRST, Short};
 pub struct Head {
     /// The message it belongs to.
     pub header: Header,
-    /// The form it was written in, 0 (all fields) to 3 (none).
+    /// The header type, from 0 (all fields) to 3 (none).
     pub form: u8,
-    /// Bytes of the head itself.
+    /// Length of the chunk header.
     pub len: usize,
-    /// It ends with a timestamp of four bytes.
+    /// It has an extended timestamp.
     pub extended: bool,
     /// Bytes of payload that follow.
     pub payload: u32,
@@ -20,33 +20,33 @@ pub struct Head {
     pub last: bool,
 }
 
-/// A head that was read and not yet taken; see [`Decoder::peek`].
+/// A header that is parsed but not consumed yet; see [`Decoder::peek`].
 #[derive(Debug, Clone, Copy)]
 pub struct Parsed {
     pub head: Head,
     lane: Lane,
 }
 
-/// What one chunk stream's shortened headers refer to.
+/// The header state of one chunk stream.
 #[derive(Debug, Clone, Copy)]
 struct Lane {
     header: Header,
-    /// What a message without a timestamp adds to the last one's.
+    /// The timestamp delta for a message whose header has none.
     delta: u32,
     /// The last extended timestamp, if the last header had one.
     extended: Option<u32>,
-    /// Bytes of the present message that were announced by its chunks so far; 0 between messages.
+    /// Bytes of the current message that its chunks have covered so far; 0 between messages.
     begun: u32,
 }
 
-/// Reads heads. Holds no payload.
+/// Parses chunk headers. Buffers no payload.
 #[derive(Debug, Clone)]
 pub struct Decoder {
     chunk_size: u32,
     message_len_max: u32,
     begun_len_max: u32,
     lanes: Vec<Lane>,
-    /// Sum of the lengths of messages begun and not ended.
+    /// Total length of the incomplete messages.
     begun: u32,
 }
 
@@ -74,13 +74,13 @@ impl Decoder {
         self.begun_len_max = limit.saturating_mul(2);
     }
 
-    /// The peer's chunk size changes for what follows.
+    /// Sets the peer's chunk size for subsequent chunks.
     pub fn set_chunk_size(&mut self, size: u32) -> Result<(), ChunkError> {
         self.chunk_size = check_chunk_size(size)?;
         Ok(())
     }
 
-    /// The peer gives up the message it has begun on a chunk stream; whether there was one.
+    /// Aborts the incomplete message on a chunk stream. Returns whether there was one.
     pub fn abort(&mut self, csid: u32) -> bool {
         let Some(lane) = self.lanes.iter_mut().find(|lane| lane.header.csid == csid && lane.begun > 0) else {
             return false;
@@ -90,13 +90,13 @@ impl Decoder {
         true
     }
 
-    /// Whether a message is begun and not ended, on this chunk stream or on any.
+    /// Whether a message is incomplete on this chunk stream, or on any.
     pub fn inside(&self, csid: Option<u32>) -> bool {
         self.lanes.iter().any(|lane| lane.begun > 0 && csid.is_none_or(|csid| csid == lane.header.csid))
     }
 
-    /// Reads the head at the front of `input`; `None` while it is not all there. The decoder is as before until [`Decoder::take`].
-    /// The connection cannot go on after an error.
+    /// Parses the header at the start of `input`; `None` if it is incomplete. The decoder is unchanged until
+    /// [`Decoder::take`]. Errors are fatal to the connection.
     pub fn peek(&self, input: &[u8]) -> Result<Option<Parsed>, ChunkError> {
         let mut bytes = Bytes::new(input);
         let Ok((form, csid)) = basic(&mut bytes) else { return Ok(None) };
@@ -133,7 +133,7 @@ impl Decoder {
         Ok(Some(Parsed { head: Head { header: lane.header, form, len, extended, payload, first, last }, lane }))
     }
 
-    /// Takes a head that [`Decoder::peek`] has just returned.
+    /// Consumes the header that [`Decoder::peek`] has just returned.
     pub fn take(&mut self, parsed: &Parsed) {
         let head = &parsed.head;
         if head.first && !head.last {
@@ -147,7 +147,7 @@ impl Decoder {
         }
     }
 
-    /// A chunk stream that was not used before. librtmp begins one with form 1, when it answers a ping.
+    /// A new chunk stream. librtmp starts one with a type 1 header when it replies to a ping.
     fn fresh(&self, form: u8, csid: u32) -> Result<Lane, ChunkError> {
         if self.lanes.len() >= CHUNK_STREAMS_MAX {
             return Err(ChunkError::Streams);
@@ -160,7 +160,7 @@ impl Decoder {
     }
 }
 
-/// The basic header: form and chunk stream.
+/// The basic header: header type and chunk stream id.
 fn basic(bytes: &mut Bytes<'_>) -> Result<(u8, u32), Short> {
     let byte = bytes.u8()?;
     let csid = match byte & 0x3F {
@@ -171,7 +171,7 @@ fn basic(bytes: &mut Bytes<'_>) -> Result<(u8, u32), Short> {
     Ok((byte >> 6, csid))
 }
 
-/// Bytes of the fields of a form, without an extended timestamp.
+/// Length of a message header of this type, without an extended timestamp.
 const fn fields_len(form: u8) -> usize {
     match form {
         0 => 11,
@@ -181,7 +181,7 @@ const fn fields_len(form: u8) -> usize {
     }
 }
 
-/// The rest of the head, by its form.
+/// Parses the rest of the header.
 fn fields(bytes: &mut Bytes<'_>, form: u8, mut lane: Lane) -> Result<Lane, Short> {
     if form == 3 {
         return continued(bytes, lane);
@@ -201,7 +201,7 @@ fn fields(bytes: &mut Bytes<'_>, form: u8, mut lane: Lane) -> Result<Lane, Short
     Ok(lane)
 }
 
-/// Form 3: the next piece of a message, or a new one just like the last.
+/// Type 3: a continuation, or a new message with the same header as the last.
 fn continued(bytes: &mut Bytes<'_>, mut lane: Lane) -> Result<Lane, Short> {
     let first = lane.begun == 0;
     if let Some(extended) = lane.extended {

@@ -8,7 +8,7 @@ fn header(csid: u32, timestamp: u32, len: u32, kind: u8, stream: u32) -> Header 
     Header { csid, timestamp, len, kind, stream }
 }
 
-/// Messages as an encoder sends them: few chunk streams, time that mostly runs on.
+/// Typical encoder output: few chunk streams, and mostly increasing timestamps.
 pub(in crate::wire::rtmp) fn messages() -> impl Strategy<Value = Vec<Message>> {
     let stamp = prop_oneof![Just(0), 1_u32..50, 0x00FF_FFF0..0x0100_0010_u32, any::<u32>()];
     let one = (
@@ -71,7 +71,7 @@ proptest! {
 }
 
 #[test]
-fn heads_are_as_captured() {
+fn headers_match_a_capture() {
     // ffmpeg 5.1 to SRS: SetChunkSize 60000, then a video message of 309 bytes and the next one 40 ms on.
     let mut out = Vec::new();
     push_head(&header(2, 0, 4, kind::CHUNK_SIZE, 0), false, &mut out);
@@ -120,7 +120,7 @@ fn a_continuation_may_leave_out_the_extended_timestamp() {
 }
 
 #[test]
-fn a_new_message_of_form_three_counts_on() {
+fn a_new_type_3_message_advances_the_timestamp() {
     let mut bytes = vec![0x06, 0, 0, 100, 0, 0, 1, 9, 1, 0, 0, 0, 0xAA];
     bytes.extend_from_slice(&[0xC6, 0xBB, 0x86, 0, 0, 20, 0xCC, 0xC6, 0xDD]);
     let stamps: Vec<u32> = decoded(&bytes, 128, 3).unwrap().iter().map(|m| m.header.timestamp).collect();
@@ -128,7 +128,7 @@ fn a_new_message_of_form_three_counts_on() {
 }
 
 #[test]
-fn the_limits_hold() {
+fn limits_are_enforced() {
     let decode = |bytes: &[u8]| decoded(bytes, 128, 1000).map(|all| all.len());
     assert_eq!(
         decode(&[0x06, 0, 0, 0, 0xFF, 0xFF, 0xFF, 9, 1, 0, 0, 0]),
@@ -152,7 +152,7 @@ fn the_limits_hold() {
 }
 
 #[test]
-fn what_is_announced_and_not_sent_is_bounded() {
+fn incomplete_messages_are_bounded() {
     let mut bytes = Vec::new();
     for csid in 3..9 {
         push_head(&header(csid, 0, MESSAGE_LEN_MAX, kind::VIDEO, 1), false, &mut bytes);
@@ -167,7 +167,7 @@ fn what_is_announced_and_not_sent_is_bounded() {
 }
 
 #[test]
-fn an_aborted_message_is_gone() {
+fn an_aborted_message_is_discarded() {
     let mut bytes = Vec::new();
     push_head(&header(6, 0, 300, kind::VIDEO, 1), false, &mut bytes);
     bytes.extend_from_slice(&[0; 128]);

@@ -1,4 +1,4 @@
-//! Towards a media node: handshake, connect, and the stream's name with a ticket, until the node has accepted it.
+//! The client side, towards a media node: handshake, connect, then publish or play with a ticket.
 
 use super::{Acks, CHUNK_SIZE, Connect, MESSAGES_MAX, STREAM, SessionError};
 use crate::{
@@ -14,7 +14,7 @@ use crate::{
 
 /// The chunk stream of `publish` and `play`.
 const STREAM_CSID: u32 = 8;
-/// What a player buffers, in milliseconds, as far as the node is told.
+/// The player buffer length that is announced to the node.
 const BUFFER_MS: u32 = 3000;
 
 const CONNECT: f64 = 1.0;
@@ -23,39 +23,39 @@ const FC_PUBLISH: f64 = 3.0;
 const CREATE: f64 = 4.0;
 const BEGIN: f64 = 5.0;
 
-/// What to ask of a node.
+/// The request to send to a node.
 #[derive(Clone)]
 pub struct Plan {
     pub role: Role,
-    /// The stream's name with the ticket behind it: the same in every command.
+    /// The stream name followed by the ticket. Every command uses the same.
     pub name: String,
-    /// What the client said of itself, with an address that names no virtual host and holds no credential.
+    /// The client's `connect` properties, with a URL that has no virtual host or credential.
     pub connect: Connect,
 }
 
 crate::debug_fields!(Plan { role });
 
-/// What came of bytes.
+/// The result of processing input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClientProgress {
     More,
-    /// The node has accepted. For a player it may have said something of the stream already, which the client must hear first.
+    /// The node accepted. For a player, this may hold the stream's first message, which must be forwarded first.
     Accepted(Option<Message>),
-    /// The node said no, and how.
+    /// The node rejected the request.
     Refused {
         code: String,
         description: String,
     },
 }
 
-/// How far it is.
+/// The state of the connection setup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Hello,
     Connecting,
     Creating,
     Asked,
-    /// A node says so before it asks its hook: media tells that it was let in.
+    /// A node announces the start before it calls its hook, so only media proves admission.
     Started,
 }
 
@@ -72,7 +72,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// Begins: the first bytes go to `out`. `noise` is drawn by the caller.
+    /// Starts the handshake, writing to `out`. `noise` must be random.
     pub fn new(plan: Plan, noise: &[u8; NOISE_LEN], out: &mut Vec<u8>) -> Self {
         handshake::push_hello(noise, out);
         let reader = Reader::new(MESSAGE_LEN_MAX);
@@ -87,7 +87,7 @@ impl Client {
         }
     }
 
-    /// For playing from a server that is no media node. It may skip `NetStream.Play.Start`, and send commands that cannot be read.
+    /// For playing from a third-party server, which may skip `NetStream.Play.Start` and send malformed commands.
     #[must_use]
     pub fn tolerant(self) -> Self {
         Self { is_tolerant: true, ..self }
@@ -98,12 +98,13 @@ impl Client {
         self.stream
     }
 
-    /// Whether the node has said that a player's stream starts, which SRS says before it has asked its hook.
+    /// Whether the node has announced the start of playback. SRS does so before it calls its hook.
     pub fn started(&self) -> bool {
         self.stage == Stage::Started
     }
 
-    /// Takes bytes and appends answers to `out`; returns the bytes used. Stops before media, and behind acceptance or refusal.
+    /// Processes input, appends replies to `out`, and returns the bytes consumed. Stops before media, and after
+    /// acceptance or rejection.
     pub fn receive(&mut self, input: &[u8], out: &mut Vec<u8>) -> Result<(usize, ClientProgress), SessionError> {
         let mut used = 0_usize;
         if self.stage == Stage::Hello {
@@ -143,8 +144,8 @@ impl Client {
         }
     }
 
-    /// Gives the state of the node's chunks away for media, with the count for acknowledgements. The node was told no chunk size yet.
-    /// Fails while a message is under way.
+    /// Hands the chunk and acknowledgement state to the media phase. No chunk size has been sent to the node yet. Fails
+    /// if a message is incomplete.
     pub fn lend(self) -> Result<(Decoder, Acks), SessionError> {
         let decoder = self.reader.into_decoder().ok_or(SessionError::Early)?;
         Ok((decoder, self.acks))
@@ -224,7 +225,7 @@ impl Client {
         push(COMMAND_CSID, 0, &Command::new("connect", CONNECT, vec![object]), out);
     }
 
-    /// All at once: nothing in the first answers is waited for.
+    /// Pipelines the commands, because none depends on an earlier response.
     fn push_create(&self, out: &mut Vec<u8>) {
         message::push_number(kind::WINDOW, message::WINDOW, out);
         let name = || vec![Value::Null, Value::Text(self.plan.name.clone())];
@@ -239,7 +240,7 @@ impl Client {
         let name = Value::Text(self.plan.name.clone());
         let command = match self.plan.role {
             Role::Publish => Command::new("publish", BEGIN, vec![Value::Null, name, Value::Text("live".to_owned())]),
-            // -2: live, or else what was recorded.
+            // -2: the live stream, or else a recording.
             Role::Play => Command::new("play", BEGIN, vec![Value::Null, name, Value::Number(-2000.0)]),
         };
         // After `play`, SRS reads only one message every 350 ms.
@@ -249,7 +250,7 @@ impl Client {
         push(STREAM_CSID, self.stream, &command, out);
     }
 
-    /// What ends the stream at the node properly before the connection is closed.
+    /// Appends the commands that end the stream cleanly before the connection closes.
     pub fn push_end(role: Role, name: &str, out: &mut Vec<u8>) {
         Self::push_end_of(STREAM, role, name, out);
     }
@@ -275,7 +276,7 @@ fn is_media(header: &Header) -> bool {
     matches!(header.kind, kind::AUDIO | kind::VIDEO | kind::AGGREGATE)
 }
 
-/// Whether a data message is the stream's own: these two SRS sends of itself, before it has asked its hook.
+/// Whether a data message comes from the stream. SRS generates two of its own, before it calls its hook.
 fn of_the_stream(payload: &[u8]) -> bool {
     let name = amf0::read_all(payload).ok().and_then(|values| values.into_iter().next());
     !matches!(name.as_ref().and_then(Value::text), Some("|RtmpSampleAccess" | "onStatus") | None)

@@ -1,4 +1,4 @@
-//! Towards a client: from its first byte to its request to publish or play, and again after it has stopped publishing.
+//! The server side: from a client's first byte to its publish or play request, and again after it unpublishes.
 
 use super::{Acks, CHUNK_SIZE, MESSAGES_MAX, STREAM, SessionError};
 use crate::{
@@ -12,19 +12,19 @@ use crate::{
     },
 };
 
-/// Longest text of `connect` that is kept, in bytes. Longer ones are cut: they are for people.
+/// Longer `connect` strings are truncated to this many bytes. They are only informational.
 const TEXT_KEPT_MAX: usize = 1024;
 
-/// What a client said of itself in `connect`.
+/// The properties of a client's `connect` command.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Connect {
     pub app: String,
-    /// The address it was given, with whatever credential stands in it: never logged.
+    /// The server URL. It may contain a credential, so it is never logged.
     pub tc_url: String,
     pub flash_ver: String,
     /// The page it runs in.
     pub page_url: String,
-    /// The program in that page.
+    /// The URL of the page's SWF file.
     pub swf_url: String,
 }
 
@@ -33,9 +33,9 @@ crate::debug_fields!(Connect { flash_ver });
 /// The two ways to publish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// `releaseStream` and `FCPublish` first, as FMLE and all encoders of today.
+    /// `releaseStream` and `FCPublish` first, as in FMLE and all current encoders.
     Fmle,
-    /// `publish` alone, as a Flash page.
+    /// Only `publish`, as in Flash Player.
     Flash,
 }
 
@@ -48,7 +48,7 @@ pub struct Ask {
     pub form: Form,
 }
 
-/// What came of bytes.
+/// The result of processing input.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServerProgress {
     More,
@@ -56,10 +56,10 @@ pub enum ServerProgress {
     Ask(Box<Ask>),
 }
 
-/// What a message to the server means while media flows.
+/// The effect of a client's command while media flows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum After {
-    /// A player wants no more media, or more again.
+    /// A player pauses or resumes.
     Pause(bool),
     /// The client stops; it may begin another stream.
     Ended,
@@ -69,7 +69,7 @@ pub enum After {
 #[derive(Debug)]
 pub struct Server {
     handshake: Accept,
-    /// Gone once it was sent.
+    /// Dropped once sent.
     noise: Option<Box<[u8; NOISE_LEN]>>,
     reader: Reader,
     connect: Option<Connect>,
@@ -81,7 +81,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// A connection of which nothing has been read. `noise` is drawn by the caller.
+    /// A new connection. `noise` must be random.
     pub fn new(noise: Box<[u8; NOISE_LEN]>) -> Self {
         Self {
             handshake: Accept::default(),
@@ -100,13 +100,13 @@ impl Server {
         self.handshake == Accept::Done
     }
 
-    /// What the client said of itself.
+    /// The client's `connect` properties.
     pub fn connect(&self) -> Connect {
         self.connect.clone().unwrap_or_default()
     }
 
-    /// Takes bytes, appends answers to `out`, and stops behind a request; returns the bytes used.
-    /// After an error [`Server::refuse`] tells the client why, if it can hear.
+    /// Processes input up to the end of a request, appends replies to `out`, and returns the bytes consumed. After an
+    /// error, [`Server::refuse`] sends the reason if the client can receive it.
     pub fn receive(&mut self, input: &[u8], out: &mut Vec<u8>) -> Result<(usize, ServerProgress), SessionError> {
         let mut used = 0_usize;
         while self.handshake != Accept::Done {
@@ -187,7 +187,7 @@ impl Server {
         Ok(None)
     }
 
-    /// Every name of one publisher must be of the same stream: SRS heeds the first, the encoder means the last.
+    /// All of a publisher's commands must name the same stream: SRS uses the first name, the encoder means the last.
     fn same(&mut self, name: &str) -> Result<(), SessionError> {
         let first = self.name.get_or_insert_with(|| name.to_owned());
         let bare = |name: &str| name.split('?').next().unwrap_or_default().trim_start_matches('/').to_owned();
@@ -223,19 +223,19 @@ impl Server {
         }
     }
 
-    /// Tells the client why not, in words it can show. The connection is then closed by the caller, after these bytes are on their way.
+    /// Rejects the request with a readable reason. The caller closes the connection after sending these bytes.
     pub fn refuse(&self, code: &str, description: &str, out: &mut Vec<u8>) {
         self.push(status("error", code, description), out);
     }
 
-    /// Gives the state of the client's chunks away for media, with the count for acknowledgements. Fails where the client has begun a
-    /// message before it was told that it may.
+    /// Hands the chunk and acknowledgement state to the media phase. Fails if the client started a message before it
+    /// was accepted.
     pub fn lend(&mut self) -> Result<(Decoder, Acks), SessionError> {
         let reader = std::mem::replace(&mut self.reader, Reader::new(COMMAND_LEN_MAX));
         Ok((reader.into_decoder().ok_or(SessionError::Early)?, self.acks))
     }
 
-    /// Takes it back: the client may go on with another stream.
+    /// Restores that state, so that the client can start another stream.
     pub fn take_back(&mut self, (decoder, acks): (Decoder, Acks)) {
         self.reader = Reader::of(decoder, COMMAND_LEN_MAX);
         self.acks = acks;
@@ -249,7 +249,7 @@ impl Server {
         message::push_number(kind::CHUNK_SIZE, CHUNK_SIZE, out);
         let number = |name: &str, number| (name.to_owned(), Value::Number(number));
         let text = |name: &str, text: &str| (name.to_owned(), Value::Text(text.to_owned()));
-        // Encoders look for a version of a server that they know.
+        // Encoders expect a server version that they recognise.
         let server = vec![text("fmsVer", "FMS/3,5,3,888"), number("capabilities", 127.0), number("mode", 1.0)];
         let info = vec![
             text("level", "status"),
@@ -279,7 +279,7 @@ impl Server {
     }
 }
 
-/// What a command that came while media flows means; what is to be answered goes to `answers`.
+/// Interprets a command received while media flows. Replies are appended to `answers`.
 pub fn during(message: &Message, role: Role, answers: &mut Vec<Message>) -> Result<After, SessionError> {
     let call = Command::read(message.header.kind, &message.payload)?;
     match (call.name.as_str(), role) {
@@ -301,7 +301,7 @@ pub fn during(message: &Message, role: Role, answers: &mut Vec<Message>) -> Resu
     Ok(After::Answered)
 }
 
-/// What tells a client that its stream is over, though it did not stop itself.
+/// The status message for a client whose stream the server has ended.
 pub fn over(role: Role, description: &str) -> Message {
     match role {
         // An encoder shows an error, and tries again.
@@ -336,7 +336,7 @@ fn connect_of(command: &Command) -> Connect {
         let text = command.arg(0).and_then(|object| object.get(name)).and_then(Value::text).unwrap_or_default();
         text.chars().take(TEXT_KEPT_MAX).collect::<String>()
     };
-    // The address holds a credential, and is measured with the name.
+    // The URL may hold a credential, so it is not truncated. Its length is checked together with the name.
     let whole =
         |name| command.arg(0).and_then(|object| object.get(name)).and_then(Value::text).unwrap_or_default().to_owned();
     Connect {

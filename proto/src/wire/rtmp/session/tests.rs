@@ -18,7 +18,7 @@ fn plan(role: Role, name: &str) -> Plan {
     Plan { role, name: name.to_owned(), connect: connect("live", "rtmp://h/live") }
 }
 
-/// Carries bytes between both machines until neither has more to say; returns the request and what the client received.
+/// Connects a client to a server, and exchanges bytes until both are idle.
 struct Pair {
     client: Client,
     server: Server,
@@ -86,7 +86,7 @@ fn a_refusal_arrives_with_its_reason() {
 }
 
 #[test]
-fn a_player_is_accepted_by_media_and_not_before() {
+fn a_player_is_accepted_only_when_media_arrives() {
     let mut pair = Pair::new(Role::Play, "cam");
     pair.run();
     assert_eq!(pair.ask.as_ref().map(|ask| ask.role), Some(Role::Play));
@@ -107,7 +107,7 @@ fn a_player_is_accepted_by_media_and_not_before() {
 }
 
 #[test]
-fn media_alone_lets_a_player_in_and_stays_where_it_is() {
+fn media_alone_accepts_a_player_and_is_not_consumed() {
     let mut pair = Pair::new(Role::Play, "cam");
     pair.run();
     pair.server.accept(Role::Play, &mut pair.to_client);
@@ -120,7 +120,7 @@ fn media_alone_lets_a_player_in_and_stays_where_it_is() {
 }
 
 #[test]
-fn what_a_node_sends_is_read_as_captured() {
+fn parses_captured_responses_of_srs() {
     // SRS 5.0.216 to a publisher, without the handshake: see docs/rtmp.md.
     let mut out = Vec::new();
     let mut client = Client::new(plan(Role::Publish, "tap1"), &[0; NOISE_LEN], &mut out);
@@ -156,7 +156,7 @@ fn what_a_node_sends_is_read_as_captured() {
     assert_eq!(client.receive(&more, &mut out), Ok((more.len(), ClientProgress::Accepted(None))));
 }
 
-/// A server that has shaken hands and heard these commands.
+/// The result of sending these commands to a server after the handshake.
 fn progress(commands: &[Command]) -> Result<ServerProgress, SessionError> {
     let mut server = Server::new(Box::new([0; NOISE_LEN]));
     let mut bytes = vec![VERSION];
@@ -195,7 +195,7 @@ fn publish_requests_of_both_forms_are_read() {
 }
 
 #[test]
-fn what_comes_out_of_order_ends_it() {
+fn out_of_order_messages_are_fatal() {
     assert_eq!(progress(&[call("publish", "cam")]), Err(SessionError::NotConnected));
     let endless: Vec<_> = std::iter::once(hello("rtmp://h/live")).chain((0..200).map(|_| call("x", ""))).collect();
     assert_eq!(progress(&endless), Err(SessionError::Messages));
@@ -237,7 +237,7 @@ fn commands_during_the_relay_are_recognized() {
 }
 
 #[test]
-fn a_player_may_pause_and_go_on() {
+fn a_player_may_pause_and_resume() {
     let pause = |args: Vec<Value>| after(kind::COMMAND, Command::new("pause", 4.0, args).payload(), Role::Play).0;
     assert_eq!(pause(vec![Value::Null, Value::Boolean(false), Value::Number(7.0)]), After::Pause(false));
     assert_eq!(pause(vec![Value::Null, Value::Boolean(true)]), After::Pause(true));

@@ -20,7 +20,7 @@ fn captured(stream_id: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_captured_conclusion_reads() {
+fn parses_a_captured_conclusion() {
     let bytes = captured("#!::h=cdn.example.com,r=live/rsrt1,m=publish,token=RT");
     let read = Handshake::read(&bytes).unwrap();
     assert_eq!((read.version, read.kind, read.destination), (5, Kind::Conclusion, 0));
@@ -32,7 +32,7 @@ fn a_captured_conclusion_reads() {
 }
 
 #[test]
-fn the_answer_to_an_induction_is_what_libsrt_listeners_send() {
+fn induction_response_matches_libsrt() {
     let mut bytes = captured("");
     bytes.truncate(HANDSHAKE_BYTES);
     bytes[36..40].copy_from_slice(&1_u32.to_be_bytes());
@@ -58,7 +58,7 @@ fn key_material_marks_an_encrypted_caller_and_passes_unchanged() {
 }
 
 #[test]
-fn what_is_cut_off_or_too_much_is_refused() {
+fn truncated_and_oversized_handshakes_are_rejected() {
     let good = captured("live/cam");
     assert_eq!(Handshake::read(&good[..63]), Err(HandshakeError::Short { got: 63 }));
     assert_eq!(Handshake::read(&good[..good.len() - 1]).unwrap().stream_id(), Err(HandshakeError::Truncated));

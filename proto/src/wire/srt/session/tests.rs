@@ -55,7 +55,7 @@ impl Case {
         out
     }
 
-    /// Leads the handshake up to the node's answer.
+    /// Runs the handshake up to the node's response.
     fn open() -> Self {
         let mut case = Self::new();
         let to_node = sent_to_node(&case.step(10, Input::Dial(SID)));
@@ -74,7 +74,7 @@ fn sent_to_node(out: &[Output]) -> Vec<u8> {
 }
 
 #[test]
-fn the_handshake_is_led_in_the_callers_name_with_our_stream_id() {
+fn handshake_is_relayed_with_our_stream_id() {
     let mut case = Case::new();
     let induction = sent_to_node(&case.step(10, Input::Dial(SID)));
     let read = Handshake::read(&induction).unwrap();
@@ -91,7 +91,7 @@ fn the_handshake_is_led_in_the_callers_name_with_our_stream_id() {
 }
 
 #[test]
-fn what_is_lost_is_sent_again_and_nothing_starts_anew() {
+fn lost_packets_are_resent_without_restarting() {
     let mut case = Case::new();
     assert_eq!(case.step(5, Input::Caller(&asked())), [], "still being decided");
     let induction = sent_to_node(&case.step(10, Input::Dial(SID)));
@@ -114,7 +114,7 @@ fn what_is_lost_is_sent_again_and_nothing_starts_anew() {
 }
 
 #[test]
-fn the_nodes_answer_waits_until_the_session_is_known() {
+fn node_response_is_held_until_the_session_is_registered() {
     let concluding = || {
         let mut case = Case::new();
         let induction = sent_to_node(&case.step(10, Input::Dial(SID)));
@@ -181,7 +181,7 @@ fn a_node_that_refuses_or_is_silent_leads_to_another_decision() {
 }
 
 #[test]
-fn both_sides_get_a_shutdown_when_the_session_is_cut_and_the_caller_again_while_it_sends() {
+fn ending_a_session_notifies_both_sides_and_repeats_to_the_caller() {
     let mut case = Case::open();
     let out = case.step(100, Input::End);
     let [Output::ToCaller(caller), Output::Ended { why: Ended::Cut, to_node: Some(node) }] = &out[..] else {
@@ -207,7 +207,7 @@ fn a_shutdown_ends_the_session_for_both_sides() {
 }
 
 #[test]
-fn silence_of_either_side_ends_it_and_keep_alives_do_not_let_it() {
+fn either_side_times_out_unless_it_sends_keep_alives() {
     let mut case = Case::open();
     case.step(9_000, Input::Node(&keep_alive(CALLER, 0)));
     case.step(9_000, Input::Caller(&keep_alive(NODE, 0)));
@@ -218,7 +218,7 @@ fn silence_of_either_side_ends_it_and_keep_alives_do_not_let_it() {
     let mut case = Case::open();
     case.step(9_000, Input::Caller(&keep_alive(NODE, 0)));
     assert_eq!(case.step(10_030, Input::Tick).last(), Some(&over(Ended::NodeSilent)));
-    // A publisher is missed before SRS ends it.
+    // A publisher times out here before it does at SRS.
     let mut case = Case::open();
     case.session.idle_max = PUBLISHER_IDLE_MAX;
     assert!(case.session.next_at() < ms(5_000));
@@ -226,7 +226,7 @@ fn silence_of_either_side_ends_it_and_keep_alives_do_not_let_it() {
 }
 
 #[test]
-fn a_node_that_is_gone_is_not_waited_for() {
+fn an_unreachable_node_fails_immediately() {
     let mut case = Case::new();
     assert_eq!(case.step(5, Input::NodeGone), [], "of an earlier attempt");
     case.step(10, Input::Dial(SID));
@@ -238,7 +238,7 @@ fn a_node_that_is_gone_is_not_waited_for() {
 }
 
 #[test]
-fn nobody_who_decides_is_waited_for_for_ever() {
+fn waiting_for_a_decision_times_out() {
     let mut case = Case::new();
     assert_eq!(case.step(5_999, Input::Tick), []);
     assert_eq!(case.step(6_000, Input::Tick), [Output::Done]);
@@ -283,7 +283,8 @@ fn op() -> impl Strategy<Value = Op> {
 }
 
 proptest! {
-    /// Whatever comes: nothing passes before the node's answer or after the end, the end is told at most once, and every state has an end.
+    /// For any input: nothing is forwarded before the node's response or after the end, the end is reported at most
+    /// once, and every state terminates.
     #[test]
     fn every_order_of_events_keeps_the_promises(ops in proptest::collection::vec((0_u64..400, op()), 0..60)) {
         let mut session = Session::new(ms(0), &asked(), Role::Play).unwrap();

@@ -1,4 +1,5 @@
-//! How SRS reads chunks where the specification leaves a choice: what is written here must be the same messages to it as to our reader.
+//! How SRS reads chunks where the specification leaves a choice: it must decode our output to the same messages as our
+//! reader.
 //!
 //! Source: srs 5.0.216, `srs_protocol_rtmp_stack.cpp:782-1230`; read 2026-12-17.
 
