@@ -21,6 +21,9 @@ validation:
 nav:
   - Start:
       - Getting started: index.md
+      - Run an event: events.md
+      - Record and watch cameras: cameras.md
+      - A private stream in your app: quickstart.md
       - Installation: install.md
       - The web UI: webui.md
   - Publish:
@@ -29,7 +32,6 @@ nav:
       - Browser: browser.md
       - Phone: phone.md
       - Camera: camera.md
-      - Many cameras: cameras.md
       - RTSP for recorders: rtsp-bridge.md
       - Stream health: health.md
       - Reconnects and backup encoders: reconnect.md
@@ -37,14 +39,18 @@ nav:
       - Restreaming: restreaming.md
   - Play and embed:
       - The web player: player.md
-      - A private stream in your app: quickstart.md
+      - Other players: players.md
       - Managers, audiences and rehearsals: access.md
       - Recordings: recordings.md
-      - Run an event: events.md
       - Viewer analytics: views.md
   - Host:
+      - Choose a deployment: hosting.md
       - One server: server.md
-      - Containers, VMs, Kubernetes and regions: hosting.md
+      - One container: container.md
+      - Docker Compose: compose.md
+      - VMs: vms.md
+      - Kubernetes: kubernetes.md
+      - Regions: regions.md
       - Clouds and managed stores: clouds.md
       - Large audiences and CDNs: cdn.md
       - Performance and sizing: performance.md
@@ -53,6 +59,7 @@ nav:
       - Security: security.md
   - Operate:
       - Operations: operations.md
+      - Upgrading: upgrade.md
       - Drill: drill.md
       - How the cluster works: cluster.md
   - Troubleshoot:
@@ -74,6 +81,7 @@ nav:
       - HLS and HTTP-FLV: hls.md
       - What encoders may send: encoders.md
   - Test results:
+      - What was tested: tested.md
       - Playback matrix: matrix.md
       - WHIP and WHEP conformance: conformance.md
       - Failures: chaos.md

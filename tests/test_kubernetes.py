@@ -290,11 +290,11 @@ class Chart(unittest.TestCase):
 
 class Hosting(unittest.TestCase):
     def test_hosting_page_installs_the_images_of_the_release(self):
-        work, page = Path(self.enterContext(tempfile.TemporaryDirectory())), section("hosting.md", "Option C: Kubernetes")
+        work, page = Path(self.enterContext(tempfile.TemporaryDirectory())), section("kubernetes.md", "1. Write the values")
         run(DEPLOY / "bundle.sh", "example.com/acme", work)
         (work / "values.yaml").write_text(*blocks(page, "yaml"))
         self.addCleanup(run, "helm", "-n", "keystone", "uninstall", "keystone", "--ignore-not-found")
-        run("sh", "-ec", "\n".join([f"cd {work}", blocks(section("hosting.md", "Images"))[0], "cp ../values.yaml .", *blocks(page)]))
+        run("sh", "-ec", "\n".join([f"cd {work}", *blocks(page), "cp ../values.yaml .", *blocks(section("kubernetes.md", "2. Install the chart"))]))
         images = run("kubectl", "-n", "keystone", "get", "deployments", "-o", "jsonpath={..image}").split()
         version = json.loads((REPOSITORY / "web/package.json").read_text())["version"]
         self.assertEqual({image for image in images if "caddy" not in image}, {f"example.com/acme/{name}:{version}" for name in ["app", "web"]})

@@ -6,10 +6,13 @@ from pathlib import Path
 REPOSITORY = Path(__file__).resolve().parents[2]
 
 
+def read(page: str) -> str:
+    return (REPOSITORY / "docs" / page).read_text()
+
+
 def section(page: str, heading: str | None = None) -> str:
     """The text from a heading to the next one. Without a heading, the text below the page's title."""
-    text = (REPOSITORY / "docs" / page).read_text()
-    for part in re.split(r"^#{2,} ", text, flags=re.MULTILINE):
+    for part in re.split(r"^#{2,} ", read(page), flags=re.MULTILINE):
         title, _, body = part.partition("\n")
         if title == heading or heading is None:
             return body

@@ -18,7 +18,7 @@ import unittest
 from pathlib import Path
 
 from machine import BRIDGE, CLIENT_ADDRESS, PRIVATE_ADDRESS, PUBLIC_ADDRESS, Machine, eventually, prepare_image, run
-from pages import REPOSITORY, blocks, fill, row, section, span
+from pages import REPOSITORY, blocks, fill, read, row, section, span
 
 IMAGE = REPOSITORY / ".keystone/debian-12"
 PACKAGES = ["postgresql", "redis-server", "caddy", "ffmpeg", "libsrt1.5-openssl"]
@@ -169,7 +169,7 @@ class Pages(unittest.TestCase):
                 machine.shell(*blocks(section("server.md", "Back up")))
             later = self.create_stream(host)
             machine.shell(*blocks(section("server.md", "Restore")))
-            machine.shell("mv keystone-live_*.deb keystone-live_NEW.deb\n" + "\n".join(row(maintain, "upgrade")))
+            machine.shell("mv keystone-live_*.deb keystone-live_NEW.deb\n" + blocks(section("upgrade.md", "One server"))[0])
             machine.shell("journalctl -f -n all _SYSTEMD_INVOCATION_ID=$(systemctl show keystone -P InvocationID)", until="Keystone is up")
             self.assertNotIn(later["STREAM"], get(f"https://{host}/api/v1/streams"))
             self.check_playback(pattern, names)
@@ -189,7 +189,7 @@ class Pages(unittest.TestCase):
 
     def test_virtual_machines(self):
         machine, host, password = self.boot(), "keystone.example.com", secrets.token_hex()
-        page = section("hosting.md", "Option B: VMs and managed stores")
+        page = read("vms.md")
         settings, services, administrator, node = blocks(page)
         with self.logs_on_failure():
             machine.shell("apt update\n" + span(page, "apt install"))
